@@ -2,7 +2,7 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { line, many } from '../../replication/log/log-cluster.js';
 import { errorLike, startAsynchronous, type Setup } from './node-cluster.js';
 
-/** `a` has acknowledged two lines that its successor `b` lacks, and is still cut off. */
+/** Starts a cluster in which `a` has acknowledged two lines that its successor `b` lacks. `a` is still partitioned. */
 async function diverged(setup: Setup = {}, beforeCut?: (started: Started) => Promise<unknown>) {
   const started = await startAsynchronous(setup);
   const { scene, cluster } = started;
@@ -20,7 +20,10 @@ async function diverged(setup: Setup = {}, beforeCut?: (started: Started) => Pro
 }
 type Started = Awaited<ReturnType<typeof startAsynchronous>>;
 
-/** Makes the next restore of the state machine of `a` wait, and heals `a`. Resolves in that restore, with what lets it go on. */
+/**
+ * Heals `a` and blocks the next restore of its state machine. Resolves during that restore, with a function that
+ * unblocks it.
+ */
 async function holdRewind({ scene, cluster }: Started): Promise<() => void> {
   const { notebook } = cluster.get('a');
   const restore = notebook.restore.bind(notebook);
@@ -33,7 +36,7 @@ async function holdRewind({ scene, cluster }: Started): Promise<() => void> {
 }
 
 describe('an asynchronous primary', () => {
-  it('acknowledges when its own disk has a command, and not before', async () => {
+  it('acknowledges a command only once the command is on its own disk', async () => {
     const { scene, cluster } = await startAsynchronous();
     scene.cut('a');
     let release!: () => void;
@@ -45,7 +48,7 @@ describe('an asynchronous primary', () => {
     expect(await cluster.settled(answer)).toBe('1: one');
   });
 
-  it('is at most maxUncommittedBytes ahead of a backup in sync', async () => {
+  it('stays at most `maxUncommittedBytes` ahead of an in-sync backup', async () => {
     const { scene, cluster } = await startAsynchronous({ maxUncommittedBytes: 1000 });
     scene.cut('a');
     const error = await cluster.failure(scene.write('a', ...many(20, 'x'.repeat(100))));
@@ -59,11 +62,11 @@ describe('an asynchronous primary', () => {
   it('stops acknowledging when it reaches neither backup nor store', async () => {
     const { scene, cluster } = await startAsynchronous();
     scene.cut('a');
-    await cluster.run(2 * 100 + 100 + 100); // two election timeouts and maxLagMs, looked at once an election timeout
+    await cluster.run(2 * 100 + 100 + 100); // two election timeouts plus maxLagMs, checked once per election timeout
     expect(await cluster.failure(scene.write('a', 'one'))).toMatchObject({ code: 'not-leader' });
   });
 
-  it('is not followed by a backup that has dropped out of the set', async () => {
+  it('cannot be succeeded by a backup that has dropped out of the in-sync set', async () => {
     const { scene, cluster } = await startAsynchronous();
     await cluster.stop('b');
     await scene.write('a', 'one');
@@ -73,7 +76,7 @@ describe('an asynchronous primary', () => {
     expect(await cluster.failure(scene.node('b').promote())).toMatchObject(errorLike('not-promoted', 'not in sync'));
   });
 
-  it('loses nothing by stop', async () => {
+  it('loses no writes on stop()', async () => {
     const { scene, cluster } = await startAsynchronous();
     const answers = Promise.all(many(20).map((text) => scene.node('a').propose(line(text))));
     await cluster.settled(scene.node('a').stop());
@@ -82,7 +85,7 @@ describe('an asynchronous primary', () => {
     expect(scene.errors).toEqual([]);
   });
 
-  it('loses nothing by transferLeadership, and keeps its state', async () => {
+  it('loses no writes and keeps its state on transferLeadership()', async () => {
     const { scene, cluster } = await startAsynchronous();
     const promotions = scene.heard('b', 'promoted');
     await scene.write('a', 'one');
@@ -92,20 +95,23 @@ describe('an asynchronous primary', () => {
     expect([cluster.get('a').notebook.restored, scene.errors, promotions.length]).toEqual([0, [], 1]);
   });
 
-  it.each([true, false])('tells of an entry that is too large for a backup, with a listener: %s', async (listens) => {
-    const { scene, cluster } = await startAsynchronous();
-    const heard = listens ? scene.heard('a', 'tooLarge') : [];
-    await cluster.stop('b');
-    await scene.write('a', 'x'.repeat(20_000));
-    cluster.maxMessageBytes.set('b', 10_000);
-    await cluster.start('b', { maxAppendBytes: 1000, snapshotChunkBytes: 1000 });
-    await cluster.until('news', () => heard.length + scene.errors.length > 0);
-    expect([heard, scene.errors]).toMatchObject(listens ? [[{ member: 'b' }], []] : [[], [{ code: 'too-large' }]]);
-  });
+  it.each([true, false])(
+    'reports an entry that is too large for a backup (`tooLarge` listener: %s)',
+    async (listens) => {
+      const { scene, cluster } = await startAsynchronous();
+      const heard = listens ? scene.heard('a', 'tooLarge') : [];
+      await cluster.stop('b');
+      await scene.write('a', 'x'.repeat(20_000));
+      cluster.maxMessageBytes.set('b', 10_000);
+      await cluster.start('b', { maxAppendBytes: 1000, snapshotChunkBytes: 1000 });
+      await cluster.until('news', () => heard.length + scene.errors.length > 0);
+      expect([heard, scene.errors]).toMatchObject(listens ? [[{ member: 'b' }], []] : [[], [{ code: 'too-large' }]]);
+    },
+  );
 });
 
 describe('a former primary whose commands were lost', () => {
-  it('tells the range while its state still has them, and then goes back to the empty state', async () => {
+  it('emits `lost` while its state still has the commands, then rolls back', async () => {
     const { scene, range } = await diverged();
     const heard: unknown[] = [];
     scene.node('a').on('lost', (lost) => heard.push(lost, [...scene.lines('a')]));
@@ -115,7 +121,7 @@ describe('a former primary whose commands were lost', () => {
     expect(heard).toEqual([range, ['kept', 'lost 1', 'lost 2']]);
   });
 
-  it('reports the range when nobody listens', async () => {
+  it('reports `writes-lost` to onError when there is no `lost` listener', async () => {
     const { scene, range, reported } = await diverged();
     scene.heal('a');
     await scene.untilHas('a', ['kept', 'new']);
@@ -124,7 +130,7 @@ describe('a former primary whose commands were lost', () => {
     ]);
   });
 
-  it('tells the range after a restart', async () => {
+  it('emits the lost range after a restart', async () => {
     const { scene, cluster, range } = await diverged();
     await cluster.stop('a');
     scene.heal('a');
@@ -134,12 +140,12 @@ describe('a former primary whose commands were lost', () => {
     expect(heard).toEqual([range]);
   });
 
-  it('tells the range after a crash that follows the snapshot of its successor', async () => {
+  it("emits the lost range even if it crashes after installing its successor's snapshot", async () => {
     const { scene, cluster, range } = await diverged({ trailingEntries: 0 });
-    await cluster.run(100); // until then the log is kept for a
+    await cluster.run(100); // until then, b retains the log for a
     await cluster.settled(scene.node('b').snapshot());
     const [early, installed] = [scene.heard('a', 'lost'), scene.heard('a', 'installed')];
-    cluster.rejoin('a'); // without the store, which knows where the epoch ended
+    cluster.rejoin('a'); // still without the store, which records where the epoch ended
     await cluster.until('the snapshot', () => installed.length > 0);
     await cluster.stop('a');
     await cluster.start('a');
@@ -149,7 +155,7 @@ describe('a former primary whose commands were lost', () => {
     expect([early, heard]).toEqual([[], [range]]);
   });
 
-  it('goes back to its own snapshot', async () => {
+  it('rolls back to its own snapshot', async () => {
     const { scene, cluster } = await diverged({}, ({ scene, cluster }) => cluster.settled(scene.node('a').snapshot()));
     const { notebook } = cluster.get('a');
     notebook.batches.length = 0;
@@ -158,14 +164,14 @@ describe('a former primary whose commands were lost', () => {
     expect([notebook.restored, notebook.batches.flat()]).toEqual([1, ['new']]);
   });
 
-  it('takes the snapshot of a successor that has dropped the log, even one at a lower index', async () => {
+  it('installs the snapshot of a successor with a compacted log, even at a lower index', async () => {
     const { scene, cluster } = await startAsynchronous({ trailingEntries: 0 });
     const heard = scene.heard('a', 'lost');
     scene.cut('a');
     await scene.write('a', ...many(10, 'lost'));
     await scene.untilLeads('b', ['b']);
     await scene.write('b', 'new');
-    await cluster.run(100); // until then the log is kept for a
+    await cluster.run(100); // until then, b retains the log for a
     const installed = scene.heard('a', 'installed');
     await cluster.settled(scene.node('b').snapshot());
     scene.heal('a');
@@ -175,7 +181,7 @@ describe('a former primary whose commands were lost', () => {
     expect([heard, installed]).toEqual([[{ epoch: 2, from: 3, to: 12 }], [4]]);
   });
 
-  it('stores no snapshot that has them, and gives its caller one of the new history', async () => {
+  it('leaves the lost commands out of a snapshot requested before the rollback', async () => {
     const { scene, cluster } = await diverged();
     const snapshot = scene.node('a').snapshot();
     await cluster.run(10);
@@ -186,7 +192,7 @@ describe('a former primary whose commands were lost', () => {
     await scene.untilHas('a', ['kept', 'new']);
   });
 
-  it('lets an asynchronous state machine finish first, and calls the outcome of later commands unknown', async () => {
+  it('waits for a pending apply before rolling back, and reports later commands as `unknown`', async () => {
     const { scene, cluster } = await startAsynchronous();
     const { notebook } = cluster.get('a');
     let release!: () => void;
@@ -222,7 +228,7 @@ describe('a former primary whose commands were lost', () => {
     expect([scene.lines('a'), promotions.length]).toEqual([['kept', 'new', 'again'], 1]);
   });
 
-  it('is ready once it has the new history', async () => {
+  it("resolves ready() once it has applied the new primary's log", async () => {
     const { scene, cluster } = await diverged();
     const ready = scene.node('a').ready();
     scene.heal('a');
@@ -231,8 +237,8 @@ describe('a former primary whose commands were lost', () => {
   });
 });
 
-describe('during the rewind', () => {
-  it('calls wait, and follow their signals and time limits', async () => {
+describe('a former primary that is rolling back', () => {
+  it('makes calls wait, but honours their signals and timeouts', async () => {
     const started = await diverged();
     const { scene, cluster } = started;
     const release = await holdRewind(started);
@@ -244,20 +250,23 @@ describe('during the rewind', () => {
     expect(await cluster.failure(proposal)).toMatchObject({ code: 'not-leader' });
   });
 
-  it.each(['close', 'stop'] as const)('%s waits for the state machine, and nothing runs afterwards', async (end) => {
-    const started = await diverged();
-    const { scene, cluster } = started;
-    const release = await holdRewind(started);
-    const ending = scene.node('a')[end]();
-    release();
-    await cluster.settled(ending);
-    await scene.write('b', 'later');
-    await cluster.run(50);
-    expect(scene.lines('a')).not.toContain('later');
-    await expect(scene.node('a').propose(line('x'))).rejects.toMatchObject({ code: 'closed' });
-  });
+  it.each(['close', 'stop'] as const)(
+    'waits for the state machine on %s(), and applies nothing afterwards',
+    async (end) => {
+      const started = await diverged();
+      const { scene, cluster } = started;
+      const release = await holdRewind(started);
+      const ending = scene.node('a')[end]();
+      release();
+      await cluster.settled(ending);
+      await scene.write('b', 'later');
+      await cluster.run(50);
+      expect(scene.lines('a')).not.toContain('later');
+      await expect(scene.node('a').propose(line('x'))).rejects.toMatchObject({ code: 'closed' });
+    },
+  );
 
-  it('a state machine that throws ends the node', async () => {
+  it("fails if the state machine's restore() throws", async () => {
     const { scene, cluster } = await diverged();
     const [failures, broken] = [scene.heard('a', 'failed'), new Error('broken')];
     cluster.get('a').notebook.restore = () => Promise.reject(broken);
@@ -268,7 +277,7 @@ describe('during the rewind', () => {
   });
 });
 
-it('an asynchronous node passes on the failure of its journal', async () => {
+it('an asynchronous node emits `failed` when its journal fails', async () => {
   const { scene, cluster } = await startAsynchronous();
   const failures = scene.heard('a', 'failed');
   cluster.get('a').journal.beforeAppend = () => Promise.reject(new Error('broken'));
@@ -276,7 +285,7 @@ it('an asynchronous node passes on the failure of its journal', async () => {
   expect(failures).toHaveLength(1);
 });
 
-it('an asynchronous node passes on the target of a handover, and the force of a promotion', async () => {
+it('an asynchronous node honours the target of transferLeadership() and promote({ force })', async () => {
   const { scene, cluster } = await startAsynchronous({ ids: ['a', 'b', 'c'] });
   expect(await cluster.settled(scene.node('a').transferLeadership('c'))).toBe('c');
   expect(await cluster.settled(scene.node('b').promote({ force: true }))).toBe(4);

@@ -4,7 +4,7 @@ import { Cluster, HEARTBEAT, TIMEOUT } from './script.js';
 const ASYNCHRONOUS = { acks: 0 };
 const LOST = [{ type: 'lostRange', range: { epoch: 2, from: 4, to: 6 } }];
 
-/** `b` has entry 3 of epoch 2, and `a`, which reaches nobody, has acknowledged three more. */
+/** Returns a cluster in which `b` has entry 3 of epoch 2, and the isolated `a` has acknowledged three more. */
 function aheadOfBackup(ids = 'ab'): Cluster {
   const cluster = Cluster.led(ids, ASYNCHRONOUS);
   cluster.propose('a');
@@ -29,7 +29,7 @@ describe('an asynchronous primary', () => {
     expect([isDone(), cluster.state('a').commitIndex]).toEqual([true, 2]);
   });
 
-  it('applies nothing ahead before its epoch has committed', () => {
+  it('applies no uncommitted entry after a restart until its new epoch has committed', () => {
     const cluster = Cluster.led('ab', ASYNCHRONOUS);
     cluster.lose = ({ message }) => message.type === 'appendEntries';
     cluster.start('a');
@@ -37,7 +37,7 @@ describe('an asynchronous primary', () => {
     expect(cluster.propose('a')()).toBe(false);
   });
 
-  it('applies nothing ahead before its first epoch as the primary has committed', () => {
+  it('applies no uncommitted entry until its first epoch as primary has committed', () => {
     const cluster = Cluster.led('ab', ASYNCHRONOUS);
     cluster.lose = ({ message }) => message.type === 'appendEntries';
     cluster.start('a');
@@ -45,14 +45,14 @@ describe('an asynchronous primary', () => {
     expect(cluster.propose('b')()).toBe(false);
   });
 
-  it('is the only one to apply ahead', () => {
+  it('is the only member that applies uncommitted entries', () => {
     const cluster = Cluster.led('abc', ASYNCHRONOUS);
     cluster.cut.add('c');
     cluster.propose('a');
     expect(cluster.state('b')).toMatchObject({ storedIndex: 3, lastApplied: 2 });
   });
 
-  it('stores a snapshot only when the set has all that is in it', () => {
+  it('stores a snapshot only once the in-sync set has every entry in it', () => {
     const cluster = aheadOfBackup();
     snapshot(cluster, 'a');
     expect(cluster.said('a', 'checkpoint')).toEqual([]);
@@ -61,7 +61,7 @@ describe('an asynchronous primary', () => {
     expect(cluster.said('a', 'checkpoint')).toMatchObject([{ index: 6 }]);
   });
 
-  it('loses nothing by a handover', () => {
+  it('loses no entries in a leadership transfer', () => {
     const cluster = aheadOfBackup();
     cluster.heal();
     cluster.command('a', { type: 'transfer', id: 1, to: 'b' });
@@ -71,7 +71,7 @@ describe('an asynchronous primary', () => {
 });
 
 describe('a former asynchronous primary', () => {
-  it('reports what its successor lacked, once, and has to be restarted', () => {
+  it('reports the lost range once and requests a rewind', () => {
     const cluster = aheadOfBackup();
     cluster.promote('b');
     cluster.heal();
@@ -87,7 +87,7 @@ describe('a former asynchronous primary', () => {
     ]);
   });
 
-  it('applies nothing on top of what is lost, stores no snapshot of it, and is not promoted', () => {
+  it('does not apply, store a snapshot or accept promotion while its state has lost entries', () => {
     const cluster = aheadOfBackup();
     snapshot(cluster, 'a');
     cluster.promote('b');
@@ -99,7 +99,7 @@ describe('a former asynchronous primary', () => {
     expect([cluster.said('a', 'checkpoint'), cluster.promote('a')]).toEqual([[], 'busy']);
   });
 
-  it('reports it after a restart too, and needs no second one', () => {
+  it('reports the lost range after a restart, without needing a rewind', () => {
     const cluster = aheadOfBackup();
     cluster.promote('b');
     cluster.start('a');
@@ -108,7 +108,7 @@ describe('a former asynchronous primary', () => {
     expect([cluster.said('a', 'lostRange'), cluster.said('a', 'rewind')]).toEqual([LOST, []]);
   });
 
-  it('reports nothing before a later epoch has committed, since the entries may stay', () => {
+  it('reports no loss until a later epoch has committed, since the entries may survive', () => {
     const cluster = aheadOfBackup('abc');
     cluster.lose = ({ to, message }) => to === 'c' && message.type === 'appendEntries';
     cluster.promote('b');
@@ -117,7 +117,7 @@ describe('a former asynchronous primary', () => {
     expect([cluster.epochs('a'), cluster.said('a', 'lostRange')]).toEqual([[1, 2, 2, 3], []]);
   });
 
-  it('reports it once after a crash that follows the cut of its log', () => {
+  it('reports the lost range once if it crashes after truncating its log', () => {
     const cluster = aheadOfBackup('abc');
     cluster.lose = ({ to, message }) => to === 'c' && message.type === 'appendEntries';
     cluster.promote('b');
@@ -132,7 +132,7 @@ describe('a former asynchronous primary', () => {
     }
   });
 
-  it('reports the loss of an epoch that it led with version 0.2.0, which leaves an earlier note as it is', () => {
+  it('reports the loss of an epoch that it led under 0.2.0, despite a stale acknowledgement marker', () => {
     const cluster = Cluster.led('ab', ASYNCHRONOUS);
     cluster.command('a', { type: 'transfer', id: 1, to: 'b' });
     cluster.pass(TIMEOUT);
@@ -148,7 +148,7 @@ describe('a former asynchronous primary', () => {
     expect(cluster.said('a', 'lostRange')).toMatchObject([{ range: { epoch: 4, from: 5, to: 7 } }]);
   });
 
-  it('keeps its note through a later epoch of its own that has committed nothing', () => {
+  it('keeps its acknowledged position while leading later epochs that commit nothing', () => {
     const cluster = aheadOfBackup();
     cluster.start('a');
     cluster.heal();
@@ -160,7 +160,7 @@ describe('a former asynchronous primary', () => {
     }
   });
 
-  it('learns from the record what it has lost, when a snapshot has replaced its log', () => {
+  it('learns the lost range from the epoch record when a snapshot has replaced its log', () => {
     const cluster = aheadOfBackup();
     cluster.promote('b');
     cluster.propose('b', 5);
@@ -173,7 +173,7 @@ describe('a former asynchronous primary', () => {
     expect([cluster.said('a', 'lostRange'), cluster.said('a', 'rewind')]).toEqual([LOST, []]);
   });
 
-  it('learns it also when its successor took a snapshot before it could write where the epoch ended', () => {
+  it("learns the lost range even if its successor took a snapshot before recording the epoch's end", () => {
     const cluster = aheadOfBackup();
     cluster.intercept = (request) => {
       const hasEnds = request.type === 'writeRecord' && request.record.start.term === 3;
@@ -192,7 +192,7 @@ describe('a former asynchronous primary', () => {
 });
 
 describe('an asynchronous backup', () => {
-  it('reports nothing when it cuts its log', () => {
+  it('reports no loss when it truncates its log', () => {
     const cluster = Cluster.led('abc', ASYNCHRONOUS);
     cluster.cut.add('b');
     cluster.propose('a');
@@ -203,7 +203,7 @@ describe('an asynchronous backup', () => {
     expect([cluster.epochs('c'), cluster.said('c', 'lostRange')]).toEqual([[1, 2, 3], []]);
   });
 
-  it.each(['b', 'c'])('lets the one with the longer log take over, if that is %s', (longer) => {
+  it.each(['b', 'c'])('defers to the backup with the longer log (%s) in a failover', (longer) => {
     const cluster = Cluster.led('abc', { ...ASYNCHRONOUS, failover: 'automatic' });
     cluster.cut.add(longer === 'b' ? 'c' : 'b');
     cluster.propose('a');
@@ -213,7 +213,7 @@ describe('an asynchronous backup', () => {
     expect(cluster.primaries).toBe(longer);
   });
 
-  it('takes over all the same when that one cannot', () => {
+  it('takes over when the backup with the longer log cannot reach the store', () => {
     const cluster = Cluster.led('abc', { ...ASYNCHRONOUS, failover: 'automatic' });
     cluster.cut.add('b');
     cluster.propose('a');

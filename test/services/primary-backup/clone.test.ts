@@ -10,7 +10,7 @@ const IDS = ['a', 'b'];
 const HERE = { a: 'a', b: 'b' };
 const ELSEWHERE = { a: 'staging-a', b: 'staging-b' };
 
-/** A cluster that runs, and a way to start copies of its journals on another network. */
+/** Starts a cluster. The returned `startCopies` runs copies of its journals on another network. */
 async function startOriginal() {
   const { scene, cluster } = await startSynchronous({ members: HERE });
   await scene.write('a', 'one');
@@ -42,25 +42,28 @@ async function startOriginal() {
 
 const leads = (node: PrimaryBackupNode<string>) => node.status().role === 'leader';
 
-it.each(['members', 'a redirect'])('a clone stays out and says why: its addresses come from %s', async (placedBy) => {
-  const { scene, cluster, errors, startCopies, stop } = await startOriginal();
-  const before = await scene.record();
-  const copies = await startCopies(placedBy);
-  await cluster.run(1000);
-  expect(await scene.record()).toEqual(before);
-  await scene.write('a', 'two');
-  expect(scene.errors).toEqual([]);
-  expect(errors).toMatchObject(IDS.map(() => errorLike('wrong-cluster', /primary a .* staging-.* own key/)));
-  await stop();
-  await cluster.run(1000);
-  expect(await scene.record()).toEqual(before);
-  for (const copy of copies) expect(JSON.stringify(copy.status().problems)).toContain('is a copy');
-  await cluster.settled(copies[1]!.promote({ force: true }));
-  await cluster.run(300);
-  expect(copies.flatMap((copy) => copy.status().problems)).toEqual([]);
-});
+it.each(['members', 'a redirect'])(
+  'a cloned cluster with addresses from %s leaves the record alone and reports `wrong-cluster`',
+  async (placedBy) => {
+    const { scene, cluster, errors, startCopies, stop } = await startOriginal();
+    const before = await scene.record();
+    const copies = await startCopies(placedBy);
+    await cluster.run(1000);
+    expect(await scene.record()).toEqual(before);
+    await scene.write('a', 'two');
+    expect(scene.errors).toEqual([]);
+    expect(errors).toMatchObject(IDS.map(() => errorLike('wrong-cluster', /primary a .* staging-.* own key/)));
+    await stop();
+    await cluster.run(1000);
+    expect(await scene.record()).toEqual(before);
+    for (const copy of copies) expect(JSON.stringify(copy.status().problems)).toContain('is a copy');
+    await cluster.settled(copies[1]!.promote({ force: true }));
+    await cluster.run(300);
+    expect(copies.flatMap((copy) => copy.status().problems)).toEqual([]);
+  },
+);
 
-it('a cluster that has moved takes its record after a wait, and later fails over without one', async () => {
+it('a relocated cluster claims its epoch record after a delay, and later fails over without delay', async () => {
   const { scene, cluster, errors, startCopies, stop } = await startOriginal();
   const copies = await startCopies();
   await stop();
@@ -77,7 +80,7 @@ it('a cluster that has moved takes its record after a wait, and later fails over
   expect(errors).toEqual([]);
 });
 
-it('members that start at their old addresses do not wait', async () => {
+it("members that restart at their old addresses elect a primary without the clone check's delay", async () => {
   const { cluster, startCopies, stop } = await startOriginal();
   const restarted = await startCopies('log');
   await stop();

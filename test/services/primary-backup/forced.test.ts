@@ -6,7 +6,7 @@ it.each([
   ['an earlier', -1, 2],
   ['the same', 0, 2],
   ['a later', 1, undefined],
-])('force gives up only the commits before it: it began %s epoch', (_, offset, notedCommit) => {
+])('a forced promotion discards only commits that precede it (forced in %s epoch)', (_, offset, notedCommit) => {
   const cluster = Cluster.led('ab');
   const state = cluster.state('b');
   state.notedCommit = 2;

@@ -20,7 +20,10 @@ type AnyInput = Input<PrimaryBackupMessage, PrimaryBackupCommand>;
 
 const STEPS = 600;
 
-/** What members, strangers, operators and a store might say, without keeping to any rule. `written` is the last record that it wrote. */
+/**
+ * Returns a random input from a member, an unknown peer, an operator or the store, ignoring the protocol's rules.
+ * `written` is the last record that the machine wrote.
+ */
 function forged(random: () => number, state: PrimaryBackupState, written: EpochRecord | null): AnyInput {
   const one = <T>(...choices: readonly T[]): T => choices[Math.floor(random() * choices.length)]!;
   const { currentTerm, store, log } = state;
@@ -58,7 +61,10 @@ function forged(random: () => number, state: PrimaryBackupState, written: EpochR
   return { type: 'command', command };
 }
 
-/** Runs a machine on such inputs and those of the log. Returns its roles, and the most names that one of its tables had. */
+/**
+ * Runs a machine on forged inputs and random log inputs. Returns the roles it took, and the peak number of member ids
+ * in any of its tables.
+ */
 function run(seed: number): { roles: Set<string>; names: number } {
   const random = seededRandom(seed);
   const { preVote: _preVote, ...narrow } = NARROW;
@@ -88,9 +94,9 @@ function run(seed: number): { roles: Set<string>; names: number } {
 }
 
 describe('a machine that is given forged inputs', () => {
-  it('does not throw in any role, and keeps nothing of strangers', { timeout: 120_000 }, () => {
+  it('does not throw in any role, and keeps no state for unknown peers', { timeout: 120_000 }, () => {
     const results = seedsFor(100, 1000).map(namingSeed(run));
-    expect(Math.max(...results.map(({ names }) => names))).toBeLessThanOrEqual(4); // the members, and one that a record names
+    expect(Math.max(...results.map(({ names }) => names))).toBeLessThanOrEqual(4); // the three members, plus one id from a record
     if (!hasDefaultSeeds) return;
     expect(new Set(results.flatMap(({ roles }) => [...roles]))).toEqual(new Set(['follower', 'candidate', 'leader']));
   });

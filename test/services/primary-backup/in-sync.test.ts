@@ -5,10 +5,13 @@ import { membersOf } from '../../replication/raft/script.js';
 import { Cluster, HEARTBEAT, TIMEOUT } from './script.js';
 import type { StoreRequest } from './simulated-store.js';
 
-/** Long enough for a silent backup to leave the set, and too short for the primary to give up. */
+/** Long enough for a silent backup to leave the in-sync set, and too short for the primary to step down. */
 const LAG = TIMEOUT + 3 * HEARTBEAT;
 
-/** Keeps the next write from the store, which answers with a failure, or not at all. Returns that write, once it is made. */
+/**
+ * Intercepts store writes, failing them with `outcome` or, if it is `null`, never answering. Runs until the first write
+ * and returns it.
+ */
 function catchWrite(cluster: Cluster, outcome: 'conflict' | 'unknown' | 'failed' | null): StoreRequest {
   const caught: StoreRequest[] = [];
   cluster.intercept = (request) => {
@@ -20,7 +23,7 @@ function catchWrite(cluster: Cluster, outcome: 'conflict' | 'unknown' | 'failed'
   return caught[0]!;
 }
 
-/** `a` leads alone in the set, and `b` has just come back. */
+/** Returns a cluster in which the primary `a` is the only in-sync member, and `b` has just reconnected. */
 function withReturningBackup(): Cluster {
   const cluster = Cluster.led('ab');
   cluster.cut.add('b');
@@ -29,8 +32,8 @@ function withReturningBackup(): Cluster {
   return cluster;
 }
 
-describe('a primary that waits for all in sync', () => {
-  it('commits an entry when each of them has it on its disk', () => {
+describe('a primary that waits for all in-sync backups', () => {
+  it('commits an entry once every in-sync backup has it on disk', () => {
     const cluster = Cluster.led('abc');
     cluster.stalled.add('c');
     const isDone = cluster.propose('a');
@@ -39,7 +42,7 @@ describe('a primary that waits for all in sync', () => {
     expect(isDone()).toBe(true);
   });
 
-  it('writes nothing while nothing changes', () => {
+  it('does not write to the store while the in-sync set is unchanged', () => {
     const cluster = Cluster.led('abc');
     cluster.propose('a');
     cluster.pass(5 * TIMEOUT);
@@ -47,7 +50,7 @@ describe('a primary that waits for all in sync', () => {
   });
 
   it.each(['cut', 'stalled'] as const)(
-    'takes a backup that is %s out of the set after maxLagMs, and goes on',
+    'drops a %s backup from the in-sync set after `maxLagMs`, then commits',
     (fault) => {
       const cluster = Cluster.led('abc');
       cluster[fault].add('c');
@@ -60,7 +63,7 @@ describe('a primary that waits for all in sync', () => {
     },
   );
 
-  it('waits for a backup until the store has confirmed that it is out', () => {
+  it('waits for a backup until the store confirms its removal from the in-sync set', () => {
     const cluster = Cluster.led('ab');
     cluster.cut.add('b');
     const isDone = cluster.propose('a');
@@ -71,7 +74,7 @@ describe('a primary that waits for all in sync', () => {
     expect(isDone()).toBe(true);
   });
 
-  it('waits for a backup from before it writes that it is in', () => {
+  it('waits for a returning backup before the write that adds it has completed', () => {
     const cluster = withReturningBackup();
     catchWrite(cluster, null);
     cluster.cut.add('b');
@@ -80,7 +83,7 @@ describe('a primary that waits for all in sync', () => {
     expect([cluster.inSync, isDone()]).toEqual(['a', false]);
   });
 
-  it('writes that a backup is in only when it has all that is committed', () => {
+  it('records a backup as in sync only once it has every committed entry', () => {
     const cluster = withReturningBackup();
     cluster.until(() => cluster.state('a').office!.lags['b']!.since > cluster.now - 1);
     cluster.pass(1);
@@ -106,7 +109,7 @@ describe('a primary that waits for all in sync', () => {
     expect(cluster.inSync).toBe('a');
   });
 
-  it('stops rather than go below minInSync, and goes on when a backup is back', () => {
+  it('stops committing rather than go below `minInSync`, and resumes when a backup returns', () => {
     const cluster = Cluster.led('abc', { minInSync: 2 });
     cluster.cut.add('c');
     cluster.pass(LAG);
@@ -119,7 +122,7 @@ describe('a primary that waits for all in sync', () => {
     expect([cluster.inSync, isDone()]).toEqual(['ac', true]);
   });
 
-  it('answers a read only when the whole set has confirmed it', () => {
+  it('answers a read only when the whole in-sync set has confirmed it', () => {
     const cluster = Cluster.led('abc');
     cluster.cut.add('c');
     cluster.command('a', { type: 'read', id: 1 });
@@ -129,9 +132,9 @@ describe('a primary that waits for all in sync', () => {
   });
 });
 
-describe('a write to the record that got no answer', () => {
+describe('an unconfirmed write of the epoch record', () => {
   it.each(['unknown', 'conflict'] as const)(
-    'has entries wait for both sets after %s, though a read shows the old record',
+    'makes entries wait for both in-sync sets after `%s`, even if a read shows the old record',
     (outcome) => {
       const cluster = withReturningBackup();
       const late = catchWrite(cluster, outcome);
@@ -146,7 +149,7 @@ describe('a write to the record that got no answer', () => {
     },
   );
 
-  it('is made again, so that the first one can no longer take place', () => {
+  it('is retried, so that the first attempt can no longer succeed', () => {
     const cluster = withReturningBackup();
     const late = catchWrite(cluster, 'unknown');
     cluster.heal();
@@ -157,7 +160,7 @@ describe('a write to the record that got no answer', () => {
     expect(cluster.inSync).toBe('a');
   });
 
-  it('counts once a read shows it', () => {
+  it('takes effect once a read shows that it succeeded', () => {
     const cluster = Cluster.led('ab');
     cluster.cut.add('b');
     const isDone = cluster.propose('a');
@@ -166,7 +169,7 @@ describe('a write to the record that got no answer', () => {
     expect([cluster.primaries, isDone()]).toEqual(['a', true]);
   });
 
-  it('is forgotten when it is known to have failed', () => {
+  it('no longer blocks commits once it is known to have failed', () => {
     const cluster = withReturningBackup();
     catchWrite(cluster, 'failed');
     cluster.withoutStore.add('a');
@@ -176,7 +179,7 @@ describe('a write to the record that got no answer', () => {
     expect(isDone()).toBe(true);
   });
 
-  it('is not taken for answered by the answer to another request', () => {
+  it('is not confirmed by the response to another request', () => {
     const cluster = Cluster.led('ab');
     cluster.cut.add('b');
     const isDone = cluster.propose('a');
@@ -186,15 +189,15 @@ describe('a write to the record that got no answer', () => {
   });
 });
 
-describe('a primary without the store', () => {
-  it('goes on while its set answers', () => {
+describe('a primary that cannot reach the store', () => {
+  it('keeps committing while its in-sync backups respond', () => {
     const cluster = Cluster.led('abc', { failover: 'automatic' });
     cluster.withoutStore.add('a');
     cluster.pass(10 * TIMEOUT);
     expect([cluster.propose('a')(), cluster.record.epoch]).toEqual([true, 2]);
   });
 
-  it('cannot make the set smaller, and steps down in the end', () => {
+  it('cannot shrink the in-sync set, and eventually steps down', () => {
     const cluster = Cluster.led('abc');
     cluster.withoutStore.add('a');
     cluster.cut.add('c');
@@ -203,7 +206,7 @@ describe('a primary without the store', () => {
     expect([cluster.inSync, isDone(), cluster.primaries]).toEqual(['abc', false, '']);
   });
 
-  it('steps down when it reads of a successor', () => {
+  it('steps down when it reconnects and reads that it has a successor', () => {
     const cluster = Cluster.led('ab');
     cluster.isolate('a');
     cluster.promote('b');
@@ -215,7 +218,7 @@ describe('a primary without the store', () => {
 });
 
 describe('a store that has lost data', () => {
-  it('gets its record again from the primary', () => {
+  it('has its epoch record rewritten by the primary', () => {
     const cluster = Cluster.led('ab');
     const { record } = cluster;
     cluster.register.put(null);
@@ -223,7 +226,7 @@ describe('a store that has lost data', () => {
     expect(cluster.record).toEqual(record);
   });
 
-  it('gets the latest record again when it went back to an earlier epoch', () => {
+  it('receives the latest record again after rolling back to an earlier epoch', () => {
     const cluster = Cluster.led('ab');
     const old = cluster.record;
     cluster.stop('a');
@@ -234,7 +237,7 @@ describe('a store that has lost data', () => {
     expect(cluster.record).toEqual(record);
   });
 
-  it('gets none from a former primary, which would take itself for alone', () => {
+  it('is not repaired by an isolated former primary', () => {
     const cluster = Cluster.led('ab');
     cluster.isolate('a');
     const isDone = cluster.propose('a');
@@ -246,7 +249,7 @@ describe('a store that has lost data', () => {
     expect([cluster.register.record, isDone()]).toEqual([null, false]);
   });
 
-  it('promotes nobody without a record, once the cluster has run', () => {
+  it('blocks promotion in an existing cluster while the record is missing', () => {
     const cluster = Cluster.led('ab', { failover: 'automatic' });
     cluster.stop('a');
     cluster.register.put(null);
@@ -254,7 +257,7 @@ describe('a store that has lost data', () => {
     expect([cluster.promote('b'), cluster.primaries]).toEqual(['noRecord', '']);
   });
 
-  it('gives no epoch twice after it went back', () => {
+  it('does not cause an epoch number to be reused after a rollback', () => {
     const cluster = Cluster.led('ab');
     const old = cluster.record;
     cluster.command('a', { type: 'transfer', id: 1, to: 'b' });
@@ -266,7 +269,7 @@ describe('a store that has lost data', () => {
 });
 
 describe('a backup that leaves', () => {
-  it('is not waited for', () => {
+  it('is dropped from the in-sync set immediately', () => {
     const cluster = Cluster.led('ab');
     cluster.command('b', { type: 'leave', id: 1 });
     expect(cluster.said('b', 'left')).toEqual([{ type: 'left', id: 1 }]);
@@ -276,21 +279,24 @@ describe('a backup that leaves', () => {
     expect([cluster.inSync, isDone()]).toEqual(['a', true]);
   });
 
-  it.each([0, 3, 8])('is not added again while it is away, if it answers %i more heartbeats', (heartbeats) => {
-    const cluster = Cluster.led('ab');
-    cluster.command('b', { type: 'leave', id: 1 });
-    cluster.pass(heartbeats * HEARTBEAT);
-    cluster.stop('b');
-    cluster.pass(5 * TIMEOUT);
-    expect(cluster.writes.map(({ record }) => record.inSync)).toEqual([['a']]);
-    cluster.start('b');
-    cluster.pass(5 * HEARTBEAT);
-    expect(cluster.inSync).toBe('ab');
-  });
+  it.each([0, 3, 8])(
+    'stays out of the in-sync set until it restarts, if it answers %i more heartbeats',
+    (heartbeats) => {
+      const cluster = Cluster.led('ab');
+      cluster.command('b', { type: 'leave', id: 1 });
+      cluster.pass(heartbeats * HEARTBEAT);
+      cluster.stop('b');
+      cluster.pass(5 * TIMEOUT);
+      expect(cluster.writes.map(({ record }) => record.inSync)).toEqual([['a']]);
+      cluster.start('b');
+      cluster.pass(5 * HEARTBEAT);
+      expect(cluster.inSync).toBe('ab');
+    },
+  );
 });
 
 describe('a primary that waits for k backups', () => {
-  it('commits with any k, and takes nobody out', () => {
+  it('commits with any k acknowledgements, and drops no backup from the in-sync set', () => {
     const cluster = Cluster.led('abcd', { acks: 2 });
     cluster.cut.add('b');
     expect(cluster.propose('a')()).toBe(true);
@@ -298,7 +304,7 @@ describe('a primary that waits for k backups', () => {
     expect(cluster.record).toMatchObject({ inSync: ['a', 'b', 'c', 'd'], copies: 3 });
   });
 
-  it('commits nothing with fewer', () => {
+  it('commits nothing with fewer than k acknowledgements', () => {
     const cluster = Cluster.led('abcd', { acks: 2 });
     cluster.cut.add('b').add('c');
     const isDone = cluster.propose('a');
@@ -307,8 +313,8 @@ describe('a primary that waits for k backups', () => {
   });
 });
 
-describe('the ends of epochs', () => {
-  it('are in the record once a later epoch has committed', () => {
+describe('the epoch record', () => {
+  it('lists the last index of an epoch once a later epoch has committed', () => {
     const cluster = Cluster.led('ab');
     cluster.propose('a', 3);
     cluster.stop('a');
@@ -320,7 +326,7 @@ describe('the ends of epochs', () => {
     ]);
   });
 
-  it('are kept for the latest epochs only', () => {
+  it('keeps the last index of only the latest MAX_ENDS epochs', () => {
     const cluster = Cluster.led('a');
     for (let restart = 0; restart < MAX_ENDS + 5; restart++) {
       cluster.start('a');
@@ -331,7 +337,7 @@ describe('the ends of epochs', () => {
   });
 });
 
-describe('a change of members', () => {
+describe('a membership change', () => {
   const change = (cluster: Cluster, wanted: MembershipChange): void =>
     cluster.command('a', { type: 'changeMembers', id: 1, change: wanted });
   const voters = (cluster: Cluster, id = 'a'): string =>
@@ -341,7 +347,7 @@ describe('a change of members', () => {
       .configuration.voters.map((voter) => voter.id)
       .join('');
 
-  it('brings a new voter into the set, and no learner', () => {
+  it('adds a new voter to the in-sync set, but not a learner', () => {
     const cluster = Cluster.led('ab');
     for (const id of 'cd') cluster.start(id);
     change(cluster, { type: 'set', voters: membersOf(['a', 'b', 'c']), learners: membersOf(['d']) });
@@ -349,7 +355,7 @@ describe('a change of members', () => {
     expect(cluster.inSync).toBe('abc');
   });
 
-  it('takes a backup out of the record before it takes it out of the voters', () => {
+  it('removes a backup from the epoch record before removing it from the voters', () => {
     const cluster = Cluster.led('abc');
     cluster.withoutStore.add('a');
     change(cluster, { type: 'remove', member: 'c' });
@@ -360,7 +366,7 @@ describe('a change of members', () => {
     expect([cluster.inSync, voters(cluster)]).toEqual(['ab', 'ab']);
   });
 
-  it('writes a set only when that has all of earlier epochs, though a new primary knows of no commit', () => {
+  it("does not record an in-sync set that lacks earlier epochs' entries after the primary restarts", () => {
     const cluster = Cluster.led('cab', { acks: 1 });
     cluster.lose = ({ to, message }) => to === 'b' && message.type === 'appendEntries';
     cluster.propose('c');
@@ -372,7 +378,7 @@ describe('a change of members', () => {
     expect([cluster.primaries, cluster.inSync]).toEqual(['a', 'abc']);
   });
 
-  it('removes no backup while a write that adds it may take place', () => {
+  it('removes no backup while a write that adds it to the in-sync set may still succeed', () => {
     const cluster = withReturningBackup();
     catchWrite(cluster, 'unknown');
     change(cluster, { type: 'remove', member: 'b' });
@@ -388,7 +394,7 @@ describe('a change of members', () => {
     expect([cluster.primaries, cluster.inSync]).toEqual(['b', 'b']);
   });
 
-  it('takes no former voter in the set for a successor', () => {
+  it('does not count an in-sync former voter as a possible successor', () => {
     const cluster = Cluster.led('bac', { minInSync: 2 });
     cluster.cut.add('c');
     cluster.pass(LAG);
@@ -402,7 +408,7 @@ describe('a change of members', () => {
     expect([cluster.primaries, cluster.inSync, voters(cluster)]).toEqual(['a', 'ab', 'ac']);
   });
 
-  it('keeps the last backup in the set while the primary is being removed', () => {
+  it('keeps the last backup in the in-sync set while the primary is being removed', () => {
     const cluster = Cluster.led('ab');
     cluster.cut.add('b');
     change(cluster, { type: 'remove', member: 'a' });
@@ -420,7 +426,7 @@ describe('a change of members', () => {
     expect(Math.min(...cluster.writes.map(({ record }) => record.copies))).toBe(2);
   });
 
-  it('asks for no more copies than voters are left', () => {
+  it('requires no more copies than there are remaining voters', () => {
     const cluster = Cluster.led('ab', { minInSync: 2 });
     change(cluster, { type: 'remove', member: 'a' });
     cluster.stop('a');
@@ -436,7 +442,7 @@ it('a primary steps down when the record gives its own epoch to another member',
   expect(cluster.writes).toEqual([]);
 });
 
-it('a backup ignores that another one is leaving', () => {
+it('a backup ignores a `leaving` message from another backup', () => {
   const cluster = Cluster.led('abc');
   cluster.receive('b', 'c', { type: 'leaving' });
   cluster.pass(2 * HEARTBEAT);
@@ -449,7 +455,7 @@ describe('a primary that was paused', () => {
     cluster.step('a', { type: 'wake' });
   }
 
-  it('keeps backups whose answers it has not read yet', () => {
+  it('keeps backups in the in-sync set when it has not yet read their replies', () => {
     const cluster = Cluster.led('abc');
     cluster.cut.add('a');
     cluster.pass(2 * HEARTBEAT);
@@ -459,7 +465,7 @@ describe('a primary that was paused', () => {
     expect(cluster.writes).toEqual([]);
   });
 
-  it('drops only the backup that leaves, if it reads that message first', () => {
+  it('drops only the departing backup if `leaving` is the first message after the pause', () => {
     const cluster = Cluster.led('abc');
     cluster.cut.add('a');
     cluster.pass(2 * HEARTBEAT);
@@ -477,7 +483,7 @@ describe('a primary that was paused', () => {
     expect(cluster.inSync).toBe('ab');
   });
 
-  it('extends its poll once, before it takes silent members for gone', () => {
+  it('extends its poll once before treating silent members as down', () => {
     const cluster = Cluster.led('ab');
     cluster.start('a');
     cluster.cut.add('a');

@@ -1,6 +1,6 @@
 import type { Mutant } from '../../support/mutants.js';
 
-/** The source file, what it then does wrong, the passage, and what takes its place. */
+/** One mutant: the source file, a description of the bug, the code to find and its replacement. */
 type Row = readonly [file: string, name: string, find: string, replace: string];
 
 function foundBy(suite: string, rows: readonly Row[]): Mutant[] {
@@ -15,7 +15,7 @@ function foundBy(suite: string, rows: readonly Row[]): Mutant[] {
   });
 }
 
-/** Mistakes in the machine of a primary and its backups. */
+/** Bugs to plant in the primary-backup state machine, for mutation testing. */
 export const primaryBackupMutants: readonly Mutant[] = [
   ...foundBy('in-sync', [
     [

@@ -17,13 +17,13 @@ export const KEY = 'orders/primary';
 type Options = PrimaryBackupNodeOptions<string>;
 type AnyKind = PrimaryBackupNode<string> | AsyncPrimaryBackupNode<string>;
 
-/** What a test may choose. */
+/** Options of a test cluster. */
 export type Setup = MemberOptions<Options> & { readonly ids?: readonly NodeId[] };
 
-/** Members on a virtual clock, each with its own way to one store. `a` is the first primary. */
+/** Members on a virtual clock, each with its own link to a shared store. `a` is the first primary. */
 class Scene<Node extends AnyKind> {
   cluster!: LogCluster<Node, Options>;
-  /** What members have reported. */
+  /** The errors that members passed to `onError`. */
   readonly errors: unknown[] = [];
   readonly store: CoordinationStore;
   readonly #links = new Map<NodeId, StoreLink>();
@@ -53,7 +53,7 @@ class Scene<Node extends AnyKind> {
     for (const text of texts) await this.cluster.settled(this.node(id).propose(line(text)));
   }
 
-  /** Lets time pass until a member is the primary of this in-sync set, and takes commands. */
+  /** Advances time until the member is the primary of this in-sync set and accepts commands. */
   async untilLeads(id: NodeId, inSync: readonly NodeId[]): Promise<void> {
     await this.cluster.until(`${id} leads ${inSync.join()}`, () => {
       const status = this.node(id).status();
@@ -83,19 +83,19 @@ class Scene<Node extends AnyKind> {
     await this.cluster.start(id, { members: undefined as never });
   }
 
-  /** A copy of the journal of a member, as it is now. */
+  /** Copies the member's current journal. */
   async copyOf(id: NodeId): Promise<MemoryJournal> {
     const copy = new MemoryJournal();
     for (const records of this.cluster.get(id).journal.appended) await copy.append(records);
     return copy;
   }
 
-  /** The server's end of sessions on a member. */
+  /** Creates a `SessionReplica` for the member. */
   sessions(id: NodeId): SessionReplica {
     return new SessionReplica({ ...this.node(id).positions(), clock: this.cluster.clock });
   }
 
-  /** The arguments of each event of one name on a member, from now on. */
+  /** Returns an array that collects the argument of every later `event` on the member. */
   heard(id: NodeId, event: 'inSync' | 'promoted' | 'lost' | 'failed' | 'tooLarge' | 'installed'): unknown[] {
     const heard: unknown[] = [];
     (this.node(id) as AsyncPrimaryBackupNode).on(event, (value: unknown) => heard.push(value));
@@ -115,17 +115,17 @@ async function start<Node extends AnyKind>(open: (options: Options) => Promise<N
   scene.cluster = cluster;
   await scene.untilLeads(ids[0]!, ids);
   for (const id of ids) scene.link(id).fault = null;
-  await cluster.run(400); // all have read the record
+  await cluster.run(400); // until every member has read the record
   scene.errors.length = 0;
   return { scene, cluster };
 }
 
-/** Two members, or others, that are in sync. */
+/** Starts a synchronous cluster (two members by default) and waits until all members are in sync. */
 export function startSynchronous(setup: Setup = {}) {
   return start((options) => PrimaryBackupNode.open(options), setup);
 }
 
-/** The same in asynchronous mode. */
+/** Like `startSynchronous`, but with asynchronous replication. */
 export function startAsynchronous(setup: Setup = {}) {
   return start((options) => AsyncPrimaryBackupNode.open(options), setup);
 }
@@ -135,7 +135,7 @@ export function errorLike(code: string, message: string | RegExp = ''): object {
   return { code, message: expect.stringMatching(message) as unknown };
 }
 
-/** `a` went on alone, and died. `b` runs, and lacks `two`. */
+/** Starts a cluster in which `a` wrote `two` alone and then stopped. Only `b` is running, and it lacks `two`. */
 export async function onlyStaleLeft() {
   const { scene, cluster } = await startSynchronous();
   await scene.write('a', 'one');

@@ -18,9 +18,9 @@ const programOf = bundledForTests(['test/services/primary-backup/node-process.ts
 
 interface Store {
   readonly address: string;
-  /** Ends it without a warning, and starts it again. */
+  /** Stops the store abruptly and starts it again. */
   restart(): Promise<unknown>;
-  /** Its processes. */
+  /** Returns the store's process ids. */
   pids(): Promise<number[]>;
 }
 
@@ -51,7 +51,7 @@ const STORES: Record<StorePlace['engine'], () => Promise<Store>> = {
   },
 };
 
-/** Two members, which end with the test. */
+/** Manages the two member processes, and kills them when the test finishes. */
 function processesOf(setup: ProcessSetup) {
   const children = new Map<string, ChildProcess>();
   const kill = async (id: string): Promise<void> => {
@@ -68,7 +68,7 @@ function processesOf(setup: ProcessSetup) {
   return { children, kill, start };
 }
 
-/** Writers that each make one call after the other. Each answer must be the one before and 1. */
+/** Starts writers that each make sequential calls. Each result must be the previous result plus 1. */
 function load(add: (writer: string) => Promise<number>) {
   const answers = new Map(['w1', 'w2', 'w3', 'w4'].map((writer) => [writer, [] as number[]]));
   let isOver = false;
@@ -96,7 +96,7 @@ function load(add: (writer: string) => Promise<number>) {
 const engines = (['etcd', 'postgres', 'embedded'] as const).filter((name) => name === 'embedded' || isInstalled(name));
 
 it.each(engines)(
-  'two members on %s lose and double nothing when the primary, the backup and the store are killed and frozen',
+  'no write is lost or duplicated on %s when primary, backup and store are killed or frozen',
   { timeout: 180_000 },
   async (engine) => {
     const server = await STORES[engine]();
@@ -129,7 +129,7 @@ it.each(engines)(
     await writers.goesOn().finally(() => Promise.all(thaw.map((goOn) => goOn())));
     await server.restart();
     await untilInSync('a,b');
-    await kill((await record()).primary); // a failover by the store that has returned
+    await kill((await record()).primary); // a failover that uses the restarted store
     await writers.goesOn();
 
     for (const [writer, answers] of await writers.finish()) {

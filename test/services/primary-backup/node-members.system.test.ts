@@ -8,16 +8,19 @@ const member = (id: NodeId) => ({ id, address: null });
 const voters = (...ids: NodeId[]) => ({ type: 'set', voters: ids.map(member), learners: [] }) as const;
 
 describe('changeMembers', () => {
-  it.each([{}, { failover: 'manual' }] as const)('replaces a dead backup of two members, with %o', async (setup) => {
-    const { scene, cluster } = await startSynchronous(setup);
-    await cluster.stop('b');
-    await scene.startBlank('c');
-    await cluster.settled(scene.node('a').changeMembers(voters('a', 'c')));
-    expect(await scene.record()).toMatchObject({ inSync: ['a', 'c'], copies: 2 });
-  });
+  it.each([{}, { failover: 'manual' }] as const)(
+    'replaces the dead backup of a two-member cluster, with %o',
+    async (setup) => {
+      const { scene, cluster } = await startSynchronous(setup);
+      await cluster.stop('b');
+      await scene.startBlank('c');
+      await cluster.settled(scene.node('a').changeMembers(voters('a', 'c')));
+      expect(await scene.record()).toMatchObject({ inSync: ['a', 'c'], copies: 2 });
+    },
+  );
 
   it.each([{ minInSync: 2 }, { acks: 1 }])(
-    'replaces it after force, where two copies are needed: %o',
+    'replaces a dead backup after a forced promotion when two copies are required: %o',
     async (setup) => {
       const { scene, cluster } = await startSynchronous(setup);
       await scene.write('a', 'one');
@@ -63,7 +66,7 @@ describe('changeMembers', () => {
     expect(scene.lines('b')).toEqual(['one']);
   });
 
-  it('does not count a learner', async () => {
+  it('does not add a learner to the in-sync set', async () => {
     const { scene, cluster } = await startSynchronous({ ids: ['a'], maxLagMs: 60_000 });
     await scene.startBlank('b');
     await cluster.settled(scene.node('a').changeMembers({ type: 'add', member: member('b'), role: 'learner' }));
@@ -75,23 +78,26 @@ describe('changeMembers', () => {
 });
 
 describe('a member that has lost its disk', () => {
-  it.each(['a', 'b'])('is refused as %s, and returns when it was removed and added', async (lost) => {
-    const { scene, cluster } = await startSynchronous();
-    const [other] = cluster.others(lost) as [NodeId];
-    await scene.write('a', 'one');
-    await cluster.stop(lost);
-    cluster.wipe(lost);
-    await cluster.start(lost);
-    await scene.untilLeads(other, [other]);
-    expect(scene.errors).toMatchObject([{ code: 'journal-lost' }]);
-    await cluster.stop(lost);
-    await cluster.settled(scene.node(other).changeMembers({ type: 'remove', member: lost }));
-    await scene.startBlank(lost);
-    await cluster.settled(scene.node(other).changeMembers({ type: 'add', member: member(lost) }));
-    await scene.untilHas(lost, ['one']);
-  });
+  it.each(['a', 'b'])(
+    'fails with `journal-lost`, and rejoins after being removed and added again (member %s)',
+    async (lost) => {
+      const { scene, cluster } = await startSynchronous();
+      const [other] = cluster.others(lost) as [NodeId];
+      await scene.write('a', 'one');
+      await cluster.stop(lost);
+      cluster.wipe(lost);
+      await cluster.start(lost);
+      await scene.untilLeads(other, [other]);
+      expect(scene.errors).toMatchObject([{ code: 'journal-lost' }]);
+      await cluster.stop(lost);
+      await cluster.settled(scene.node(other).changeMembers({ type: 'remove', member: lost }));
+      await scene.startBlank(lost);
+      await cluster.settled(scene.node(other).changeMembers({ type: 'add', member: member(lost) }));
+      await scene.untilHas(lost, ['one']);
+    },
+  );
 
-  it('does not take over with its empty log, even as a new cluster', async () => {
+  it('does not take over with its empty log, even with `newCluster`', async () => {
     const { scene, cluster } = await startSynchronous();
     await scene.write('a', 'one');
     for (const id of ['a', 'b']) await cluster.stop(id);
@@ -102,7 +108,7 @@ describe('a member that has lost its disk', () => {
 });
 
 describe('a cluster that is restored from a backup', () => {
-  /** The backup has `one`, and lacks `two`. */
+  /** Restores a cluster from a backup that has `one` and lacks `two`. */
   async function restored() {
     const { scene, cluster } = await startSynchronous();
     await scene.write('a', 'one');
@@ -118,7 +124,7 @@ describe('a cluster that is restored from a backup', () => {
     return { scene, cluster };
   }
 
-  it('is led first by the member with the lowest id, which decides where the log goes on', async () => {
+  it('allows only the member with the lowest id to become the first primary', async () => {
     const { scene, cluster } = await restored();
     scene.link('a').fault = 'silent';
     await cluster.run(500);
@@ -128,7 +134,7 @@ describe('a cluster that is restored from a backup', () => {
     await scene.untilHas('b', ['one']);
   });
 
-  it('begins by force where the store has lost the record too', async () => {
+  it('needs a forced promotion if the store has also lost the epoch record', async () => {
     const { scene, cluster } = await restored();
     await scene.store.delete(KEY);
     expect(await cluster.failure(scene.node('a').ready({ timeoutMs: 500 }))).toMatchObject(

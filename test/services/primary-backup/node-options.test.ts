@@ -55,7 +55,7 @@ describe.each([
     await expect(open({ ...options, group: 'log' })).rejects.toMatchObject(refused);
   });
 
-  it.each(['a text', '{"format":2}'])('leaves a key that holds %s as it is, and says so', async (text) => {
+  it.each(['a text', '{"format":2}'])('reports a malformed key without overwriting it (value: %s)', async (text) => {
     const { options, time, errors } = optionsOf(['a']);
     await options.store.put(KEY, text);
     await using node = await open(options);
@@ -88,13 +88,16 @@ describe('PrimaryBackupNode', () => {
     expect([scene.node('b').status().role, scene.errors]).toMatchObject(['follower', [{ code: 'no-fencing' }]]);
   });
 
-  it.each(['x', 'a'])('of a new cluster, called %s, leaves the key of a running one alone', async (id) => {
-    const { scene } = await startSynchronous();
-    const before = await scene.record();
-    const { options, time } = optionsOf([id]);
-    await using node = await PrimaryBackupNode.open({ ...options, store: scene.store });
-    const error = await time.rejection(node.ready({ timeoutMs: 500 }));
-    expect(error).toMatchObject(errorLike('not-ready', 'no other cluster uses the key'));
-    expect(await scene.record()).toEqual(before);
-  });
+  it.each(['x', 'a'])(
+    "does not overwrite a running cluster's key when bootstrapping a new cluster as %s",
+    async (id) => {
+      const { scene } = await startSynchronous();
+      const before = await scene.record();
+      const { options, time } = optionsOf([id]);
+      await using node = await PrimaryBackupNode.open({ ...options, store: scene.store });
+      const error = await time.rejection(node.ready({ timeoutMs: 500 }));
+      expect(error).toMatchObject(errorLike('not-ready', 'no other cluster uses the key'));
+      expect(await scene.record()).toEqual(before);
+    },
+  );
 });

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { startSynchronous } from './node-cluster.js';
 
 describe('a read with a token', () => {
-  it('is refused when its epoch is older than the last 64, and not before', async () => {
+  it('is rejected only once its epoch is older than the last 64', async () => {
     const { scene, cluster } = await startSynchronous({ trailingEntries: 0 });
     const tokens = [];
     for (let epoch = 0; epoch < 65; epoch++) {

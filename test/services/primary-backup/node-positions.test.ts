@@ -5,7 +5,7 @@ import { line, many } from '../../replication/log/log-cluster.js';
 import { startAsynchronous, startSynchronous, type Setup } from './node-cluster.js';
 
 describe('a read with a token', () => {
-  it('waits on a backup until that has the write', async () => {
+  it('waits on a backup until the backup has applied the write', async () => {
     const { scene, cluster } = await startAsynchronous({ maxLagMs: 1000, failover: 'manual' });
     cluster.isolate('b');
     const { token } = await cluster.settled(scene.sessions('a').run('', () => scene.node('a').propose(line('one'))));
@@ -22,7 +22,7 @@ describe('a read with a token', () => {
     expect(token).toBe(scene.sessions('a').token);
   });
 
-  it('is answered on a backup that has lost its primary, also with forwardProposals', async () => {
+  it('is answered on a backup that has lost its primary, even with forwardProposals', async () => {
     const { scene, cluster } = await startSynchronous({ forwardProposals: true, failover: 'manual' });
     await scene.write('a', 'one');
     await scene.untilHas('b', ['one']);
@@ -40,7 +40,7 @@ describe('a read with a token', () => {
     expect((await cluster.settled(reading)).value).toEqual(['one']);
   });
 
-  it('is told of a write that force has lost', async () => {
+  it('fails with `session-lost` if a forced promotion lost the write', async () => {
     const { scene, cluster } = await startSynchronous();
     await cluster.stop('b');
     await scene.write('a', 'one');
@@ -52,7 +52,7 @@ describe('a read with a token', () => {
 });
 
 describe('after a failover that lost a write', () => {
-  /** The new primary `b` is far beyond the index of the lost write. */
+  /** Starts a cluster whose new primary `b` is far beyond the index of a lost write. */
   async function afterLoss(setup: Setup = {}) {
     const { scene, cluster } = await startAsynchronous(setup);
     await scene.write('a', 'kept');
@@ -64,7 +64,7 @@ describe('after a failover that lost a write', () => {
     await cluster.stop('a');
     cluster.rejoin('a');
     await scene.untilLeads('b', ['b']);
-    await cluster.run(100); // until then the log is kept for a
+    await cluster.run(100); // until then, b retains the log for a
     await scene.write('b', ...many(12));
     const outcomes = (id: string): Promise<unknown[]> => {
       const read = (token: string) => scene.sessions(id).run(token, () => 'read');
@@ -75,12 +75,12 @@ describe('after a failover that lost a write', () => {
   }
   const SNAPSHOTS = { snapshotEveryEntries: 5, trailingEntries: 0 };
 
-  it('only the session that saw it is refused', async () => {
+  it('only the session that saw the lost write is rejected', async () => {
     const { outcomes } = await afterLoss();
     expect(await outcomes('b')).toEqual(['read', 'session-lost']);
   });
 
-  it('that holds on members whose logs have dropped the epoch, and after restarts', async () => {
+  it('the session that saw the lost write is still rejected after log compaction and restarts', async () => {
     const { cluster, outcomes } = await afterLoss(SNAPSHOTS);
     await cluster.stop('b');
     for (const id of ['a', 'b']) await cluster.start(id);
@@ -91,7 +91,7 @@ describe('after a failover that lost a write', () => {
     ]);
   });
 
-  it('a member that cannot tell without the store calls itself behind', async () => {
+  it('a member with a compacted log and no store access fails reads with `replica-behind`', async () => {
     const { scene, cluster, outcomes } = await afterLoss(SNAPSHOTS);
     await cluster.stop('b');
     scene.link('b').fault = 'refused';
@@ -107,7 +107,7 @@ it('a forwarded write that gets no token has an unknown outcome', async () => {
   expect(await cluster.failure(writing)).toMatchObject({ code: 'replica-behind', outcome: 'unknown' });
 });
 
-it('a position tells each listener that has not left', () => {
+it('AppliedPosition notifies every listener that has not unsubscribed', () => {
   const position = new AppliedPosition();
   const told: string[] = [];
   const stops = ['a', 'b', 'c'].map((name) => position.of('s').onChange!(() => told.push(name)));
@@ -116,7 +116,7 @@ it('a position tells each listener that has not left', () => {
   expect(told).toEqual(['a', 'c']);
 });
 
-it('an epoch has left nothing if a record as new as the snapshot does not know it', () => {
+it('endOf() returns 0 for an epoch missing from a record that is as recent as the snapshot', () => {
   const state = initialState({ id: 'a' });
   Object.assign(state.log, { snapshotTerm: 4, snapshotIndex: 9, lastIndex: 9 });
   state.store.record = {

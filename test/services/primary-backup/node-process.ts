@@ -1,4 +1,4 @@
-/* A member of a state on a primary and its backups, as a process: `node-process.ts ID SETUP`, with the setup as JSON. */
+/* Runs one primary-backup member as a process: `node-process.ts ID SETUP`, where SETUP is JSON. */
 import { PrimaryBackupNode } from '../../../src/entries/primary-backup.js';
 import { openMemberOn } from '../../../src/entries/state/node.js';
 import { connectTo, KEY, tally, type ProcessSetup } from './node-tally.js';

@@ -11,7 +11,7 @@ const problem = (message: string, remedy: string): object => ({
 });
 
 describe('with manual failover', () => {
-  it('a primary that was restarted goes on by itself', async () => {
+  it('a restarted primary resumes leadership automatically', async () => {
     const { scene, cluster } = await startSynchronous(MANUAL);
     await cluster.stop('a');
     await cluster.start('a');
@@ -27,7 +27,7 @@ describe('promote', () => {
     expect(await cluster.settled(scene.node('a').promote())).toBe(term);
   });
 
-  it('is refused while the primary answers; transferLeadership does it', async () => {
+  it('is refused while the primary is alive, and suggests transferLeadership()', async () => {
     const { scene, cluster } = await startSynchronous(MANUAL);
     expect(await cluster.failure(scene.node('b').promote())).toMatchObject({
       ...refusal("the primary is alive; call transferLeadership\\('b'\\)"),
@@ -36,7 +36,7 @@ describe('promote', () => {
     expect(await cluster.settled(scene.node('a').transferLeadership('b'))).toBe('b');
   });
 
-  it('is refused on a journal from before the epoch in the record', async () => {
+  it('is refused if the journal is older than the epoch in the record', async () => {
     const { scene, cluster } = await startSynchronous(MANUAL);
     const old = await scene.copyOf('b');
     await cluster.settled(scene.node('a').transferLeadership('b'));
@@ -50,7 +50,7 @@ describe('promote', () => {
     expect(scene.lines('a')).toEqual(['one']);
   });
 
-  it('is refused on a member that lacks what another has, which can take over', async () => {
+  it('is refused on a lagging member, and succeeds on the member with the more recent log', async () => {
     const { scene, cluster } = await startSynchronous({ ...MANUAL, ids: THREE, acks: 1 });
     cluster.network.disconnect('a', 'b');
     await scene.write('a', 'one');
@@ -60,7 +60,7 @@ describe('promote', () => {
     await scene.untilHas('b', ['one']);
   });
 
-  it('is refused while too few answer to know what was acknowledged', async () => {
+  it('is refused while too few members respond to determine the acknowledged writes', async () => {
     const { scene, cluster } = await startSynchronous({ ...MANUAL, ids: THREE, acks: 1 });
     for (const id of ['a', 'c']) await cluster.stop(id);
     expect(await cluster.failure(scene.node('b').promote())).toMatchObject(refusal('too few.*start a, c'));
@@ -69,7 +69,7 @@ describe('promote', () => {
     await scene.write('b', 'one');
   });
 
-  it('is refused on a learner, also with force', async () => {
+  it('is refused on a learner, even with force', async () => {
     const { scene, cluster } = await startSynchronous();
     await scene.startBlank('c');
     const member = { id: 'c', address: null };
@@ -86,7 +86,7 @@ describe('promote', () => {
     expect(await cluster.settled(first)).toBe((await scene.record()).epoch);
   });
 
-  it('on two members at once resolves only on a primary, and leaves one that the other follows', async () => {
+  it('resolves only on a primary when called on two members concurrently', async () => {
     const { scene, cluster } = await startSynchronous({ ...MANUAL, ids: THREE });
     await cluster.stop('a');
     const outcomeOn = (id: string): Promise<unknown> =>
@@ -110,7 +110,7 @@ describe('promote', () => {
 });
 
 describe('promote with force', () => {
-  it('ends a former primary that has applied what was lost', async () => {
+  it('fails a former primary that applied the lost writes with `journal-diverged`', async () => {
     const { scene, cluster } = await startSynchronous(MANUAL);
     cluster.isolate('a');
     await scene.write('a', 'one', 'two');
@@ -122,8 +122,8 @@ describe('promote with force', () => {
   });
 });
 
-describe('a record that is lost', () => {
-  it('is written again by a primary that runs', async () => {
+describe('a lost epoch record', () => {
+  it('is rewritten by a running primary', async () => {
     const { scene, cluster } = await startSynchronous();
     const before = await scene.record();
     await scene.store.delete(KEY);
@@ -131,7 +131,7 @@ describe('a record that is lost', () => {
     expect(await scene.record()).toEqual(before);
   });
 
-  it('keeps members from taking over, until one is forced to', async () => {
+  it('blocks failover until a promotion is forced', async () => {
     const { scene, cluster } = await startSynchronous();
     await scene.write('a', 'one');
     await cluster.stop('a');
@@ -147,7 +147,7 @@ describe('a record that is lost', () => {
 });
 
 describe('a primary with fewer copies than the options ask for', () => {
-  it('says so until a backup is there', async () => {
+  it('reports `no-majority` until a backup returns', async () => {
     const { scene, cluster } = await startSynchronous({ minInSync: 2 });
     await cluster.stop('a');
     await cluster.settled(scene.node('b').promote({ force: true }));

@@ -40,7 +40,7 @@ async function startPair() {
   return { folder, members, open, running, client, untilInSync };
 }
 
-it('a state takes calls through a rolling restart, and operators can move its primary', async () => {
+it('a replicated state serves calls during a rolling restart, and a client can move its primary', async () => {
   const { open, running, client } = await startPair();
   const counts = [];
   for (const id of ['a', 'b'] as const) {
@@ -53,7 +53,7 @@ it('a state takes calls through a rolling restart, and operators can move its pr
   expect(await client.clusterStatus()).toMatchObject({ leader: 'b', members: [{ id: 'a' }, { id: 'b' }] });
 });
 
-it('the primary of two members returns with rejoin after it has lost its disk', async () => {
+it('the primary of a two-member cluster returns with `rejoin` after losing its disk', async () => {
   const { folder, open, running, client, untilInSync } = await startPair();
   const id = (await client.clusterStatus()).leader as 'a' | 'b';
   await running[id].close();
@@ -65,7 +65,7 @@ it('the primary of two members returns with rejoin after it has lost its disk', 
   expect(await client.state.add('w')).toBe(3);
 });
 
-it('a state is restored from the journal of one member, and its epochs go on', async () => {
+it("a replicated state restored from one member's journal continues with a higher epoch", async () => {
   const { folder, members, open, running, client, untilInSync } = await startPair();
   await running.a.transferLeadership('a');
   const { term } = running.a.status();
@@ -83,7 +83,7 @@ it('a state is restored from the journal of one member, and its epochs go on', a
   expect([b.local.get('w'), b.status().term > term]).toEqual([2, true]);
 });
 
-it('an upgraded member whose partner is gone migrates once that is removed', async () => {
+it('an upgraded member migrates its data once its dead peer is removed', async () => {
   const { open, running, client, untilInSync } = await startPair();
   await running.b.stop();
   await client.state.add('w');
@@ -94,7 +94,7 @@ it('an upgraded member whose partner is gone migrates once that is removed', asy
   expect([await b.state.add('w'), b.status().state.dataVersion]).toEqual([3, 2]);
 });
 
-it('an asynchronous primary goes back to a snapshot in a file journal', async () => {
+it('an asynchronous primary rolls back to a snapshot in a file journal', async () => {
   const [folder, store, network] = [await temporaryDirectory(), memoryStore(), new MemoryNetwork()];
   const open = async (id: string) => {
     const [link, notebook] = [new StoreLink(store), new Notebook()];
@@ -136,7 +136,7 @@ it.runIf(isInstalled('redis'))('Redis is refused as the store', async () => {
   });
 });
 
-it('two machines back each other up, and each takes its own state back', async () => {
+it('two machines back each other up, and each cluster fails back to its preferred machine', async () => {
   const folder = await temporaryDirectory();
   const store = memoryStore();
   const ports = await freePorts(4);

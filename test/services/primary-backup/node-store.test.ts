@@ -30,7 +30,7 @@ it('each revision of the record is replaced only once, and a conflict is not rep
   expect(onError).not.toHaveBeenCalled();
 });
 
-it('a write of the record that times out may have happened', async () => {
+it('a record write that times out has the outcome `unknown`', async () => {
   const { store, clock, write } = openAccess();
   vi.spyOn(store, 'put').mockReturnValue(new Promise(() => {}));
   const answer = write('0');

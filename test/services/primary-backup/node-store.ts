@@ -2,13 +2,13 @@ import { QuorateError } from '../../../src/entries/core.js';
 import { memoryStore, type CoordinationStore } from '../../../src/entries/coordination.js';
 import { PrimaryBackupNode, type PrimaryBackupNodeOptions } from '../../../src/entries/primary-backup.js';
 
-/** The way of one member to a store, which can be cut. */
+/** One member's link to a store, with fault injection. */
 export class StoreLink {
-  /** `refused`: requests fail. `silent`: they get no answer. `answersLost`: writes take place, and get no answer. */
+  /** `refused`: requests fail. `silent`: requests hang. `answersLost`: writes succeed, but their responses are lost. */
   fault: 'refused' | 'silent' | 'answersLost' | null = null;
-  /** Each request waits for this first. */
+  /** Every request waits for this promise before it is sent. */
   delay: Promise<void> | null = null;
-  /** What the member is given. */
+  /** The wrapped store to pass to the member. */
   readonly store: CoordinationStore;
 
   constructor(store: CoordinationStore) {
@@ -33,14 +33,14 @@ export class StoreLink {
 
 const stores = new WeakMap<object, CoordinationStore>();
 
-/** Opens a node for the tests that all logs share. Nodes with one clock have one store. */
+/** Opens a node for the shared replicated-log tests. Nodes that share a clock share a store. */
 export function openOnStore<Result>(
   options: Omit<PrimaryBackupNodeOptions<Result>, 'store' | 'key'>,
 ): Promise<PrimaryBackupNode<Result>> {
   return PrimaryBackupNode.open(withStore(options));
 }
 
-/** Adds that store to the options of a node. */
+/** Adds the cluster's shared store to a node's options. */
 export function withStore<Options extends Pick<PrimaryBackupNodeOptions, 'clock' | 'transport'>>(options: Options) {
   const cluster = options.clock ?? options.transport;
   if (!stores.has(cluster)) stores.set(cluster, memoryStore());

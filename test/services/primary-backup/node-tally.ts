@@ -23,13 +23,12 @@ export const tallyOf = (options: { version?: number; migrate?(): void }) =>
 
 export const tally = tallyOf({});
 
-/** Where a store is. */
 export interface StorePlace {
   readonly engine: 'etcd' | 'postgres' | 'embedded';
   readonly address: string;
 }
 
-/** What each process is told. */
+/** The configuration passed to each member process. */
 export interface ProcessSetup {
   readonly members: Record<string, string>;
   readonly folder: string;

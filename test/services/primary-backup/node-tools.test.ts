@@ -11,7 +11,7 @@ function inspected(node: Parts[string]) {
   return { inspection, view };
 }
 
-it('primaryBackupMetrics shows a backup that has dropped out of the set', async () => {
+it('primaryBackupMetrics shows a backup that has dropped out of the in-sync set', async () => {
   const { scene, cluster } = await startSynchronous({ failover: 'manual' });
   const metrics = new Metrics();
   metrics.add(primaryBackupMetrics(scene.node('b')));
@@ -27,7 +27,7 @@ it('primaryBackupMetrics shows a backup that has dropped out of the set', async 
 });
 
 describe('an inspection', () => {
-  it('knows that one of two members may fail, and that the other works alone', async () => {
+  it('reports that one of two members may fail, and warns once the other runs alone', async () => {
     const { scene, cluster } = await startSynchronous();
     expect(await inspected(scene.node('a')).view()).toMatchObject({ level: 'well', mayFail: 1 });
     await cluster.stop('b');
@@ -44,14 +44,14 @@ describe('an inspection', () => {
     expect(await inspected(scene.node('a')).view()).toMatchObject({ level: 'warning', mayFail: 0, verdict });
   });
 
-  it.each([startSynchronous, startAsynchronous])('promotes a backup, which is ready then: %$', async (start) => {
+  it.each([startSynchronous, startAsynchronous])('promotes a backup, which then passes /readyz: %$', async (start) => {
     const { scene, cluster } = await start({ failover: 'manual' });
     const { inspection } = inspected(scene.node('b'));
     await cluster.stop('a');
     const answered = async (asking: Promise<Answer>): Promise<Answer> => {
       let isAnswered = false;
       const answer = asking.finally(() => (isAnswered = true));
-      while (!isAnswered) await new Promise(setImmediate).then(() => cluster.run(1)); // bodies are read in real turns
+      while (!isAnswered) await new Promise(setImmediate).then(() => cluster.run(1)); // reading a body needs real event-loop turns
       return answer;
     };
     expect((await answered(command(inspection, 'node/promote'))).json).toMatchObject({ outcome: 'done' });

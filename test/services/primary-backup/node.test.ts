@@ -5,8 +5,8 @@ import { errorLike, onlyStaleLeft, startAsynchronous, startSynchronous } from '.
 
 const THREE = ['a', 'b', 'c'];
 
-describe('a primary that waits for all in sync', () => {
-  it('acknowledges a command only when the disk of the backup has it', async () => {
+describe('a primary that waits for all in-sync backups', () => {
+  it("acknowledges a command only once it is on the backup's disk", async () => {
     const { scene, cluster } = await startSynchronous();
     let release!: () => void;
     cluster.get('b').journal.beforeAppend = () => new Promise((resolve) => (release = resolve));
@@ -17,7 +17,7 @@ describe('a primary that waits for all in sync', () => {
     expect(await cluster.settled(answer)).toBe('1: one');
   });
 
-  it('takes a dead backup out of the set, goes on alone, and takes it in again when it has caught up', async () => {
+  it('drops a dead backup from the in-sync set, and adds it back once it has caught up', async () => {
     const { scene, cluster } = await startSynchronous();
     const sets = scene.heard('a', 'inSync');
     await cluster.stop('b');
@@ -29,7 +29,7 @@ describe('a primary that waits for all in sync', () => {
     expect(scene.node('b').status().storedIndex).toBe(scene.node('a').status().lastIndex);
   });
 
-  it('acknowledges nothing alone with minInSync: 2, and goes on when the backup is back', async () => {
+  it('acknowledges nothing alone with minInSync: 2, and resumes when the backup returns', async () => {
     const { scene, cluster } = await startSynchronous({ minInSync: 2, callTimeoutMs: 600 });
     await cluster.stop('b');
     expect(await cluster.failure(scene.write('a', 'one'))).toMatchObject({ outcome: 'unknown' });
@@ -41,7 +41,7 @@ describe('a primary that waits for all in sync', () => {
     await scene.write((await cluster.leader()).id, 'two');
   });
 
-  it('lists a backup that answers and is too slow for the set, until it is in again', async () => {
+  it('lists a slow backup under `problems` until it is back in sync', async () => {
     const { scene, cluster } = await startSynchronous({ stalledWriteMs: 10_000 });
     let release!: () => void;
     const slowWrite = new Promise<void>((resolve) => (release = resolve));
@@ -55,7 +55,7 @@ describe('a primary that waits for all in sync', () => {
     expect(scene.node('a').status().problems).toEqual([]);
   });
 
-  it('keeps its in-sync set when the program changes the lists that it was given', async () => {
+  it('keeps its in-sync set when the caller mutates the arrays from status() and `inSync`', async () => {
     const { scene, cluster } = await startSynchronous({ ids: THREE });
     const empty = (members: readonly string[]): void => void (members as string[]).splice(0);
     scene.node('a').on('inSync', empty);
@@ -76,7 +76,7 @@ describe('a primary that waits for all in sync', () => {
 });
 
 describe('a primary that waits for k backups', () => {
-  it('does not wait for a dead one, and keeps it in the set', async () => {
+  it('does not wait for a dead backup, and keeps it in the in-sync set', async () => {
     const { scene, cluster } = await startSynchronous({ ids: THREE, acks: 1 });
     await cluster.stop('c');
     scene.link('a').fault = 'refused';
@@ -86,7 +86,7 @@ describe('a primary that waits for k backups', () => {
     expect(scene.node('a').status()).toMatchObject({ role: 'leader', inSync: THREE, copies: 2 });
   });
 
-  it('is followed by the backup that has each acknowledged command', async () => {
+  it('is succeeded by the backup that has every acknowledged command', async () => {
     const { scene, cluster } = await startSynchronous({ ids: THREE, acks: 1 });
     cluster.network.disconnect('a', 'b');
     await scene.write('a', 'one');
@@ -103,13 +103,13 @@ it.each([
   [{ ids: THREE }, 2],
   [{ ids: THREE, acks: 1 }, 1],
   [{ ids: THREE, acks: 2 }, 0],
-])('the status of %o says that %i may fail', async (setup, mayFail) => {
+])('status() with %o reports that %i members may fail', async (setup, mayFail) => {
   const { scene } = await startSynchronous(setup);
   expect(scene.node('a').status().mayFail).toBe(mayFail);
 });
 
 describe('a failover', () => {
-  it('makes the backup the primary of the next epoch, which says where that begins', async () => {
+  it('promotes the backup, which emits `promoted` with the new epoch and its start position', async () => {
     const { scene, cluster } = await startSynchronous();
     const promotions = scene.heard('b', 'promoted');
     await scene.write('a', 'one');
@@ -121,7 +121,7 @@ describe('a failover', () => {
     expect(promotions).toEqual([{ epoch: term + 1, after: { epoch: term, index: lastIndex } }]);
   });
 
-  it('has the former primary cut its log and return as a backup', async () => {
+  it('makes the former primary truncate its log and rejoin as a backup', async () => {
     const { scene, cluster } = await startSynchronous();
     await scene.write('a', 'one');
     scene.cut('a');
@@ -135,7 +135,7 @@ describe('a failover', () => {
     await scene.untilHas('a', ['one', 'two']);
   });
 
-  it('leaves no stale read on a primary that does not know of it', async () => {
+  it('allows no stale read on a deposed primary that still believes it leads', async () => {
     const { scene, cluster } = await startSynchronous({ failover: 'manual' });
     scene.cut('a');
     await cluster.settled(scene.node('b').promote());
@@ -144,7 +144,7 @@ describe('a failover', () => {
     expect(await cluster.failure(scene.node('a').read())).toMatchObject({ code: 'not-leader' });
   });
 
-  it('has one winner when only the link between the two is cut', async () => {
+  it('leaves exactly one primary when only the link between the two members is cut', async () => {
     const { scene, cluster } = await startSynchronous();
     cluster.isolate('a');
     await cluster.run(600);
@@ -153,7 +153,7 @@ describe('a failover', () => {
     expect(inSync).toEqual([primary]);
   });
 
-  it('happens although the answer to the claim was lost', async () => {
+  it("completes even if the store's response to the epoch claim is lost", async () => {
     const { scene, cluster } = await startSynchronous();
     await scene.write('a', 'one');
     await cluster.stop('a');
@@ -164,11 +164,11 @@ describe('a failover', () => {
     expect(scene.lines('b')).toEqual(['one']);
   });
 
-  it('brings a member that was away for long up to date by a snapshot', async () => {
+  it('sends a snapshot to a former primary that returns after the log was compacted', async () => {
     const { scene, cluster } = await startSynchronous({ snapshotEveryEntries: 5, trailingEntries: 0 });
     await cluster.stop('a');
     await scene.untilLeads('b', ['b']);
-    await cluster.run(100); // until then the log is kept for a
+    await cluster.run(100); // until then, b retains the log for a
     await scene.write('b', ...many(12));
     const { notebook } = await cluster.start('a');
     await scene.untilLeads('b', ['a', 'b']);
@@ -178,7 +178,7 @@ describe('a failover', () => {
 });
 
 describe('without the store', () => {
-  it('a primary goes on while its set answers, and reports the outage once', async () => {
+  it('a primary keeps serving while its backups respond, and reports the store outage once', async () => {
     const { scene, cluster } = await startSynchronous();
     scene.link('a').fault = 'refused';
     await cluster.run(500);
@@ -193,7 +193,7 @@ describe('without the store', () => {
     expect(scene.node('a').status().problems).toEqual([]);
   });
 
-  it('a primary whose backup dies acknowledges nothing, and goes on when the store is back', async () => {
+  it('a primary whose backup dies acknowledges nothing, and resumes when the store returns', async () => {
     const { scene, cluster } = await startSynchronous({ callTimeoutMs: 600 });
     scene.link('a').fault = 'silent';
     await cluster.stop('b');
@@ -204,7 +204,7 @@ describe('without the store', () => {
     await scene.write('a', 'two');
   });
 
-  it('a primary keeps waiting for its backup while it does not know that the set has shrunk', async () => {
+  it('a primary waits for a dead backup until it learns that the in-sync set has shrunk', async () => {
     const { scene, cluster } = await startSynchronous({ storeTimeoutMs: 100 });
     scene.link('a').fault = 'answersLost';
     await cluster.stop('b');
@@ -216,14 +216,14 @@ describe('without the store', () => {
 });
 
 describe('stop', () => {
-  it('of a backup spares the primary the wait for maxLagMs', async () => {
+  it('stopping a backup lets the primary continue without waiting for `maxLagMs`', async () => {
     const { scene, cluster } = await startSynchronous({ maxLagMs: 60_000 });
     await cluster.settled(scene.node('b').stop());
     await scene.write('a', 'one');
     expect(scene.node('a').status().inSync).toEqual(['a']);
   });
 
-  it('of the primary hands over, and spares the successor the wait for maxLagMs', async () => {
+  it('stopping the primary transfers leadership, and the successor does not wait for `maxLagMs`', async () => {
     const { scene, cluster } = await startSynchronous({ maxLagMs: 60_000, failover: 'manual' });
     const answer = scene.node('a').propose(line('one'));
     await cluster.settled(scene.node('a').stop());
@@ -232,7 +232,7 @@ describe('stop', () => {
     expect(scene.lines('b')).toEqual(['one', 'two']);
   });
 
-  it('of each member in turn, as soon as the other is ready, always leaves a primary', async () => {
+  it('a rolling restart that waits for ready() always leaves a primary', async () => {
     const { scene, cluster } = await startSynchronous();
     const order = ['b', 'a', 'b', 'a'];
     for (const id of order) {
@@ -244,7 +244,7 @@ describe('stop', () => {
     expect([scene.lines('a'), scene.lines('b')]).toEqual([order, order]);
   });
 
-  it('of the last member ends without a successor, and it leads again after its restart', async () => {
+  it('the last member stops without a successor, and leads again after a restart', async () => {
     const { scene, cluster } = await startSynchronous();
     await cluster.settled(scene.node('b').stop());
     await scene.write('a', 'one');
@@ -256,7 +256,7 @@ describe('stop', () => {
   });
 });
 
-describe('ready of a backup that returns', () => {
+describe('ready() on a restarted backup', () => {
   async function withBackupOut() {
     const { scene, cluster } = await startSynchronous();
     await cluster.settled(scene.node('b').stop());
@@ -276,7 +276,7 @@ describe('ready of a backup that returns', () => {
   it.each([
     [200, 200],
     [Infinity, 400],
-  ])('with timeoutMs %d resolves after %d ms if the set cannot change', async (timeoutMs, ms) => {
+  ])('resolves with timeoutMs %d after %d ms if the in-sync set cannot change', async (timeoutMs, ms) => {
     const { scene, cluster } = await withBackupOut();
     scene.link('a').fault = 'refused';
     const { node } = await cluster.start('b');
@@ -299,7 +299,7 @@ describe('transferLeadership', () => {
     expect(await cluster.settled(scene.node('a').transferLeadership('b'))).toBe('b');
   });
 
-  it('says that a backup which answers is not in sync', async () => {
+  it('fails with `no-successor` if the target responds but is not in sync', async () => {
     const { scene, cluster } = await startSynchronous();
     await cluster.stop('b');
     await scene.write('a', 'one');
@@ -327,7 +327,7 @@ describe('changeMembers', () => {
     expect(error).toMatchObject(errorLike('no-live-majority', 'fewer than 2 voters.*add a member first'));
   });
 
-  it('has an unknown outcome while the store cannot take a new voter into the set', async () => {
+  it('has an unknown outcome if a store outage keeps the new voter out of the in-sync set', async () => {
     const { scene, cluster } = await startSynchronous({ ids: ['a'], callTimeoutMs: 300 });
     await scene.startBlank('b');
     scene.link('a').fault = 'refused';
@@ -339,7 +339,7 @@ describe('changeMembers', () => {
 });
 
 describe('promote', () => {
-  it('with manual failover, a backup waits, says whom to promote, and takes over when it is told to', async () => {
+  it('with manual failover, a backup suggests promote() and takes over only when it is called', async () => {
     const { scene, cluster } = await startSynchronous({ failover: 'manual' });
     await scene.write('a', 'one');
     const { term } = scene.node('a').status();
@@ -355,7 +355,7 @@ describe('promote', () => {
     expect(scene.lines('b')).toEqual(['one', 'two']);
   });
 
-  it('has an unknown outcome when the store does not answer, and works when it does', async () => {
+  it('has an unknown outcome when the store times out, and succeeds on a retry', async () => {
     const { scene, cluster } = await startSynchronous({ failover: 'manual' });
     await cluster.stop('a');
     scene.link('b').fault = 'answersLost';
@@ -369,7 +369,7 @@ describe('promote', () => {
     await scene.write('b', 'one');
   });
 
-  it('is refused on a member that is not in sync; the one that it names takes over', async () => {
+  it('is refused on an out-of-sync member, and names the member to start instead', async () => {
     const { scene, cluster } = await onlyStaleLeft();
     expect(scene.node('b').status().problems[0]).toMatchObject({
       reason: 'no-leader',
@@ -383,7 +383,7 @@ describe('promote', () => {
     await scene.untilHas('b', ['one', 'two']);
   });
 
-  it('with force makes a stale member the primary, without what it lacks', async () => {
+  it('makes a stale member the primary when forced, losing the writes that it lacks', async () => {
     const { scene, cluster } = await onlyStaleLeft();
     await cluster.settled(scene.node('b').promote({ force: true }));
     await scene.write('b', 'three');
@@ -392,14 +392,14 @@ describe('promote', () => {
   });
 });
 
-it('a primary says that it has fewer copies than minInSync after a forced promotion', async () => {
+it('a primary reports that it has fewer copies than minInSync after a forced promotion', async () => {
   const { scene, cluster } = await startSynchronous({ minInSync: 2 });
   await cluster.stop('a');
   await cluster.settled(scene.node('b').promote({ force: true }));
   expect(scene.node('b').status().problems).toContainEqual(expect.objectContaining({ remedy: 'start or add backups' }));
 });
 
-it('a handover to a named backup is refused while only another one is in sync', async () => {
+it('a leadership transfer to an out-of-sync backup is refused even if another backup is in sync', async () => {
   const { scene, cluster } = await startSynchronous({ ids: THREE, stalledWriteMs: 10_000 });
   const disk = deferred();
   cluster.get('c').journal.beforeAppend = () => disk.promise;

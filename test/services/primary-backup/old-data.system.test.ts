@@ -16,21 +16,24 @@ describe('a primary on an old copy of its journal', () => {
     return cluster;
   }
 
-  it.each([{}, AUTOMATIC, { acks: 0 }])('never overrules a backup with a committed entry: %o', (options) => {
-    const cluster = restartedOnOldCopy(options);
-    cluster.withoutStore.add('b');
-    cluster.pass(10 * TIMEOUT);
-    expect([cluster.promote('a'), cluster.record.epoch]).toEqual(['behind', 2]);
-  });
+  it.each([{}, AUTOMATIC, { acks: 0 }])(
+    'is not promoted while a backup has a committed entry that it lacks: %o',
+    (options) => {
+      const cluster = restartedOnOldCopy(options);
+      cluster.withoutStore.add('b');
+      cluster.pass(10 * TIMEOUT);
+      expect([cluster.promote('a'), cluster.record.epoch]).toEqual(['behind', 2]);
+    },
+  );
 
-  it('needs force also after that backup has stopped', () => {
+  it('still needs `force` after the backup with the newer log has stopped', () => {
     const cluster = restartedOnOldCopy();
     cluster.pass(3 * TIMEOUT);
     cluster.stop('b');
     expect([cluster.promote('a'), cluster.promote('a', true)]).toEqual(['behind', 'promoted']);
   });
 
-  it('does not lead if the answer of the backup comes during its claim', () => {
+  it("does not lead if the backup's poll reply arrives during the epoch claim", () => {
     const cluster = restartedOnOldCopy();
     cluster.lose = ({ message }) => message.type === 'pollReply';
     cluster.intercept = ({ type }) => (type === 'writeRecord' ? null : undefined);
@@ -55,7 +58,7 @@ describe('a primary on an old copy of its journal', () => {
   });
 });
 
-describe('a record that went back', () => {
+describe('a rolled-back epoch record', () => {
   it('promotes no backup that saw the newer record, until all members have compared their logs', () => {
     const cluster = Cluster.led('abc', AUTOMATIC);
     const old = cluster.record;
@@ -85,7 +88,7 @@ describe('a record that went back', () => {
     expect(cluster.promote('b')).toBe('promoted');
   });
 
-  it('is noticed after a restart, by a commit of a later epoch', async () => {
+  it('is detected after a restart, because the journal has a commit from a later epoch', async () => {
     const { scene, cluster } = await startSynchronous();
     const old = await scene.store.get(KEY);
     await cluster.settled(scene.node('a').transferLeadership('b'));
@@ -98,26 +101,29 @@ describe('a record that went back', () => {
     );
   });
 
-  it.each([0, 1])('stops a former primary that committed alone, %i epochs later', async (restarts) => {
-    const { scene, cluster } = await startSynchronous();
-    const old = await scene.store.get(KEY);
-    await cluster.stop('b');
-    if (restarts > 0) await cluster.stop('a').then(() => cluster.start('a'));
-    await scene.untilLeads('a', ['a']);
-    await scene.write('a', 'one', 'two', 'three');
-    const { lastIndex } = scene.node('a').status();
-    await cluster.stop('a');
-    await scene.store.put(KEY, old!.text);
-    await cluster.start('b');
-    await scene.untilLeads('b', ['b']);
-    await scene.write('b', 'four', 'five', 'six', 'seven');
-    await cluster.start('a');
-    await cluster.run(300);
-    expect([scene.errors, scene.node('a').status().lastIndex]).toMatchObject([
-      [{ code: 'journal-diverged' }],
-      lastIndex,
-    ]);
-  });
+  it.each([0, 1])(
+    'fails a former primary that committed alone with `journal-diverged`, %i epochs later',
+    async (restarts) => {
+      const { scene, cluster } = await startSynchronous();
+      const old = await scene.store.get(KEY);
+      await cluster.stop('b');
+      if (restarts > 0) await cluster.stop('a').then(() => cluster.start('a'));
+      await scene.untilLeads('a', ['a']);
+      await scene.write('a', 'one', 'two', 'three');
+      const { lastIndex } = scene.node('a').status();
+      await cluster.stop('a');
+      await scene.store.put(KEY, old!.text);
+      await cluster.start('b');
+      await scene.untilLeads('b', ['b']);
+      await scene.write('b', 'four', 'five', 'six', 'seven');
+      await cluster.start('a');
+      await cluster.run(300);
+      expect([scene.errors, scene.node('a').status().lastIndex]).toMatchObject([
+        [{ code: 'journal-diverged' }],
+        lastIndex,
+      ]);
+    },
+  );
 });
 
 it('a backup does not mix the entries of two primaries that got the same epoch', async () => {
@@ -136,8 +142,8 @@ it('a backup does not mix the entries of two primaries that got the same epoch',
   expect([scene.errors, scene.lines('a')]).toMatchObject([[{ code: 'journal-diverged' }], []]);
 });
 
-describe('after force, a restarted member', () => {
-  it('drops the commits that were given up, though the store answers later than the primary', async () => {
+describe('a member restarted after a forced promotion', () => {
+  it('drops the abandoned commits even if the store responds later than the primary', async () => {
     const { scene, cluster } = await onlyStaleLeft();
     await cluster.settled(scene.node('b').promote({ force: true }));
     await scene.write('b', 'three');
@@ -149,7 +155,7 @@ describe('after force, a restarted member', () => {
     await scene.untilHas('a', ['one', 'three']);
   });
 
-  it('drops them also if it had read the record before', async () => {
+  it('drops the abandoned commits even if it read the record before the promotion', async () => {
     const { scene, cluster } = await onlyStaleLeft();
     await cluster.start('a');
     await cluster.settled(scene.node('b').promote({ force: true }));
@@ -157,7 +163,7 @@ describe('after force, a restarted member', () => {
     await scene.untilHas('a', ['one', 'three']);
   });
 
-  it('keeps them if it cannot read the record', async () => {
+  it('keeps the abandoned commits and fails if it cannot read the record', async () => {
     const { scene, cluster } = await onlyStaleLeft();
     await cluster.settled(scene.node('b').promote({ force: true }));
     scene.link('a').fault = 'silent';
@@ -189,11 +195,14 @@ it.each([
   ['proposed', '-10', undefined, undefined],
   ['proposed, and in the record', '-10', '00000000000a', '00000000000a'],
   ['missing, as in an old backup', '0', '00000000000a', undefined],
-])('a claim names the cluster only by an id that cannot change: the id is %s', (_, note, before, after) => {
-  const cluster = Cluster.led('ab');
-  cluster.stop('a');
-  cluster.register.put({ ...cluster.record, cluster: before });
-  cluster.state('b').acquaintances[CLUSTER_NOTE] = note;
-  cluster.promote('b');
-  expect(cluster.writes[0]!.record.cluster).toBe(after);
-});
+])(
+  'an epoch claim includes the cluster id only if the id can no longer change (id is %s)',
+  (_, note, before, after) => {
+    const cluster = Cluster.led('ab');
+    cluster.stop('a');
+    cluster.register.put({ ...cluster.record, cluster: before });
+    cluster.state('b').acquaintances[CLUSTER_NOTE] = note;
+    cluster.promote('b');
+    expect(cluster.writes[0]!.record.cluster).toBe(after);
+  },
+);

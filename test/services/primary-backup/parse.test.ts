@@ -29,7 +29,7 @@ const TEXT =
 const endsOf = (length: number): EpochRecord['ends'] => Array.from({ length }, (_, i) => ({ term: i, index: i }));
 
 describe('parseMessage', () => {
-  it.each(MESSAGES)('takes a $type, and nothing that comes with it', (message) => {
+  it.each(MESSAGES)('accepts a $type message and strips unknown fields', (message) => {
     expect(parseMessage({ ...message, more: 1 })).toStrictEqual(message);
   });
 
@@ -39,26 +39,26 @@ describe('parseMessage', () => {
         expect(parseMessage({ ...message, [field]: value }), field).toBeUndefined();
   });
 
-  it('takes the messages of the log, and not those of an election', () => {
+  it('accepts log replication messages, but not Raft vote requests', () => {
     expect(parseMessage({ type: 'timeoutNow', term: 2 })).toEqual({ type: 'timeoutNow', term: 2 });
     const vote = { type: 'requestVote', term: 2, lastLogTerm: 1, lastLogIndex: 1, transfer: false };
     for (const value of [vote, { type: 'constructor' }, null, 'poll', []]) expect(parseMessage(value)).toBeUndefined();
   });
 });
 
-describe('the record', () => {
-  it('has a text that stays as it is', () => {
+describe('the epoch record', () => {
+  it('has a stable serialized form', () => {
     expect([formatRecord(RECORD), parseRecord(TEXT)]).toEqual([TEXT, RECORD]);
   });
 
-  it('keeps each optional field in its text, and differs from a record without it', () => {
+  it('round-trips its optional fields, and includes them in comparisons', () => {
     const full: Required<EpochRecord> = { ...RECORD, changes: 5, forced: 2, cluster: 'c'.repeat(32) };
     expect(parseRecord(formatRecord(full))).toEqual(full);
     for (const field of ['changes', 'forced', 'cluster'])
       expect(isSame(full, { ...full, [field]: undefined }), field).toBe(false);
   });
 
-  it('is ordered by epoch and then by changes, after it was stored', () => {
+  it('is ordered by `epoch` and then by `changes` after a round trip', () => {
     const records = [{ epoch: 2, changes: 7 }, {}, { changes: 1 }, { changes: 2 }, { epoch: 4 }].map((fields) =>
       parseRecord(formatRecord({ ...RECORD, ...fields }))!,
     );
@@ -66,12 +66,12 @@ describe('the record', () => {
       expect(records.filter((other) => isOlder(other, record))).toEqual(records.slice(0, i));
   });
 
-  it('equals another by what it says, in whatever order', () => {
+  it('is compared by value, regardless of key order', () => {
     expect(isSame(RECORD, { ...RECORD, start: { index: 9, term: 3 } })).toBe(true);
     expect([isSame(RECORD, { ...RECORD, copies: 1 }), isSame(RECORD, null)]).toEqual([false, false]);
   });
 
-  it('has room for so many ends, and no more', () => {
+  it('holds at most MAX_ENDS epoch ends', () => {
     expect(parseRecord(formatRecord({ ...RECORD, ends: endsOf(MAX_ENDS) }))?.ends).toHaveLength(MAX_ENDS);
     expect(parseRecord(formatRecord({ ...RECORD, ends: endsOf(MAX_ENDS + 1) }))).toBeUndefined();
   });
@@ -90,12 +90,12 @@ describe('the record', () => {
     expect(parseRecord(JSON.stringify({ format: 1, ...RECORD, ...wrong }))).toBeUndefined();
   });
 
-  it.each(['', '{', 'null', '7', '[]'])('is not found in the text %j', (text) => {
+  it.each(['', '{', 'null', '7', '[]'])('cannot be parsed from %j', (text) => {
     expect(parseRecord(text)).toBeUndefined();
   });
 });
 
-describe('the options of the machine', () => {
+describe('initialState', () => {
   it.each([
     ['acks', { acks: -1 }],
     ['acks', { acks: 1.5 }],
@@ -104,7 +104,7 @@ describe('the options of the machine', () => {
     ['minInSync', { acks: 1, minInSync: 2 }],
     ['maxLagMs', { heartbeatIntervalMs: 10, maxLagMs: 39 }],
     ['failover', { failover: 'never' }],
-  ])('refuse %s in %j', (name, options) => {
+  ])('rejects an invalid %s in %j', (name, options) => {
     expect(() => initialState({ id: 'a', ...(options as object) })).toThrow(name);
   });
 });

@@ -5,7 +5,7 @@ import type { StoreRequest } from './simulated-store.js';
 
 const AUTOMATIC = { failover: 'automatic' } as const;
 
-/** Calls `promote`, and returns the claim, which has not reached the store. */
+/** Calls `promote`, holds the epoch claim back from the store, and returns it. */
 function holdClaim(cluster: Cluster, id: string): StoreRequest {
   const claims: StoreRequest[] = [];
   cluster.intercept = (request, from) => {
@@ -19,7 +19,7 @@ function holdClaim(cluster: Cluster, id: string): StoreRequest {
   return claims[0]!;
 }
 
-/** `a` has committed an entry that `b` lacks, and is down. */
+/** Returns a cluster in which `a` committed an entry that `b` lacks, and then stopped. */
 function withStaleBackup(options = {}): Cluster {
   const cluster = Cluster.led('ab', options);
   cluster.stop('b');
@@ -30,13 +30,13 @@ function withStaleBackup(options = {}): Cluster {
 }
 
 describe('a new cluster', () => {
-  it('gets one primary by itself, with all founders in sync, also with manual failover', () => {
+  it('elects a primary with all initial members in sync, even with manual failover', () => {
     const cluster = new Cluster('abc');
     cluster.pass(5 * TIMEOUT);
     expect(cluster.record).toMatchObject({ epoch: 2, primary: cluster.primaries, inSync: ['a', 'b', 'c'], copies: 3 });
   });
 
-  it('is not founded again by a member that has missed all, when the store has lost the record', () => {
+  it('is not bootstrapped again by a member that missed everything, if the record is lost', () => {
     const cluster = new Cluster('abc');
     cluster.isolate('c');
     cluster.promote('a');
@@ -48,16 +48,16 @@ describe('a new cluster', () => {
 });
 
 describe('automatic failover', () => {
-  it('lets the last of two take over, with all that was committed', () => {
+  it('promotes the survivor of two members, with every committed entry', () => {
     const cluster = Cluster.led('ab', AUTOMATIC);
     cluster.propose('a');
     cluster.stop('a');
     cluster.until(() => cluster.primaries === 'b');
-    cluster.pass(HEARTBEAT); // and not maxLagMs, for a primary that is known to be silent
+    cluster.pass(HEARTBEAT); // no wait for maxLagMs: the old primary is already known to be silent
     expect([cluster.propose('b')(), cluster.epochs('b')]).toEqual([true, [1, 2, 2, 3, 3]]);
   });
 
-  it('does not begin while another backup hears the primary', () => {
+  it("does not start while another backup still receives the primary's heartbeats", () => {
     const cluster = Cluster.led('abc', AUTOMATIC);
     cluster.withoutStore.add('a');
     cluster.lose = ({ from, to }) => from === 'a' && to === 'b';
@@ -66,7 +66,7 @@ describe('automatic failover', () => {
     expect(cluster.record.epoch).toBe(2);
   });
 
-  it('ends when the primary speaks again', () => {
+  it('is cancelled when a heartbeat from the primary arrives', () => {
     const cluster = Cluster.led('ab', AUTOMATIC);
     cluster.isolate('a');
     cluster.until(() => cluster.state('b').promotion?.step === 'poll');
@@ -75,7 +75,7 @@ describe('automatic failover', () => {
     expect(cluster.record.epoch).toBe(2);
   });
 
-  it('does not wait for ever for a member with more that cannot reach the store', () => {
+  it('does not wait forever for a member that has a longer log but cannot reach the store', () => {
     const cluster = Cluster.led('ab', AUTOMATIC);
     cluster.isolate('a');
     cluster.propose('a');
@@ -85,7 +85,7 @@ describe('automatic failover', () => {
     expect(cluster.primaries).toBe('b');
   });
 
-  it('needs the store', () => {
+  it('does not happen while the store is unreachable', () => {
     const cluster = Cluster.led('ab', AUTOMATIC);
     cluster.stop('a');
     cluster.withoutStore.add('b');
@@ -102,7 +102,7 @@ describe('automatic failover', () => {
     expect([cluster.primaries, cluster.inSync, cluster.epochs('b')]).toEqual(['a', 'ab', [1, 2, 2, 3]]);
   });
 
-  it('has a former primary cut what nobody acknowledged, and return as a backup', () => {
+  it('makes a former primary truncate unacknowledged entries and rejoin as a backup', () => {
     const cluster = Cluster.led('ab', AUTOMATIC);
     cluster.isolate('a');
     cluster.propose('a', 3);
@@ -115,8 +115,10 @@ describe('automatic failover', () => {
   });
 });
 
-describe('a member on an old copy of its disk from the present epoch', () => {
-  /** Both have committed an entry, and are down. `b` comes back without it. */
+describe('a member on an old copy of its disk from the current epoch', () => {
+  /**
+   * Returns a cluster in which both members committed an entry. `a` is down, and `b` has restarted without the entry.
+   */
   function withOldCopy(options = {}): Cluster {
     const cluster = Cluster.led('ab', options);
     const old = cluster.disk('b');
@@ -126,7 +128,7 @@ describe('a member on an old copy of its disk from the present epoch', () => {
     return cluster;
   }
 
-  it('lets the member with more take over, though that has only just started', () => {
+  it('defers to the member with the longer log, even if that member has only just started', () => {
     const cluster = withOldCopy(AUTOMATIC);
     cluster.pass(cluster.state('b').timers.election - cluster.now - 1);
     cluster.start('a');
@@ -134,7 +136,7 @@ describe('a member on an old copy of its disk from the present epoch', () => {
     expect([cluster.primaries, cluster.epochs('a')]).toEqual(['a', [1, 2, 2, 3]]);
   });
 
-  it('is refused by promote while the member with more answers', () => {
+  it('cannot be promoted while the member with the longer log responds', () => {
     const cluster = withOldCopy();
     cluster.start('a');
     cluster.withoutStore.add('a');
@@ -143,14 +145,14 @@ describe('a member on an old copy of its disk from the present epoch', () => {
 });
 
 describe('manual failover', () => {
-  it('waits for promote', () => {
+  it('elects no primary until promote is called', () => {
     const cluster = Cluster.led('ab');
     cluster.stop('a');
     cluster.pass(10 * TIMEOUT);
     expect([cluster.primaries, cluster.promote('b'), cluster.primaries]).toEqual(['', 'promoted', 'b']);
   });
 
-  it('lets a primary that was restarted go on, in a new epoch', () => {
+  it('lets a restarted primary resume in a new epoch', () => {
     const cluster = Cluster.led('ab');
     cluster.start('a');
     cluster.pass(5 * TIMEOUT);
@@ -159,12 +161,12 @@ describe('manual failover', () => {
 });
 
 describe('promote', () => {
-  it('changes nothing on the primary, or while that answers', () => {
+  it('changes nothing when called on the primary, or while the primary is alive', () => {
     const cluster = Cluster.led('ab');
     expect([cluster.promote('a'), cluster.promote('b'), cluster.writes]).toEqual(['promoted', 'primaryAlive', []]);
   });
 
-  it('refuses a server that is no voter, also with force', () => {
+  it('refuses a non-voter, even with force', () => {
     const cluster = Cluster.led('ab');
     cluster.start('x');
     expect(cluster.promote('x', true)).toBe('notVoter');
@@ -189,20 +191,20 @@ describe('promote', () => {
     expect([cluster.promote('b'), cluster.record.epoch]).toEqual(['busy', 2]);
   });
 
-  it('refuses a second call while the first is under way', () => {
+  it('refuses a second call while the first is in progress', () => {
     const cluster = Cluster.led('ab');
     cluster.stop('a');
     holdClaim(cluster, 'b');
     expect(cluster.promote('b')).toBe('busy');
   });
 
-  it('refuses when too few are there for minInSync', () => {
+  it('refuses when fewer than `minInSync` members are running', () => {
     const cluster = Cluster.led('ab', { minInSync: 2 });
     cluster.stop('a');
     expect([cluster.promote('b'), cluster.record.epoch]).toEqual(['tooFew', 2]);
   });
 
-  it('fails when the primary has taken the member out of the set meanwhile', () => {
+  it('fails if the primary drops the member from the in-sync set during the claim', () => {
     const cluster = Cluster.led('ab');
     cluster.cut.add('b');
     const claim = holdClaim(cluster, 'b');
@@ -211,7 +213,7 @@ describe('promote', () => {
     expect([cluster.primaries, cluster.said('b', 'notPromoted')[0]?.obstacle]).toEqual(['a', 'notInSync']);
   });
 
-  it('gives an epoch to one of two that claim it', () => {
+  it('grants an epoch to only one of two concurrent claimants', () => {
     const cluster = Cluster.led('abc');
     cluster.stop('a');
     const claims = [holdClaim(cluster, 'b'), holdClaim(cluster, 'c')];
@@ -220,7 +222,7 @@ describe('promote', () => {
     expect([cluster.primaries, cluster.record.epoch]).toEqual(['b', 3]);
   });
 
-  it('does not lead in an epoch that is over when the store answers', () => {
+  it('fails if a later epoch begins before the store confirms the claim', () => {
     const cluster = Cluster.led('abc');
     cluster.stop('a');
     const answer = cluster.register.run(holdClaim(cluster, 'b'));
@@ -229,7 +231,7 @@ describe('promote', () => {
     expect([cluster.primaries, cluster.said('b', 'notPromoted')[0]?.obstacle]).toEqual(['c', 'overtaken']);
   });
 
-  it('does not lead by a claim that timed out, and claims the next epoch then', () => {
+  it('does not act on a timed-out claim, and claims the next epoch on a retry', () => {
     const cluster = Cluster.led('ab');
     cluster.stop('a');
     const claim = holdClaim(cluster, 'b');
@@ -251,7 +253,7 @@ describe('promote', () => {
 });
 
 describe('promote with force', () => {
-  it('makes a stale member the primary, whose history then counts', () => {
+  it("makes a stale member the primary, and its log replaces the former primary's", () => {
     const cluster = withStaleBackup();
     expect(cluster.promote('b', true)).toBe('promoted');
     expect(cluster.record).toMatchObject({ epoch: 3, inSync: ['b'], copies: 1, ends: [{ index: 1 }, { index: 2 }] });
@@ -260,7 +262,7 @@ describe('promote with force', () => {
     expect([cluster.inSync, cluster.epochs('a')]).toEqual(['ab', [1, 2, 3]]);
   });
 
-  it('forgets the ends of epochs that the member has missed', () => {
+  it("removes the epochs that the member missed from the record's `ends`", () => {
     const cluster = withStaleBackup();
     cluster.stop('b');
     for (let restart = 0; restart < 2; restart++) {
@@ -276,7 +278,7 @@ describe('promote with force', () => {
     ]);
   });
 
-  it('makes a record where the store has lost it', () => {
+  it('recreates a record that the store has lost', () => {
     const cluster = Cluster.led('ab');
     cluster.stop('a');
     cluster.register.put(null);
@@ -285,7 +287,7 @@ describe('promote with force', () => {
 });
 
 describe('a handover', () => {
-  it('makes a backup the primary at once, and keeps all in sync', () => {
+  it('promotes a backup immediately, and keeps all members in sync', () => {
     const cluster = Cluster.led('abc');
     cluster.command('a', { type: 'transfer', id: 1, to: 'c' });
     expect(cluster.said('a', 'transferred')).toMatchObject([{ leader: 'c' }]);
@@ -293,7 +295,7 @@ describe('a handover', () => {
     expect(cluster.writes.map(({ record }) => record.inSync.join(''))).toEqual(['abc', 'abc']);
   });
 
-  it('does not promote a backup that has left the set since', () => {
+  it('does not promote a backup that has since left the in-sync set', () => {
     const cluster = withStaleBackup();
     cluster.receive('b', 'a', { type: 'timeoutNow', term: 2 });
     expect([cluster.primaries, cluster.record.epoch]).toEqual(['', 2]);
@@ -301,7 +303,7 @@ describe('a handover', () => {
 });
 
 describe('failover with k of n', () => {
-  /** `a` and `b` have committed an entry that `c` lacks, and `a` is down. */
+  /** Returns a cluster in which `a` and `b` committed an entry that `c` lacks. `a` is down. */
   function afterCommit(): Cluster {
     const cluster = Cluster.led('abc', { acks: 1 });
     cluster.cut.add('c');
@@ -319,7 +321,7 @@ describe('failover with k of n', () => {
     expect(cluster.promote('c')).toBe('promoted');
   });
 
-  it('promotes the one with the most', () => {
+  it('promotes only a member with the most recent log', () => {
     const cluster = afterCommit();
     cluster.start('a');
     expect([cluster.promote('c'), cluster.record.epoch, cluster.promote('b')]).toEqual(['behind', 2, 'promoted']);
@@ -335,7 +337,7 @@ describe('failover with k of n', () => {
     expect([cluster.primaries, cluster.said('c', 'promoted')]).toEqual(['', []]);
   });
 
-  it('leads only when enough are fenced on their disks', () => {
+  it('completes only once enough members have persisted the fence', () => {
     const cluster = afterCommit();
     cluster.stalled.add('c');
     cluster.command('b', { type: 'promote', id: 9, force: false });
@@ -345,7 +347,7 @@ describe('failover with k of n', () => {
     expect(cluster.primaries).toBe('b');
   });
 
-  it('counts no answer to the fence of an earlier epoch', () => {
+  it('ignores a fence reply from an earlier epoch', () => {
     const cluster = afterCommit();
     cluster.lose = ({ message }) => message.type === 'fence';
     cluster.command('b', { type: 'promote', id: 9, force: false });
@@ -354,7 +356,7 @@ describe('failover with k of n', () => {
     expect(cluster.primaries).toBe('');
   });
 
-  it('ends when a later epoch begins', () => {
+  it('is abandoned when a later epoch begins', () => {
     const cluster = afterCommit();
     cluster.lose = ({ message }) => message.type === 'fence';
     cluster.command('b', { type: 'promote', id: 9, force: false });
@@ -363,13 +365,13 @@ describe('failover with k of n', () => {
     expect(cluster.said('b', 'notPromoted')).toMatchObject([{ id: 9, obstacle: 'overtaken' }]);
   });
 
-  it('gets no yes to a fence from a member that is in a later epoch', () => {
+  it('a member in a later epoch rejects the fence request', () => {
     const cluster = afterCommit();
     for (const term of [5, 4]) cluster.receive('c', 'a', { type: 'fence', term, lastLogTerm: 2, lastLogIndex: 9 });
     expect(cluster.sent('c', 'fenceReply').slice(-2)).toMatchObject([{ granted: true }, { term: 5, granted: false }]);
   });
 
-  it('gets no help from a member that has lost its disk', () => {
+  it('does not count a member that has lost its disk', () => {
     const cluster = afterCommit();
     cluster.start('b', []);
     expect([cluster.promote('c'), cluster.record.epoch]).toEqual(['tooFew', 2]);
@@ -378,8 +380,8 @@ describe('failover with k of n', () => {
   });
 });
 
-describe('an attempt under way', () => {
-  /** `b` waits at this step for an answer of `c`. */
+describe('a promotion in progress', () => {
+  /** Returns a cluster in which `b` is waiting for a reply from `c` at this step of its promotion. */
   function waitingAt(step: 'poll' | 'fence'): Cluster {
     const cluster = Cluster.led('abc', { acks: 1, ...AUTOMATIC });
     cluster.stop('a');
@@ -389,32 +391,35 @@ describe('an attempt under way', () => {
     return cluster;
   }
 
-  it.each(['poll', 'fence'] as const)('answers a call that comes during its %s, and claims one epoch', (step) => {
-    const cluster = waitingAt(step);
-    cluster.lose = () => false;
-    expect([cluster.promote('b'), cluster.record.epoch]).toEqual(['promoted', 3]);
-  });
+  it.each(['poll', 'fence'] as const)(
+    'completes a promote call made during the %s step, and claims only one epoch',
+    (step) => {
+      const cluster = waitingAt(step);
+      cluster.lose = () => false;
+      expect([cluster.promote('b'), cluster.record.epoch]).toEqual(['promoted', 3]);
+    },
+  );
 
-  it('ends at once when too many refuse its fence', () => {
+  it('is abandoned as soon as too many members reject the fence', () => {
     const cluster = waitingAt('fence');
     for (const from of 'ac') cluster.receive('b', from, { type: 'fenceReply', term: 3, granted: false });
     expect(cluster.state('b')).toMatchObject({ role: 'follower', promotion: null });
   });
 
-  it('ignores the answer of a stranger to its fence', () => {
+  it('ignores a fence reply from an unknown peer', () => {
     const cluster = waitingAt('fence');
     cluster.receive('b', 'x', { type: 'fenceReply', term: 9, granted: false });
     expect(cluster.state('b')).toMatchObject({ role: 'candidate', currentTerm: 3 });
   });
 
-  it('ignores the answer of a stranger to its poll', () => {
+  it('ignores a poll reply from an unknown peer', () => {
     const cluster = waitingAt('poll');
     const id = cluster.state('b').store.requests;
     cluster.receive('b', 'x', { type: 'pollReply', id, granted: false, hearsPrimary: true, isPrimary: true });
     expect(cluster.state('b').promotion?.answers).toEqual({});
   });
 
-  it('does not lead if its disk has begun to hang during the claim', () => {
+  it("fails if the member's disk stalls during the claim", () => {
     const cluster = Cluster.led('ab', { stalledWriteMs: TIMEOUT });
     cluster.stalled.add('b');
     cluster.propose('a');
@@ -427,7 +432,7 @@ describe('an attempt under way', () => {
   });
 });
 
-it('founders that are fewer than acks asks for commit with all that they are', () => {
+it('a new cluster with fewer members than `acks` requires commits once all members have an entry', () => {
   const cluster = Cluster.led('ab', { acks: 3 });
   expect([cluster.record.copies, cluster.propose('a')()]).toEqual([2, true]);
 });

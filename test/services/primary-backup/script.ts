@@ -17,44 +17,50 @@ import type { RaftRecord } from '../../../src/entries/raft.js';
 import { configurationEntry, configurationOf } from '../../replication/raft/script.js';
 import { Register, type StoreRequest } from './simulated-store.js';
 
-/** An output of one type. */
+/** The machine output with the given `type`. */
 type Output<T> = PrimaryBackupOutput & { readonly type: T };
 
-/** A message on its way. */
+/** A message with its sender and recipient. */
 export interface Letter {
   readonly from: NodeId;
   readonly to: NodeId;
   readonly message: PrimaryBackupMessage;
 }
 
-/** One incarnation of a server. */
+/** One run of a server, from start to stop. */
 interface Running {
   readonly machine: PrimaryBackupMachine;
   readonly outputs: PrimaryBackupOutput[];
-  /** Its writes, of which so many are durable. */
+  /** The records written so far. The first `stored` are durable. */
   readonly writes: RaftRecord[];
   stored: number;
-  /** What waits for a write. */
+  /** Messages and outputs that wait for a write to become durable. */
   held: { readonly after: number; readonly happen: () => void }[];
 }
 
-/** The election timeout of a {@link Cluster}, which is also its `maxLagMs`; and its heartbeat interval. */
+/** The election timeout of a {@link Cluster}, which is also its `maxLagMs`. */
 export const TIMEOUT = 100;
 export const HEARTBEAT = 10;
 
-/** Members and a store that answer at once, unless a test is in the way. Time passes only when it is told to. */
+/** Members and a store that respond instantly, unless a test injects a fault. Time advances only on request. */
 export class Cluster {
   readonly register = new Register();
-  /** Members that reach no other member, that do not reach the store, and whose disks do nothing. */
+  /**
+   * Injected faults: `cut` members reach no peer, `withoutStore` members cannot reach the store, and `stalled` members'
+   * disks complete no writes.
+   */
   readonly cut = new Set<NodeId>();
   readonly withoutStore = new Set<NodeId>();
   readonly stalled = new Set<NodeId>();
-  /** Every message that was sent, and each write that the store was asked for. */
+  /** Every message sent. `writes` likewise lists every write request to the store. */
   readonly letters: Letter[] = [];
   readonly writes: (StoreRequest & { readonly type: 'writeRecord' })[] = [];
-  /** Which other messages are lost. */
+  /** Selects additional messages to drop. */
   lose: (letter: Letter) => boolean = () => false;
-  /** Answers in the place of the store, or returns `null` to leave the answer to the test. */
+  /**
+   * Intercepts store requests. Returns a response, `null` if the test will respond later, or `undefined` to use the
+   * store.
+   */
   intercept: (request: StoreRequest, id: NodeId) => FailoverCommand | null | undefined = () => undefined;
   now = 0;
   readonly #options: Omit<PrimaryBackupOptions, 'id'>;
@@ -63,13 +69,15 @@ export class Cluster {
   readonly #queue: (() => void)[] = [];
   #calls = 0;
 
-  /** Founding members, one letter each. Failover is manual unless the options say otherwise. */
+  /** Each character of `ids` is the id of an initial member. Failover is manual by default. */
   constructor(ids: string, options: Omit<PrimaryBackupOptions, 'id'> = {}) {
     this.#options = { electionTimeoutMs: TIMEOUT, heartbeatIntervalMs: HEARTBEAT, failover: 'manual', ...options };
     for (const id of ids) this.start(id, [configurationEntry(1, 1, configurationOf(Array.from(ids)))]);
   }
 
-  /** One whose first member is the primary of epoch 2, with all in sync and the record complete. */
+  /**
+   * Creates a cluster whose first member is the primary of epoch 2, with all members in sync and the record up to date.
+   */
   static led(ids: string, options?: Omit<PrimaryBackupOptions, 'id'>): Cluster {
     const cluster = new Cluster(ids, options);
     cluster.promote(ids[0]!);
@@ -81,12 +89,12 @@ export class Cluster {
     return this.register.record!;
   }
 
-  /** The in-sync set in the store, as one word. */
+  /** The concatenated ids of the in-sync set in the store. */
   get inSync(): string {
     return this.record.inSync.join('');
   }
 
-  /** Those who hold themselves for the primary, as one word. */
+  /** The concatenated ids of the members that believe they are the primary. */
   get primaries(): string {
     return [...this.#running.keys()].filter((id) => this.state(id).role === 'leader').join('');
   }
@@ -112,12 +120,12 @@ export class Cluster {
       .map(({ message }) => message);
   }
 
-  /** A copy of what is durable at a member. */
+  /** Copies a member's durable records. */
   disk(id: NodeId): RaftRecord[] {
     return [...(this.#disks.get(id) ?? [])];
   }
 
-  /** Starts a member, anew if it runs; on its disk or on another one. */
+  /** Starts or restarts a member, by default on its own disk. */
   start(id: NodeId, disk = this.disk(id)): void {
     const options = { ...this.#options, id };
     const state = initialState(options);
@@ -131,12 +139,12 @@ export class Cluster {
     for (const id of ids) this.#running.delete(id);
   }
 
-  /** Takes members off the network, from the store too. */
+  /** Disconnects members from their peers and from the store. */
   isolate(...ids: readonly NodeId[]): void {
     for (const id of ids) for (const set of [this.cut, this.withoutStore]) set.add(id);
   }
 
-  /** Nothing is in the way any more. */
+  /** Removes all injected faults. */
   heal(): void {
     for (const set of [this.cut, this.withoutStore, this.stalled]) set.clear();
     this.lose = () => false;
@@ -144,7 +152,7 @@ export class Cluster {
     for (const id of this.#running.keys()) this.step(id, { type: 'wake' });
   }
 
-  /** Lets time pass, from one deadline to the next. */
+  /** Advances time, waking each machine at its deadlines. */
   pass(ms: number): void {
     const end = this.now + ms;
     for (;;) {
@@ -156,7 +164,10 @@ export class Cluster {
     this.now = end;
   }
 
-  /** Lets time pass until something holds. @throws Error when it does not come to */
+  /**
+   * Advances time until the condition holds.
+   * @throws Error if it does not hold within 20 election timeouts
+   */
   until(holds: () => boolean): void {
     for (const end = this.now + 20 * TIMEOUT; !holds(); this.pass(1))
       if (this.now > end) throw new Error(`waited in vain for ${holds.toString()}`);
@@ -170,7 +181,7 @@ export class Cluster {
     this.step(id, { type: 'message', from, message });
   }
 
-  /** Proposes commands, and returns a way to ask whether that incarnation of the member has applied them all. */
+  /** Proposes commands. Returns a function that checks whether this incarnation of the member has applied them all. */
   propose(id: NodeId, count = 1): () => boolean {
     const state = this.state(id);
     if (state.role !== 'leader') throw new Error(`${id} is not the primary`);
@@ -192,7 +203,7 @@ export class Cluster {
     return answer()!;
   }
 
-  /** Gives a member an input, and lets everything come to rest. */
+  /** Feeds an input to a member, and runs the cluster until it is idle. */
   step(id: NodeId, input: Input<PrimaryBackupMessage, PrimaryBackupCommand>): void {
     this.#give(id, input);
     for (let steps = 0; this.#queue.length > 0; steps++) {
@@ -235,7 +246,7 @@ export class Cluster {
     if (command !== null) this.#give(id, { type: 'command', command });
   }
 
-  /** Snapshots have no bytes, and leave the disk as it is. */
+  /** Returns the host's response to an output. Snapshots hold no real data and leave the disk unchanged. */
   #answer(id: NodeId, output: PrimaryBackupOutput): PrimaryBackupCommand | null {
     switch (output.type) {
       case 'readRecord':

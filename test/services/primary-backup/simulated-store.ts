@@ -2,17 +2,17 @@ import type { NodeId } from '../../../src/entries/core.js';
 import type { EpochRecord, FailoverCommand, FailoverOutput } from '../../../src/entries/primary-backup.js';
 import { formatRecord, parseRecord } from '../../../src/services/primary-backup/record.js';
 
-/** What a machine asks of the store. */
+/** A request from a machine to the store. */
 export type StoreRequest = FailoverOutput & { readonly type: 'readRecord' | 'writeRecord' };
 
-/** One key of a store that compares revisions. It keeps the text, as a real one does. */
+/** A single compare-and-set key. Records pass through their serialized form, as in a real store. */
 export class Register {
   record: EpochRecord | null = null;
   /** 0 without a record. */
   revision = 0;
   #writes = 0;
 
-  /** Carries a request out, and returns its answer. */
+  /** Executes a request and returns the response. */
   run(request: StoreRequest): FailoverCommand {
     const { id } = request;
     if (request.type === 'writeRecord') {
@@ -22,7 +22,7 @@ export class Register {
     return { type: 'record', id, record: this.record, revision: String(this.revision) };
   }
 
-  /** Replaces the record, whatever is there. */
+  /** Replaces the record unconditionally. */
   put(record: EpochRecord | null): void {
     const read = record === null ? null : parseRecord(formatRecord(record));
     if (read === undefined) throw new Error(`nobody can read the record ${formatRecord(record!)}`);
@@ -31,13 +31,13 @@ export class Register {
   }
 }
 
-/** How a store behaves until all heals. */
+/** The store's faults, which last until `heal` is called. */
 export interface StoreConditions {
-  /** The longest way there, and back. */
+  /** The maximum one-way latency. */
   readonly latencyMs: number;
-  /** The share of requests that go wrong. */
+  /** The fraction of requests that fail. */
   readonly trouble: number;
-  /** When which members cannot reach it. */
+  /** Time ranges in which the listed members cannot reach the store. */
   readonly cuts: readonly { readonly from: number; readonly to: number; readonly members: readonly NodeId[] }[];
 }
 
@@ -48,13 +48,13 @@ interface World {
 }
 
 const TIMEOUT_MS = 100;
-/** So long after it was sent, a write that timed out may still take place. */
+/** How long after being sent a timed-out write may still take effect. */
 const LATEST_WRITE_MS = 600;
 
-/** A {@link Register} behind a network, and a client that times out and repeats. */
+/** A {@link Register} behind a network, and a client that times out and retries. */
 export class SimulatedStore {
   readonly register = new Register();
-  /** Writes that took place though their sender was told otherwise. */
+  /** The number of writes that took effect although the sender saw a failure. */
   hiddenWrites = 0;
   #conditions: StoreConditions;
   readonly #world: World;
@@ -70,12 +70,12 @@ export class SimulatedStore {
     this.#written = written;
   }
 
-  /** Requests from now on go well. Those on their way may still arrive. */
+  /** Removes all faults for new requests. Delayed writes may still arrive. */
   heal(): void {
     this.#conditions = { latencyMs: 2, trouble: 0, cuts: [] };
   }
 
-  /** A member cannot reach it for a while. */
+  /** Disconnects a member from the store for `ms`. */
   cut(member: NodeId, ms: number): void {
     const { now } = this.#world;
     this.#conditions = {
@@ -84,7 +84,7 @@ export class SimulatedStore {
     };
   }
 
-  /** Answers once, sooner or later. */
+  /** Sends a request. Calls `answer` exactly once, after a delay. */
   send(member: NodeId, request: StoreRequest, answer: (command: FailoverCommand) => void): void {
     const world = this.#world;
     const { latencyMs, trouble, cuts } = this.#conditions;
@@ -103,7 +103,7 @@ export class SimulatedStore {
     if (isCut || dice < 0.3 || request.type === 'readRecord') return fail(TIMEOUT_MS, 'unknown');
     const arrivesMs = dice < 0.7 ? there : LATEST_WRITE_MS * world.random();
     world.after(arrivesMs, () => (this.hiddenWrites += Number(this.#run(request).type === 'record')));
-    // A client that repeats a write whose answer was lost runs into that write.
+    // A client that retries a write after a lost response conflicts with its own first attempt.
     if (dice < 0.5) fail(there + back, 'conflict');
     else fail(TIMEOUT_MS, 'unknown');
   }

@@ -11,10 +11,10 @@ import type { LeaderLogOutput } from '../../../src/replication/consensus/leader-
 import type { Application, Host } from '../../replication/raft/raft-simulation.js';
 import type { Request } from '../../replication/raft/request-book.js';
 
-/** What clients need of a cluster. */
+/** The part of a simulated cluster that clients use. */
 export interface Service {
   readonly simulation: { readonly now: number; random(): number; after(ms: number, action: () => void): void };
-  /** Gives a request to some member, and says to whom, and its id. */
+  /** Submits a request to some member. Returns that member's host and the request id. */
   submit(request: (id: number) => Request): { host: Host; id: number } | null;
 }
 
@@ -22,14 +22,14 @@ interface Call {
   readonly client: number;
   readonly recorded: number;
   readonly application: Application;
-  /** Of a read: how much must be applied before it is answered. */
+  /** For a read, the index that must be applied before the read is answered. */
   index: number;
 }
 
 const CLIENTS = 2;
 const TIMEOUT_MS = 300;
 
-/** Clients that write and read one register, among the other commands of a simulation, and what they saw. */
+/** Clients that read and write one register alongside the simulation's other commands, and record the history. */
 export class RegisterClients {
   /** How many calls were answered. */
   answered = 0;
@@ -38,7 +38,7 @@ export class RegisterClients {
   readonly #calls = new Map<number, Call>();
   /** The id of each write, which is also its value, by its payload. */
   readonly #writes = new Map<unknown, number>();
-  /** The value in each state, by index and digest: a simulated state machine keeps only those. */
+  /** The register's value by index and digest, since a simulated state machine keeps only an index and a digest. */
   readonly #values: Map<number, number | undefined>[] = [];
   #untilMs = 0;
 
@@ -47,7 +47,7 @@ export class RegisterClients {
     this.#recorder = new HistoryRecorder({ clock: { now: () => service.simulation.now } });
   }
 
-  /** Lets them make calls, one after the other. */
+  /** Starts the clients. Each makes sequential calls until `untilMs`. */
   start(untilMs: number): void {
     this.#untilMs = untilMs;
     for (let client = 0; client < CLIENTS; client++) this.#think(client);
@@ -87,14 +87,14 @@ export class RegisterClients {
     this.#end(id, (recorded) => this.#recorder.ok(recorded, output));
   }
 
-  /** A state machine applies an entry. */
+  /** Called when a state machine applies an entry. */
   applied(host: Host, { index, data }: Entry, before: number, after: number): void {
     const id = this.#writes.get(data);
     (this.#values[index] ??= new Map()).set(after, id ?? this.#values[index - 1]?.get(before));
     if (id !== undefined && this.#calls.get(id)?.application === host.application) this.#answer(id, undefined);
   }
 
-  /** A machine has said something, and its host has done it. */
+  /** Called after a host has handled an output of its machine. */
   heard({ application }: Host, output: LeaderLogOutput): void {
     if (output.type === 'refused') this.#end(output.id, (recorded) => this.#recorder.failed(recorded));
     for (const [id, call] of this.#calls) {

@@ -7,20 +7,22 @@ import { formatRecord, MAX_ENDS } from '../../../src/services/primary-backup/rec
 import { RaftInvariants } from '../../replication/raft/raft-invariants.js';
 import type { Application, Host } from '../../replication/raft/raft-simulation.js';
 
-/** What the primary of an epoch has done in asynchronous mode. */
+/** The progress of one epoch's primary in asynchronous mode. */
 interface Epoch {
   readonly primary: Host;
-  /** The last index that it wrote, and that it applied, which is when a client is answered. */
+  /**
+   * The last index that the primary wrote. `acknowledged` is the last that it applied, and so confirmed to a client.
+   */
   written: number;
   acknowledged: number;
   readonly reports: LostRange[];
 }
 
-/** Raft's invariants, those of the record, and what asynchronous mode promises. */
+/** Checks Raft's invariants, the epoch record's invariants and the guarantees of asynchronous mode. */
 export class PrimaryBackupInvariants extends RaftInvariants {
   /** How many acknowledged entries were lost. */
   lost = 0;
-  /** Told of each entry that a state machine applies, with its digest before and after. */
+  /** Called for each entry that a state machine applies, with its digest before and after. */
   onApplied: (host: Host, entry: Entry, before: number, after: number) => void = () => undefined;
   readonly #isAsynchronous: boolean;
   readonly #epochs = new Map<number, Epoch>();
@@ -37,7 +39,7 @@ export class PrimaryBackupInvariants extends RaftInvariants {
     this.#isAsynchronous = isAsynchronous;
   }
 
-  /** Who is where. One that has lost its disk is not blamed for what it lacks. */
+  /** Registers the hosts. A host that has lost its disk is exempt from the checks for missing entries. */
   watch(hosts: ReadonlyMap<NodeId, Host>, hasLostDisk: (host: Host) => boolean): void {
     this.#hasLostDisk = hasLostDisk;
     this.#has = (id, term, index) => hasLostDisk(hosts.get(id)!) || isOnDisk(hosts.get(id)!, term, index);
@@ -68,7 +70,7 @@ export class PrimaryBackupInvariants extends RaftInvariants {
     this.#checkCopies();
   }
 
-  /** The store has taken a write. */
+  /** Checks a record that the store has just accepted. */
   recorded(record: EpochRecord, before: EpochRecord | null): void {
     const { epoch, primary, start, ends } = (this.#record = record);
     const violated = (what: string): Error => new InvariantViolation(`${what}: ${formatRecord(record)}`);
@@ -81,7 +83,7 @@ export class PrimaryBackupInvariants extends RaftInvariants {
     if (wrong !== undefined) throw violated(`epoch ${wrong.term} has not ended there`);
   }
 
-  /** `copies` members of the in-sync set have each committed entry. */
+  /** Checks that at least `copies` in-sync members have every committed entry. */
   #checkCopies(): void {
     const { term, index } = this.#last;
     const { inSync, copies } = this.#record!;
@@ -103,22 +105,22 @@ export class PrimaryBackupInvariants extends RaftInvariants {
     return digest;
   }
 
-  /** What a primary applies ahead of the commit may differ from what stays. All that it applies after a commit must not. */
+  /** Skips entries that a primary applies before they commit, since they may be lost. All other digests must match. */
   protected override compareDigest(host: Host, index: number, digest: number): void {
     const { role, commitIndex } = host.state();
     if (role !== 'leader' || index <= commitIndex) super.compareDigest(host, index, digest);
   }
 
-  /** A snapshot is about to be stored: it has only what stays. */
+  /** Checks that a snapshot about to be stored contains only committed entries. */
   checkpointed(host: Host, index: number): void {
     const { snapshot } = host.application;
-    this.check(host); // what this very turn has committed
+    this.check(host); // picks up the commits of the current turn
     if (index > this.committed)
       throw new InvariantViolation(`${host.id} stores a snapshot at ${index}, which is not committed`);
     if (snapshot?.index === index) super.compareDigest(host, index, snapshot.digest);
   }
 
-  /** Only entries are reported that the same member wrote as the primary, and that are lost for good. */
+  /** Checks that a reported range is permanently lost, and that the reporting member wrote it as primary. */
   reported(host: Host, range: LostRange): void {
     this.check(host);
     const epoch = this.#epochs.get(range.epoch);
@@ -129,7 +131,10 @@ export class PrimaryBackupInvariants extends RaftInvariants {
     epoch.reports.push(range);
   }
 
-  /** In the end each loss is known: to the record, and to its primary if that is among these, and has kept its disk. */
+  /**
+   * Checks at the end of a run that every loss is in the record, and was reported by its primary if that host is in
+   * `members` and kept its disk.
+   */
   requireLossesKnown(members: readonly Host[]): void {
     const { ends } = this.#record!;
     for (const [term, { primary, acknowledged, reports }] of this.#epochs) {

@@ -4,7 +4,10 @@ import { seedsFor } from '../../support/budget.js';
 import { line } from '../../replication/log/log-cluster.js';
 import { KEY, startSynchronous } from './node-cluster.js';
 
-/** Members that stop, start, write and take snapshots at random. They are whole nodes, since the node notes commits. */
+/**
+ * Members that stop, start, write and take snapshots at random. They are full nodes, because the node, not the machine,
+ * records commits.
+ */
 async function startRun(seed: number) {
   const random = seededRandom(seed);
   const one = <T>(choices: readonly T[]): T => choices[Math.floor(random() * choices.length)]!;
@@ -30,36 +33,39 @@ async function startRun(seed: number) {
   return { scene, cluster, ids, one, primaries, work };
 }
 
-describe.each(['record', 'journal'])('when an operator puts back an old %s', (mistake) => {
-  it.each(seedsFor(2, 100))('what a sound member applied is kept, or the loss is reported: seed %i', async (seed) => {
-    const { scene, cluster, ids, one, primaries, work } = await startRun(seed);
-    const victim = mistake === 'journal' ? one(ids) : null;
-    const journal = await scene.copyOf(victim ?? 'a');
-    const record = await scene.store.get(KEY);
-    const applied = new Set<string>();
-    const stop = (id: string): Promise<void> => {
-      if (id !== victim) for (const text of scene.lines(id)) applied.add(text);
-      return cluster.stop(id);
-    };
-    for (let step = 0; step < 4; step++) {
-      const id = one(ids);
-      await (cluster.running.has(id) ? stop(id) : cluster.start(id));
-      await work();
-    }
-    for (const id of [...cluster.running.keys()]) await stop(id);
-    expect(scene.errors).toEqual([]);
+describe.each(['record', 'journal'])('when an operator restores an old %s', (mistake) => {
+  it.each(seedsFor(2, 100))(
+    'writes applied by an intact member survive, or their loss is reported: seed %i',
+    async (seed) => {
+      const { scene, cluster, ids, one, primaries, work } = await startRun(seed);
+      const victim = mistake === 'journal' ? one(ids) : null;
+      const journal = await scene.copyOf(victim ?? 'a');
+      const record = await scene.store.get(KEY);
+      const applied = new Set<string>();
+      const stop = (id: string): Promise<void> => {
+        if (id !== victim) for (const text of scene.lines(id)) applied.add(text);
+        return cluster.stop(id);
+      };
+      for (let step = 0; step < 4; step++) {
+        const id = one(ids);
+        await (cluster.running.has(id) ? stop(id) : cluster.start(id));
+        await work();
+      }
+      for (const id of [...cluster.running.keys()]) await stop(id);
+      expect(scene.errors).toEqual([]);
 
-    if (mistake === 'record') await scene.store.put(KEY, record!.text);
-    while (cluster.running.size < ids.length) {
-      const id = one(ids.filter((other) => !cluster.running.has(other)));
-      await cluster.start(id, id === victim ? { journal } : {});
-      await work();
-    }
-    await cluster.run(800);
+      if (mistake === 'record') await scene.store.put(KEY, record!.text);
+      while (cluster.running.size < ids.length) {
+        const id = one(ids.filter((other) => !cluster.running.has(other)));
+        await cluster.start(id, id === victim ? { journal } : {});
+        await work();
+      }
+      await cluster.run(800);
 
-    const statuses = ids.map((id) => scene.node(id).status());
-    if (primaries().length === 0) expect(statuses.flatMap(({ problems }) => problems)).not.toEqual([]);
-    const lost = primaries().flatMap((id) => [...applied].filter((text) => !scene.lines(id).includes(text)));
-    if (lost.length > 0) expect(scene.errors).toContainEqual(expect.objectContaining({ code: 'journal-diverged' }));
-  });
+      const statuses = ids.map((id) => scene.node(id).status());
+      if (primaries().length === 0) expect(statuses.flatMap(({ problems }) => problems)).not.toEqual([]);
+      const lost = primaries().flatMap((id) => [...applied].filter((text) => !scene.lines(id).includes(text)));
+      if (lost.length > 0) expect(scene.errors).toContainEqual(expect.objectContaining({ code: 'journal-diverged' }));
+    },
+  );
 });

@@ -8,26 +8,26 @@ import {
 } from '../../replication/raft/raft-scenario.js';
 import type { StoreConditions } from './simulated-store.js';
 
-/** What an operator asks of one member. */
+/** An operator's command to one member. */
 export interface Order {
   readonly type: 'promote' | 'leave';
   readonly at: number;
   readonly node: NodeId;
 }
 
-/** Everything that a run depends on: the faults and requests that Raft meets, and what is special to a primary with backups. */
+/** The inputs of a run: the faults and requests of a Raft scenario, plus the primary-backup additions. */
 export interface Scenario extends LogScenario {
   readonly options: LogScenario['options'] & Omit<PrimaryBackupOptions, 'id'>;
   readonly store: StoreConditions;
   readonly orders: readonly Order[];
-  /** When the primary reaches nobody, and for how long. */
+  /** When the primary is isolated, and for how long. */
   readonly isolations: readonly { readonly at: number; readonly ms: number }[];
 }
 
 type Random = () => number;
 const one = <T>(random: Random, ...choices: readonly T[]): T => choices[Math.floor(random() * choices.length)]!;
 
-/** Draws a scenario: each seed has a mode and a mixture of faults of its own. */
+/** Generates a scenario. Each seed has its own replication mode and mix of faults. */
 export function scenarioOf(given: ScenarioOptions): Scenario {
   const { seed, faultyMs = 3000, entriesPerSecond = 80, moderate = false } = given;
   const random = seededRandom(seed, 4);
@@ -76,7 +76,10 @@ function drawMode(random: Random, nodes: number): Pick<PrimaryBackupOptions, 'ac
   );
 }
 
-/** `nemesis` leaves a majority of the disks, which of two is both. Here one is enough. */
+/**
+ * Sometimes wipes one of two disks. `nemesis` never does, because it preserves a majority, but primary-backup needs
+ * only one disk.
+ */
 function drawWipe(random: Random, ids: readonly NodeId[], untilMs: number): TimedFault[] {
   const fault = { type: 'wipe', node: one(random, ...ids), downMs: 300 * random() } as const;
   return random() < 0.2 ? [{ at: untilMs * random(), fault }] : [];

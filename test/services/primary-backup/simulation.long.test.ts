@@ -9,12 +9,12 @@ const seeds = seedsFor(60, 600);
 const runSeed = (seed: number): PrimaryBackupResult => runScenario(scenarioOf({ seed }));
 
 describe('a primary and its backups in simulation', () => {
-  it(`keep every invariant, and are all in sync in the end, for ${seeds.length} seeds`, { timeout: 240_000 }, () => {
+  it(`keep every invariant, and end up in sync, for ${seeds.length} seeds`, { timeout: 240_000 }, () => {
     const runs = seeds.map(runSeed);
     const mean = (name: keyof PrimaryBackupResult): number =>
       runs.reduce((sum, run) => sum + Number(run[name]), 0) / seeds.length;
     if (!hasDefaultSeeds) return;
-    // The faults must have left something to check: a cluster that is always down violates nothing.
+    // Check that the runs made progress: a cluster that is always down violates no invariant.
     const least = {
       elections: 2,
       committed: 25,

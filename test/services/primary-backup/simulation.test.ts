@@ -3,7 +3,7 @@ import { seedsFor } from '../../support/budget.js';
 import { runSeed } from './simulation-setup.js';
 
 describe('a primary and its backups in simulation', () => {
-  it('keep every invariant, and are all in sync in the end', () => {
+  it('keep every invariant under random faults, and end up in sync', () => {
     const runs = seedsFor(2, 20).map(runSeed);
     expect(runs.reduce((sum, { committed }) => sum + committed, 0)).toBeGreaterThan(10 * runs.length);
   });

@@ -17,15 +17,17 @@ import { RegisterClients } from './simulation-clients.js';
 import { PrimaryBackupInvariants } from './simulation-invariants.js';
 import type { Order, Scenario } from './simulation-scenario.js';
 
-/** What a run did, beyond what one of Raft does. */
+/** The statistics of a run, in addition to Raft's. */
 export interface PrimaryBackupResult extends RunResult {
-  /** Calls of `promote` that made a primary. */
+  /** Successful calls of `promote`. */
   readonly promotions: number;
-  /** Writes to the store that took place though their sender was told otherwise. */
+  /** Store writes that took effect although the sender saw a failure. */
   readonly hiddenWrites: number;
   /** Calls in the history that was checked. */
   readonly calls: number;
-  /** Asynchronous mode: acknowledged entries that were lost, and restarts to get rid of them. */
+  /**
+   * In asynchronous mode, the acknowledged entries that were lost. `rewinds` counts the restarts that discarded them.
+   */
   readonly lost: number;
   readonly rewinds: number;
 }
@@ -38,7 +40,7 @@ export function runScenario(scenario: Scenario, onEvent?: (event: TraceEvent) =>
 
 const stateOf = (host: Host): primaryBackup.PrimaryBackupState => host.state() as primaryBackup.PrimaryBackupState;
 
-/** Raft's cluster knows only the commands of the log, and passes the others on. */
+/** Casts a failover command: `LogCluster` is typed for log commands only, but forwards any command. */
 const passed = (command: primaryBackup.FailoverCommand): Request => command as unknown as Request;
 
 class PrimaryBackupCluster extends LogCluster {
@@ -81,7 +83,7 @@ class PrimaryBackupCluster extends LogCluster {
     return { promotions: this.#promotions, hiddenWrites, calls: this.#clients.answered, lost, rewinds: this.#rewinds };
   }
 
-  /** For clients: they ask whoever holds itself for the primary most of the time. */
+  /** Submits a client request, usually to a member that believes it is the primary. */
   submit(request: (id: number) => Request): { host: Host; id: number } | null {
     const hosts = [...this.simulation.nodes.values()].filter(({ up }) => up);
     const leaders = hosts.filter((host) => host.state().role === 'leader');
@@ -98,7 +100,7 @@ class PrimaryBackupCluster extends LogCluster {
     if (host.up) this.request(host, (id) => passed(type === 'leave' ? { type, id } : { type, id, force: false }));
   }
 
-  /** Cut off from the store too, a primary cannot go on alone, and does not hear of its successor. */
+  /** Cuts the primary off from the store too, so that it can neither continue alone nor learn of its successor. */
   #isolatePrimary(ms: number): void {
     const primary = this.#store.register.record?.primary;
     if (primary === undefined) return;
@@ -110,7 +112,7 @@ class PrimaryBackupCluster extends LogCluster {
     this.#store.cut(primary, ms);
   }
 
-  /** With manual failover an operator tries one member after the other, while there is no primary. */
+  /** Simulates an operator under manual failover: promotes random members while there is no primary. */
   #operate(): void {
     const living = this.living();
     const host = living.some((one) => one.state().role === 'leader') ? undefined : this.#one(living);
@@ -147,7 +149,7 @@ class PrimaryBackupCluster extends LogCluster {
     this.#clients.heard(host, output as LeaderLogOutput);
   }
 
-  /** No fault, so it happens after healing too. */
+  /** Restarts a host. This does not count as a fault, so it also happens after healing. */
   #restart(host: Host, afterMs: number, downMs: number): void {
     const { id: node, application } = host;
     this.simulation.after(afterMs, () => {
@@ -159,7 +161,10 @@ class PrimaryBackupCluster extends LogCluster {
     });
   }
 
-  /** Enough of the in-sync set have their disks to take over, and enough voters to commit. Only lost disks excuse a cluster. */
+  /**
+   * Whether enough in-sync members still have their disks to take over, and enough voters to commit. Only lost disks
+   * excuse a failure to recover.
+   */
   protected override canRecover(): boolean {
     const living = this.living();
     const isLiving = (id: NodeId): boolean => living.some((host) => host.id === id);

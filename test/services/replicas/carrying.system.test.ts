@@ -9,7 +9,7 @@ import { Session } from '../../../src/entries/session-token.js';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
 import { fakeCluster } from './fake-cluster.js';
 
-/** Two processes on one cluster, whose replica `c` gets each write and whose replica `b` gets none. */
+/** Opens two routers, standing in for two processes. Replica `c` receives every write, and replica `b` none. */
 async function openTwo(): Promise<ReplicaRouter[]> {
   const { a, c, servers } = fakeCluster(systemClock);
   a.onStatement = () => c.catchUp(a);
@@ -27,7 +27,7 @@ async function work(router: ReplicaRouter, session: Session, isWrite: boolean): 
   });
 }
 
-/** As in the guide. */
+/** The request handler from the guide. */
 async function answer(router: ReplicaRouter, request: IncomingMessage, response: ServerResponse): Promise<void> {
   const cookie = (name: string) => new RegExp(`(?:^|; )${name}=([^;]*)`).exec(request.headers.cookie ?? '')?.[1];
   const setCookie = (name: string, token: string, more = ''): unknown =>
@@ -54,13 +54,13 @@ async function serveHttp(router: ReplicaRouter): Promise<string> {
   return `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
 }
 
-/** What a browser sends after these answers. */
+/** The Cookie header that a browser sends after these responses. */
 function cookieOf(...responses: readonly Response[]): string {
   const pairs = responses.flatMap(({ headers }) => headers.getSetCookie()).map((line) => line.split(';')[0]!);
   return [...new Map(pairs.map((pair) => [pair.split('=')[0], pair])).values()].join('; ');
 }
 
-describe('a token', () => {
+describe('a session token', () => {
   it('travels in a cookie from one process to another', async () => {
     const urls = await Promise.all((await openTwo()).map(serveHttp));
     let cookie = '';
@@ -72,7 +72,7 @@ describe('a token', () => {
     }
   });
 
-  it('of a write outlasts the late answer to an earlier read', async () => {
+  it('still covers a write when the response to an earlier read arrives late', async () => {
     const [router] = (await openTwo()) as [ReplicaRouter];
     const url = await serveHttp(router);
     const late = await fetch(url);
@@ -82,14 +82,14 @@ describe('a token', () => {
   });
 
   it.each(['%', 'x'.repeat(8000), '1:db.p.7001.1=0.99999999', '1:db.p.5.1=0.1'])(
-    'is cleared if it is bad: %#',
+    'is cleared from the cookies if it is invalid: %#',
     async (token) => {
       const response = await fetch(await serveHttp((await openTwo())[0]!), { headers: { cookie: `seen=${token}` } });
       expect([response.status, cookieOf(response)]).toEqual([409, 'seen=; wrote=']);
     },
   );
 
-  it('travels in the metadata of a call, and back in its output', async () => {
+  it("travels in an RPC's metadata, and returns in its output", async () => {
     const notes = defineService('notes', {
       run: method({ input: type<boolean>(), output: type<{ value: string; token: string }>() }),
     });

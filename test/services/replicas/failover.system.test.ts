@@ -2,7 +2,10 @@ import { describe, expect, it } from 'vitest';
 import { pause, QuorateError } from '../../../src/entries/core.js';
 import { openWorld } from './world.js';
 
-/** `kept` has written what `b` has, and `lost` what it lacks. Then `b` is promoted, and writes on; `a` does not know. */
+/**
+ * Session `kept` makes a write that reaches `b`, and session `lost` a write that does not. Then `b` is promoted and
+ * accepts more writes, unknown to `a`.
+ */
 async function afterLossyFailover() {
   const world = await openWorld();
   const { a, b, router, write, polled } = world;
@@ -55,13 +58,13 @@ describe('after a failover', () => {
     await expect(read({ session: lost })).rejects.toMatchObject({ code: 'session-lost' });
   });
 
-  it('a session whose writes were kept goes on, and forgets the old timeline', async () => {
+  it('a session whose writes survived continues, and drops the old timeline from its token', async () => {
     const { kept, write } = await afterLossyFailover();
     await write(kept);
     expect(kept.token).toBe('1:db.p.7001.2=0.832');
   });
 
-  it('a replica that follows the former primary is not used, however far it is', async () => {
+  it('a replica that follows the former primary is not used, however far ahead it is', async () => {
     const { a, c, router, write, polled, serversOf } = await afterLossyFailover();
     const session = router.session();
     await write(session);
@@ -85,7 +88,7 @@ describe('after a failover', () => {
     });
   });
 
-  it('a process that cannot reach the new primary does not call its tokens lost, nor read them on the old one', async () => {
+  it("a router that cannot reach the new primary rejects that primary's tokens with `no-primary`", async () => {
     const { b, router, open, write, read } = await afterLossyFailover();
     const session = router.session();
     await write(session);
@@ -93,7 +96,7 @@ describe('after a failover', () => {
     await expect(read({ session }, await open())).rejects.toMatchObject({ code: 'no-primary' });
   });
 
-  it('the router still knows where the timeline before the last one ended', async () => {
+  it('the router still tells lost writes from surviving writes after a second failover', async () => {
     const { b, c, kept, lost, read, polled } = await afterLossyFailover();
     c.catchUp(b);
     await polled();
@@ -105,7 +108,7 @@ describe('after a failover', () => {
 });
 
 describe('during a failover', () => {
-  it('reads go on, and a write waits for the new primary', async () => {
+  it('reads continue, and a write waits for the new primary', async () => {
     const { a, b, router, clock, time, serversOf } = await openWorld();
     a.state = 'refusing';
     const written = router.write((query, server) => query('WRITE').then(() => server));
@@ -121,7 +124,7 @@ describe('during a failover', () => {
     await expect(write()).rejects.toMatchObject({ code: 'commit-unknown' });
   });
 
-  it('a write whose work has committed a part is not run again', async () => {
+  it('a write whose callback has already committed part of its work is not retried', async () => {
     const { a, b, router, time } = await openWorld();
     const written = router.write(async (query, server) => {
       await query('WRITE');
@@ -134,7 +137,7 @@ describe('during a failover', () => {
     expect(b.statements).toEqual([]);
   });
 
-  it('a session goes on reading after a write that reached no server', async () => {
+  it('a session can still read after a write that reached no server', async () => {
     const { a, router, read, write } = await openWorld();
     const session = router.session();
     a.state = 'refusing';
@@ -165,7 +168,7 @@ describe('during a failover', () => {
     expect(a.statements).toEqual(['BEGIN', 'WRITE', 'ROLLBACK']);
   });
 
-  it('reads that hang on the former primary take no room on the new one', async () => {
+  it('reads stuck on the former primary do not count against `maxFallbacks` on the new primary', async () => {
     const { a, b, c, router, startRead, read, polled } = await openWorld({ maxFallbacks: 1, waitMs: 0 });
     b.state = c.state = 'refusing';
     await polled();
@@ -177,7 +180,7 @@ describe('during a failover', () => {
     expect(await read({ session: router.session() })).toMatchObject({ server: 'b' });
   });
 
-  it('a token from a process that knows of it makes the router look at once', async () => {
+  it('a token from a newer timeline makes the router poll immediately', async () => {
     const { b, router, open, write, read } = await openWorld({ pollMs: 60_000 });
     b.promote();
     const session = router.session();
@@ -185,7 +188,7 @@ describe('during a failover', () => {
     expect(await read({ session })).toEqual({ server: 'b', writes: 2 });
   });
 
-  it('two primaries of one timeline are refused', async () => {
+  it('writes are refused when two primaries share a timeline', async () => {
     const { b, c, write, polled, errors } = await openWorld();
     b.promote();
     c.promote();
@@ -194,7 +197,7 @@ describe('during a failover', () => {
     expect(errors).toContainEqual(expect.objectContaining({ code: 'no-primary' }));
   });
 
-  it('a server in replicaOnly is not followed, nor one of another cluster', async () => {
+  it('a promoted server is ignored if it is in `replicaOnly` or belongs to another cluster', async () => {
     const { b, c, write, polled } = await openWorld({ replicaOnly: ['b'] });
     b.promote();
     c.cluster = '7002';
@@ -203,7 +206,7 @@ describe('during a failover', () => {
     expect(await write()).toBe('a');
   });
 
-  it('a cluster is learnt again when all its servers were replaced', async () => {
+  it('the router adopts a new cluster id when all servers have been replaced', async () => {
     const { a, b, c, polled, serversOf } = await openWorld();
     for (const server of [a, b, c]) server.cluster = '7002';
     await polled();
@@ -211,7 +214,7 @@ describe('during a failover', () => {
   });
 });
 
-describe('the polls', () => {
+describe("the router's polls", () => {
   it('do not pile up on a frozen server, which is left out until it thaws', async () => {
     const { b, clock, polled, serversOf, errors } = await openWorld();
     b.state = 'frozen';
@@ -224,7 +227,7 @@ describe('the polls', () => {
     expect(await serversOf('')).toEqual(['b', 'c']);
   });
 
-  it('close a connection whose statement has no answer', async () => {
+  it('discard a connection whose statement times out', async () => {
     const { a, router, time } = await openWorld();
     const noted = router.noteWrite(router.session());
     a.state = 'frozen';
@@ -233,7 +236,7 @@ describe('the polls', () => {
     expect(a.discarded).toBe(1);
   });
 
-  it('do not stop writes when they find no connection in time', async () => {
+  it('do not block writes when they time out waiting for a connection', async () => {
     const { a, router, clock } = await openWorld();
     a.state = 'frozen';
     await clock.run(3000);
@@ -247,7 +250,7 @@ describe('the polls', () => {
     expect(a.refusals).toBeLessThan(15);
   });
 
-  it('end with close', async () => {
+  it('stop when the router is closed', async () => {
     const { a, router, polled } = await openWorld();
     const { polls } = a;
     await router.close();
@@ -257,7 +260,7 @@ describe('the polls', () => {
 });
 
 it.each([new QuorateError('database-unavailable', 'gone'), Object.assign(new Error('reset'), { code: 'ECONNRESET' })])(
-  'writeOn is not repeated after $code, and its server is no longer used',
+  'writeOn is not retried after $code, and its server is no longer used',
   async (error) => {
     const { router } = await openWorld();
     await expect(router.writeOn(() => Promise.reject(error), { timeoutMs: 0 })).rejects.toBe(error);
@@ -266,7 +269,7 @@ it.each([new QuorateError('database-unavailable', 'gone'), Object.assign(new Err
 );
 
 it.each(['is down', 'has just become a standby'])(
-  'noteWrite keeps a session from old replicas when the primary %s',
+  'noteWrite keeps a session off stale replicas when the primary %s',
   async (how) => {
     const { a, router, time, polled, read } = await openWorld();
     if (how === 'is down') {

@@ -4,19 +4,22 @@ import type { Clock } from '../../../src/entries/core.js';
 
 const lsnOf = (index: number): string => `0/${(index * 64).toString(16)}`;
 
-/** A PostgreSQL server that knows the router's poll, and the statements `WRITE` and `READ`. Its data is the number of writes. */
+/**
+ * A fake PostgreSQL server that understands the router's poll and the statements `WRITE` and `READ`. Its only data is
+ * the number of writes.
+ */
 class FakeServer {
   writes = 1;
   timeline = 1;
   cluster = '7001';
   /** `refusing`: connections and statements fail. `frozen`: they hang until {@link thaw}. */
   state: 'up' | 'refusing' | 'frozen' = 'up';
-  /** How far its clock is ahead. */
+  /** How far the server's clock runs ahead. */
   skewMs = 0;
   polls = 0;
   /** Statements other than polls. */
   readonly statements: string[] = [];
-  /** Connections that are lent or asked for. */
+  /** The number of connections that are checked out or being requested. */
   connections = 0;
   discarded = 0;
   refusals = 0;
@@ -51,7 +54,7 @@ class FakeServer {
     this.#promotedAt = this.writes;
   }
 
-  /** Takes all that another server has. */
+  /** Copies another server's writes and timeline. */
   catchUp({ writes, timeline }: FakeServer): void {
     Object.assign(this, { writes, timeline });
   }
@@ -101,7 +104,7 @@ class FakeServer {
 
 const refused = (): Error => Object.assign(new Error('connect ECONNREFUSED'), { code: 'ECONNREFUSED' });
 
-/** The primary `a` with the replicas `b` and `c`, which get its writes only when a test says so. */
+/** Creates the primary `a` and the replicas `b` and `c`, which replicate only when a test calls `catchUp`. */
 export function fakeCluster(clock: Clock) {
   const [a, b, c] = [new FakeServer(clock, true), new FakeServer(clock, false), new FakeServer(clock, false)];
   return { a, b, c, servers: { a: a.database, b: b.database, c: c.database } };

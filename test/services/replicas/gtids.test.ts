@@ -12,7 +12,7 @@ const [FIRST, SECOND] = ['3e11fa47-71ca-11e1-9e33-c80aa9429562', '8a94f357-aab4-
 const ask = (row: Row) => mysqlProbe()(() => Promise.resolve([{ time: 1, ...row }]));
 const askMysql = (row: Row) => ask({ version: '9.6.0', uuid: SECOND, mode: 'ON', ordered: 1, readonly: 1, ...row });
 
-/** Feeds a topology with answers of MariaDB, one millisecond apart. */
+/** Creates a topology, and a function that feeds it MariaDB poll results one millisecond apart. */
 function mariadb() {
   const topology = new Topology(['a', 'b', 'c']);
   let now = 0;
@@ -30,7 +30,7 @@ function mariadb() {
   return { topology, see, followers: () => topology.followers.map(({ server }) => server.name) };
 }
 
-describe('the position of MySQL', () => {
+describe('a MySQL position', () => {
   it('has a mark for each server and tag', async () => {
     const { position } = await askMysql({ executed: `${FIRST}:1-5:7:etl:1-3,\n${SECOND}:1` });
     expect(position.map(({ log, index }) => [log, index])).toEqual([
@@ -44,7 +44,7 @@ describe('the position of MySQL', () => {
     expect((await askMysql({ executed: `${FIRST}:1-5:7`, ordered: 0 })).position).toMatchObject([{ index: 5 }]);
   });
 
-  it('tells servers apart whose UUIDs differ only at the end, as those of copies that were changed by hand', async () => {
+  it('distinguishes servers whose UUIDs differ only at the end, such as hand-edited clones', async () => {
     const [one, other] = await Promise.all(
       ['a', 'b'].map((end) => askMysql({ uuid: FIRST.slice(0, -1) + end, executed: '' })),
     );
@@ -56,7 +56,7 @@ describe('the position of MySQL', () => {
   });
 });
 
-describe('a cluster of MariaDB', () => {
+describe('a MariaDB cluster', () => {
   it('does not return to a former primary when the new one fails', async () => {
     const { topology, see } = mariadb();
     await see('a', 'writable', '0-1-5');
@@ -75,7 +75,7 @@ describe('a cluster of MariaDB', () => {
   it.each([
     ['read-only', 'no-primary'], // it may have been promoted since
     ['writable', 'session-lost'],
-  ] as const)('refuses a write of a server that was %s and is out of reach with %s', async (role, code) => {
+  ] as const)('rejects a token written on an unreachable, formerly %s server with %s', async (role, code) => {
     const { topology, see } = mariadb();
     await see('b', role, '0-1-5');
     topology.fail('b', new Error('it is out of reach'));
@@ -88,7 +88,7 @@ describe('a cluster of MariaDB', () => {
     );
   });
 
-  it('goes on when a replica that was writable by mistake is stopped', async () => {
+  it('recovers its primary when an accidentally writable replica is stopped', async () => {
     const { topology, see } = mariadb();
     await see('a', 'writable', '0-1-5');
     await see('b', 'writable', '0-1-5');
@@ -96,7 +96,7 @@ describe('a cluster of MariaDB', () => {
     expect(topology.primary?.name).toBe('a');
   });
 
-  it('leaves out a replica with a higher number from another server', async () => {
+  it('excludes a replica whose higher sequence number came from another server', async () => {
     const { see, followers } = mariadb();
     await see('b', 'writable', '0-1-850,0-2-860');
     await see('c', 'read-only', '0-1-900');
@@ -105,7 +105,7 @@ describe('a cluster of MariaDB', () => {
     expect(followers()).toEqual(['c']);
   });
 
-  it('uses a replica that is ahead of the last poll of the primary, but not one that is ahead of a later poll', async () => {
+  it('tolerates a replica that is ahead of the primary only until the primary is polled again', async () => {
     const { see, followers } = mariadb();
     await see('a', 'writable', '0-1-5');
     await see('b', 'read-only', '0-1-6');
@@ -116,7 +116,7 @@ describe('a cluster of MariaDB', () => {
     expect(followers()).toEqual(['b']);
   });
 
-  it('keeps a limited number of samples, and then overstates a lag', async () => {
+  it('keeps at most MAX_SAMPLES samples, and overstates the lag of older positions', async () => {
     const { topology, see } = mariadb();
     const count = 2 * MAX_SAMPLES;
     for (let index = 1; index <= count; index++) await see('a', 'writable', `0-1-${index}`);
@@ -126,7 +126,7 @@ describe('a cluster of MariaDB', () => {
   });
 });
 
-it('a primary of MySQL counts what follows a gap, and knows its own log before its first write', async () => {
+it("a MySQL primary's history includes GTIDs after a gap, and its own log before the first write", async () => {
   const { history } = await askMysql({ executed: `${FIRST}:1-5:7`, ordered: 0, readonly: 0 });
   expect(history).toMatchObject([
     { log: FIRST, index: 7 },
@@ -134,7 +134,7 @@ it('a primary of MySQL counts what follows a gap, and knows its own log before i
   ]);
 });
 
-it('MariaDB needs a binary log only where it takes writes', async () => {
+it('MariaDB needs a binary log only on a writable server', async () => {
   const row = { version: 'MariaDB', id: 1, binlog: 0, applied: '', copied: '', logged: '' };
   await expect(ask({ ...row, readonly: 0 })).rejects.toThrow('log_bin');
   expect(await ask({ ...row, readonly: 1 })).toMatchObject({ isWritable: false });
@@ -143,7 +143,7 @@ it('MariaDB needs a binary log only where it takes writes', async () => {
 it.each([
   ['OFF', 9],
   ['ON', 5],
-])('with read_only %s, what MariaDB has logged and not applied gives the position %i', async (readonly, index) => {
+])('with read_only %s, a GTID that MariaDB logged but did not apply yields position %i', async (readonly, index) => {
   const gtids = { applied: '0-1-5,1-1-3', copied: '0-1-5,1-1-3', logged: '0-2-9' };
   const { position } = await ask({ version: 'MariaDB', id: 2, binlog: 1, readonly, ...gtids });
   expect(position).toMatchObject([
@@ -155,14 +155,14 @@ it.each([
 it.each([
   ['', '0-1-1'],
   ['0-1-1', ''],
-])('a primary at "%s" and a replica at "%s" may be of one cluster', async (primary, replica) => {
+])('a primary at "%s" and a replica at "%s" may belong to the same cluster', async (primary, replica) => {
   const { topology, see } = mariadb();
   await see('a', 'writable', primary);
   await see('b', 'read-only', replica);
   expect(topology.problemOf(topology.servers.get('b')!)).toBeUndefined();
 });
 
-it('a write is lost only once all servers were polled, though a replica that did not write it is down', async () => {
+it('a write is reported lost once all servers were polled, even if an unrelated replica is down', async () => {
   const { topology, see } = mariadb();
   await see('a', 'writable', '0-1-5');
   await see('c', 'read-only', '0-1-5');

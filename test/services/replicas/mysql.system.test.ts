@@ -14,7 +14,7 @@ describe.each(engines.filter(isInstalled))('a router on replicas of %s', (engine
 
   testReads(cluster);
 
-  it('notes a write that another connection made, whose own last GTID a fresh one would not have', async () => {
+  it('noteWrite() covers a write that was made on another connection', async () => {
     const router = await cluster.open();
     await cluster.holdBack('b', 'c');
     const [session, id] = [router.session(), newId()];
@@ -67,10 +67,10 @@ describe.each(engines.filter(isInstalled))('a router on replicas of %s', (engine
     );
   });
 
-  // The tests from here on change the roles for good, and each begins where the last one ended.
+  // The remaining tests change the roles permanently, and each depends on the previous test.
   testPromotion(cluster, () => cluster.databases(), 'SIGKILL');
 
-  it('reports a lost write, also one that semi-sync acknowledged, though the new numbers have passed it', async () => {
+  it('reports a lost write even if semi-sync acknowledged it and the new GTIDs have passed it', async () => {
     const { b, c } = cluster.set;
     const router = await cluster.open({ servers: cluster.databases('bc'), ...REPLICAS_ONLY });
     const [kept, lost] = [router.session(), router.session()];

@@ -69,7 +69,7 @@ it.each([
   await expect(read(options as never)).rejects.toThrow(words);
 });
 
-it('replicaRouterMetrics has roles, lags and routes', async () => {
+it('replicaRouterMetrics reports roles, lags and routes', async () => {
   const { a, b, router, clock, read, write } = await openWorld();
   await write();
   b.catchUp(a);

@@ -7,7 +7,7 @@ const PRIMARY = {
   ...{ inserted: '0/100', flushed: '0/100', replayed: null, received: null },
 };
 
-/** A probe, and the statements that it sends beside its poll. */
+/** Creates a probe, and collects the statements that it sends besides its poll. */
 function probing(historyFile?: string) {
   const [probe, others] = [postgresProbe(new Map()), [] as string[]];
   const ask = (row: Row) =>
@@ -20,17 +20,17 @@ function probing(historyFile?: string) {
   return { ask, others };
 }
 
-describe('the probe of PostgreSQL', () => {
+describe('the PostgreSQL probe', () => {
   it.each([
     ['0/4000028', 0x4000000],
     ['0/4002018', 0x4002000],
     ['0/4002028', 0x4002028],
     ['16/B374D848', 0x16b374d848],
-  ])('takes the insert position %s without the header of an empty page', async (inserted, index) => {
+  ])('excludes the header of an empty page from the insert position %s', async (inserted, index) => {
     expect((await probing().ask({ inserted })).position).toMatchObject([{ index }]);
   });
 
-  it('has WAL flushed once if it stays in memory, and not while the server flushes by itself', async () => {
+  it('forces one WAL flush if WAL stays unflushed, and none while the server is flushing', async () => {
     const { ask, others } = probing();
     await ask({ time: 0, inserted: '0/200', flushed: '0/100' });
     await ask({ time: 100, inserted: '0/300', flushed: '0/200' });
@@ -48,10 +48,10 @@ describe('the probe of PostgreSQL', () => {
   });
 
   it.each([
-    ['takes the place of a promotion for the end of the timeline that it saw the server on', [2], ['3:256', '2:240']],
-    ['remembers that timeline when the server loses its primary, and shows an older one', [2, 1], ['3:256', '2:240']],
-    ['claims nothing of a timeline that a promoted server may have skipped', [1], ['3:256']],
-    ['claims nothing of the timeline before a promotion that it has not watched', [], ['3:256']],
+    ['ends the timeline last seen on the standby at the promotion LSN', [2], ['3:256', '2:240']],
+    ['remembers the newest timeline when a disconnected standby reports an older one', [2, 1], ['3:256', '2:240']],
+    ['reports no end for a timeline if the promoted server may have skipped one', [1], ['3:256']],
+    ['reports no end for the previous timeline if it did not observe the promotion', [], ['3:256']],
   ])('%s', async (_, shown, ends) => {
     const { ask } = probing();
     const promoted = { replayed: '0/F0', received: '0/F0' };
@@ -60,12 +60,12 @@ describe('the probe of PostgreSQL', () => {
     expect(history.map(({ writer, index }) => `${writer}:${index}`)).toEqual(ends);
   });
 
-  it('does not take the end of a crash recovery for the place of the promotion', async () => {
+  it('does not mistake the end of crash recovery for the promotion LSN', async () => {
     expect((await probing().ask({ timeline: 2, replayed: '0/F0' })).history).toHaveLength(1);
   });
 });
 
-it('no earlier timeline ends after the place of a promotion', async () => {
+it('no earlier timeline ends after the promotion LSN', async () => {
   const { ask } = probing();
   await ask({ timeline: 2, replayed: '0/F0', received: '0/F0' });
   const { history } = await ask({ timeline: 3, replayed: '0/80', received: '0/80' });

@@ -31,7 +31,7 @@ describe.each(['postgres' as const].filter(isInstalled))('a router on replicas o
     }
   });
 
-  it('asks for no position behind the header of an empty page', async () => {
+  it('issues no token that points past the header of an empty WAL page', async () => {
     const router = await cluster.open({ pollMs: 600_000 });
     const session = router.session();
     // The server may write a record of its own just after the switch.
@@ -51,7 +51,7 @@ describe.each(['postgres' as const].filter(isInstalled))('a router on replicas o
     });
   });
 
-  it('does not take a synchronous standby for fresh', async () => {
+  it('does not assume that a synchronous standby is fresh', async () => {
     const router = await cluster.open();
     await setStandbys(cluster.set.a, 'ANY 2 (*)');
     onTestFinished(() => setStandbys(cluster.set.a, ''));
@@ -72,7 +72,7 @@ describe.each(['postgres' as const].filter(isInstalled))('a router on replicas o
     });
   });
 
-  it('works on pools of the package postgres, which rename columns', async () => {
+  it('works with postgres.js pools that rename columns', async () => {
     const databaseOf = ({ server }: SetMember) => {
       const sql = postgres(postgresUrl(server.port, 'app'), { transform: postgres.camel });
       onTestFinished(() => sql.end({ timeout: 0 }));
@@ -89,7 +89,7 @@ describe.each(['postgres' as const].filter(isInstalled))('a router on replicas o
     });
   });
 
-  it('serves clients of the user, as an ORM has them', async () => {
+  it("routes queries for the application's own clients, such as an ORM's", async () => {
     const clientOf = ({ server }: SetMember): pg.Pool => {
       const pool = new pg.Pool({ connectionString: postgresUrl(server.port, 'app') });
       onTestFinished(() => pool.end());
@@ -154,10 +154,10 @@ describe.each(['postgres' as const].filter(isInstalled))('a router on replicas o
     await expect(ours.read(find(0), { session })).rejects.toMatchObject({ code: 'wrong-cluster' });
   });
 
-  // The tests from here on change the roles for good, and each begins where the last one ended.
+  // The remaining tests change the roles permanently, and each depends on the previous test.
   testPromotion(cluster, () => cluster.databases('abc', 'watcher'), 'SIGQUIT');
 
-  it('uses a standby on the new timeline for an ordinary user, once its control file shows that', async () => {
+  it('uses a standby once its control file shows the new timeline, as an unprivileged user', async () => {
     const { b, c } = cluster.set;
     const router = await cluster.open({ servers: cluster.databases('bc'), ...REPLICAS_ONLY });
     const session = router.session();
@@ -169,7 +169,7 @@ describe.each(['postgres' as const].filter(isInstalled))('a router on replicas o
 
   const tokens = { kept: '', lost: '' };
 
-  it('reports a write that a cancel acknowledged and a promotion lost, though the new LSN has passed it', async () => {
+  it('reports a lost write whose SyncRep wait was cancelled, even once the new LSN has passed it', async () => {
     const { b, c } = cluster.set;
     const router = await cluster.open({ servers: cluster.databases('bc'), ...REPLICAS_ONLY });
     const [kept, lost] = [router.session(), router.session()];
@@ -205,7 +205,7 @@ describe.each(['postgres' as const].filter(isInstalled))('a router on replicas o
     expect(statusOf(router, 'b').problem).toContain('a former primary that still takes writes');
   });
 
-  it('tells lost tokens from kept ones after a crash of the new primary, or else takes both for lost', async () => {
+  it('after the new primary crashes, only a privileged user can tell surviving tokens from lost', async () => {
     await cluster.set.c.server.restart();
     const outcomesFor = async (user: 'app' | 'postgres'): Promise<unknown[]> => {
       const router = await cluster.open({ servers: cluster.databases('c', user) });

@@ -23,7 +23,7 @@ it('a slow former primary is not chosen when the new one fails', () => {
   expect(findPrimary(servers)).toEqual(expect.stringContaining('no reachable server takes writes'));
 });
 
-it('of slow servers, the one on the newest timeline is the primary', () => {
+it('when all servers time out, the server on the newest timeline is the primary', () => {
   const servers = [writable('a', 1, SLOW), writable('b', 3, SLOW), writable('c', 2, SLOW)];
   expect(findPrimary(servers)).toBe(servers[1]);
 });

@@ -3,12 +3,12 @@ import { seededRandom } from '../../../src/entries/core.js';
 import { seedsFor } from '../../support/budget.js';
 import { openWorld } from './world.js';
 
-/** Sessions write and read through two routers, while replicas advance, stand still and fail at random. */
+/** Sessions write and read through two routers, while replicas advance, stall and fail at random. */
 async function run(seed: number): Promise<{ wentBack: number; onReplicas: number }> {
   const random = seededRandom(seed);
   const below = (limit: number): number => Math.floor(random() * limit);
   const { a, b, c, clock, open, router, read, write } = await openWorld({ random, waitMs: below(2) * 20 });
-  a.skewMs = below(100_000); // only the primary's clock counts, and only forwards
+  a.skewMs = below(100_000); // only the primary's clock matters, and it may only jump forwards
   await clock.run(100 + below(100));
   const routers = [router, await open()];
   const clients = Array.from({ length: 3 }, () => ({ token: '', seen: 0 }));
@@ -33,7 +33,7 @@ async function run(seed: number): Promise<{ wentBack: number; onReplicas: number
   return { wentBack, onReplicas };
 }
 
-it('no session reads less than it has written or read', async () => {
+it('every session gets read-your-writes and monotonic reads under random replica faults', async () => {
   let onReplicas = 0;
   for (const seed of seedsFor(2, 50)) {
     const result = await run(seed);

@@ -6,7 +6,7 @@ import { fakeCluster } from './fake-cluster.js';
 import { openWorld } from './world.js';
 
 describe('a read', () => {
-  it('goes to the primary unless it opts in', async () => {
+  it('goes to the primary unless it opts in to replicas', async () => {
     const { read, serversOf } = await openWorld();
     expect(await read()).toMatchObject({ server: 'a' });
     expect(await serversOf('')).toEqual(['b', 'c']);
@@ -22,7 +22,7 @@ describe('a read', () => {
     expect(await serversOf(session.token)).toEqual(['c']);
   });
 
-  it('waits shortly for a replica that is nearly there, and not for one that is far behind', async () => {
+  it('waits briefly for a replica that has nearly caught up, but not for one that is far behind', async () => {
     const { a, b, router, clock, time, write, startRead } = await openWorld();
     const session = router.session();
     await write(session);
@@ -32,10 +32,10 @@ describe('a read', () => {
     expect(await time.settled(waiting)).toEqual({ server: 'b', writes: 2 });
     await write(session);
     await clock.run(1000);
-    expect(await startRead({ session })).toEqual({ server: 'a', writes: 3 }); // while the clock stands still
+    expect(await startRead({ session })).toEqual({ server: 'a', writes: 3 }); // without advancing the clock
   });
 
-  it('adds no query, whatever the number of callers', async () => {
+  it('causes no extra queries, however many reads there are', async () => {
     const { a, b, c, router, startRead } = await openWorld();
     const polls = [a.polls, b.polls, c.polls];
     const session = router.session();
@@ -44,7 +44,7 @@ describe('a read', () => {
     expect([...a.statements, ...b.statements, ...c.statements]).toEqual(Array(100).fill('READ'));
   });
 
-  it('takes a replica within maxAgeMs, by the age of the last position of the primary that it has reached', async () => {
+  it('uses a replica only if it has reached a primary position newer than `maxAgeMs`', async () => {
     const { read, write, clock } = await openWorld();
     await clock.run(budget(5000, 60_000));
     expect(await read({ maxAgeMs: 150 })).not.toMatchObject({ server: 'a' });
@@ -61,7 +61,7 @@ describe('a read', () => {
     expect(await serversOf(session.token, { maxAgeMs: 60_000 })).toEqual(['a']);
   });
 
-  it('avoids a replica beyond maxLagMs, also with an empty session', async () => {
+  it('avoids a replica beyond maxLagMs, even with an empty session', async () => {
     const { a, b, router, write, clock, serversOf } = await openWorld({ maxLagMs: 1000 });
     await write();
     b.catchUp(a);
@@ -70,7 +70,7 @@ describe('a read', () => {
     expect(router.status().servers.map(({ lagMs }) => lagMs)).toEqual([null, 0, expect.closeTo(1200, -2)]);
   });
 
-  it('follows the weights of a balancer of the user', async () => {
+  it('follows the weights of a custom balancer', async () => {
     const balancer = new RoundRobin([['b', 0]]);
     const { serversOf } = await openWorld({ balancer });
     expect(await serversOf('')).toEqual(['c']);
@@ -85,7 +85,7 @@ describe('a read', () => {
     expect(errors).toMatchObject([{ code: 'database-unavailable' }]);
   });
 
-  it('runs three times at most when standbys cancel it, and once if the user runs it', async () => {
+  it('is tried three times by read() and once by readOn() when standbys cancel it', async () => {
     const { router } = await openWorld();
     const conflict = Object.assign(new Error('canceling statement due to conflict with recovery'), { code: '40001' });
     let runs = 0;
@@ -105,7 +105,7 @@ describe('a read', () => {
 });
 
 describe('the reads of a session', () => {
-  /** A session has read on `b` what no poll has seen yet. */
+  /** Sets up a session that has read data on `b` that no poll has observed yet. */
   async function readAheadOfPolls() {
     const world = await openWorld();
     const { a, b, router, read } = world;
@@ -115,7 +115,7 @@ describe('the reads of a session', () => {
     return { ...world, token: session.token };
   }
 
-  it('stay on their replica until another has all that it may have shown', async () => {
+  it('stay on the same replica until another has everything that the session may have read', async () => {
     const { a, c, token, polled, serversOf } = await readAheadOfPolls();
     expect(await serversOf(token)).toEqual(['b']);
     c.catchUp(a);
@@ -123,7 +123,7 @@ describe('the reads of a session', () => {
     expect(await serversOf(token)).toEqual(['b', 'c']);
   });
 
-  it('leave a replica that went back in a restart', async () => {
+  it('avoid a replica that rolled back in a restart', async () => {
     const { b, token, polled, serversOf } = await readAheadOfPolls();
     b.state = 'refusing';
     await polled();
@@ -132,7 +132,7 @@ describe('the reads of a session', () => {
     expect(await serversOf(token)).toEqual(['a']);
   });
 
-  it('return from the primary to a replica, however fast they follow each other', async () => {
+  it('return from the primary to a replica, even when made back to back', async () => {
     const { a, b, router, write, read } = await openWorld();
     const session = router.session();
     await write(session);
@@ -141,7 +141,7 @@ describe('the reads of a session', () => {
     expect(await read({ session })).toMatchObject({ server: 'b' });
   });
 
-  it('count also if they throw', async () => {
+  it('go to the primary after a writeOn() that threw', async () => {
     const { a, router, serversOf } = await openWorld();
     const session = router.session();
     a.writes++;
@@ -152,7 +152,7 @@ describe('the reads of a session', () => {
   });
 });
 
-describe('the limits', () => {
+describe("the router's limits", () => {
   async function withoutReplicas(options: object) {
     const world = await openWorld({ waitMs: 0, ...options });
     const session = world.router.session();
@@ -162,17 +162,17 @@ describe('the limits', () => {
     return { ...world, session, gate, block };
   }
 
-  it('let maxFallbacks reads run on the primary, and the next when one ends', async () => {
+  it('at most `maxFallbacks` reads run on the primary, and the rest wait', async () => {
     const { router, gate, block } = await withoutReplicas({ maxFallbacks: 2 });
     const reads = [block(), block(), block()];
-    await router.readOn(() => {}); // one that has not opted in does not wait
+    await router.readOn(() => {}); // a read that has not opted in to replicas does not wait
     expect(router.status()).toMatchObject({ reads: { fallback: 2, primary: 1 }, waiting: 1 });
     gate.resolve();
     await Promise.all(reads);
     expect(router.status()).toMatchObject({ reads: { fallback: 3 }, waiting: 0 });
   });
 
-  it('let reads that hold all places run nested reads, three deep', async () => {
+  it('reads that hold all fallback slots can still run nested reads, three levels deep', async () => {
     const { router, session } = await withoutReplicas({ maxFallbacks: 3, timeoutMs: 0 });
     const nest = (depth: number): Promise<string> =>
       router.readOn(async (server) => (depth === 0 ? server : nest(await Promise.resolve(depth - 1))), {
@@ -181,7 +181,7 @@ describe('the limits', () => {
     expect(await Promise.all([nest(1), nest(2), nest(3)])).toEqual(['a', 'a', 'a']);
   });
 
-  it('let nested reads take turns, and give no place to other reads of the session', async () => {
+  it("nested reads take turns on their parent's slot, while other reads of the session wait", async () => {
     const { router, session, gate, block } = await withoutReplicas({ maxFallbacks: 1 });
     const begun = deferred();
     const work = () => Promise.all([block(), block(), block(), Promise.resolve().then(() => begun.resolve())]);
@@ -193,7 +193,7 @@ describe('the limits', () => {
     expect(router.status()).toMatchObject({ reads: { fallback: 5 }, waiting: 0 });
   });
 
-  it('lend no place of a read that has ended', async () => {
+  it('a nested read cannot borrow the slot of a read that has finished', async () => {
     const { router, session, block } = await withoutReplicas({ maxFallbacks: 2, timeoutMs: 0 });
     const ended = deferred();
     void block();
@@ -204,7 +204,7 @@ describe('the limits', () => {
     await expect(late).rejects.toMatchObject({ code: 'replica-behind' });
   });
 
-  it('fail a read that finds no room in time', async () => {
+  it('a read fails with `replica-behind` if no fallback slot is free in time', async () => {
     const { time, block } = await withoutReplicas({ maxFallbacks: 1, timeoutMs: 50 });
     void block();
     expect(await time.rejection(block())).toMatchObject({
@@ -214,7 +214,7 @@ describe('the limits', () => {
     });
   });
 
-  it('refuse a call beyond maxWaiting, and close rejects those that wait', async () => {
+  it('a call beyond `maxWaiting` is refused, and close() rejects the waiting calls', async () => {
     const { router, block } = await withoutReplicas({ maxFallbacks: 0, maxWaiting: 1 });
     const waiting = block();
     await expect(block()).rejects.toMatchObject({ code: 'overloaded' });
@@ -222,14 +222,14 @@ describe('the limits', () => {
     await expect(waiting).rejects.toMatchObject({ code: 'closed' });
   });
 
-  it('do not apply to a single server', async () => {
+  it('`maxFallbacks` does not apply when there is only one server', async () => {
     const { servers, open, read } = await openWorld();
     const alone = await open({ servers: { a: servers.a }, maxFallbacks: 0 });
     expect(await read({ session: alone.session() }, alone)).toMatchObject({ server: 'a' });
   });
 });
 
-it('a read waits for a replica no longer than its timeoutMs, and then takes the primary', async () => {
+it('a read waits for a replica no longer than its timeoutMs, and then uses the primary', async () => {
   const { router, clock, write, startRead, a } = await openWorld({ waitMs: 1000 });
   const session = router.session();
   await write(session);
@@ -239,7 +239,7 @@ it('a read waits for a replica no longer than its timeoutMs, and then takes the 
   await reading;
 });
 
-it('a read whose work throws on a replica is not repeated', async () => {
+it('a read whose callback throws on a replica is not retried', async () => {
   const { router } = await openWorld();
   const work = vi.fn(() => Promise.reject(new Error('a bug')));
   await expect(router.read(work, { maxAgeMs: 1000 })).rejects.toThrow('a bug');
@@ -254,7 +254,7 @@ it('a pool in monitors gets the polls of its server, and no read', async () => {
   expect(monitor.statements).toEqual([]);
 });
 
-it('a read on the primary that throws gives its room to the next', async () => {
+it('a fallback read that throws releases its slot', async () => {
   const { router, write, read } = await openWorld({ maxFallbacks: 1 });
   const options = { session: router.session(), timeoutMs: 0 };
   await write(options.session);

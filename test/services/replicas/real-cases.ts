@@ -14,7 +14,7 @@ import {
   type RealCluster,
 } from './real-cluster.js';
 
-/** What holds on all three servers while `a` is the primary. */
+/** Defines the tests shared by all three database engines, which run while `a` is the primary. */
 export function testReads(cluster: RealCluster): void {
   it('finds the primary as an ordinary user, and reads there unless a read opts in', async () => {
     const router = await cluster.open({ servers: cluster.databases('cab') });
@@ -32,7 +32,7 @@ export function testReads(cluster: RealCluster): void {
     expect(await router.read(find(id), { session })).toEqual({ server: 'a', isThere: true });
   });
 
-  it('avoids the replica that is held back, with a token from another router and pools of one connection', async () => {
+  it("avoids a lagging replica, given another router's token and single-connection pools", async () => {
     const writer = await cluster.open({ servers: cluster.databases('abc', 'app', 1) });
     const reader = await cluster.open({ servers: cluster.databases('abc', 'app', 1), ...REPLICAS_ONLY });
     await cluster.holdBack('b');
@@ -46,7 +46,7 @@ export function testReads(cluster: RealCluster): void {
     }
   });
 
-  it('takes the token after the commit: one from inside the transaction is reached without the row', async () => {
+  it('captures the token after the commit, since an earlier token would not cover the row', async () => {
     const router = await cluster.open({ servers: cluster.databases('ab'), ...REPLICAS_ONLY });
     const [early, session, id] = [router.session(), router.session(), newId()];
     await router.write(
@@ -63,7 +63,7 @@ export function testReads(cluster: RealCluster): void {
     expect(await router.read(find(id), { session })).toEqual({ server: 'b', isThere: true });
   });
 
-  it('counts an idle replica as fresh, and one that is cut off as behind, whatever their gauges say', async () => {
+  it('treats an idle replica as fresh and a disconnected replica as behind', async () => {
     const { a, b } = cluster.set;
     const router = await cluster.open({ servers: cluster.databases('ab'), ...REPLICAS_ONLY });
     expect(await router.read(find(await writeNote(router)), { maxAgeMs: 0 })).toEqual({ server: 'b', isThere: true });
@@ -78,7 +78,7 @@ export function testReads(cluster: RealCluster): void {
     expect(await router.read(find(id), { maxAgeMs: 600_000 })).toEqual({ server: 'b', isThere: false });
   });
 
-  it('takes no replica for fresh while the primary is silent, and goes on afterwards', async () => {
+  it('treats no replica as fresh while the primary is unresponsive, and recovers afterwards', async () => {
     const relay = await Relay.open(cluster.set.a.server.port);
     onTestFinished(() => relay.close());
     const servers = { a: cluster.connect(relay.port), ...cluster.databases('b') };
@@ -92,7 +92,7 @@ export function testReads(cluster: RealCluster): void {
     expect(await router.read(find(0), { maxAgeMs: 100 })).toEqual({ server: 'b', isThere: true });
   });
 
-  it('never shows a session less than it has read, though the poll of its replica was older', async () => {
+  it("keeps a session's reads monotonic even when the last poll of its replica is outdated", async () => {
     const router = await cluster.open({ pollMs: 600_000, waitMs: 0 });
     await cluster.holdBack('b');
     const id = await writeNote(router);
@@ -105,7 +105,7 @@ export function testReads(cluster: RealCluster): void {
     }
   });
 
-  it('refuses a read that writes on a replica, and goes on using the replica', async () => {
+  it('refuses a read that writes on a replica, and keeps using the replica', async () => {
     const router = await cluster.open({ servers: cluster.databases('ab'), ...REPLICAS_ONLY });
     await expect(router.read(insert(newId()), { maxAgeMs: 60_000 })).rejects.toMatchObject({ code: 'read-only' });
     expect(statusOf(router, 'b').role).toBe('replica');
@@ -115,7 +115,7 @@ export function testReads(cluster: RealCluster): void {
     await expect(cluster.open({ replicaOnly: ['a'] })).rejects.toThrow('a takes writes, though it is in replicaOnly');
   });
 
-  it('keeps a committed write and its guarantee when its position cannot be read', async () => {
+  it('preserves read-your-writes when the position of a committed write cannot be read', async () => {
     const relay = await Relay.open(cluster.set.a.server.port);
     onTestFinished(() => relay.close());
     const router = await cluster.open({
@@ -136,8 +136,8 @@ const READS = process.env['TEST_LOAD'] === 'full' ? 10_000 : 400;
 const CLIENTS = 8;
 
 /**
- * Clients read each of their writes, through two routers in turn, while `promote` runs in the middle. Returns what they saw. A session
- * that is reported as lost begins again.
+ * Runs clients that read back each of their writes, alternating between two routers, and calls `promote` halfway.
+ * Returns the counts of outcomes. A client whose session is lost starts a new session.
  */
 async function readOwnWrites(routers: readonly ReplicaRouter[], promote: () => Promise<void>) {
   const seen = { reads: 0, stale: 0, lost: 0, failedWrites: 0, by: {} as Record<string, number> };
@@ -171,13 +171,15 @@ async function readOwnWrites(routers: readonly ReplicaRouter[], promote: () => P
   return seen;
 }
 
-/** The failover from `a` to `b` under load, which kills `a`. `c` has no more than `b`, and then follows it. */
+/**
+ * Defines a test that kills `a` under load and fails over to `b`. `c` is never ahead of `b`, and follows it afterwards.
+ */
 export function testPromotion(
   cluster: RealCluster,
   databases: () => Record<string, Database>,
   kill: NodeJS.Signals,
 ): void {
-  it('reads no own write stale, on replicas and across a promotion', { timeout: 900_000 }, async () => {
+  it('guarantees read-your-writes on replicas and across a promotion', { timeout: 900_000 }, async () => {
     const { a, b, c } = cluster.set;
     const routers = [
       await cluster.open({ servers: databases(), ...REPLICAS_ONLY }),
@@ -188,7 +190,7 @@ export function testPromotion(
       const id = newId();
       await a.run(`INSERT INTO notes VALUES (${id})`);
       await expect.poll(() => b.run(`SELECT id FROM notes WHERE id = ${id}`), { interval: 5 }).toHaveLength(1);
-      await b.cut(); // what is acknowledged from now on is lost
+      await b.cut(); // writes acknowledged from now on are lost
       a.server.process.kill(kill);
       await b.promote();
       await c.follow(b);

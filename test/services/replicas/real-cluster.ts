@@ -12,10 +12,10 @@ export type Name = 'a' | 'b' | 'c';
 /** `app` may only use the table `notes`. In PostgreSQL, `watcher` has pg_read_all_stats too. */
 type User = 'app' | 'watcher' | 'postgres' | 'root';
 
-/** A busy machine must not look like a failure. */
+/** Generous timeouts, so that a busy machine does not look like a failure. */
 const PATIENT = { pollMs: 20, pollTimeoutMs: 30_000, timeoutMs: 30_000, maxLagMs: 60_000 };
 
-/** Options by which no read goes to the primary. */
+/** Options that stop reads from falling back to the primary. */
 export const REPLICAS_ONLY = { maxFallbacks: 0 };
 
 const TABLE = 'CREATE TABLE notes (id integer PRIMARY KEY)';
@@ -44,7 +44,7 @@ export async function writeNote(router: ReplicaRouter, session?: Session): Promi
   return id;
 }
 
-/** Waits until a router sees these roles, by the names of servers. */
+/** Waits until the router reports these roles, keyed by server name. */
 export function untilRoles(router: ReplicaRouter, roles: Readonly<Record<string, string>>): Promise<void> {
   const rolesOf = (): object => Object.fromEntries(router.status().servers.map(({ name, role }) => [name, role]));
   return expect.poll(rolesOf, { interval: 10 }).toMatchObject(roles);
@@ -53,7 +53,7 @@ export function untilRoles(router: ReplicaRouter, roles: Readonly<Record<string,
 export const statusOf = (router: ReplicaRouter, server: string) =>
   router.status().servers.find(({ name }) => name === server)!;
 
-/** Starts a primary with two replicas for the tests of a suite. What a test opens is closed after it. */
+/** Starts a primary with two replicas for the tests of a suite. Pools and routers are closed after each test. */
 export function realCluster(engine: ReplicatingEngine) {
   let set: ReplicaSet | undefined;
   beforeAll(async () => {
@@ -71,7 +71,7 @@ export function realCluster(engine: ReplicatingEngine) {
       return postgresDatabase(pool);
     }
     const pool = createPool({ ...where, database: 'test', connectionLimit: size });
-    onTestFinished(() => pool.end().catch(() => {})); // it fails for a server that was killed
+    onTestFinished(() => pool.end().catch(() => {})); // end() fails if the server was killed
     return mysqlDatabase(pool);
   };
   const databases = (names = 'abc', user?: User, size?: number): Record<string, Database> =>
@@ -93,7 +93,7 @@ export function realCluster(engine: ReplicatingEngine) {
       onTestFinished(() => router.close());
       return router;
     },
-    /** Holds replicas back until the test is over. */
+    /** Pauses replication on the replicas until the test finishes. */
     async holdBack(...names: readonly Name[]): Promise<void> {
       for (const name of names) await set![name].holdBack();
       onTestFinished(async () => void (await Promise.all(names.map((name) => set![name].resume()))));
