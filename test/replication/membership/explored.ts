@@ -13,50 +13,53 @@ import {
 import type { Envelope, MachineModel, MachinesState } from '../../../src/entries/testing.js';
 
 /**
- * `restarts`: a new process that knows nothing takes the name, and joins; `restarts earlier`: by a clock that was set back. `leaves`: its
- * process ends some time after it has left, unless it `returns`.
+ * A scripted event. `restarts`: a new process with empty state takes the name and joins. `restarts earlier`: the same,
+ * with its clock set back. `leaves`: the member leaves and its process later exits, unless it `returns`.
  */
 export type Happening = 'restarts' | 'restarts earlier' | 'leaves' | 'returns';
 
-/** The bounds of a model. Within them any message may be lost or overtaken, and any timer may come at any moment. */
+/** The bounds of a model. Within them, any message may be lost or reordered, and any timer may fire at any time. */
 export interface Bounds {
-  /** The members that run. All know each other from the start. */
+  /** The running members, which all know each other from the start. */
   readonly living: readonly NodeId[];
-  /** Members that have crashed, which nobody knows yet. The last of the living still passes on that they have joined. */
+  /** Members whose crash is not yet detected. The last living member is still gossiping that they joined. */
   readonly dead?: readonly NodeId[];
-  /** How many probes of a member may end in a suspicion; a ping for another member uses one up. Others answer, help and gossip only. */
+  /**
+   * How many probes of each member may end in a suspicion; an indirect ping counts as one. Unlisted members only reply,
+   * relay and gossip.
+   */
   readonly probes: Readonly<Record<NodeId, number>>;
-  /** What happens to members, in this order, and each at any moment. @defaultValue nothing */
+  /** Events that happen to members in this order, each at any time. @defaultValue nothing */
   readonly script?: readonly (readonly [NodeId, Happening])[];
-  /** Whether members have addresses, which a new run takes over. @defaultValue `false` */
+  /** Whether members have addresses, which a restarted process reuses. @defaultValue `false` */
   readonly hasAddresses?: boolean;
-  /** Whether others are asked to ping, too. @defaultValue `true` */
+  /** Whether indirect probes are used. @defaultValue `true` */
   readonly hasHelpers?: boolean;
-  /** How many messages may be under way. @defaultValue any number */
+  /** How many messages may be in flight. @defaultValue any number */
   readonly maxInFlight?: number;
 }
 
-/** Two of three members suspect one each: whichever they draw. */
+/** Returns bounds in which two of three members each suspect a random peer. */
 export function twoSuspicions(maxInFlight: number): Bounds {
   return { living: ['a', 'b', 'c'], probes: { a: 1, b: 1 }, hasHelpers: false, maxInFlight };
 }
 
-/** Its history says whether a dead member was ever reported as living again. */
+/** The model state. Its history records whether a dead member was ever reported as alive again. */
 type State = MachinesState<MembershipMessage, MembershipState, boolean>;
 
-/** How long a group on a good network may take to come to rest. */
+/** How long a group may take to converge on a lossless network. */
 const REST_MS = 60_000;
 
-/** When the first run of each member began. */
+/** The start time of each member's first process. */
 const START_US = 100;
 
 function optionsOf(name: NodeId, startTimeUs = START_US): MembershipMachineOptions {
   const gpid = { ip: '10.0.0.1', port: name.charCodeAt(0), startTimeUs, pid: startTimeUs };
-  const once = { indirectProbes: 1, gossipFanout: 1, retransmitMultiplier: 1 }; // each says the same to one other only
+  const once = { indirectProbes: 1, gossipFanout: 1, retransmitMultiplier: 1 }; // each update goes to only one peer
   return { name, gpid, seed: 1, ...once, syncIntervalMs: 2000, healIntervalMs: 2000 };
 }
 
-/** The processes that have one name, one after the other. */
+/** A machine that represents the successive processes with one member name. */
 class Runs implements Machine<MembershipMessage, Happening, MembershipOutput, never, MembershipState> {
   readonly #seeds: readonly NodeId[];
   #machine: MembershipMachine;
@@ -91,7 +94,7 @@ class Runs implements Machine<MembershipMessage, Happening, MembershipOutput, ne
   }
 }
 
-/** A machine that goes on from an explored state, in which timers have no times. */
+/** Resumes a machine from an explored state. Explored timers have no deadlines, so this assigns them. */
 function resume(name: NodeId, state: MembershipState, place: number): MembershipMachine {
   const timers = Object.entries(state.timers).map(
     ([timer, at]) => [timer, at === Infinity ? at : 100 + place] as const,
@@ -107,7 +110,7 @@ function resume(name: NodeId, state: MembershipState, place: number): Membership
   return create(optionsOf(name), { ...state, random, timers: { ...Object.fromEntries(timers), ...periodic } });
 }
 
-/** Lets time pass on a network that loses nothing. Returns whether all come to know the truth, and have no news left. */
+/** Runs the group on a lossless network. Returns whether all views become accurate and all gossip queues drain. */
 function comesToRest(nodes: State['nodes']): boolean {
   const machines = new Map(Object.entries(nodes).map(([id, { state }], place) => [id, resume(id, state, place)]));
   const isTrue = ({ name, run, state, incarnation }: Member): boolean => {
@@ -118,7 +121,7 @@ function comesToRest(nodes: State['nodes']): boolean {
   const isAtRest = (machine: MembershipMachine): boolean =>
     machine.standing === 'member' &&
     machine.size === machines.size &&
-    (machine.waiting.updates === 0 || machine.size === 1) && // alone, it has nobody to tell
+    (machine.waiting.updates === 0 || machine.size === 1) && // a lone member has no peer to gossip to
     [...machine.members()].every(isTrue);
   for (;;) {
     for (const [name, { standing }] of machines) if (standing === 'left') machines.delete(name);
@@ -129,7 +132,7 @@ function comesToRest(nodes: State['nodes']): boolean {
   }
 }
 
-/** Wakes a machine and delivers all that follows. Returns whether the messages came to an end. */
+/** Wakes a machine and delivers all resulting messages. Returns whether the exchange terminates. */
 function wake(machines: ReadonlyMap<NodeId, MembershipMachine>, woken: MembershipMachine): boolean {
   const now = woken.wakeAt;
   const envelopes: Envelope<MembershipMessage>[] = [];
@@ -146,17 +149,17 @@ function wake(machines: ReadonlyMap<NodeId, MembershipMachine>, woken: Membershi
   return true;
 }
 
-/** Forgets what decides only how long something takes, or is only counted: the explorer tries all orders of timers anyway. */
+/** Clears counters and fields that only affect timing, since the explorer tries all timer orders anyway. */
 function normalize(state: MembershipState, probes: number, hasHelpers: boolean): void {
   const { sequence, probe, relayed } = state.probing;
-  const isLast = sequence > probes; // the ping that follows the last suspicion carries news, and is never judged
+  const isLast = sequence > probes; // the ping after the last suspicion only carries updates, and never fails
   Object.assign(state, {
     counters: { ...state.counters, accused: 0, refuted: 0 },
     probing: { sequence, slowness: 0, probe: isLast ? null : probe, relayed },
     timers: { ...state.timers, ...((isLast || !hasHelpers) && { help: Infinity }) },
   } satisfies Partial<MembershipState>);
   if (probes > 0 && !isLast) return;
-  // The order of members says whom it probes next. For all else each of them is drawn.
+  // Member order only decides the next probe target. All other choices are random draws, so sorting is safe.
   const members = state.members.toSorted((a, b) => (a.update.member.name < b.update.member.name ? -1 : 1));
   Object.assign(state, { members, cursor: 0 } satisfies Partial<MembershipState>);
 }
@@ -171,14 +174,14 @@ function isBack({ dead = [], script = [] }: Bounds, id: NodeId, output: Membersh
   return output.type === 'restarted' || !happenings(name).includes('returns');
 }
 
-/** Real machines that suspect each other, rightly and wrongly, while members restart and leave. */
+/** A model of real machines that raise true and false suspicions while members restart and leave. */
 export function membershipModel(
   bounds: Bounds,
 ): MachineModel<MembershipMessage, Happening, MembershipOutput, never, MembershipState, boolean> {
   const { living, dead = [], probes, script = [], hasAddresses, hasHelpers = true, maxInFlight = Infinity } = bounds;
   const first = (name: NodeId): MembershipState =>
     initialState({ ...optionsOf(name), address: hasAddresses ? name : null });
-  // All but a plain restart take an incarnation.
+  // Every event except a plain restart increments the incarnation.
   const announcements = script.filter(([, what]) => what !== 'restarts').length;
   const others = living.length + dead.length - 1;
   const suspicions = Object.values(probes).reduce((sum, count) => sum + count, 0);
@@ -205,7 +208,7 @@ export function membershipModel(
     commands: (id, _, given) => (script[given]?.[0] === id ? [script[given][1]] : []),
     network: { lossy: true, maxInFlight },
     draws: Array.from({ length: others }, (_, i) => (i + 0.5) / others),
-    // Comparisons that time brings are left to `comesToRest`.
+    // Periodic syncs are left to `converges`.
     mayFire: (id, timer, state) =>
       timer === 'probe' ? state.probing.sequence <= probes[id]! : timer !== 'sync' && timer !== 'heal',
     normalize: (state) => normalize(state, probes[state.self.name] ?? 0, hasHelpers),
@@ -214,7 +217,7 @@ export function membershipModel(
       output: (wasBack, id, output) => wasBack || isBack(bounds, id, output),
     },
     always: {
-      // Any message may be lost, so these states have all that the members can know.
+      // Any message may be lost, so the states with no messages in flight cover all possible member views.
       'no live member stays dead, and no dead one stays alive': ({ messages, nodes }) =>
         messages.length > 0 || comesToRest(nodes),
       'no dead member comes back': ({ history }) => !history,

@@ -2,14 +2,14 @@ import type { NodeId } from '../../../src/entries/core.js';
 import { budget } from '../../support/budget.js';
 import { Group } from './group-simulation.js';
 
-// Fixed, since gossip reaches everybody in time only with high probability.
+// Fixed seeds, because gossip reaches every member in time only with high probability.
 export const SEEDS = Array.from({ length: budget(1, 20) }, (_, i) => i + 1);
 
 export function links(from: readonly NodeId[], to: readonly NodeId[]): (readonly [NodeId, NodeId])[] {
   return from.flatMap((a) => to.map((b) => [a, b] as const));
 }
 
-/** A group that knows itself. */
+/** Returns a group that has run long enough to converge. */
 export function settled(
   size: number,
   seed: number,

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { links, SEEDS, settled } from './faults-setup.js';
 
 describe.each(SEEDS)('a group, seed %i', (seed) => {
-  it('becomes one again by itself after it was cut in two', () => {
+  it('merges automatically after a partition heals', () => {
     const group = settled(30, seed);
     const [left, right] = [group.names.slice(0, 15), group.names.slice(15)];
     group.simulation.fault({ type: 'cut', ms: 120_000, links: [...links(left, right), ...links(right, left)] });
@@ -12,27 +12,27 @@ describe.each(SEEDS)('a group, seed %i', (seed) => {
     expect(group.strangers()).toEqual([]);
   });
 
-  it('keeps a member that some others do not hear', () => {
+  it('does not fail a member whose messages to some peers are lost', () => {
     const group = settled(30, seed);
     group.simulation.fault({ type: 'cut', ms: Infinity, links: links(['m3'], group.names.slice(20)) });
     group.simulation.run(60_000);
     expect(group.said('failed')).toEqual([]);
   });
 
-  it('takes back half of its members after they stood still for 20 s', () => {
+  it('readmits half of its members after they were paused for 20 s', () => {
     const group = settled(30, seed);
     const paused = group.names.slice(0, 15);
     for (const node of paused) group.simulation.fault({ type: 'pause', node, ms: 20_000 });
     group.simulation.run(80_000);
     expect(group.strangers()).toEqual([]);
-    // Those that stood still blame nobody for it.
+    // The paused members do not declare healthy members failed.
     const failed = group
       .said('failed')
       .filter(({ output }) => 'member' in output && !paused.includes(output.member.name));
     expect(failed).toEqual([]);
   });
 
-  it('finds a member again that was alone for long', () => {
+  it('readmits a member after a long isolation', () => {
     const group = settled(20, seed);
     const others = group.names.filter((name) => name !== 'm5');
     group.simulation.fault({ type: 'cut', ms: 300_000, links: [...links(['m5'], others), ...links(others, ['m5'])] });
@@ -40,7 +40,7 @@ describe.each(SEEDS)('a group, seed %i', (seed) => {
     expect(group.strangers()).toEqual([]);
   });
 
-  it('knows itself after all were restarted at once with equal names', () => {
+  it('converges after all members restart at once under the same names', () => {
     const group = settled(40, seed);
     for (const node of group.names)
       group.simulation.fault({ type: 'crash', node, downMs: 500 + 100 * group.simulation.random() });

@@ -4,7 +4,7 @@ import { Group } from './group-simulation.js';
 import { SEEDS, settled } from './faults-setup.js';
 
 describe.each(SEEDS)('a group, seed %i', (seed) => {
-  it.runIf(isThorough)('loses almost nobody when 30 % of all messages are lost', () => {
+  it.runIf(isThorough)('rarely declares a member failed under 30 % message loss', () => {
     const group = settled(30, seed, { conditions: { loss: 0.3 } });
     group.simulation.run(50_000);
     expect(group.said('suspected').length).toBeGreaterThan(100);
@@ -14,7 +14,7 @@ describe.each(SEEDS)('a group, seed %i', (seed) => {
     expect(group.strangers()).toEqual([]);
   });
 
-  it('follows a member that crashes and comes back again and again', () => {
+  it('tracks a flapping member without suspecting any other', () => {
     const group = settled(20, seed);
     for (let i = 0; i < 10; i++) {
       group.simulation.fault({ type: 'crash', node: 'm7', downMs: 2000 });
@@ -33,7 +33,7 @@ describe.each(SEEDS)('a group, seed %i', (seed) => {
 });
 
 describe('a large group', () => {
-  it.runIf(isThorough)('costs a member as much as a small one', () => {
+  it.runIf(isThorough)('has about the same per-member load as a small group', () => {
     const sent = (size: number): number => {
       const group = new Group({ size });
       group.simulation.run(120_000);
@@ -44,7 +44,7 @@ describe('a large group', () => {
     expect(sent(150) / sent(15)).toBeLessThan(1.1);
   });
 
-  it.runIf(isThorough)('hears events while there is much news of members', () => {
+  it.runIf(isThorough)('delivers events during a burst of metadata updates', () => {
     const group = settled(100, 1);
     for (const id of group.names) group.host(id).command({ type: 'describe', metadata: { text: 'x'.repeat(400) } });
     group.simulation.run(100);
@@ -53,7 +53,7 @@ describe('a large group', () => {
     expect(group.said('event')).toHaveLength(100);
   });
 
-  it('does the same for the same seed, and something else for another', () => {
+  it('produces the same trace for the same seed, and a different trace for another', () => {
     const trace = (seed: number): number => settled(20, seed).simulation.trace;
     expect(trace(1)).toBe(trace(1));
     expect(trace(1)).not.toBe(trace(2));

@@ -4,7 +4,7 @@ import { GossipQueue, type GossipItem } from '../../../src/replication/membershi
 
 const LIMIT = 4;
 
-/** What a message takes of a list that is sorted by how often items were sent, and the list afterwards. */
+/** Reference implementation of `take` on a list sorted by transmit count. Returns the values taken and the new list. */
 function naiveTake(items: readonly GossipItem<number>[], bytes: number) {
   const taken: GossipItem<number>[] = [];
   let [left, blocked] = [bytes, -1];
@@ -18,8 +18,8 @@ function naiveTake(items: readonly GossipItem<number>[], bytes: number) {
   return { values: taken.map(({ value }) => value), items: [...items.filter((one) => !taken.includes(one)), ...again] };
 }
 
-describe('the queue of gossip', () => {
-  it('does what a sorted list does', () => {
+describe('GossipQueue', () => {
+  it('matches a sorted-list model under random operations', () => {
     const random = seedRandom(1, 1);
     const below = (count: number): number => Math.floor(nextRandom(random) * count);
     const queue = new GossipQueue<number>();

@@ -11,8 +11,8 @@ const NO_PINGS = { probeIntervalMs: 3_600_000 };
 const largestSent = ({ sent }: Solo): number =>
   Math.max(...sent.map(({ message }) => messagePackCodec().encode(packMessage(message)).length));
 
-describe('what a member sends', () => {
-  it('has each member once, in messages that fit, when its list is long', () => {
+describe('outgoing gossip messages', () => {
+  it('a long member list is split within `maxMessageBytes`, listing each member once', () => {
     const solo = new Solo({ maxMessageBytes: 2000 }).meet(...large).clear();
     solo.hear('new', { type: 'sync', ask: true, time: 0, members: [] });
     const listed = solo.sent.flatMap(({ message }) => (message.type === 'sync' ? message.members : []));
@@ -20,7 +20,7 @@ describe('what a member sends', () => {
     expect(largestSent(solo)).toBeLessThanOrEqual(2000);
   });
 
-  it('fits into a packet when an accusation, news and events all wait', () => {
+  it('a packet stays within `maxPacketBytes` when a suspicion, updates and events are queued', () => {
     const solo = new Solo({ maxPacketBytes: 1400 })
       .meet(...large)
       .gossip('m0', { ...large[19]!, state: 'suspect' }, 'm0');
@@ -35,13 +35,13 @@ describe('what a member sends', () => {
   it.each([
     [8, 3],
     [9, 6],
-  ])('repeats an event more often in a larger group: to %i others %i times', (others, times) => {
+  ])('retransmissions grow with the group: with %i peers, an event is sent %i times', (others, times) => {
     const solo = new Solo({ ...NO_PINGS, retransmitMultiplier: 3 }).meet(...large.slice(0, others));
     solo.command({ type: 'tell', name: 'e', body: new Uint8Array(1), relays: null }).pass(10_000);
     expect(solo.sent.flatMap(({ message }) => ('events' in message ? message.events : []))).toHaveLength(times);
   });
 
-  it('as a helper has the sequence number of each member that asked', () => {
+  it('a relayed ack or nack carries the sequence number of its requester', () => {
     const solo = new Solo(NO_PINGS);
     const news = { updates: [], events: [] };
     for (const [at, from] of [...'abc'].entries()) {
@@ -59,7 +59,7 @@ describe('what a member sends', () => {
     ]);
   });
 
-  it('as an answer goes to the one that asked, and through as many others as that wants', () => {
+  it('a query response goes to the origin directly and through the requested number of relays', () => {
     const solo = new Solo().meet(...three).clear();
     const event = { origin: 'b', run: runOf(100), time: 5, relays: 2, name: 'q', body: new Uint8Array(1) };
     solo.command({ type: 'answer', event, body: new Uint8Array(1) });
@@ -68,7 +68,7 @@ describe('what a member sends', () => {
 });
 
 describe('a member', () => {
-  it('tells the events of three members that have the same name and time', () => {
+  it('emits events with the same name and time from three origins, once each', () => {
     const events = three.map(({ name: origin }, pid) => {
       return { origin, run: runOf(100, pid + 2), time: 1, name: 'e', body: new Uint8Array(1), relays: null };
     });
@@ -76,13 +76,16 @@ describe('a member', () => {
     expect(solo.told('event')).toMatchObject(events.map((event) => ({ event })));
   });
 
-  it.each([{ a: '1' }, { a: '1', b: '3' }, { a: '1', b: '2', c: '3' }])('tells that metadata became %j', (metadata) => {
-    const solo = new Solo().meet(memberOf('x', { metadata: { a: '1', b: '2' } }));
-    solo.gossip('x', memberOf('x', { incarnation: 1, metadata }));
-    expect(solo.told('updated')).toHaveLength(1);
-  });
+  it.each([{ a: '1' }, { a: '1', b: '3' }, { a: '1', b: '2', c: '3' }])(
+    "emits `updated` when a peer's metadata changes to %j",
+    (metadata) => {
+      const solo = new Solo().meet(memberOf('x', { metadata: { a: '1', b: '2' } }));
+      solo.gossip('x', memberOf('x', { incarnation: 1, metadata }));
+      expect(solo.told('updated')).toHaveLength(1);
+    },
+  );
 
-  it('forgets each one that is gone after its own time, and none that came back', () => {
+  it('forgets each departed member after `forgetAfterMs`, unless it returned', () => {
     const solo = new Solo({ ...NO_PINGS, forgetAfterMs: 10_000 }).meet(...three);
     for (const member of three) solo.gossip('peer', { ...member, state: 'left' }).pass(1000);
     solo.gossip('b', memberOf('b', { incarnation: 1 }));
@@ -93,12 +96,12 @@ describe('a member', () => {
     expect([6999, 1, 1999, 1].map(knownAfter)).toEqual(['abc', 'bc', 'bc', 'b']);
   });
 
-  it('only suspects a living member that the list of another calls failed', () => {
+  it("only suspects a live member that a peer's sync lists as failed", () => {
     const solo = new Solo().meet(...three).meet(memberOf('b', { state: 'failed' }), memberOf('z', { state: 'failed' }));
     expect([...'abz'].map((name) => solo.machine.member(name)?.state)).toEqual(['alive', 'suspect', undefined]);
   });
 
-  it('answers each of three suspicions with a higher incarnation, and keeps its own metadata', () => {
+  it('refutes each of three suspicions with a higher incarnation, and keeps its own metadata', () => {
     const solo = new Solo({ metadata: { zone: 'x' } }).meet(...three);
     for (const incarnation of [0, 1, 7]) {
       solo.gossip('a', memberOf('self', { state: 'suspect', incarnation }), 'a');

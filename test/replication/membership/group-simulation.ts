@@ -15,16 +15,16 @@ import { Simulation, type SimulatedHost, type SimulationOptions } from '../../..
 
 type Host = SimulatedHost<MembershipCommand, never, MembershipState, Process, null>;
 
-/** One run of a process. */
+/** One incarnation of a member's process. */
 export interface Process {
   readonly run: string;
   readonly machine: MembershipMachine;
 }
 
-/** What is not kept: too much in large groups. */
+/** Output types that are not recorded, because large groups produce too many. */
 const UNTOLD: ReadonlySet<string> = new Set(['joined', 'answered', 'synced']);
 
-/** What a member told, and when. */
+/** An output, with the member that emitted it and the time. */
 export interface Told {
   readonly at: number;
   readonly by: NodeId;
@@ -34,11 +34,11 @@ export interface Told {
 export interface GroupOptions extends Partial<Omit<SimulationOptions, 'nodes'>> {
   readonly size: number;
   readonly options?: Partial<MembershipMachineOptions>;
-  /** Whom each one joins when it starts. @defaultValue the first */
+  /** The members that each member joins at startup. @defaultValue the first member */
   readonly seeds?: readonly NodeId[];
 }
 
-/** A group in a simulation, on a calm network unless the options say otherwise. */
+/** A simulated group. The network is fault-free unless the options say otherwise. */
 export class Group {
   readonly simulation;
   readonly names: readonly NodeId[];
@@ -88,12 +88,12 @@ export class Group {
     return this.host(name).application.machine;
   }
 
-  /** What one member thinks of another. */
+  /** Returns one member's view of another. */
   view(by: NodeId, of: NodeId): Member | undefined {
     return this.machine(by).member(of);
   }
 
-  /** The pairs of members that are up, of which one does not know that the other lives, in the run that does. */
+  /** Describes each pair of running members in which one does not see the other's current process as alive. */
   strangers(): string[] {
     const up = this.names.filter((name) => this.host(name).up);
     return up.flatMap((by) =>
@@ -106,7 +106,7 @@ export class Group {
     );
   }
 
-  /** What all said with that type, of one member or of all. */
+  /** Returns the recorded outputs of a type, optionally only those about one member. */
   said(type: MembershipOutput['type'], of?: NodeId): Told[] {
     return this.told.filter(
       ({ output }) => output.type === type && (of === undefined || ('member' in output && output.member.name === of)),

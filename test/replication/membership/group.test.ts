@@ -2,14 +2,14 @@ import { describe, expect, it } from 'vitest';
 import { Group } from './group-simulation.js';
 
 describe('a group', () => {
-  it('knows all its members soon', () => {
+  it('converges within 3 s, with no suspicions', () => {
     const group = new Group({ size: 20 });
     group.simulation.run(3000);
     expect(group.strangers()).toEqual([]);
     expect(group.said('suspected')).toEqual([]);
   });
 
-  it('notices that a member is gone', () => {
+  it('detects a crashed member', () => {
     const group = new Group({ size: 10 });
     group.simulation.run(5000);
     group.simulation.fault({ type: 'crash', node: 'm3', downMs: Infinity });
@@ -20,7 +20,7 @@ describe('a group', () => {
     );
   });
 
-  it('learns that a member leaves, and suspects it not', () => {
+  it('marks a departing member as left without suspecting it', () => {
     const group = new Group({ size: 10 });
     group.simulation.run(5000);
     group.host('m4').command({ type: 'leave' });
@@ -32,7 +32,7 @@ describe('a group', () => {
     expect(group.said('suspected')).toEqual([]);
   });
 
-  it('lets a member leave at once while much else is told', () => {
+  it('lets a member leave promptly despite a large event backlog', () => {
     const group = new Group({ size: 10 });
     group.simulation.run(5000);
     const event = { type: 'tell', name: 'e', body: new Uint8Array(300), relays: null } as const;
@@ -45,10 +45,10 @@ describe('a group', () => {
     group.simulation.fault({ type: 'crash', node: 'm4', downMs: Infinity });
     group.simulation.run(10_000);
     const heard = group.said('event').filter(({ output }) => 'event' in output && output.event.name === 'last words');
-    expect(heard.length).toBeGreaterThan(7); // what others tell takes minutes
+    expect(heard.length).toBeGreaterThan(7); // the backlog takes minutes to drain
   });
 
-  it('knows which run of a member there is after a quick restart', () => {
+  it('reports a quick restart as `restarted`, not `failed`', () => {
     const group = new Group({ size: 10 });
     group.simulation.run(5000);
     group.simulation.fault({ type: 'crash', node: 'm5', downMs: 50 });

@@ -23,7 +23,7 @@ function runOf(startTimeUs: number): string {
   return `10.0.0.1:1:${startTimeUs}:1`;
 }
 
-/** Short times and small limits, so that a short run meets all of them. */
+/** Returns options with short intervals and small limits, so that a short run reaches them all. */
 function narrow(seed: number): MembershipMachineOptions {
   return {
     name: 'a',
@@ -42,7 +42,7 @@ function narrow(seed: number): MembershipMachineOptions {
   };
 }
 
-/** News of a later process that has taken this member's name. Random updates seldom say that. */
+/** Returns an update in which a newer process takes this member's name. Random updates rarely produce that. */
 function displacing(self: Member): MembershipInput {
   const member: Member = { ...self, run: runOf(100), address: 'there', state: 'alive' };
   return { type: 'message', from: 'b', message: { type: 'gossip', updates: [{ member, accuser: null }], events: [] } };
@@ -127,10 +127,10 @@ const setup: MachineSetup<MembershipMessage, MembershipCommand, MembershipOutput
   runs: budget(6, 40),
 };
 
-describe('the machine of memberships', () => {
+describe('MembershipMachine', () => {
   runCases(machineCases(setup, { earlyWakesIdle: true }));
 
-  it('was in the states that matter', () => {
+  it('emits every important output type during the random runs', () => {
     const types = [
       'joined',
       'suspected',

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { create } from '../../../src/entries/membership.js';
 import { eventAt, memberOf, NO_NEWS, runOf, Solo } from './solo.js';
 
-it('a machine goes on alike from its state: with suspects, members that are gone, relayed pings and forgotten events', () => {
+it('a restored machine behaves identically, with suspects, relayed pings and evicted events', () => {
   const solo = new Solo().meet(...['a', 'b', 'c', 'd'].map((name) => memberOf(name)));
   for (let time = 1; time <= 1100; time++) solo.hear('a', { type: 'gossip', updates: [], events: [eventAt(time)] });
   solo.gossip('a', memberOf('b', { state: 'suspect' }), 'a').gossip('a', memberOf('c', { state: 'left' }));

@@ -23,7 +23,7 @@ describe('a member that is leaving', () => {
     expect(leaving().gossip('b', namesake).pass(5000).outputs).toEqual([{ type: 'departed' }]);
   });
 
-  it('stays out when a newer process with its name comes and goes afterwards', () => {
+  it('does not rejoin when a newer process with its name appears and then fails', () => {
     const solo = leaving()
       .pass(5000)
       .gossip('b', namesake)
@@ -31,7 +31,7 @@ describe('a member that is leaving', () => {
     expect(solo.machine.standing).toBe('left');
   });
 
-  it('passes on no news of others', () => {
+  it('does not gossip updates or events from other members', () => {
     const solo = leaving()
       .gossip('b', memberOf('new'))
       .gossip('b', memberOf('c', { incarnation: 1 }));
@@ -44,39 +44,39 @@ describe('a member that is leaving', () => {
     expect([machine.standing, machine.self.state]).toEqual(['member', 'alive']);
   });
 
-  it('does not begin to ping again after its process stood still', () => {
+  it('does not resume probing after its process was paused', () => {
     const solo = leaving();
     solo.now += 5000;
     expect(solo.pass(5000).sent.filter(({ message }) => message.type === 'ping')).toEqual([]);
   });
 
-  it('departs at once and in silence if another process has its name', () => {
+  it('departs immediately, sending nothing, if another process has its name', () => {
     const solo = inGroup().gossip('b', namesake).clear().command({ type: 'leave' });
     expect([solo.outputs, solo.sent]).toEqual([[{ type: 'departed' }], []]);
   });
 });
 
-describe('a probe through helpers', () => {
+describe('an indirect probe', () => {
   function probing() {
     const solo = inGroup();
     while (!solo.sent.some(({ message }) => message.type === 'pingRequest')) solo.pass(100);
     return { solo, ...solo.machine.state().probing.probe! };
   }
 
-  it('succeeds by the answer of one, which measures no round trip', () => {
+  it("succeeds on one helper's ack, without measuring a round trip", () => {
     const { solo, sequence, helpers } = probing();
     solo.hear(helpers[2]!, { type: 'ack', sequence, coordinate: null, ...noNews });
     expect(solo.pass(600).outputs).toEqual([]);
   });
 
-  it('counts nacks only of helpers, and no more than there are helpers', () => {
+  it('counts nacks only from helpers, up to the number of helpers', () => {
     const { solo, sequence, helpers } = probing();
     const nacksAfter = (from: string) =>
       solo.hear(from, { type: 'nack', sequence }).machine.state().probing.probe?.nacks;
     expect(['stranger', ...helpers, ...helpers].map(nacksAfter)).toEqual([0, 1, 2, 3, 3, 3, 3]);
   });
 
-  it('is ignored by a helper that has 1024 pings open', () => {
+  it('is ignored by a helper with 1024 pings in flight', () => {
     const solo = new Solo();
     for (let sequence = 0; sequence <= 1024; sequence++) solo.hear('b', { ...pingRequest, sequence });
     expect(solo.sent).toHaveLength(1024);
@@ -90,13 +90,13 @@ describe('suspected members', () => {
     return solo;
   }
 
-  it('all get more time when this process stood still', () => {
+  it('are not declared failed just because the local process was paused', () => {
     const solo = suspecting();
     solo.now += 60_000;
     expect(solo.pass(100).told('failed')).toEqual([]);
   });
 
-  it('all fail, however often another one is suspected meanwhile', () => {
+  it('are declared failed even while another member is suspected repeatedly', () => {
     const solo = suspecting();
     for (let incarnation = 0; incarnation < 100; incarnation++)
       solo.gossip('g', memberOf('e', { state: 'suspect', incarnation }), 'g');
@@ -105,8 +105,8 @@ describe('suspected members', () => {
   });
 });
 
-describe('another member', () => {
-  it('is told at its old address that a newer process has its name', () => {
+describe('a remote member', () => {
+  it('is notified at its old address when a newer process takes its name', () => {
     const member = memberOf('b', { run: runOf(200), address: 'new:1' });
     expect(inGroup().gossip('c', member).sent).toMatchObject([{ to: 'b', message: { updates: [{ member }] } }]);
   });
@@ -117,32 +117,32 @@ describe('another member', () => {
     expect(solo.told('left')).toHaveLength(1);
   });
 
-  it('does not become its own accuser by its list', () => {
+  it('is not suspected when its own sync lists it as suspect', () => {
     const members = [memberOf('b', { state: 'suspect' })];
     expect(inGroup().hear('b', { type: 'sync', ask: false, time: 0, members }).told('suspected')).toEqual([]);
   });
 
-  it('is told as updated when only its address is new', () => {
+  it('is reported as updated when only its address changes', () => {
     const solo = new Solo().meet(memberOf('a')).gossip('a', memberOf('a', { incarnation: 1, address: 'new:1' }));
     expect(solo.told('updated')).toHaveLength(1);
   });
 
-  it('is told as failed once, though a later incarnation fails too', () => {
+  it('is reported as failed only once, even if a later incarnation also fails', () => {
     const solo = new Solo().meet(memberOf('a'));
     for (const incarnation of [0, 1]) solo.gossip('b', memberOf('a', { state: 'failed', incarnation }));
     expect(solo.told('failed')).toHaveLength(1);
   });
 });
 
-describe('a machine that has forgotten events of many runs', () => {
+describe('a machine that has evicted events from many processes', () => {
   const events = Array.from({ length: 2051 }, (_, at) => eventOf(at + 1, [1, 5, 3][at] ?? 9));
   const forgetful = () => new Solo().hear('b', { type: 'gossip', updates: [], events }).clear();
 
-  it('delivers none of them again', () => {
+  it('does not deliver evicted events again', () => {
     expect(forgetful().hear('b', { type: 'gossip', updates: [], events }).outputs).toEqual([]);
   });
 
-  it('can be copied by its state, with its open pings', () => {
+  it('can be restored from its state, including in-flight pings', () => {
     const { options, machine } = forgetful().hear('b', pingRequest);
     expect(JSON.stringify(create(options, machine.state()).state())).toBe(JSON.stringify(machine.state()));
   });
@@ -163,7 +163,7 @@ it.each(['WAN', 'toString'])('the unknown preset %s is refused', (preset) => {
   expect(() => new Solo({ preset: preset as never })).toThrow('preset');
 });
 
-it('a helper passes on the answer of the target, once, and none of another member', () => {
+it("a helper relays the target's ack once, and ignores acks from other members", () => {
   const solo = new Solo().meet(memberOf('a'), memberOf('b'), memberOf('c')).clear();
   solo.hear('a', { type: 'pingRequest', sequence: 77, target: 'b', run: runOf(100), ...NO_NEWS });
   const { sequence } = solo.sent.find(({ to }) => to === 'b')!.message as { readonly sequence: number };
@@ -176,7 +176,7 @@ it('a helper passes on the answer of the target, once, and none of another membe
 });
 
 it.each([{ gpid: null }, { probeTimeoutMs: 1000, probeIntervalMs: 1000 }, { metadata: { text: 'x'.repeat(600) } }])(
-  'a machine refuses %j',
+  'a machine rejects the options %j',
   (options) => {
     expect(() => new Solo(options as never)).toThrow(Object.keys(options)[0]);
   },
@@ -185,20 +185,20 @@ it.each([{ gpid: null }, { probeTimeoutMs: 1000, probeIntervalMs: 1000 }, { meta
 describe('an event', () => {
   const told = { name: 'e', body: new Uint8Array(1), relays: null };
 
-  it('is not told again after it was forgotten before an earlier one', () => {
+  it('is not redelivered if it was evicted before an older event', () => {
     const at = (time: number): GroupEvent => ({ ...told, origin: 'a', run: runOf(100), time });
     const times = [2, 1, ...Array.from({ length: 1024 }, (_, i) => i + 3)];
     const solo = new Solo().hear('a', { type: 'gossip', updates: [], events: times.map(at) }).clear();
     expect(solo.hear('a', { type: 'gossip', updates: [], events: [at(2)] }).told('event')).toEqual([]);
   });
 
-  it('is new after an exchange with a member that has heard none', () => {
+  it('is not mistaken for a duplicate after a sync with a peer whose event clock is behind', () => {
     const solo = new Solo().command({ type: 'tell', ...told }).meet(memberOf('a'));
     expect(solo.command({ type: 'tell', ...told }).told('event')).toHaveLength(2);
   });
 });
 
-it('the seeds of a join are still asked after a second join', () => {
+it('a second join does not cancel retries to the seeds of the first', () => {
   const solo = new Solo().command({ type: 'join', seeds: ['a'] }).command({ type: 'join', seeds: ['b'] });
   expect(
     new Set(

@@ -2,13 +2,13 @@ import { describe, expect, it } from 'vitest';
 import { hasStart, isNewerRun, startOf } from '../../../src/replication/membership/member.js';
 import { memberOf, runOf, Solo } from './solo.js';
 
-/** The numbers around each limit of a field, and texts that are not decimal numbers. */
+/** Returns the numbers around each limit, plus strings that are not decimal numbers. */
 function around(...limits: number[]): string[] {
   const numbers = limits.flatMap((limit) => [limit - 1, limit, limit + 1]).map(String);
   return [...numbers, ...numbers.map((number) => `0${number}`), '', 'x', ' 1', '1\n', '1.1', '1:1', '1-1'];
 }
 
-describe('the quick check of a run', () => {
+describe('the fast validation of a run id', () => {
   const bytes = around(0, 10, 100, 200, 250, 255, 260, 300);
   const numbers = around(0, 1e9, 4e9, 2 ** 32, 5e9, 1e10);
 
@@ -21,7 +21,7 @@ describe('the quick check of a run', () => {
     ['start', '10.0.0.1:1:*:1', around(0, 1e15, 8e15, 2 ** 53 - 2 ** 47, 9e15, 1e16)],
     ['pid', '10.0.0.1:1:1700000000000000:*', numbers],
     ['nonce', '10.0.0.1:1:1700000000000000:1-*', numbers],
-  ])('agrees with the parser on its %s', (_, pattern, texts) => {
+  ])('agrees with the full parser on the %s', (_, pattern, texts) => {
     const runs = texts.map((text) => pattern.replaceAll('*', text));
     expect(runs.filter(hasStart)).toEqual(runs.filter((run) => startOf(run) !== null));
   });
@@ -36,9 +36,9 @@ describe('the name of a member', () => {
 });
 
 it.each([
-  ['began later', runOf(100), runOf(99)],
-  ['began at the same time and has the greater text', runOf(100, 2), runOf(100, 1)],
-  ['alone is a gpid', runOf(100), 'x'],
-])('of two runs the newer is the one that %s', (_, newer, older) => {
+  ['started later', runOf(100), runOf(99)],
+  ['started at the same time but sorts later', runOf(100, 2), runOf(100, 1)],
+  ['is the only valid gpid', runOf(100), 'x'],
+])('`isNewerRun` prefers the run that %s', (_, newer, older) => {
   expect([isNewerRun(newer, older), isNewerRun(older, newer)]).toEqual([true, false]);
 });

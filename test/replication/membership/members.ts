@@ -6,7 +6,7 @@ import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
 
 let started = 0;
 
-/** A member that is closed after the test, and gossips quickly. */
+/** Creates a member that gossips quickly and is closed after the test. */
 export function member(network: MemoryNetwork, name: string, options: Partial<MembershipOptions> = {}): Membership {
   const gpid = { ip: '10.0.0.1', port: 1, startTimeUs: 1_700_000_000_000_000, pid: ++started };
   const membership = new Membership({ transport: network.transport(name), gpid, gossipIntervalMs: 5, ...options });
@@ -14,7 +14,7 @@ export function member(network: MemoryNetwork, name: string, options: Partial<Me
   return membership;
 }
 
-/** Members that know each other. */
+/** Creates members, and waits until they all know each other. */
 export async function groupOf(...names: string[]): Promise<Membership[]> {
   const network = new MemoryNetwork({ codec: messagePackCodec() });
   const members = names.map((name) => member(network, name));

@@ -5,7 +5,7 @@ import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
 import { groupOf, member } from './members.js';
 
 describe('members of a group', () => {
-  it('see who joins and who leaves', async () => {
+  it('emit `joined` and `left` when a peer joins and leaves', async () => {
     const network = new MemoryNetwork({ codec: messagePackCodec() });
     const a = member(network, 'a');
     const b = member(network, 'b', { metadata: { zone: 'x' } });
@@ -18,7 +18,7 @@ describe('members of a group', () => {
     expect(await left).toMatchObject([{ name: 'b', state: 'left' }]);
   });
 
-  it('hear what one tells all, each once', async () => {
+  it('each receive a broadcast exactly once', async () => {
     const members = await groupOf('a', 'b', 'c');
     const heard: unknown[] = [];
     const all = members.map((one) => {
@@ -30,7 +30,7 @@ describe('members of a group', () => {
     expect(heard).toEqual(Array(3).fill({ name: 'deploy', value: { version: 3 }, from: 'b' }));
   });
 
-  it('answer queries, and those that do not are named', async () => {
+  it('answer a query, whose result lists non-responders as `missing`', async () => {
     const [a, b, c] = await groupOf('a', 'b', 'c');
     for (const one of [a!, b!]) one.answer('double', (value) => 2 * (value as number));
     const { answers, missing } = await c!.query('double', 21, { timeoutMs: 300, relays: 1 });
@@ -38,7 +38,7 @@ describe('members of a group', () => {
     expect(missing).toEqual(['c']);
   });
 
-  it('learn what another one says of itself', async () => {
+  it('emit `updated` when a peer changes its metadata', async () => {
     const [a, b] = await groupOf('a', 'b');
     const updated = once(a!, 'updated');
     b!.setMetadata({ version: '2' });
@@ -47,7 +47,7 @@ describe('members of a group', () => {
 });
 
 describe('metadata', () => {
-  it('names the entry that is not a string, such as a port', async () => {
+  it('`setMetadata` rejects a non-string value and names its key', async () => {
     const [a] = await groupOf('a');
     const metadata = { port: 80 } as unknown as Record<string, string>;
     expect(() => a!.setMetadata(metadata)).toThrow('metadata.port is 80; it must be a string');
@@ -55,13 +55,13 @@ describe('metadata', () => {
 });
 
 describe('join', () => {
-  it('says which seeds have not answered', async () => {
+  it('rejects with `no-seed`, naming the seeds that did not respond', async () => {
     const network = new MemoryNetwork();
     const join = member(network, 'a').join(['a', 'b'], { timeoutMs: 20 });
     await expect(join).rejects.toMatchObject({ code: 'no-seed', message: expect.stringContaining('(b)') });
   });
 
-  it('resolves at once for the only seed', async () => {
+  it('resolves immediately if the member itself is the only seed', async () => {
     const network = new MemoryNetwork();
     await expect(member(network, 'a').join(['a'])).resolves.toBeUndefined();
   });

@@ -25,23 +25,23 @@ const messages: readonly MembershipMessage[] = [
   { type: 'answer', to: 'a', by: 'b', time: 3, body: new Uint8Array(2), run: runOf(1) },
 ];
 
-describe('messages of a group', () => {
-  it.each(messages)('$type is the same after its way', (message) => {
+describe('membership messages', () => {
+  it.each(messages)('$type survives an encoding round trip', (message) => {
     const codec = messagePackCodec();
     expect(parseMessage(codec.decode(codec.encode(packMessage(message))))).toEqual(message);
   });
 
-  it.each(messages)('$type may have fields that are added later', (message) => {
+  it.each(messages)('$type is parsed even with unknown trailing fields', (message) => {
     expect(parseMessage([...packMessage(message), ...Array<null>(6).fill(null), 'new'])).toEqual(message);
   });
 
-  it('are not larger than is counted', () => {
+  it('never exceed their estimated size', () => {
     const counted = MESSAGE_BYTES + eventBytes(event) + updates.reduce((sum, update) => sum + updateBytes(update), 0);
     for (const message of messages.slice(0, 6))
       expect(messagePackCodec().encode(packMessage(message)).length).toBeLessThanOrEqual(counted);
   });
 
-  it('do not let nobody suspect, or a member itself', () => {
+  it('are rejected if a suspicion has no accuser, or the suspect accuses itself', () => {
     const suspect = memberOf('c', { state: 'suspect' });
     for (const accuser of [null, 'c', ''])
       expect(
@@ -49,7 +49,7 @@ describe('messages of a group', () => {
       ).toBeUndefined();
   });
 
-  it('never harm a machine, whatever they hold', () => {
+  it('never crash a machine when randomly corrupted', () => {
     const damaged = fc
       .tuple(
         fc.constantFrom(...messages),
@@ -69,7 +69,7 @@ describe('messages of a group', () => {
   });
 });
 
-/** The value with another one at that place. */
+/** Returns a copy of `value` with the element at the given path replaced. */
 function damage(value: unknown, [first, ...rest]: readonly number[], other: unknown): unknown {
   if (first === undefined || !Array.isArray(value) || value.length === 0) return other;
   return value.with(first % value.length, damage(value[first % value.length], rest, other));
@@ -88,17 +88,17 @@ const withMember = (fields: object): MembershipMessage => ({
 });
 
 it.each<[string, number, (size: number) => MembershipMessage]>([
-  ['the time of a list', 2 ** 48, (time) => ({ type: 'sync', ask: true, time, members: [] })],
+  ['the time of a sync', 2 ** 48, (time) => ({ type: 'sync', ask: true, time, members: [] })],
   ['the time of an event', 2 ** 48, (time) => withEvent({ time })],
   ['relays', 8, (relays) => withEvent({ relays })],
   ['events', 4096, (length) => ({ type: 'gossip', updates: [], events: Array.from({ length }, () => event) })],
   ['an answer', 512, (size) => ({ type: 'answer', to: 'a', by: 'b', time: 1, body: new Uint8Array(size) })],
   ['a coordinate', 16, (size) => ({ type: 'ack', sequence: 1, coordinate: Array<number>(size).fill(1), ...news })],
   ['an address', 300, (size) => withMember({ address: 'x'.repeat(size) })],
-  ['a run', 96, (size) => withMember({ run: 'x'.repeat(size) })],
+  ['a run id', 96, (size) => withMember({ run: 'x'.repeat(size) })],
   ['an incarnation', 2 ** 40, (incarnation) => withMember({ incarnation })],
   [
-    'entries of metadata',
+    'metadata entries',
     32,
     (size) => withMember({ metadata: Object.fromEntries(Array<string>(size).fill('').entries()) }),
   ],
@@ -111,7 +111,7 @@ it.each<[string, number, (size: number) => MembershipMessage]>([
 
 it.each([
   ['an event without an origin', withEvent({ origin: '' })],
-  ['an empty run', withEvent({ run: '' })],
+  ['an empty run id', withEvent({ run: '' })],
   ['null for metadata', withMember({ metadata: null })],
   ['a list for metadata', withMember({ metadata: ['x'] })],
   ['metadata named __proto__', withMember({ metadata: { ['__proto__']: 'x' } })],
@@ -119,7 +119,7 @@ it.each([
   expect(parseMessage(packMessage(message))).toBeUndefined();
 });
 
-it('an event of more than 512 bytes is not a message', () => {
+it('`parseMessage` rejects an event larger than 512 bytes', () => {
   const gossip = (bytes: number): unknown =>
     parseMessage(
       packMessage({ type: 'gossip', updates: [], events: [{ ...eventAt(1), body: new Uint8Array(bytes) }] }),

@@ -2,21 +2,21 @@ import { describe, expect, it } from 'vitest';
 import { OwnMetadata } from '../../../src/replication/membership/own-metadata.js';
 import { Solo } from './solo.js';
 
-it('keeps single entries apart from the rest, also when the rest is written back with them', () => {
+it('keeps individual entries separate from the base metadata, even after a read-modify-write', () => {
   const own = new OwnMetadata({ zone: 'x', role: 'plain' }).withEntry('role', 'web').withEntry('port', '80');
   expect(own.withEntry('role', null).all).toEqual({ zone: 'x', role: 'plain', port: '80' });
   expect(own.with({}).all).toEqual({ role: 'web', port: '80' });
   expect(own.with({ ...own.all, zone: 'y' }).withEntry('port', null).all).toEqual({ zone: 'y', role: 'web' });
 });
 
-describe('entries of metadata', () => {
-  it('outlast other metadata, and go without leaving a copy', () => {
+describe('individual metadata entries', () => {
+  it('survive replacing the base metadata, and leave no copy when removed', () => {
     const set = new OwnMetadata({ zone: 'x' }).withEntry('port', '1').withEntry('port', '2');
     expect(set.with({ zone: 'y', port: '3' }).all).toEqual({ zone: 'y', port: '2' });
     expect(set.with(set.all).withEntry('port', null).all).toEqual({ zone: 'x' });
   });
 
-  it('share the room with it', () => {
+  it('share the 512-byte limit with the base metadata', () => {
     const half = 'x'.repeat(300);
     expect(() => new OwnMetadata({ a: half }).withEntry('b', half)).toThrow('211 of 512 are free');
     expect(() => new OwnMetadata({}).withEntry('b', half).with({ a: half })).toThrow('used by setMetadataEntry');
@@ -24,6 +24,6 @@ describe('entries of metadata', () => {
   });
 });
 
-it('metadata is refused when its letters of three bytes take too much room', () => {
+it('the metadata size limit counts UTF-8 bytes, not characters', () => {
   expect(() => new Solo({ metadata: { text: '€'.repeat(170) } })).toThrow('512 bytes');
 });

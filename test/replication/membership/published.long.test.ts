@@ -10,7 +10,7 @@ function runs<Run>(count: number, run: (seed: number) => Run): Run[] {
   return Array.from({ length: count }, (_, i) => run(i + 1));
 }
 
-describe('as in the paper on SWIM', () => {
+describe('results from the SWIM paper', () => {
   it('a crash is first noticed in period e / (e - 1), within three standard errors', () => {
     const periods = runs(budget(300, 2000), (seed) => swim.periodsToDetect(16, seed));
     const standardError = Math.sqrt(Math.E) / (Math.E - 1) / Math.sqrt(periods.length);
@@ -25,7 +25,7 @@ describe('as in the paper on SWIM', () => {
     expect(swim.quiet(16, 1).longestGap).toBeLessThanOrEqual(31);
   });
 
-  it.each([8, 56])('news reaches half of %i members in about 0.57 ln n periods', (size) => {
+  it.each([8, 56])('an update reaches half of %i members in about 0.57 ln n periods', (size) => {
     const median = quantile(runs(20, (seed) => swim.periodsToInfect(size, seed)).flat(), 0.5);
     expect(Math.abs(median - 0.57 * Math.log(size))).toBeLessThan(0.4);
   });
@@ -34,7 +34,7 @@ describe('as in the paper on SWIM', () => {
     [0.05, 1],
     [0.1, 1],
     [0.1, 3],
-  ])('a loss of %d with %i helpers causes as many suspicions as its law says', (loss, helpers) => {
+  ])('a loss rate of %d with %i helpers causes the predicted number of suspicions', (loss, helpers) => {
     const all = runs(budget(10, 100), (seed) => swim.lossy(loss, helpers, seed));
     const expected = swim.mistakeLaw(loss, helpers) * sum(all.map(({ pings }) => pings));
     expect(Math.abs(sum(all.map(({ suspicions }) => suspicions)) - expected)).toBeLessThan(3 * Math.sqrt(expected));
@@ -45,14 +45,14 @@ describe('as in the paper on SWIM', () => {
   });
 });
 
-describe('as in the paper on Lifeguard', () => {
+describe('results from the Lifeguard paper', () => {
   it.each([
     ['SWIM', configurations.SWIM, 12_440, 12_900],
     ['Lifeguard', configurations.Lifeguard, 12_450, 12_910],
     ['α = 4', lifeguard(4, 6), 0.8312 * 12_440, 0.8442 * 12_900],
     ['α = 2', lifeguard(2, 6), 0.5434 * 12_440, 0.5674 * 12_900],
   ])(
-    '%s has the published median times until the first and all know, within a tenth',
+    '%s is within a tenth of the published median times to first detection and full spread',
     (_, configuration, first, all) => {
       const { firstMs, allMs } = blockOnce(configuration, 20, 16_384, 1);
       expect(Math.abs(quantile(firstMs, 0.5) / first - 1)).toBeLessThan(0.1);
@@ -60,7 +60,7 @@ describe('as in the paper on Lifeguard', () => {
     },
   );
 
-  it('Lifeguard raises less than 2 % of the false alarms of SWIM, and a lower β more', () => {
+  it("Lifeguard has under 2 % of SWIM's false positives, but exceeds that with a lower β", () => {
     const alarms = (configuration: Configuration): number => blockOften(configuration, 4, 32_768, 64, 1).falseAlarms;
     const most = 0.02 * alarms(configurations.SWIM);
     expect(alarms(configurations.Lifeguard)).toBeLessThan(most);
@@ -68,20 +68,20 @@ describe('as in the paper on Lifeguard', () => {
   });
 });
 
-describe('beside serf', () => {
+describe('compared with Serf', () => {
   const settingOf = (loss: number): serf.Setting => ({ size: 30, loss, crashed: 0 });
 
-  it.each([0, 0.3])('99 of 100 have a broadcast sooner than its simulator says, at a loss of %d', (loss) => {
+  it.each([0, 0.3])("the p99 broadcast delay is below that of Serf's simulator, at a loss rate of %d", (loss) => {
     const delays = runs(30, (seed) => serf.spreadMs(settingOf(loss), seed)).flat();
     expect(quantile(delays, 0.99)).toBeLessThan(serf.serfSpreadMs(settingOf(loss), 0.99));
   });
 
-  it('a crash is known sooner than its defaults add up to', () => {
+  it("a crash is detected sooner than with Serf's defaults", () => {
     const times = runs(30, (seed) => quantile(serf.detectionMs(settingOf(0), seed), 0.99));
     expect(mean(times)).toBeLessThan(serf.serfDetectionMs(settingOf(0), 0.99));
   });
 
-  it('a busy member has less traffic than its simulator says', () => {
+  it("a busy member uses less bandwidth than Serf's simulator predicts", () => {
     expect(serf.busiestBytes(30, 1)).toBeLessThan(serf.SERF_BYTES);
   });
 });

@@ -32,8 +32,8 @@ class Scene extends VirtualTime {
   }
 }
 
-describe('a member that is cut off twice', () => {
-  it('is unhealthy and healthy again each time, and comes back into the lists', async () => {
+describe('a member that is partitioned twice', () => {
+  it('becomes unhealthy, then recovers and reappears in the endpoints, each time', async () => {
     const scene = new Scene();
     const [a] = await scene.pair();
     const [heard, lists] = [[] as unknown[], memberEndpoints(a)];
@@ -56,8 +56,8 @@ describe('a member that is cut off twice', () => {
   });
 });
 
-describe('health by membership', () => {
-  it('tells of no restart after the listener was taken off', async () => {
+describe('memberHealth', () => {
+  it('does not call an `onRecovery` listener after it unsubscribes', async () => {
     const scene = new Scene();
     const [a, transport, restarted] = [scene.start('a'), scene.network.transport('b'), vi.fn()];
     memberHealth(a).onRecovery!(restarted)();
@@ -68,7 +68,7 @@ describe('health by membership', () => {
     expect(restarted).not.toHaveBeenCalled();
   });
 
-  it('tells of a restart, and takes strangers for healthy', async () => {
+  it('reports a restart to `onRecovery`, and treats unknown members as healthy', async () => {
     const scene = new Scene();
     const [a, transport] = [scene.start('a'), scene.network.transport('b')];
     const [health, restarted] = [memberHealth(a), vi.fn()];
@@ -82,7 +82,7 @@ describe('health by membership', () => {
 });
 
 describe('a member', () => {
-  it('can leave and join again and again, and waits each time', async () => {
+  it('can leave and rejoin repeatedly, with `leave()` waiting each time', async () => {
     const scene = new Scene();
     const [a, b] = await scene.pair();
     for (let i = 0; i < 3; i++) {
@@ -98,7 +98,7 @@ describe('a member', () => {
     }
   });
 
-  it('ends what waits when it closes, and refuses what comes later', async () => {
+  it('settles pending calls on close, and rejects later calls', async () => {
     const scene = new Scene();
     const [a] = await scene.pair();
     scene.network.disconnect('a', 'b');
@@ -108,7 +108,7 @@ describe('a member', () => {
     expect(() => a.broadcast('late')).toThrow('is closed');
   });
 
-  it('gives each of several queries its own answers, also after one was given up', async () => {
+  it('keeps the responses to concurrent queries separate, even if one query is aborted', async () => {
     const scene = new Scene();
     const [a, b] = await scene.pair();
     for (const one of [a, b]) one.answer('echo', (value) => value);
@@ -123,7 +123,7 @@ describe('a member', () => {
     ]);
   });
 
-  it('refuses too large a broadcast, and reports too large an answer', async () => {
+  it('rejects an oversized broadcast, and reports an oversized query response', async () => {
     const scene = new Scene();
     const a = scene.start('a');
     expect(() => a.broadcast('x', 'x'.repeat(512))).toThrow('at most 512 bytes');
@@ -132,7 +132,7 @@ describe('a member', () => {
     expect(scene.errors).toMatchObject([{ code: 'query-failed' }]);
   });
 
-  it('reports a handler that throws while only an inspection listens, but not beside a listener', async () => {
+  it('sends a handler error to `onError` unless a listener other than `inspect` is attached', async () => {
     const scene = new Scene();
     const a = scene.start('a');
     await using _ = inspect({ a });
@@ -143,7 +143,7 @@ describe('a member', () => {
     expect([scene.errors.length, listener.mock.calls.length]).toEqual([1, 1]);
   });
 
-  it('refuses a broadcast while too many wait, and takes one again later', async () => {
+  it('rejects a broadcast while its queue is full, and accepts broadcasts once it drains', async () => {
     const scene = new Scene();
     const [a] = await scene.pair();
     const flood = async (): Promise<void> => {
@@ -157,7 +157,7 @@ describe('a member', () => {
     a.broadcast('x');
   });
 
-  it('counts what is not a message, and reports members beyond maxMembers', async () => {
+  it('counts malformed messages, and reports members beyond `maxMembers`', async () => {
     const scene = new Scene();
     const a = scene.start('a', { maxMembers: 2 });
     scene.network.transport('stranger').channel('membership').send('a', 'hello');
@@ -165,7 +165,7 @@ describe('a member', () => {
     expect([a.status().malformed, scene.errors[0]]).toMatchObject([1, { code: 'overloaded' }]);
   });
 
-  it('gives onError the failure that stops it', async () => {
+  it('reports a fatal failure to `onError`', async () => {
     const scene = new Scene();
     const transport = scene.network.transport('a');
     vi.spyOn(transport.channel('membership'), 'send').mockImplementation(() => {
@@ -177,7 +177,7 @@ describe('a member', () => {
   });
 });
 
-it('distances stop listening when they are disposed of', () => {
+it('`Distances` removes its listener when disposed', () => {
   const a = new Scene().start('a');
   {
     using _ = new Distances(a);
@@ -186,7 +186,7 @@ it('distances stop listening when they are disposed of', () => {
   expect(a.listenerCount('answered')).toBe(0);
 });
 
-it('a query right behind a broadcast gets its answers', async () => {
+it('a query sent right after a broadcast gets all its responses', async () => {
   const scene = new Scene();
   const [a, b] = await scene.pair();
   for (const member of [a, b]) member.answer('load', () => 1);
@@ -203,7 +203,7 @@ it('a query does not wait for a member that has left', async () => {
   expect(await scene.settled(a.query('load'))).toMatchObject({ missing: [] });
 });
 
-it('a member that joins again no longer says that it has left', async () => {
+it('`hasLeft` is false after a member rejoins', async () => {
   const scene = new Scene();
   const [, b] = await scene.pair();
   await scene.settled(b.leave());
@@ -211,7 +211,7 @@ it('a member that joins again no longer says that it has left', async () => {
   expect(b.hasLeft).toBe(false);
 });
 
-it('refuses broadcasts beyond its queue in one burst, and takes them again later', async () => {
+it('rejects broadcasts beyond 1024 in one burst, and accepts more once the queue drains', async () => {
   const scene = new Scene();
   const [a, b] = await scene.pair();
   const received = vi.fn();
@@ -224,7 +224,7 @@ it('refuses broadcasts beyond its queue in one burst, and takes them again later
   expect(received).toHaveBeenCalledTimes(1025);
 });
 
-it('a member that is alone takes a burst of any size', async () => {
+it('a member with no peers accepts a burst of broadcasts beyond the queue limit', async () => {
   const scene = new Scene();
   const received = vi.fn();
   const a = scene.start('a');
@@ -234,7 +234,7 @@ it('a member that is alone takes a burst of any size', async () => {
   expect(received).toHaveBeenCalledTimes(1500);
 });
 
-it('a burst displaces broadcasts that were sent, and no others', async () => {
+it('a burst evicts only broadcasts that have already been sent', async () => {
   const scene = new Scene();
   const [a, b] = await scene.pair();
   let received = 0;

@@ -11,8 +11,8 @@ function hearEvent(solo: Solo, run: string, time: number): void {
   solo.hear('b', { type: 'gossip', updates: [], events: [event] });
 }
 
-describe('what is said of a member', () => {
-  it('counts by its run first: a restarted member lives, whatever incarnation the former run had reached', () => {
+describe('updates about a remote member', () => {
+  it('a restarted process supersedes its predecessor, whatever their incarnation numbers', () => {
     const solo = new Solo().meet(
       memberOf('b', { incarnation: 100, state: 'failed' }),
       memberOf('c', { incarnation: 100 }),
@@ -24,13 +24,13 @@ describe('what is said of a member', () => {
     expect(solo.machine.member('c')).toMatchObject({ run: runOf(200), incarnation: 1 });
   });
 
-  it('is not believed of a run that is not a gpid', () => {
+  it('an update is ignored if its run id is not a gpid', () => {
     const solo = new Solo().gossip('b', memberOf('b', { run: 'x' }));
     expect(solo.machine.member('b')).toBeUndefined();
     expect(solo.machine.counters().badRuns).toBe(1);
   });
 
-  it('does not bring back one that is forgotten', () => {
+  it('a `failed` or `left` update does not resurrect a forgotten member', () => {
     const solo = new Solo({ forgetAfterMs: 1000 }).meet(...others);
     solo.gossip('c', memberOf('b', { state: 'failed' })).pass(900);
     expect(solo.machine.member('b')?.state).toBe('failed');
@@ -40,7 +40,7 @@ describe('what is said of a member', () => {
     expect(solo.machine.member('b')).toBeUndefined();
   });
 
-  it('is in the end that it left, though some had taken it for failed before they heard that', () => {
+  it('a `left` update overrides an earlier `failed`', () => {
     const solo = new Solo().meet(...others).clear();
     solo.gossip('c', memberOf('b', { state: 'failed' }));
     solo.gossip('d', memberOf('b', { state: 'left', incarnation: 1 }));
@@ -48,7 +48,7 @@ describe('what is said of a member', () => {
     expect(solo.outputs.map(({ type }) => type)).toEqual(['failed', 'left']);
   });
 
-  it('lets one that left come back, as the same run or another', () => {
+  it('a member that left can rejoin, as the same process or a new one', () => {
     const solo = new Solo().meet(...others);
     solo.gossip('b', memberOf('b', { state: 'left', incarnation: 1 }));
     solo.gossip('b', memberOf('b', { incarnation: 2 }));
@@ -58,7 +58,7 @@ describe('what is said of a member', () => {
     expect(solo.told('joined')).toHaveLength(1);
   });
 
-  it('tells new metadata also when it comes with a suspicion, or with the answer to one', () => {
+  it('a metadata change is emitted even if it arrives with a suspicion or refutation', () => {
     const solo = new Solo().meet(...others).clear();
     solo.gossip('c', memberOf('b', { state: 'suspect' }), 'c');
     solo.gossip('c', memberOf('b', { incarnation: 1, metadata: { zone: 'x' } }));
@@ -68,7 +68,7 @@ describe('what is said of a member', () => {
     expect(solo.outputs.map(({ type }) => type)).toEqual(told);
   });
 
-  it('finds no room for more than maxMembers, unless some are gone', () => {
+  it('members beyond `maxMembers` are rejected, unless a departed member can be evicted', () => {
     const solo = new Solo({ maxMembers: 3 }).meet(...others);
     expect(solo.machine.size).toBe(3);
     expect(solo.told('refused')).toEqual([{ type: 'refused', name: 'd', limit: 3 }]);
@@ -78,8 +78,8 @@ describe('what is said of a member', () => {
   });
 });
 
-describe('what is said of this member', () => {
-  it('is answered with a higher incarnation', () => {
+describe('updates about the local member', () => {
+  it('a suspicion or failure is refuted with a higher incarnation', () => {
     const solo = new Solo().meet(...others);
     solo.gossip('b', memberOf('self', { state: 'suspect', incarnation: 5 }), 'c');
     expect(solo.machine.self).toMatchObject({ state: 'alive', incarnation: 6 });
@@ -88,27 +88,27 @@ describe('what is said of this member', () => {
     expect(solo.machine.slowness).toBe(2);
   });
 
-  it('can be answered, whatever incarnation it has', () => {
+  it('a failure at `MAX_INCARNATION` is refuted with a new run id', () => {
     const solo = new Solo().meet(...others);
     solo.gossip('b', memberOf('self', { state: 'failed', incarnation: MAX_INCARNATION }));
     expect(solo.machine.self).toMatchObject({ state: 'alive', run: runOf(101) });
     expect(solo.machine.self.incarnation).toBeLessThan(MAX_INCARNATION);
   });
 
-  it('is a conflict when a newer process with its name lives elsewhere, until that one is gone', () => {
+  it('a newer process with the same name at another address is a conflict until it fails', () => {
     const solo = new Solo().meet(...others);
     const other = memberOf('self', { run: runOf(200), address: 'elsewhere:1' });
     solo.gossip('b', other);
     expect(solo.told('conflict')).toEqual([{ type: 'conflict', member: other }]);
     solo.clear().pass(20_000).gossip('b', other);
     expect(solo.outputs).toEqual([]);
-    expect(solo.sent.every(({ message }) => message.type === 'sync')).toBe(true); // it only asks
+    expect(solo.sent.every(({ message }) => message.type === 'sync')).toBe(true); // it sends only sync requests
     solo.meet({ ...other, state: 'failed' });
     expect(solo.machine.self).toMatchObject({ state: 'alive', run: runOf(201) });
     expect(solo.pass(5000).sent.some(({ message }) => message.type === 'ping')).toBe(true);
   });
 
-  it('makes a joining member ask its seeds now and then, while another process has its name', () => {
+  it('a joining member polls its seeds slowly while another process has its name', () => {
     const solo = new Solo().command({ type: 'join', seeds: ['b'] });
     solo.gossip('b', memberOf('self', { run: runOf(200), address: 'elsewhere:1' }));
     const { sent } = solo.clear().pass(45_000);
@@ -116,7 +116,7 @@ describe('what is said of this member', () => {
     expect(sent.length).toBeLessThanOrEqual(3);
   });
 
-  it('is no conflict after the clock was set back: at one address there is one process', () => {
+  it("a newer run id at the member's own address means a clock rollback, not a conflict", () => {
     const solo = new Solo().meet(memberOf('self', { run: runOf(200), incarnation: 3 }));
     expect(solo.told('conflict')).toEqual([]);
     expect(solo.machine.self.run).toBe(runOf(201));
@@ -124,19 +124,19 @@ describe('what is said of this member', () => {
 });
 
 describe('a member that does not answer', () => {
-  /** Lets a member be probed that never answers, and looks at what happens to it. */
+  /** Advances time, with no ping answered, until a member is suspected. */
   function silence(solo: Solo): Solo {
     while (solo.told('suspected').length === 0) solo.pass(100);
     return solo;
   }
 
-  it('is pinged by others, too, before it is suspected', () => {
+  it('is probed indirectly by three helpers before it is suspected', () => {
     const { sent } = silence(new Solo().meet(...others));
     const asked = sent.filter(({ message }) => message.type === 'pingRequest');
     expect(new Set(asked.map(({ to }) => to)).size).toBe(3);
   });
 
-  it('is told that it is suspected, with the next ping', () => {
+  it('is notified of the suspicion with the next ping', () => {
     const solo = new Solo().meet(memberOf('b'));
     silence(solo).clear().pass(3000);
     const pings = solo.sent.filter(({ message }) => message.type === 'ping');
@@ -145,7 +145,7 @@ describe('a member that does not answer', () => {
     });
   });
 
-  it('fails the sooner, the more members suspect it on their own', () => {
+  it('is declared failed sooner as more members independently suspect it', () => {
     const timeFor = (...accusers: readonly string[]): number => {
       const solo = new Solo().meet(...others);
       for (const accuser of accusers) solo.gossip(accuser, memberOf('b', { state: 'suspect' }), accuser);
@@ -159,7 +159,7 @@ describe('a member that does not answer', () => {
     expect(timeFor('c', 'd', 'e', 'f')).toBe(4000);
   });
 
-  it('has the least time after as many confirmations as the option says', () => {
+  it('gets the minimum suspicion timeout after `suspicionConfirmations` confirmations', () => {
     const timeFor = (suspicionConfirmations: number, ...accusers: string[]): number => {
       const solo = new Solo({ suspicionConfirmations }).meet(...others);
       for (const accuser of accusers) solo.gossip(accuser, memberOf('b', { state: 'suspect' }), accuser);
@@ -169,12 +169,12 @@ describe('a member that does not answer', () => {
     expect(() => timeFor(-1)).toThrow('suspicionConfirmations');
   });
 
-  it('fails also where its suspicion was the first that was heard of it', () => {
+  it('is declared failed even if it was already a suspect when first seen', () => {
     const solo = new Solo().meet(memberOf('b', { state: 'suspect' })).pass(60_000);
     expect(solo.machine.member('b')?.state).toBe('failed');
   });
 
-  it('has the published times to answer', () => {
+  it('gets suspicion timeouts that match the published formulas', () => {
     const times = { minMs: 2000, maxMs: 30_000, confirmations: 3 };
     expect([suspicionMs(times, 0), suspicionMs(times, 1) - 2000, suspicionMs(times, 3)]).toEqual([
       30_000, 14_000, 2000,
@@ -189,8 +189,8 @@ describe('a member that does not answer', () => {
   });
 });
 
-describe('a member that is slow itself', () => {
-  /** How long the intervals are when nobody ever answers. */
+describe('a slow local member', () => {
+  /** Measures the probe interval and timeout when no peer ever responds. */
   function intervals(options: ConstructorParameters<typeof Solo>[0]): { interval: number; timeout: number } {
     const solo = new Solo({ forgetAfterMs: 2 ** 40, suspicionMultiplier: 1000, ...options })
       .meet(...others)
@@ -206,15 +206,15 @@ describe('a member that is slow itself', () => {
     return { interval: next!.at - ping!.at, timeout: help!.at - ping!.at };
   }
 
-  it('takes up to 8 s for an interval, as memberlist does', () => {
+  it('stretches its probe interval up to 8 s, as memberlist does', () => {
     expect(intervals({})).toEqual({ interval: 8000, timeout: 500 });
   });
 
-  it('takes up to 9 s, and 4.5 s for an answer, as the paper on Lifeguard says', () => {
+  it('can stretch its probe interval to 9 s and its timeout to 4.5 s, as in the Lifeguard paper', () => {
     expect(intervals({ maxStretch: 9, stretchTimeout: true })).toEqual({ interval: 9000, timeout: 4500 });
   });
 
-  it('counts helpers that say nothing against itself, and not those that had no answer either', () => {
+  it('does not count a failed probe as its own slowness if all helpers send nacks', () => {
     const solo = new Solo().meet(...others);
     while (!solo.sent.some(({ message }) => message.type === 'pingRequest')) solo.pass(10);
     for (const { to, message } of [...solo.sent])
@@ -224,7 +224,7 @@ describe('a member that is slow itself', () => {
     expect(solo.machine.slowness).toBe(0);
   });
 
-  it('suspects nobody for what it missed while it stood still', () => {
+  it('suspects no peer because of its own process pause', () => {
     const solo = new Solo().meet(...others);
     while (!solo.sent.some(({ message }) => message.type === 'ping')) solo.pass(10);
     solo.gossip('c', memberOf('b', { state: 'suspect' }), 'c').clear();
@@ -237,7 +237,7 @@ describe('a member that is slow itself', () => {
 });
 
 describe('a member of a group', () => {
-  it('pings each of the others once in a round', () => {
+  it('pings every peer once per round', () => {
     const solo = new Solo().meet(...others);
     const pinged: string[] = [];
     while (pinged.length < 12) {
@@ -251,7 +251,7 @@ describe('a member of a group', () => {
     for (const round of [pinged.slice(0, 6), pinged.slice(6)]) expect(new Set(round).size).toBe(6);
   });
 
-  it('answers pings for its own run only, and says which one that is', () => {
+  it('acks only pings for its current run id, and corrects pings for an old one', () => {
     const solo = new Solo().meet(...others).clear();
     const ping = { type: 'ping', sequence: 7, updates: [], events: [] } as const;
     solo.hear('b', { ...ping, run: runOf(50) });
@@ -262,7 +262,7 @@ describe('a member of a group', () => {
     expect(solo.sent).toMatchObject([{ to: 'b', message: { type: 'ack', sequence: 7 } }]);
   });
 
-  it('tells each event once, also one that is older than all that it remembers', () => {
+  it('emits each event once, even after evicting it from the deduplication buffer', () => {
     const solo = new Solo().meet(...others);
     for (let time = 1; time <= 1500; time++) hearEvent(solo, runOf(1), time);
     for (let time = 1; time <= 1500; time++) hearEvent(solo, runOf(1), time);
@@ -271,14 +271,14 @@ describe('a member of a group', () => {
     expect(solo.machine.waiting.events).toBeLessThanOrEqual(1024);
   });
 
-  it('hears a member that was restarted, though its logical clock begins anew', () => {
+  it('emits events from a restarted member whose logical clock was reset', () => {
     const solo = new Solo().meet(...others);
     for (let time = 1; time <= 1500; time++) hearEvent(solo, runOf(1), time);
     hearEvent(solo, runOf(2), 1);
     expect(solo.told('event')).toHaveLength(1501);
   });
 
-  it('remembers for 1024 runs which of their events it has told, and tells none of the others twice', () => {
+  it('tracks evicted events for at most 1024 processes, and still emits no duplicates', () => {
     const solo = new Solo().meet(...others);
     for (let run = 1; run <= 3000; run++) hearEvent(solo, runOf(run), run);
     for (let run = 1; run <= 3000; run++) hearEvent(solo, runOf(run), run);
@@ -286,21 +286,21 @@ describe('a member of a group', () => {
     expect(solo.machine.state().forgottenRuns).toHaveLength(1024);
   });
 
-  it('passes an answer on to the one that asked', () => {
+  it("relays a query response to the query's origin", () => {
     const solo = new Solo().meet(...others).clear();
     const answer = { type: 'answer', to: 'c', by: 'b', time: 1, body: new Uint8Array(1) } as const;
     expect(solo.hear('b', answer).sent).toEqual([{ to: 'c', message: answer }]);
     expect(solo.hear('b', { ...answer, to: 'self' }).told('answer')).toHaveLength(1);
   });
 
-  it('takes no answer to what its former run asked', () => {
+  it('ignores responses to queries sent before its restart', () => {
     const solo = new Solo().meet(...others).clear();
     const answer = { type: 'answer', to: 'self', by: 'b', time: 1, body: new Uint8Array(1) } as const;
     expect(solo.hear('b', { ...answer, run: runOf(50) }).told('answer')).toEqual([]);
     expect(solo.hear('b', { ...answer, run: solo.machine.self.run }).told('answer')).toHaveLength(1);
   });
 
-  it('says in an answer which run asked', () => {
+  it("includes the origin's run id in a query response", () => {
     const solo = new Solo().meet(...others).clear();
     const event: GroupEvent = { name: 'e', body: new Uint8Array(), origin: 'b', run: runOf(7), time: 1, relays: 0 };
     solo.command({ type: 'answer', event, body: new Uint8Array(1) });
@@ -308,7 +308,7 @@ describe('a member of a group', () => {
   });
 });
 
-describe('a member whose ping is open', () => {
+describe('a member with a ping in flight', () => {
   function pinged(): { readonly solo: Solo; readonly sequence: number } {
     const solo = new Solo().meet(memberOf('a'));
     for (;;) {
@@ -319,13 +319,13 @@ describe('a member whose ping is open', () => {
   }
   const ack = { type: 'ack', coordinate: null, updates: [], events: [] } as const;
 
-  it('is suspected though it answers an earlier one', () => {
+  it('is suspected if it acks only an earlier ping', () => {
     const { solo, sequence } = pinged();
     solo.hear('a', { ...ack, sequence: sequence - 1 }).pass(1000);
     expect(solo.machine.member('a')?.state).toBe('suspect');
   });
 
-  it('is suspected though one answers that was not asked', () => {
+  it('is suspected if the ack comes from an unrelated member', () => {
     const { solo, sequence } = pinged();
     solo.hear('stranger', { ...ack, sequence }).pass(1000);
     expect(solo.machine.member('a')?.state).toBe('suspect');
@@ -344,19 +344,19 @@ describe('a member whose ping is open', () => {
   });
 });
 
-describe('this member', () => {
-  it('comes back with the metadata that it got after it had left', () => {
+describe('the local member', () => {
+  it('rejoins with metadata that was set after it left', () => {
     const solo = new Solo().command({ type: 'leave' }).command({ type: 'describe', metadata: { zone: 'x' } });
     expect(solo.command({ type: 'join', seeds: [] }).machine.self.metadata).toEqual({ zone: 'x' });
   });
 
-  it('does not answer a suspicion while another process has its name', () => {
+  it('does not refute a suspicion while another process has its name', () => {
     const solo = new Solo().gossip('a', memberOf('self', { run: runOf(200), address: 'other:1' }));
     solo.gossip('a', memberOf('self', { state: 'suspect' }), 'a');
     expect(solo.machine.self.incarnation).toBe(0);
   });
 
-  it('leaves its name to a newer process when neither has an address', () => {
+  it('yields its name to a newer process when neither has an address', () => {
     const solo = new Solo({ address: null }).gossip('a', memberOf('self', { run: runOf(200), address: null }));
     expect(solo.told('conflict')).toHaveLength(1);
   });

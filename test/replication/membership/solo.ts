@@ -10,7 +10,7 @@ import {
   type MembershipOutput,
 } from '../../../src/entries/membership.js';
 
-/** The text of a gpid that began at that time. */
+/** Returns a run id (a formatted gpid) with this start time. */
 export function runOf(startTimeUs: number, pid = 1): string {
   return `10.0.0.1:1:${startTimeUs}:${pid}`;
 }
@@ -19,7 +19,7 @@ export function memberOf(name: NodeId, fields: Partial<Member> = {}): Member {
   return { name, run: runOf(100), address: `${name}:1`, state: 'alive', incarnation: 0, metadata: {}, ...fields };
 }
 
-/** One machine, which is told what others say. */
+/** A single membership machine, to which the test feeds messages. */
 export class Solo {
   readonly options: MembershipMachineOptions;
   readonly machine;
@@ -34,7 +34,7 @@ export class Solo {
     this.#step({ type: 'wake' });
   }
 
-  /** Others are there. */
+  /** Introduces members through a sync message. */
   meet(...members: readonly Member[]): this {
     return this.hear('peer', { type: 'sync', ask: false, time: 0, members });
   }
@@ -44,7 +44,7 @@ export class Solo {
     return this;
   }
 
-  /** News from a member. */
+  /** Delivers one gossip update. */
   gossip(from: NodeId, member: Member, accuser: NodeId | null = null): this {
     return this.hear(from, { type: 'gossip', updates: [{ member, accuser }], events: [] });
   }
@@ -54,7 +54,7 @@ export class Solo {
     return this;
   }
 
-  /** Lets time pass, with all wakes. */
+  /** Advances time, firing all due timers. */
   pass(ms: number): this {
     const end = this.now + ms;
     while (this.machine.wakeAt <= end) {
@@ -65,7 +65,7 @@ export class Solo {
     return this;
   }
 
-  /** Forgets what was sent and told. */
+  /** Clears the recorded messages and outputs. */
   clear(): this {
     this.sent.length = this.outputs.length = 0;
     return this;

@@ -57,7 +57,7 @@ it.each([
   expect(start(options, listening).membership.status().self.address).toBe(announced);
 });
 
-it('the transport has the newest address of a member until that leaves or is forgotten', async () => {
+it("the transport keeps a member's latest address until the member leaves or is forgotten", async () => {
   const { gossip, addresses, clock } = start({ forgetAfterMs: 100 });
   await gossip(...[...'bcde'].map((name) => memberOf(name)));
   await gossip(
@@ -78,15 +78,18 @@ it.each([
   ['old:1', undefined, ['b:1']],
   ['invalid', 1000, ['b:1']],
   ['b:1', 1000, ['b:1']],
-])('an older run at %s, with maxDatagramBytes %s, is corrected at %j', async (address, maxDatagramBytes, expected) => {
-  const { gossip, channel, addresses, sentTo, onError } = start();
-  channel.supports.maxDatagramBytes = maxDatagramBytes;
-  await gossip(memberOf('b'));
-  await gossip(memberOf('b', { run: runOf(50), address }));
-  expect([sentTo.sort(), addresses.get('b'), onError.mock.calls]).toEqual([expected, 'b:1', []]);
-});
+])(
+  'a stale process at %s (maxDatagramBytes %s) triggers corrections to %j',
+  async (address, maxDatagramBytes, expected) => {
+    const { gossip, channel, addresses, sentTo, onError } = start();
+    channel.supports.maxDatagramBytes = maxDatagramBytes;
+    await gossip(memberOf('b'));
+    await gossip(memberOf('b', { run: runOf(50), address }));
+    expect([sentTo.sort(), addresses.get('b'), onError.mock.calls]).toEqual([expected, 'b:1', []]);
+  },
+);
 
-it('joins give the transport all their seeds, and one answer ends them all', async () => {
+it('concurrent joins register all their seeds, and one response resolves them all', async () => {
   const { membership, addresses, receive } = start();
   const joins = Promise.all([membership.join({ b: 'b:1', c: 'c:1' }), membership.join({ d: 'd:1' })]);
   await receive({ type: 'sync', ask: false, time: 0, members: [] });
@@ -98,7 +101,7 @@ describe('a newer process with the same name', () => {
   const holder = memberOf('a', { run: runOf(200), address: 'other:1' });
   const sameId = { code: 'same-id' };
 
-  it('makes open and later joins fail', async () => {
+  it('rejects pending and later joins with `same-id`', async () => {
     const { membership, gossip, clock, onError } = start();
     const open = Promise.allSettled([membership.join(['b']), membership.join(['c'])]);
     await gossip(holder);
@@ -114,7 +117,7 @@ describe('a newer process with the same name', () => {
     expect(onError.mock.calls).toMatchObject([[sameId]]);
   });
 
-  it('is reported only to the listener if there is one', async () => {
+  it('is reported to the `conflict` listener instead of `onError`', async () => {
     const { membership, gossip, onError } = start();
     const listener = vi.fn();
     membership.on('conflict', listener);
@@ -133,7 +136,7 @@ it('a member whose answer cannot be read counts as missing', async () => {
   expect(await query).toEqual({ answers: new Map([['c', 7]]), missing: ['a', 'b'] });
 });
 
-it('closing ends all joins and queries, and makes leaving needless', async () => {
+it('`close()` settles all joins and queries, and makes `leave()` a no-op', async () => {
   const { membership, clock } = start();
   const calls = [membership.join(['b']), membership.join(['c']), membership.query('sent')];
   await clock.run(0);

@@ -13,8 +13,8 @@ import { Group } from './group.js';
 const newState = (id: string): MergeState<{ tags: ReturnType<typeof set<number>> }> =>
   new MergeState({ tags: set<number>() }, { id, random: seededRandom(1) });
 
-describe('changes that overtake an earlier one', () => {
-  /** How many elements `b` has when the first has arrived last, and nothing could be fetched. */
+describe('deltas that arrive before their predecessor', () => {
+  /** Delays the first delta and blocks fetches. Returns how many elements `b` has once that delta arrives. */
   async function arrivedOf(elements: readonly (string | number)[]): Promise<number> {
     const group = await Group.start(['a', 'b']);
     const [a, b] = group.all;
@@ -37,15 +37,15 @@ describe('changes that overtake an earlier one', () => {
 
   const numbers = (length: number): number[] => Array.from({ length }, (_, i) => i);
 
-  it('wait for it', async () => {
+  it('are buffered, then merged when the predecessor arrives', async () => {
     expect(await arrivedOf(numbers(MAX_EARLY_DELTAS))).toBe(MAX_EARLY_DELTAS + 1);
   });
 
-  it('are fetched when they are too many to wait', async () => {
+  it('must be fetched again if they exceed `MAX_EARLY_DELTAS`', async () => {
     expect(await arrivedOf(numbers(MAX_EARLY_DELTAS + 1))).toBe(1);
   });
 
-  it('are fetched when they are too large to wait', async () => {
+  it('must be fetched again if they exceed `MAX_EARLY_BYTES`', async () => {
     expect(await arrivedOf(['x'.repeat(MAX_EARLY_BYTES)])).toBe(1);
   });
 });
@@ -54,7 +54,7 @@ describe('a replica that has missed removals', () => {
   it.each([
     ...budget([], [{ what: 'more than its peer remembers', count: MAX_REMOVALS + 1, restarts: false }]),
     { what: 'before its peer was started again', count: 3, restarts: true },
-  ])('drops the values when it counts them: $what', async ({ count, restarts }) => {
+  ])('applies all missed removals in a single change: $what', async ({ count, restarts }) => {
     const journal = new MemoryJournal();
     const group = new Group();
     const [a, b] = [await group.open('a', ['a', 'b'], { journal }), await group.open('b', ['a', 'b'])];
@@ -76,7 +76,7 @@ describe('removals', () => {
   it.each([
     { count: MAX_REMOVALS, isRemembered: true },
     { count: MAX_REMOVALS + 1, isRemembered: false },
-  ])('are remembered up to a limit: $count', ({ count, isRemembered }) => {
+  ])('are remembered up to `MAX_REMOVALS`: $count', ({ count, isRemembered }) => {
     const { store, data, actor } = newState('a');
     const removals = new Removals(store);
     data.tags.add(1);
@@ -99,7 +99,7 @@ describe('a transfer', () => {
     { everyMs: 2000, rounds: 10, goesOn: true },
     { everyMs: 2000, rounds: 11, goesOn: false },
     { everyMs: 100, rounds: 200, goesOn: true },
-  ])('is kept for a while without messages: %j', ({ everyMs, rounds, goesOn }) => {
+  ])('expires only after an idle timeout: %j', ({ everyMs, rounds, goesOn }) => {
     const { outgoing } = begin();
     const incoming = new IncomingTransfers(Infinity);
     incoming.add('a', outgoing.partFor('b', emptyContext(), undefined));
@@ -109,7 +109,7 @@ describe('a transfer', () => {
     expect(outgoing.partFor('b', emptyContext(), next).number).toBe(goesOn ? 1 : 0);
   });
 
-  it('is not merged by a later run of the replica that lacks what it comes after', async () => {
+  it('is not merged by a restarted replica that lacks its causal dependencies', async () => {
     const group = await Group.start(['a', 'b']);
     const [a] = group.all;
     a!.data.tags.add('first');
@@ -126,7 +126,7 @@ describe('a transfer', () => {
     expect(Array.from(b.data.tags)).toEqual([]);
   });
 
-  it('that a crash cut short in the journal is not merged with the whole one that follows it', () => {
+  it('is discarded on replay if a crash truncated it, even when a complete transfer follows', () => {
     const recordsFrom = (id: string, first: number): Uint8Array[] => {
       const { store, data } = newState(id);
       for (let i = 0; i < 100; i++) data.tags.add(first + i);
@@ -139,7 +139,7 @@ describe('a transfer', () => {
     expect([data.tags.size, Math.min(...data.tags)]).toEqual([100, 100]);
   });
 
-  it('leaves records that are deltas to programs which know no marks', () => {
+  it('is journaled as records that older versions can merge as plain deltas', () => {
     const { store } = begin().state;
     const { delta, rest } = store.pieceOf(copyContext(store.context), 1000);
     const older = newState('b');

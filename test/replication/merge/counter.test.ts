@@ -7,7 +7,7 @@ function replica(id: string) {
   return { state, count: state.data.counts.get('n'), remove: () => state.data.counts.delete('n') };
 }
 
-/** Returns the value that all have after they merged each other's states. */
+/** Merges every replica's state into all others, and returns the converged value. */
 function exchange(...replicas: ReturnType<typeof replica>[]): number | undefined {
   const states = replicas.map(({ state }) => state.encode());
   for (const { state } of replicas) for (const bytes of states) state.merge(bytes);
@@ -17,16 +17,16 @@ function exchange(...replicas: ReturnType<typeof replica>[]): number | undefined
 }
 
 it.each([
-  ['once if two replicas took it', [102, 1, [['x', 1, 100, 1]]], 103],
-  ['nothing if it was removed meanwhile', [100, 'x', 1], 1],
-])('a share that 0.3.0 took over counts %s', (_, other, value) => {
+  ['once if two replicas adopted it', [102, 1, [['x', 1, 100, 1]]], 103],
+  ['as zero if it was concurrently removed', [100, 'x', 1], 1],
+])('a counter share adopted by version 0.3.0 counts %s', (_, other, value) => {
   const { state, count } = replica('c');
   for (const [actor, entry] of Object.entries({ a: [101, 1, [['x', 1, 100, 1]]], b: other }))
     state.store.write(actor, ['counts', 'n'], messagePackCodec().encode(entry), []);
   expect(count.value).toBe(value);
 });
 
-it('a removal takes nothing from a share that has begun again meanwhile', () => {
+it('a removal does not subtract from a counter share that was concurrently reset', () => {
   const a = replica('a');
   const b = replica('b');
   a.count.add(5);
@@ -37,7 +37,7 @@ it('a removal takes nothing from a share that has begun again meanwhile', () => 
   expect(exchange(a, b)).toBe(2);
 });
 
-it('an old share that arrives after the removal of a newer one counts nothing', () => {
+it('a stale counter share is ignored if it arrives after a newer share was removed', () => {
   const a = replica('a');
   const b = replica('b');
   const late = replica('c');
@@ -55,13 +55,13 @@ it.each([
   [['7', 1], 0],
   [[0.5, 1], 0],
   [[7, 1, [null, ['x', 1, 0.5, 1], ['x', '1', 2, 1], ['x', 1, 2, '1']]], 7],
-])('the entry %j of another program counts as %i', (entry, value) => {
+])('the raw counter entry %j counts as %i', (entry, value) => {
   const { state, count } = replica('a');
   state.store.write('x', ['counts', 'n'], messagePackCodec().encode(entry), []);
   expect(count.value).toBe(value);
 });
 
-it('a counter refuses to go below the least exact number', () => {
+it('a counter throws rather than go below `Number.MIN_SAFE_INTEGER`', () => {
   const { sum } = new MergeState({ sum: counter() }, { id: 'a' }).data;
   sum.add(Number.MIN_SAFE_INTEGER);
   expect(() => sum.add(-1)).toThrow('would exceed the safe integers');

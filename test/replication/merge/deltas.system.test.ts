@@ -12,13 +12,16 @@ function state(id: string): MergeState<typeof shape> {
   return new MergeState(shape, { id, random, clock: new VirtualClock(0, 1e12) });
 }
 
-/** Changes of one of two replicas, each by a number; the other one sees them at once, or not. */
+/**
+ * Random changes: `by` picks one of two replicas, `what` the operation, and `isSeen` whether the other merges it at
+ * once.
+ */
 const changes = fc.array(fc.record({ by: fc.nat(1), what: fc.nat(5), value: fc.nat(3), isSeen: fc.boolean() }), {
   maxLength: 20,
 });
 type Changes = typeof changes extends fc.Arbitrary<infer Value> ? Value : never;
 
-/** Makes the changes, and returns the deltas and the state that has them all. */
+/** Applies the changes, and returns their deltas and the fully merged state. */
 function make(list: Changes): { readonly deltas: Uint8Array[]; readonly whole: Uint8Array } {
   const replicas = [state('a'), state('b')];
   const deltas: Uint8Array[] = [];
@@ -48,8 +51,8 @@ function merged(parts: readonly Uint8Array[]): Uint8Array {
   return all.encode();
 }
 
-describe('deltas of a merged state', () => {
-  it('lead from the state before a change to the one after it, and in any order, grouped and repeated, to the whole', () => {
+describe('CRDT deltas', () => {
+  it('reproduce each change, and converge under reordering, batching and duplication', () => {
     fc.assert(
       fc.property(changes, fc.infiniteStream(fc.nat(1000)), (list, numbers) => {
         const { deltas, whole } = make(list);
@@ -63,7 +66,7 @@ describe('deltas of a merged state', () => {
     );
   });
 
-  it('are as small as the change, and merging them tells whether anything was new', () => {
+  it('are small for a small change, and `merge()` returns whether they added anything', () => {
     const [a, b] = [state('a'), state('b')];
     for (let i = 0; i < 1000; i++) a.data.tags.add(i);
     b.merge(a.encode());
@@ -76,7 +79,7 @@ describe('deltas of a merged state', () => {
     expect(b.merge(delta)).toBe(false);
   });
 
-  it('of a newer version, damaged or cut off, are refused, and change nothing', () => {
+  it('are rejected if truncated or written by a newer version', () => {
     const a = state('a');
     a.data.tags.add(1);
     a.data.counts.get('x').add(2);

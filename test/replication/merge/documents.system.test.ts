@@ -4,7 +4,7 @@ import { document, MergeState, type MergeUpdates } from '../../../src/entries/me
 
 const random = seededRandom(5);
 
-/** What the test uses of Yjs. */
+/** The subset of the Yjs API that these tests use. */
 interface Yjs {
   readonly Doc: new () => YDoc;
   readonly mergeUpdates: MergeUpdates;
@@ -22,7 +22,7 @@ interface YText {
   readonly toString: () => string;
 }
 
-/** What the test uses of Automerge. */
+/** The subset of the Automerge API that these tests use. */
 interface Automerge {
   readonly init: () => Text;
   readonly from: (value: Text) => Text;
@@ -38,11 +38,11 @@ interface Text {
   readonly text: string;
 }
 
-/** Without its types, so that a tree whose packages are older than its lockfile can still be checked. */
+/** Imports without types, so that type checking passes even if the installed packages lag behind the lockfile. */
 const load = async <Library>(name: string): Promise<Library> => (await import(name)) as Library;
 
-describe('documents of Yjs', () => {
-  it('send at most ten times the bytes of the keystrokes in a long text', async () => {
+describe('Yjs documents', () => {
+  it('produce deltas under ten times the size of their keystroke updates in a long text', async () => {
     const Y = await load<Yjs>('yjs');
     const [state, doc] = [new MergeState({ text: document(Y.mergeUpdates) }, { id: 'a' }), new Y.Doc()];
     let [made, sent] = [0, 0];
@@ -57,7 +57,7 @@ describe('documents of Yjs', () => {
     expect(sent).toBeLessThan(10 * made);
   });
 
-  it('are equal after two replicas wrote at once, and after many small updates', async () => {
+  it('converge after concurrent edits, and compact many small updates', async () => {
     const Y = await load<Yjs>('yjs');
     const replicas = ['a', 'b'].map((id) => {
       const state = new MergeState({ text: document(Y.mergeUpdates) }, { id, random });
@@ -88,8 +88,8 @@ describe('documents of Yjs', () => {
   });
 });
 
-describe('documents of Automerge', () => {
-  it('are equal after two replicas wrote at once, and after many small updates', async () => {
+describe('Automerge documents', () => {
+  it('converge after concurrent edits, and compact many small updates', async () => {
     const A = await load<Automerge>('@automerge/automerge');
     const merge: MergeUpdates = (updates) =>
       A.save(updates.reduce((doc, update) => A.loadIncremental(doc, update), A.init()));

@@ -3,7 +3,7 @@ import { addDots, emptyContext, type CausalContext } from '../../../src/base/clo
 import { without } from '../../../src/replication/merge/events.js';
 import { EarlyDeltas, MAX_EARLY_DELTAS, MAX_EARLY_RUNS } from '../../../src/replication/merge/replica/early-deltas.js';
 
-/** Deltas are the numbers of the events of one actor. */
+/** Sets up `EarlyDeltas`, with each delta represented by an event number of a single actor. */
 function waiting() {
   const known = emptyContext();
   const early = new EarlyDeltas({ lackingOf: (events: CausalContext) => without(events, known) } as never);
@@ -24,13 +24,13 @@ function waiting() {
   return { early, add, learn };
 }
 
-it('releases a chain that came in reverse, once, up to the next gap', () => {
+it('releases deltas that arrived in reverse order, once each, up to the next gap', () => {
   const { add, learn } = waiting();
   for (const delta of [6, 4, 3, 2]) add('b', delta);
   expect([learn(1), learn(5)]).toEqual([[2, 3, 4], [6]]);
 });
 
-it('asks each sender once, the latest first, and again after its next delta', () => {
+it('fetches from each sender once, most recent first, and again after its next delta', () => {
   const { add, early } = waiting();
   for (const from of 'bcdc') add(from, 2);
   expect([1, 2, 3, 4].map(() => early.takePeerToAsk())).toEqual(['c', 'd', 'b', undefined]);
@@ -38,13 +38,13 @@ it('asks each sender once, the latest first, and again after its next delta', ()
   expect(early.takePeerToAsk()).toBe('b');
 });
 
-it('drops the oldest delta when too many wait', () => {
+it('drops the oldest buffered delta beyond `MAX_EARLY_DELTAS`', () => {
   const { add, learn } = waiting();
   for (let at = 0; at <= MAX_EARLY_DELTAS; at++) add('b', at + 2);
   expect([learn(1).length, learn(2).length]).toEqual([0, MAX_EARLY_DELTAS]);
 });
 
-it('asks for a delta with too many causes to keep, and never merges it', () => {
+it('fetches instead of buffering a delta with too many dependencies', () => {
   const { add, learn, early } = waiting();
   add(
     'b',

@@ -26,7 +26,7 @@ interface Change {
 const add = (element: string): Change => ({ type: 'add', element });
 const remove = (element: string): Change => ({ type: 'delete', element });
 
-/** The state of a machine, and which writes it has seen come and go. */
+/** A machine's state, plus the dots of the writes that it has seen removed. */
 interface Explored extends MergeMachineState {
   run: NodeId;
   gone: string[];
@@ -34,7 +34,7 @@ interface Explored extends MergeMachineState {
 
 const runOf = (id: NodeId, number: number): NodeId => `${id}~${String(number).padStart(8, '0')}`;
 
-/** A machine with a program that changes its values. */
+/** A merge machine that also accepts set operations as commands. */
 class Changing implements Machine<MergeMessage, MergeCommand | Change, MergeOutput, Uint8Array, Explored> {
   readonly #values: MergeState<typeof shape>;
   readonly #machine: MergeMachine;
@@ -93,7 +93,7 @@ function initialState(id: NodeId): Explored {
   return { ...initialMergeState(runOf(id, 0), seedRandom(1)), peers, gone: [] };
 }
 
-/** Takes a record in, and names the next run after those that are known. */
+/** Replays a journal record, and picks the next unused run id. */
 function replay(state: Explored, write: Uint8Array): void {
   const store = new MergeStore();
   if (state.values !== undefined) store.merge(decodeDelta(state.values));
@@ -114,7 +114,7 @@ interface Limits {
   readonly isOrdered?: boolean;
 }
 
-/** Each change is made by the replica of its place in turn, when it makes a difference there. */
+/** Explores all states. The replicas take turns making the changes, each only when it has an effect locally. */
 function explore({ changes, maxInFlight, crashes, lost, isOrdered = true }: Limits): ExploreResult<unknown> {
   const isOver = (given: number, messages: readonly unknown[]): boolean =>
     given === changes.length && messages.length === 0;
@@ -153,7 +153,7 @@ function explore({ changes, maxInFlight, crashes, lost, isOrdered = true }: Limi
   });
 }
 
-describe('all states of two replicas of merged values', () => {
+describe('model checking of two CRDT replicas', () => {
   const cases = [
     { changes: [add('x'), remove('x')], maxInFlight: 2, crashes: 0, lost: 1 },
     { changes: [add('x'), remove('x')], maxInFlight: 2, crashes: 1, lost: 0 },
@@ -163,7 +163,7 @@ describe('all states of two replicas of merged values', () => {
     { changes: [add('x'), remove('x')], maxInFlight: 2, crashes: 1, lost: 0, isOrdered: false },
   ];
 
-  it.each(budget(cases.slice(0, 1), cases))('with %j bring nothing back', (limits) => {
+  it.each(budget(cases.slice(0, 1), cases))('never resurrects a removed element with %j', (limits) => {
     const result = explore(limits);
     expect(result.violation?.path && formatPath(result.violation.path)).toBeUndefined();
     expect(result.complete).toBe(true);

@@ -6,7 +6,7 @@ export const HOUR_MS = 3_600_000;
 
 const membersOf = (ids: readonly NodeId[]): Record<NodeId, null> => Object.fromEntries(ids.map((id) => [id, null]));
 
-/** Replicas with journals, which can be started again. */
+/** A group of replicas with journals, so that they can restart. */
 export class DurableGroup extends Group {
   readonly journals = new Map<NodeId, MemoryJournal>();
 

@@ -5,14 +5,14 @@ import { Session, SessionReplica } from '../../../src/entries/session-token.js';
 import { textOf } from './group.js';
 import { HOUR_MS, DurableGroup } from './forgetting-setup.js';
 
-describe('replicas forget', () => {
-  it('nothing while a member is away, which then goes on', async () => {
+describe('garbage collection of CRDT metadata', () => {
+  it('lets a member converge after being offline for hours', async () => {
     const group = new DurableGroup();
     const ids = ['a', 'b', 'c'];
     for (const id of ids) await group.start(id, ids);
     group.replicas.get('b')!.data.tags.add('old');
     group.replicas.get('a')!.data.tags.add('kept');
-    await group.clock.run(600_000); // all have told each other what they have
+    await group.clock.run(600_000); // lets all replicas exchange their version vectors
     await group.close('c');
     const b = await group.start('b', ids);
     b.data.tags.delete('old');
@@ -25,28 +25,28 @@ describe('replicas forget', () => {
   });
 });
 
-describe('a session that has seen a run which is forgotten since', () => {
-  it('goes on a moment later on replicas that do not remember it', async () => {
+describe('a session that has seen a writer that was since garbage-collected', () => {
+  it('is unblocked after a delay on a replica that does not know the writer', async () => {
     const group = new DurableGroup();
     for (const id of ['a', 'b']) await group.start(id, ['a', 'b']);
     const a = group.replicas.get('a')!;
     const position = (): number => a.positions(['merge/b~00000000'])['merge/b~00000000']!.index;
     expect(position()).toBe(0);
     await group.clock.run(60_000);
-    expect(position()).toBe(0); // what this replica has not heard of yet may still be under way
+    expect(position()).toBe(0); // an unknown writer's changes may still be in flight
     await group.clock.run(600_000);
     expect(position()).toBeGreaterThan(0);
   });
 });
 
-describe('a session that has seen a run which a replica has not heard of yet', () => {
-  it('is not told to drop it', async () => {
+describe('a writer that a replica has not seen yet', () => {
+  it('is not reported to sessions as retired', async () => {
     const a = await new DurableGroup().start('a', ['a', 'b']);
     expect(['merge/b~00000000', 'other/b~00000000'].map(a.isRetired)).toEqual([false, false]);
   });
 });
 
-describe('a group in which 0.3.0 has retired runs', () => {
+describe('a group in which version 0.3.0 has retired writers', () => {
   async function restored(vectors: Record<string, Record<string, number>>): Promise<DurableGroup> {
     const group = new DurableGroup();
     for (const [id, vector] of Object.entries(vectors)) {
@@ -59,7 +59,7 @@ describe('a group in which 0.3.0 has retired runs', () => {
     return group;
   }
 
-  it('refuses a journal from before that', async () => {
+  it('fails a replica whose journal predates the retirement with `replica-outdated`', async () => {
     const group = await restored({ a: { '~': 2 }, b: { 'b~00000000': 1 } });
     await group.start('a', ['a', 'b']);
     const b = await group.start('b', ['a', 'b']);
@@ -68,7 +68,7 @@ describe('a group in which 0.3.0 has retired runs', () => {
     });
   });
 
-  it('takes in new replicas that have worked and restarted without it for hours', async () => {
+  it('accepts new replicas that ran and restarted on their own for hours', async () => {
     const group = await restored({ a: { '~': 2 } });
     for (const id of 'xyxy') {
       (await group.start(id, [...'axy'])).data.counts.get('n').add(1);
@@ -80,7 +80,7 @@ describe('a group in which 0.3.0 has retired runs', () => {
   });
 });
 
-it('a deleted counter leaves nothing of running or closed writers', async () => {
+it('a deleted counter leaves no entries from running or closed writers', async () => {
   const group = new DurableGroup();
   for (const id of 'abb') (await group.start(id, [...'ab'])).data.counts.get('n').add(1);
   await group.equal();
@@ -89,7 +89,7 @@ it('a deleted counter leaves nothing of running or closed writers', async () => 
   expect(group.all.map((replica) => replica.status().entries)).toEqual([0, 0]);
 });
 
-it('new replicas are not ready until the running one lists them', async () => {
+it('new replicas are not ready until the existing replica lists them as members', async () => {
   const group = new DurableGroup();
   await (await group.start('a', ['a'])).ready();
   const [x] = [await group.start('x', [...'axy']), await group.start('y', [...'axy'])];
@@ -113,13 +113,13 @@ describe('a session', () => {
     }
   });
 
-  it('keeps a covered shard that a concurrent answer has taken further', () => {
+  it('keeps a covered shard in its token if a concurrent response advanced it', () => {
     const session = new Session();
     for (const token of ['1:x=0.7;y=0.5', '1:a=0.1;x=00.5;y=00.5']) session.receive(token);
     expect(session.token).toBe('1:a=0.1;x=0.7');
   });
 
-  it('is lost once no member has its write', async () => {
+  it('fails with `session-lost` if no member has its write', async () => {
     const group = await DurableGroup.start();
     group.all[1]!.data.tags.add('x');
     await group.equal();
@@ -129,7 +129,7 @@ describe('a session', () => {
   });
 });
 
-it('replicas that close together wait until one that stays has their changes', async () => {
+it('replicas that close together wait until a remaining replica has their changes', async () => {
   const group = await DurableGroup.start();
   await group.settled(Promise.all(group.all.map((replica) => replica.ready())));
   const reachableAt = group.clock.now() + 1000;

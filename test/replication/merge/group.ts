@@ -10,7 +10,7 @@ const shape = { tags: set<string | number>(), title: register<string>(), counts:
 type Options = Partial<MergeReplicaOptions<typeof shape>>;
 export type Replica = MergeReplica<typeof shape>;
 
-/** A transport whose messages go to `route`, which sends them on as often as it likes. */
+/** Wraps a transport so that `route` can drop, delay or duplicate each outgoing message. */
 function routed(transport: Transport, maxBytes: number, route: Route): Transport {
   return {
     id: transport.id,
@@ -51,9 +51,9 @@ export class Group extends VirtualTime {
   readonly #transports = new Map<NodeId, Transport>();
   lossRate = 0;
   maxMessageBytes = Infinity;
-  /** After how many milliseconds each copy of a message is sent: none when it is lost. */
+  /** Returns the delay in milliseconds for each copy of a message. An empty list drops the message. */
   delays: (from: NodeId, to: NodeId, message: MergeMessage) => readonly number[] = () => [0];
-  /** These talk like programs that do not forget runs, and take changes in as they come. */
+  /** Replicas that emulate an older version, without garbage collection of writers or causal delivery. */
   readonly older = new Set<NodeId>();
 
   constructor(seed = 1) {
@@ -98,13 +98,13 @@ export class Group extends VirtualTime {
     return Array.from(this.replicas.values());
   }
 
-  /** Waits until all show the same. */
+  /** Waits until all replicas have the same values. */
   async equal(): Promise<void> {
     await this.until(() => new Set(this.all.map(textOf)).size === 1);
   }
 }
 
-/** What a replica shows. */
+/** Serializes a replica's values for comparison. */
 export function textOf({ data }: Replica): string {
   const counts = sorted(data.counts.keys()).map((key) => [key, data.counts.get(key).value]);
   return JSON.stringify([sorted(Array.from(data.tags, String)), data.title.get(), counts]);

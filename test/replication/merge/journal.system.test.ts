@@ -4,7 +4,7 @@ import { openMergeReplica } from '../../../src/entries/merge/replica.js';
 import { MemoryJournal } from '../../../src/entries/storage/memory.js';
 import { Group, textOf } from './group.js';
 
-it('a replica restores all pieces of a checkpoint, and the changes after it, in its own group only', async () => {
+it('a replica restores a multi-chunk checkpoint and later changes, only for its own group', async () => {
   const group = new Group();
   const journal = new MemoryJournal();
   const checkpoint = vi.spyOn(journal, 'checkpoint');
@@ -28,7 +28,7 @@ it('a replica restores all pieces of a checkpoint, and the changes after it, in 
 });
 
 describe('a replica with a journal', () => {
-  it('has all values after a checkpoint of many blocks, and after the second one', async () => {
+  it('restores all values after each of two multi-block checkpoints', async () => {
     const [group, journal] = [new Group(), new MemoryJournal()];
     const checkpoint = vi.spyOn(journal, 'checkpoint');
     let replica = await group.open('a', ['a'], { journal });

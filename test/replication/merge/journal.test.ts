@@ -4,7 +4,7 @@ import { MemoryJournal } from '../../../src/entries/storage/memory.js';
 import { Group } from './group.js';
 
 describe('a replica with a journal', () => {
-  it('stops when the journal fails, rejects what waits, and tells onError', async () => {
+  it('stops, rejects a pending flush and calls `onError` when the journal fails', async () => {
     const [group, journal, onError, full] = [new Group(), new MemoryJournal(), vi.fn(), new Error('full')];
     const replica = await group.open('a', ['a'], { journal, onError });
     vi.spyOn(journal, 'append').mockRejectedValue(full);
@@ -15,8 +15,8 @@ describe('a replica with a journal', () => {
   });
 });
 
-describe('the bytes of a state', () => {
-  it('bring back a value whose name is not well-formed', () => {
+describe('state encoding', () => {
+  it('round-trips a value whose name is a lone surrogate', () => {
     const shape = { '\ud800': register<number>() };
     const [a, b] = [new MergeState(shape, { id: 'a' }), new MergeState(shape, { id: 'b' })];
     a.data['\ud800'].set(1);
@@ -24,12 +24,12 @@ describe('the bytes of a state', () => {
     expect(b.data['\ud800'].get()).toBe(1);
   });
 
-  it('cannot get a name of a run that is too long to be read', () => {
+  it('throws rather than create a run id too long to decode', () => {
     expect(() => new MergeState({ n: counter() }, { id: 'a'.repeat(119), random: () => 1 })).toThrow('random');
   });
 });
 
-it('each flush waits for its own change to be durable, and so do the peers', async () => {
+it('a change resolves its `flush()` and reaches peers only once it is durable', async () => {
   const group = new Group();
   const journal = new MemoryJournal();
   const a = await group.open('a', ['a', 'b'], { journal });
@@ -49,7 +49,7 @@ it('each flush waits for its own change to be durable, and so do the peers', asy
   expect([flushed, [...b.data.tags]]).toEqual([[1], [1]]);
 });
 
-it('a failed journal rejects every flush that waits', async () => {
+it('a journal failure rejects every pending flush', async () => {
   const group = new Group();
   const journal = new MemoryJournal();
   const replica = await group.open('a', ['a'], { journal, onError() {} });

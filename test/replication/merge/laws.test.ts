@@ -2,8 +2,8 @@ import { describe, it } from 'vitest';
 import { seedsFor } from '../../support/budget.js';
 import { compareWithTwins } from './twins.js';
 
-describe('merged states', () => {
-  it('show what naive twins show when each has what the others wrote, and have equal bytes', () => {
+describe('CRDT states', () => {
+  it('match a naive reference model, and encode identically once fully merged', () => {
     for (const seed of seedsFor(1, 100)) compareWithTwins(seed, 500);
   });
 });

@@ -21,13 +21,13 @@ import { Group, type Replica } from './group.js';
 
 const NO_CHANGES = encodeDelta({ context: emptyContext(), entries: [] });
 
-/** A part with nothing in it, that is not the last. */
+/** Returns an empty, non-final transfer part. */
 function emptyPart(number: number, transfer = 't'): Part {
   return { transfer, number, isLast: false, delta: NO_CHANGES, after: encodeContext(emptyContext()) };
 }
 
 describe('incoming transfers', () => {
-  /** With room for four empty parts. Returns the peers whose transfers were dropped. */
+  /** Adds the parts to a buffer with capacity for four empty parts. Returns the peers whose transfers were dropped. */
   function droppedOf(parts: readonly (readonly [string, Part])[]): string[] {
     const incoming = new IncomingTransfers(4 * (NO_CHANGES.length + PART_BYTES));
     return parts.flatMap(([peer, part]) => {
@@ -39,33 +39,33 @@ describe('incoming transfers', () => {
   const partsOf = (peer: string, length: number, transfer?: string): (readonly [string, Part])[] =>
     Array.from({ length }, (_, number) => [peer, emptyPart(number, transfer)]);
 
-  it('are kept up to the limit', () => {
+  it('are kept up to the byte limit', () => {
     expect(droppedOf(partsOf('a', 4))).toEqual([]);
   });
 
-  it('are dropped beyond it, also when their parts are empty', () => {
+  it('are dropped beyond the byte limit, even if their parts are empty', () => {
     expect(droppedOf(partsOf('a', 5))).toEqual(['a']);
   });
 
-  it('share the limit, and the largest one is dropped', () => {
+  it('share one byte limit, beyond which the largest transfer is dropped', () => {
     expect(droppedOf([...partsOf('a', 3), ...partsOf('b', 4)])).toEqual(['a']);
   });
 
-  it('take no room once they are complete', () => {
+  it('no longer count towards the limit once complete', () => {
     const last = { ...emptyPart(4), isLast: true };
     expect(droppedOf([...partsOf('a', 4), ['a', last], ...partsOf('b', 4)])).toEqual([]);
   });
 
-  it('take no room once their peer has begun another one', () => {
+  it('no longer count towards the limit once their peer starts a new transfer', () => {
     expect(droppedOf([...partsOf('a', 4), ...partsOf('a', 4, 'next')])).toEqual([]);
   });
 
-  it('are not taken from a peer whose transfer was just dropped', () => {
+  it('are ignored from a peer whose transfer was just dropped', () => {
     expect(droppedOf([...partsOf('a', 5), ...partsOf('a', 5, 'next')])).toEqual(['a']);
   });
 });
 
-describe('a replica whose peer never sends a last part', () => {
+describe('a replica whose peer sends an endless transfer', () => {
   const ids = ['a', 'b', 'faulty'];
 
   async function start(): Promise<{ group: Group; a: Replica; problems: QuorateError[]; begun: number[] }> {
@@ -91,7 +91,7 @@ describe('a replica whose peer never sends a last part', () => {
     return { group, a, problems, begun };
   }
 
-  it('tells the program the option, its value and the remedy', async () => {
+  it('emits a `too-large` problem that names `maxIncomingBytes`, its value and the remedy', async () => {
     const { problems } = await start();
     expect(problems.map(({ code }) => code)).toEqual(['too-large']);
     expect(problems[0]!.message).toMatch(/"faulty".*maxIncomingBytes is 10000.*raise maxIncomingBytes/);
@@ -102,13 +102,13 @@ describe('a replica whose peer never sends a last part', () => {
     expect(a.status()).toMatchObject({ droppedTransfers: 1, failed: null });
   });
 
-  it('asks that peer again only after a pause', async () => {
+  it('backs off before fetching from the faulty peer again', async () => {
     const { group, begun } = await start();
     await group.until(() => begun.length === 2);
     expect(begun[1]! - begun[0]!).toBeGreaterThanOrEqual(PAUSE_MS);
   });
 
-  it('catches up from the others meanwhile', async () => {
+  it('still catches up from healthy peers', async () => {
     const { group, a } = await start();
     const b = group.replicas.get('b')!;
     group.lossRate = 1;
@@ -121,7 +121,7 @@ describe('a replica whose peer never sends a last part', () => {
   });
 });
 
-describe('a replica that lacks more than maxIncomingBytes', () => {
+describe('a replica that is more than `maxIncomingBytes` behind', () => {
   async function start(): Promise<{ group: Group; b: Replica; token: string }> {
     const group = new Group();
     group.maxMessageBytes = 12_288;
@@ -135,7 +135,7 @@ describe('a replica that lacks more than maxIncomingBytes', () => {
     return { group, b, token };
   }
 
-  it('shows nothing of the dropped transfer', async () => {
+  it('merges no part of the dropped transfer', async () => {
     const { group, b } = await start();
     await group.clock.run(2 * PAUSE_MS);
     expect(b.data.tags.size).toBe(0);
@@ -148,13 +148,13 @@ describe('a replica that lacks more than maxIncomingBytes', () => {
     return printed;
   }
 
-  it('prints nothing while the program listens to problems', async () => {
+  it('emits no process warning if it has a `problem` listener', async () => {
     const printed = watchWarnings();
     await start();
     expect(printed).toEqual([]);
   });
 
-  it('prints the problem, not for each drop, when nothing listens', async () => {
+  it('emits throttled process warnings if it has no `problem` listener', async () => {
     const printed = watchWarnings();
     const { group, b } = await start();
     b.removeAllListeners('problem');
@@ -163,7 +163,7 @@ describe('a replica that lacks more than maxIncomingBytes', () => {
     expect(printed.length).toBeLessThan(3);
   });
 
-  it('does not answer a session that has seen those values', async () => {
+  it('does not serve a session that has seen the missing values', async () => {
     const { group, b, token } = await start();
     const sessions = new SessionReplica({ positions: b.positions, onChange: b.onChange, clock: group.clock });
     const read = vi.fn();
@@ -185,12 +185,12 @@ it.each([0, 1.5, NaN, '1 GiB'])('maxIncomingBytes cannot be %s', async (value) =
   await expect(opened).rejects.toMatchObject({ code: 'invalid-option', option: 'maxIncomingBytes' });
 });
 
-/** The first event of so many actors. */
+/** Returns a context with the first event of each of `actors` actors. */
 function eventsOf(actors: number): CausalContext {
   return { vector: Object.fromEntries(Array.from({ length: actors }, (_, i) => [`run${i}`, 1])), beyond: {} };
 }
 
-describe('an early delta', () => {
+describe('an out-of-order delta', () => {
   function waitingFor(runs: number): { store: MergeStore; early: EarlyDeltas } {
     const store = new MergeStore();
     const early = new EarlyDeltas(store);
@@ -201,7 +201,7 @@ describe('an early delta', () => {
   it.each([
     { runs: MAX_EARLY_RUNS, merges: 1 },
     { runs: MAX_EARLY_RUNS + 1, merges: 0 },
-  ])('waits for a limited number of runs of events: $runs', ({ runs, merges }) => {
+  ])('is buffered only up to `MAX_EARLY_RANGES` dependency ranges: $runs', ({ runs, merges }) => {
     const { store, early } = waitingFor(runs);
     store.merge({ context: eventsOf(runs), entries: [] });
     const merge = vi.fn();
@@ -209,7 +209,7 @@ describe('an early delta', () => {
     expect(merge).toHaveBeenCalledTimes(merges);
   });
 
-  it('is merged at once after the one that it waits for, though that came later', () => {
+  it('is merged in the same pass as a dependency that arrived after it', () => {
     const store = new MergeStore();
     const early = new EarlyDeltas(store);
     for (const runs of [3, 2, 1]) early.add('a', eventsOf(runs), { context: eventsOf(runs + 1), entries: [] });
@@ -219,7 +219,7 @@ describe('an early delta', () => {
     expect(merge).toHaveBeenCalledTimes(3);
   });
 
-  it('is fetched beyond that', () => {
+  it('is fetched instead if its dependencies exceed `MAX_EARLY_RANGES`', () => {
     const { early } = waitingFor(MAX_EARLY_RUNS + 1);
     early.release(() => {});
     expect(early.takePeerToAsk()).toBe('a');
@@ -229,7 +229,7 @@ describe('an early delta', () => {
 it.each([
   { actors: ACTORS_PER_RUN * MAX_REMOVALS, isRemembered: true },
   { actors: ACTORS_PER_RUN * (MAX_REMOVALS + 100), isRemembered: false },
-])('removals are remembered up to a limit of the actors in their changes: $actors', ({ actors, isRemembered }) => {
+])('the removal history is bounded by the total number of actors in it: $actors', ({ actors, isRemembered }) => {
   const store = new MergeStore();
   const removals = new Removals(store);
   const events = eventsOf(actors / 100);
@@ -241,20 +241,20 @@ it.each([
   expect('b' in removals.unknownTo(emptyContext()).vector).toBe(isRemembered);
 });
 
-it('an outgoing transfer remembers a limited number of places, however often its peer begins again', () => {
+it('an outgoing transfer keeps few resume points, however often its peer starts over', () => {
   const { store, data, actor } = new MergeState({ tags: set<number>() }, { id: 'a', random: seededRandom(1) });
   for (let i = 0; i < 100; i++) data.tags.add(i);
   const outgoing = new OutgoingTransfers(store, new Removals(store), actor, 1);
   const { transfer } = outgoing.partFor('b', emptyContext(), undefined);
   const isThere = (number: number): boolean =>
     outgoing.partFor('b', emptyContext(), { transfer, number }).number === number;
-  // Each walk ends earlier than the one before it, and leaves its last places behind.
+  // Each pass stops earlier than the previous one, leaving its last resume points behind.
   const ends = Array.from({ length: 2 * MAX_RESTS }, (_, i) => 90 - 4 * i);
   for (const end of ends) for (let number = 0; number <= end; number++) expect(isThere(number)).toBe(true);
   expect(ends.filter(isThere).length).toBeLessThanOrEqual(MAX_RESTS);
 });
 
-describe('runs that sessions name and no replica knows', () => {
+describe('writers named by sessions but unknown to all replicas', () => {
   function afterTooMany(): { store: MergeStore; found: boolean[] } {
     const store = new MergeStore();
     const runs = new ForgottenRuns(store, () => {});
@@ -265,16 +265,16 @@ describe('runs that sessions name and no replica knows', () => {
     return { store, found };
   }
 
-  it('are remembered up to a limit', () => {
+  it('are remembered up to `MAX_FORGOTTEN`', () => {
     expect(afterTooMany().store.forgotten.size).toBe(MAX_FORGOTTEN);
   });
 
-  it('are still found to be forgotten at that limit', () => {
+  it('are still detected as forgotten beyond `MAX_FORGOTTEN`', () => {
     expect(afterTooMany().found).not.toContain(false);
   });
 });
 
-it('a new replica takes any number of retirements from a peer in one step', async () => {
+it('a new replica adopts any retirement count from a peer in one step', async () => {
   const group = new Group();
   const a = await group.open('a', ['a', 'b']);
   const retirements = 2 ** 40 + 2;

@@ -3,7 +3,7 @@ import { DurableGroup, HOUR_MS } from './forgetting-setup.js';
 
 const ids = ['a', 'b', 'c'];
 
-/** Replica c has added 100, and has been unlisted for two hours. */
+/** Sets up a group in which c added 100 and was then off the member list for two hours. */
 async function withoutC() {
   const group = new DurableGroup();
   const problems = vi.fn<(error: unknown) => void>();
@@ -23,8 +23,8 @@ async function withoutC() {
   return { group, start, add, values };
 }
 
-describe('a replica that is listed again after hours', () => {
-  it('keeps its count when it adds again', async () => {
+describe('a replica re-added to the member list after hours', () => {
+  it('keeps its earlier count when it increments again', async () => {
     const { group, add, values } = await withoutC();
     await add('a', 10);
     group.setMembers(ids);
@@ -32,7 +32,7 @@ describe('a replica that is listed again after hours', () => {
     expect(values()).toEqual([111, 111, 111]);
   });
 
-  it('keeps what it added meanwhile, also after a restart', async () => {
+  it('keeps increments made while it was removed, even after a restart', async () => {
     const { group, start, add, values } = await withoutC();
     await add('a', 10);
     await add('c', 5);
@@ -55,7 +55,7 @@ describe('a replica that is listed again after hours', () => {
   });
 });
 
-it('two sites that unlist each other and restart count every sale once', async () => {
+it('two sites that remove each other, restart and reunite count every increment once', async () => {
   const group = new DurableGroup();
   const sell = () => group.all.forEach(({ data }) => data.counts.get('n').add(1));
   for (const id of 'abxy') await group.start(id, [...'abxy']);

@@ -18,10 +18,10 @@ async function openMember(name: string, options: Partial<OpenMembershipOptions> 
   return member;
 }
 
-/** Times in which a crash is known, and a member that waits for it has asked again, within a second. */
+/** Intervals short enough to detect a crash, and for a displaced member to retry, within a second. */
 const HASTY = { probeIntervalMs: 40, probeTimeoutMs: 20, healIntervalMs: 50 };
 
-/** Joins a member whose process began later than this one. */
+/** Adds a member with a later start time than this process, so that it wins name conflicts. */
 async function joinLater(name: string, seed: GroupMember): Promise<{ address: string; crash(): Promise<void> }> {
   const transport = await openGossipTransport({ id: name, cluster: 'quorate', listen: LOOPBACK });
   const gpid = { ip: '127.0.0.1', port: portOf(transport.address), startTimeUs: 2 ** 52, pid: 1 };
@@ -31,7 +31,7 @@ async function joinLater(name: string, seed: GroupMember): Promise<{ address: st
   return { address: transport.address, crash: () => member.close() };
 }
 
-/** Resolves when a member knows that another one lives at an address. */
+/** Resolves when `observer` sees a member restart at the address. */
 function seenAt(observer: GroupMember, address: string): Promise<void> {
   return new Promise((resolve) => observer.on('restarted', (member) => member.address === address && resolve()));
 }
@@ -46,7 +46,7 @@ describe('openMembership', () => {
     vi.restoreAllMocks();
   });
 
-  it('joins the group at an address whose member it does not know', async () => {
+  it("joins through a seed address without knowing the seed's name", async () => {
     const a = await openMember('a', { secret: 'sixteen or more random bytes' });
     const joined = once(a, 'joined');
     const b = await openMember('b', { secret: 'sixteen or more random bytes', seeds: [a.transport.address] });
@@ -54,7 +54,7 @@ describe('openMembership', () => {
     expect([states(a), states(b)]).toEqual([states(b), { a: 'alive', b: 'alive' }]);
   });
 
-  it('is ready when all seeds are itself, or there are none', async () => {
+  it('is ready if it has no seeds, or is its own only seed', async () => {
     const a = await openMember('a');
     await a.ready();
     const { address } = a.transport;
@@ -96,7 +96,7 @@ describe('openMembership', () => {
     expect(warnings).toEqual([{ message: expect.stringContaining(message), code: 'unknown-option' }]);
   });
 
-  it('says what to look at when no seed answers', async () => {
+  it('rejects `ready()` with troubleshooting hints when no seed responds', async () => {
     const a = await openMember('a', { cluster: 'another' });
     const b = await openMember('b', { seeds: [a.transport.address] });
     await expect(b.ready({ timeoutMs: 50 })).rejects.toMatchObject({
@@ -105,37 +105,37 @@ describe('openMembership', () => {
     });
   });
 
-  it('says so when the member there has the same name', async () => {
+  it('rejects `ready()` with `same-id` if the seed has the same name', async () => {
     const a = await openMember('a');
     const other = await openMember('a', { seeds: [a.transport.address] });
     await expect(other.ready()).rejects.toMatchObject({ code: 'same-id' });
   });
 
-  it('reports that its name is taken when nobody waits for it', async () => {
+  it('reports `same-id` to `onError` if `ready()` is not called', async () => {
     const a = await openMember('a');
     const error = await new Promise((onError) => void openMember('a', { seeds: [a.transport.address], onError }));
     expect(error).toMatchObject({ code: 'same-id' });
   });
 
-  it('leaves nothing with the signal of a wait', async () => {
-    const any = vi.spyOn(AbortSignal, 'any'); // Node.js keeps something of each with its sources
+  it('leaks nothing on the signal passed to `ready()`', async () => {
+    const any = vi.spyOn(AbortSignal, 'any'); // Node.js leaks a reference on each source signal
     const { signal } = new AbortController();
     await (await openMember('a')).ready({ signal });
     expect(any).not.toHaveBeenCalled();
     expect(getEventListeners(signal, 'abort')).toEqual([]);
   });
 
-  it('leaves nothing with its own signal when it asks a seed again', async () => {
+  it('does not use the leaky `AbortSignal.any` when retrying a seed', async () => {
     const any = vi.spyOn(AbortSignal, 'any');
     const a = await openMember('a');
-    const other = await openMember('a', { seeds: [a.transport.address] }); // refused, so it asks again
+    const other = await openMember('a', { seeds: [a.transport.address] }); // rejected, so it retries
     await new Promise<void>((asked) => {
       vi.spyOn(other.transport, 'identify').mockImplementation(() => (asked(), Promise.reject(new Error('away'))));
     });
     expect(any).not.toHaveBeenCalled();
   });
 
-  it('says which living member has its name, and what to do', async () => {
+  it("includes the holder's address and a remedy in a name conflict error", async () => {
     const a = await openMember('a');
     const { address } = await joinLater('b', a);
     const b = await openMember('b', { seeds: [a.transport.address] });
@@ -145,7 +145,7 @@ describe('openMembership', () => {
     });
   });
 
-  it('leaves a name to the living member that has it', async () => {
+  it('does not take a name from a newer, live member', async () => {
     const a = await openMember('a');
     const { address } = await joinLater('b', a);
     await once(await openMember('b', { seeds: [a.transport.address] }), 'conflict');
@@ -153,7 +153,7 @@ describe('openMembership', () => {
     expect(a.transport.status().peers).toMatchObject([{ id: 'b', address }]);
   });
 
-  it('says that its name is taken when it tries to join again', async () => {
+  it('rejects `join()` with `same-id` while its name is taken', async () => {
     const a = await openMember('a');
     await joinLater('b', a);
     const b = await openMember('b', { seeds: [a.transport.address] });
@@ -161,7 +161,7 @@ describe('openMembership', () => {
     await expect(b.join(['a'], { timeoutMs: 1 })).rejects.toMatchObject({ code: 'same-id' });
   });
 
-  it('joins by itself when the member that had its name has failed', async () => {
+  it('joins automatically once the member that held its name fails', async () => {
     const a = await openMember('a', HASTY);
     const holder = await joinLater('b', a);
     const b = await openMember('b', { ...HASTY, seeds: [a.transport.address] });
@@ -169,7 +169,7 @@ describe('openMembership', () => {
     await Promise.all([seenAt(a, b.transport.address), holder.crash()]);
   });
 
-  it('comes back when the process that took its name has failed', async () => {
+  it('rejoins once the process that took its name fails', async () => {
     const a = await openMember('a', HASTY);
     const b = await openMember('b', { ...HASTY, seeds: [a.transport.address] });
     await b.ready();
@@ -177,7 +177,7 @@ describe('openMembership', () => {
     await Promise.all([seenAt(a, b.transport.address), holder.crash()]);
   });
 
-  it('ends a wait when it closes, and with the signal', async () => {
+  it('rejects a pending `ready()` on abort or on close', async () => {
     const stranger = await openMember('stranger', { cluster: 'another' });
     const a = await openMember('a', { seeds: [stranger.transport.address] });
     const controller = new AbortController();
@@ -188,7 +188,7 @@ describe('openMembership', () => {
     await expect(second).rejects.toMatchObject({ code: 'closed' });
   });
 
-  it('changes the key of the whole group', async () => {
+  it('rotates the key on every member of the group', async () => {
     const secret = 'sixteen or more random bytes';
     const a = await openMember('a', { secret });
     const seeds = [a.transport.address];
@@ -208,18 +208,18 @@ describe('openMembership', () => {
     const a = await openMember('a', { secret });
     const b = await openMember('b', { secret, seeds: [a.transport.address] });
     await b.ready();
-    await a.close(); // b does not know yet
+    await a.close(); // b has not detected this yet
     const { isDone, missing } = await b.rotateKey('another one of enough random bytes', { timeoutMs: 100 });
     expect({ isDone, missing }).toEqual({ isDone: false, missing: ['a'] });
     expect(b.transport.keyring!.status().map(({ isPrimary }) => isPrimary)).toEqual([true, false]);
   });
 
-  it('has no key to change without a secret', async () => {
+  it('rejects `rotateKey()` with `no-secret` if no secret is configured', async () => {
     const a = await openMember('a');
     await expect(a.rotateKey('another one of enough random bytes')).rejects.toMatchObject({ code: 'no-secret' });
   });
 
-  it('leaves when it stops', async () => {
+  it('leaves the group on `stop()`', async () => {
     const a = await openMember('a');
     const b = await openMember('b', { seeds: [a.transport.address] });
     await b.ready();
@@ -235,7 +235,7 @@ describe('openMembership', () => {
     ['for addresses of members use seeds', { seed: '127.0.0.1:1' }],
     ['name is "with space"', { name: 'with space' }],
     ["preset is \"x\"; it must be 'local', 'lan' or 'wan'", { preset: 'x' }],
-  ])('refuses wrong options: %s', async (message, options) => {
+  ])('rejects invalid options: %s', async (message, options) => {
     await expect(openMember('a', options)).rejects.toThrow(message);
   });
 });

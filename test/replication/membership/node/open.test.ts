@@ -7,7 +7,7 @@ async function open(name: string, options: Partial<OpenMembershipOptions> = {}) 
   return member;
 }
 
-it('joins its seed with its metadata', async () => {
+it("joins its seed and receives the seed's metadata", async () => {
   const a = await open('a', { metadata: { zone: 'x' } });
   const b = await open('b', { seeds: [a.transport.address] });
   await b.ready();
@@ -20,7 +20,7 @@ it('rotates its secret', async () => {
   expect(member.transport.keyring?.status()).toMatchObject([{ id }]);
 });
 
-it('leaves the group and closes its transport when it stops, once', async () => {
+it('leaves the group and closes its transport once, even if stopped twice', async () => {
   const member = await open('a');
   const close = vi.spyOn(member.transport, 'close');
   await Promise.all([member.stop(), member.stop()]);
@@ -28,19 +28,19 @@ it('leaves the group and closes its transport when it stops, once', async () => 
   expect(close).toHaveBeenCalledOnce();
 });
 
-it('waits for a seed only until the timeout or the signal', async () => {
+it('stops waiting for a seed on timeout or abort', async () => {
   const a = await open('a', { cluster: 'other', onError() {} });
   const b = await open('b', { seeds: [a.transport.address], onError() {} });
   await expect(b.ready({ timeoutMs: 1 })).rejects.toMatchObject({ code: 'no-seed' });
   await expect(b.ready({ signal: AbortSignal.abort(new Error('enough')) })).rejects.toThrow('enough');
 });
 
-it('has no key to rotate without a secret', async () => {
+it('rejects `rotateKey()` with `no-secret` if no secret is configured', async () => {
   const member = await open('a');
   await expect(member.rotateKey('sixteen or more other bytes')).rejects.toMatchObject({ code: 'no-secret' });
 });
 
-it('frees its port when an option of the protocol is refused', async () => {
+it('releases its port if a protocol option is invalid', async () => {
   const first = await open('a');
   const listen = { host: '127.0.0.1', port: Number(first.transport.address.split(':')[1]) };
   await first.close();
@@ -48,7 +48,7 @@ it('frees its port when an option of the protocol is refused', async () => {
   await expect(open('a', { listen })).resolves.toBeDefined();
 });
 
-it('listens for signals on request, until it closes', async () => {
+it('listens for SIGTERM with `stopOnSignals`, until closed', async () => {
   const before = process.listenerCount('SIGTERM');
   const member = await open('a', { stopOnSignals: true });
   expect(process.listenerCount('SIGTERM')).toBeGreaterThanOrEqual(1);
@@ -77,7 +77,7 @@ it('warns of failed members that a rotation has locked out', async () => {
   expect(JSON.stringify(log.mock.calls)).toContain('failed members (b)');
 });
 
-it('warns of a query only before a seed has answered', async () => {
+it('warns about a query only if it is sent before any seed has responded', async () => {
   const log = vi.fn();
   const a = await open('a', { log });
   await a.query('version', null, { timeoutMs: 1 });
@@ -88,7 +88,7 @@ it('warns of a query only before a seed has answered', async () => {
   expect(log).toHaveBeenCalledOnce();
 });
 
-it('rotates the secret alone, with a warning, if no seed answers', async () => {
+it('rotates the secret locally, with a warning, if no seed responds', async () => {
   const log = vi.fn();
   const stranger = await open('a', { secret: 'the secret of another group', log() {} });
   const b = await open('b', { secret: 'sixteen or more random bytes', seeds: [stranger.transport.address], log });

@@ -2,7 +2,7 @@ import { expect, it, vi } from 'vitest';
 import { QuorateError } from '../../../../src/entries/core.js';
 import { followKeys, rotateKey } from '../../../../src/replication/membership/node/rotate-key.js';
 
-/** A group of one whose keyring has two old keys. Member b misses the query with the given number. */
+/** Fakes a group whose keyring has two old keys. Member b misses query number `missed`. */
 function group(missed = 0) {
   const calls: string[] = [];
   const keyring = {
@@ -23,7 +23,7 @@ function group(missed = 0) {
 }
 const STEPS = ['add s', 'add s', 'use new', 'remove old', 'remove older'];
 
-it('adds the key, uses it and removes all others, with the options of the caller', async () => {
+it("adds the new key, makes it primary and removes the old keys, passing on the caller's options", async () => {
   const { rotate, calls, given } = group();
   const options = { timeoutMs: 7, signal: new AbortController().signal };
   expect(await rotate(options)).toEqual({ id: 'new', isDone: true, missing: [] });
@@ -35,7 +35,7 @@ it.each([
   [1, 2],
   [2, 3],
   [3, 5],
-])('goes no further when a member misses step %i', async (missed, count) => {
+])('stops the rotation when a member misses step %i', async (missed, count) => {
   const { rotate, calls } = group(missed);
   expect(await rotate()).toEqual({ id: 'new', isDone: false, missing: ['b'] });
   expect(calls).toEqual(STEPS.slice(0, count));
@@ -50,7 +50,7 @@ it('removes no key when a member cannot use the new one', async () => {
   expect(calls).toEqual(STEPS.slice(0, 2));
 });
 
-it('a rotation ends before the new key is used, when a member refuses it', async () => {
+it('stops the rotation before using the new key if a member rejects it', async () => {
   const query = vi.fn().mockResolvedValue({ answers: new Map([['b', false]]), missing: [] });
   const rotation = await rotateKey({ query } as never, { add: () => 'id' } as never, 'secret');
   expect([rotation, query.mock.calls.length]).toEqual([{ id: 'id', isDone: false, missing: ['b'] }, 1]);

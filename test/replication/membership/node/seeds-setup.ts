@@ -6,19 +6,19 @@ import { MemoryNetwork } from '../../../../src/entries/transport/memory.js';
 import { Seeds } from '../../../../src/replication/membership/node/seeds.js';
 import { VirtualTime } from '../../../support/virtual-time.js';
 
-/** Members on a virtual clock. `web` has one seed, and its random pauses are the longest. */
+/** Members on a virtual clock. `web` has one seed, and always draws the longest backoff. */
 export class Scene extends VirtualTime {
   readonly network = new MemoryNetwork({ clock: this.clock, latencyMs: 1 });
-  /** Who answers at the address of the seed. */
+  /** The member that responds at the seed address. */
   holder: string | null = null;
-  /** How often `web` has asked that. */
+  /** How many times `web` has polled the seed address. */
   looks = 0;
   #starts = 0;
 
   start(name: string) {
     const transport = this.network.transport(name);
     const gpid = { ip: '10.0.0.1', port: 1, startTimeUs: ++this.#starts, pid: 1 };
-    // So that only the looks at the seed bring it back.
+    // Healing is effectively off, so only polling can rediscover the seed.
     const membership = new Membership({ transport, gpid, clock: this.clock, seed: 1, healIntervalMs: 1e9 });
     const crash = async (): Promise<void> => {
       if (this.holder === name) this.holder = null;

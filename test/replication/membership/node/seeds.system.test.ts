@@ -6,7 +6,7 @@ describe('a member whose seed is gone', () => {
     ['seed', 500],
     ['another', 500],
     ['seed', 600_000],
-  ])('is alone, and finds %s there within 3 s when it starts %d ms later', async (name, downMs) => {
+  ])('finds %s at the seed address within 3 s if alone, after a downtime of %d ms', async (name, downMs) => {
     const scene = new Scene();
     const seed = scene.startSeed();
     const web = await scene.startWeb();
@@ -18,7 +18,7 @@ describe('a member whose seed is gone', () => {
     expect(web.member(name)?.state).toBe('alive');
   });
 
-  it('looks soon when the last other member goes, too', async () => {
+  it('polls the seed promptly once its last peer leaves', async () => {
     const scene = new Scene();
     const seed = scene.startSeed();
     const web = await scene.startWeb();
@@ -27,7 +27,7 @@ describe('a member whose seed is gone', () => {
     await seed.crash();
     await scene.clock.run(300_000);
     const { looks } = scene;
-    await scene.until(() => scene.looks > looks); // its next rest is a long one
+    await scene.until(() => scene.looks > looks); // the next backoff is long
     await scene.clock.run(1100);
     await scene.settled(other.membership.leave());
     scene.startSeed();
@@ -35,7 +35,7 @@ describe('a member whose seed is gone', () => {
     expect(web.member('seed')?.state).toBe('alive');
   });
 
-  it('looks rarely while it has company', async () => {
+  it('polls the seed rarely while it has other peers', async () => {
     const scene = new Scene();
     const seed = scene.startSeed();
     await scene.startWeb();

@@ -6,7 +6,7 @@ import { catchWarnings } from '../../../support/warnings.js';
 import { Scene } from './seeds-setup.js';
 
 describe('a member whose seed is gone', () => {
-  it('stays out of the group when it has left, though the seed comes back', async () => {
+  it('does not rejoin after leaving, even if the seed returns', async () => {
     const scene = new Scene();
     const seed = scene.startSeed();
     const web = await scene.startWeb();
@@ -22,7 +22,7 @@ describe('a member whose seed is gone', () => {
 it.each([
   [false, [{ code: 'no-seed' }]],
   [true, []],
-])('reports once that no seed answers, unless ready says so (%s)', async (asks, expected) => {
+])('reports `no-seed` once, unless `ready()` was called (called: %s)', async (asks, expected) => {
   const [scene, warnings] = [new Scene(), catchWarnings()];
   const { membership, crash } = scene.start('web');
   onTestFinished(crash);
@@ -33,7 +33,7 @@ it.each([
   expect(warnings).toMatchObject(expected);
 });
 
-it('a member looks soon for a seed that goes again, however long that was away before', async () => {
+it('a member resets its backoff when a seed returns after a long outage', async () => {
   const scene = new Scene();
   const first = scene.startSeed();
   await scene.startWeb();
@@ -51,7 +51,7 @@ it('a member looks soon for a seed that goes again, however long that was away b
 });
 
 describe('a member with several seeds', () => {
-  /** Each address is the name of the member there. Nobody answers at `silent`, and a namesake at `twin`. */
+  /** Each address is also its member's name. `silent` never responds, and `twin` has this member's name. */
   function start(addresses: readonly string[]) {
     const scene = new Scene();
     const warnings = catchWarnings();
@@ -72,7 +72,7 @@ describe('a member with several seeds', () => {
     [['web', 'silent'], { value: false }],
     [['silent', 'web', 'seed'], { value: true }],
     [['silent', 'twin'], { reason: { code: 'same-id' } }],
-  ])('at %j ends each wait for readiness with %j', async (addresses, end) => {
+  ])('with seeds %j, settles every `ready()` call with %j', async (addresses, end) => {
     const { scene, seeds, warnings } = start(addresses);
     expect(await scene.settled(Promise.allSettled([seeds.ready(20), seeds.ready(20)]))).toMatchObject([end, end]);
     expect(warnings).toEqual([]);
@@ -83,33 +83,36 @@ describe('a member with several seeds', () => {
     [['silent', 'seed'], []],
     [['web', 'silent'], ['no-seed']],
     [['twin'], ['same-id']],
-  ])('at %j reports %j if ready is never called', async (addresses, codes) => {
+  ])('with seeds %j, reports %j if `ready()` is never called', async (addresses, codes) => {
     const { scene, warnings } = start(addresses);
     await scene.clock.run(10_100);
     expect(warnings.map(({ code }) => code)).toEqual(codes);
   });
 
-  it('joins each one but itself', async () => {
+  it('joins every seed except itself', async () => {
     const { scene, join } = start(['a', 'web', 'b']);
     await scene.clock.run(1);
     expect(join.mock.calls.map(([seeds]) => seeds)).toEqual([{ a: 'a' }, { b: 'b' }]);
   });
 
-  it.each(['has left', 'was joined by another'])('reports no silent seed when it %s', async (reason) => {
-    const { scene, membership, warnings } = start(['silent']);
-    const other = scene.start('other');
-    onTestFinished(other.crash);
-    await scene.settled(reason === 'has left' ? membership.leave() : other.membership.join(['web']));
-    await scene.clock.run(10_100);
-    expect(warnings).toEqual([]);
-  });
+  it.each(['has left', 'was joined by another'])(
+    'does not warn about a silent seed if the member %s',
+    async (reason) => {
+      const { scene, membership, warnings } = start(['silent']);
+      const other = scene.start('other');
+      onTestFinished(other.crash);
+      await scene.settled(reason === 'has left' ? membership.leave() : other.membership.join(['web']));
+      await scene.clock.run(10_100);
+      expect(warnings).toEqual([]);
+    },
+  );
 
-  it('checks every address', () => {
+  it('validates every seed address', () => {
     expect(() => checkSeeds(['a:1', 'b:1', 'c'])).toThrow('seeds');
   });
 });
 
-it('joins each separate member that appears later under a DNS name', async () => {
+it("joins members that appear later under a seed's DNS name", async () => {
   const scene = new Scene();
   const members = ['web', 'a', 'b'].map((name) => scene.start(name));
   for (const { crash } of members) onTestFinished(crash);
