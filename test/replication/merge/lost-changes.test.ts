@@ -11,7 +11,7 @@ import { catchWarnings } from '../../support/warnings.js';
 
 beforeEach(forgetWarnings);
 
-it('a document refuses an async merge function before it replaces updates', () => {
+it('a document rejects an async merge function without losing any updates', () => {
   const state = new MergeState({ text: document((async () => new Uint8Array(1)) as never) }, { id: 'a' });
   for (let i = 0; i < 16; i++) state.data.text.update(Uint8Array.of(i));
   const before = state.encode();
@@ -19,7 +19,7 @@ it('a document refuses an async merge function before it replaces updates', () =
   expect(state.encode()).toEqual(before);
 });
 
-it('a counter does not count the timestamp of a register with the same name', () => {
+it('a counter ignores data written by a register with the same name', () => {
   const old = new MergeState({ title: register() }, { id: 'a' });
   old.data.title.set(5);
   const state = new MergeState({ title: counter() }, { id: 'b' });
@@ -27,7 +27,7 @@ it('a counter does not count the timestamp of a register with the same name', ()
   expect(state.data.title.value).toBe(0);
 });
 
-it.each(['xy', 'yx'])('two states with one random name warn when their writes %s collide', (tags) => {
+it.each(['xy', 'yx'])('two states with the same run id warn `same-id` when their writes (%s) collide', (tags) => {
   const warnings = catchWarnings();
   const [a, b] = [...tags].map((tag) => {
     const state = new MergeState({ tags: set() }, { id: 'a', random: seededRandom(1) });
@@ -38,7 +38,7 @@ it.each(['xy', 'yx'])('two states with one random name warn when their writes %s
   expect(warnings).toMatchObject([{ code: 'same-id' }]);
 });
 
-it('a counter warns of a sum that is rounded', () => {
+it('a counter warns `overflow` when a merged sum exceeds the safe integers', () => {
   const warnings = catchWarnings();
   const [a, b] = ['a', 'b'].map((id) => new MergeState({ sum: counter() }, { id }));
   a!.data.sum.add(Number.MAX_SAFE_INTEGER);
@@ -48,7 +48,7 @@ it('a counter warns of a sum that is rounded', () => {
 });
 
 describe('a replica', () => {
-  /** Three replicas. The clock holds back their first step, as the event loop does. */
+  /** Opens three replicas. The clock defers their first step, as the event loop does. */
   async function setUp(ofA: { readonly journal?: MemoryJournal } = {}, ofB: typeof ofA = {}) {
     const time = new VirtualClock();
     const clock = {
@@ -68,14 +68,14 @@ describe('a replica', () => {
     return { time, network, onError, a, b, c, open, close };
   }
 
-  it('that is opened, changed and closed at once sends its change', async () => {
+  it('sends its change even if it is opened, changed and closed in one tick', async () => {
     const { a, b, c, close, onError } = await setUp();
     a.data.visits.add(3);
     await close();
     expect([b.data.visits.value, c.data.visits.value, onError.mock.calls]).toEqual([3, 3, []]);
   });
 
-  it('that counts as soon as it has restarted keeps what a running replica has counted', async () => {
+  it("preserves a peer's count when it increments right after a restart", async () => {
     const journal = new MemoryJournal();
     const { b, c, open, close, time } = await setUp({ journal });
     b.data.visits.add(100);
@@ -89,7 +89,7 @@ describe('a replica', () => {
     expect([a, b, c].map(({ data }) => data.visits.value)).toEqual([111, 111, 111]);
   });
 
-  it('that counts as soon as it has restarted keeps the last addition of another that does the same', async () => {
+  it('loses no increment when it and a peer both increment right after restarting', async () => {
     const [ofA, ofB] = [{ journal: new MemoryJournal() }, { journal: new MemoryJournal() }];
     const { b, c, open, close, time } = await setUp(ofA, ofB);
     b.data.visits.add(100);
@@ -105,7 +105,7 @@ describe('a replica', () => {
   });
 
   it.each([[{ a: null }], [{ a: null, c: null }]])(
-    'that counts while it lists only %o keeps what the others have counted',
+    "preserves its peers' counts when it increments while its members are only %o",
     async (members) => {
       const journal = new MemoryJournal();
       const { b, c, open, close, time } = await setUp({ journal });
@@ -124,7 +124,7 @@ describe('a replica', () => {
     },
   );
 
-  it('reports a change after close', async () => {
+  it('reports a change made after `close()` to `onError`', async () => {
     const { a, close, time, onError } = await setUp();
     await close();
     a.data.visits.add(3);
@@ -137,18 +137,21 @@ describe('a replica', () => {
     { cut: 'b', healed: '', hasJournal: false, reports: 0 },
     { cut: 'bc', healed: 'c', hasJournal: false, reports: 0 },
     { cut: 'bc', healed: '', hasJournal: true, reports: 0 },
-  ])('reports at close the changes that are nowhere else: %j', async ({ cut, healed, hasJournal, reports }) => {
-    const { a, close, time, network, onError } = await setUp(hasJournal ? { journal: new MemoryJournal() } : {});
-    for (const id of cut) network.disconnect('a', id);
-    a.data.visits.add(3);
-    await time.run(100);
-    for (const id of healed) network.connect('a', id);
-    await time.run(100);
-    await close();
-    expect(onError).toHaveBeenCalledTimes(reports);
-  });
+  ])(
+    'reports on close only changes that are neither replicated nor journaled: %j',
+    async ({ cut, healed, hasJournal, reports }) => {
+      const { a, close, time, network, onError } = await setUp(hasJournal ? { journal: new MemoryJournal() } : {});
+      for (const id of cut) network.disconnect('a', id);
+      a.data.visits.add(3);
+      await time.run(100);
+      for (const id of healed) network.connect('a', id);
+      await time.run(100);
+      await close();
+      expect(onError).toHaveBeenCalledTimes(reports);
+    },
+  );
 
-  it('reports a replica that stays unlisted, but not at once', async () => {
+  it('reports a peer missing from its member list, but only after a delay', async () => {
     const { a, time, onError } = await setUp();
     a.setMembers({ a: null, b: null });
     await time.run(3000);
@@ -170,7 +173,7 @@ describe('a replica that cannot send', () => {
     return { clock, onError, transport, a, b };
   }
 
-  it('reports a key that fits into no message, and goes on once that is deleted', async () => {
+  it('reports a key too large for any message, and resumes syncing once it is deleted', async () => {
     const { clock, onError, a, b } = await setUp();
     const key = 'x'.repeat(100_000);
     a.data.tags.add(key).add('small');

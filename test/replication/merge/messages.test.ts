@@ -11,7 +11,7 @@ it.each([
   { type: 'fetch', context: bytes },
   { type: 'ranges', ranges: bytes },
   { type: 'ask', events: bytes },
-])('a message $type is refused if any field has the wrong type', (message) => {
+])('a $type message is rejected if any field has the wrong type', (message) => {
   expect(parseMergeMessage(message)).toEqual(message);
   for (const field of Object.keys(message))
     expect(parseMergeMessage({ ...message, [field]: [1] }), field).toBeUndefined();
@@ -23,6 +23,6 @@ it.each([
   { answers: ['a', '1'] },
   { question: -1 },
   { retirements: '1' },
-])('a comparison is read without the invalid %j', (fields) => {
+])('a `compare` message is parsed with the invalid optional fields %j dropped', (fields) => {
   expect(parseMergeMessage({ ...compare, ...fields })).toEqual(compare);
 });

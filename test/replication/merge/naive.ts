@@ -1,20 +1,22 @@
 import type { Key } from '../../../src/entries/core.js';
 
-/** A change as its author made it: what it wrote at a path, and which changes of that path it had seen. */
+/**
+ * An operation in the reference model: the value written at a path, and the operations that its author had seen there.
+ */
 export interface Operation {
   readonly id: number;
   readonly path: string;
-  /** `null`: a removal. */
+  /** `null` for a removal. */
   readonly value: unknown;
-  /** Those that it replaces or removes. */
+  /** The ids of the operations that this one replaces or removes. */
   readonly covers: ReadonlySet<number>;
-  /** What arrives with it: earlier changes that its bytes sum up. */
+  /** Earlier operations that this operation's delta also carries. */
   readonly includes: readonly Operation[];
 }
 
 let lastId = 0;
 
-/** What a merged state must show, by the definition: all changes that a replica knows, looked at anew each time. */
+/** A reference model of a CRDT state. It keeps every operation, and recomputes values from them on each read. */
 export class NaiveReplica {
   readonly known = new Map<number, Operation>();
 
@@ -28,7 +30,7 @@ export class NaiveReplica {
     );
   }
 
-  /** Adds to a counter: replaces nothing, and brings along what this replica added before. */
+  /** Adds to a counter. The operation replaces nothing, and includes this replica's earlier additions. */
   add(path: string, amount: number, own: readonly Operation[]): Operation {
     return this.#note(path, amount, [], own);
   }

@@ -10,14 +10,17 @@ function deltaOf(actor: string): Delta {
   return { context: store.context, entries: [] };
 }
 
-it.each([[['c']], [['c', 'd']]])('a part that a crash left in the journal is not merged with the later %j', (later) => {
-  const store = new MergeStore();
-  const torn = recordsOf(['a', 'b'].map(deltaOf)).slice(0, 1);
-  [...torn, ...recordsOf(later.map(deltaOf))].forEach(replayInto(store));
-  expect(['a', 'b', 'c', 'd'].filter((actor) => store.isKnown(actor))).toEqual(later);
-});
+it.each([[['c']], [['c', 'd']]])(
+  'a transfer truncated by a crash is not replayed with the later transfer %j',
+  (later) => {
+    const store = new MergeStore();
+    const torn = recordsOf(['a', 'b'].map(deltaOf)).slice(0, 1);
+    [...torn, ...recordsOf(later.map(deltaOf))].forEach(replayInto(store));
+    expect(['a', 'b', 'c', 'd'].filter((actor) => store.isKnown(actor))).toEqual(later);
+  },
+);
 
-it('a copy of a part of a transfer does not take the place of the next one', () => {
+it('a duplicated transfer part is not mistaken for the next part', () => {
   const transfers = new IncomingTransfers(1_000_000);
   const parts = ['a', 'b'].map((actor, number) => ({
     transfer: 't',

@@ -4,7 +4,7 @@ import { recordsOf, replayInto } from '../../../src/replication/merge/replica/re
 import { MAX_REMOVALS, Removals } from '../../../src/replication/merge/replica/removals.js';
 import { MergeStore } from '../../../src/replication/merge/store.js';
 
-/** Three actors with 500 events each. Only the values at the given counts are left, and arrived in that order. */
+/** Creates a store with three actors of 500 events each. Only the values at `counts` remain, merged in that order. */
 function storeWith(counts: readonly number[]): MergeStore {
   const store = new MergeStore();
   const entries = [...'abc'].flatMap((actor) =>
@@ -24,7 +24,7 @@ function piecesOf(store: MergeStore, maxBytes: number) {
 it.each([
   ['few', [500, 1, 251, 250]],
   ['many', [500, 1, 499, 2, 3, 77, 78, 300, 120, 9]],
-])('pieces of any size add up to a store with %s values among removed ones', (_, counts) => {
+])('chunks of any size rebuild a store with %s live values among removed ones', (_, counts) => {
   const store = storeWith(counts);
   for (const maxBytes of [1, 130, 190, 333]) {
     const copy = new MergeStore();
@@ -33,14 +33,14 @@ it.each([
   }
 });
 
-it('the records of a transfer show only with the last one', () => {
+it('a replayed transfer becomes visible only with its last record', () => {
   const copy = new MergeStore();
   const replay = replayInto(copy);
   const sizes = recordsOf(piecesOf(storeWith([1, 500]), 1)).map((record) => (replay(record), copy.size));
   expect(sizes).toEqual([0, 0, 0, 0, 0, 6]);
 });
 
-it('a peer gets a removal that is too old to be remembered', () => {
+it('a peer still learns of a removal that was evicted from the removal history', () => {
   const store = new MergeStore();
   const removals = new Removals(store);
   store.merge({ context: { vector: { a: 2, b: 1 }, beyond: {} }, entries: [] });
@@ -53,12 +53,12 @@ it('a peer gets a removal that is too old to be remembered', () => {
   expect(removals.unknownTo({ vector: { a: 1, b: 1 }, beyond: {} }).vector['a']).toBe(1);
 });
 
-it('a piece of a store with few values has only those of the events asked for', () => {
+it('a chunk of a sparse store contains only the values of the requested events', () => {
   const { delta } = storeWith([99, 100, 400, 401]).pieceOf({ vector: {}, beyond: { b: [100, 400] } }, Infinity);
   expect(delta.entries.map(({ count }) => count)).toEqual([100, 400]);
 });
 
-it('a peer gets a removal that was dropped before changes with older events', () => {
+it('a peer still learns of an evicted removal if later removals have older events', () => {
   const store = new MergeStore();
   const removals = new Removals(store);
   store.merge({ context: { vector: { a: 3 }, beyond: {} }, entries: [] });

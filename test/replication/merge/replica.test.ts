@@ -4,8 +4,8 @@ import { MemoryJournal } from '../../../src/entries/storage/memory.js';
 import { budget, seedsFor } from '../../support/budget.js';
 import { Group, textOf, type Replica } from './group.js';
 
-describe('replicas of merged values', () => {
-  it('tell each other each change at once', async () => {
+describe('CRDT replicas', () => {
+  it('push each change to their peers immediately', async () => {
     const { clock, all } = await Group.start();
     const changed: string[] = [];
     for (const replica of all) replica.on('change', () => changed.push(replica.status().id));
@@ -17,7 +17,7 @@ describe('replicas of merged values', () => {
     expect(changed).toEqual(['b', 'c']);
   });
 
-  it('go on while they are cut in two, and are equal soon after', async () => {
+  it('accept writes during a partition, and converge soon after it heals', async () => {
     const group = await Group.start(['a', 'b', 'c', 'd']);
     const [a, b, c, d] = group.all;
     a!.data.tags.add('old').add('removed');
@@ -34,7 +34,7 @@ describe('replicas of merged values', () => {
     expect(group.all.map(textOf)).toEqual(group.all.map(() => '[["left","old","right"],null,[["x",3]]]'));
   });
 
-  it.each(seedsFor(1, 50))('find what was lost on the way, removals too (seed %i)', async (seed) => {
+  it.each(seedsFor(1, 50))('converge on additions and removals despite message loss (seed %i)', async (seed) => {
     const group = await Group.start(['a', 'b', 'c'], {}, seed);
     group.lossRate = 0.3;
     for (let i = 0; i < 50; i++) {
@@ -51,7 +51,7 @@ describe('replicas of merged values', () => {
     for (const replica of group.all) await replica.close();
   });
 
-  it.each(seedsFor(1, 30))('go on while one after the other is upgraded, and one goes back (seed %i)', async (seed) => {
+  it.each(seedsFor(1, 30))('converge throughout a rolling upgrade and a rollback (seed %i)', async (seed) => {
     const ids = ['a', 'b', 'c'];
     const group = await Group.start(ids, {}, seed);
     group.lossRate = 0.3;
@@ -67,7 +67,7 @@ describe('replicas of merged values', () => {
     for (const replica of group.all) await replica.close();
   });
 
-  it('tell an older program what does not fit into one message', async () => {
+  it('send a change larger than one message to a peer on an older version', async () => {
     const group = new Group();
     group.maxMessageBytes = 12_288;
     group.older.add('b');
@@ -78,7 +78,7 @@ describe('replicas of merged values', () => {
     expect(b.data.tags.size).toBe(20);
   });
 
-  it('that are new, or lost everything, get all from the others, in pieces', async () => {
+  it('transfer their whole state to a new replica in chunks', async () => {
     const group = await Group.start(['a', 'b']);
     const [a] = group.all;
     const long = 'long'.repeat(1000);
@@ -92,7 +92,7 @@ describe('replicas of merged values', () => {
     await group.equal();
   });
 
-  it('bring their values back from a journal, and write under another name then', async () => {
+  it('restore their values from a journal, and then write under a new run id', async () => {
     const journal = new MemoryJournal();
     const group = await Group.start(['a'], { journal });
     group.all[0]!.data.tags.add('red').add('blue').delete('blue');
@@ -108,7 +108,7 @@ describe('replicas of merged values', () => {
     expect(Object.keys(last.positions())).toHaveLength(2);
   });
 
-  it('lose nothing that was changed right before they close', async () => {
+  it('persist and send a change made just before `close()`', async () => {
     const journal = new MemoryJournal();
     const group = await Group.start(['a', 'b']);
     const c = await group.open('c', ['a', 'b', 'c'], { journal });
@@ -124,7 +124,7 @@ describe('replicas of merged values', () => {
     expect(again.data.tags.has('red')).toBe(true);
   });
 
-  it('say when a change is durable, or why it cannot be', async () => {
+  it('resolve `flush()` once a change is durable, and reject it if the journal fails', async () => {
     const journal = new MemoryJournal();
     const { all } = await Group.start(['a'], { journal });
     const [a] = all;
@@ -142,7 +142,7 @@ describe('replicas of merged values', () => {
     await a!.close();
   });
 
-  it('accept the changes of a removed one that still drains', async () => {
+  it('accept changes from a removed replica that is still draining', async () => {
     const group = await Group.start();
     const [a, b, c] = group.all;
     c!.data.counts.get('x').add(5);
@@ -153,7 +153,7 @@ describe('replicas of merged values', () => {
     expect([a, b].map((replica) => replica!.data.counts.get('x').value)).toEqual([6, 6]);
   });
 
-  it('count messages that are none, and go on', async () => {
+  it('count malformed messages and keep working', async () => {
     const group = await Group.start(['a', 'b']);
     const stranger = group.network.transport('c').channel('merge');
     const [a] = group.all;
@@ -171,7 +171,7 @@ describe('replicas of merged values', () => {
     await group.equal();
   });
 
-  it('keep the guarantees of a session: it reads what it wrote from another one', async () => {
+  it('let a session read its own write on another replica', async () => {
     const group = await Group.start();
     const { clock } = group;
     const [a, b] = group.all;
@@ -183,7 +183,7 @@ describe('replicas of merged values', () => {
     expect((await group.settled(read)).value).toBe(true);
   });
 
-  it('keep the guarantees of a session: it does not read from another one what it removed', async () => {
+  it('let a session see its own removal on another replica', async () => {
     const group = await Group.start();
     const { clock } = group;
     const [a, b] = group.all;
@@ -198,7 +198,7 @@ describe('replicas of merged values', () => {
 
 const pick = ({ positions, onChange }: Replica): Pick<Replica, 'positions' | 'onChange'> => ({ positions, onChange });
 
-it('a replica calls each listener for changes that was not removed', async () => {
+it('a replica calls every `onChange` listener that is still subscribed', async () => {
   await using replica = await new Group().open('a', ['a']);
   const called: number[] = [];
   const removers = [0, 1, 2].map((number) => replica.onChange(() => called.push(number)));

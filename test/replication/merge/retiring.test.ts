@@ -9,8 +9,8 @@ const own = 'a~00000002';
 const empty = 'a~00000001';
 const filled = 'b~00000001';
 
-describe.each(peers)('while only %s', (id) => {
-  it('has not answered the question about an unknown run, that does not count as forgotten', () => {
+describe.each(peers)('when only peer %s has not answered', (id) => {
+  it('an unknown writer is not considered forgotten until every peer has answered', () => {
     const runs = new ForgottenRuns(new MergeStore(), () => {});
     const forgotten = () => [empty, filled].map((run) => runs.has(run));
     expect(forgotten()).toEqual([false, false]);
@@ -19,11 +19,11 @@ describe.each(peers)('while only %s', (id) => {
   });
 });
 
-it('a replica must know the beginning of each retirement that has ended', () => {
+it('`neededRetirements` requires the start of every completed retirement', () => {
   expect([0, 1, 2, 3, 4, 5, 6].map(neededRetirements)).toEqual([0, 0, 1, 1, 3, 3, 5]);
 });
 
-it('a retirement by 0.3.0 drops the values of its runs, and late copies of them', () => {
+it("a retirement by version 0.3.0 drops the retired writers' values, including late duplicates", () => {
   const [store, other] = [new MergeStore(), new MergeStore()];
   for (const actor of [filled, own]) store.write(actor, [actor], Uint8Array.of(1), []);
   other.write('b~00000002', [], encodeVector({ [filled]: 1 }), []);
@@ -35,20 +35,20 @@ it('a malformed retirement retires nothing', () => {
   expect(retiredRuns([{ value: Uint8Array.of(255) }])).toEqual({});
 });
 
-it('a store remembers only the latest forgotten runs', () => {
+it('a store remembers only the last `MAX_FORGOTTEN` forgotten writers', () => {
   const store = new MergeStore();
   for (let run = 0; run <= MAX_FORGOTTEN; run++) store.forget(String(run));
   expect([store.forgotten.size, store.isForgotten('0')]).toEqual([MAX_FORGOTTEN, false]);
 });
 
-describe('an unknown run that a session names', () => {
-  it('is forgotten after four reports of an older program', () => {
+describe('an unknown writer named by a session', () => {
+  it('is considered forgotten after four reports from a peer on an older version', () => {
     const runs = new ForgottenRuns(new MergeStore(), () => {});
     runs.has(empty);
     expect([1, 2, 3, 4].map(() => runs.reported('b', null, ['b']))).toEqual([false, false, false, true]);
   });
 
-  it('is not forgotten if its events arrive before the answer', () => {
+  it("is not considered forgotten if its events arrive before the peer's answer", () => {
     const store = new MergeStore();
     const runs = new ForgottenRuns(store, () => {});
     runs.has(filled);
@@ -56,7 +56,7 @@ describe('an unknown run that a session names', () => {
     expect([runs.reported('b', 1, ['b']), runs.has(filled)]).toEqual([false, false]);
   });
 
-  it('is not asked for while 1000 questions are open', () => {
+  it('is not looked up while 1000 lookups are pending', () => {
     let asked = 0;
     const runs = new ForgottenRuns(new MergeStore(), () => asked++);
     for (let run = 0; run <= 1000; run++) runs.has(String(run));

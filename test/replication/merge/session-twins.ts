@@ -7,16 +7,16 @@ import { NaiveReplica, type Operation } from './naive.js';
 
 const IDS = ['a', 'b', 'c'];
 const HOUR_MS = 3_600_000;
-/** Of the long ones, two fill a message. */
+/** Two of the long elements fill a message. */
 const ELEMENTS = ['x', 'y', ...['p', 'q', 'r', 's'].map((letter) => letter.repeat(1200))];
 
 /** A change that a session made. */
 interface Write {
   readonly operation: Operation;
-  /** The run that made it, and its position then. */
+  /** The writer that made the change, and its position at that time. */
   readonly shard: string;
   readonly index: number;
-  /** What the session had written and read before. */
+  /** The writes that the session had made and read before this one. */
   readonly written: readonly Write[];
   readonly read: readonly Write[];
 }
@@ -28,12 +28,12 @@ class User {
   isBusy = false;
 }
 
-/** What happened in all runs, so that a test can tell that it looked at something. */
+/** Counts across all trials, so that a test can verify that it exercised each case. */
 export type Seen = Record<'answers' | 'crashes' | 'parts', number>;
 
 /**
- * Sessions that go from replica to replica on a bad network. A replica must show just what a naive twin shows that has the writes which
- * the replica counts in its positions; and these writes must be those that the four guarantees ask for.
+ * Moves sessions between replicas on a faulty network. Each replica must match a reference model built from the writes
+ * that its positions cover, and these writes must satisfy the four session guarantees.
  */
 class Trial {
   readonly group: Group;
@@ -43,7 +43,7 @@ class Trial {
   readonly #users = [new User(), new User(), new User()];
   readonly #failures: unknown[] = [];
   #writes: Write[] = [];
-  /** These crash in their next write to the disk. */
+  /** Replicas that will crash during their next disk write. */
   readonly #doomed = new Set<NodeId>();
   readonly #crashed = new Set<NodeId>();
 
@@ -86,7 +86,7 @@ class Trial {
     this.#writes = this.#writes.filter((write) => counted.has(write) || !write.shard.startsWith(`merge/${id}`));
   }
 
-  /** Loses, delays and copies messages, and cuts one way between two replicas. */
+  /** Drops, delays and duplicates messages, and adds a one-way partition between two replicas. */
   spoil(): void {
     const { group } = this;
     const cut = this.#pick(IDS) + this.#pick(IDS);
@@ -125,7 +125,7 @@ class Trial {
     return this.#writes.filter(({ shard, index }) => (positions[shard]?.index ?? 0) >= index);
   }
 
-  /** Checks what holds of a replica at all times. */
+  /** Checks a replica's invariants. Returns the writes that it covers, and their reference model. */
   #look(replica: Replica): { readonly writes: ReadonlySet<Write>; readonly twin: NaiveReplica } {
     const writes = new Set(this.#countedBy(replica));
     const twin = new NaiveReplica();
@@ -191,7 +191,7 @@ class Trial {
     return this.#pick(changes)();
   }
 
-  /** Once the network is good, all have all, and no session waits. */
+  /** Heals the network, then checks that every replica has every write and that no session blocks. */
   async end(): Promise<void> {
     const { group } = this;
     this.#doomed.clear();
@@ -217,7 +217,7 @@ function requireAll(writes: ReadonlySet<Write>, needed: Iterable<Write>, guarant
   }
 }
 
-/** Throws when a guarantee is broken in so many random steps. */
+/** Runs `steps` random steps, and throws if a session guarantee is violated. */
 export async function checkSessions(seed: number, steps: number, seen: Seen): Promise<void> {
   const trial = new Trial(seed, seen);
   try {

@@ -7,7 +7,7 @@ import { checkSessions } from './session-twins.js';
 
 const ids = ['a', 'b', 'c'];
 
-/** Makes a call of a session on a replica. */
+/** Runs a session call on a replica. */
 function call<Value>(
   group: Group,
   id: string,
@@ -31,11 +31,11 @@ async function withOld(): Promise<Group> {
   return group;
 }
 
-/** Elements of which a few fill a message. */
+/** Returns an element so long that a few fill a message. */
 const long = (i: number): string => String(i).padEnd(1000, '.');
 
-describe('after a lost message, a session on merged values', () => {
-  it('does not read what it removed', async () => {
+describe('a session on CRDT replicas, after a lost message', () => {
+  it('does not read an element that it removed', async () => {
     const group = await withOld();
     group.lossRate = 1;
     const { token } = await call(group, 'a', '', ({ tags }) => tags.delete('old'));
@@ -43,13 +43,13 @@ describe('after a lost message, a session on merged values', () => {
     expect((await call(group, 'c', token, tagsOf)).value).toEqual([]);
   });
 
-  it('does not read what it removed where the removal came by a replica that never had the value', async () => {
+  it('sees its removal even when it is relayed by a replica that never had the value', async () => {
     const group = await Group.start();
     group.delays = (from, to) => (from === 'a' && to === 'c' ? [0] : []);
     await call(group, 'a', '', ({ tags }) => tags.add('brief'));
     group.delays = () => [];
     const { token } = await call(group, 'a', '', ({ tags }) => tags.delete('brief'));
-    // Without `ask`, a comparison of ranges does not find it meanwhile.
+    // Dropping `ask` messages stops a range comparison from finding the removal first.
     group.delays = (from, to, { type }) => ((from === 'b' || to === 'b') && type !== 'ask' ? [0] : []);
     group.network.disconnect('b', 'c');
     await call(group, 'b', token, tagsOf);
@@ -57,7 +57,7 @@ describe('after a lost message, a session on merged values', () => {
     expect((await call(group, 'c', token, tagsOf)).value).toEqual([]);
   });
 
-  it('does not miss what it has read on a replica that lacked an earlier change', async () => {
+  it('keeps monotonic reads after reading from a replica that missed an earlier change', async () => {
     const group = await withOld();
     group.delays = () => [];
     await call(group, 'a', '', ({ tags }) => tags.add('first'));
@@ -77,7 +77,7 @@ describe('after a lost message, a session on merged values', () => {
         return call(group, 'a', '', tagsOf);
       },
     },
-  ])('has no write that shows without $earlier', async ({ before }) => {
+  ])('never has a write become visible before $earlier', async ({ before }) => {
     const group = await withOld();
     const c = group.replicas.get('c')!;
     const shown: unknown[] = [];
@@ -89,8 +89,8 @@ describe('after a lost message, a session on merged values', () => {
   });
 });
 
-describe('a session on merged values', () => {
-  it('is not told to drop a run for copies of old messages', async () => {
+describe('a session on CRDT replicas', () => {
+  it('keeps waiting for a writer despite duplicates of stale `compare` messages', async () => {
     const group = await Group.start(['a', 'b']);
     group.delays = (from, _, { type }) => (from === 'b' && type === 'compare' ? [3000, 3001, 3002, 3003, 3004] : []);
     await group.clock.run(2500);
@@ -99,7 +99,7 @@ describe('a session on merged values', () => {
     await expect(call(group, 'a', token, tagsOf)).rejects.toMatchObject({ code: 'replica-behind' });
   });
 
-  it('sees a change that does not fit into one message as a whole', async () => {
+  it('sees a change atomically even if it spans several messages', async () => {
     const group = new Group();
     group.maxMessageBytes = 12_288;
     const [a, b] = [await group.open('a', ['a', 'b']), await group.open('b', ['a', 'b'])];
@@ -110,7 +110,7 @@ describe('a session on merged values', () => {
     expect(sizes).toEqual([20]);
   });
 
-  it('keeps all four guarantees under loss, delays, copies and crashes', async () => {
+  it('keeps all four guarantees under loss, delays, duplicates and crashes', async () => {
     const seen = { answers: 0, crashes: 0, parts: 0 };
     for (const seed of seedsFor(1, 30)) await checkSessions(seed, 200, seen);
     for (const count of Object.values(seen)) expect(count).toBeGreaterThan(0);
@@ -118,7 +118,7 @@ describe('a session on merged values', () => {
 });
 
 describe('a replica that is far behind', () => {
-  /** `b` lacks more than fits into a message. */
+  /** Sets up a group in which `b` is missing more data than fits in one message. */
   async function farBehind(journal = new MemoryJournal()): Promise<{ group: Group; before: string; after: string }> {
     const group = new Group();
     group.maxMessageBytes = 12_288;
@@ -134,7 +134,7 @@ describe('a replica that is far behind', () => {
     return { group, before: textOf(b), after: textOf(a) };
   }
 
-  it('shows all that it lacked at once, though parts of it are lost', async () => {
+  it('applies the catch-up transfer atomically, even under message loss', async () => {
     const { group, after } = await farBehind();
     const b = group.replicas.get('b')!;
     const shown: string[] = [];
@@ -146,7 +146,7 @@ describe('a replica that is far behind', () => {
     expect(shown).toEqual([after]);
   });
 
-  it('has nothing of it after a crash that leaves a part of it on the disk, and keeps what it writes then', async () => {
+  it('discards a partly journaled transfer after a crash, and keeps later writes', async () => {
     const journal = new MemoryJournal();
     const { group, before } = await farBehind(journal);
     const append = journal.append.bind(journal);
@@ -161,7 +161,7 @@ describe('a replica that is far behind', () => {
     expect(tagsOf((await group.open('b', ['b'], { journal })).data)).toEqual(['new', 'old']);
   });
 
-  it('has all of it in its journal', async () => {
+  it('persists the whole catch-up transfer in its journal', async () => {
     const journal = new MemoryJournal();
     const { group, after } = await farBehind(journal);
     await group.equal();
@@ -169,7 +169,7 @@ describe('a replica that is far behind', () => {
     expect(textOf(await group.open('b', ['b'], { journal }))).toBe(after);
   });
 
-  it('gets it from another one when the first falls silent', async () => {
+  it('catches up from another peer when the first stops responding', async () => {
     const { group, after } = await farBehind();
     group.delays = (_, to, message) => (to === 'b' && message.type === 'part' && message.number > 1 ? [] : [0]);
     for (const replica of group.all) replica.setMembers({ a: null, b: null, c: null });

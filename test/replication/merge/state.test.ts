@@ -15,21 +15,21 @@ const entry = (fields: Partial<DeltaEntry>): DeltaEntry => ({
   ...fields,
 });
 
-describe('a merged state', () => {
+describe('MergeState', () => {
   it.each<[string, Partial<DeltaEntry>[]]>([
     ['actors out of order', [{ actor: 'b' }, {}]],
     ['one write twice', [{}, {}]],
     ['a write that its context lacks', [{ count: 3 }]],
     ['too long a path', [{ path: Array<string>(17).fill('k') }]],
     ['a key that is not finite', [{ path: ['tags', Infinity] }]],
-  ])('refuses bytes with %s, and stays as it is', (_, entries) => {
+  ])('rejects a delta with %s, and stays unchanged', (_, entries) => {
     const state = new MergeState(shape, { id: 'x' });
     const before = state.encode();
     expect(() => state.merge(encodeDelta({ context, entries: entries.map(entry) }))).toThrow('not a merged state');
     expect(state.encode()).toEqual(before);
   });
 
-  it('refuses too large a value, and maps that are nested too deep to be read back', () => {
+  it('rejects a value above `maxValueBytes`, and maps nested more than 15 levels deep', () => {
     let deep: MergeType<unknown> = counter();
     for (let i = 0; i < 16; i++) deep = map(deep);
     const { data } = new MergeState({ ...shape, deep }, { id: 'a', maxValueBytes: 100 });
@@ -39,7 +39,7 @@ describe('a merged state', () => {
     expect(() => at.get('k')).toThrow('nested more than 15 levels deep');
   });
 
-  it('removes all below a key of nested maps, also the second time', () => {
+  it('deletes everything under a nested map key, including after it is recreated', () => {
     const { nested } = new MergeState(shape, { id: 'a' }).data;
     for (let i = 0; i < 2; i++) {
       for (const key of ['x', 'y']) nested.get('k').get(key).add('element');
@@ -47,7 +47,7 @@ describe('a merged state', () => {
     }
   });
 
-  it('ends up equal when two copies of a program wrote under one name', () => {
+  it('converges even if two processes wrote under the same run id', () => {
     const clock = { now: () => 0, wall: () => 0, after: () => () => {} };
     const [a, b] = [1, 2].map(() => new MergeState(shape, { id: 'a', random: () => 0, clock }));
     for (const [i, { data }] of [a!, b!].entries()) {
@@ -60,7 +60,7 @@ describe('a merged state', () => {
     expect(a!.encode()).toEqual(b!.encode());
   });
 
-  it('shows nothing of what a program wrote as another kind', () => {
+  it('ignores a value written as a different CRDT type', () => {
     const other = new MergeState({ title: counter() }, { id: 'a' });
     other.data.title.add(-1);
     const state = new MergeState({ title: register<string>() }, { id: 'b' });
@@ -70,9 +70,9 @@ describe('a merged state', () => {
 });
 
 it.each([
-  ['a text of 256 letters', 'x'.repeat(256)],
+  ['a 256-character string', 'x'.repeat(256)],
   ['a negative number', -1],
-])('a key that is %s comes back from the bytes of a state', (_, key) => {
+])('a key that is %s survives an encoding round trip', (_, key) => {
   const shape = { tags: set<string | number>() };
   const [a, b] = [new MergeState(shape, { id: 'a' }), new MergeState(shape, { id: 'b' })];
   a.data.tags.add(key);

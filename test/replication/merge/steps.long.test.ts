@@ -8,7 +8,7 @@ const random = seededRandom(3);
 
 afterEach(() => vi.restoreAllMocks());
 
-/** Counts what is looked up in maps, and what is gone through. */
+/** Counts the `Map` operations and iterated entries during `run`. */
 async function countSteps(run: () => unknown): Promise<number> {
   let steps = 0;
   for (const name of ['get', 'set', 'delete'] as const) {
@@ -28,7 +28,7 @@ async function countSteps(run: () => unknown): Promise<number> {
   return steps;
 }
 
-/** The steps that it takes to merge a thousand new elements into a set of some size. */
+/** Counts the steps needed to merge a thousand new elements into a set of `size` elements. */
 async function stepsInto(size: number): Promise<number> {
   const [small, large] = ['small', 'large'].map((id) => new MergeState({ tags: set<number>() }, { id, random }));
   for (let i = 0; i < size; i++) large!.data.tags.add(i);
@@ -41,13 +41,13 @@ async function stepsInto(size: number): Promise<number> {
   return steps;
 }
 
-it('a thousand new elements take as many steps into a large set as into a small one', async () => {
+it('merging a thousand elements costs no more in a large set than in a small set', async () => {
   const steps = await stepsInto(1000);
   expect(steps).toBeGreaterThan(1000);
   expect(await stepsInto(budget(20_000, 1_000_000))).toBeLessThanOrEqual(steps + 10);
 });
 
-/** The steps that it takes two replicas with a set of some size to make up for a lost message, with a thousand changes. */
+/** Counts the steps needed to recover a lost message of a thousand changes, in a set of `size` elements. */
 async function stepsAfterLoss(size: number): Promise<number> {
   const group = await Group.start(['a', 'b']);
   const [a, b] = group.all;
@@ -64,7 +64,7 @@ async function stepsAfterLoss(size: number): Promise<number> {
   return steps;
 }
 
-it('a thousand changes that were lost take as many steps with a large set as with a small one', async () => {
+it('recovering a thousand lost changes costs about the same in a large set as in a small set', async () => {
   const steps = await stepsAfterLoss(2000);
   expect(await stepsAfterLoss(budget(10_000, 200_000))).toBeLessThan(1.1 * steps);
 });

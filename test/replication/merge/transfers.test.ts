@@ -14,7 +14,7 @@ import { MergeStore } from '../../../src/replication/merge/store.js';
 const delta = encodeDelta({ context: emptyContext(), entries: [] });
 const part = (number: number, transfer = 't', isLast = false) => ({ transfer, number, isLast, delta, after: delta });
 
-it('takes the parts of one transfer in order, and no damaged one', () => {
+it("accepts a transfer's parts only in order, and rejects a corrupt part", () => {
   const transfers = new IncomingTransfers(Infinity);
   const parts = [part(0), part(0), part(2), part(1, 'u'), part(1), part(0, 'u')];
   expect(parts.map((one) => transfers.add('b', one)?.length ?? 0)).toEqual([1, 0, 0, 0, 2, 1]);
@@ -23,7 +23,7 @@ it('takes the parts of one transfer in order, and no damaged one', () => {
   expect(transfers.nextOf('b')).toBeUndefined();
 });
 
-it('drops the largest transfer when all together are too large, and pauses its sender', () => {
+it('drops the largest transfer when the total exceeds the limit, and pauses its sender', () => {
   const transfers = new IncomingTransfers(3 * (delta.length + PART_BYTES));
   for (const peer of 'bcd') transfers.add(peer, part(0));
   expect(transfers.dropIfFull()).toBeUndefined();
@@ -33,7 +33,7 @@ it('drops the largest transfer when all together are too large, and pauses its s
   expect(taken).toEqual([false, false, true]);
 });
 
-it('names senders that are silent, and forgets them 20 s after their last part', () => {
+it('reports stalled senders, and drops their transfers 20 s after the last part', () => {
   const transfers = new IncomingTransfers(Infinity);
   for (const peer of 'bcd') transfers.add(peer, part(0));
   const silent = Array.from(
@@ -45,7 +45,7 @@ it('names senders that are silent, and forgets them 20 s after their last part',
 });
 
 describe('an outgoing transfer', () => {
-  /** Sends five values, one in each part. */
+  /** Sets up a sender with five values, one per part. */
   function sending() {
     const store = new MergeStore();
     const write = (key: number) => store.write('a', [key], Uint8Array.of(1), []);
@@ -55,13 +55,13 @@ describe('an outgoing transfer', () => {
     return { transfers, write, ask };
   }
 
-  it('repeats its latest part, and begins again for a part that it does not have', () => {
+  it('resends its latest part, and restarts when asked for an unavailable part', () => {
     const { ask } = sending();
     const { transfer } = ask('b');
     expect([1, 2, 3, 3, 2, 9].map((number) => ask('b', { transfer, number }).number)).toEqual([1, 2, 3, 3, 0, 0]);
   });
 
-  it('is replaced once the peer has all of it', () => {
+  it('is replaced by a new transfer once the peer has all its data', () => {
     const { ask, write, transfers } = sending();
     ask('b');
     write(6);
@@ -69,7 +69,7 @@ describe('an outgoing transfer', () => {
     expect(decodeDelta(next.delta).entries).toMatchObject([{ path: [6] }]);
   });
 
-  it('is given up for each peer that is silent for more than ten rounds', () => {
+  it('is abandoned when its peer is silent for more than ten rounds', () => {
     const { ask, transfers } = sending();
     const begun = [...'bcd'].map((peer) => ({ peer, ...ask(peer) }));
     for (let round = 0; round < 10; round++) transfers.tick(2000);

@@ -16,13 +16,13 @@ const names = ['x', 'y', 'z'];
 
 const ids = ['a', 'b', 'c'];
 
-/** A replica and its naive twin, which get the same changes. */
+/** A replica and its reference model, which receive the same changes. */
 class Twin {
   readonly id: string;
   readonly state: MergeState<typeof shape>;
   readonly naive = new NaiveReplica();
   readonly #random: () => number;
-  /** What was added to each counter by this run. */
+  /** This process's additions to each counter. */
   readonly #added = new Map<string, Operation[]>();
 
   constructor(id: string, random: () => number, clock: VirtualClock) {
@@ -35,7 +35,7 @@ class Twin {
     return items[Math.floor(this.#random() * items.length)]!;
   }
 
-  /** Makes a random change, perhaps only of counters, and returns what to tell the others. */
+  /** Makes a random change, optionally only to counters. Returns the delta and the operation to send to peers. */
   change(isOfCounter: boolean): { readonly delta: Uint8Array | null; readonly operation: Operation } {
     const { data } = this.state;
     const value = Math.floor(this.#random() * 100);
@@ -80,7 +80,7 @@ class Twin {
     for (const operation of other.naive.known.values()) this.naive.receive(operation);
   }
 
-  /** Compares what both show. */
+  /** Asserts that the replica matches its model. */
   check(): void {
     const { data } = this.state;
     const { naive } = this;
@@ -103,8 +103,8 @@ class Twin {
 }
 
 /**
- * Replicas and their naive twins change at once, with a network that loses, repeats and reorders. In the end each gets what the others have,
- * and all must show what the twins show, and have equal bytes.
+ * Applies concurrent changes to replicas and their reference models, on a network that drops, duplicates and reorders.
+ * After a final full merge, every replica must match its model, and all must encode identically.
  *
  * @throws Error that names the seed
  */

@@ -27,8 +27,8 @@ function exchange(states: readonly MergeState<MergeShape>[]): void {
   for (const to of states) for (const from of states) to.merge(from.encode());
 }
 
-describe('a merged set', () => {
-  it('keeps what one replica adds while another one removes it', () => {
+describe('a CRDT set', () => {
+  it('lets an add win over a concurrent remove', () => {
     const [a, b] = replicas({ tags: set() });
     a!.data.tags.add('red');
     exchange([a!, b!]);
@@ -39,7 +39,7 @@ describe('a merged set', () => {
     expect(b!.data.tags.has('red')).toBe(true);
   });
 
-  it('does not bring back what was removed, whatever arrives late', () => {
+  it('does not resurrect a removed element when stale data arrives', () => {
     const [a, b, c] = replicas({ tags: set() });
     a!.data.tags.add('red');
     const late = a!.takeDelta()!;
@@ -52,7 +52,7 @@ describe('a merged set', () => {
     expect(a!.data.tags.size).toBe(0);
   });
 
-  it('is empty in the end when all that was added was removed (a case of riak_dt)', () => {
+  it('ends up empty when every add was removed (a test case from riak_dt)', () => {
     const [a, b, c] = replicas({ tags: set() });
     a!.data.tags.add('Z');
     c!.merge(a!.encode());
@@ -64,7 +64,7 @@ describe('a merged set', () => {
     expect(Array.from(a!.data.tags)).toEqual([]);
   });
 
-  it('keeps numbers and texts apart, and any text', () => {
+  it('distinguishes numbers from strings, and accepts any string', () => {
     const [a, b] = replicas({ tags: set<string | number>() });
     const elements = [1, '1', -1.5, '', '__proto__', 'ü', '漢'.repeat(300), 2 ** 53];
     for (const element of elements) a!.data.tags.add(element);
@@ -75,8 +75,8 @@ describe('a merged set', () => {
   });
 });
 
-describe('a merged counter', () => {
-  it('counts what is added after two removals, of which the second one saw an older sum', () => {
+describe('a CRDT counter', () => {
+  it('keeps a later increment after two removals, the second of which saw a stale sum', () => {
     const [a, b, c] = replicas({ visits: map(counter()) });
     const change = (state: typeof a, how: (visits: NonNullable<typeof a>['data']['visits']) => unknown): Uint8Array => {
       how(state!.data.visits);
@@ -93,7 +93,7 @@ describe('a merged counter', () => {
     expect([a, b, c].map((state) => state!.data.visits.get('x').value)).toEqual([31, 31, 31]);
   });
 
-  it('loses nothing and counts nothing twice, whatever is repeated', () => {
+  it('counts each increment once despite duplicated and reordered deltas', () => {
     const [a, b] = replicas({ visits: counter() });
     a!.data.visits.add(2);
     const delta = a!.takeDelta()!;
@@ -103,7 +103,7 @@ describe('a merged counter', () => {
     expect(b!.data.visits.value).toBe(4);
   });
 
-  it('that is removed while others add keeps what the removal had not seen, and no more', () => {
+  it('keeps only the increments concurrent with its removal', () => {
     const [a, b, c] = replicas({ visits: map(counter()) });
     a!.data.visits.get('x').add(5);
     exchange([a!, b!, c!]);
@@ -115,7 +115,7 @@ describe('a merged counter', () => {
     for (const { data } of [a!, b!, c!]) expect(data.visits.get('x').value).toBe(1);
   });
 
-  it('leaves nothing behind once the replicas that added have gone on', () => {
+  it('leaves no tombstone once its writer has changed it again', () => {
     const [a, b] = replicas({ visits: map(counter()) });
     a!.data.visits.get('x').add(5);
     exchange([a!, b!]);
@@ -128,7 +128,7 @@ describe('a merged counter', () => {
     expect(a!.store.size).toBe(0);
   });
 
-  it('that only grows refuses to shrink, and none takes fractions', () => {
+  it('rejects fractions, overflow and, if grow-only, negative amounts', () => {
     const [a] = replicas({ up: growingCounter(), any: counter() });
     expect(() => a!.data.up.add(-1)).toThrow('amount is -1');
     expect(() => a!.data.any.add(0.5)).toThrow('amount is 0.5');
@@ -137,8 +137,8 @@ describe('a merged counter', () => {
   });
 });
 
-describe('a merged register', () => {
-  it('has the later of two writes at once', () => {
+describe('a last-writer-wins register', () => {
+  it('keeps the later of two concurrent writes', () => {
     const [a, b] = replicas({ title: register<string>() });
     b!.data.title.set('earlier');
     clock.advance(1);
@@ -147,7 +147,7 @@ describe('a merged register', () => {
     expect([a!.data.title.get(), b!.data.title.get()]).toEqual(['later', 'later']);
   });
 
-  it('has one winner everywhere when both writes have one time', () => {
+  it('breaks a timestamp tie the same way on every replica', () => {
     const [a, b] = replicas({ title: register<string>() });
     b!.data.title.set('of b');
     a!.data.title.set('of a');
@@ -155,7 +155,7 @@ describe('a merged register', () => {
     expect([a!.data.title.get(), b!.data.title.get()]).toEqual(['of b', 'of b']);
   });
 
-  it('replaces what it has seen, though the clock of that replica is an hour ahead, and does not follow it', () => {
+  it('overwrites a value timestamped an hour ahead, without adopting that timestamp', () => {
     const ahead = new MergeState(
       { title: register<string>() },
       { id: 'z', random, clock: new VirtualClock(0, clock.wall() + 3_600_000) },
@@ -172,7 +172,7 @@ describe('a merged register', () => {
     expect(b!.data.title.get()).toBe('now');
   });
 
-  it('lets the later write win again once a clock that was a year ahead is set right', () => {
+  it('lets the later write win again once a clock that was a year ahead is corrected', () => {
     const [shape, wrong] = [{ title: register<string>(), other: register<string>() }, wrongWall(clock)];
     const [a, b] = [new MergeState(shape, { id: 'a', random, clock: wrong }), replicas(shape, ['b'])[0]!];
     wrong.aheadMs = YEAR_MS;
@@ -185,7 +185,7 @@ describe('a merged register', () => {
     expect([a.data.title.get(), b.data.title.get()]).toEqual(['later', 'later']);
   });
 
-  it('shows the last write of a replica whose clock was set back, also while a delta between is missing', () => {
+  it("keeps a replica's last write after a clock rollback, even if a delta in between is missing", () => {
     const [shape, wrong] = [{ title: register<string>() }, wrongWall(clock)];
     const [a, b] = [new MergeState(shape, { id: 'a', random, clock: wrong }), replicas(shape, ['b'])[0]!];
     const [first, , third] = [YEAR_MS, 0, 0].map((aheadMs, i) => {
@@ -198,7 +198,7 @@ describe('a merged register', () => {
     expect(b.data.title.get()).toBe('write 3');
   });
 
-  it('returns copies of what it was given', () => {
+  it('copies values on `set()` and `get()`', () => {
     const [a] = replicas({ title: register<{ words: string[] }>() });
     const value = { words: ['one'] };
     a!.data.title.set(value);
@@ -208,8 +208,8 @@ describe('a merged register', () => {
   });
 });
 
-describe('a merged multi-value register', () => {
-  it('has both of two writes at once, in one order everywhere, until the next one', () => {
+describe('a multi-value register', () => {
+  it('keeps concurrent writes, in the same order on every replica, until overwritten', () => {
     const [a, b, c] = replicas({ draft: multiRegister<string>() });
     a!.data.draft.set('old');
     exchange([a!, b!, c!]);
@@ -223,15 +223,15 @@ describe('a merged multi-value register', () => {
   });
 });
 
-describe('a merged document', () => {
-  /** Updates that are words, sorted. */
+describe('a CRDT document', () => {
+  /** A merge function that treats updates as sets of words. */
   const words = (updates: readonly Uint8Array[]): Uint8Array => {
     const all = updates.flatMap((update) => new TextDecoder().decode(update).split(' '));
     return new TextEncoder().encode(sorted(new Set(all)).join(' '));
   };
   const textOf = (update: Uint8Array | undefined): string => new TextDecoder().decode(update);
 
-  it('has the updates that two replicas made at once', () => {
+  it('merges concurrent updates from two replicas', () => {
     const [a, b] = replicas({ text: document(words) });
     expect(a!.data.text.get()).toBeUndefined();
     a!.data.text.update(new TextEncoder().encode('one'));
@@ -240,14 +240,14 @@ describe('a merged document', () => {
     expect([a!, b!].map(({ data }) => textOf(data.text.get()))).toEqual(['one two', 'one two']);
   });
 
-  it('puts its updates together now and then, so that it does not grow with each of them', () => {
+  it('compacts its updates periodically', () => {
     const [a] = replicas({ text: document(words) });
     for (let i = 0; i < 100; i++) a!.data.text.update(new TextEncoder().encode(String(i)));
     expect(a!.store.size).toBeLessThanOrEqual(16);
     expect(textOf(a!.data.text.get()).split(' ')).toHaveLength(100);
   });
 
-  it('may grow beyond the bytes of a value, and still takes updates', () => {
+  it('keeps accepting updates after growing beyond `maxValueBytes`', () => {
     const a = new MergeState({ text: document(words) }, { id: 'a', random, clock, maxValueBytes: 1000 });
     for (let i = 0; i < 200; i++) a.data.text.update(new TextEncoder().encode(`word${i}`.padEnd(90, 'x')));
     expect(textOf(a.data.text.get()).split(' ')).toHaveLength(200);
@@ -255,8 +255,8 @@ describe('a merged document', () => {
   });
 });
 
-describe('a merged state', () => {
-  it('writes under another name in each run, so that a copy or a backup never reuses a write', () => {
+describe('MergeState', () => {
+  it('uses a new run id per instance, so a restored backup never reuses a write id', () => {
     const [a, b] = replicas({ tags: set() });
     a!.data.tags.add('before');
     const backup = a!.encode();
@@ -270,7 +270,7 @@ describe('a merged state', () => {
     expect(restored!.actor).not.toBe(a!.actor);
   });
 
-  it('ends up equal even if two replicas do use one name', () => {
+  it('converges even if two replicas share a run id', () => {
     const clones = [1, 2].map(
       () => new MergeState({ title: register<string>(), tags: set() }, { id: 'a', random: () => 0.5, clock }),
     );
@@ -281,7 +281,7 @@ describe('a merged state', () => {
     expect(a!.encode()).toEqual(b!.encode());
   });
 
-  it('keeps the values of programs that have more of them', () => {
+  it('preserves and forwards values that are not in its own shape', () => {
     const [newer] = replicas({ tags: set(), more: register<number>() });
     const [older] = replicas({ tags: set() }, ['b']);
     newer!.data.more.set(5);
@@ -291,7 +291,7 @@ describe('a merged state', () => {
     expect(another!.data.more.get()).toBe(5);
   });
 
-  it('shows nothing where a program of another kind wrote', () => {
+  it('ignores a value written as a different CRDT type', () => {
     const [a] = replicas({ value: set() });
     a!.data.value.add('x');
     const [b] = replicas({ value: map(counter()) }, ['b']);
@@ -302,13 +302,13 @@ describe('a merged state', () => {
     expect(b!.data.value.get('x').value).toBe(1);
   });
 
-  it('says what is wrong with a shape or an id', () => {
+  it('rejects an invalid shape or id with a clear error', () => {
     expect(() => new MergeState({ tags: set as never }, { id: 'a' })).toThrow('shape.tags is');
     expect(() => new MergeState({}, { id: 'a'.repeat(120) })).toThrow('at most 119 characters');
   });
 });
 
-it('clearing a set and deleting a document remove what the replica has seen', () => {
+it('clearing a set or deleting a document removes only the data that the replica has seen', () => {
   const [a, b] = replicas({ tags: set(), text: document((updates) => updates[0]!) });
   a!.data.tags.add('x').add('y');
   a!.data.text.update(Uint8Array.of(1));
@@ -338,13 +338,13 @@ it('a register keeps the last write of a replica when its first one arrives late
 describe('a document', () => {
   const shape = { text: document((updates) => new Uint8Array(10 * updates.length)) };
 
-  it('takes an update that would be too large together with the others', () => {
+  it('accepts an update even if compacting would exceed `maxValueBytes`', () => {
     const { text } = new MergeState(shape, { id: 'a', maxValueBytes: 100 }).data;
     for (let i = 0; i < 20; i++) text.update(Uint8Array.of(i));
     expect(text.get()).toHaveLength(200);
   });
 
-  it('keeps an update whose bytes the caller uses again', () => {
+  it('copies an update, so the caller can reuse the buffer', () => {
     const { text } = new MergeState(shape, { id: 'a' }).data;
     const update = Uint8Array.of(1);
     text.update(update);

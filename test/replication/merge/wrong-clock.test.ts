@@ -6,7 +6,7 @@ import { Group } from './group.js';
 it.each([
   [YEAR_MS, ['clock-offset']],
   [1000, []],
-])('a replica that wrote a register %d ms ahead reports %j once its clock is right', async (aheadMs, codes) => {
+])('a replica that wrote with its clock %d ms ahead reports %j once the clock is corrected', async (aheadMs, codes) => {
   const group = new Group();
   const clock = wrongWall(group.clock);
   const [a, b] = [await group.open('a', ['a', 'b'], { clock }), await group.open('b', ['a', 'b'])];

@@ -13,13 +13,13 @@ function setOf(versions: Versions): RangeSet {
 }
 
 interface Outcome {
-  /** What each side found that the other one needs. */
+  /** For each side, the keys that the other side needs. */
   readonly keys: readonly [readonly string[], readonly string[]];
   readonly messages: number;
   readonly bytes: number;
 }
 
-/** Lets two sets compare each other. `between` is called before each answer. */
+/** Runs a comparison between two sets. `between` is called before each reply. */
 function compare(a: RangeSet, b: RangeSet, options: ComparisonOptions = {}, between = (): void => {}): Outcome {
   const keys: [string[], string[]] = [[], []];
   let [messages, bytes] = [0, 0];
@@ -28,7 +28,7 @@ function compare(a: RangeSet, b: RangeSet, options: ComparisonOptions = {}, betw
     between();
     expect(message.length).toBeLessThanOrEqual(options.maxBytes ?? 60_000);
     bytes += message.length;
-    const side = ++messages % 2; // the second one answers first
+    const side = ++messages % 2; // b replies first
     const answer = answerComparison([a, b][side]!, message, options);
     expect(answer.keys.length).toBeLessThanOrEqual(options.maxKeys ?? 1000);
     keys[side]!.push(...answer.keys);
@@ -37,11 +37,11 @@ function compare(a: RangeSet, b: RangeSet, options: ComparisonOptions = {}, betw
   return { keys, messages, bytes };
 }
 
-/** The naive twin: the keys of `a` that `b` lacks or has in another version. */
+/** Reference implementation: the keys of `a` that `b` lacks or has at another version. */
 const missing = (a: Versions, b: Versions): string[] =>
   [...a].flatMap(([key, version]) => (b.get(key) === version ? [] : [key])).sort();
 
-/** Keys that are short and alike, or long, or not Latin. */
+/** Generates short similar keys, long keys and non-Latin keys. */
 const keys = fc.oneof(
   fc.string({ maxLength: 4, unit: fc.constantFrom('a', 'b', '\0') }),
   fc.nat(2000).map((n) => `${'long'.repeat(120)}${n}`),
@@ -49,7 +49,7 @@ const keys = fc.oneof(
 );
 const entries = fc.array(fc.tuple(keys, fc.constantFrom('1', '2')), { maxLength: 400, size: 'max' });
 
-describe('a comparison', () => {
+describe('a range comparison', () => {
   it.each([{}, { maxBytes: 8192 }, { maxKeys: 7 }])('finds all keys in which two sets differ, with %j', (options) => {
     let differences = 0;
     fc.assert(
@@ -65,7 +65,7 @@ describe('a comparison', () => {
     expect(differences).toBeGreaterThan(budget(100, 1000));
   });
 
-  it('goes on while the sets change, and ends', () => {
+  it('finds a difference and terminates even while both sets change', () => {
     const random = seededRandom(1);
     const draw = (): string => `key ${Math.floor(random() * 100_000)}`;
     const [a, b] = [new RangeSet(), new RangeSet()];
@@ -82,11 +82,11 @@ describe('a comparison', () => {
     expect(messages).toBeLessThan(30);
   });
 
-  it('ends after some messages, whatever the other side says', () => {
+  it('stops replying at message 1000, even if the sets still differ', () => {
     const first = beginComparison(setOf(new Map([['a', '1']])));
     const other = setOf(new Map([['b', '1']]));
     expect(answerComparison(other, first).reply).not.toBeNull();
-    const last = Uint8Array.of(1, 0xe8, 0x07, ...first.subarray(2)); // the same as message number 1000
+    const last = Uint8Array.of(1, 0xe8, 0x07, ...first.subarray(2)); // the first message, renumbered as 1000
     expect(answerComparison(other, last).reply).toBeNull();
   });
 
@@ -109,13 +109,13 @@ describe.runIf(isThorough)('the cost of a comparison of 100,000 ids of 32 bytes'
   const [a, b] = [new RangeSet(), new RangeSet()];
   let differences = 0;
 
-  // What negentropy needs, of which each allows one and a half.
+  // The figures are negentropy's. Each test allows 1.5 times as much.
   it.each([
     [0, 1, 356],
     [1, 4, 1800],
     [100, 6, 110_000],
     [1000, 14, 764_000],
-  ])('with %i differences is at most that of others: %i messages, %i bytes', (count, messages, bytes) => {
+  ])("with %i differences, stays within 1.5 times negentropy's %i messages and %i bytes", (count, messages, bytes) => {
     while (a.size < 100_000) {
       const key = id();
       for (const set of [a, b]) set.set(key, '');
@@ -128,11 +128,11 @@ describe.runIf(isThorough)('the cost of a comparison of 100,000 ids of 32 bytes'
   });
 });
 
-describe('a message of a comparison', () => {
+describe('a range comparison message', () => {
   const set = setOf(new Map(Array.from({ length: 2000 }, (_, i) => [`key ${i}`, 'a'])));
   const other = setOf(new Map(Array.from({ length: 2000 }, (_, i) => [`key ${i}`, i % 9 === 0 ? 'b' : 'a'])));
 
-  it('is refused or answered when it is damaged, and never more', () => {
+  it('causes only a `MalformedError` or a bounded reply when corrupted', () => {
     const messages = [beginComparison(set)];
     for (let i = 0; i < 4; i++) {
       const { reply } = answerComparison(i % 2 === 0 ? other : set, messages.at(-1)!);
@@ -164,12 +164,12 @@ describe('a message of a comparison', () => {
     ['0100000000000000', 'a range behind the last one'],
     ['0100000402ffffffffffff0f', 'a list that is longer than the message'],
     ['0100000461620002610000', 'ranges out of order'],
-  ])('%s is refused: %s', (hex) => {
+  ])('is rejected as malformed: %s (%s)', (hex) => {
     const message = Uint8Array.from(Buffer.from(hex, 'hex'));
     expect(() => answerComparison(set, message)).toThrow(MalformedError);
   });
 
-  it('has limits that are checked', () => {
+  it('cannot be created with too small a `maxBytes` or `maxKeys`', () => {
     expect(() => beginComparison(set, { maxBytes: 100 })).toThrow(InvalidOptionError);
     expect(() => answerComparison(set, beginComparison(set), { maxKeys: 0 })).toThrow(InvalidOptionError);
   });

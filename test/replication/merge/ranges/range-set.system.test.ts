@@ -4,7 +4,7 @@ import { InvalidOptionError, seededRandom } from 'quorate/core';
 import { RangeSet } from 'quorate/merge/ranges';
 import { budget } from '../../../support/budget.js';
 
-/** The naive twin: sums up everything each time. */
+/** Reference implementation: recomputes the sum of a range from scratch. Also checks the keys that `set` lists. */
 function twinOf(set: RangeSet, versions: ReadonlyMap<string, string>, from: string, to: string | null): unknown {
   const lone = new RangeSet();
   const keys = [...versions.keys()].filter((key) => key >= from && (to === null || key < to)).sort();
@@ -16,7 +16,7 @@ function twinOf(set: RangeSet, versions: ReadonlyMap<string, string>, from: stri
 }
 
 describe('RangeSet', () => {
-  it('has the sums of what is there, whatever came and went', () => {
+  it('keeps range sums correct under random inserts and deletes', () => {
     const random = seededRandom(7);
     const draw = (): string => String(Math.floor(random() * 3000));
     const [set, versions] = [new RangeSet(), new Map<string, string>()];
@@ -36,7 +36,7 @@ describe('RangeSet', () => {
     }
   });
 
-  it('divides a range into parts of about as many entries, with short ends', () => {
+  it('splits a range into nearly equal parts with short boundary keys', () => {
     fc.assert(
       fc.property(fc.integer({ min: 1, max: 2000 }), fc.integer({ min: 1, max: 20 }), (size, count) => {
         const set = new RangeSet();

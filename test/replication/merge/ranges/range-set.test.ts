@@ -38,7 +38,7 @@ it.each([0, 1, 2])('finds all other keys after page %i of three full ones was em
   expect(keys.filter((key) => !set.delete(key))).toEqual([]);
 });
 
-it('a set of ranges has the same sum after its pages were joined', () => {
+it('a `RangeSet` keeps its sum and entries when deletions merge its pages', () => {
   const [shrunk, small] = [new RangeSet(), new RangeSet()];
   const keys = Array.from({ length: 1000 }, (_, i) => String(1000 + i));
   for (const key of keys) shrunk.set(key, 'v');
