@@ -21,7 +21,10 @@ function sampleOf(writer: string, sentAt: number, position: Mark[]): Sample {
   };
 }
 
-/** The replica has what the primary had at time 100, and has kept up since in two of three logs. A read begins at 300. */
+/**
+ * Routes a read that starts at time 300. The replica has everything that the primary had at time 100, and has kept up
+ * since in two of three logs.
+ */
 function serverFor(seen: Partial<Seen>, maxAgeMs = Infinity, maxLagMs = Infinity): string | undefined {
   const topology = new Topology(['primary', 'replica']);
   topology.observe('primary', sampleOf('1', 100, marksAt(10, 20, 30)));
@@ -31,8 +34,8 @@ function serverFor(seen: Partial<Seen>, maxAgeMs = Infinity, maxLagMs = Infinity
   return routing.choose({ startedAt: 300, seen: { ...NOTHING_SEEN, ...seen }, maxAgeMs }, false)?.node;
 }
 
-describe('a read goes to a replica', () => {
-  it('that has reached its session in each log, and waits if the primary has not', () => {
+describe('Routing.choose', () => {
+  it('picks a replica only if it has reached the session in every log, and waits if no server has', () => {
     expect([24, 25, 26].map((index) => serverFor({ marks: marksAt(15, index, 35) }))).toEqual([
       'replica',
       'primary',
@@ -40,18 +43,18 @@ describe('a read goes to a replica', () => {
     ]);
   });
 
-  it('whose slowest log is within maxAgeMs and maxLagMs', () => {
+  it('picks a replica only if its slowest log is within `maxAgeMs` and `maxLagMs`', () => {
     expect([200, 199].map((maxAgeMs) => serverFor({}, maxAgeMs))).toEqual(['replica', 'primary']);
     expect([100, 99].map((maxLagMs) => serverFor({}, Infinity, maxLagMs))).toEqual(['replica', 'primary']);
   });
 
-  it.each(['reads', 'writes'])('that is as new as the latest of three %s', (kind) => {
+  it.each(['reads', 'writes'])("picks a replica only if it is as recent as the latest of the session's %s", (kind) => {
     const after = (latest: number) =>
       serverFor({ [kind]: [7000, latest, 7050].map((timeMs) => ({ by: '1', timeMs })) });
     expect([after(7100), after(7101)]).toEqual(['replica', 'primary']);
   });
 
-  it('that served the last read, unless it may have restarted since', () => {
+  it('picks the replica that served the last read, unless it may have restarted since', () => {
     expect([7211, 7210].map((timeMs) => serverFor({ reads: [{ by: 'replica', timeMs }] }))).toEqual([
       'replica',
       'primary',
@@ -59,10 +62,10 @@ describe('a read goes to a replica', () => {
   });
 });
 
-describe('calls of one session that end out of order', () => {
+describe('calls of one session that finish out of order', () => {
   const entries = new SessionEntries('db');
 
-  it('leave the highest position of each log', () => {
+  it('keep the highest position of each log', () => {
     const session = sessionOf(null);
     const primary = sampleOf('1', 0, marksAt(99, 99, 99));
     for (const marks of [marksAt(10, 9, 30), marksAt(9, 20, 31), marksAt(1, 2, 3)])

@@ -6,7 +6,7 @@ import { openWorld } from './world.js';
 const entries = (count: number): string => `1:${Array.from({ length: count }, (_, at) => `db.r.s${at}=0.1`).join(';')}`;
 
 describe('the token of a write', () => {
-  it('has cluster, timeline and position, and leaves other shards as they are', async () => {
+  it('contains the cluster, timeline and position, and leaves other shards unchanged', async () => {
     const { router, write } = await openWorld();
     const session = new Session();
     session.receive('1:state=0.4');
@@ -15,7 +15,7 @@ describe('the token of a write', () => {
     expect(router.session(encodeURIComponent(session.token)).token).toBe(session.token);
   });
 
-  it('costs concurrent writes two queries in all, and a write without a session none', async () => {
+  it('costs two queries in total for concurrent writes, and none for a write without a session', async () => {
     const { a, router, write } = await openWorld();
     const { polls } = a;
     await write();
@@ -26,7 +26,7 @@ describe('the token of a write', () => {
     expect(a.polls).toBe(polls + 2);
   });
 
-  it('is good in a process whose last poll is older', async () => {
+  it('is accepted by a router whose last poll predates the write', async () => {
     const { router, open, write, read } = await openWorld({ waitMs: 0 });
     const [other, session] = [await open(), router.session()];
     await write(session);
@@ -54,7 +54,7 @@ describe('the token of a write', () => {
       return { ...world, session };
     }
 
-    it('keeps the session from replicas until they have all from before', async () => {
+    it('keeps the session off replicas until they have caught up with the write', async () => {
       const { a, b, session, polled, serversOf } = await writeWithoutPosition();
       a.thaw();
       expect(await serversOf(session.token)).toEqual(['a']);
@@ -63,7 +63,7 @@ describe('the token of a write', () => {
       expect(await serversOf(session.token)).toEqual(['b']);
     });
 
-    it('is not reported after a failover that kept a later write of the session', async () => {
+    it('stays valid after a failover that preserved a later write of the session', async () => {
       const { a, b, session, polled, read, write } = await writeWithoutPosition();
       a.onStatement = () => {};
       a.thaw();
@@ -75,7 +75,7 @@ describe('the token of a write', () => {
       expect(await read({ session })).toEqual({ server: 'b', writes: 3 });
     });
 
-    it('is reported after a failover', async () => {
+    it('is rejected with `session-lost` after a failover', async () => {
       const { b, session, polled, read } = await writeWithoutPosition();
       b.promote();
       await polled();
@@ -84,17 +84,17 @@ describe('the token of a write', () => {
   });
 });
 
-describe('a token from outside', () => {
+describe('an untrusted token', () => {
   it.each([
-    ['no token', 'hello'],
+    ['arbitrary text', 'hello'],
     ['a broken encoding', '1%3A%E0%A4%A'],
-    ['half of a surrogate pair', '1:\ud800=0.1'],
-    ['a number beyond the safe ones', '1:db.p.7001.1=0.9999999999999999'],
-    ['an entry of no known kind', '1:db.x=0.1'],
-    ['a log with a line end', '1:db.p.a%0Ab.1=0.1'],
+    ['a lone surrogate', '1:\ud800=0.1'],
+    ['an unsafe integer', '1:db.p.7001.1=0.9999999999999999'],
+    ['an entry of an unknown kind', '1:db.x=0.1'],
+    ['a log name with a newline', '1:db.p.a%0Ab.1=0.1'],
     ['too many entries', entries(MAX_ENTRIES + 1)],
     ['too many characters', `1:${'x'.repeat(4091)}=0.1`],
-    ['a list', ['1:'] as never],
+    ['an array', ['1:'] as never],
   ])('is refused as malformed: %s', async (_, token) => {
     const { router } = await openWorld();
     expect(() => router.session(token)).toThrow(expect.objectContaining({ code: 'malformed' }));
@@ -108,8 +108,8 @@ describe('a token from outside', () => {
   });
 
   it.each([
-    ['a position of the future', '1:db.p.7001.1=0.999999999', 'session-lost'],
-    ['a timeline of the future', '1:db.p.7001.9=0.1', 'session-lost'],
+    ['a future position', '1:db.p.7001.1=0.999999999', 'session-lost'],
+    ['a future timeline', '1:db.p.7001.9=0.1', 'session-lost'],
     ['another cluster', '1:db.p.7002.1=0.1', 'wrong-cluster'],
   ])('is refused after one shared poll, and never reaches the primary: %s', async (_, token, code) => {
     const { a, router, time, startRead, write } = await openWorld({ waitMs: 0 });
@@ -123,12 +123,12 @@ describe('a token from outside', () => {
     expect(a.statements).toEqual([]);
   });
 
-  it('reads from a replica if it claims a time of the future', async () => {
+  it('cannot force reads onto the primary with a future timestamp', async () => {
     const { serversOf } = await openWorld();
     expect(await serversOf('1:db.r.a=0.9000000000000000;db.w.1=0.9000000000000000')).not.toContain('a');
   });
 
-  it('is left alone by a router with another prefix', async () => {
+  it('is ignored by a router with another prefix', async () => {
     const { serversOf } = await openWorld({ prefix: 'users' });
     expect(await serversOf('1:db.p.7002.1=0.999')).toEqual(['b', 'c']);
   });

@@ -32,9 +32,9 @@ export async function openWorld(options: Partial<ReplicaRouterOptions> = {}) {
     /** Resolves with the name of the server. */
     write: (session?: Session, by = router) =>
       time.settled(by.write((query, server) => query('WRITE').then(() => server), { session, timeoutMs: 200 })),
-    /** Lets each server be polled twice. */
+    /** Advances time until each server has been polled twice. */
     polled: () => clock.run(210),
-    /** The servers that 20 reads go to, each with a session of this token. */
+    /** Runs 20 reads with this token, and returns the distinct servers that served them. */
     async serversOf(token: string, more?: ReadRouteOptions): Promise<string[]> {
       const reads = Array.from({ length: 20 }, () => startRead({ session: router.session(token), ...more }));
       return [...new Set((await time.settled(Promise.all(reads))).map(({ server }) => server))].sort();

@@ -13,14 +13,14 @@ function setUp() {
   return { clock, agents, socket };
 }
 
-describe('a connection that is used again', () => {
-  it('outlives its idle time', () => {
+describe('a reused connection', () => {
+  it('is not closed by the idle timeout while in use', () => {
     const { clock, socket } = setUp();
     clock.advance(500);
     expect(socket.destroyed).toBe(false);
   });
 
-  it('gets a whole idle time afterwards', () => {
+  it('gets a full idle timeout once it is idle again', () => {
     const { clock, agents, socket } = setUp();
     agents.keep(socket, 70);
     clock.advance(69);
@@ -29,7 +29,7 @@ describe('a connection that is used again', () => {
     expect(socket.destroyed).toBe(true);
   });
 
-  it('is neither cut nor kept when the agents close', () => {
+  it('is neither destroyed nor returned to the pool when the agents close', () => {
     const { agents, socket } = setUp();
     agents.close();
     expect([socket.destroyed, agents.keep(socket, 70)]).toEqual([false, false]);

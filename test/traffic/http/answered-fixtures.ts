@@ -3,7 +3,7 @@ import { balancedFetch, type BalancedFetch } from 'quorate/http';
 import type { VirtualClock } from 'quorate/testing';
 import { SmallServer } from '../health/node/small-server.js';
 
-/** A real server, and how busy it seems. */
+/** Starts a real server. Returns a client for it, and a getter for the client's in-flight count. */
 export async function serve(
   answer: RequestListener,
   clock?: VirtualClock,

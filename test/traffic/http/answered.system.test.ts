@@ -3,8 +3,8 @@ import { serve } from './answered-fixtures.js';
 
 const MEBIBYTE = 1 << 20;
 
-describe('the answer', () => {
-  it('streams, and waits for who reads it slowly', async () => {
+describe('a balancedFetch response', () => {
+  it('streams with backpressure to a slow reader', async () => {
     let sentBytes = 0;
     const { api, inFlight } = await serve((_, response) => {
       const send = (): void => {

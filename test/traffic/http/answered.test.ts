@@ -11,8 +11,8 @@ import { serve } from './answered-fixtures.js';
 
 const json: RequestListener = (_, response) => response.setHeader('content-type', 'application/json').end('{"a":1}');
 
-describe('the answer', () => {
-  it('is the response that fetch has made', async () => {
+describe('a balancedFetch response', () => {
+  it('behaves like a native Response', async () => {
     const { api } = await serve(json);
     const response = await api.fetch('/x');
     expect(response).toBeInstanceOf(Response);
@@ -26,7 +26,7 @@ describe('the answer', () => {
     await expect(response.text()).rejects.toThrow(TypeError);
   });
 
-  it('streams also pieces that are empty, as other platforms and tests may send them', async () => {
+  it('streams a body that contains empty chunks', async () => {
     const pieces = new ReadableStream({
       start(controller) {
         for (const text of ['', 'hello']) controller.enqueue(new TextEncoder().encode(text));
@@ -40,23 +40,26 @@ describe('the answer', () => {
   });
 });
 
-describe('a server is busy', () => {
-  it.each(['text', 'json', 'arrayBuffer', 'blob', 'bytes'] as const)('until %s() has read all', async (name) => {
-    let end = (): unknown => undefined;
-    const { api, inFlight } = await serve((_, response) => {
-      response.write('{"a":');
-      end = () => response.end('1}');
-    });
-    const response = await api.fetch('/');
-    if (!(name in response)) return; // older platforms
-    const value = response[name]();
-    expect(inFlight()).toBe(1);
-    end();
-    await value;
-    expect(inFlight()).toBe(0);
-  });
+describe('a request', () => {
+  it.each(['text', 'json', 'arrayBuffer', 'blob', 'bytes'] as const)(
+    'counts as in flight until %s() has read the whole body',
+    async (name) => {
+      let end = (): unknown => undefined;
+      const { api, inFlight } = await serve((_, response) => {
+        response.write('{"a":');
+        end = () => response.end('1}');
+      });
+      const response = await api.fetch('/');
+      if (!(name in response)) return; // older platforms
+      const value = response[name]();
+      expect(inFlight()).toBe(1);
+      end();
+      await value;
+      expect(inFlight()).toBe(0);
+    },
+  );
 
-  it('until its stream was read, whoever does it', async () => {
+  it('counts as in flight until its response stream has been read', async () => {
     const { api, inFlight } = await serve(json);
     const response = await api.fetch('/');
     expect(response.body).toBe(response.body);
@@ -66,7 +69,7 @@ describe('a server is busy', () => {
     expect(inFlight()).toBe(0);
   });
 
-  it('until the body was read by a method after somebody looked at the stream', async () => {
+  it('stops counting as in flight when json() reads the body after `body` was accessed', async () => {
     const { api, inFlight } = await serve(json);
     const response = await api.fetch('/');
     expect(response.body).not.toBeNull();
@@ -76,7 +79,7 @@ describe('a server is busy', () => {
     expect(inFlight()).toBe(0);
   });
 
-  it('until the body is cancelled, which closes the connection', async () => {
+  it('stops counting as in flight and closes its connection when the body is cancelled', async () => {
     let closed: Promise<unknown> | undefined;
     const { api, inFlight } = await serve((_, response: ServerResponse) => {
       response.write('endless');
@@ -88,7 +91,7 @@ describe('a server is busy', () => {
     await closed;
   });
 
-  it('until a clone was read, and the response can be read as well', async () => {
+  it('stops counting as in flight once a clone is read, and the original stays readable', async () => {
     const { api, inFlight } = await serve(json);
     const response = await api.fetch('/');
     const copy = response.clone();
@@ -97,14 +100,14 @@ describe('a server is busy', () => {
     expect(await response.json()).toEqual({ a: 1 });
   });
 
-  it('no longer when the answer has no body', async () => {
+  it('stops counting as in flight immediately if the response has no body', async () => {
     const { api, inFlight } = await serve((_, response) => response.writeHead(204).end());
     await api.fetch('/');
     await api.fetch('/', { method: 'HEAD' });
     expect(inFlight()).toBe(0);
   });
 
-  it('for ten seconds when nobody reads the answer, which is there to be read later', async () => {
+  it('counts as in flight for ten seconds if the response is unread, which stays readable', async () => {
     const clock = new VirtualClock();
     const { api, inFlight } = await serve(json, clock);
     const response = await api.fetch('/');
@@ -116,7 +119,7 @@ describe('a server is busy', () => {
     expect(inFlight()).toBe(0);
   });
 
-  it('no longer at the end, when nobody reads', async () => {
+  it('stops counting as in flight on close() if the response is unread', async () => {
     const { api, inFlight } = await serve(json);
     await api.fetch('/');
     await api.close();
@@ -124,8 +127,8 @@ describe('a server is busy', () => {
   });
 });
 
-describe('a failure of a server', () => {
-  it('is a body that breaks off', async () => {
+describe("a server's failure count", () => {
+  it('increases when a response body is truncated', async () => {
     const { api } = await serve((_, response) => {
       response.writeHead(200, { 'content-length': 10 }).write('half', () => response.destroy());
     });
@@ -139,7 +142,7 @@ describe('a failure of a server', () => {
     ['text()', (response) => response.text()],
     ['a stream', (response) => response.body!.pipeTo(new WritableStream())],
     ['a clone', (response) => response.clone().text()],
-  ])('is not a call that is aborted while %s reads the body', async (_, read) => {
+  ])('does not increase when the caller aborts while %s reads the body', async (_, read) => {
     const { api } = await serve((_, response) => void response.write('half'));
     const controller = new AbortController();
     const reading = read(await api.fetch('/', { signal: controller.signal }));
@@ -148,7 +151,7 @@ describe('a failure of a server', () => {
     expect(api.status()[0]).toMatchObject({ failures: 0, inFlight: 0 });
   });
 
-  it('is a body that has not come when the time of the call is up', async () => {
+  it("increases when the caller's timeout expires before the body arrives", async () => {
     const { api } = await serve((_, response) => void response.write('half'));
     const controller = new AbortController();
     const reading = (await api.fetch('/', { signal: controller.signal })).text();
@@ -157,13 +160,13 @@ describe('a failure of a server', () => {
     expect(api.status()[0]).toMatchObject({ failures: 1, inFlight: 0 });
   });
 
-  it('is not a body that is not JSON', async () => {
+  it('does not increase when json() fails to parse the body', async () => {
     const { api } = await serve((_, response) => response.end('plain'));
     await expect((await api.fetch('/')).json()).rejects.toThrow(SyntaxError);
     expect(api.status()[0]).toMatchObject({ failures: 0, inFlight: 0 });
   });
 
-  it('is a port at which nothing listens, and another server answers', async () => {
+  it('increases on a refused connection, and another server serves the request', async () => {
     const server = await SmallServer.http(json);
     const api = balancedFetch({ servers: [`127.0.0.1:${await freePort()}`, server.node], random: () => 0 });
     const post = { method: 'POST', body: '{}' };
@@ -173,7 +176,7 @@ describe('a failure of a server', () => {
 });
 
 describe('a POST that is answered with a redirect', () => {
-  it('is not sent again when nothing listens where that leads', async () => {
+  it('is not retried when the redirect target refuses the connection', async () => {
     const location = `http://127.0.0.1:${await freePort()}/`;
     const server = await SmallServer.http((_, response) => response.writeHead(303, { location }).end());
     const api = balancedFetch({ servers: [server.node] });
@@ -187,17 +190,17 @@ describe('a POST that is answered with a redirect', () => {
     ['http://10.0.0.1', { code: 'ECONNREFUSED', address: '10.0.0.2', port: 80 }, 'unknown'],
     ['https://a', { code: 'ECONNREFUSED', address: '10.0.0.2', port: 443 }, 'failed'],
     ['http://[::1]:81', { code: 'ECONNREFUSED', address: '::1', port: 81 }, 'failed'],
-  ])('is known by the error: at %s, %j has the outcome %s', async (server, error, outcome) => {
+  ])("infers the outcome from the error's address: for server %s, %j means %s", async (server, error, outcome) => {
     const { fetch } = fakeFetch(() => Object.assign(new Error('no connection'), error));
     const api = balancedFetch({ servers: [server], fetch });
     await expect(api.fetch('/', { method: 'POST' })).rejects.toMatchObject({ outcome });
   });
 });
 
-describe('the body of an answer', () => {
+describe('a response body', () => {
   const open = () => balancedFetch({ servers: ['a'], fetch: fakeFetch(() => 200).fetch, clock: new VirtualClock() });
 
-  it('can be looked at after it was read', async () => {
+  it('can be inspected after it was read', async () => {
     await using api = open();
     const response = await api.fetch('/');
     expect(response.bodyUsed).toBe(false);
@@ -206,7 +209,7 @@ describe('the body of an answer', () => {
     expect(inspect(response)).toContain('bodyUsed: true');
   });
 
-  it('can be cloned after it was looked at', async () => {
+  it('can be cloned after `body` was accessed', async () => {
     await using api = open();
     const response = await api.fetch('/');
     expect(response.body?.locked).toBe(false);

@@ -22,7 +22,7 @@ interface Bench {
   readonly api: BalancedFetch;
   readonly clock: VirtualClock;
   readonly sent: Sent[];
-  /** Which servers were asked, in order. */
+  /** The concatenated names of the servers that received requests, in order. */
   asked(): string;
 }
 
@@ -37,7 +37,7 @@ function bench(
   return { api, clock, sent, asked: () => sent.map(({ server }) => server).join('') };
 }
 
-/** A source of lists, given at once. */
+/** A server source that yields the lists immediately. */
 async function* sourceOf(...lists: readonly (readonly HttpServer[])[]): AsyncGenerator<readonly HttpServer[]> {
   yield* lists;
 }
@@ -53,14 +53,14 @@ async function failure(call: Promise<unknown>): Promise<unknown> {
   );
 }
 
-describe('which server a request goes to', () => {
-  it('takes turns when all are idle', async () => {
+describe('server selection', () => {
+  it('uses round robin when all servers are idle', async () => {
     const { api, asked } = bench();
     for (let i = 0; i < 6; i++) await get(api);
     expect(asked()).toBe('abcabc');
   });
 
-  it('heeds weights also when all are idle', async () => {
+  it('respects weights even when all servers are idle', async () => {
     const { api, asked } = bench(undefined, {
       servers: [{ url: 'http://a', weight: 3 }, { node: 'b:80' }, 'http://c'],
     });
@@ -68,13 +68,13 @@ describe('which server a request goes to', () => {
     expect([...asked()].filter((server) => server === 'a')).toHaveLength(30);
   });
 
-  it('does not depend on where the clock begins', async () => {
+  it("does not depend on the clock's start time", async () => {
     const { api, asked } = bench(undefined, { clock: new VirtualClock(-1e6) });
     for (let i = 0; i < 6; i++) await get(api);
     expect(asked()).toBe('abcabc');
   });
 
-  it('is one that has fewer requests in flight', async () => {
+  it('prefers servers with fewer requests in flight', async () => {
     const { api, asked } = bench((server) => (server === 'a' ? 'never' : 200));
     const controller = new AbortController();
     const hanging = failure(api.fetch('/', { signal: controller.signal }));
@@ -87,7 +87,7 @@ describe('which server a request goes to', () => {
   it.each([
     ['a list', () => servers],
     ['a source', () => sourceOf(servers)],
-  ])('begins anywhere in %s, so that clients that start together do not', async (_, listed) => {
+  ])('starts at a random server of %s, so that new clients spread their load', async (_, listed) => {
     const firsts = new Set<string>();
     const random = seededRandom(1);
     for (let i = 0; i < 20; i++) {
@@ -98,7 +98,7 @@ describe('which server a request goes to', () => {
     expect([...firsts].sort()).toEqual(['a', 'b', 'c']);
   });
 
-  it('stays the same for a header', async () => {
+  it('sticks to one server for each value of a sticky header', async () => {
     const { api } = bench(undefined, { sticky: { header: 'X-User' } });
     const by = async (user: string): Promise<string> =>
       await (await api.fetch('/', { headers: { 'x-user': user } })).text();
@@ -106,7 +106,7 @@ describe('which server a request goes to', () => {
     for (let i = 0; i < 5; i++) expect([await by('1'), await by('2')]).toEqual([first, second]);
   });
 
-  it('stays the same for a cookie', async () => {
+  it('sticks to one server for each value of a sticky cookie', async () => {
     const { api } = bench(undefined, { sticky: { cookie: 'session' } });
     const answers = new Set<string>();
     for (let i = 0; i < 5; i++)
@@ -114,7 +114,7 @@ describe('which server a request goes to', () => {
     expect(answers.size).toBe(1);
   });
 
-  it('changes for a session whose server fails, and stays there', async () => {
+  it('moves a sticky session when its server fails, and does not move it back', async () => {
     let down = '';
     const { api } = bench((server) => (`by ${server}` === down ? refused : 200), { sticky: { header: 'x-user' } });
     const ask = async (): Promise<string> => await (await api.fetch('/', { headers: { 'x-user': '1' } })).text();
@@ -133,20 +133,20 @@ describe('an attempt that fails', () => {
     ['GET, for any reason', reset, {}],
     ['DELETE, for any reason', reset, { method: 'delete' }],
     ['POST that reached no server', refused, post],
-    ['POST to a name that nobody knows', connectionError('ENOTFOUND', 'getaddrinfo'), post],
-  ])('is followed by one on another server: %s', async (_, error, init) => {
+    ['POST to an unresolvable host name', connectionError('ENOTFOUND', 'getaddrinfo'), post],
+  ])('is retried on another server: %s', async (_, error, init) => {
     const { api, asked } = bench((server) => (server === 'a' ? error : 200));
     expect(await (await api.fetch('/', init)).text()).toBe('by b');
     expect(asked()).toBe('ab');
   });
 
-  it('ends a POST that may have arrived', async () => {
+  it('is not retried for a POST that may have arrived', async () => {
     const { api, asked } = bench(() => reset);
     expect(await failure(api.fetch('/orders', post))).toMatchObject({ code: 'no-answer', outcome: 'unknown' });
     expect(asked()).toBe('a');
   });
 
-  it('ends a request whose body is a stream, though it reached no server', async () => {
+  it('is not retried if the body is a stream, even if it reached no server', async () => {
     const { api, asked } = bench(() => refused);
     const body = new Blob(['x']).stream();
     const error = await failure(api.fetch('/', { method: 'PUT', body, duplex: 'half' } as RequestInit));
@@ -155,29 +155,29 @@ describe('an attempt that fails', () => {
   });
 
   it.each([
-    ['at most two more if it reached a server', reset, 'abc'],
-    ['one for each other server if it reached none', refused, 'abcd'],
-  ])('is followed by %s', async (_, error, expected) => {
+    ['at most twice if it reached a server', reset, 'abc'],
+    ['on every other server if it reached none', refused, 'abcd'],
+  ])('is retried %s', async (_, error, expected) => {
     const { api, asked } = bench(() => error, { servers: [...servers, 'http://d'] });
     await failure(api.fetch('/'));
     expect(asked()).toBe(expected);
   });
 
-  it.each(['budget', 'retryBudget'])('is the last one when %s is used up', async (option) => {
-    const budget = new RetryBudget({ ratio: 0, minPerSecond: 0.1, now: () => 0 }); // one in ten seconds
+  it.each(['budget', 'retryBudget'])('is not retried once `%s` is exhausted', async (option) => {
+    const budget = new RetryBudget({ ratio: 0, minPerSecond: 0.1, now: () => 0 }); // one retry per ten seconds
     const { api, asked } = bench(() => refused, { [option]: budget });
     await failure(api.fetch('/'));
     expect(asked()).toBe('ab');
   });
 
-  it('is followed by one on the same server when there is no other', async () => {
+  it('is retried on the same server when there is no other', async () => {
     let failures = 1;
     const { api, asked } = bench(() => (failures-- > 0 ? reset : 200), { servers: ['http://a'] });
     expect(await get(api)).toBe('by a');
     expect(asked()).toBe('aa');
   });
 
-  it('names all servers with their reasons in the end, but not the query', async () => {
+  it('is listed with its server and cause in the final error, which omits the query string', async () => {
     const { api } = bench((server) => (server === 'a' ? reset : refused), { maxAttempts: 2 });
     const error = await failure(api.fetch('/users/1?full'));
     expect(error).toBeInstanceOf(NoAnswerError);
@@ -188,35 +188,35 @@ describe('an attempt that fails', () => {
     });
   });
 
-  it('says that nothing has happened when no server was reached', async () => {
+  it('has the outcome `failed` when no server was reached', async () => {
     const { api } = bench(() => refused);
     expect(await failure(api.fetch('/', post))).toMatchObject({ code: 'no-answer', outcome: 'failed' });
   });
 });
 
-describe('an answer', () => {
-  it.each([502, 503, 504])('%i is replaced by that of another server', async (status) => {
+describe('an error response', () => {
+  it.each([502, 503, 504])('is retried on another server if its status is %i', async (status) => {
     const { api } = bench((server) => (server === 'a' ? status : 200));
     expect(await get(api)).toBe('by b');
   });
 
   it.each([
-    ['500, which is meant', 500, 'GET'],
+    ['500 to a GET', 500, 'GET'],
     ['503 to a POST', 503, 'POST'],
     ['404', 404, 'GET'],
-  ])('is given as it is: %s', async (_, status, method) => {
+  ])('is returned without a retry: %s', async (_, status, method) => {
     const { api, asked } = bench(() => status);
     expect((await api.fetch('/', { method })).status).toBe(status);
     expect(asked()).toBe('a');
   });
 
-  it('is that of the only server, whatever it says', async () => {
+  it('is returned without a retry when there is only one server', async () => {
     const { api, asked } = bench(() => 503, { servers: ['http://a'] });
     expect((await api.fetch('/')).status).toBe(503);
     expect(asked()).toBe('a');
   });
 
-  it('that is dropped frees its connection', async () => {
+  it('has its body cancelled when the request is retried', async () => {
     let cancelled = false;
     const body = new ReadableStream({ cancel: () => void (cancelled = true) });
     const { api } = bench((server) => (server === 'a' ? new Response(body, { status: 503 }) : 200));
@@ -225,8 +225,8 @@ describe('an answer', () => {
   });
 });
 
-describe('time limits', () => {
-  it('hold for a request with all its attempts', async () => {
+describe('timeouts', () => {
+  it('`timeoutMs` covers all attempts of a request', async () => {
     const { api, clock } = bench(() => 'never', { timeoutMs: 1000, attemptTimeoutMs: 400 });
     const error = failure(get(api));
     await clock.run(2000);
@@ -237,7 +237,7 @@ describe('time limits', () => {
     });
   });
 
-  it('end a request, which is not repeated then', async () => {
+  it('a request that exceeds `timeoutMs` fails without a retry', async () => {
     const { api, clock, asked } = bench(() => 'never', { timeoutMs: 1000 });
     const error = failure(get(api));
     await clock.run(1000);
@@ -245,15 +245,15 @@ describe('time limits', () => {
     expect(asked()).toBe('a');
   });
 
-  it('give a server that was too slow no second attempt', async () => {
+  it('a server that timed out gets no second attempt', async () => {
     const { api, clock, asked } = bench(() => 'never', { servers: ['http://a'], attemptTimeoutMs: 1000 });
     const error = failure(get(api));
-    await clock.run(3000); // long enough for all attempts that there may be
+    await clock.run(3000); // long enough for every possible attempt
     expect(asked()).toBe('a');
     expect(await error).toMatchObject({ code: 'no-answer' });
   });
 
-  it('give it none after another server has failed, either', async () => {
+  it('a server that timed out gets no second attempt even after another server fails', async () => {
     const servers = ['http://a', 'http://b'];
     const { api, clock, asked } = bench((server) => (server === 'a' ? 'never' : reset), {
       servers,
@@ -265,7 +265,7 @@ describe('time limits', () => {
     expect(asked()).toBe('abb');
   });
 
-  it('of an attempt do not end what cannot be repeated', async () => {
+  it('`attemptTimeoutMs` does not apply to a request that cannot be retried', async () => {
     const { api, clock } = bench(() => 'never', { timeoutMs: 1000, attemptTimeoutMs: 100 });
     let isOver = false;
     const error = failure(api.fetch('/', { method: 'POST' })).finally(() => (isOver = true));
@@ -275,7 +275,7 @@ describe('time limits', () => {
     expect(await error).toMatchObject({ code: 'no-answer' });
   });
 
-  it('end an attempt, and another server answers', async () => {
+  it('`attemptTimeoutMs` aborts an attempt and retries on another server', async () => {
     const { api, clock, sent } = bench((server) => (server === 'a' ? 'never' : 200), { attemptTimeoutMs: 1000 });
     const answer = get(api);
     await clock.run(999);
@@ -285,7 +285,7 @@ describe('time limits', () => {
     expect(sent[0]!.init.signal?.aborted).toBe(true);
   });
 
-  it('end the call of a POST with an unknown outcome', async () => {
+  it('a POST that times out has the outcome `unknown`', async () => {
     const { api, clock } = bench(() => 'never', { timeoutMs: 1000 });
     const error = failure(api.fetch('/', { method: 'POST' }));
     await clock.run(1000);
@@ -295,7 +295,7 @@ describe('time limits', () => {
     });
   });
 
-  it('abort a request also where the server has just answered, and drop what it says too late', async () => {
+  it('a timeout aborts a request to a recently responsive server, and discards the late response', async () => {
     let cancelled = false;
     const late = new Response(new ReadableStream({ cancel: () => void (cancelled = true) }));
     const clock = new VirtualClock();
@@ -319,7 +319,7 @@ describe('time limits', () => {
 });
 
 describe('the signal of a call', () => {
-  it('ends it with its reason, and says nothing against the server', async () => {
+  it('rejects the call with its reason, without counting a server failure', async () => {
     const { api } = bench(() => 'never');
     const controller = new AbortController();
     const error = failure(api.fetch('/', { signal: controller.signal }));
@@ -328,7 +328,7 @@ describe('the signal of a call', () => {
     expect(api.status()[0]).toMatchObject({ url: 'http://a', inFlight: 0, failures: 0 });
   });
 
-  it('says something against it when the time was up', async () => {
+  it('counts a server failure when it aborts with a TimeoutError', async () => {
     const { api } = bench(() => 'never');
     const controller = new AbortController();
     const error = failure(api.fetch('/', { signal: controller.signal }));
@@ -337,16 +337,16 @@ describe('the signal of a call', () => {
     expect(api.status()[0]).toMatchObject({ failures: 1 });
   });
 
-  it('that has aborted already sends nothing', async () => {
+  it('prevents the request from being sent if it is already aborted', async () => {
     const { api, sent } = bench();
     expect(await failure(api.fetch('/', { signal: AbortSignal.abort('no') }))).toBe('no');
     expect(sent).toEqual([]);
   });
 });
 
-describe('a call that is wrong', () => {
+describe('an invalid call', () => {
   it.each(['users', 'http://elsewhere/', '@elsewhere/', ':80@elsewhere/', '', '\\elsewhere'])(
-    'is refused when %j is asked for, which is not a path',
+    'is refused when the URL %j is not a path',
     async (url) => {
       const { api, sent } = bench();
       expect(await failure(api.fetch(url))).toMatchObject({ code: 'invalid-option' });
@@ -377,33 +377,33 @@ describe('a call that is wrong', () => {
     ['fetch is 1', { servers, fetch: 1 }],
     ['origin is "api/v1"', { servers, origin: 'api/v1' }],
     ['options is undefined', undefined],
-  ])('%s is refused', (message, options) => {
+  ])('throws for invalid options: %s', (message, options) => {
     expect(() => balancedFetch(options as BalancedFetchOptions)).toThrow(message);
   });
 });
 
 describe('URLs', () => {
-  it('may be whole where an origin stands for all servers', async () => {
+  it('may be absolute when they match `origin`', async () => {
     const { api, sent } = bench(undefined, { origin: 'http://api' });
     for (const url of ['http://api/users?x=1', new URL('http://api'), new Request('http://api/c'), 'http://api?q'])
       await (await api.fetch(url)).text();
     expect(sent.map(({ path }) => path)).toEqual(['/users?x=1', '/', '/c', '/?q']);
   });
 
-  it('of hosts that only begin like the origin are refused', async () => {
+  it('are refused if they merely share a prefix with `origin`', async () => {
     const { api } = bench(undefined, { origin: 'http://api' });
     for (const url of ['http://api.elsewhere/', 'http://api:81/', 'http://api@elsewhere/'])
       expect(await failure(api.fetch(url))).toMatchObject({ code: 'invalid-option' });
   });
 
-  it('may be paths in a fetch that was taken from its object', async () => {
+  it('a detached `fetch` function still accepts paths', async () => {
     const { fetch } = bench().api;
     expect(await (await fetch('/')).text()).toBe('by a');
   });
 });
 
-describe('servers that come and go', () => {
-  it('are those of the last list of a source, for whose first one requests wait', async () => {
+describe('a changing server list', () => {
+  it("requests wait for a source's first list, then follow its latest valid list", async () => {
     const lists: ((list: HttpServer[]) => void)[] = [];
     async function* source(): AsyncGenerator<HttpServer[]> {
       for (;;) yield await new Promise<HttpServer[]>((resolve) => lists.push(resolve));
@@ -431,13 +431,13 @@ describe('servers that come and go', () => {
   it.each([
     ['a list', () => servers],
     ['the last list of a source', () => sourceOf(['c:80', 'a:80'], servers)],
-  ])('have their states in the order of %s', async (_, listed) => {
+  ])('status() lists servers in the order of %s', async (_, listed) => {
     const { api, clock } = bench(undefined, { random: () => 0.5, servers: listed() });
     await clock.run(0);
     expect(api.status().map(({ url }) => url)).toEqual(servers);
   });
 
-  it('are those that setServers got, and answers of the others can be read to their end', async () => {
+  it('setServers() replaces the servers, and responses from removed servers stay readable', async () => {
     const { api, asked } = bench();
     const response = await api.fetch('/');
     api.setServers(['http://c', { url: 'http://d', weight: 3 }]);
@@ -447,7 +447,7 @@ describe('servers that come and go', () => {
     expect(await response.text()).toBe('by a');
   });
 
-  it('stay when setServers gets a list that is wrong, or after close', async () => {
+  it('setServers() throws and keeps the servers if the list is invalid, and throws after close()', async () => {
     const { api } = bench();
     expect(() => api.setServers(['http://d', 'ftp://c'])).toThrow('servers[1] is "ftp://c"');
     expect(api.status()).toHaveLength(3);
@@ -455,7 +455,7 @@ describe('servers that come and go', () => {
     expect(() => api.setServers(['http://d'])).toThrow('is closed');
   });
 
-  it('are not waited for for ever', async () => {
+  it('a request fails with `no-server` if the first list does not arrive in time', async () => {
     async function* source(): AsyncGenerator<HttpServer[]> {
       yield await new Promise<never>(() => {});
     }
@@ -465,7 +465,7 @@ describe('servers that come and go', () => {
     expect(await error).toMatchObject({ code: 'no-server', message: expect.stringContaining('has not come yet') });
   });
 
-  it('get no requests while they drain', async () => {
+  it('a draining server gets no requests until it is resumed', async () => {
     const { api, asked } = bench();
     const response = await api.fetch('/');
     let drained = false;
@@ -483,8 +483,8 @@ describe('servers that come and go', () => {
   });
 });
 
-describe('servers that are not well', () => {
-  it('are left out after five failures in a row, and try again after 30 s', async () => {
+describe('unhealthy servers', () => {
+  it('are ejected after five consecutive failures, and return after 30 s', async () => {
     let isDown = true;
     const { api, clock, sent } = bench((server) => (server === 'a' && isDown ? refused : 200));
     for (let i = 0; i < 30; i++) await get(api);
@@ -496,7 +496,7 @@ describe('servers that are not well', () => {
     expect(api.status()[0]!.state).toBe('up');
   });
 
-  it.each(['a', 'b'])('are asked before their time when all others fail: %s is back first', async (first) => {
+  it.each(['a', 'b'])('are tried despite their ejection when all others fail (%s recovers first)', async (first) => {
     let isBack = false;
     const reply = (server: string): Reply => (isBack && server === first ? 200 : refused);
     const { api } = bench(reply, { servers: ['http://a', 'http://b'] });
@@ -505,7 +505,7 @@ describe('servers that are not well', () => {
     for (let i = 0; i < 10; i++) expect(await get(api)).toBe(`by ${first}`);
   });
 
-  it('are found by checks, and named with their reasons when none is left', async () => {
+  it('are detected by health checks, and listed with their reasons in the `no-server` error', async () => {
     const { api, clock } = bench((_, { path }) => (path === '/health' ? 500 : 200), {
       servers: ['http://a'],
       checks: { path: '/health', intervalMs: 1000 },
@@ -520,7 +520,7 @@ describe('servers that are not well', () => {
     });
   });
 
-  it('are named with what the network said, of which fetch says only that it failed', async () => {
+  it('are reported with the underlying network error instead of "fetch failed"', async () => {
     const refused = new Error('connect ECONNREFUSED');
     const { api, clock } = bench(() => refused, { servers: ['http://a'], checks: { path: '/', intervalMs: 1000 } });
     await clock.run(4000);
@@ -529,8 +529,8 @@ describe('servers that are not well', () => {
   });
 });
 
-describe('after close', () => {
-  it('requests are refused, and checks have ended', async () => {
+describe('close', () => {
+  it('refuses new requests and stops health checks', async () => {
     const { api, clock, sent } = bench(undefined, { checks: '/health' });
     await api.close();
     await clock.run(10_000);
@@ -538,7 +538,7 @@ describe('after close', () => {
     expect(sent).toEqual([]);
   });
 
-  it('answers can be read to their end, which it waits for', async () => {
+  it('waits for responses that are still being read', async () => {
     let push = (): void => {};
     const body = new ReadableStream({
       start: (controller) => {
@@ -559,7 +559,7 @@ describe('after close', () => {
     await closing;
   });
 
-  it('what does not end is waited for as long as an answer may take', async () => {
+  it('waits at most `timeoutMs` for a response that never ends', async () => {
     const { api, clock } = bench(() => new Response(new ReadableStream()), { timeoutMs: 1000 });
     void (await api.fetch('/')).text();
     let closed = false;
@@ -570,7 +570,7 @@ describe('after close', () => {
     await closing;
   });
 
-  it('a signal has done the same', async () => {
+  it('is triggered by aborting the `signal` option', async () => {
     const controller = new AbortController();
     const { api } = bench(undefined, { signal: controller.signal });
     controller.abort();
@@ -594,12 +594,15 @@ it.each([
   expect(fleet.asked()).toBe(expected);
 });
 
-it.each(['a', 'b', 'c'])('the outcome is unknown if only %s of three may have got the request', async (one) => {
-  const { api } = bench((server) => (server === one ? reset : refused));
-  expect(await failure(api.fetch('/'))).toMatchObject({ outcome: 'unknown' });
-});
+it.each(['a', 'b', 'c'])(
+  'the outcome is `unknown` if only server %s of three may have received the request',
+  async (one) => {
+    const { api } = bench((server) => (server === one ? reset : refused));
+    expect(await failure(api.fetch('/'))).toMatchObject({ outcome: 'unknown' });
+  },
+);
 
-it('each drain of a server waits for the last of its answers', async () => {
+it("every drain() waits until the server's last response has been read", async () => {
   const { api, clock } = bench(() => 200, { servers: ['http://a'] });
   for (let round = 0; round < 2; round++) {
     const answers = await Promise.all([1, 2, 3].map(() => api.fetch('/')));
@@ -613,21 +616,21 @@ it('each drain of a server waits for the last of its answers', async () => {
   }
 });
 
-it('checks only the servers of the last list', async () => {
+it('runs health checks only on the servers of the latest list', async () => {
   const { api, clock, sent } = bench(() => 200, { checks: '/health' });
   api.setServers(['http://b', 'http://d']);
   await clock.run(1000);
   expect(sent.map(({ server, path }) => server + path)).toEqual(['b/health', 'd/health']);
 });
 
-describe('a balancer of the program', () => {
-  it('sees the headers', async () => {
+describe('a custom balancer', () => {
+  it('receives the request headers', async () => {
     const { api, asked } = bench(undefined, { balancer: new ConsistentHashing([], { key: headerKey('user') }) });
     for (let i = 0; i < 3; i++) await api.fetch('/', { headers: { user: 'ann' } });
     expect(asked()).toMatch(/^(.)\1\1$/);
   });
 
-  it('can say that all servers are full', async () => {
+  it('can reject a request with `overloaded` when all servers are full', async () => {
     const { api } = bench(undefined, {
       balancer: new ConsistentHashing([], { key: headerKey('user'), maxInFlight: 1 }),
     });
@@ -642,7 +645,7 @@ it('ejects no server with ejection: false', async () => {
   expect(asked()).toBe('abc'.repeat(7));
 });
 
-it('is closed from the start by a signal that has aborted', async () => {
+it('balancedFetch starts closed if its signal is already aborted', async () => {
   await expect(bench(undefined, { signal: AbortSignal.abort() }).api.fetch('/')).rejects.toMatchObject({
     code: 'closed',
   });
@@ -652,12 +655,12 @@ describe('after a certificate error that may come from a redirect', () => {
   const expired = Object.assign(new Error('certificate has expired'), { code: 'CERT_HAS_EXPIRED' });
   const secure = { servers: ['https://a', 'https://b'] };
 
-  it('a GET is repeated without a probe', async () => {
+  it('a GET is retried without a probe', async () => {
     const { api, asked } = bench((server) => (server === 'a' ? expired : 200), secure);
     expect([await get(api), asked()]).toEqual(['by b', 'ab']);
   });
 
-  it.each([refused, reset])('a POST stays in doubt if the probe meets %s', async (error) => {
+  it.each([refused, reset])('a POST has an unknown outcome if the probe fails with %s', async (error) => {
     const { api, asked } = bench((_, { init }) => (init.method === 'POST' ? expired : error), secure);
     await expect(api.fetch('/', { method: 'POST' })).rejects.toMatchObject({ outcome: 'unknown' });
     expect(asked()).toBe('aa');
@@ -674,7 +677,7 @@ function httpsBench(reply: (server: string, sent: Sent) => Reply, options: Parti
 
 const post = { method: 'POST', body: '{}' };
 
-describe('a POST that meets a refused certificate', () => {
+describe('a POST that hits an untrusted certificate', () => {
   const bad = Object.assign(new Error('self-signed certificate'), { code: 'DEPTH_ZERO_SELF_SIGNED_CERT' });
 
   it.each([
@@ -689,14 +692,14 @@ describe('a POST that meets a refused certificate', () => {
   it.each([
     ['https', ['POST a', 'OPTIONS a']],
     ['http', ['POST a']],
-  ])('is not repeated when the server, at %s, has sent a redirect to it', async (scheme, expected) => {
+  ])('is not retried when an %s server redirected it to the untrusted host', async (scheme, expected) => {
     const servers = [`${scheme}://a`, `${scheme}://b`];
     const { api, asked } = httpsBench((_, { init }) => (init.method === 'POST' ? bad : 200), { servers });
     await expect(api.fetch('/', post)).rejects.toMatchObject({ code: 'no-answer', outcome: 'unknown' });
     expect(asked()).toEqual(expected);
   });
 
-  it('goes to another server behind the proxy', async () => {
+  it('is retried on another server by the reverse proxy', async () => {
     const identity = await (await Authority.create('nobody')).issue('server');
     const untrusted = await SmallServer.https(identity, (_, response) => response.end('untrusted'));
     const good = await SmallServer.http((request, response) => request.pipe(response));
@@ -707,20 +710,20 @@ describe('a POST that meets a refused certificate', () => {
 });
 
 describe('balancedFetch', () => {
-  it('does not repeat a POST whose redirect led to a host that refused it', async () => {
+  it('does not retry a POST whose redirect led to a host that refused it', async () => {
     const elsewhere = Object.assign(new Error('connect'), { code: 'ECONNREFUSED', syscall: 'connect', port: 81 });
     const { api, asked } = httpsBench(() => elsewhere);
     await expect(api.fetch('/', post)).rejects.toMatchObject({ outcome: 'unknown' });
     expect(asked()).toEqual(['POST a']);
   });
 
-  it('does not say that a request had no effect when it got a 504 before the other servers refused it', async () => {
+  it('reports an unknown outcome when a 504 is followed by refused connections', async () => {
     const replies: Reply[] = [504];
     const { api } = httpsBench(() => replies.shift() ?? refused);
     await expect(api.fetch('/', { method: 'DELETE' })).rejects.toMatchObject({ code: 'no-answer', outcome: 'unknown' });
   });
 
-  it('does not repeat a body that is an async iterable', async () => {
+  it('does not retry a request whose body is an async iterable', async () => {
     const { api, asked } = httpsBench(() => refused);
     const init = { method: 'PUT', body: (async function* () {})(), duplex: 'half' };
     await expect(api.fetch('/', init as never)).rejects.toMatchObject({ code: 'no-answer' });
@@ -733,7 +736,7 @@ describe('balancedFetch', () => {
     expect(asked()).toEqual(['GET a']);
   });
 
-  it('follows the signal of a call that waits for the first list of servers', async () => {
+  it('honours the signal of a call that waits for the first list of servers', async () => {
     const { api } = httpsBench(() => 200, {
       servers: { [Symbol.asyncIterator]: () => ({ next: () => new Promise(() => {}) }) },
     });
@@ -743,7 +746,7 @@ describe('balancedFetch', () => {
     await expect(call).rejects.toBe('enough');
   });
 
-  it('leaves out only the invalid entry of a registry, and reports it and the end of the source', async () => {
+  it("skips an invalid registry entry, and reports both the entry and the source's failure", async () => {
     async function* source(): AsyncGenerator<HttpServer[]> {
       yield ['ftp://a', 'http://b'];
       throw new Error('the registry is away');
@@ -756,21 +759,21 @@ describe('balancedFetch', () => {
       .toMatchObject([[{ code: 'invalid-option' }], [{ message: 'the registry is away' }]]);
   });
 
-  it('leaves nothing at a signal that many calls share, however they end', async () => {
+  it('leaks no listeners on a signal shared by many calls, however they end', async () => {
     const replies: Reply[] = [200, 200, 503, refused, 500, new Response(null, { status: 204 })];
     const { api, clock } = httpsBench(() => replies.shift()!);
     const { signal } = new AbortController();
     await (await api.fetch('/', { signal })).text();
-    for (let i = 0; i < 3; i++) await api.fetch('/', { signal }); // nobody reads these
+    for (let i = 0; i < 3; i++) await api.fetch('/', { signal }); // these responses are never read
     await clock.run(10_000);
     expect([replies, getEventListeners(signal, 'abort')]).toEqual([[], []]);
   });
 
   it.each([
     ['is read after a long time', 200, false],
-    ['has been silent for a long time', 200, true],
-    ['belongs to an error', 500, false],
-  ])('follows the signal in a body that %s', async (_, status, readsAtOnce) => {
+    ['has been stalled for a long time', 200, true],
+    ['belongs to an error response', 500, false],
+  ])('lets the signal abort a body that %s', async (_, status, readsAtOnce) => {
     const clock = new VirtualClock();
     const server = await SmallServer.http((_request, response) => response.writeHead(status).flushHeaders());
     await using api = balancedFetch({ servers: [server.node], clock });
@@ -783,7 +786,7 @@ describe('balancedFetch', () => {
     await expect(read).rejects.toThrow('enough');
   });
 
-  it('follows the signal in a body whose reader has paused for a long time', async () => {
+  it('lets the signal abort a body whose reader has paused for a long time', async () => {
     const body = new ReadableStream({ start: (stream) => stream.enqueue(Uint8Array.of(1)) });
     const { api, clock, sent } = httpsBench(() => new Response(body));
     const controller = new AbortController();

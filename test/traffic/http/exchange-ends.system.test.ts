@@ -9,7 +9,7 @@ import { listen, send, serveListener } from './serve-listener.js';
 
 const POST = 'POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 1\r\n\r\nx';
 
-/** A listener, and the answers that are being made for it. Each lasts until it is given up. */
+/** A listener, and a write function for each of its open responses. A response stays open until it is aborted. */
 interface Served {
   readonly listener: ReturnType<typeof fetchListener>;
   readonly open: Set<(piece: Uint8Array) => void>;
@@ -47,7 +47,7 @@ describe.each([
   ['reverseProxy', proxied],
   ['fetchListener', handled],
 ])('%s', (_, start) => {
-  it('gives up all pipelined requests of a client that leaves, with one listener on its socket', async () => {
+  it('aborts all pipelined requests when the client disconnects, without a listener per request', async () => {
     const { listener, open } = await start();
     let socket!: IncomingMessage['socket'];
     const url = await serveListener((request, response) => ((socket = request.socket), listener(request, response)));
@@ -61,7 +61,7 @@ describe.each([
   it.each([
     ['HEAD', constants.NGHTTP2_CANCEL],
     ['GET', constants.NGHTTP2_NO_ERROR],
-  ])('gives up a %s of HTTP/2 that is reset with code %i', async (method, code) => {
+  ])('aborts an HTTP/2 %s that is reset with code %i', async (method, code) => {
     const { listener, open } = await start();
     const session = connect(`http://127.0.0.1:${await listen(createServer(listener))}`).on('error', () => {});
     const stream = session.request({ ':method': method }).on('error', () => {});
@@ -70,18 +70,21 @@ describe.each([
     await expect.poll(() => open.size, { timeout: 4000 }).toBe(0);
   });
 
-  it.each(['', 'GET /slow HTTP/1.1\r\nHost: a\r\n\r\n'])('gives up what middleware ends, behind %j', async (before) => {
-    const { listener, open } = await start();
-    let ours: ServerResponse | undefined;
-    const serve: RequestListener = (request, response) => request.url === '/' && listener(request, (ours = response));
-    send(await serveListener(serve), before + POST);
-    await spinUntil(() => ours?.headersSent === true);
-    ours!.end();
-    for (const write of open) write(new Uint8Array(1));
-    await expect.poll(() => open.size, { timeout: 4000 }).toBe(0);
-  });
+  it.each(['', 'GET /slow HTTP/1.1\r\nHost: a\r\n\r\n'])(
+    'aborts a request whose response middleware has ended, pipelined after %j',
+    async (before) => {
+      const { listener, open } = await start();
+      let ours: ServerResponse | undefined;
+      const serve: RequestListener = (request, response) => request.url === '/' && listener(request, (ours = response));
+      send(await serveListener(serve), before + POST);
+      await spinUntil(() => ours?.headersSent === true);
+      ours!.end();
+      for (const write of open) write(new Uint8Array(1));
+      await expect.poll(() => open.size, { timeout: 4000 }).toBe(0);
+    },
+  );
 
-  it('flushes each piece through compression, which cannot remove a listener for drain', async () => {
+  it('flushes each chunk through compression middleware, and adds only one `drain` listener', async () => {
     const { listener, open } = await start();
     const [flush, drained] = [vi.fn(), [] as (() => void)[]];
     const url = await serveListener((request, response) => {
@@ -118,6 +121,6 @@ it.each([
   { req: { httpVersionMajor: 2 }, stream: { closed: true } },
   { req: { httpVersionMajor: 2 }, stream: { destroyed: true } },
   { req: { httpVersionMajor: 1, socket: { destroyed: true } } },
-])('a client has left before its response knows it: %j', (response) => {
+])('detects a disconnected client before the response has closed: %j', (response) => {
   expect(hasLeft(response as never)).toBe(true);
 });

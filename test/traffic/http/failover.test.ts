@@ -23,10 +23,10 @@ function client(options: Partial<BalancedFetchOptions>, reply: (server: string) 
   return { api, clock, sent, ask, askThrice: async () => (await Promise.all([ask(), ask(), ask()])).join('') };
 }
 
-describe('priorities', () => {
+describe('server priorities', () => {
   const levels = (...priorities: number[]) => priorities.map((priority, i) => ({ node: 'abcde'[i]!, priority }));
 
-  it('of a source keep requests on the lowest level', async () => {
+  it("keep requests on the servers with the lowest priority number in a source's list", async () => {
     const servers = (async function* () {
       yield levels(10, 2, 2);
     })();
@@ -44,18 +44,18 @@ describe('priorities', () => {
     expect(await ask()).toBe('e');
   });
 
-  it('change with the list', async () => {
+  it('are updated by setServers()', async () => {
     const { api, askThrice } = client({ servers: levels(0, 1) });
     api.setServers(levels(1, 0));
     expect(await askThrice()).toBe('bbb');
   });
 
-  it('leave a custom balancer alone', async () => {
+  it('are ignored with a custom balancer', async () => {
     expect(await client({ servers: levels(0, 1, 2), balancer: new RoundRobin() }).askThrice()).toBe('abc');
   });
 });
 
-it.each([0.01, 1, 65_535])('two clients agree on the servers of sessions, at weight %d', async (weight) => {
+it.each([0.01, 1, 65_535])('two clients map sticky sessions to the same servers, at weight %d', async (weight) => {
   const place = (names: string[]) => {
     const { ask } = client({ servers: names.map((url) => ({ url, weight })), sticky: { header: 'user' } });
     return Promise.all(Array.from({ length: 30 }, (_, i) => ask({ headers: { user: `${i}` } })));
@@ -69,30 +69,30 @@ describe('unreachable servers', () => {
   const servers = ['a', 'b', 'c', 'd', 'e'];
   const reply = (server: string) => (server === 'e' ? 200 : refused);
 
-  it('use up no default limit', async () => {
+  it('do not count against the default retry limits', async () => {
     const { ask } = client({ servers }, reply);
     expect(new Set(await Promise.all(Array.from({ length: 300 }, () => ask())))).toEqual(new Set('e'));
   });
 
-  it('use up an explicit maxAttempts', async () => {
+  it('count against an explicit `maxAttempts`', async () => {
     const { ask, sent } = client({ servers, maxAttempts: 3 }, reply);
     await expect(ask()).rejects.toMatchObject({ code: 'no-answer' });
     expect(sent).toHaveLength(3);
   });
 
-  it('use up no default limit of retrying and hedged', async () => {
+  it('do not count against the default limits of retrying() and hedged()', async () => {
     const unknown = (hostname: string) => Object.assign(new Error('no'), { code: 'ENOTFOUND', hostname });
     const send = (node: string) => (node === 'e' ? node : Promise.reject(unknown(node)));
     expect(await retrying(new RoundRobin(servers), send, { idempotent: true })).toBe('e');
     expect(await hedged(new RoundRobin(servers), send, { idempotent: true, delayMs: 60_000 })).toBe('e');
   });
 
-  it('use up the limits of retrying if the error may be about another host', async () => {
+  it('count against the limits of retrying() if the error may concern another host', async () => {
     const send = (node: string) => (node === 'e' ? node : Promise.reject(refused));
     await expect(retrying(new RoundRobin(servers), send, { idempotent: true })).rejects.toBe(refused);
   });
 
-  it('use up no default limit of a TCP proxy', async () => {
+  it('do not count against the default limits of a TCP proxy', async () => {
     const back = await listening();
     back.server.on('connection', (socket) => socket.end('hello'));
     const { port } = await proxying({ servers: [...(await Promise.all(servers.map(refusing))), back.address] });
@@ -138,7 +138,7 @@ describe('the body of a Request', () => {
     [200, 'POST order'],
     [303, 'GET '],
     [307, 'POST order'],
-  ])('reaches a second server, which answers %d', async (status, expected) => {
+  ])('is resent on a retry to a server that responds with %d', async (status, expected) => {
     const { node } = await SmallServer.http((request, response) => {
       response.writeHead(request.url === '/' ? status : 200, { location: '/next' }).write(`${request.method} `);
       request.pipe(response);
@@ -150,7 +150,7 @@ describe('the body of a Request', () => {
   it.each([
     [16, 2],
     [17, 1],
-  ])('of %d times 64 KiB is sent %d times', async (chunks, times) => {
+  ])('is retried only up to 1 MiB: %d chunks of 64 KiB are sent %d times', async (chunks, times) => {
     const sizes: number[] = [];
     const fetch = async (request: unknown) => {
       sizes.push((await (request as Request).arrayBuffer()).byteLength);
@@ -214,7 +214,7 @@ describe('autoDrainMs', () => {
     expect((await Promise.all([ask(), clock.run(40_000)]))[0]).toBe('b');
   });
 
-  it('starts again when a server returns and is removed again', async () => {
+  it('restarts its timer when a server is added back and removed again', async () => {
     const { proxy, clock, back, client: socket, server } = await tunnel({ autoDrainMs: 100 });
     for (const servers of [[], [back.address], []]) {
       proxy.setServers(servers);
@@ -252,7 +252,7 @@ describe('a POST Request', () => {
     expect(sent).toHaveLength(1);
   });
 
-  it('stays unused if there is no server', async () => {
+  it('keeps its body unread if there is no server', async () => {
     const request = order();
     await expect(client({ origin, servers: [] }).api.fetch(request)).rejects.toMatchObject({ code: 'no-server' });
     expect(await request.text()).toBe('order');
@@ -312,7 +312,7 @@ describe('a balancer in panic mode', () => {
     expect(await askThrice()).toContain('a');
   });
 
-  it('passes over a level whose servers are all drained', async () => {
+  it('skips a level whose servers are all drained', async () => {
     const { api, askThrice } = client({ ...inLevels((url) => (url === 'http://a' ? 0 : 1)), servers: [...'abcd'] });
     await Promise.all([api.drain('a'), api.drain('b'), api.drain('c')]);
     expect(await askThrice()).toBe('ddd');

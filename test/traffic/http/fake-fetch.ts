@@ -1,16 +1,16 @@
 import type { Fetch } from 'quorate/http';
 
-/** What a test wants of a request: a status, a response, an error to reject with, or nothing for ever. */
+/** A scripted reply: a status, a response, an error to reject with, or `'never'` to hang. */
 export type Reply = number | Response | Error | 'never';
 
-/** A request as a fake server has got it. */
+/** A request as received by a fake server. */
 export interface Sent {
   readonly server: string;
   readonly path: string;
   readonly init: RequestInit;
 }
 
-/** A `fetch` without a network, which notes what it was asked. */
+/** A `fetch` that records its requests and uses no network. */
 export function fakeFetch(reply: (server: string, sent: Sent) => Reply): { fetch: Fetch; sent: Sent[] } {
   const sent: Sent[] = [];
   const fetch: Fetch = async (input, init = {}) => {
@@ -27,7 +27,7 @@ export function fakeFetch(reply: (server: string, sent: Sent) => Reply): { fetch
   return { fetch, sent };
 }
 
-/** An error of a connection, as Node.js makes it. */
+/** Creates a connection error in the style of Node.js. */
 export function connectionError(code: string, syscall: string): Error {
   return Object.assign(new Error(`${syscall} ${code}`), { code, syscall });
 }

@@ -4,7 +4,7 @@ import { balancedFetch } from 'quorate/http';
 import { serveListener } from './serve-listener.js';
 
 it.each([{ expect: '100-continue' }, { 'transfer-encoding': 'chunked' }, { 'content-length': '99' }])(
-  'a header that fetch refuses is a wrong call, and no failure of a server: %j',
+  'a header that fetch refuses throws a TypeError and is not counted as a server failure: %j',
   async (headers) => {
     await using api = balancedFetch({ servers: [await serveListener(() => {})] });
     await expect(api.fetch('/', { method: 'PUT', body: 'x', headers })).rejects.toThrow(TypeError);
@@ -14,8 +14,8 @@ it.each([{ expect: '100-continue' }, { 'transfer-encoding': 'chunked' }, { 'cont
 
 it.each([
   ['Node.js', (upload: Readable) => upload],
-  ['the web', (upload: Readable) => Readable.toWeb(upload)],
-])('a stream of %s counts against the server only if the server breaks it off', async (_, asBody) => {
+  ['web', (upload: Readable) => Readable.toWeb(upload)],
+])('a failed %s upload stream counts as a server failure only if the server aborted it', async (_, asBody) => {
   let upload!: Readable;
   const server = await serveListener(({ url, socket }) => {
     if (url === '/server') socket.destroy();

@@ -9,7 +9,7 @@ import { MAX_DRAINED_BYTES } from '../../../src/traffic/http/node/upload.js';
 import { catchWarnings } from '../../support/warnings.js';
 import { send, serveListener } from './serve-listener.js';
 
-/** Posts on the one connection of an agent. */
+/** Sends a POST, through `agent` if one is given. */
 async function post(url: string, body: Uint8Array | string, headers: Record<string, string> = {}, agent?: Agent) {
   const asked = request(url, { method: 'POST', headers, agent }).end(body);
   const [response] = (await once(asked, 'response')) as [IncomingMessage];
@@ -25,7 +25,7 @@ describe.each<[string, FetchHandler]>([
   ['stops reading', ({ body }) => body!.getReader().read().then(refuse)],
   ['cancels', ({ body }) => body!.cancel().then(refuse)],
 ])('after a handler that %s the body', (_, handler) => {
-  it('the connection serves the next request, up to the limit', async () => {
+  it('the connection is reused if the body is at most MAX_DRAINED_BYTES', async () => {
     const url = await serveListener(fetchListener(handler));
     const agent = new Agent({ keepAlive: true, maxSockets: 1 });
     const first = await post(url, new Uint8Array(MAX_DRAINED_BYTES), {}, agent);
@@ -33,36 +33,42 @@ describe.each<[string, FetchHandler]>([
     expect([first.status, next.status, next.socket === first.socket]).toEqual([413, 413, true]);
   });
 
-  it.each([{}, { 'transfer-encoding': 'chunked' }])('a client that sends more gets the answer: %j', async (headers) => {
-    const url = await serveListener(fetchListener(handler));
-    const answer = await post(url, new Uint8Array(MAX_DRAINED_BYTES + 1), headers);
-    expect(answer).toMatchObject({ status: 413, connection: 'close', text: 'no' });
-  });
+  it.each([{}, { 'transfer-encoding': 'chunked' }])(
+    'a client that exceeds MAX_DRAINED_BYTES gets the response with `Connection: close`: %j',
+    async (headers) => {
+      const url = await serveListener(fetchListener(handler));
+      const answer = await post(url, new Uint8Array(MAX_DRAINED_BYTES + 1), headers);
+      expect(answer).toMatchObject({ status: 413, connection: 'close', text: 'no' });
+    },
+  );
 });
 
-it('lets a handler read on after it has answered', async () => {
+it('lets a handler keep reading the request body after it has responded', async () => {
   const read = deferred<string>();
   const url = await serveListener(fetchListener((asked) => (void asked.text().then(read.resolve), new Response())));
   await post(url, 'a'.repeat(1 << 20));
   expect(await read.promise).toHaveLength(1 << 20);
 });
 
-it.each([true, false])('fails a body whose client leaves, and tells nobody; answered: %s', async (isAnswered) => {
-  const onError = vi.fn();
-  const began = deferred<{ body: Promise<string> }>();
-  const handler: FetchHandler = (asked) => {
-    const body = asked.text();
-    began.resolve({ body });
-    return isAnswered ? refuse() : body.then(refuse);
-  };
-  const url = await serveListener(fetchListener(handler, { onError }));
-  const client: Socket = send(url, 'POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 9\r\n\r\nhalf');
-  const { body } = await began.promise;
-  if (isAnswered) await once(client, 'data');
-  client.destroy();
-  await expect(body).rejects.toThrow();
-  expect(onError).not.toHaveBeenCalled();
-});
+it.each([true, false])(
+  'fails the body without calling onError when the client disconnects (responded: %s)',
+  async (isAnswered) => {
+    const onError = vi.fn();
+    const began = deferred<{ body: Promise<string> }>();
+    const handler: FetchHandler = (asked) => {
+      const body = asked.text();
+      began.resolve({ body });
+      return isAnswered ? refuse() : body.then(refuse);
+    };
+    const url = await serveListener(fetchListener(handler, { onError }));
+    const client: Socket = send(url, 'POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 9\r\n\r\nhalf');
+    const { body } = await began.promise;
+    if (isAnswered) await once(client, 'data');
+    client.destroy();
+    await expect(body).rejects.toThrow();
+    expect(onError).not.toHaveBeenCalled();
+  },
+);
 
 describe('behind a middleware that has read the body', () => {
   const json = { 'content-type': 'application/json' };
@@ -88,12 +94,12 @@ describe('behind a middleware that has read the body', () => {
     ['[ 1.0 ]', json, { body: [1], rawBody: Buffer.from('[ 1.0 ]') }],
     ['bytes', {}, { body: Buffer.from('bytes') }],
     ['a=1&a=2&b=c+d', form, { body: { a: ['1', '2'], b: 'c d' } }],
-  ])('the handler gets %j, sent with %j and left as %j', async (sent, headers, left) => {
+  ])('the handler gets %j, sent with %j and parsed into %j', async (sent, headers, left) => {
     const url = await behind(left, async (asked) => new Response(await asked.text()));
     expect(await post(url, sent, headers)).toMatchObject({ status: 200, text: sent });
   });
 
-  it('the headers describe the body as it is now', async () => {
+  it('the request headers describe the re-encoded body', async () => {
     const url = await behind({ body: 'é' }, ({ headers }) => Response.json(Object.fromEntries(headers)));
     const sent = await post(url, 'packed', {
       'content-type': 'text/plain; charset=latin1',
@@ -112,7 +118,7 @@ describe('behind a middleware that has read the body', () => {
     ['a[b]=1', form, { body: { a: { b: '1' } } }],
     ['<a/>', { 'content-type': 'text/xml' }, { body: { a: '' } }],
     ['é', { 'content-type': 'application/msgpack' }, { body: '\uFFFD' }],
-  ])('reading %j, sent with %j and left as %j, fails and is reported once', async (sent, headers, left) => {
+  ])('reading %j, sent with %j and parsed into %j, fails and is reported once', async (sent, headers, left) => {
     const onError = vi.fn();
     const url = await behind(left, async (asked) => new Response(await asked.text()), onError);
     expect((await post(url, sent, headers)).status).toBe(500);
@@ -124,21 +130,21 @@ describe('behind a middleware that has read the body', () => {
     ['9007199254740991', 0],
     ['0.5', 0],
     ['-9007199254740993', 1],
-  ])('the parsed number %s gets %i warnings of lost digits', async (number, count) => {
+  ])('the parsed number %s causes %i precision-loss warnings', async (number, count) => {
     const warnings = catchWarnings();
     const url = await behind({ body: [Number(number)] }, async (asked) => new Response(await asked.text()));
     expect((await post(url, `[${number}]`, json)).status).toBe(200);
     expect(warnings).toHaveLength(count);
   });
 
-  it('a handler that does not need the body answers', async () => {
+  it('a handler that ignores the body responds normally', async () => {
     const onError = vi.fn();
     expect((await post(await behind({}, refuse, onError), 'a')).status).toBe(413);
     expect(onError).not.toHaveBeenCalled();
   });
 });
 
-it('reads the body when a middleware has only set a stand-in for it', async () => {
+it('reads the body when a middleware has only set a placeholder `body`', async () => {
   const listener = fetchListener(async (asked) => new Response(await asked.text()));
   const url = await serveListener((incoming, outgoing) => listener(Object.assign(incoming, { body: {} }), outgoing));
   expect((await post(url, '[1]', { 'content-type': 'application/json' })).text).toBe('[1]');

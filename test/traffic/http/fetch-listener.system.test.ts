@@ -16,25 +16,28 @@ it.each([
   ['POST', 'whole', () => 'no'],
   ['POST', 'streamed', stream],
   ['GET', 'streamed', stream],
-])('an endless %s gets its %s answer, is read up to the limit, and is closed', async (method, _, body) => {
-  const listener = fetchListener(() => new Response(body(), { status: 404 }));
-  let bytesRead = (): number => NaN;
-  const url = await serveListener((incoming, outgoing) => {
-    const { socket } = incoming;
-    bytesRead = () => socket.bytesRead;
-    listener(incoming, outgoing);
-  });
-  const client = send(url, `${method} / HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\n`);
-  const closed = new Promise((resolve) => client.on('error', () => {}).once('close', resolve));
-  new Readable({
-    read() {
-      this.push(piece);
-    },
-  }).pipe(client);
-  expect(String(await once(client, 'data'))).toMatch(/^HTTP\/1.1 404/);
-  await closed;
-  expect(bytesRead()).toBeLessThan(MAX_DRAINED_BYTES + (1 << 20));
-});
+])(
+  'a %s with an endless body gets its %s response, is drained up to the limit, and is closed',
+  async (method, _, body) => {
+    const listener = fetchListener(() => new Response(body(), { status: 404 }));
+    let bytesRead = (): number => NaN;
+    const url = await serveListener((incoming, outgoing) => {
+      const { socket } = incoming;
+      bytesRead = () => socket.bytesRead;
+      listener(incoming, outgoing);
+    });
+    const client = send(url, `${method} / HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\n`);
+    const closed = new Promise((resolve) => client.on('error', () => {}).once('close', resolve));
+    new Readable({
+      read() {
+        this.push(piece);
+      },
+    }).pipe(client);
+    expect(String(await once(client, 'data'))).toMatch(/^HTTP\/1.1 404/);
+    await closed;
+    expect(bytesRead()).toBeLessThan(MAX_DRAINED_BYTES + (1 << 20));
+  },
+);
 
 it('aborts the signal of a request that the handler no longer holds', async () => {
   const began = deferred<AbortSignal>();

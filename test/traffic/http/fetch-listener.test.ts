@@ -14,7 +14,7 @@ import { serve } from './fetch-listener-fixtures.js';
 
 const echoUrl: FetchHandler = ({ url }) => new Response(url);
 
-it('passes on method, path, headers and body, and what the handler answers', async () => {
+it('passes the method, path, headers and body to the handler, and returns its response', async () => {
   const url = await serve(async (request) => {
     const seen = [request.method, new URL(request.url).pathname, request.headers.get('x-key'), await request.text()];
     return new Response(seen.join(' '), { status: 201, headers: { 'x-answer': 'yes' } });
@@ -24,7 +24,7 @@ it('passes on method, path, headers and body, and what the handler answers', asy
   expect(await response.text()).toBe('POST /a/b k text');
 });
 
-it('answers with 500 when the handler throws, and keeps the text of the error to itself', async () => {
+it('responds with 500 when the handler throws, without leaking the error message', async () => {
   const url = await serve(() => {
     throw new Error('the password is 1234');
   });
@@ -32,7 +32,7 @@ it('answers with 500 when the handler throws, and keeps the text of the error to
   expect([response.status, await response.text()]).toEqual([500, '']);
 });
 
-it('aborts the signal of a request whose client goes away', async () => {
+it('aborts the signal of a request whose client disconnects', async () => {
   let began = (_: Request): void => {};
   const request = new Promise<Request>((resolve) => (began = resolve));
   const url = await serve((given) => {
@@ -48,7 +48,7 @@ it('aborts the signal of a request whose client goes away', async () => {
   await answer;
 });
 
-it('reads a body no faster than the client does, and cancels it when that goes away', async () => {
+it('applies backpressure to a response body, and cancels it when the client disconnects', async () => {
   const chunk = new Uint8Array(2 ** 20);
   let pulls = 0;
   let cancel = (): void => {};
@@ -61,7 +61,7 @@ it('reads a body no faster than the client does, and cancels it when that goes a
   await cancelled;
 });
 
-it('cancels a body that comes after the client went away', async () => {
+it('cancels a response body that the handler returns after the client disconnected', async () => {
   const client = new AbortController();
   let cancel = (): void => {};
   const cancelled = new Promise<void>((resolve) => (cancel = resolve));
@@ -74,7 +74,7 @@ it('cancels a body that comes after the client went away', async () => {
   await cancelled;
 });
 
-it('breaks the connection when a body fails, so that the client does not take a part for the whole', async () => {
+it('destroys the connection when a response body fails, so the client sees the truncation', async () => {
   let body!: ReadableStreamDefaultController<Uint8Array>;
   const url = await serve(() => {
     const stream = new ReadableStream<Uint8Array>({ start: (controller) => void (body = controller) });
@@ -93,7 +93,7 @@ it('does not abort the signal of a request that was answered', async () => {
   expect((await began.promise).aborted).toBe(false);
 });
 
-it('does not call the handler for a client that left while a middleware had its request', async () => {
+it('does not call the handler if the client disconnected while middleware was running', async () => {
   const handler = vi.fn(echoUrl);
   const passed = deferred();
   const url = await serveListener((incoming, outgoing) => {
@@ -105,13 +105,13 @@ it('does not call the handler for a client that left while a middleware had its 
   expect(handler).not.toHaveBeenCalled();
 });
 
-describe('a target', () => {
+describe('request targets', () => {
   it.each([
     ['//public/admin/wipe', 'http://shop//public/admin/wipe'],
     ['/a%2Fb/.c/...?d=/../\\', 'http://shop/a%2Fb/.c/...?d=/../\\'],
     ['https://other:81//a?b', 'http://other:81//a?b'],
     ['http://other', 'http://other/'],
-  ])('%s keeps its path', async (target, seen) => {
+  ])('preserves the path of %s', async (target, seen) => {
     const answer = await answerTo(await serve(echoUrl), `GET ${target} HTTP/1.1`, 'Host: shop');
     expect(answer.split('\r\n\r\n')[1]).toBe(seen);
   });
@@ -126,22 +126,25 @@ describe('a target', () => {
     ]),
     ['GET http://user@a/', 'a'],
     ['TRACE /', 'shop'],
-  ])('%s for the host %j gets 400, and nobody is told', async (line, host) => {
+  ])('rejects %s for the host %j with 400, without calling the handler or onError', async (line, host) => {
     const never = vi.fn();
     const answer = await answerTo(await serve(never, never), `${line} HTTP/1.1`, `Host: ${host}`);
     expect(answer).toMatch(/^HTTP\/1.1 400/);
     expect(never).not.toHaveBeenCalled();
   });
 
-  it('* of OPTIONS is answered without the handler', async () => {
+  it('answers `OPTIONS *` without calling the handler', async () => {
     expect(await answerTo(await serve(echoUrl), 'OPTIONS * HTTP/1.1', 'Host: a')).toMatch(/^HTTP\/1.1 204/);
   });
 
-  it.each([[['GET /a HTTP/1.0']], [['GET /a HTTP/1.1', 'Host:']]])('without a host is for localhost', async (head) => {
-    expect(await answerTo(await serve(echoUrl), ...head)).toMatch(/\r\nhttp:\/\/localhost\/a$/);
-  });
+  it.each([[['GET /a HTTP/1.0']], [['GET /a HTTP/1.1', 'Host:']]])(
+    'defaults to localhost when the host is missing',
+    async (head) => {
+      expect(await answerTo(await serve(echoUrl), ...head)).toMatch(/\r\nhttp:\/\/localhost\/a$/);
+    },
+  );
 
-  it('has the scheme https behind TLS', async () => {
+  it('uses the https scheme over TLS', async () => {
     const { cert, key } = await (await Authority.create('shop')).identity('shop');
     const port = await listen(createSecureServer({ cert, key }, fetchListener(echoUrl)));
     const asked = get({ host: '127.0.0.1', port, rejectUnauthorized: false });
@@ -150,26 +153,26 @@ describe('a target', () => {
   });
 });
 
-describe('an answer', () => {
-  it('has its head sent while its stream is quiet', async () => {
+describe("a handler's response", () => {
+  it('has its headers sent before its stream produces data', async () => {
     const response = await fetch(await serve(() => new Response(new ReadableStream(), { status: 202 })));
     expect(response.status).toBe(202);
   });
 
-  it('of fetch, which has inflated it, no longer says that it is compressed', async () => {
+  it('drops Content-Encoding when fetch has already decompressed it', async () => {
     const long = 'long'.repeat(100_000);
     const origin = await serve(() => new Response(gzipSync(long), { headers: { 'content-encoding': 'gzip' } }));
     const response = await fetch(await serve(() => fetch(origin)));
     expect(await response.text()).toBe(long);
   });
 
-  it('has its length when all of it is there', async () => {
+  it('gets a Content-Length when the whole body is available', async () => {
     const url = await serve(() => new Response('é', { headers: { 'transfer-encoding': 'chunked' } }));
     const response = await fetch(url);
     expect([response.headers.get('content-length'), await response.text()]).toEqual(['2', 'é']);
   });
 
-  it('adds its cookies to those of a middleware, and replaces other fields', async () => {
+  it('appends its cookies and Vary to those set by middleware, and replaces other headers', async () => {
     const fields = { vary: 'Accept', 'x-both': 'handler' };
     const headers = new Headers([['set-cookie', 'b=2'], ['set-cookie', 'c=3'], ...Object.entries(fields)]);
     const listener = fetchListener(() => new Response('', { headers }));
@@ -182,24 +185,27 @@ describe('an answer', () => {
     expect(Object.fromEntries(got)).toMatchObject({ vary: 'Origin, Accept', 'x-both': 'handler', 'x-own': '1' });
   });
 
-  it('to HEAD ends at once, and its stream is cancelled', async () => {
+  it('ends immediately for a HEAD request, and its stream is cancelled', async () => {
     const cancel = vi.fn();
     const url = await serve(() => new Response(new ReadableStream({ cancel }), { headers: { 'content-length': '7' } }));
     expect(await answerTo(url, 'HEAD / HTTP/1.1', 'Host: a')).toMatch(/content-length: 7\r\n.*\r\n\r\n$/s);
     expect(cancel).toHaveBeenCalled();
   });
 
-  it.each([204, 304])('with status %i has no length', async (status) => {
+  it.each([204, 304])('has no Content-Length or chunked encoding with status %i', async (status) => {
     const answer = await answerTo(await serve(() => new Response(null, { status })), 'GET / HTTP/1.1', 'Host: a');
     expect(answer).not.toMatch(/content-length|chunked/i);
   });
 
   it.each<[string, FetchHandler]>([
-    ['whose stream fails at once', () => new Response(new ReadableStream({ pull: (body) => body.error(new Error()) }))],
-    ['with a field that Node.js refuses', () => new Response('a', { headers: { 'x-bad': '\x01' } })],
-    ['without a status', () => Response.error()],
-    ['that is missing', () => undefined as never],
-  ])('%s becomes a 500, and is reported', async (_, handler) => {
+    [
+      'its stream fails immediately',
+      () => new Response(new ReadableStream({ pull: (body) => body.error(new Error()) })),
+    ],
+    ['Node.js refuses one of its headers', () => new Response('a', { headers: { 'x-bad': '\x01' } })],
+    ['it has no status', () => Response.error()],
+    ['it is undefined', () => undefined as never],
+  ])('becomes a 500 and is reported when %s', async (_, handler) => {
     const onError = vi.fn();
     expect((await fetch(await serve(handler, onError))).status).toBe(500);
     expect(onError).toHaveBeenCalledOnce();
@@ -214,13 +220,13 @@ describe('over HTTP/2', () => {
     return session.request({ ':method': 'POST', ':path': '/a?b', ':authority': 'shop' }, options);
   }
 
-  it('a request is served, without the fields that HTTP/2 forbids', async () => {
+  it('a request is served, without the response headers that HTTP/2 forbids', async () => {
     const init = { statusText: 'Fine', headers: { connection: 'keep-alive', 'keep-alive': 'timeout=5' } };
     const stream = await post(async (request) => new Response(`${request.url} ${await request.text()}`, init));
     expect(await text(stream.end('c'))).toBe('http://shop/a?b c');
   });
 
-  it('an answer that fails is not taken for a whole one', async () => {
+  it('a response whose body fails resets the stream', async () => {
     let body!: ReadableStreamDefaultController;
     const stream = await post(() => new Response(new ReadableStream({ start: (given) => void (body = given) })));
     await once(stream.end(), 'response');
@@ -228,7 +234,7 @@ describe('over HTTP/2', () => {
     await expect(text(stream)).rejects.toThrow('NGHTTP2_INTERNAL_ERROR');
   });
 
-  it('an answer that fails is reset in a later turn, since Node.js 20 may spin if it is handling another reset', async () => {
+  it('a failed response is reset in a later event-loop turn, to avoid a busy loop in Node.js 20', async () => {
     let body!: ReadableStreamDefaultController;
     const server = createHttp2Server(
       fetchListener(() => new Response(new ReadableStream({ start: (given) => void (body = given) })), {
@@ -247,7 +253,7 @@ describe('over HTTP/2', () => {
   });
 
   it.each(['an error', 'no error', 'its signal', 'its session'])(
-    'a body that the client gives up with %s is not taken for a whole one',
+    'reading a request body fails when the client aborts the stream with %s',
     async (how) => {
       const [began, caller] = [deferred<Request>(), new AbortController()];
       const stream = await post((request) => (began.resolve(request), new Promise(() => {})), {
@@ -277,7 +283,7 @@ it('sends only the cookie of the handler when no middleware has set one', async 
   expect((await answerTo(url, 'GET / HTTP/1.0')).match(/set-cookie.*/g)).toEqual(['set-cookie: a=1']);
 });
 
-it('keeps a coding that fetch has not decoded', async () => {
+it('keeps a Content-Encoding that fetch has not decoded', async () => {
   const fetched = Object.defineProperty(new Response('x', { headers: { 'content-encoding': 'compress' } }), 'url', {
     value: 'http://a/',
   });
@@ -294,7 +300,7 @@ it('closes a connection whose upload could not be drained', async () => {
   expect(incoming.socket.destroyed).toBe(true);
 });
 
-it('gives up a body that fails while its client does not read', async () => {
+it('aborts and reports a response body that fails while the client is not reading', async () => {
   const failure = new Error('no room');
   const reported = deferred<unknown>();
   let body!: ReadableStreamDefaultController;

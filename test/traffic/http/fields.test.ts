@@ -6,18 +6,18 @@ import { requestHead } from '../../../src/traffic/http/node/request.js';
 
 const head = (rawHeaders: string[], statusCode = 200) => answerHead({ statusCode, rawHeaders } as IncomingMessage);
 
-describe('the head of an answer', () => {
-  it('loses the fields that any of its Connection fields names', () => {
+describe('a proxied response head', () => {
+  it('drops the headers named in any Connection header', () => {
     const raw = ['Connection', 'A, b', 'Connection', 'c', 'a', '1', 'B', '2', 'c', '3', 'd', 'a'];
     expect(head(raw).fields).toEqual(['d', 'a']);
   });
 
-  it('is flawed by a coding in a field before chunked', () => {
+  it('is invalid if another Transfer-Encoding precedes chunked', () => {
     expect(head(['Transfer-Encoding', 'gzip', 'Transfer-Encoding', 'chunked']).flaw).toBeDefined();
     expect(head(['Transfer-Encoding', 'Chunked']).flaw).toBeUndefined();
   });
 
-  it('announces all trailers, but only with chunks', () => {
+  it('announces all trailers, but only with chunked encoding', () => {
     const raw = ['Trailer', 'a', 'Trailer', 'b'];
     expect(head([...raw, 'Transfer-Encoding', 'chunked']).trailer).toBe('a, b');
     expect(head(raw).trailer).toBeUndefined();
@@ -32,23 +32,23 @@ describe('the head of an answer', () => {
     ]);
   });
 
-  it('keeps each cookie once when one is added', () => {
+  it('keeps existing cookies without duplicates when a cookie is added', () => {
     const fields = withSetCookies(['set-cookie', 'a', 'x', '1', 'Set-Cookie', 'b'], (cookies) => [...cookies, 'c']);
     expect(fields.join(' ')).toBe('x 1 Set-Cookie a Set-Cookie b Set-Cookie c');
   });
 });
 
-it('trailers join repeated fields, and lose those that belong in a head or cannot be sent', () => {
+it('repeated trailers are joined, and forbidden or invalid trailers are dropped', () => {
   expect(trailersOf(['Sum', '1', 'Set-Cookie', 'a', 'Content-Length', '3', 'x', '\n', 'sum', '2'])).toEqual({
     sum: '1, 2',
   });
 });
 
-it('an answer loses Proxy-Authenticate', () => {
+it('Proxy-Authenticate is stripped from a response', () => {
   expect(head(['Proxy-Authenticate', 'Basic', 'a', '1']).fields).toEqual(['a', '1']);
 });
 
-it('an answer without cookies can be given one', () => {
+it('a cookie can be added to a response without cookies', () => {
   expect(withSetCookies([], (cookies) => [...cookies, 'c'])).toEqual(['Set-Cookie', 'c']);
 });
 
@@ -56,11 +56,11 @@ it('a trailer with an invalid name is dropped', () => {
   expect(trailersOf([':status', '200', 'a', '1'])).toEqual({ a: '1' });
 });
 
-it('a program cannot set Expect', () => {
+it('`requestHeaders` cannot set Expect', () => {
   expect(() => changesOption('requestHeaders', { Expect: '100-continue' })).toThrow('managed by the proxy');
 });
 
-it('a request with only the cookie of the proxy loses its Cookie field', () => {
+it("the Cookie header is dropped if it holds only the proxy's cookie", () => {
   const request = { url: '/', headers: { cookie: 'server=a' } } as IncomingMessage;
   const client = { address: '192.0.2.1', proto: 'http', isTrusted: false } as const;
   const options = { client, host: 'a', preserveHost: true, forwarded: false, cookie: '', changes: undefined, own: [] };
@@ -73,7 +73,7 @@ it.each([
   { writes: 0, headersSent: true },
   { writes: 0, writable: false },
   { writes: 0, writableNeedDrain: true },
-])('early hints are written only if they are valid and the client can take them: %j', (given) => {
+])('early hints are written only if they are valid and the socket is ready: %j', (given) => {
   const { writes, statusMessage, headersSent, ...state } = given;
   const socket = { writable: true, ...state, write: vi.fn() };
   writeInformation(
@@ -90,7 +90,7 @@ it.each([
   ['2.0', '100-continue', [], true],
   ['2.0', '100-continue', [{ ':status': 100 }], false],
 ])(
-  'a client of HTTP/%s that expects %s and was sent %j awaits a 100: %s',
+  'an HTTP/%s client with `Expect: %s` that was sent %j awaits 100 Continue: %s',
   (httpVersion, field, sentInfoHeaders, awaits) => {
     const req = { httpVersion, httpVersionMajor: parseInt(httpVersion), headers: { expect: field } };
     expect(awaitsContinue({ req, stream: { sentInfoHeaders } } as never)).toBe(awaits);

@@ -18,7 +18,7 @@ export async function start(options: GracefulServerOptions = {}) {
     const [, response] = (await once(server, 'request')) as [IncomingMessage, ServerResponse];
     return { client, response };
   };
-  /** A connection that has had its answer. */
+  /** Returns an idle keep-alive connection that has completed one request. */
   const kept = async (): Promise<Socket> => {
     const { client, response } = await ask();
     await Promise.all([once(response.end(), 'close'), once(client, 'data')]);

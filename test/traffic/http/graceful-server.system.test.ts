@@ -21,7 +21,7 @@ it('sends all of a large answer to a slow client', async () => {
   await closed;
 });
 
-it('closes a connection of TLS that never had a request, as browsers open them', async () => {
+it("closes a TLS connection that never sent a request, such as a browser's preconnect", async () => {
   const server = createSecureServer(await (await Authority.create('shop')).identity('shop'));
   const clock = new VirtualClock();
   const web = new GracefulServer(server, { clock });

@@ -9,7 +9,7 @@ import { QUIET_MS } from '../../../src/traffic/http/node/graceful-server.js';
 import { listen, send } from './serve-listener.js';
 import { GET, start } from './graceful-server-fixtures.js';
 
-it('answers an open request, and closes its connection after it', async () => {
+it('close() lets an in-flight request finish, then closes its connection', async () => {
   const { web, ask, server } = await start();
   const { client, response } = await ask();
   const closed = web.close();
@@ -21,17 +21,17 @@ it('answers an open request, and closes its connection after it', async () => {
   await expect.poll(() => web.status()).toEqual({ state: 'closed', connections: 0, requests: 0 });
 });
 
-it('answers the connections that waited to be accepted', async () => {
+it('close() still serves connections in the accept backlog', async () => {
   const server = createServer((_, response) => response.end('done'));
   const web = new GracefulServer(server);
   const url = `http://127.0.0.1:${await listen(server)}`;
   const answers = Array.from({ length: 20 }, () => text(send(url, GET)));
-  await new Promise((resolve) => process.nextTick(resolve)); // the system has them now, and the server none
+  await new Promise((resolve) => process.nextTick(resolve)); // the connections are now in the kernel's backlog, not yet accepted
   await web.close();
   for (const answer of await Promise.all(answers)) expect(answer).toMatch(/done$/);
 });
 
-it('answers all requests that were pipelined', async () => {
+it('close() lets all pipelined requests finish', async () => {
   const { web, ask } = await start();
   const first = await ask();
   const second = await ask(first.client);
@@ -41,7 +41,7 @@ it('answers all requests that were pipelined', async () => {
   expect(await text(first.client)).toMatch(/one.*two$/s);
 });
 
-it('fails its readiness at once, and accepts connections for delayMs', async () => {
+it('close() fails the readiness probe immediately, but accepts connections for `delayMs`', async () => {
   const { web, ask, clock, server } = await start({ delayMs: 5000 });
   await using inspection = inspect({ web });
   const probe = async (path: string) => (await inspection(new Request(`http://localhost/${path}`))).status;
@@ -58,7 +58,7 @@ it('fails its readiness at once, and accepts connections for delayMs', async () 
   expect([server.listening, web.signal.aborted]).toEqual([false, true]);
 });
 
-it('answers a request that arrives on a kept connection as it closes', async () => {
+it('serves a request that arrives on a keep-alive connection during shutdown', async () => {
   const { web, ask, kept, clock } = await start();
   const client = await kept();
   const closed = web.close();
@@ -68,7 +68,7 @@ it('answers a request that arrives on a kept connection as it closes', async () 
   await closed;
 });
 
-it('closes connections that stay idle, also those that never had a request', async () => {
+it('closes idle connections on shutdown, including connections that never sent a request', async () => {
   const { web, kept, clock, url, server } = await start();
   await kept();
   send(url, '');
@@ -78,7 +78,7 @@ it('closes connections that stay idle, also those that never had a request', asy
   await closed;
 });
 
-it('cuts streams and upgraded connections after timeoutMs, and reports nothing', async () => {
+it('destroys streams and upgraded connections after `timeoutMs`, without reporting an error', async () => {
   const { web, ask, clock, url, server, onError } = await start({ timeoutMs: 3000 });
   const { response } = await ask();
   response.write('first');
@@ -92,7 +92,7 @@ it('cuts streams and upgraded connections after timeoutMs, and reports nothing',
   expect(onError).not.toHaveBeenCalled();
 });
 
-it('reports requests that it cuts without an answer', async () => {
+it('reports requests that are still unanswered at the shutdown timeout', async () => {
   const { web, ask, clock, onError } = await start();
   await ask();
   const closed = web.close();
@@ -101,11 +101,11 @@ it('reports requests that it cuts without an answer', async () => {
   expect(String(onError.mock.calls[0]![0])).toContain('1 of the open requests had no answer within 10000 ms');
 });
 
-it('refuses what is not a server, such as the app of Express', () => {
+it('throws if given something other than a server, such as an Express app', () => {
   expect(() => new GracefulServer((() => {}) as never)).toThrow('such as app.listen() returns');
 });
 
-it('knows a request that goes to a listener for checkContinue', async () => {
+it('tracks a request that goes to a `checkContinue` listener', async () => {
   const { web, url, server } = await start();
   const client = send(url, 'PUT / HTTP/1.1\r\nHost: a\r\nExpect: 100-continue\r\nContent-Length: 0\r\n\r\n');
   const [, response] = (await once(server, 'checkContinue')) as [IncomingMessage, ServerResponse];
@@ -117,7 +117,7 @@ it('knows a request that goes to a listener for checkContinue', async () => {
   await closed;
 });
 
-it('closes the connection of every open request after its answer', async () => {
+it('sends `Connection: close` on every response that is in flight at shutdown', async () => {
   const { web, ask } = await start();
   const open = [await ask(), await ask(), await ask()];
   const closed = web.close();

@@ -3,7 +3,7 @@ import { Hosts } from '../../../src/traffic/http/hosts.js';
 
 const loopback = ['LOCALHOST:80', '[::1]:80', 'localhost', 'shop.localhost:4180', '127.0.0.1:4180', '10.0.0.7'];
 
-it.each(loopback)('takes requests for %s', (host) => {
+it.each(loopback)('allows requests for %s by default', (host) => {
   expect(new Hosts().allow(host)).toBe(true);
 });
 
@@ -14,7 +14,7 @@ it.each([
   expect(new Hosts().allow(host)).toBe(false);
 });
 
-it('takes requests for the names that it was given, with any port', () => {
+it('allows requests for the configured host names, on any port', () => {
   const hosts = new Hosts(['Ops.example.com']);
   expect(['ops.example.com', 'OPS.example.com:8443', 'a.ops.example.com'].map((host) => hosts.allow(host))).toEqual([
     true,
@@ -27,6 +27,6 @@ it.each(['ops.example.com:80', 'https://ops.example.com', '', 7])('refuses %j as
   expect(() => new Hosts([name as string])).toThrow('a host name without a port');
 });
 
-it.each(['[:::]', '1.2.3.999', 'localhost:99999'])('refuses requests for %s, which no URL can have', (host) => {
+it.each(['[:::]', '1.2.3.999', 'localhost:99999'])('refuses requests for %s, which is not a valid URL host', (host) => {
   expect(new Hosts().allow(host)).toBe(false);
 });

@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { OpenList } from '../../../src/traffic/http/node/open-list.js';
 
-it('an OpenList holds what a Set holds', () => {
+it('an OpenList behaves like a Set under random adds and deletes', () => {
   fc.assert(
     fc.property(fc.array(fc.tuple(fc.nat(5), fc.boolean()), { size: 'medium' }), (steps) => {
       const items = Array.from({ length: 6 }, (_, id) => ({ id, place: 0 }));

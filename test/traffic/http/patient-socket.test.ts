@@ -9,8 +9,8 @@ function setUp() {
   return { echo, stream: asStream(echo as unknown as Socket) };
 }
 
-describe('a socket as a stream', () => {
-  it('pauses until its reader catches up', () => {
+describe('asStream', () => {
+  it('pauses the socket until the reader catches up', () => {
     const { echo, stream } = setUp();
     echo.emit('data', Buffer.alloc(stream.readableHighWaterMark));
     expect(echo.isPaused()).toBe(true);
@@ -18,11 +18,11 @@ describe('a socket as a stream', () => {
     expect(echo.isPaused()).toBe(false);
   });
 
-  it('passes on the end in both directions', async () => {
+  it('propagates end-of-stream in both directions', async () => {
     expect(await setUp().stream.end('last').toArray()).toEqual([Buffer.from('last')]);
   });
 
-  it('fails with the error of the socket, and closes it', async () => {
+  it("fails with the socket's error, and destroys the socket", async () => {
     const { echo, stream } = setUp();
     echo.emit('error', new Error('reset'));
     await expect(once(stream, 'close')).rejects.toThrow('reset');

@@ -13,13 +13,13 @@ import { by, upgrade } from './reverse-proxy-fixtures.js';
 const SWITCHING = 'HTTP/1.1 101 Switching\r\nConnection: Upgrade\r\nUpgrade: chat\r\n\r\n';
 const failing = (error: string) => saying(`HTTP/1.1 503 No\r\nQuorate-Error: ${error}\r\nContent-Length: 0\r\n\r\n`);
 
-describe('the error that an RPC server names', () => {
-  it('sends a POST to another server if it had no effect', async () => {
+describe('a Quorate-Error header from an RPC server', () => {
+  it('lets a POST be retried on another server if the outcome is `failed`', async () => {
     const bench = await ProxyBench.start([await failing('draining; failed'), await SmallServer.http(by('b'))]);
     expect((await bench.ask({ method: 'POST' })).body).toBe('b');
   });
 
-  it('does not count against the server if it is an answer', async () => {
+  it('does not count as a server failure if it names an application error', async () => {
     const bench = await ProxyBench.start([await failing('sold-out; failed')]);
     await bench.ask();
     expect(bench.proxy.status()).toMatchObject([{ requests: 1, failures: 0 }]);
@@ -34,9 +34,9 @@ describe('the error that an RPC server names', () => {
 describe('an upgrade', () => {
   it.each([
     ['has a body', 400, upgrade.replace('Host: a', 'Host: a\r\nContent-Length: 3'), SWITCHING],
-    ['was not passed on, but is granted', 502, upgrade.replace(': chat', ': h2c'), SWITCHING],
+    ['is granted although it was not forwarded', 502, upgrade.replace(': chat', ': h2c'), SWITCHING],
     ['is granted with an invalid status line', 502, upgrade, SWITCHING.replace('Switching', '\x7f')],
-  ])('that %s gets %i', async (_, status, request, answer) => {
+  ])('an upgrade that %s gets %i', async (_, status, request, answer) => {
     const bench = await ProxyBench.start([await saying(answer)]);
     expect(await bench.raw(request)).toContain(`HTTP/1.1 ${status}`);
   });
@@ -50,7 +50,7 @@ describe('an upgrade', () => {
     },
   );
 
-  it('reads 64 KiB before the server agrees, and passes them on in order', async () => {
+  it('buffers up to 64 KiB until the server accepts, then forwards the data in order', async () => {
     let received = '';
     const server = await SmallServer.tcp((socket) => {
       socket.once('data', () => socket.on('data', (data) => (received += String(data))).write(SWITCHING));
@@ -72,7 +72,7 @@ describe('an upgrade', () => {
 });
 
 describe('a proxy that closes', () => {
-  it('ends all requests and upgrades that are left after timeoutMs', async () => {
+  it('aborts all remaining requests and upgrades after `timeoutMs`', async () => {
     const clock = new VirtualClock();
     const server = await SmallServer.tcp((socket) => {
       socket.on('data', (data) => socket.write(data.includes('chat') ? SWITCHING : 'HTTP/1.1 200 OK\r\n\r\n'));
@@ -91,13 +91,13 @@ describe('a proxy that closes', () => {
     expect(bench.proxy.status()).toMatchObject([{ inFlight: 0 }]);
   });
 
-  it('by a signal that had aborted before serves nobody', async () => {
+  it('responds with 503 from the start if its signal is already aborted', async () => {
     const bench = await ProxyBench.before(by('a'), { signal: AbortSignal.abort() });
     expect([(await bench.ask()).status, bench.errors]).toMatchObject([503, [{ code: 'closed' }]]);
   });
 });
 
-it('no server is asked for a client that left while a middleware had its request', async () => {
+it('no request is forwarded if the client disconnected while middleware was running', async () => {
   const bench = await ProxyBench.before(by('a'));
   const passed = deferred();
   bench.server.removeAllListeners('request').on('request', (request, response) => {
@@ -107,7 +107,7 @@ it('no server is asked for a client that left while a middleware had its request
   expect(bench.proxy.status()).toMatchObject([{ requests: 0 }]);
 });
 
-it('a server replaces the content type of a middleware, and leaves its other fields', async () => {
+it("the server's Content-Type overrides the middleware's, but other middleware headers win", async () => {
   const bench = await ProxyBench.before((_, response) =>
     response.writeHead(200, { 'content-type': 'text/server', 'x-by': 'server' }).end(),
   );
@@ -118,7 +118,7 @@ it('a server replaces the content type of a middleware, and leaves its other fie
 it.each([
   [{}, 'unknown', 'http'],
   [{ remoteAddress: 'fe80::1%eth0', encrypted: true }, 'fe80::1', 'https'],
-])('the client of the socket %j is %s by %s', (socket, address, proto) => {
+])('the socket %j yields the client address %s and the protocol %s', (socket, address, proto) => {
   const host = new ProxyHost({ servers: ['a.test'] });
   onTestFinished(() => host.close());
   expect(host.clientOf({ socket } as never)).toEqual({ address, proto, isTrusted: false });

@@ -16,7 +16,7 @@ import { onTestFinished } from 'vitest';
 import { reverseProxy, type ReverseProxy, type ReverseProxyOptions } from 'quorate/http/node';
 import { SmallServer } from '../health/node/small-server.js';
 
-/** An answer, read to its end. */
+/** A fully read response. */
 export interface Answer {
   readonly status: number;
   readonly headers: IncomingHttpHeaders;
@@ -24,11 +24,11 @@ export interface Answer {
   readonly message: IncomingMessage;
 }
 
-/** A proxy that listens on a port of its own, and what a client does to it. */
+/** A reverse proxy on its own port, with helpers that act as its client. */
 export class ProxyBench {
   readonly proxy: ReverseProxy;
   readonly port: number;
-  /** What `onError` heard. */
+  /** The errors passed to `onError`. */
   readonly errors: unknown[];
 
   readonly server: Server;
@@ -40,7 +40,7 @@ export class ProxyBench {
     this.errors = errors;
   }
 
-  /** @param servers - real ones, or names of what may not listen */
+  /** @param servers - running servers, or addresses on which nothing needs to listen */
   static async start(
     servers: readonly (SmallServer | string)[],
     options: Partial<ReverseProxyOptions> = {},
@@ -63,12 +63,12 @@ export class ProxyBench {
     return new ProxyBench(proxy, server, errors);
   }
 
-  /** The same with one server that answers so. */
+  /** Starts a proxy in front of one server with this request listener. */
   static async before(answer: RequestListener, options: Partial<ReverseProxyOptions> = {}): Promise<ProxyBench> {
     return await ProxyBench.start([await SmallServer.http(answer)], options);
   }
 
-  /** A request that is not ended yet. */
+  /** Opens a request without ending it. */
   open(options: RequestOptions = {}): ClientRequest {
     return send({ host: '127.0.0.1', port: this.port, agent: false, ...options });
   }
@@ -79,20 +79,20 @@ export class ProxyBench {
     return await answerTo(request);
   }
 
-  /** A connection for bytes that no client writes. */
+  /** Sends raw bytes, and returns everything received until the connection closes. */
   async raw(text: string): Promise<string> {
     const socket = this.connect();
     socket.write(text, 'latin1');
     return (await socket.toArray()).join('');
   }
 
-  /** Takes no more clients. Resolves when the connections of all have ended. */
+  /** Stops accepting clients, and resolves once all connections have closed. */
   async ended(): Promise<void> {
     this.server.close();
     await once(this.server, 'close');
   }
 
-  /** Resolves when a count has not changed for fifty requests: buffers of the system can make it stand still for a few. */
+  /** Resolves once `count` has stayed the same for fifty requests. Kernel buffering can stall it for a few. */
   async untilStill(count: () => number): Promise<void> {
     for (let still = 0; still < 50;) {
       const before = count();
@@ -117,12 +117,12 @@ export function saying(text: string): Promise<SmallServer> {
   return SmallServer.tcp((socket) => void socket.on('data', () => socket.write(text, 'latin1')));
 }
 
-/** The bytes of a text in UTF-8, as `node:http` shows them. */
+/** A string's UTF-8 bytes decoded as Latin-1, which is how `node:http` exposes headers. */
 export function utf8(text: string): string {
   return Buffer.from(text).toString('latin1');
 }
 
-/** Has the program do something with each request before the proxy gets it. */
+/** Runs `step` on each request before the proxy receives it. */
 export function prepare(
   bench: ProxyBench,
   step: (request: IncomingMessage, response: ServerResponse) => unknown,

@@ -13,13 +13,13 @@ import { answerTo, headOf, prepare, ProxyBench, saying } from './proxy-bench.js'
 const mirror: RequestListener = (request, response) => void request.pipe(response);
 const EMPTY = 'HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n';
 
-describe('a server with which no connection comes about', () => {
+describe('connection failures', () => {
   it.each<[number, Partial<ReverseProxyOptions>]>([
     [5000, {}],
     [700, { connectTimeoutMs: 700 }],
     [300, { attemptTimeoutMs: 300 }],
     [1000, { timeoutMs: 2000 }],
-  ])('has %i ms with %j, and then another one gets the POST', async (ms, options) => {
+  ])('a connection attempt times out after %i ms with %j, and the POST goes to another server', async (ms, options) => {
     const clock = new VirtualClock();
     const silent = await SmallServer.tcp(); // it never answers the handshake
     const servers = [`https://${silent.node}`, await SmallServer.http(mirror)];
@@ -33,7 +33,7 @@ describe('a server with which no connection comes about', () => {
     expect(bench.proxy.status()).toMatchObject([{ failures: 1 }, { failures: 0 }]);
   });
 
-  it('gives 504 when it is the only one, and the request has had no effect', async () => {
+  it('a connect timeout on the only server yields 504 with the outcome `failed`', async () => {
     const clock = new VirtualClock();
     const silent = await SmallServer.tcp();
     const bench = await ProxyBench.start([`https://${silent.node}`], { clock, maxAttempts: 2 });
@@ -46,7 +46,7 @@ describe('a server with which no connection comes about', () => {
     expect(bench.errors).toMatchObject([{ outcome: 'failed', message: expect.stringContaining('to connect') }]);
   });
 
-  it('is also one that refuses TLS, or whose certificate names only the Host of the client', async () => {
+  it("a POST is retried after a refused connection or a certificate for only the client's Host", async () => {
     const authority = await Authority.create('test');
     const misnamed = await SmallServer.https(await authority.identity('shop'), (_, response) => response.end('wrong'));
     const servers = [
@@ -60,14 +60,14 @@ describe('a server with which no connection comes about', () => {
     expect(bench.proxy.status()).toMatchObject([...codes.map((code) => ({ lastError: { code } })), { failures: 0 }]);
   });
 
-  it('leaves no socket behind when the options of TLS cannot be used', async () => {
+  it('invalid TLS options leak no socket', async () => {
     const bench = await ProxyBench.start([`https://127.0.0.1:${await freePort()}`], { tls: { key: 'a', cert: 'b' } });
-    // The refusal of such a socket would be an uncaught error.
+    // A leaked socket would raise an uncaught error when its connection is refused.
     for (let i = 0; i < 2; i++) expect((await bench.ask()).status).toBe(503);
     expect(String(bench.errors[0])).toContain('PEM');
   });
 
-  it('is not one that takes long to answer', async () => {
+  it('a slow response does not trigger the connect timeout', async () => {
     const clock = new VirtualClock();
     let answerNow: (() => void) | undefined;
     const bench = await ProxyBench.before((_, response) => (answerNow = () => response.end()), { clock });
@@ -79,7 +79,7 @@ describe('a server with which no connection comes about', () => {
   });
 });
 
-describe('a kept connection', () => {
+describe('a keep-alive connection', () => {
   it.each([
     [500, { idleTimeoutMs: 500 }, ''],
     [2000, {}, 'Keep-Alive: max=9, timeout=3\r\n'],
@@ -96,14 +96,14 @@ describe('a kept connection', () => {
     await server.idle();
   });
 
-  it('is not there with idleTimeoutMs 0', async () => {
+  it('is not reused when `idleTimeoutMs` is 0', async () => {
     const server = await saying(EMPTY);
     const bench = await ProxyBench.start([server], { idleTimeoutMs: 0 });
     for (let i = 0; i < 2; i++) await bench.ask();
     expect(server.accepted).toBe(2);
   });
 
-  it('is closed when its server sends something unasked', async () => {
+  it('is closed when its server sends unsolicited data', async () => {
     let kept!: Socket;
     // An HTTP server would close the idle connection by itself.
     const server = await SmallServer.tcp((socket) => (kept = socket).on('data', () => socket.write(EMPTY)));
@@ -113,7 +113,7 @@ describe('a kept connection', () => {
   });
 
   it.each(['', 'HTTP/1.1 408 Timeout\r\n\r\n'])(
-    'that its server has just closed with %j costs no POST',
+    'does not fail a POST if the server has just closed the connection with %j',
     async (last) => {
       let kept: Socket | undefined;
       const server = await SmallServer.http(
@@ -141,19 +141,19 @@ describe('a client that waits for 100 Continue, with the proxy as the listener f
     return { bench, heard, answer: answerTo(request) };
   }
 
-  it('gets that of the server', async () => {
+  it("receives the server's 100 Continue", async () => {
     const { heard, answer } = await expecting(await SmallServer.http(mirror));
     expect([(await answer).body, heard.continues]).toEqual(['body', 1]);
   });
 
-  it('sends no body that the server refuses', async () => {
+  it('never sends the body if the server rejects the request', async () => {
     const server = await saying('HTTP/1.1 413 Too Large\r\nContent-Length: 0\r\n\r\n');
     const { heard, answer } = await expecting(server);
     expect([(await answer).status, heard.continues]).toEqual([413, 0]);
     await server.idle();
   });
 
-  it('gets one after a second if the server sends none', async () => {
+  it('receives 100 Continue from the proxy after a second if the server sends none', async () => {
     const clock = new VirtualClock();
     let received = '';
     const server = await SmallServer.tcp((socket) =>
@@ -166,13 +166,13 @@ describe('a client that waits for 100 Continue, with the proxy as the listener f
   });
 });
 
-describe('a head whose body comes later', () => {
-  it('reaches the client', async () => {
+describe('a message whose body is delayed', () => {
+  it('response headers reach the client before the body', async () => {
     const bench = await ProxyBench.start([await saying('HTTP/1.1 200 OK\r\nContent-Length: 4\r\n\r\n')]);
     expect((await headOf(bench)).statusCode).toBe(200);
   });
 
-  it('reaches the server', async () => {
+  it('request headers reach the server before the body', async () => {
     const bench = await ProxyBench.before((_, response) => response.end('early'));
     const request = bench.open({ method: 'POST', headers: { 'content-length': 4 } }).on('error', () => {});
     request.flushHeaders();
@@ -180,18 +180,18 @@ describe('a head whose body comes later', () => {
   });
 });
 
-describe('a connection that the proxy cuts is reported', () => {
+describe('a connection that the proxy destroys', () => {
   const UPGRADE = 'GET / HTTP/1.1\r\nHost: a\r\nConnection: Upgrade\r\nUpgrade: chat\r\n\r\n';
   const AGREED = 'HTTP/1.1 101 OK\r\nConnection: Upgrade\r\nUpgrade: chat\r\n\r\n';
 
-  it('when a chunk is malformed', async () => {
+  it('is reported as `malformed` when a chunk is invalid', async () => {
     const server = await saying('HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\nxyz\r\n');
     const bench = await ProxyBench.start([server]);
     await expect(bench.ask()).rejects.toThrow();
     expect(bench.errors).toMatchObject([{ code: 'malformed' }]);
   });
 
-  it('when the server resets a tunnel', async () => {
+  it('is reported when the server resets a tunnel', async () => {
     const server = await SmallServer.tcp((socket) =>
       socket.once('data', () => socket.once('data', () => socket.resetAndDestroy()).write(AGREED)),
     );
@@ -204,7 +204,7 @@ describe('a connection that the proxy cuts is reported', () => {
     expect(bench.errors).toMatchObject([{ code: 'ECONNRESET' }]);
   });
 
-  it('when close has waited timeoutMs for an event stream, and no longer', async () => {
+  it('is reported as `closed` when an event stream outlasts close() by `timeoutMs`', async () => {
     const clock = new VirtualClock();
     const server = await SmallServer.http((_, response) => void response.write('data: 1\n\n'));
     const bench = await ProxyBench.start([server], { clock, timeoutMs: 1000 });
@@ -220,8 +220,8 @@ describe('a connection that the proxy cuts is reported', () => {
   });
 });
 
-describe('a body of no chunks', () => {
-  it('is sent again like none', async () => {
+describe('a request with an empty chunked body', () => {
+  it('is retried like a request without a body', async () => {
     const full = await SmallServer.http((request, response) =>
       request.resume().on('end', () => response.writeHead(503).end()),
     );
@@ -230,7 +230,7 @@ describe('a body of no chunks', () => {
   });
 });
 
-describe('a body that the program has turned into text', () => {
+describe('a request body on which middleware called setEncoding()', () => {
   it('is refused, since its bytes would change', async () => {
     const bench = await ProxyBench.before(mirror);
     prepare(bench, (request) => request.setEncoding('utf8'));
@@ -238,7 +238,7 @@ describe('a body that the program has turned into text', () => {
   });
 });
 
-it('an answer of several chunks is whole where read() gives one at a time: Node.js 26, Bun and Deno', async () => {
+it('forwards every chunk when read() returns one at a time, as in Node.js 26, Bun and Deno', async () => {
   const server = await saying('HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n1\r\na\r\n1\r\nb\r\n0\r\n\r\n');
   const bench = await ProxyBench.start([server], {
     responseHeaders(answer) {

@@ -2,8 +2,8 @@ import { describe, expect, it } from 'vitest';
 import { ProxyBench, saying } from './proxy-bench.js';
 import { OK } from './proxy-headers-fixtures.js';
 
-describe('an answer', () => {
-  it('keeps all of very many headers', async () => {
+describe('a proxied response', () => {
+  it('keeps all of its 2,100 headers', async () => {
     const bench = await ProxyBench.start([await saying(`${OK}${'a: 1\r\n'.repeat(2100)}Content-Length: 0\r\n\r\n`)]);
     expect((await bench.raw('GET / HTTP/1.0\r\n\r\n')).match(/^a: 1/gm)).toHaveLength(2100);
   });

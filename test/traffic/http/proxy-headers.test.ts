@@ -13,7 +13,7 @@ const seen = ({ body }: { readonly body: string }): IncomingHttpHeaders => JSON.
 const UPGRADE = 'GET / HTTP/1.1\r\nHost: a\r\nConnection: Upgrade\r\nUpgrade: chat\r\n\r\n';
 
 describe('requestHeaders', () => {
-  it('sets, replaces and removes, also what the proxy adds', async () => {
+  it('sets, replaces and removes headers, including headers that the proxy adds', async () => {
     const requestHeaders = { 'X-Key': 7, 'x-user': ['a', 'b'], cookie: null, via: null, Host: 'inner' };
     const bench = await ProxyBench.before(echo, { requestHeaders });
     const headers = seen(await bench.ask({ headers: { 'x-user': 'admin', cookie: 'a=1', 'x-other': '1' } }));
@@ -41,7 +41,7 @@ describe('requestHeaders', () => {
     ['managed by the proxy', () => ({ 'Transfer-Encoding': 'chunked' })],
     ['managed by the proxy', () => ({ host: null })],
     ['JSON', () => JSON.parse('{') as unknown],
-  ])('that goes wrong is reported: %s', async (reason, requestHeaders) => {
+  ])('responds with 503 and reports an invalid result or exception: %s', async (reason, requestHeaders) => {
     const bench = await ProxyBench.before(echo, { requestHeaders: requestHeaders as () => HeaderChanges });
     expect((await bench.ask()).status).toBe(503);
     expect(String(bench.errors)).toContain(reason);
@@ -59,7 +59,7 @@ describe.each<[string, string, unknown]>([
   ['of type object', 'x-user', { name: 'secret' }],
   ['a name in', 'x-č', 'secret'],
   ['a name in', 'x: 1\r\ny', 'secret'],
-])('a header that cannot be sent is refused with "%s"', (reason, name, value) => {
+])('an invalid header (error "%s")', (reason, name, value) => {
   const changes = (): HeaderChanges => ({ [name]: value }) as HeaderChanges;
 
   function expectReported({ errors, proxy }: ProxyBench): void {
@@ -68,7 +68,7 @@ describe.each<[string, string, unknown]>([
     expect(proxy.status()).toMatchObject([{ inFlight: 0, failures: 0 }]);
   }
 
-  it.each(['requestHeaders', 'request.headers'])('in %s', async (way) => {
+  it.each(['requestHeaders', 'request.headers'])('is refused with 503 when set in %s', async (way) => {
     const server = await SmallServer.http(echo);
     const bench = await ProxyBench.start([server], way === 'requestHeaders' ? { requestHeaders: changes } : {});
     if (way === 'request.headers') prepare(bench, ({ headers }) => Object.assign(headers, changes()));
@@ -76,7 +76,7 @@ describe.each<[string, string, unknown]>([
     expectReported(bench);
   });
 
-  it('in responseHeaders', async () => {
+  it('is refused with 502 when set in responseHeaders', async () => {
     const bench = await ProxyBench.before(echo, { responseHeaders: changes });
     expect((await bench.ask()).status).toBe(502);
     expectReported(bench);
@@ -84,7 +84,7 @@ describe.each<[string, string, unknown]>([
 });
 
 describe('responseHeaders', () => {
-  it('sets and removes, by what the server and the client have sent', async () => {
+  it('sets and removes headers based on the response and the request', async () => {
     const server = await saying('HTTP/1.1 201 Made\r\nServer: a\r\nX-A: 1\r\nX-B: 1\r\nContent-Length: 0\r\n\r\n');
     const bench = await ProxyBench.start([server], {
       responseHeaders: ({ statusCode }, { url }) => ({ server: null, 'x-front': null, 'x-a': `${statusCode} ${url}` }),
@@ -95,7 +95,7 @@ describe('responseHeaders', () => {
     for (const name of ['server', 'x-front']) expect(headers).not.toHaveProperty(name);
   });
 
-  it('and requestHeaders hold for an upgrade', async () => {
+  it('applies to an upgrade, as does `requestHeaders`', async () => {
     const server = await SmallServer.http(echo);
     server.onUpgrade(({ headers }, socket) =>
       socket.end(`HTTP/1.1 101 OK\r\nConnection: Upgrade\r\nUpgrade: chat\r\n\r\n${String(headers['x-in'])}`),
@@ -105,34 +105,34 @@ describe('responseHeaders', () => {
   });
 });
 
-describe('a header that middleware has set, and the server too', () => {
+describe('a header set by both middleware and the server', () => {
   it.each([
     ['access-control-allow-origin', ['front']],
     ['x-frame-options', ['front']],
     ['content-type', ['back']],
     ['vary', ['front', 'back']],
     ['set-cookie', ['front', 'back']],
-  ])('%s is %j', async (name, values) => {
+  ])('the client receives %s as %j', async (name, values) => {
     const bench = await ProxyBench.before((_, response) => response.setHeader(name, 'back').end());
     prepare(bench, (_, response) => response.setHeader(name, 'front'));
     expect((await bench.ask()).message.headersDistinct[name]).toEqual(values);
   });
 });
 
-it('several cookies of a server stay when middleware has removed its only header', async () => {
+it("all of a server's cookies are kept when middleware has set and removed a header", async () => {
   const bench = await ProxyBench.before((_, response) => response.setHeader('set-cookie', ['a=1', 'b=2']).end());
   prepare(bench, (_, response) => response.setHeader('x-powered-by', 'a').removeHeader('x-powered-by'));
   expect((await bench.ask()).headers['set-cookie']).toEqual(['a=1', 'b=2']);
 });
 
-describe('a request', () => {
-  it('has one length, however the program spells another', async () => {
+describe('a proxied request', () => {
+  it('keeps its real Content-Length if middleware adds another in different case', async () => {
     const bench = await ProxyBench.before(echo);
     prepare(bench, ({ headers }) => (headers['Content-Length'] = '9'));
     expect(seen(await bench.ask({ method: 'POST' }, 'body'))['content-length']).toBe('4');
   });
 
-  it('without a body gets no chunks', async () => {
+  it('gets `Content-Length: 0` instead of chunked encoding when it has no body', async () => {
     const bench = await ProxyBench.before(echo);
     expect(await bench.raw('POST / HTTP/1.0\r\n\r\n')).toContain('"content-length":"0"');
   });
@@ -145,7 +145,7 @@ describe('a request', () => {
     expect(await bench.raw(`POST / HTTP/1.1\r\n${fields}${expecting}\r\na`)).toContain(JSON.stringify(name));
   });
 
-  it('names the proxy in Via, behind the others', async () => {
+  it('has the proxy appended to its Via header', async () => {
     const bench = await ProxyBench.before(echo);
     expect(seen(await bench.ask({ headers: { via: '1.0 edge' } })).via).toBe('1.0 edge, 1.1 quorate');
   });
@@ -155,7 +155,7 @@ describe('a request', () => {
     ['TRACE', '5', '4'],
     ['OPTIONS', 'many', 'many'],
     ['GET', '0', '0'],
-  ])('%s with Max-Forwards %s has %s left', async (method, before, after) => {
+  ])('%s with Max-Forwards %s is forwarded with %s', async (method, before, after) => {
     const bench = await ProxyBench.before(echo);
     expect(seen(await bench.ask({ method, headers: { 'max-forwards': before } }))['max-forwards']).toBe(after);
   });
@@ -169,22 +169,22 @@ describe('a request', () => {
   });
 });
 
-describe('an answer', () => {
+describe('a proxied response', () => {
   const withHead = (bytes: number): string => `${OK}X-A: ${'a'.repeat(bytes)}\r\nContent-Length: 0\r\n\r\n`;
 
-  it('over maxHeaderBytes gets 502 after one attempt, which does not count against the server', async () => {
+  it('becomes a 502 if it exceeds `maxHeaderBytes`, with no retry or server failure', async () => {
     const bench = await ProxyBench.start([await saying(withHead(17_000)), await saying(withHead(17_000))]);
     expect((await bench.ask()).status).toBe(502);
     expect(String(bench.errors)).toContain('more than 16384 bytes; raise maxHeaderBytes');
     expect(bench.proxy.status()).toMatchObject([{ requests: 1, failures: 0 }, { requests: 0 }]);
   });
 
-  it('within maxHeaderBytes is passed on', async () => {
+  it('is forwarded if its headers fit in `maxHeaderBytes`', async () => {
     const bench = await ProxyBench.start([await saying(withHead(20_000))], { maxHeaderBytes: 20_100 });
     expect((await bench.ask({ maxHeaderSize: 65_536 })).headers['x-a']).toHaveLength(20_000);
   });
 
-  it('may pad the size of a chunk', async () => {
+  it('may have leading zeros in a chunk size', async () => {
     const server = await saying(`${OK}Transfer-Encoding: chunked\r\n\r\n0000000000000002\r\nhi\r\n0\r\n\r\n`);
     expect((await (await ProxyBench.start([server])).ask()).body).toBe('hi');
   });
@@ -194,13 +194,13 @@ describe('an answer', () => {
     'HTTP/1.1 099 Low\r\nContent-Length: 0\r\n\r\n',
     'HTTP/1.1 101 Switching\r\n\r\n',
     'SSH-2.0-OpenSSH\r\n',
-  ])('%j gets 502 while its connection is open', async (text) => {
+  ])('becomes a 502 if malformed, without waiting for the connection to close: %j', async (text) => {
     const bench = await ProxyBench.start([await saying(text)]);
     expect((await bench.ask()).status).toBe(502);
     expect(bench.errors).toMatchObject([{ cause: { code: 'malformed' } }]);
   });
 
-  it.each([102, 103, 104])('may follow a %i with all its headers', async (status) => {
+  it.each([102, 103, 104])('may be preceded by a %i, which is forwarded with its headers', async (status) => {
     const server = await saying(`HTTP/1.1 ${status} Wait\r\nX-A: 1\r\n\r\n${OK}Content-Length: 0\r\n\r\n`);
     const request = (await ProxyBench.start([server])).open().end();
     const [information, answer] = await Promise.all([once(request, 'information'), answerTo(request)]);
@@ -208,7 +208,7 @@ describe('an answer', () => {
   });
 });
 
-describe('the proxy refuses a request that a lenient parser let through', () => {
+describe('request validation behind a lenient parser', () => {
   const client = { address: '::1', proto: 'http', isTrusted: true } as const;
   const options = {
     client,
@@ -235,11 +235,11 @@ describe('the proxy refuses a request that a lenient parser let through', () => 
     { headers: { 'x-a': '1\r\nx-b: 2' } },
     { headers: { host: 'a\nb' } },
     { headers: { 'x-forwarded-for': 'a\rb' } },
-  ])('%j', (fields) => {
+  ])('rejects %j as malformed', (fields) => {
     expect(() => headOf(fields)).toThrow(expect.objectContaining({ code: 'malformed' }));
   });
 
-  it('but passes on what is only unusual', () => {
+  it('forwards requests that are unusual but valid', () => {
     expect(headOf({ method: 'OPTIONS', url: '*' })).toMatch(/^OPTIONS \* .*for="\[::1\]"/s);
     expect(headOf({ url: 'http://other?q', headers: { te: 'trailers' } })).toMatch(
       /^GET \/\?q .*host other.*te trailers/s,

@@ -31,7 +31,7 @@ async function read(stream: ClientHttp2Stream): Promise<Record<string, unknown>>
 
 const mirror: RequestListener = (request, response) => void request.pipe(response);
 
-describe('a client of HTTP/2', () => {
+describe('an HTTP/2 client', () => {
   it('gets the answer with its hints, cookies and trailers', async () => {
     const warnings = catchWarnings();
     const { open } = await start(({ url, headers }, response) => {
@@ -74,19 +74,19 @@ describe('a client of HTTP/2', () => {
     expect([await read(open({ ':method': method })), errors]).toMatchObject([{ ':status': status, body: '' }, []]);
   });
 
-  it('gets 502 for an answer that HTTP/2 cannot hold', async () => {
+  it('gets 502 for a response that is invalid in HTTP/2', async () => {
     const { open, errors } = await start(
       await saying('HTTP/1.1 200 OK\r\nETag: a\r\nETag: b\r\nContent-Length: 0\r\n\r\n'),
     );
     expect([await read(open()), errors.length]).toMatchObject([{ ':status': 502 }, 1]);
   });
 
-  it('does not take an answer that broke off for the whole', async () => {
+  it('gets a stream error when the response is truncated', async () => {
     const { open } = await start((_, response) => void response.write('half', () => response.destroy()));
     await expect(read(open())).rejects.toMatchObject({ code: 'ERR_HTTP2_STREAM_ERROR' });
   });
 
-  it('that leaves does not have half of its body taken for the whole', async () => {
+  it('leaves the server with an incomplete request when it disconnects mid-body', async () => {
     let [hasBegun, isWhole]: [boolean, boolean?] = [false];
     const { open, proxy } = await start((request) => {
       request.on('data', () => (hasBegun = true)).on('close', () => (isWhole = request.complete));

@@ -8,7 +8,7 @@ import { isInstalled } from '../../support/servers/installed.js';
 import { startNginx, type NginxServer } from '../../support/servers/nginx.js';
 import { answerTo, ProxyBench } from './proxy-bench.js';
 
-describe.runIf(isInstalled('nginx'))('the proxy before nginx', () => {
+describe.runIf(isInstalled('nginx'))('the proxy in front of nginx', () => {
   const file = randomBytes(4 << 20).toString('hex');
   let folder: string;
   let nginx: NginxServer;
@@ -26,7 +26,7 @@ describe.runIf(isInstalled('nginx'))('the proxy before nginx', () => {
     rmSync(folder, { recursive: true });
   });
 
-  it('passes on a large file, a range of it, its head, and that it has not changed', async () => {
+  it('forwards a large file, a range request, a HEAD and a 304', async () => {
     const bench = await ProxyBench.start([nginx.url]);
     const path = '/file.txt';
     const { body, headers } = await bench.ask({ path });
@@ -50,7 +50,7 @@ describe.runIf(isInstalled('nginx'))('the proxy before nginx', () => {
     expect(bench.proxy.status()).toMatchObject([{ requests: 50, failures: 0 }]);
   });
 
-  it('passes on the refusal of a body that is under way', async () => {
+  it('forwards a 413 that arrives while the body is still uploading', async () => {
     const bench = await ProxyBench.start([nginx.url]);
     const request = bench.open({ method: 'POST', headers: { connection: 'keep-alive' } }).on('error', () => {});
     expect((await answerTo(request.end(file))).status).toBe(413);

@@ -13,22 +13,22 @@ const CHUNKED = `${OK}Transfer-Encoding: chunked\r\n`;
 
 const mirror: RequestListener = (request, response) => void request.pipe(response);
 
-describe('the head of an answer', () => {
+describe('proxied response headers', () => {
   it.each([
-    ['in chunks', CHUNKED],
-    ['until the connection ends', OK],
-  ])('comes before the first event of a stream %s', async (_, head) => {
+    ['chunked', CHUNKED],
+    ['close-delimited', OK],
+  ])('arrive before the first event of a %s stream', async (_, head) => {
     const bench = await ProxyBench.start([await saying(`${head}X-Name: ${utf8('é')}\r\n\r\n`)]);
     expect((await headOf(bench)).headers['x-name']).toBe(utf8('é'));
   });
 
-  it('keeps the bytes of a file name in UTF-8 behind a length', async () => {
+  it('keep the bytes of a UTF-8 file name that follows Content-Length', async () => {
     const value = utf8('attachment; filename="文à.txt"');
     const server = await saying(`${OK}Content-Length: 1\r\nContent-Disposition: ${value}\r\n\r\na`);
     expect((await (await ProxyBench.start([server])).ask()).headers['content-disposition']).toBe(value);
   });
 
-  it('loses spaces around a value, and not the last byte of à', async () => {
+  it('are trimmed without losing the last byte (0xA0) of à', async () => {
     const server = await saying(`${OK}Location: \t${utf8('/voilà')} \t\r\nContent-Length: 0\r\n\r\n`);
     expect((await (await ProxyBench.start([server])).ask()).headers.location).toBe(utf8('/voilà'));
   });
@@ -36,37 +36,40 @@ describe('the head of an answer', () => {
 
 describe('an answer that announces trailers', () => {
   it.each([
-    ['has a length', 'GET / HTTP/1.1', `${OK}Content-Length: 1\r\nTrailer: X-Sum\r\n\r\na`],
-    ['is to a HEAD', 'HEAD / HTTP/1.1', `${CHUNKED}Trailer: X-Sum\r\n\r\n`],
-    ['is to HTTP/1.0', 'GET / HTTP/1.0', `${CHUNKED}Trailer: X-Sum\r\n\r\n1\r\na\r\n0\r\nX-Sum: 1\r\n\r\n`],
-  ])('is passed on although it %s', async (_, line, answer) => {
+    ['has a Content-Length', 'GET / HTTP/1.1', `${OK}Content-Length: 1\r\nTrailer: X-Sum\r\n\r\na`],
+    ['answers a HEAD', 'HEAD / HTTP/1.1', `${CHUNKED}Trailer: X-Sum\r\n\r\n`],
+    ['goes to an HTTP/1.0 client', 'GET / HTTP/1.0', `${CHUNKED}Trailer: X-Sum\r\n\r\n1\r\na\r\n0\r\nX-Sum: 1\r\n\r\n`],
+  ])('is forwarded even if it %s', async (_, line, answer) => {
     const bench = await ProxyBench.start([await saying(answer)]);
     expect(await bench.raw(`${line}\r\nHost: a\r\nConnection: close\r\n\r\n`)).toMatch(/^HTTP\/1.1 200 /);
   });
 });
 
-describe('an answer with a control character', () => {
+describe('an upstream response with a control character', () => {
   const bad = 'Set-Cookie: a=\x01\r\n';
 
-  it.each([200, 204, 304])('in a field of a %i becomes a whole page with 502', async (status) => {
+  it.each([200, 204, 304])('becomes a 502 with a body if the character is in a header of a %i', async (status) => {
     const bench = await ProxyBench.start([await saying(`HTTP/1.1 ${status} X\r\n${bad}Content-Length: 0\r\n\r\n`)]);
     expect(JSON.parse((await bench.ask()).body)).toMatchObject({ status: 502 });
   });
 
   it.each([
-    ['a field', `${OK}Content-Encoding: gzip\r\n${bad}\r\n`],
-    ['its status line', 'HTTP/1.1 200 \x01\r\nContent-Encoding: gzip\r\n\r\n'],
-  ])('in %s adds nothing to the fields that the program has set', async (_, answer) => {
+    ['a header', `${OK}Content-Encoding: gzip\r\n${bad}\r\n`],
+    ['the status line', 'HTTP/1.1 200 \x01\r\nContent-Encoding: gzip\r\n\r\n'],
+  ])('leaks none of its headers into the 502 if the character is in %s', async (_, answer) => {
     const bench = await ProxyBench.start([await saying(answer)]);
     prepare(bench, (_, response) => response.setHeader('x-front', '1'));
     const { status, headers } = await bench.ask();
     expect([status, headers['x-front'], headers['content-encoding']]).toEqual([502, '1', undefined]);
   });
 
-  it.each(['X-Sum: \x01', 'X\x01Sum: 1'])('in the trailer %j breaks off', async (trailer) => {
-    const bench = await ProxyBench.start([await saying(`${CHUNKED}\r\n1\r\na\r\n0\r\n${trailer}\r\n\r\n`)]);
-    await expect(bench.ask()).rejects.toMatchObject({ code: 'ECONNRESET' });
-  });
+  it.each(['X-Sum: \x01', 'X\x01Sum: 1'])(
+    'resets the connection if the character is in the trailer %j',
+    async (trailer) => {
+      const bench = await ProxyBench.start([await saying(`${CHUNKED}\r\n1\r\na\r\n0\r\n${trailer}\r\n\r\n`)]);
+      await expect(bench.ask()).rejects.toMatchObject({ code: 'ECONNRESET' });
+    },
+  );
 });
 
 describe('early hints', () => {
@@ -81,12 +84,12 @@ describe('early hints', () => {
     expect(hints).toEqual([link]);
   });
 
-  it('that Node.js has no method for do not cost the answer', async () => {
+  it("do not break the response when Node.js's writeEarlyHints() would reject them", async () => {
     const bench = await hinting('</a.png>; rel=preload; imagesrcset="a.png 1x, b.png 2x"');
     expect((await bench.ask()).status).toBe(200);
   });
 
-  it('are not for HTTP/1.0, which would take them for the answer', async () => {
+  it('are not sent to HTTP/1.0 clients, which would mistake them for the response', async () => {
     const bench = await hinting('</a.css>; rel=preload');
     expect(await bench.raw('GET / HTTP/1.0\r\n\r\n')).toMatch(/^HTTP\/1.1 200 /);
   });
@@ -103,9 +106,9 @@ describe('an answer that comes faster than it can be written', () => {
     expect(server.accepted).toBe(1);
   });
 
-  it('waits with one listener, however many chunks have come', async () => {
+  it('adds only one `drain` listener, however many chunks arrive', async () => {
     const bench = await ProxyBench.start([await saying(burst)], {}, narrow);
-    bench.server.on('connection', (socket: Socket) => socket.cork()); // as if the network took no more
+    bench.server.on('connection', (socket: Socket) => socket.cork()); // simulates a full send buffer
     bench.connect().write('GET / HTTP/1.1\r\nHost: a\r\n\r\n');
     const [, response] = (await once(bench.server, 'request')) as [unknown, ServerResponse];
     await spinUntil(() => response.writableNeedDrain);
@@ -114,12 +117,12 @@ describe('an answer that comes faster than it can be written', () => {
   });
 });
 
-describe('a time limit', () => {
-  it('that a client reaches because it does not read is not a failure of the server', async () => {
+describe('proxy timeouts', () => {
+  it('a timeout caused by a client that does not read is not a server failure', async () => {
     const clock = new VirtualClock();
     const server = await saying(`${CHUNKED}\r\n800\r\n${'x'.repeat(2048)}\r\n`);
     const bench = await ProxyBench.start([server], { clock, silenceTimeoutMs: 5000 }, { highWaterMark: 1024 });
-    bench.server.on('connection', (socket: Socket) => socket.cork()); // as if the network took no more
+    bench.server.on('connection', (socket: Socket) => socket.cork()); // simulates a full send buffer
     bench.connect().write('GET / HTTP/1.1\r\nHost: a\r\n\r\n');
     const [, response] = (await once(bench.server, 'request')) as [unknown, ServerResponse];
     await spinUntil(() => response.writableNeedDrain);
@@ -131,7 +134,7 @@ describe('a time limit', () => {
   it.each([
     ['half of the body is not', 'ab', 0],
     ['all of the body is', 'abcd', 1],
-  ])('that is reached after the client has sent %s a failure of the server', async (_, body, failures) => {
+  ])('a timeout after the client has sent %s a server failure', async (_, body, failures) => {
     const clock = new VirtualClock();
     let received = '';
     const bench = await ProxyBench.before((request) => void request.on('data', (data) => (received += String(data))), {
@@ -145,7 +148,7 @@ describe('a time limit', () => {
     expect([(await answer).status, bench.proxy.status()[0]!.failures]).toEqual([504, failures]);
   });
 
-  it('of an answer that has begun stays silenceTimeoutMs while the request goes on', async () => {
+  it('`silenceTimeoutMs` applies once the response has begun, even while the upload continues', async () => {
     const clock = new VirtualClock();
     let received = '';
     const bench = await ProxyBench.before(
@@ -166,11 +169,11 @@ describe('a time limit', () => {
   });
 });
 
-describe('a body that the program', () => {
+describe('a request body', () => {
   it.each([
-    ['with a length', {}],
-    ['in chunks', { 'transfer-encoding': 'chunked' }],
-  ])('has read before, %s, is refused at once with the remedy', async (_, headers) => {
+    ['fixed length', {}],
+    ['chunked', { 'transfer-encoding': 'chunked' }],
+  ])('is refused with advice if middleware has already read it (%s)', async (_, headers) => {
     const bench = await ProxyBench.before(mirror);
     prepare(bench, (request) => once(request.resume(), 'end'));
     expect((await bench.ask({ method: 'POST', headers }, 'body')).status).toBe(503);
@@ -180,13 +183,13 @@ describe('a body that the program', () => {
   it.each<[string, (request: IncomingMessage) => void]>([
     ['has paused', (request) => void request.pause()],
     ['listens to', (request) => void request.on('data', () => {})],
-  ])('%s comes whole', async (_, step) => {
+  ])('arrives complete if middleware %s it', async (_, step) => {
     const bench = await ProxyBench.before(mirror);
     bench.server.prependListener('request', step);
     expect((await bench.ask({ method: 'POST' }, 'body')).body).toBe('body');
   });
 
-  it('listens to waits for the first list of servers', async () => {
+  it('survives the wait for the first server list even if middleware listens to it', async () => {
     const server = await SmallServer.http(mirror);
     async function* servers(): AsyncGenerator<string[]> {
       await once(await started, 'request');
@@ -202,29 +205,29 @@ describe('a body that the program', () => {
 });
 
 describe('a request without Host', () => {
-  it('has that of the server, since many refuse an empty one', async () => {
+  it("is sent with the server's host, since many servers refuse an empty Host", async () => {
     const server = await SmallServer.http(({ headers }, response) => response.end(headers.host));
     const answer = await (await ProxyBench.start([server])).raw('GET / HTTP/1.0\r\n\r\n');
     expect(answer.split('\r\n\r\n')[1]).toBe(server.node);
   });
 });
 
-describe('a client that offers HTTP/2 by an upgrade', () => {
+describe('a client that offers an h2c upgrade', () => {
   const offer = { connection: 'Upgrade, HTTP2-Settings', upgrade: 'h2c', 'http2-settings': 'AAEAAEAA' };
 
-  it('with a POST gets 400, and the program the remedy', async () => {
+  it('gets 400 for a POST, and the reported error suggests `shouldUpgradeCallback`', async () => {
     const bench = await ProxyBench.before(mirror);
     expect((await bench.ask({ method: 'POST', headers: offer }, 'body')).status).toBe(400);
     expect(String(bench.errors[0])).toContain('shouldUpgradeCallback');
   });
 
-  it('with a POST is answered when its server does not take that for an upgrade', async () => {
+  it('has its POST served when the HTTP server has no `upgrade` listener', async () => {
     const bench = await ProxyBench.before(mirror);
     bench.server.removeAllListeners('upgrade');
     expect((await bench.ask({ method: 'POST', headers: offer }, 'body')).body).toBe('body');
   });
 
-  it('gets no tunnel, in which it could say where requests come from', async () => {
+  it('gets no tunnel, through which it could spoof forwarding headers', async () => {
     const bench = await ProxyBench.before(({ headers }, response) => response.end(headers.upgrade ?? 'none'));
     expect((await bench.ask({ headers: offer })).body).toBe('none');
   });
@@ -236,7 +239,7 @@ describe('a tunnel', () => {
   const closing = (): Promise<SmallServer> =>
     SmallServer.tcp((socket) => void socket.once('data', () => socket.end(`${agreed}last words`)));
 
-  /** The server has said all and closed, and the client has taken nothing of it yet. */
+  /** Sets up a tunnel whose server has sent everything and closed, while the client has read nothing yet. */
   async function closedBeforeSlowClient() {
     const clock = new VirtualClock();
     const server = await closing();
@@ -261,20 +264,20 @@ describe('a tunnel', () => {
     return { clock, client, read, received };
   }
 
-  it('gives a slow client all that the server has sent before it closed', async () => {
+  it('delivers everything that the server sent before closing to a slow client', async () => {
     const { client, read, received } = await closedBeforeSlowClient();
     read();
     await spinUntil(() => client.destroyed);
     expect(received.join('')).toMatch(/last words$/);
   });
 
-  it('waits for that client no longer than silenceTimeoutMs', async () => {
+  it('waits at most `silenceTimeoutMs` for a slow client after the server closes', async () => {
     const { clock, client } = await closedBeforeSlowClient();
     await clock.run(5000);
     expect(client.destroyed).toBe(true);
   });
 
-  it('whose client has ended lasts until its server has been silent for silenceTimeoutMs', async () => {
+  it('stays open after the client half-closes, until the server is silent for `silenceTimeoutMs`', async () => {
     const clock = new VirtualClock();
     let tunnel!: Socket;
     const server = await SmallServer.tcp((socket) => {
@@ -297,7 +300,7 @@ describe('a tunnel', () => {
     tunnel.destroy();
   });
 
-  it('may be asked for with a Content-Length of 0', async () => {
+  it('may be requested with a Content-Length of 0', async () => {
     const bench = await ProxyBench.start([await closing()]);
     expect(await bench.raw(`${upgrade}Content-Length: 0\r\n\r\n`)).toMatch(/last words$/);
   });

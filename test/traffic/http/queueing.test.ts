@@ -18,15 +18,18 @@ function busyFetch(queueTimeoutMs = 5000) {
   return { api, answer, balancer, clock };
 }
 
-it.each([300, 5000])('a fetch waits for the shorter of its own limit and a queue timeout of %d', async (ms) => {
-  const { api, balancer, clock } = busyFetch(ms);
-  balancer.pick();
-  const failed = api.fetch('/').catch((error: unknown) => error);
-  await clock.run(Math.min(ms, 1000) - 1);
-  expect(balancer.queued).toBe(1);
-  await clock.run(2);
-  expect(await failed).toMatchObject({ code: 'timeout', outcome: 'failed' });
-});
+it.each([300, 5000])(
+  'a queued fetch times out after `timeoutMs` or a queue timeout of %d, whichever is shorter',
+  async (ms) => {
+    const { api, balancer, clock } = busyFetch(ms);
+    balancer.pick();
+    const failed = api.fetch('/').catch((error: unknown) => error);
+    await clock.run(Math.min(ms, 1000) - 1);
+    expect(balancer.queued).toBe(1);
+    await clock.run(2);
+    expect(await failed).toMatchObject({ code: 'timeout', outcome: 'failed' });
+  },
+);
 
 it('close rejects a waiting fetch', async () => {
   const { api, balancer } = busyFetch();
@@ -46,7 +49,7 @@ it('close waits for a request to a removed server', async () => {
   await Promise.all([open, closed]);
 });
 
-it('a proxy queues requests with their bodies beside a dead server, and forgets a client that leaves', async () => {
+it('a proxy queues POSTs while its only live server is full, and dequeues a disconnected client', async () => {
   const live = await serveListener((request, response) => void text(request).then((body) => response.end(body)));
   const dead = createServer();
   const balancer = new ConnectionLimits(new RoundRobin(), { maxPerNode: 1, clock: new VirtualClock() });
@@ -64,7 +67,7 @@ it('a proxy queues requests with their bodies beside a dead server, and forgets 
   expect(await Promise.all(answers)).toEqual(['a', 'b', 'c']);
 });
 
-/** The only server is full until `held` is done, and never answers. */
+/** Creates a client whose only server never responds, and is full until `held.done()` is called. */
 function silentFetch() {
   const clock = new VirtualClock();
   const balancer = new ConnectionLimits(new RoundRobin(), { maxPerNode: 1, clock });
@@ -80,7 +83,7 @@ function silentFetch() {
   return { api, balancer, clock, fetch, held: balancer.pick(), onError: vi.fn(), caller: new AbortController() };
 }
 
-it('a fetch that is aborted just as it gets a server ends, and frees that server', async () => {
+it('a fetch that is aborted just as it is assigned a server rejects and releases the server', async () => {
   const { api, balancer, held, onError, caller } = silentFetch();
   held.done();
   api.fetch('/', { method: 'POST', signal: caller.signal }).catch(onError);
@@ -101,7 +104,7 @@ it('the time in the queue counts towards timeoutMs', async () => {
   expect(onError).toHaveBeenCalledOnce();
 });
 
-it('a fetch does not queue again for the server that was too slow', async () => {
+it('a fetch does not queue again for the server that timed out', async () => {
   const { api, clock, fetch, held, onError } = silentFetch();
   held.done();
   api.fetch('/').catch(onError);
@@ -109,7 +112,7 @@ it('a fetch does not queue again for the server that was too slow', async () => 
   expect(fetch).toHaveBeenCalledOnce();
 });
 
-it.each(['aborted', 'no-answer'])('a retry that waits in vain ends as %s', async (code) => {
+it.each(['aborted', 'no-answer'])('a queued retry that never gets a server rejects with `%s`', async (code) => {
   const { api, balancer, clock, fetch, onError, caller } = silentFetch();
   api.setServers(['a.test', 'b.test']);
   fetch.mockRejectedValueOnce(Object.assign(new Error('refused'), { code: 'ECONNREFUSED', syscall: 'connect' }));

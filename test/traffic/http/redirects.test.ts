@@ -28,7 +28,7 @@ async function seen(answer: Promise<Response>): Promise<unknown> {
   return [response.status, response.url, response.redirected, response.clone().redirected, await response.json()];
 }
 
-it.each([{}, { fetch }])('a POST is not repeated when its server stops after a redirect: %o', async (options) => {
+it.each([{}, { fetch }])('a POST is not retried when its server stops after a redirect: %o', async (options) => {
   const server = createServer((_, response) => {
     server.close();
     response.writeHead(303, { location: '/thanks', connection: 'close' }).end();
@@ -40,7 +40,7 @@ it.each([{}, { fetch }])('a POST is not repeated when its server stops after a r
 });
 
 it.each([{}, { fetch: wrapped, log() {} }])(
-  'a POST is not repeated when the target of its redirect is draining: %o',
+  'a POST is not retried when the target of its redirect is draining: %o',
   async (options) => {
     let orders = 0;
     const start = () =>
@@ -54,7 +54,7 @@ it.each([{}, { fetch: wrapped, log() {} }])(
   },
 );
 
-it('a POST that was only moved goes to another server when its target is draining', async () => {
+it('a POST redirected with 307 is retried on another server when the target is draining', async () => {
   const target = await SmallServer.http((_, response) =>
     response.writeHead(503, { 'quorate-error': 'draining; failed' }).end(),
   );
@@ -64,7 +64,7 @@ it('a POST that was only moved goes to another server when its target is drainin
   expect(api.status()).toMatchObject([{ requests: 1 }, { requests: 1 }]);
 });
 
-it.each([201, 301, 302, 303, 307, 308])('the status %d is followed as fetch follows it', async (status) => {
+it.each([201, 301, 302, 303, 307, 308])('handles a %d with a Location header exactly as fetch does', async (status) => {
   const other = await redirecting(200);
   for (const location of ['next?a=1', '/caf\xc3\xa9', `http://${other.node}/next`, undefined]) {
     const origin = `http://${(await redirecting(status, location)).node}`;
@@ -85,7 +85,7 @@ it.each(['data:,text', 'http://[', '/order'])('a redirect to %s fails with an un
   await expect(api.fetch('/order', POST)).rejects.toMatchObject({ code: 'no-answer', outcome: 'unknown' });
 });
 
-it('a browser follows redirects itself, since it hides their targets', async () => {
+it('leaves redirects to fetch in a browser, which hides their targets', async () => {
   const send = vi.fn<typeof fetch>(async () => new Response(null));
   vi.stubGlobal('origin', 'http://page.test').stubGlobal('fetch', send);
   onTestFinished(() => void vi.unstubAllGlobals());
@@ -99,7 +99,7 @@ it.each([
   [wrapped, { ...POST, redirect: 'manual' }, 0],
   [wrapped, {}, 0],
   [fetch, POST, 0],
-] as const)('a redirect that %o follows for %j gives %d warnings', async (fetch, init, count) => {
+] as const)('a redirect followed by %o for %j logs %d warnings', async (fetch, init, count) => {
   const log = vi.fn();
   await using api = balancedFetch({ servers: [(await redirecting(303, '/thanks')).node], fetch, log });
   for (let i = 0; i < 3; i++) await (await api.fetch('/order', init)).text();
@@ -109,7 +109,7 @@ it.each([
 it.each([
   ['http://a/order', ['POST a', 'POST b']],
   ['http://a:81/thanks', ['POST a', 'OPTIONS a']],
-])('a refusal that names only the URL %s, as in node-fetch, leads to %j', async (url, expected) => {
+])('a node-fetch style ECONNREFUSED that names only the URL %s leads to the requests %j', async (url, expected) => {
   const error = Object.assign(new Error(`request to ${url} failed, reason: refused`), { code: 'ECONNREFUSED' });
   const { fetch, sent } = fakeFetch((server, { init }) => (server === 'a' && init.method === 'POST' ? error : 200));
   await using api = balancedFetch({ servers: ['a', 'b'], fetch, random: () => 0 });

@@ -5,19 +5,19 @@ const ORIGIN = 'http://shop.test';
 const read = (input: string | URL | Request, init?: RequestInit) => readRequest(input, init, ORIGIN, true);
 const post = () => new Request(ORIGIN, { method: 'POST', body: 'order', headers: { user: 'ann' } });
 
-describe('a Request that comes with options', () => {
+describe('a Request passed with init options', () => {
   it('keeps its signal', () => {
     const request = post();
     expect(read(request, { headers: {} }).signal).toBe(request.signal);
   });
 
-  it('keeps its method, its headers, and a body that cannot be sent twice', () => {
+  it('keeps its method and headers, and is marked as not retryable if it has a body', () => {
     const request = read(post(), { redirect: 'manual' });
     expect(request).toMatchObject({ method: 'POST', canRepeat: false });
     expect((request.headers as Headers).get('user')).toBe('ann');
   });
 
-  it('takes what the options replace', () => {
+  it('has its method, body, headers and signal overridden by the options', () => {
     const { signal } = new AbortController();
     const request = read(post(), { method: 'put', body: 'text', headers: { user: 'bob' }, signal });
     expect(request).toMatchObject({ method: 'PUT', canRepeat: true });
@@ -25,7 +25,7 @@ describe('a Request that comes with options', () => {
     expect((request.headers as Headers).get('user')).toBe('bob');
   });
 
-  it('is not blamed for a body that its method allows', () => {
+  it('passes checkRequest() with a body that its method allows', () => {
     expect(() => checkRequest(ORIGIN, read(post(), { body: 'text' }), new Error('reset'))).not.toThrow();
   });
 });
@@ -38,7 +38,7 @@ it('a full URL keeps its query', () => {
   ]);
 });
 
-it('a body is blamed only for its own error', () => {
+it("hasBrokenBody() is true only if the body's own error caused the failure", () => {
   const errored = new Error('the upload broke');
   const request = read('/', { body: Object.assign(new Blob([]), { errored }) });
   expect(hasBrokenBody(request, new TypeError('fetch failed', { cause: errored }))).toBe(true);
@@ -49,6 +49,6 @@ it('a URL of another origin of the same length is refused', () => {
   expect(() => read('http://bank.test/a')).toThrow(`a URL that begins with ${ORIGIN}/`);
 });
 
-it('a GET is not blamed for a body of null', () => {
+it('a GET with a null body passes checkRequest()', () => {
   expect(() => checkRequest(ORIGIN, read('/', { body: null }), new Error('reset'))).not.toThrow();
 });

@@ -5,7 +5,7 @@ export const by =
   (_, response) =>
     response.end(name);
 
-/** A promise, and what resolves it. */
+/** Returns a promise and its resolve function. */
 export function signal(): [Promise<void>, () => void] {
   let resolve = (): void => {};
   const promise = new Promise<void>((done) => (resolve = done));

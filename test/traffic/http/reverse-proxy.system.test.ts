@@ -7,8 +7,8 @@ import { budget } from '../../support/budget.js';
 import { ProxyBench } from './proxy-bench.js';
 import { by, signal, upgrade } from './reverse-proxy-fixtures.js';
 
-describe('a request', () => {
-  it('keeps its large body whole, at the pace of a slow server', async () => {
+describe('a proxied request', () => {
+  it('delivers a large body intact to a slow server', async () => {
     const bytes = randomBytes(8 << 20);
     let received = 0;
     let isReading = false;
@@ -32,8 +32,8 @@ describe('a request', () => {
   });
 });
 
-describe('an answer', () => {
-  it('waits for a client that reads slowly', async () => {
+describe('a proxied response', () => {
+  it('applies backpressure to the server when the client reads slowly', async () => {
     const length = budget(32, 64) << 20;
     let sent = 0;
     const bench = await ProxyBench.before(({ method }, response) => {
@@ -61,10 +61,10 @@ describe('an answer', () => {
   });
 });
 
-describe('a client that asks for another protocol', () => {
+describe('a client that requests an upgrade', () => {
   const agreed = 'HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: chat\r\n\r\n';
 
-  it('may go on before the server agrees, which fills no memory', async () => {
+  it('can send data before the server accepts, without unbounded buffering', async () => {
     const [arrived, arrive] = signal();
     const length = budget(32, 64) << 20;
     let agree = (): void => {};

@@ -14,7 +14,7 @@ import { budget } from '../../support/budget.js';
 import { answerTo, ProxyBench, type Answer } from './proxy-bench.js';
 import { by, signal, upgrade } from './reverse-proxy-fixtures.js';
 
-/** Answers with what the server has got, as JSON. */
+/** Responds with the received request as JSON. */
 const echo: RequestListener = (request, response) => {
   void request.toArray().then((chunks) => {
     const { method, url, headers, rawTrailers } = request;
@@ -35,8 +35,8 @@ function got({ body }: { readonly body: string }): Got {
   return JSON.parse(body) as Got;
 }
 
-describe('a request', () => {
-  it('comes with its method, path, fields and body', async () => {
+describe('a proxied request', () => {
+  it('keeps its method, path, headers and body', async () => {
     const bench = await ProxyBench.before(echo);
     const headers = { 'x-a': '1', accept: 'text/x', cookie: 'a=1; b=2', 'content-type': 'text/plain' };
     const request = got(await bench.ask({ method: 'PUT', path: '/a%20b?c=1&c=2', headers }, 'body'));
@@ -44,7 +44,7 @@ describe('a request', () => {
     expect(request.headers['content-length']).toBe('4');
   });
 
-  it('of unknown length comes in chunks, with its trailers', async () => {
+  it('is sent chunked, with its trailers, when its length is unknown', async () => {
     const bench = await ProxyBench.before(echo);
     const request = bench.open({ method: 'POST', headers: { trailer: 'x-sum' } });
     request.write('one ');
@@ -57,7 +57,7 @@ describe('a request', () => {
     expect(rawTrailers).toEqual(['x-sum', '2', 'x-other', '3']);
   });
 
-  it('that waits for 100 Continue gets it', async () => {
+  it('gets 100 Continue when it has `Expect: 100-continue`', async () => {
     const bench = await ProxyBench.before(echo);
     const request = bench.open({ method: 'POST', headers: { expect: '100-continue' } });
     request.flushHeaders();
@@ -68,7 +68,7 @@ describe('a request', () => {
     expect(headers).not.toHaveProperty('expect');
   });
 
-  it('loses the fields that are for its connection, and those that Connection names', async () => {
+  it('loses hop-by-hop headers, including those named in Connection', async () => {
     const bench = await ProxyBench.before(echo);
     const own = { te: 'gzip', 'keep-alive': 'timeout=9', 'proxy-authorization': 'secret', 'proxy-connection': 'x' };
     const { headers } = got(
@@ -78,7 +78,7 @@ describe('a request', () => {
     expect(headers).toMatchObject({ 'x-end': '2', connection: 'keep-alive' });
   });
 
-  it('has the Host that the client asked for, or that of the server', async () => {
+  it("keeps the client's Host, unless `preserveHost` is false", async () => {
     const bench = await ProxyBench.before(echo);
     expect(got(await bench.ask({ headers: { host: 'shop.example' } })).headers).toMatchObject({
       host: 'shop.example',
@@ -92,7 +92,7 @@ describe('a request', () => {
     });
   });
 
-  it('for a whole URL goes to its path, with its host', async () => {
+  it('has an absolute-form target split into path and Host', async () => {
     const bench = await ProxyBench.before(echo);
     const { url, headers } = got(await bench.ask({ path: 'http://shop.example/cart?x=1', headers: { host: 'other' } }));
     expect(url).toBe('/cart?x=1');
@@ -100,7 +100,7 @@ describe('a request', () => {
   });
 });
 
-describe('where a request comes from', () => {
+describe('forwarding headers', () => {
   const lies = {
     'x-forwarded-for': '1.2.3.4',
     'x-forwarded-proto': 'https',
@@ -110,7 +110,7 @@ describe('where a request comes from', () => {
     x_forwarded_for: '1.2.3.4',
   };
 
-  it('is what the proxy sees, whatever clients say', async () => {
+  it('are overwritten or removed when the client is not trusted', async () => {
     const bench = await ProxyBench.before(echo);
     const { headers } = got(await bench.ask({ headers: { ...lies, host: 'a' } }));
     expect(headers).toMatchObject({
@@ -121,7 +121,7 @@ describe('where a request comes from', () => {
     for (const name of ['forwarded', 'x-real-ip', 'x_forwarded_for']) expect(headers).not.toHaveProperty(name);
   });
 
-  it('is what a trusted proxy says, and that proxy', async () => {
+  it('are kept and extended when the client is a trusted proxy', async () => {
     const bench = await ProxyBench.before(echo, { trustedProxies: ['127.0.0.0/8'] });
     const { headers } = got(await bench.ask({ headers: { ...lies, host: 'a' } }));
     expect(headers).toMatchObject({
@@ -133,15 +133,15 @@ describe('where a request comes from', () => {
     });
   });
 
-  it('is in Forwarded, too, if that is wished', async () => {
+  it('include Forwarded with `forwarded: true`', async () => {
     const bench = await ProxyBench.before(echo, { forwarded: true });
     const { headers } = got(await bench.ask({ headers: { host: 'a:80' } }));
     expect(headers['forwarded']).toBe('for=127.0.0.1;host="a:80";proto=http');
   });
 });
 
-describe('an answer', () => {
-  it('comes with its status, fields and cookies', async () => {
+describe('a proxied response', () => {
+  it('keeps its status, headers and cookies', async () => {
     const bench = await ProxyBench.before((_, response) => {
       response.writeHead(201, 'Made', ['X-A', '1', 'Set-Cookie', 'a=1', 'Set-Cookie', 'b=2', 'Content-Length', '4']);
       response.end('made');
@@ -151,7 +151,7 @@ describe('an answer', () => {
     expect(headers).toMatchObject({ 'x-a': '1', 'set-cookie': ['a=1', 'b=2'], 'content-length': '4' });
   });
 
-  it('keeps fields that were set before', async () => {
+  it('keeps headers that middleware has set', async () => {
     const server = await SmallServer.http((_, response) =>
       response.writeHead(200, ['Set-Cookie', 'a=1', 'Set-Cookie', 'b=2']).end(),
     );
@@ -166,18 +166,21 @@ describe('an answer', () => {
     await proxy.close();
   });
 
-  it.each([0, 1, 4096, 4097, 300_000])('of %i bytes comes whole, with or without a length', async (length) => {
-    const bytes = randomBytes(length);
-    const bench = await ProxyBench.before(({ url }, response) => {
-      if (url === '/known') response.setHeader('content-length', length);
-      else response.write('');
-      response.end(bytes);
-    });
-    for (const path of ['/known', '/unknown'])
-      expect(Buffer.from((await bench.ask({ path })).body, 'latin1').equals(bytes)).toBe(true);
-  });
+  it.each([0, 1, 4096, 4097, 300_000])(
+    'delivers a body of %i bytes intact, with or without Content-Length',
+    async (length) => {
+      const bytes = randomBytes(length);
+      const bench = await ProxyBench.before(({ url }, response) => {
+        if (url === '/known') response.setHeader('content-length', length);
+        else response.write('');
+        response.end(bytes);
+      });
+      for (const path of ['/known', '/unknown'])
+        expect(Buffer.from((await bench.ask({ path })).body, 'latin1').equals(bytes)).toBe(true);
+    },
+  );
 
-  it('streams as it is made', async () => {
+  it('is streamed as the server writes it', async () => {
     let next = (): void => {};
     const bench = await ProxyBench.before((_, response) => {
       response.write('first');
@@ -193,7 +196,7 @@ describe('an answer', () => {
     expect(last.toString()).toBe('last');
   });
 
-  it('has its trailers', async () => {
+  it('keeps its allowed trailers', async () => {
     const bench = await ProxyBench.before((_, response) => {
       response.writeHead(200, { trailer: 'x-sum' });
       response.write('body');
@@ -205,7 +208,7 @@ describe('an answer', () => {
     expect(message.trailers).toEqual({ 'x-sum': '42' });
   });
 
-  it('to a HEAD has the length of the body, and none', async () => {
+  it('has a Content-Length but no body for a HEAD request', async () => {
     const bench = await ProxyBench.before((_, response) => response.writeHead(200, { 'content-length': 5 }).end());
     for (let i = 0; i < 2; i++) {
       const { headers, body } = await bench.ask({ method: 'HEAD' });
@@ -213,14 +216,14 @@ describe('an answer', () => {
     }
   });
 
-  it.each([204, 304])('%i has no body, and the connection serves on', async (status) => {
+  it.each([204, 304])('has no body with status %i, and the connection is reused', async (status) => {
     const server = await SmallServer.http((_, response) => response.writeHead(status, { etag: '"1"' }).end());
     const bench = await ProxyBench.start([server]);
     for (let i = 0; i < 3; i++) expect(await bench.ask()).toMatchObject({ status, body: '', headers: { etag: '"1"' } });
     expect(server.accepted).toBe(1);
   });
 
-  it('may come with early hints before it', async () => {
+  it('may be preceded by early hints', async () => {
     const bench = await ProxyBench.before((_, response) => {
       response.writeEarlyHints({ link: '</a.css>; rel=preload' });
       response.end('body');
@@ -233,7 +236,7 @@ describe('an answer', () => {
     expect((await answer).body).toBe('body');
   });
 
-  it('whose head comes in two pieces is whole', async () => {
+  it('arrives intact when its headers are split across two chunks', async () => {
     let server: Socket;
     const tcp = await SmallServer.tcp((socket) => {
       server = socket;
@@ -245,12 +248,12 @@ describe('an answer', () => {
     const answer = answerTo(request);
     request.end();
     await hints;
-    const second = ' and second'.repeat(20); // longer than what came before
+    const second = ' and second'.repeat(20); // longer than the first chunk
     server!.write(`${second}\r\nContent-Length: 4\r\n\r\nbody`);
     expect(await answer).toMatchObject({ headers: { 'x-a': `first${second}` }, body: 'body' });
   });
 
-  it('to HTTP/1.0 has no chunks, and ends with the connection', async () => {
+  it('is close-delimited instead of chunked for an HTTP/1.0 client', async () => {
     const bench = await ProxyBench.before((_, response) => {
       response.write('a');
       response.end('b');
@@ -263,21 +266,21 @@ describe('an answer', () => {
 });
 
 describe('connections to servers', () => {
-  it('serve one request after another', async () => {
+  it('are reused for sequential requests', async () => {
     const server = await SmallServer.http(by('a'));
     const bench = await ProxyBench.start([server]);
     for (let i = 0; i < 5; i++) await bench.ask();
     expect(server.accepted).toBe(1);
   });
 
-  it('are new ones when the server does not keep them', async () => {
+  it('are not reused after `Connection: close`', async () => {
     const server = await SmallServer.http((_, response) => response.setHeader('connection', 'close').end('a'));
     const bench = await ProxyBench.start([server]);
     for (let i = 0; i < 3; i++) expect(await bench.ask()).toMatchObject({ body: 'a' });
     expect(server.accepted).toBe(3);
   });
 
-  it('are not used any more when the server is about to close them', async () => {
+  it("are not reused when the server's keep-alive timeout is about to expire", async () => {
     const server = await SmallServer.http((_, response) =>
       response.writeHead(200, { connection: 'keep-alive', 'keep-alive': 'timeout=1' }).end('a'),
     );
@@ -286,7 +289,7 @@ describe('connections to servers', () => {
     expect(server.accepted).toBe(3);
   });
 
-  it('are encrypted for https, and prove who the server is', async () => {
+  it("use TLS for https, and verify the server's certificate", async () => {
     const authority = await Authority.create('test');
     const { cert, key } = await authority.identity('localhost');
     const server = await SmallServer.https({ cert, key }, by('secret'));
@@ -298,7 +301,7 @@ describe('connections to servers', () => {
     expect(await wary.ask()).toMatchObject({ status: 502 });
   });
 
-  it('are closed when nobody has used them for 4 s', async () => {
+  it('are closed after 4 s of idle time', async () => {
     const clock = new VirtualClock();
     const server = await SmallServer.http(by('a'));
     const bench = await ProxyBench.start([server], { clock });
@@ -307,7 +310,7 @@ describe('connections to servers', () => {
     await server.idle();
   });
 
-  it('are closed when the client leaves', async () => {
+  it('are closed when the client disconnects', async () => {
     const [arrived, arrive] = signal();
     let isClosed = false;
     const bench = await ProxyBench.before((_, response) => {
@@ -323,14 +326,14 @@ describe('connections to servers', () => {
   });
 });
 
-/** Whether it becomes so before all that is under way within this process must have come. */
+/** Whether the condition holds within 1000 event-loop turns, which is enough for any in-process I/O. */
 async function soon(holds: () => boolean): Promise<boolean> {
   for (let turns = 0; turns < 1000 && !holds(); turns++) await new Promise((resolve) => setImmediate(resolve));
   return holds();
 }
 
 describe('when a server fails', () => {
-  it('another one answers, before the first byte', async () => {
+  it('the request is retried on another server if no response has started', async () => {
     const dead = `127.0.0.1:${await freePort()}`;
     const cut = await SmallServer.http((request) => request.socket.destroy());
     const bench = await ProxyBench.start([dead, cut, await SmallServer.http(by('c'))]);
@@ -338,7 +341,7 @@ describe('when a server fails', () => {
     expect(bench.errors).toEqual([]);
   });
 
-  it('requests pay for the retries of all', async () => {
+  it('each request adds to the retry budget that pays for retries', async () => {
     const retryBudget = new RetryBudget({ ratio: 1, minPerSecond: 0 });
     const bench = await ProxyBench.start([`127.0.0.1:${await freePort()}`, await SmallServer.http(by('b'))], {
       retryBudget,
@@ -346,12 +349,12 @@ describe('when a server fails', () => {
     expect(await bench.ask()).toMatchObject({ status: 200 });
   });
 
-  it('a body goes to another one if it reached none', async () => {
+  it('a POST that reached no server is retried with its body', async () => {
     const bench = await ProxyBench.start([`127.0.0.1:${await freePort()}`, await SmallServer.http(echo)]);
     expect(got(await bench.ask({ method: 'POST' }, 'body')).body).toBe('body');
   });
 
-  it('a POST that may have arrived is not repeated', async () => {
+  it('a POST that may have arrived is not retried', async () => {
     let requests = 0;
     const cut: RequestListener = (request) => {
       requests++;
@@ -362,7 +365,7 @@ describe('when a server fails', () => {
     expect(requests).toBe(1);
   });
 
-  it('an answer that breaks off does so for the client', async () => {
+  it("a truncated response aborts the client's response and counts as a failure", async () => {
     const bench = await ProxyBench.before((_, response) => {
       response.writeHead(200, { 'content-length': 10 });
       response.write('half', () => response.destroy());
@@ -371,23 +374,23 @@ describe('when a server fails', () => {
     expect(bench.proxy.status()[0]).toMatchObject({ failures: 1, inFlight: 0 });
   });
 
-  it('an answer of unknown length that breaks off does not seem whole', async () => {
+  it('a truncated response of unknown length does not appear complete', async () => {
     const bench = await ProxyBench.before((_, response) => void response.write('half', () => response.destroy()));
     await expect(bench.ask()).rejects.toThrow('aborted');
   });
 
-  it('a 503 is replaced by the answer of another one', async () => {
+  it('a 503 is retried on another server', async () => {
     const full = await SmallServer.http((_, response) => response.writeHead(503).end('full'));
     const bench = await ProxyBench.start([full, await SmallServer.http(by('b'))]);
     expect((await bench.ask()).body).toBe('b');
   });
 
-  it('its 503 is passed on when there is no other', async () => {
+  it('a 503 is forwarded if there is no other server', async () => {
     const bench = await ProxyBench.before((_, response) => response.writeHead(503).end('full'));
     expect(await bench.ask()).toMatchObject({ status: 503, body: 'full' });
   });
 
-  it('checks take it out', async () => {
+  it('health checks take the server out of rotation', async () => {
     const clock = new VirtualClock();
     const [first, second] = [await SmallServer.http(by('a')), await SmallServer.http(by('b'))];
     const checks = { path: '/health', intervalMs: 1000, unhealthyThreshold: 1 };
@@ -413,7 +416,7 @@ describe('a server that answers before it has read the body, and closes', () => 
     return await answer;
   }
 
-  it('has its answer passed on, and stays', async () => {
+  it('has its response forwarded, and is not counted as failed', async () => {
     const uploads = budget(6, 20);
     const bench = await ProxyBench.before(refuse);
     for (let i = 0; i < uploads; i++) expect(await upload(bench)).toMatchObject({ status: 413, body: 'too large' });
@@ -421,13 +424,13 @@ describe('a server that answers before it has read the body, and closes', () => 
     expect(bench.proxy.status()[0]).toMatchObject({ state: 'up', requests: uploads, failures: 0, inFlight: 0 });
   });
 
-  it('has its answer passed on when the length of the body is not known', async () => {
+  it('has its response forwarded when the upload is chunked', async () => {
     const bench = await ProxyBench.before(refuse);
     for (let i = 0; i < budget(3, 20); i++)
       expect(await upload(bench, { 'transfer-encoding': 'chunked' })).toMatchObject({ status: 413 });
   });
 
-  it('has its answer passed on over TLS', async () => {
+  it('has its response forwarded over TLS', async () => {
     const authority = await Authority.create('test');
     const { cert, key } = await authority.identity('localhost');
     const server = await SmallServer.https({ cert, key }, refuse);
@@ -436,15 +439,15 @@ describe('a server that answers before it has read the body, and closes', () => 
     for (let i = 0; i < budget(3, 10); i++) expect(await upload(bench)).toMatchObject({ status: 413 });
   });
 
-  it('has failed when it has closed without an answer', async () => {
+  it('counts as failed if it closes before sending a response', async () => {
     const bench = await ProxyBench.before((request) => request.socket.destroy());
     expect(await upload(bench)).toMatchObject({ status: 502 });
     expect(bench.proxy.status()[0]).toMatchObject({ failures: 1, inFlight: 0 });
   });
 });
 
-describe('the page for errors', () => {
-  it('is JSON for programs and HTML for people, and names no server', async () => {
+describe('the error page', () => {
+  it('is JSON or HTML depending on Accept, and reveals no server address', async () => {
     const dead = `127.0.0.1:${await freePort()}`;
     const bench = await ProxyBench.start([dead]);
     const { status, headers, body } = await bench.ask();
@@ -457,13 +460,13 @@ describe('the page for errors', () => {
     expect(bench.errors[0]).toMatchObject({ code: 'no-answer', message: expect.stringContaining(dead) });
   });
 
-  it('is 503 without servers', async () => {
+  it('has status 503 when there are no servers', async () => {
     const bench = await ProxyBench.start([]);
     expect(await bench.ask()).toMatchObject({ status: 503 });
     expect(bench.errors[0]).toMatchObject({ code: 'no-server' });
   });
 
-  it('is 504 when none answers in time', async () => {
+  it('has status 504 when no server responds in time', async () => {
     const clock = new VirtualClock();
     const [arrived, arrive] = signal();
     const bench = await ProxyBench.before(arrive, { clock, timeoutMs: 1000 });
@@ -475,7 +478,7 @@ describe('the page for errors', () => {
     expect(bench.errors[0]).toMatchObject({ message: expect.stringContaining('no answer within 1000 ms') });
   });
 
-  it('waits for no longer because another request was repeated meanwhile', async () => {
+  it("retrying one request does not delay another request's attempt timeout", async () => {
     const clock = new VirtualClock();
     const bench = await ProxyBench.start([await SmallServer.http(() => {}), await SmallServer.http(() => {})], {
       clock,
@@ -495,7 +498,7 @@ describe('the page for errors', () => {
     expect(requests()).toEqual([2, 2]);
   });
 
-  it('may be another one', async () => {
+  it('can be customized with `errorPage`', async () => {
     const errorPage = ({ status }: ProxyFailure): ErrorPage => ({ type: 'text/plain', body: `sorry: ${status}, ü` });
     const bench = await ProxyBench.start([], { errorPage });
     expect(await (await fetch(`http://127.0.0.1:${bench.port}`)).text()).toBe('sorry: 503, ü');
@@ -503,11 +506,11 @@ describe('the page for errors', () => {
 
   it.each<[string, () => unknown]>([
     ['throws', () => JSON.parse('{') as unknown],
-    ['has no type', () => ({ body: 'sorry' })],
-    ['has a type that is no header value', () => ({ type: 'text/html\r\nx: y', body: 'sorry' })],
-    ['has no body', () => ({ type: 'text/html' })],
-    ['is not there yet', async () => ({ type: 'text/html', body: 'sorry' })],
-  ])('is the usual one when that one %s, which is reported', async (_, errorPage) => {
+    ['returns no type', () => ({ body: 'sorry' })],
+    ['returns an invalid type', () => ({ type: 'text/html\r\nx: y', body: 'sorry' })],
+    ['returns no body', () => ({ type: 'text/html' })],
+    ['returns a promise', async () => ({ type: 'text/html', body: 'sorry' })],
+  ])('falls back to the default and reports an error when `errorPage` %s', async (_, errorPage) => {
     const bench = await ProxyBench.start([], { errorPage: errorPage as () => ErrorPage });
     const answer = await fetch(`http://127.0.0.1:${bench.port}`);
     expect(await answer.json()).toMatchObject({ status: 503 });
@@ -515,8 +518,8 @@ describe('the page for errors', () => {
   });
 });
 
-describe('servers that come and go', () => {
-  it('are those that setServers got', async () => {
+describe('setServers', () => {
+  it('sends later requests to the new servers', async () => {
     const [a, b] = await Promise.all([SmallServer.http(by('a')), SmallServer.http(by('b'))]);
     const bench = await ProxyBench.start([a]);
     expect((await bench.ask()).body).toBe('a');
@@ -525,8 +528,8 @@ describe('servers that come and go', () => {
   });
 });
 
-describe('an answer that stops', () => {
-  it('ends after silenceTimeoutMs', async () => {
+describe('a stalled response', () => {
+  it('is aborted after `silenceTimeoutMs`', async () => {
     const clock = new VirtualClock();
     const bench = await ProxyBench.before((_, response) => void response.write('first'), {
       clock,
@@ -542,17 +545,17 @@ describe('an answer that stops', () => {
   });
 });
 
-describe('a client that says where a request ends in two ways', () => {
+describe('a request with ambiguous framing', () => {
   const lenient = { insecureHTTPParser: true };
   const smuggled = 'GET /smuggled HTTP/1.1\r\nHost: a\r\n\r\n';
 
   it.each([
     [
-      'both lengths',
+      'Content-Length and Transfer-Encoding',
       `Content-Length: ${smuggled.length + 5}\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\n${smuggled}`,
     ],
-    ['another coding', `Transfer-Encoding: gzip, chunked\r\n\r\n0\r\n\r\n`],
-    ['a coding twice', `Transfer-Encoding: chunked\r\nTransfer-Encoding: identity\r\n\r\n0\r\n\r\n`],
+    ['an unsupported transfer coding', `Transfer-Encoding: gzip, chunked\r\n\r\n0\r\n\r\n`],
+    ['two Transfer-Encoding headers', `Transfer-Encoding: chunked\r\nTransfer-Encoding: identity\r\n\r\n0\r\n\r\n`],
   ])('is refused, and its connection closed: %s', async (_, rest) => {
     const urls: (string | undefined)[] = [];
     const server = await SmallServer.http(({ url }, response) => {
@@ -567,14 +570,14 @@ describe('a client that says where a request ends in two ways', () => {
   });
 });
 
-describe('a server that says where an answer ends in two ways', () => {
+describe('a response with ambiguous framing', () => {
   it.each([
-    ['both lengths', 'Content-Length: 1\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\n'],
+    ['Content-Length and Transfer-Encoding', 'Content-Length: 1\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\n'],
     ['two lengths', 'Content-Length: 1\r\nContent-Length: 2\r\n\r\nab'],
-    ['a length that is no number', 'Content-Length: +1\r\n\r\na'],
+    ['a malformed length', 'Content-Length: +1\r\n\r\na'],
     ['a folded line', 'X-A: 1\r\n Content-Length: 1\r\n\r\na'],
     ['a space before the colon', 'Content-Length : 1\r\n\r\na'],
-  ])('gets a 502 for it: %s', async (_, rest) => {
+  ])('becomes a 502: %s', async (_, rest) => {
     const server = await SmallServer.tcp((socket) => {
       socket.once('data', () => socket.write(`HTTP/1.1 200 OK\r\n${rest}`));
     });
@@ -582,7 +585,7 @@ describe('a server that says where an answer ends in two ways', () => {
     expect(await bench.ask()).toMatchObject({ status: 502 });
   });
 
-  it('cannot answer the next request before it was asked', async () => {
+  it('cannot smuggle in a response to the next request', async () => {
     let requests = 0;
     const server = await SmallServer.tcp((socket: Socket) => {
       socket.on('data', () => {
@@ -608,7 +611,7 @@ describe('sticky sessions', () => {
     return await ProxyBench.start([await serve('a'), await serve('b')], options);
   }
 
-  it('are kept by a cookie of the proxy, which servers do not see and which shows no address', async () => {
+  it('use a proxy cookie that is hidden from servers and reveals no address', async () => {
     const bench = await pair({ sticky: { cookie: 'SRV' } });
     const first = await bench.ask();
     const [app, cookie] = first.headers['set-cookie']!;
@@ -624,7 +627,7 @@ describe('sticky sessions', () => {
     expect((await bench.ask()).body).toBe('b none');
   });
 
-  it('are kept by a field of the client', async () => {
+  it('can be keyed by a request header', async () => {
     const bench = await pair({ sticky: { header: 'x-user' } });
     const ask = async (user: string): Promise<string> => (await bench.ask({ headers: { 'x-user': user } })).body[0]!;
     const users = [await ask('1'), await ask('2')];
@@ -646,7 +649,7 @@ describe('WebSockets', () => {
     return await ProxyBench.start([`127.0.0.1:${await freePort()}`, server], options);
   }
 
-  it('pass both ways, and their server is busy until they end', async () => {
+  it('carry messages both ways, and count as in flight until they close', async () => {
     const bench = await webSockets();
     const socket = new WebSocket(`ws://127.0.0.1:${bench.port}/chat`);
     const [greeting] = (await once(socket, 'message')) as [Buffer];
@@ -660,7 +663,7 @@ describe('WebSockets', () => {
     while (bench.proxy.status()[1]!.inFlight > 0) await new Promise((resolve) => setImmediate(resolve));
   });
 
-  it('are refused in the words of the server', async () => {
+  it("receive the server's own response when it refuses the upgrade", async () => {
     const bench = await ProxyBench.before((_, response) => response.writeHead(403).end('no'));
     const socket = new WebSocket(`ws://127.0.0.1:${bench.port}/`);
     const [, response] = (await once(socket, 'unexpected-response')) as [unknown, IncomingMessage];
@@ -668,7 +671,7 @@ describe('WebSockets', () => {
     expect((await response.toArray()).join('')).toBe('no');
   });
 
-  it('go to another server after a 503, which counts against its own', async () => {
+  it('are retried on another server after a 503, which counts as a server failure', async () => {
     const busy = await SmallServer.http((_, response) => response.writeHead(503).end());
     const bench = await ProxyBench.start([
       busy,
@@ -679,7 +682,7 @@ describe('WebSockets', () => {
     await expect.poll(() => bench.proxy.status()).toMatchObject([{ failures: 1 }, { failures: 1 }]);
   });
 
-  it('get a 502 when no server is there', async () => {
+  it('get a 502 when no server is reachable', async () => {
     const bench = await ProxyBench.start([`127.0.0.1:${await freePort()}`]);
     const socket = new WebSocket(`ws://127.0.0.1:${bench.port}/`);
     const [, response] = (await once(socket, 'unexpected-response')) as [unknown, IncomingMessage];
@@ -688,8 +691,8 @@ describe('WebSockets', () => {
   });
 });
 
-describe('a client that asks for another protocol', () => {
-  it('and leaves before the answer takes its request along', async () => {
+describe('an upgrade request', () => {
+  it('is aborted upstream if the client disconnects before the response', async () => {
     const [arrived, arrive] = signal();
     const server = await SmallServer.tcp((socket) => void socket.once('data', arrive));
     const bench = await ProxyBench.start([server]);
@@ -704,7 +707,7 @@ describe('a client that asks for another protocol', () => {
     expect(bench.errors).toEqual([]);
   });
 
-  it('and leaves before there is a list of servers asks none', async () => {
+  it('is never forwarded if the client disconnects before the first server list', async () => {
     const server = await SmallServer.tcp();
     let list = (_: string[]): void => {};
     async function* source(): AsyncGenerator<string[]> {
@@ -722,9 +725,9 @@ describe('a client that asks for another protocol', () => {
   });
 
   it.each([
-    ['no server is there', [] as SmallServer[], 503],
-    ['the server does not want to', undefined, 403],
-  ])('and leaves when %s has its connection closed', async (_, servers, status) => {
+    ['there is no server', [] as SmallServer[], 503],
+    ['the server refuses', undefined, 403],
+  ])('has its connection closed despite early data when %s', async (_, servers, status) => {
     servers ??= [await SmallServer.http((_, response) => response.writeHead(403).end())];
     const bench = await ProxyBench.start(servers);
     const client = bench.connect();
@@ -735,7 +738,7 @@ describe('a client that asks for another protocol', () => {
     await bench.ended();
   });
 
-  it('and leaves after it went on already takes its request along', async () => {
+  it('is aborted upstream if the client sends early data and then disconnects', async () => {
     const [arrived, arrive] = signal();
     const server = await SmallServer.tcp((socket) => void socket.once('data', arrive));
     const bench = await ProxyBench.start([server]);
@@ -747,7 +750,7 @@ describe('a client that asks for another protocol', () => {
     await bench.ended();
   });
 
-  it('has its connection closed when the server refuses and then says no more', async () => {
+  it("has its connection closed when the server's refusal stalls mid-body", async () => {
     const clock = new VirtualClock();
     const bench = await ProxyBench.before((_, response) => void response.writeHead(403).write('no'), {
       clock,
@@ -762,8 +765,8 @@ describe('a client that asks for another protocol', () => {
   });
 });
 
-describe('the end', () => {
-  it('waits for answers, and asks clients to leave', async () => {
+describe('closing the proxy', () => {
+  it('waits for in-flight responses, and sends them with `Connection: close`', async () => {
     const [arrived, arrive] = signal();
     let end = (): void => {};
     const bench = await ProxyBench.before((_, response) => {
@@ -804,11 +807,11 @@ describe('reverseProxy', () => {
     ['preserveHost is "a"', { servers: [], preserveHost: 'a' }],
     ['sticky is an object', { servers: [], sticky: {} }],
     ['length of secret is 5', { servers: [], sticky: { cookie: 'a', secret: 'short' } }],
-  ])('refuses what is wrong: %s', (message, options) => {
+  ])('throws for invalid options: %s', (message, options) => {
     expect(() => reverseProxy(options as ReverseProxyOptions)).toThrow(message);
   });
 
-  it('leaves no checks running when its cookie is refused', async () => {
+  it('leaves no health checks running when its cookie options are invalid', async () => {
     const clock = new VirtualClock();
     let checks = 0;
     const check = (): Promise<void> => Promise.resolve(void checks++);
@@ -845,12 +848,12 @@ describe('the proxy', () => {
     ['200 OK\r\nContent-Length: 2, 3', 502],
     ['200 OK\r\nContent-Length: 2, 2', 502],
     ['101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: websocket', 502],
-  ])('answers %j with %d', async (head, status) => {
+  ])('turns the upstream response %j into a %d', async (head, status) => {
     const proxy = await ProxyBench.start([await answering(`HTTP/1.1 ${head}\r\n\r\nok`)]);
     expect((await proxy.ask()).status).toBe(status);
   });
 
-  it('does not repeat a POST without a body that the server may have got', async () => {
+  it('does not retry a bodyless POST that the server may have received', async () => {
     const proxy = await ProxyBench.start([
       await answering(''),
       await SmallServer.http((_, response) => response.end()),
@@ -863,13 +866,13 @@ describe('the proxy', () => {
     for (const body of ['one', 'two']) expect((await proxy.ask({ method: 'POST' }, body)).body).toBe(body);
   });
 
-  it('reports an answer that broke off', async () => {
+  it('reports a truncated response as `connection-lost`', async () => {
     const proxy = await ProxyBench.start([await answering('HTTP/1.1 200 OK\r\nContent-Length: 9\r\n\r\nhalf')]);
     await expect(proxy.ask()).rejects.toThrow();
     expect(proxy.errors).toMatchObject([{ code: 'connection-lost' }]);
   });
 
-  it('frees the server of a malformed request, and does not warn of it', async () => {
+  it('rejects a malformed request with 400, releases the server and logs no warning', async () => {
     const warnings = catchWarnings();
     const proxy = await ProxyBench.before(() => {}, { onError: undefined as never });
     expect((await proxy.ask({ path: 'ftp://server/' })).status).toBe(400);
@@ -877,7 +880,7 @@ describe('the proxy', () => {
     expect(warnings).toEqual([]);
   });
 
-  it('gives a server that drains no requests until it resumes', async () => {
+  it('sends no requests to a draining server until it is resumed', async () => {
     const server = await SmallServer.http((_, response) => response.end());
     const proxy = await ProxyBench.start([server]);
     await proxy.proxy.drain(server.node);
@@ -886,7 +889,7 @@ describe('the proxy', () => {
     expect((await proxy.ask()).status).toBe(200);
   });
 
-  it('closes with its signal, and with it the connections that nobody uses', async () => {
+  it('closes itself and its idle connections when its signal aborts', async () => {
     const controller = new AbortController();
     let closed!: Promise<unknown>;
     const proxy = await ProxyBench.before(
@@ -899,7 +902,7 @@ describe('the proxy', () => {
     expect((await proxy.ask()).status).toBe(503);
   });
 
-  it('warns of a misspelt secret of its cookie', async () => {
+  it("warns when the sticky cookie's `secret` option is misspelt", async () => {
     const sticky = { cookie: 'SRV', secrets: 'x'.repeat(16) };
     const warnings = catchWarnings();
     await ProxyBench.start([], { sticky });

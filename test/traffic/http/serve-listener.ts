@@ -4,7 +4,7 @@ import { connect, type AddressInfo, type Server, type Socket } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { onTestFinished } from 'vitest';
 
-/** Has a server listen until the test ends. Resolves with its port. */
+/** Starts a server, which listens until the test ends. Resolves with its port. */
 export async function listen(server: Server): Promise<number> {
   const sockets: Socket[] = [];
   server.on('connection', (socket) => sockets.push(socket)).listen(0, '127.0.0.1');
@@ -21,14 +21,14 @@ export async function serveListener(listener: RequestListener): Promise<string> 
   return `http://127.0.0.1:${await listen(createServer(listener))}`;
 }
 
-/** A connection that has sent these bytes. */
+/** Opens a connection and writes these bytes to it. */
 export function send(url: string, bytes: string): Socket {
   const socket = connect(Number(new URL(url).port), '127.0.0.1');
   socket.write(bytes, 'latin1');
   return socket;
 }
 
-/** The whole answer to a head without a body, as it is on the wire. */
+/** Sends a request without a body, and returns the raw response. */
 export function answerTo(url: string, ...head: string[]): Promise<string> {
   return text(send(url, [...head, 'Connection: close', '', ''].join('\r\n')));
 }

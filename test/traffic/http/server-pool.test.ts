@@ -15,7 +15,7 @@ function setUp(servers = ['a.test', 'b.test', 'c.test']) {
   return { pool, turn: pool.pick(GET) };
 }
 
-it('a server that is listed again takes the new weight, and keeps its requests and its drain', async () => {
+it('a server that is listed again gets the new weight, but keeps its in-flight count and drain state', async () => {
   const { pool, turn } = setUp(['a.test']);
   const drained = pool.drain('a.test');
   pool.setServers([{ url: 'a.test', weight: 3 }]);
@@ -39,20 +39,20 @@ describe('a request that may have arrived', () => {
     return { attempts, second: attempts.afterError(turn, new Error('reset'), false) as typeof turn };
   }
 
-  it('stays in doubt after an attempt that was not sent', () => {
+  it('keeps the outcome `unknown` after a later attempt that was never sent', () => {
     const { attempts, second } = afterReset();
     void attempts.afterError(second, new Error('refused'), true);
     expect(attempts.error()).toMatchObject({ outcome: 'unknown', cause: { message: 'refused' } });
   });
 
-  it('stays in doubt after a refusal', () => {
+  it('keeps the outcome `unknown` after a later attempt is refused', () => {
     const { attempts, second } = afterReset();
     attempts.afterAnswer(second, 503, 'draining; failed');
     expect(attempts.errorField('draining; failed')).toBe('draining; unknown');
   });
 });
 
-it.each([true, false])('a refused POST is repeated only if its body is still there: %s', (canRepeat) => {
+it.each([true, false])('a refused POST is retried only if its body can be resent: %s', (canRepeat) => {
   const { pool, turn } = setUp();
   const attempts = new Attempts(pool, { ...GET, method: 'POST', canRepeat }, 900, turn);
   expect(attempts.afterAnswer(turn, 503, 'draining; failed') !== undefined).toBe(canRepeat);

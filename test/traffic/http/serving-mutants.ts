@@ -5,21 +5,21 @@ const closing = 'test/traffic/http/graceful-server.test.ts';
 /** Bugs that adapters and shutdowns of `node:http` have had. Each must be found by its suite. */
 export const servingMutants: readonly Mutant[] = [
   {
-    name: 'the handler sees another path than the proxy in front',
+    name: 'the handler sees a different path than the proxy in front of it',
     suite: 'test/traffic/http/fetch-listener.test.ts',
     file: 'traffic/http/node/fetch-request.ts',
     find: "CHANGED_BY_URL.test(path.split('?', 1)[0]!)",
     replace: "CHANGED_BY_URL.test('')",
   },
   {
-    name: 'the stand-in of Express 4 is taken for the body',
+    name: "Express 4's placeholder is mistaken for the body",
     suite: 'test/traffic/http/fetch-listener-bodies.test.ts',
     file: 'traffic/http/node/parsed-body.ts',
     find: 'isStandIn ? undefined : text',
     replace: 'text',
   },
   {
-    name: 'a kept connection is closed as a request arrives on it',
+    name: 'a keep-alive connection is closed as a request arrives on it',
     suite: closing,
     file: 'traffic/http/node/graceful-server.ts',
     find: 'server.closeIdleConnections = () => {};',

@@ -42,24 +42,24 @@ describe('a body that a parser has read', () => {
     return [Buffer.from(restoreBody(left as IncomingMessage, headers)).toString(), Object.fromEntries(headers)];
   }
 
-  it('loses its coding if the bytes were inflated', () => {
+  it('loses its Content-Encoding if the parser decompressed it', () => {
     expect(restore({ body: Buffer.from('abc') }, { 'content-encoding': 'gzip', 'content-length': '23' })).toEqual([
       'abc',
       { 'content-length': '3' },
     ]);
   });
 
-  it('gets no type if it had none', () => {
+  it('gets no Content-Type if it had none', () => {
     expect(restore({ body: 'abc' }, {})).toEqual(['abc', { 'content-length': '3' }]);
   });
 
-  it('may be an empty object that was sent with spaces', () => {
+  it('is rebuilt as `{}` if it was an empty JSON object padded with spaces', () => {
     expect(restore({ body: {}, _body: true }, { 'content-type': 'application/json', 'content-length': '9' })[0]).toBe(
       '{}',
     );
   });
 
-  it.each([undefined, null, { a: ['1'] }])('is not guessed from the form %j', (body) => {
+  it.each([undefined, null, { a: ['1'] }])('cannot be rebuilt from the parsed form %j', (body) => {
     expect(() => restore({ body }, { 'content-type': 'application/x-www-form-urlencoded' })).toThrow(
       'cannot be rebuilt',
     );

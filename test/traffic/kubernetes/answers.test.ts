@@ -5,7 +5,7 @@ import { readLines, readWhole } from '../../../src/traffic/kubernetes/answers.js
 const call = { verb: 'list', namespace: 'shop', resource: { group: 'g', version: 'v1', plural: 'things' } } as const;
 const bodyOf = (...pieces: string[]) => Readable.from(pieces.map((piece) => Buffer.from(piece)));
 
-it('the limit of an answer holds for the sum of its pieces', async () => {
+it('the response size limit applies to the sum of all chunks', async () => {
   expect(await readWhole(call, bodyOf('a', 'b', 'c'), 3)).toBe('abc');
   await expect(readWhole(call, bodyOf('a', 'b', 'cd'), 3)).rejects.toMatchObject({
     code: 'too-large',
@@ -13,6 +13,6 @@ it('the limit of an answer holds for the sum of its pieces', async () => {
   });
 });
 
-it('a watch may have empty lines, and no line feed at its end', async () => {
+it('a watch stream may contain empty lines and lack a final newline', async () => {
   expect(await Readable.from(readLines(call, bodyOf('a\n\nb', 'c', 'd\ne'), 3)).toArray()).toEqual(['a', 'bcd', 'e']);
 });

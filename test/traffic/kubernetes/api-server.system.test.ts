@@ -61,7 +61,7 @@ describe.runIf(isInstalled('kubernetes'))('kubernetesEndpoints on a real API ser
     return { source, errors, next, nextNodes, watch: vi.spyOn(client, 'watch'), request: vi.spyOn(client, 'request') };
   }
 
-  it('follows the slices of one Service with the rights list and watch alone', async () => {
+  it("follows one Service's slices with only the list and watch permissions", async () => {
     const ports = [
       { name: 'admin', port: 81 },
       { name: 'http', port: 80 },
@@ -91,7 +91,7 @@ describe.runIf(isInstalled('kubernetes'))('kubernetesEndpoints on a real API ser
     expect(request).toHaveBeenCalledTimes(2);
   });
 
-  it('goes on when the server ends a watch', async () => {
+  it('starts a new watch when the server ends the old one', async () => {
     await put('renewed', slice('a', [A]));
     const { nextNodes, watch } = await follow({ service: 'renewed', watchMs: 1000, random: () => 0 });
     await nextNodes();
@@ -101,8 +101,8 @@ describe.runIf(isInstalled('kubernetes'))('kubernetesEndpoints on a real API ser
     expect(await nextNodes()).toEqual([`${B}:80`]);
   });
 
-  it('lets the process end while it watches', async () => {
-    // What holds the process. Other files share it, so only new sockets count.
+  it('does not keep the process alive while it watches', async () => {
+    // The handles that keep the process alive. Other test files share the process, so only new sockets count.
     const handles = () => (process as unknown as { _getActiveHandles(): unknown[] })._getActiveHandles();
     const before = new Set(handles());
     const sockets = () => handles().filter((handle) => handle instanceof TLSSocket && !before.has(handle)).length;
@@ -114,7 +114,7 @@ describe.runIf(isInstalled('kubernetes'))('kubernetesEndpoints on a real API ser
     await expect.poll(sockets).toBe(0);
   });
 
-  it('names each missing right, and works once it is granted', async () => {
+  it('names each missing permission, and works once it is granted', async () => {
     await put('guarded', slice('a', [A]));
     const { source, errors } = await follow({ service: 'guarded' }, { token: await server.serviceAccount('new') });
     const first = source.next();
@@ -126,7 +126,7 @@ describe.runIf(isInstalled('kubernetes'))('kubernetesEndpoints on a real API ser
     expect((await first).value).toEqual([{ node: `${A}:80`, weight: 1 }]);
   });
 
-  it('works with the role of the guide', async () => {
+  it('works with the Role from the guide', async () => {
     const [, yaml] = /^## Roles$[^]*?^```yaml\n([^]*?)^```/m.exec(readFileSync('docs/guide/kubernetes.md', 'utf8'))!;
     for (const document of parseAllDocuments(yaml!)) {
       const object = document.toJS() as { apiVersion: string; kind: string };
@@ -145,7 +145,7 @@ describe.runIf(isInstalled('kubernetes'))('kubernetesEndpoints on a real API ser
     expect([await nextNodes(), errors]).toEqual([[`${B}:80`], []]);
   });
 
-  it('takes a new token when the server refuses the old one', async () => {
+  it('fetches a new token when the server refuses the old one', async () => {
     await put('rotated', slice('a', [A]));
     const tokens = [`${token.slice(0, -8)}AAAAAAAA`];
     const { nextNodes, errors } = await follow({ service: 'rotated' }, { token: () => tokens.shift() ?? token });
@@ -173,8 +173,8 @@ describe.runIf(isInstalled('kubernetes'))('kubernetesEndpoints on a real API ser
     await expect.poll(ask).toBe(B);
   });
 
-  it('lists again when a restart has expired its version', { timeout: 180_000 }, async () => {
-    const clock = new VirtualClock(); // it pauses until the server is back, and has changed
+  it('relists when a server restart has expired its resourceVersion', { timeout: 180_000 }, async () => {
+    const clock = new VirtualClock(); // holds the backoff until the server has restarted and the slice has changed
     await put('restarted', slice('a', [A]));
     const { nextNodes, errors, watch } = await follow({ service: 'restarted' }, { clock });
     await nextNodes();

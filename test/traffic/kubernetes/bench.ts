@@ -5,7 +5,10 @@ import { kubernetesEndpoints, type KubernetesEndpointsOptions } from '../../../s
 import { nextTurn } from '../../support/next-turn.js';
 import { MockApi } from './mock-api.js';
 
-/** Follows the Service `stock` of a mock, with the longest pauses. Resolves when the first list and watch have been answered. */
+/**
+ * Follows the Service `stock` on a mock API, with maximum backoff. Resolves once the first list and watch have been
+ * answered.
+ */
 export async function follow(
   items: readonly object[],
   options: Partial<KubernetesEndpointsOptions> = {},

@@ -21,7 +21,7 @@ const errorOf = (call: Promise<unknown>): Promise<KubernetesError> =>
 const errorFor = (reply: Reply): Promise<KubernetesError> => errorOf(answering(reply).client().request(update));
 
 describe('a request', () => {
-  it('has the method, path and body of its call, and resolves with the answer', async () => {
+  it("sends the call's method, path and body, and resolves with the response", async () => {
     const api = answering({ body: { kind: 'Lease' } });
     expect(await api.client().request({ ...update, name: 'a/b?c' })).toEqual({ kind: 'Lease' });
     const path = '/apis/coordination.k8s.io/v1/namespaces/shop/leases/a%2Fb%3Fc';
@@ -42,7 +42,7 @@ describe('a request', () => {
     [500, 'unavailable', 'unknown'],
     [504, 'unavailable', 'unknown'],
     [302, 'wrong-server', 'unknown'],
-  ])('that gets %i is sent once, and rejects with %s, outcome %s', async (status, code, outcome) => {
+  ])('is not retried after a %i, and rejects with %s and the outcome %s', async (status, code, outcome) => {
     const api = answering({ status, body: { kind: 'Status', reason: 'Why', message: 'its own words' } });
     const error = await errorOf(api.client().request(update));
     expect(error).toMatchObject({ name: 'KubernetesError', status, code, outcome, reason: 'Why' });
@@ -53,12 +53,16 @@ describe('a request', () => {
   it.each([
     ['the header', { retryAfter: '3', body: { details: { retryAfterSeconds: 7 } } }, 3000],
     ['the Status object', { body: { details: { retryAfterSeconds: 7 } } }, 7000],
-    ['nowhere, if both make no sense', { retryAfter: 'soon', body: { details: { retryAfterSeconds: -1 } } }, undefined],
-  ])('takes the time to wait from %s', async (_, reply, ms) => {
+    [
+      'neither source if both are invalid',
+      { retryAfter: 'soon', body: { details: { retryAfterSeconds: -1 } } },
+      undefined,
+    ],
+  ])('reads `retryAfterMs` from %s', async (_, reply, ms) => {
     expect((await errorFor({ status: 429, ...reply })).retryAfterMs).toBe(ms);
   });
 
-  it('names user, verb, resource and the rule to add when a right is missing', async () => {
+  it('names user, verb, resource and the rule to add when a permission is missing', async () => {
     const message = 'leases "jobs" is forbidden: User "system:serviceaccount:shop:web" cannot update resource "leases"';
     expect((await errorFor({ status: 403, body: { message } })).message).toContain(
       'add the rule { apiGroups: ["coordination.k8s.io"], resources: ["leases"], verbs: ["update"] } to a Role in the ' +
@@ -66,17 +70,17 @@ describe('a request', () => {
     );
   });
 
-  it('advises no rule for the anonymous user, which would give the right to everyone', async () => {
+  it('suggests no RBAC rule for the anonymous user, since it would grant access to everyone', async () => {
     const message = 'leases "jobs" is forbidden: User "system:anonymous" cannot update resource "leases"';
     expect((await errorFor({ status: 403, body: { message } })).message).toMatch(/"leases"; the token did not arrive/);
   });
 
-  it('advises no rule for a 403 that no role would cure', async () => {
+  it('suggests no RBAC rule for a 403 that is unrelated to permissions', async () => {
     const message = 'unable to create new content in namespace shop because it is being terminated';
     expect((await errorFor({ status: 403, body: { message } })).message).toMatch(/being terminated$/);
   });
 
-  it('shows the page of a proxy as one short line, without the token', async () => {
+  it("shortens a proxy's error page to one line, and redacts the token", async () => {
     const body = `<h1>\n\u001b[2Jno route for Bearer the-first-token${'x'.repeat(5000)}`;
     const { message } = await errorFor({ status: 502, body });
     expect(message).toContain('<h1> [2Jno route for Bearer [token]xxx');
@@ -87,7 +91,7 @@ describe('a request', () => {
     expect(await errorFor({ status: 409, body: 'x'.repeat(100_001) })).toMatchObject({ code: 'conflict' });
   });
 
-  it('has failed if there was no connection', async () => {
+  it('has the outcome `failed` if the connection was refused', async () => {
     expect(await errorFor(refused())).toMatchObject({ code: 'unreachable', outcome: 'failed' });
   });
 
@@ -99,7 +103,7 @@ describe('a request', () => {
     expect(await errorFor({ body })).toMatchObject({ code: 'malformed', outcome: 'unknown' });
   });
 
-  it('takes an answer of maxAnswerBytes, and not one byte more', async () => {
+  it('accepts a response of `maxAnswerBytes`, and rejects a larger one', async () => {
     const api = answering({ body: { a: 1 } });
     expect(await api.client({ maxAnswerBytes: 7 }).request(update)).toEqual({ a: 1 });
     await expect(api.client({ maxAnswerBytes: 6 }).request(update)).rejects.toMatchObject({
@@ -130,7 +134,7 @@ describe('a request whose token is refused', () => {
 });
 
 describe('a request without an answer', () => {
-  it('is cancelled at its time limit', async () => {
+  it('is cancelled after `timeoutMs`', async () => {
     const api = answering('silence');
     const ended = errorOf(api.client().request(update, { timeoutMs: 500 }));
     await api.clock.run(500);
@@ -147,7 +151,7 @@ describe('a request without an answer', () => {
     expect(api.requests[0]!.signal.aborted).toBe(true);
   });
 
-  it('has an unknown outcome when the client closes, while a later one has failed', async () => {
+  it('has the outcome `unknown` when the client closes, whereas later requests have `failed`', async () => {
     const client = answering('silence').client();
     const ended = errorOf(client.request(update));
     await nextTurn();
@@ -159,7 +163,7 @@ describe('a request without an answer', () => {
   it.each([
     [false, 1],
     [true, 0],
-  ])('with letsProcessEnd %s holds the process %i times', async (letsProcessEnd, holds) => {
+  ])('with `letsProcessEnd: %s`, adds %i references that keep the process alive', async (letsProcessEnd, holds) => {
     const [client, before] = [answering('silence').client({ clock: systemClock }), processHolds()];
     const ended = errorOf(client.request(update, { letsProcessEnd }));
     expect(processHolds() - before).toBe(holds);

@@ -25,7 +25,9 @@ const call: ApiCall = { verb: 'list', resource: { group: 'g', version: 'v1', plu
 beforeEach(() => void vi.stubEnv('KUBERNETES_SERVICE_HOST', '').stubEnv('KUBERNETES_SERVICE_PORT', ''));
 afterEach(() => void vi.unstubAllEnvs());
 
-/** A server that answers with the token and path of each request, and the environment and files of a pod that point to it. */
+/**
+ * Starts a server that echoes each request's token and path, and sets up a pod's environment and files to point to it.
+ */
 async function pod() {
   const seen: string[] = [];
   const echo = ({ headers, url }: IncomingMessage, response: ServerResponse): void => {
@@ -57,7 +59,7 @@ async function pod() {
 }
 
 describe('a client in a pod', () => {
-  it('takes address, namespace, authority and token from it', async () => {
+  it('reads the address, namespace, CA and token from the pod', async () => {
     const { url, connect } = await pod();
     const { client, tokenSent } = await connect();
     expect([client.url, client.namespace, await tokenSent()]).toEqual([url, 'shop', 'token-one']);
@@ -89,7 +91,7 @@ describe('a client in a pod', () => {
     expect(seen).toEqual(['expired-token', 'token-two', 'token-two']);
   });
 
-  it('says that a token has expired, and shows it nowhere', async () => {
+  it('reports an expired token without revealing it', async () => {
     const { connect, write } = await pod();
     write('token', 'expired-token');
     const { client, tokenSent } = await connect();
@@ -98,7 +100,7 @@ describe('a client in a pod', () => {
     expect(inspect([error, client], { depth: 10, showHidden: true })).not.toContain('expired-token');
   });
 
-  it('sends nothing to a server of another authority, until the file has that one', async () => {
+  it('sends nothing to a server with an unknown CA until ca.crt includes that CA', async () => {
     const { connect, write, server, seen, clock } = await pod();
     const { tokenSent } = await connect();
     server.setSecureContext(second);
@@ -109,7 +111,7 @@ describe('a client in a pod', () => {
     expect(await tokenSent()).toBe('token-one');
   });
 
-  it('trusts an intermediate authority without its root, and no other one of that root', async () => {
+  it('trusts an intermediate CA without its root, but not a sibling intermediate', async () => {
     const root = await Authority.create('company');
     const [own, other] = [await issue('own', root), await issue('other', root)];
     const { connect, write, server } = await pod();
@@ -121,7 +123,7 @@ describe('a client in a pod', () => {
     expect(await tokenSent()).toBe('token-one');
   });
 
-  it.each(['token', 'ca.crt'])('keeps its copy of %s while the file is empty, and reports that', async (name) => {
+  it.each(['token', 'ca.crt'])('keeps its cached %s and reports an error while the file is empty', async (name) => {
     const { connect, write, folder, clock } = await pod();
     const onError = vi.fn();
     const { tokenSent } = await connect({ serviceAccountFolder: folder, onError });
@@ -131,15 +133,15 @@ describe('a client in a pod', () => {
     expect(onError.mock.calls).toMatchObject([[{ message: expect.stringContaining(join(folder, name)) }]]);
   });
 
-  it.each(['token', 'ca.crt', 'namespace'])('is not made without the file %s', async (name) => {
+  it.each(['token', 'ca.crt', 'namespace'])('fails to connect if the file %s is missing', async (name) => {
     const { connect, folder } = await pod();
     rmSync(join(folder, name));
     await expect(connect()).rejects.toThrow(new RegExp(`cannot read .*${name}: .*automountServiceAccountToken`));
   });
 });
 
-describe('a client with credentials by hand', () => {
-  it('keeps the path of its url, and has the namespace default', async () => {
+describe('a client with explicit credentials', () => {
+  it('keeps the path prefix of `url`, and uses the namespace `default`', async () => {
     const { connect, url } = await pod();
     const { client } = await connect({ url: `${url}/clusters/a/`, token: 'by-hand', ca: Buffer.from(first.ca) });
     expect(await client.request(call)).toMatchObject({
@@ -149,7 +151,7 @@ describe('a client with credentials by hand', () => {
     expect(client.namespace).toBe('default');
   });
 
-  it('asks a function for the token before each request, and after a 401', async () => {
+  it('calls the `token` function before each request and after a 401', async () => {
     const { connect, url, seen } = await pod();
     const tokens = ['one', 'expired', 'two'];
     const { tokenSent } = await connect({ url, ca: first.ca, token: async () => tokens.shift()! });
@@ -158,7 +160,7 @@ describe('a client with credentials by hand', () => {
     expect(seen).toEqual(['one', 'expired', 'two']);
   });
 
-  it('knows that nothing was sent if that function throws', async () => {
+  it('reports the outcome `failed` if the `token` function throws', async () => {
     const { connect, url } = await pod();
     const { tokenSent } = await connect({ url, ca: first.ca, token: () => Promise.reject(new Error('no login')) });
     await expect(tokenSent()).rejects.toMatchObject({
@@ -176,15 +178,15 @@ describe('a client with credentials by hand', () => {
     ['ca', { url: 'https://api.invalid', token: 'a', ca: '/etc/swordfish.crt' }],
     ['namespace', { url: 'https://api.invalid', token: 'a', namespace: 'a/b' }],
     ['timeoutMs', { url: 'https://api.invalid', token: 'a', timeoutMs: 0 }],
-  ])('is refused for its %s in %j, and no secret is shown', async (option, options) => {
+  ])('rejects the invalid `%s` in %j without revealing secrets', async (option, options) => {
     const error: unknown = await connectKubernetes(options).catch((thrown: unknown) => thrown);
     expect(error).toMatchObject({ code: 'invalid-option', option });
     expect(inspect(error)).not.toContain('swordfish');
   });
 });
 
-describe('the connection of a request', () => {
-  it('serves the next one', async () => {
+describe('an API server connection', () => {
+  it('is reused for later requests', async () => {
     const { connect, server } = await pod();
     const { tokenSent } = await connect();
     const connected = vi.fn();
@@ -193,7 +195,7 @@ describe('the connection of a request', () => {
     expect(connected).toHaveBeenCalledOnce();
   });
 
-  it('is closed at the time limit', async () => {
+  it('is closed when a request times out', async () => {
     const { connect, server, answerBy, clock } = await pod();
     answerBy((_, response) => void response.write('{'));
     const ended = (await connect()).tokenSent().catch((error: unknown) => error);
@@ -204,9 +206,9 @@ describe('the connection of a request', () => {
   });
 
   it.each([
-    ['before the answer', (response: ServerResponse) => response.destroy()],
-    ['within the answer', (response: ServerResponse) => response.write('{}', () => response.destroy())],
-  ])('that breaks %s leaves the outcome unknown', async (_, cut) => {
+    ['before the response', (response: ServerResponse) => response.destroy()],
+    ['during the response', (response: ServerResponse) => response.write('{}', () => response.destroy())],
+  ])('leaves the outcome unknown if it breaks %s', async (_, cut) => {
     const { connect, answerBy } = await pod();
     answerBy((_, response) => void cut(response));
     await expect((await connect()).tokenSent()).rejects.toMatchObject({ code: 'connection-lost', outcome: 'unknown' });
@@ -218,7 +220,7 @@ describe('the connection of a request', () => {
     await expect((await connect()).tokenSent()).rejects.toMatchObject({ status: 307 });
   });
 
-  it('passes on Retry-After', async () => {
+  it('exposes Retry-After as `retryAfterMs`', async () => {
     const { connect, answerBy } = await pod();
     answerBy((_, response) => void response.writeHead(429, { 'retry-after': '2' }).end());
     await expect((await connect()).tokenSent()).rejects.toMatchObject({ code: 'rate-limited', retryAfterMs: 2000 });
@@ -243,7 +245,7 @@ it('refuses an answer beyond maxAnswerBytes', async () => {
   await expect(tokenSent()).rejects.toMatchObject({ code: 'too-large' });
 });
 
-it('sends no token to a private server when no authority is given', async () => {
+it('sends no token to a server with a private CA when `ca` is not set', async () => {
   const { connect, url, seen } = await pod();
   const { tokenSent } = await connect({ url, token: 'by-hand' });
   await expect(tokenSent()).rejects.toMatchObject({ code: 'unreachable' });
