@@ -53,11 +53,11 @@ function place() {
   return { open: () => KeyValueJournal.open(store), crash: () => void (store = new Store(store.pairs)) };
 }
 
-describe('the journal of the storage guide', () => {
+describe('the example journal in the storage guide', () => {
   for (const { name, run } of journalCases({ place }, { persistent: true, exclusive: false, crashes: true }))
     it(name, run);
 
-  it('does not bring back replaced entries when a checkpoint drops their replacement', async () => {
+  it('does not resurrect overwritten entries when a checkpoint drops their replacement', async () => {
     const { open } = place();
     const journal = await open();
     await journal.append([...entries('g', 1, 5), entry('g', 2, 'new')]);
@@ -85,7 +85,7 @@ describe('the journal of the storage guide', () => {
     expect(store.pairs.size).toBe(0);
   });
 
-  it('keeps the state of a Raft node through restarts, and shrinks at its snapshots', async () => {
+  it("preserves a Raft node's state across restarts, and shrinks after snapshots", async () => {
     const store = new Store();
     let count = 0;
     for (let start = 0; start < 4; start++) {

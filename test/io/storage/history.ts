@@ -1,7 +1,7 @@
 import { crc32 } from 'node:zlib';
 import type { Journal, JournalRecord, ReplayItem } from '../../../src/base/core/journal.js';
 
-/** A checkpoint as it was called for. */
+/** The arguments of a checkpoint call. */
 export interface HistoryCheckpoint {
   readonly group: string;
   readonly payload: string;
@@ -11,24 +11,24 @@ export interface HistoryCheckpoint {
   readonly boundary: number;
 }
 
-/** What a journal holds of one group, in a form that can be compared. */
+/** One group's stored data, in a comparable form. */
 export interface Contents {
   readonly checkpoint: string | null;
   readonly records: readonly string[];
 }
 
-/** All that was ever asked of a journal, and how much of it must have survived. */
+/** A model of every write submitted to a journal, and of which writes must survive a crash. */
 export class History {
   /** All records, in the order of their appends. */
   readonly records: JournalRecord[] = [];
-  /** How many of them were acknowledged, or seen after a reopening. */
+  /** The number of records that were acknowledged, or seen after a reopen. */
   acknowledged = 0;
   /** Checkpoints that took effect, in order. */
   readonly checkpoints: HistoryCheckpoint[] = [];
   /** Checkpoints whose outcome is not known. */
   readonly open = new Set<HistoryCheckpoint>();
 
-  /** The entries of a group that count when the first `count` records survived. */
+  /** Returns a group's live entries, assuming that the first `count` records survived. */
   entries(
     group: string,
     count: number,
@@ -47,7 +47,7 @@ export class History {
     return entries;
   }
 
-  /** What must be stored of a group when the first `count` records and these checkpoints survived. */
+  /** Returns a group's expected contents, assuming that the first `count` records and these checkpoints survived. */
   contents(group: string, count: number, checkpoints: readonly HistoryCheckpoint[]): Contents {
     const newest = checkpoints.filter((checkpoint) => checkpoint.group === group).at(-1);
     const loose = this.records
@@ -63,10 +63,10 @@ export class History {
   }
 
   /**
-   * Finds which prefix of the history, with which of the open checkpoints, the contents are. What is found counts as
-   * acknowledged from now on.
+   * Finds the prefix of the history, and the subset of pending checkpoints, that match `found`. They count as
+   * acknowledged from then on.
    *
-   * @throws when there is none
+   * @throws if no prefix matches
    */
   settle(found: ReadonlyMap<string, Contents>, groups: readonly string[]): void {
     const open = [...this.open];
@@ -91,14 +91,14 @@ export class History {
   }
 }
 
-/** A record as a short text that differs for different records. */
+/** Returns a short string that identifies a record. */
 export function describeRecord({ index, data }: JournalRecord): string {
   return `${index}:${describeData(data)}`;
 }
 
 const described = new WeakMap<Uint8Array, string>();
 
-/** Data as a short text: its first bytes, which the tests make unique, its length and its checksum. */
+/** Summarizes data as a short string: its first bytes, which the tests make unique, its length and its checksum. */
 export function describeData(data: Uint8Array): string {
   const known = described.get(data);
   if (known !== undefined) return known;
@@ -107,7 +107,11 @@ export function describeData(data: Uint8Array): string {
   return text;
 }
 
-/** Everything a journal replays, by group. @throws when a replay of one group differs from what that of all has of it */
+/**
+ * Replays a journal, and returns its contents by group.
+ *
+ * @throws if replaying a single group disagrees with the full replay
+ */
 export async function contentsOf(journal: Journal): Promise<Map<string, Contents>> {
   const all = await contentsOfReplay(journal.replay());
   for (const [group, contents] of all) {

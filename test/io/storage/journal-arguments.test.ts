@@ -25,12 +25,12 @@ const journals: [string, () => Promise<Journal>][] = [
   ],
 ];
 
-/** A journal as a program without types sees it. */
+/** A journal as called from untyped JavaScript. */
 type Untyped = Record<'append' | 'read' | 'checkpoint' | 'readCheckpoint', (...args: unknown[]) => Promise<unknown>> & {
   replay(options: unknown): AsyncIterable<ReplayItem>;
 };
 
-/** Calls as a program without types may make them, and the option that is to blame. */
+/** Invalid calls, each with the option that its error must name. */
 const WRONG: [string, string, (journal: Untyped) => Promise<unknown>][] = [
   ['a record in place of a list', 'records', (journal) => journal.append(entry('g', 1))],
   ['no records', 'records', (journal) => journal.append()],
@@ -52,21 +52,21 @@ const WRONG: [string, string, (journal: Untyped) => Promise<unknown>][] = [
 ];
 
 describe.each(journals)('%s', (_, open) => {
-  it.each(WRONG)('refuses %s, names %s, and goes on', async (_what, option, call) => {
+  it.each(WRONG)('rejects %s with an error that names %s, and stays usable', async (_what, option, call) => {
     await using journal = await open();
     await expect(call(journal as unknown as Untyped)).rejects.toMatchObject({ code: 'invalid-option', option });
     await journal.append([entry('g', 1)]);
     expect(await replayed(journal)).toEqual(['g1:g1']);
   });
 
-  it('takes bytes of another realm', async () => {
+  it('accepts a Uint8Array from another realm', async () => {
     await using journal = await open();
     const data = runInNewContext('new Uint8Array([65, 66])') as Uint8Array;
     await journal.append([{ group: 'g', index: 1, data }]);
     expect(await replayed(journal)).toEqual(['g1:AB']);
   });
 
-  it('takes a list of chunks, and chunks whose memory is used again', async () => {
+  it('accepts an array of chunks, and chunks that reuse one buffer', async () => {
     await using journal = await open();
     await journal.checkpoint('g', [text('a'), text('b')] as unknown as AsyncIterable<Uint8Array>, KEEP);
     expect(await replayed(journal)).toEqual(['g=ab']);
@@ -82,7 +82,7 @@ describe.each(journals)('%s', (_, open) => {
   });
 });
 
-it('functions that take the path of a journal name what is wrong with it', async () => {
+it('journal functions and constructors name the invalid argument in their errors', async () => {
   catchWarnings();
   const [none, seven] = [undefined, 7] as unknown as [string, string];
   await expect(inspectFileJournal(none)).rejects.toMatchObject({ code: 'invalid-option', option: 'directory' });

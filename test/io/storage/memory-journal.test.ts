@@ -9,7 +9,7 @@ describe('a memory journal without a store', () => {
     expect(await replayed(new MemoryJournal())).toEqual([]);
   });
 
-  it('takes the same record object more than once', async () => {
+  it('accepts the same record object more than once', async () => {
     await using journal = new MemoryJournal();
     const record = entry('g', 1);
     await journal.append([record, record]);
@@ -17,7 +17,7 @@ describe('a memory journal without a store', () => {
   });
 });
 
-it('a memory journal reads nothing of a range that ends before its first entry', async () => {
+it('a memory journal returns no entries for a range that ends before its first entry', async () => {
   await using journal = new MemoryJournal();
   await journal.append([1, 2, 3, 4, 5, 6].map((index) => entry('g', index)));
   await journal.checkpoint('g', source('state'), { keepFrom: 4, carry: [] });

@@ -14,21 +14,21 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { nodeFileLayer } from '../../../src/io/storage/file/node-file-layer.js';
 import { temporaryDirectory } from './temporary-place.js';
 
-/** The flags with which this process has a file open, as Linux tells them. */
+/** Reads from `/proc` the flags with which this process opened a file. */
 function flagsOf(path: string): number {
   const descriptor = readdirSync('/proc/self/fd').find((fd) => {
     try {
       return readlinkSync(`/proc/self/fd/${fd}`) === path;
     } catch {
-      return false; // the one that listed the folder is closed again
+      return false; // the descriptor used to list the directory is already closed
     }
   });
   return parseInt(/flags:\s*(\d+)/.exec(readFileSync(`/proc/self/fdinfo/${descriptor}`, 'utf8'))![1]!, 8);
 }
 
-describe('a file whose writes sync', () => {
+describe('a file opened with synchronous writes', () => {
   it.runIf(process.platform === 'linux').each(['create', 'update'] as const)(
-    'is opened so that Linux makes them durable: %s',
+    'uses O_DSYNC on Linux in mode %s',
     async (mode) => {
       const path = join(await temporaryDirectory(), 'file');
       await (await nodeFileLayer.open(path, 'create')).close();
@@ -38,7 +38,7 @@ describe('a file whose writes sync', () => {
     },
   );
 
-  it('has what was written, and cut, after a sync', async () => {
+  it('reflects writes and truncation after a sync', async () => {
     const path = join(await temporaryDirectory(), 'file');
     const file = await nodeFileLayer.open(path, 'create', true);
     await file.write(Uint8Array.of(1, 2, 3, 4), 0);
@@ -50,7 +50,7 @@ describe('a file whose writes sync', () => {
   });
 });
 
-it.runIf(process.platform === 'linux')('another file is not', async () => {
+it.runIf(process.platform === 'linux')('opens a file without O_DSYNC by default', async () => {
   const path = join(await temporaryDirectory(), 'file');
   const file = await nodeFileLayer.open(path, 'create');
   expect(flagsOf(path) & constants.O_DSYNC).toBe(0);
@@ -59,13 +59,13 @@ it.runIf(process.platform === 'linux')('another file is not', async () => {
 
 describe('an open file', () => {
   it.each<[string, string, (path: string) => void, boolean]>([
-    ['nothing was done', 'file', () => {}, true],
+    ['it is untouched', 'file', () => {}, true],
     ['it was renamed', 'file', (path) => renameSync(path, `${path}2`), true],
-    ['its name ends as Linux marks a removed one', 'file (deleted)', () => {}, true],
-    ['it has another name still', 'file', (path) => (linkSync(path, `${path}2`), rmSync(path)), true],
+    ['its name ends in " (deleted)"', 'file (deleted)', () => {}, true],
+    ['another hard link remains', 'file', (path) => (linkSync(path, `${path}2`), rmSync(path)), true],
     ['it was removed', 'file', (path) => rmSync(path), false],
     ['another file took its name', 'file', (path) => (rmSync(path), writeFileSync(path, '')), false],
-  ])('knows whether it is linked when %s', async (_, name, change, isLinked) => {
+  ])('reports isLinked() correctly when %s', async (_, name, change, isLinked) => {
     const path = join(await temporaryDirectory(), name);
     const file = await nodeFileLayer.open(path, 'create');
     change(path);
@@ -73,7 +73,7 @@ describe('an open file', () => {
     await file.close();
   });
 
-  it('ends its writes before it closes', async () => {
+  it('waits for pending writes before closing', async () => {
     const file = await nodeFileLayer.open(join(await temporaryDirectory(), 'file'), 'create', true);
     let written = 0;
     const writes = Array.from({ length: 8 }, (_, i) =>
@@ -84,15 +84,15 @@ describe('an open file', () => {
     await Promise.all(writes);
   });
 
-  it('refuses a write once it is closed, as the system does', async () => {
+  it('rejects a write after close() with EBADF', async () => {
     const file = await nodeFileLayer.open(join(await temporaryDirectory(), 'file'), 'create');
     await file.close();
     await expect(file.write(Uint8Array.of(1), 0)).rejects.toMatchObject({ code: 'EBADF' });
   });
 });
 
-describe('a sync', () => {
-  /** Counts the syncs of the system from here on. */
+describe('OpenFile.sync', () => {
+  /** Starts counting `datasync` calls. */
   async function countSyncs(): Promise<() => number> {
     const any = await open('/dev/null');
     const spy = vi.spyOn(Object.getPrototypeOf(any) as typeof any, 'datasync');
@@ -101,7 +101,7 @@ describe('a sync', () => {
     return () => spy.mock.calls.length;
   }
 
-  it('makes durable what an earlier process wrote and did not sync', async () => {
+  it('flushes data that an earlier process may have left unsynced', async () => {
     const path = join(await temporaryDirectory(), 'file');
     await (await nodeFileLayer.open(path, 'create')).close();
     const syncs = await countSyncs();
@@ -111,7 +111,7 @@ describe('a sync', () => {
     await file.close();
   });
 
-  it('is made after a cut, also where writes sync', async () => {
+  it('calls datasync after a truncation, even with synchronous writes', async () => {
     const syncs = await countSyncs();
     const file = await nodeFileLayer.open(join(await temporaryDirectory(), 'file'), 'create', true);
     await file.sync('segment-data');
@@ -121,7 +121,7 @@ describe('a sync', () => {
     await file.close();
   });
 
-  it('is made after each write where writes do not sync', async () => {
+  it('calls datasync every time when writes are not synchronous', async () => {
     const syncs = await countSyncs();
     const file = await nodeFileLayer.open(join(await temporaryDirectory(), 'file'), 'create');
     for (let i = 1; i <= 3; i++) {

@@ -12,7 +12,7 @@ function fill(directory: string): Promise<void> {
   });
 }
 
-it('journals, checkpoints and backups are for their owner alone', async () => {
+it('journals, checkpoints and backups are accessible only to their owner', async () => {
   const root = await temporaryDirectory();
   const directory = join(root, 'journal');
   await fill(directory);

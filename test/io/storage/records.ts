@@ -1,11 +1,11 @@
 import type { Journal, JournalRecord, ReplayItem } from '../../../src/base/core/journal.js';
 
-/** An entry; its data says what it is unless given. */
+/** Creates a log entry. Its data defaults to the group name and index. */
 export function entry(group: string, index: number, data = `${group}${index}`): JournalRecord {
   return { group, index, data: new TextEncoder().encode(data) };
 }
 
-/** A record that is no entry. */
+/** Creates a record outside the log (index 0), such as a vote. */
 export function loose(group: string, data: string): JournalRecord {
   return { group, index: 0, data: new TextEncoder().encode(data) };
 }
@@ -26,7 +26,7 @@ export function gated(chunk: string): { chunks: AsyncIterable<Uint8Array>; open:
   return { chunks: chunks(), open: () => open() };
 }
 
-/** Everything a journal replays, as short texts. */
+/** Replays a journal, and formats each item as a short string. */
 export async function replayed(journal: Pick<Journal, 'replay'>): Promise<string[]> {
   const items: string[] = [];
   for await (const item of journal.replay()) items.push(await shownItem(item));
@@ -40,7 +40,7 @@ async function shownItem(item: ReplayItem): Promise<string> {
   return `${item.group}=${state}`;
 }
 
-/** Records as short texts. */
+/** Formats records as short strings. */
 function shown(records: readonly JournalRecord[]): string[] {
   return records.map(({ group, index, data }) => `${group}${index}:${text(data)}`);
 }

@@ -10,7 +10,9 @@ import { openForTest, temporaryDirectory } from './temporary-place.js';
 const HOUR = 3_600_000;
 const START = Date.parse('2026-01-01T00:00:00Z');
 
-/** Hourly backups of a journal in use; `next` lets the time pass until the next one ends, and says what came of it. */
+/**
+ * Starts hourly backups of an open journal. `next` waits for the next backup, and returns its last index or its error.
+ */
 async function hourly(options: Partial<RegularBackupsOptions> = {}, wall = START, root?: string) {
   root ??= await temporaryDirectory();
   const directory = join(root, 'journal');
@@ -47,8 +49,8 @@ async function hourly(options: Partial<RegularBackupsOptions> = {}, wall = START
   };
 }
 
-describe('regular backups', () => {
-  it('copy what is in the journal each time, and keep the newest', async () => {
+describe('backUpRegularly', () => {
+  it('backs up the journal at each interval, and keeps the newest `keep` backups', async () => {
     const root = await temporaryDirectory();
     const journal = await openForTest(join(root, 'journal'));
     const backups = await hourly({ keep: 2 }, START, root);
@@ -64,7 +66,7 @@ describe('regular backups', () => {
     expect((await inspectFileJournal(join(root, 'backups', names[1]!))).groups[0]!.lastIndex).toBe(3);
   });
 
-  it('wait after a restart until the last one is old enough', async () => {
+  it('waits after a restart until the last backup is `everyMs` old', async () => {
     const root = await temporaryDirectory();
     await openForTest(join(root, 'journal'));
     const before = await hourly({}, START, root);
@@ -79,7 +81,7 @@ describe('regular backups', () => {
     expect(await after.names()).toHaveLength(2);
   });
 
-  it('that fail are tried again after a tenth of the time, and remove no older ones', async () => {
+  it('retries a failed backup after a tenth of the interval, and keeps the older backups', async () => {
     const root = await temporaryDirectory();
     await openForTest(join(root, 'journal'));
     let broken = false;
@@ -99,7 +101,7 @@ describe('regular backups', () => {
     expect(await backups.names()).toEqual(['2026-01-01T01-06-00.000Z']);
   });
 
-  it('stay in order when the clock was set back', async () => {
+  it('keeps backup names in order when the clock is set back', async () => {
     const root = await temporaryDirectory();
     await openForTest(join(root, 'journal'));
     const before = await hourly({}, START, root);
@@ -111,7 +113,7 @@ describe('regular backups', () => {
     expect(await after.names()).toEqual(['2026-01-01T00-00-00.001Z']);
   });
 
-  it('remove what an interrupted one left, and nothing else', async () => {
+  it('removes an interrupted backup, but not unrelated directories', async () => {
     const root = await temporaryDirectory();
     await openForTest(join(root, 'journal'));
     for (const name of ['', '2025-12-31T00-00-00.000Z', 'mine']) await mkdir(join(root, 'backups', name));
@@ -121,7 +123,7 @@ describe('regular backups', () => {
     expect(await backups.names()).toEqual(['2026-01-01T00-00-00.000Z', 'mine']);
   });
 
-  it('remove what interrupted ones left before they need room themselves', async () => {
+  it('removes interrupted backups before it starts a new backup', async () => {
     const root = await temporaryDirectory();
     await openForTest(join(root, 'journal'));
     const before = await hourly({}, START, root);
@@ -134,7 +136,7 @@ describe('regular backups', () => {
     expect(await after.names()).toEqual(['2026-01-01T00-00-00.000Z']);
   });
 
-  it('keep the process alive until the signal aborts, and try again after they have reported to onError', async () => {
+  it('reports failures to `onError` and retries, keeping the process alive until aborted', async () => {
     const [root, holds, controller] = [await temporaryDirectory(), processHolds(), new AbortController()];
     const seen: number[] = [];
     const onError = (): void => void (seen.push(processHolds()) === 2 && controller.abort());
@@ -143,7 +145,7 @@ describe('regular backups', () => {
     expect([seen, processHolds()]).toEqual([[holds + 1, holds + 1], holds]);
   });
 
-  it('reject at once when the target cannot be made', async () => {
+  it('rejects immediately when the target directory cannot be created', async () => {
     const root = await temporaryDirectory();
     const running = backUpRegularly({
       directory: join(root, 'journal'),
@@ -156,7 +158,7 @@ describe('regular backups', () => {
   });
 });
 
-/** A journal, and complete backups of the first three hours. */
+/** Creates a journal and three completed hourly backups. */
 async function withThreeBackups(): Promise<string> {
   const root = await temporaryDirectory();
   await openForTest(join(root, 'journal'));
@@ -168,8 +170,8 @@ async function withThreeBackups(): Promise<string> {
   return root;
 }
 
-describe('regular backups that find earlier ones', () => {
-  it('wait for the rest of the interval', async () => {
+describe('backUpRegularly with existing backups', () => {
+  it('waits for the rest of the interval', async () => {
     const backups = await hourly({}, START + 2.25 * HOUR, await withThreeBackups());
     const waitMs = await new Promise((resolve) => {
       backups.clock.after = (ms) => (resolve(ms), () => {});
@@ -178,7 +180,7 @@ describe('regular backups that find earlier ones', () => {
     expect(waitMs).toBe(0.75 * HOUR);
   });
 
-  it('remove all that are too many', async () => {
+  it('removes all backups in excess of `keep`', async () => {
     const backups = await hourly({ keep: 1 }, START + 5 * HOUR, await withThreeBackups());
     await backups.next();
     await backups.end();

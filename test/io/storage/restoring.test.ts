@@ -16,8 +16,8 @@ const keepAll = { keepFrom: 1, carry: [] };
 const checkpointsIn = async (directory: string) =>
   (await readdir(directory)).filter((name) => name.startsWith('checkpoint-'));
 
-describe('a file journal restores', () => {
-  it('all records that a checkpoint carries, in their order', async () => {
+describe('file journal recovery', () => {
+  it('restores all records carried by a checkpoint, in order', async () => {
     const directory = await temporaryDirectory();
     const carry = ['x', 'y', 'z'].map((text) => loose('a', text));
     const memory = new MemoryJournal();
@@ -27,7 +27,7 @@ describe('a file journal restores', () => {
     expect(await replayed(await openForTest(directory))).toEqual(await replayed(memory));
   });
 
-  it('groups whose names are no file names, or differ only by case, also from a backup', async () => {
+  it('restores and backs up groups whose names are unsafe as file names or differ only by case', async () => {
     const [directory, target] = [await temporaryDirectory(), await temporaryDirectory()];
     const groups = ['a', 'A', '%41', '../a', 'a.tmp', '__proto__', 'constructor', '/'.repeat(64)];
     await withJournal(journalOptions(directory), async (journal) => {
@@ -40,7 +40,7 @@ describe('a file journal restores', () => {
     expect((await replayed(backup)).sort()).toEqual(expected);
   });
 
-  it(`a checkpoint and a record of many blocks, also from a backup (seed ${FIRST_SEED})`, async () => {
+  it(`restores a multi-block checkpoint and record from a backup (seed ${FIRST_SEED})`, async () => {
     const [directory, target] = [await temporaryDirectory(), await temporaryDirectory()];
     const random = seededRandom(FIRST_SEED);
     const long = Array.from({ length: 1100 }, () => String(random()).padEnd(1024, 'x')).join('');
@@ -52,7 +52,7 @@ describe('a file journal restores', () => {
     expect((await replayed(backup)).join() === `g=${long},g1:${long}`).toBe(true);
   });
 
-  it.each([1, -1])('the tenth checkpoint when a crash left the ninth, in any order of listing: %i', async (order) => {
+  it.each([1, -1])('picks checkpoint 10 when a crash left checkpoint 9 behind (listing order %i)', async (order) => {
     const [directory, aside] = [await temporaryDirectory(), await temporaryDirectory()];
     await withJournal(journalOptions(directory), async (journal) => {
       for (let i = 1; i <= 9; i++) await journal.checkpoint('g', source(`${i}`), keepAll);
@@ -69,7 +69,7 @@ describe('a file journal restores', () => {
 });
 
 it.each([
-  ['counts on an entry that is missing', entry('g', 1), [entry('h', 1)], /it needs entry 1,/],
+  ['depends on a missing entry', entry('g', 1), [entry('h', 1)], /it needs entry 1,/],
   ['leaves a gap before the next entry', loose('g', 'g1'), [entry('g', 1), entry('g', 2)], /before entry 2 is missing/],
 ])('a file journal refuses a checkpoint of another journal that %s', async (_, record, records, message) => {
   const [other, directory] = [await temporaryDirectory(), await temporaryDirectory()];
@@ -84,7 +84,7 @@ it.each([
 });
 
 describe('an encrypted journal', () => {
-  it('gives a piece of the new checkpoint when that replaces the old one during the read', async () => {
+  it('reads from the new checkpoint if the old checkpoint is replaced mid-read', async () => {
     const below: Journal = new MemoryJournal();
     const journal = new EncryptedJournal(below, { keys });
     await journal.checkpoint('g', source('old'), keepAll);
@@ -99,7 +99,7 @@ describe('an encrypted journal', () => {
     expect([piece!.sequence, piece!.size, Buffer.from(piece!.data).toString()]).toEqual([2, 5, 'newer']);
   });
 
-  it('refuses a checkpoint that is cut off anywhere behind its mark', async () => {
+  it('rejects a checkpoint truncated anywhere after its magic bytes', async () => {
     const below = new MemoryJournal();
     const journal = new EncryptedJournal(below, { keys });
     await journal.checkpoint('g', source('state'), keepAll);
@@ -111,7 +111,7 @@ describe('an encrypted journal', () => {
     }
   });
 
-  it('reads what a hundred openings have written', async () => {
+  it('reads records written by 100 separate instances', async () => {
     const below = new MemoryJournal();
     const indexes = Array.from({ length: 100 }, (_, i) => i + 1);
     for (const index of indexes) await new EncryptedJournal(below, { keys }).append([entry('g', index)]);
@@ -122,7 +122,7 @@ describe('an encrypted journal', () => {
     [{ keys: [] }, 'invalid-option'],
     [{ keys, acceptPlain: 'false' }, 'invalid-option'],
     [{ key: keys[0] }, 'invalid-option'],
-  ])('refuses wrong options, and goes on with its keys: %#', async (options, code) => {
+  ])('rejects invalid options in useKeys(), and keeps its current keys: %#', async (options, code) => {
     catchWarnings();
     const journal = new EncryptedJournal(new MemoryJournal(), { keys });
     await journal.append([entry('g', 1)]);
@@ -130,7 +130,7 @@ describe('an encrypted journal', () => {
     expect(await replayed(journal)).toEqual(['g1:g1']);
   });
 
-  it('warns of unknown options of its calls', async () => {
+  it('warns about unknown options passed to its methods', async () => {
     const [warnings, journal] = [catchWarnings(), new EncryptedJournal(new MemoryJournal(), { keys })];
     await journal.read('g', 1, 1, { maxByte: 1 } as object);
     await journal.checkpoint('g', source(), { ...keepAll, ...{ keepTo: 1 } });
@@ -138,7 +138,7 @@ describe('an encrypted journal', () => {
     expect(warnings.map(({ message }) => message.split(' ')[0])).toEqual(['maxByte', 'keepTo', 'groups']);
   });
 
-  it('takes a key file in UTF-16, as PowerShell writes it', async () => {
+  it('accepts a key file in UTF-16, as PowerShell writes it', async () => {
     const path = join(await temporaryDirectory(), 'keys');
     await writeFile(path, `\uFEFF${Buffer.from(keys[0]!).toString('hex')}\r\n`, 'utf16le');
     expect(await readKeyFile(path)).toEqual(keys);

@@ -2,7 +2,7 @@ import { expect, it, vi } from 'vitest';
 import { readFully } from '../../../src/io/storage/file/node-file-layer.js';
 import { retainAll, SharedFile } from '../../../src/io/storage/file/shared-file.js';
 
-it('closes each file when its last reader lets go', async () => {
+it('closes each file when its last reader releases it', async () => {
   const close = vi.fn();
   const files = [...'abc'].map((path) => new SharedFile(path, { close } as never));
   const readers = [retainAll(files), retainAll(files), retainAll(files.slice(1))];

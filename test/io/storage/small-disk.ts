@@ -10,15 +10,15 @@ import { faultyLayer } from './faulty-layer.js';
 import { temporaryDirectory } from './temporary-place.js';
 
 const DISK_BYTES = 1024 * 1024;
-/** What a test can give back to make room. */
+/** The space that a test can release with `free`. */
 const BALLAST_BYTES = 256 * 1024;
 
-/** A disk that is soon full. */
+/** A disk that fills up quickly. */
 export interface SmallDisk {
-  /** An existing directory on it. */
+  /** An existing directory on the disk. */
   readonly directory: string;
   readonly fileLayer: FileLayer;
-  /** Makes room for 256 KiB more. */
+  /** Frees 256 KiB. */
   free(): Promise<void>;
 }
 
@@ -37,12 +37,12 @@ function mayMount(): boolean {
 /** Whether the disk is a real one, on which other processes can write too. */
 export const MAY_MOUNT = mayMount();
 
-/** Which of both it is, for the name of a test. */
+/** Describes the disk, real or simulated, for test titles. */
 export const SMALL_DISK = MAY_MOUNT
   ? 'a real tmpfs of 1 MiB'
   : 'an injected disk of 1 MiB, since mounting is not allowed';
 
-/** A file system of 1 MiB, a quarter of it taken; unmounted when the test ends, however it does. */
+/** Creates a 1 MiB file system that is a quarter full. It is unmounted when the test ends, pass or fail. */
 export async function smallDisk(): Promise<SmallDisk> {
   const directory = await temporaryDirectory();
   if (!MAY_MOUNT) return injectedDisk(directory);
@@ -53,7 +53,9 @@ export async function smallDisk(): Promise<SmallDisk> {
   return { directory, fileLayer: nodeFileLayer, free: () => rm(ballast) };
 }
 
-/** Counts by how much files grow, and fails as a full disk does: the write that does not fit is cut short. */
+/**
+ * Simulates a small disk by tracking file growth. A write that does not fit is stored in part, and fails with ENOSPC.
+ */
 function injectedDisk(directory: string): SmallDisk {
   let room = DISK_BYTES - BALLAST_BYTES;
   const fileLayer = faultyLayer(nodeFileLayer, {

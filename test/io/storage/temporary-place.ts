@@ -13,7 +13,7 @@ export async function temporaryDirectory(): Promise<string> {
   return root;
 }
 
-/** The options of a journal in a directory, with those that a test cares about. */
+/** Returns default journal options for a directory, with overrides. */
 export function journalOptions(directory: string, options: Partial<FileJournalOptions> = {}): FileJournalOptions {
   return { directory, cluster: 'cluster', node: 'node', ...options };
 }
@@ -34,7 +34,7 @@ export async function withJournal<T>(
   return await use(journal);
 }
 
-/** What others than the owner may use, below a directory. */
+/** Lists the paths under a directory that have group or world permissions. */
 export async function sharedIn(directory: string): Promise<string[]> {
   const names = await readdir(directory, { recursive: true });
   const modes = await Promise.all(names.map(async (name) => (await stat(join(directory, name))).mode));

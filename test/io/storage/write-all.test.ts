@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { writeAll, type WriteSome } from '../../../src/io/storage/file/write-all.js';
 import { systemError } from './faulty-layer.js';
 
-/** A file that takes at most so many bytes a call. */
+/** A mock file whose nth write accepts at most `portions[n]` bytes. Further writes fail with ENOSPC. */
 function slowFile(...portions: readonly number[]): { write: WriteSome; content: Buffer } {
   const content = Buffer.alloc(10);
   let call = 0;
@@ -18,19 +18,19 @@ function slowFile(...portions: readonly number[]): { write: WriteSome; content: 
 
 const source = Uint8Array.of(1, 2, 3, 4, 5, 6, 7);
 
-it('goes on behind what a short write wrote', async () => {
+it('writes the remaining bytes after a short write', async () => {
   const { write, content } = slowFile(3, 1, 99);
   await writeAll(write, source, 2);
   expect([...content]).toEqual([0, 0, 1, 2, 3, 4, 5, 6, 7, 0]);
 });
 
-it('fails when the retry of a short write fails, and passes on why', async () => {
+it('propagates the error when the retry after a short write fails', async () => {
   const { write, content } = slowFile(3);
   await expect(writeAll(write, source, 0)).rejects.toMatchObject({ code: 'ENOSPC' });
   expect([...content.subarray(0, 4)]).toEqual([1, 2, 3, 0]);
 });
 
-it('fails when a write writes nothing and does not say why, and does not try for ever', async () => {
+it('fails with EIO instead of looping when a write makes no progress', async () => {
   const { write } = slowFile(3, 0, 99);
   await expect(writeAll(write, source, 5)).rejects.toMatchObject({
     code: 'EIO',
@@ -38,6 +38,6 @@ it('fails when a write writes nothing and does not say why, and does not try for
   });
 });
 
-it('succeeds without bytes, although nothing is written', async () => {
+it('succeeds for an empty buffer', async () => {
   await expect(writeAll(slowFile(0).write, new Uint8Array(), 0)).resolves.toBeUndefined();
 });

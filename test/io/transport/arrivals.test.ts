@@ -23,7 +23,7 @@ function arriving() {
   return { socket, stream, closed, carrier };
 }
 
-it('tells sockets apart by both addresses and the port, and hands each out once', () => {
+it('identifies sockets by both addresses and the remote port, and returns each stream once', () => {
   const arrivals = new Arrivals();
   const sockets = [{}, { remoteAddress: 'c' }, { remotePort: 2 }, { localAddress: 'c' }].map(socketOf) as never[];
   const streams: unknown[] = sockets.map((socket) => arrivals.add(socket));
@@ -32,15 +32,18 @@ it('tells sockets apart by both addresses and the port, and hands each out once'
   ]);
 });
 
-it.each([0, 1])('forgets a closed socket, but not its successor (socket %i closes)', (closing) => {
-  const arrivals = new Arrivals();
-  const sockets = [socketOf(), socketOf()];
-  const [, last] = sockets.map((socket) => arrivals.add(socket as never));
-  sockets[closing]!.emit('close');
-  expect(arrivals.take(socketOf() as never)).toBe(closing === 0 ? last : null);
-});
+it.each([0, 1])(
+  'removes a closed socket, but not a newer socket with the same address (socket %i closes)',
+  (closing) => {
+    const arrivals = new Arrivals();
+    const sockets = [socketOf(), socketOf()];
+    const [, last] = sockets.map((socket) => arrivals.add(socket as never));
+    sockets[closing]!.emit('close');
+    expect(arrivals.take(socketOf() as never)).toBe(closing === 0 ? last : null);
+  },
+);
 
-it('destroys a carrier that arrives after its socket broke', () => {
+it('destroys an upgraded stream that is attached after its socket failed', () => {
   const { socket, stream, closed, carrier } = arriving();
   socket.emit('error', new Error('reset'));
   socket.emit('close');
@@ -48,7 +51,7 @@ it('destroys a carrier that arrives after its socket broke', () => {
   expect([closed, carrier.destroy, carrier.begin].map(({ mock }) => mock.calls.length)).toEqual([1, 1, 0]);
 });
 
-it('leaves the end to a carrier that has arrived', () => {
+it('delegates closing to the upgraded stream once it is attached', () => {
   const { socket, stream, closed, carrier } = arriving();
   stream.arrived(carrier);
   stream.end();
@@ -56,7 +59,7 @@ it('leaves the end to a carrier that has arrived', () => {
   expect([closed, carrier.destroy, carrier.end].map(({ mock }) => mock.calls.length)).toEqual([0, 0, 1]);
 });
 
-it('serves each path of a shared server until its own transport leaves, and restores the server', () => {
+it('serves each path of a shared server until it is unregistered, then restores the server', () => {
   const shouldUpgradeCallback = () => true;
   const server = Object.assign(new EventEmitter(), { shouldUpgradeCallback });
   const taken: string[] = [];
@@ -75,19 +78,22 @@ it('serves each path of a shared server until its own transport leaves, and rest
   ]);
 });
 
-it.each(['end', 'destroy'] as const)('%s destroys the socket until a carrier has arrived', (method) => {
-  const calls = [false, true].map((hasArrived) => {
-    const { socket, stream, carrier } = arriving();
-    const { destroy } = Object.assign(socket, { destroy: vi.fn() });
-    if (hasArrived) stream.arrived(carrier);
-    stream[method]();
-    return { socket: destroy.mock.calls.length, carrier: carrier[method].mock.calls.length };
-  });
-  expect(calls).toEqual([
-    { socket: 1, carrier: 0 },
-    { socket: 0, carrier: 1 },
-  ]);
-});
+it.each(['end', 'destroy'] as const)(
+  '%s() destroys the raw socket before the upgrade, and is delegated afterwards',
+  (method) => {
+    const calls = [false, true].map((hasArrived) => {
+      const { socket, stream, carrier } = arriving();
+      const { destroy } = Object.assign(socket, { destroy: vi.fn() });
+      if (hasArrived) stream.arrived(carrier);
+      stream[method]();
+      return { socket: destroy.mock.calls.length, carrier: carrier[method].mock.calls.length };
+    });
+    expect(calls).toEqual([
+      { socket: 1, carrier: 0 },
+      { socket: 0, carrier: 1 },
+    ]);
+  },
+);
 
 it.each([
   { upgrade: 'websocket', isAllowed: true, hasOthers: false, upgrades: true },
@@ -95,7 +101,7 @@ it.each([
   { upgrade: 'h2c', isAllowed: true, hasOthers: false, upgrades: false },
   { upgrade: 'h2c', isAllowed: true, hasOthers: true, upgrades: true },
 ])(
-  'a shared server upgrades what its owner allows and a listener takes: %j',
+  'a shared server upgrades only if its owner allows it and a listener can handle it: %j',
   ({ upgrade, isAllowed, hasOthers, upgrades }) => {
     const server = Object.assign(new EventEmitter(), { shouldUpgradeCallback: (_request: object) => isAllowed });
     if (hasOthers) server.on('upgrade', () => {});

@@ -9,7 +9,7 @@ import { StreamBench, tcp, tls, type StreamKind, type StreamOptions } from './st
 import { watch } from './transport-suite.js';
 import { platformWebSockets, ws } from './websocket-kinds.js';
 
-/** A message whose bytes tell whether they are the ones that were sent. */
+/** A message whose bytes derive from its number, so that corruption can be detected. */
 interface Numbered {
   readonly number: number;
   readonly bytes: Uint8Array;
@@ -21,7 +21,7 @@ function numbered(number: number, size: number): Numbered {
   return { number, bytes };
 }
 
-/** The numbers of the messages that came, after a look at each byte of them. */
+/** Verifies the bytes of each received message, and returns the message numbers. */
 function numbersIn(messages: readonly { readonly message: unknown }[]): number[] {
   return messages.map(({ message }) => {
     const { number, bytes } = message as Numbered;
@@ -54,7 +54,7 @@ describe.each(kinds.slice(0, budget(2, kinds.length)))('%s on a bad network', (_
     await relay.close();
   });
 
-  it(`that delays and cuts what is sent into pieces delivers everything, in order (seed ${FIRST_SEED})`, async () => {
+  it(`delivers everything in order despite delays and fragmentation (seed ${FIRST_SEED})`, async () => {
     const random = seededRandom(FIRST_SEED);
     const [a, b] = await nodes();
     relay.delayMs = () => (random() < 0.05 ? 1 + Math.floor(random() * 3) : 0);
@@ -70,7 +70,7 @@ describe.each(kinds.slice(0, budget(2, kinds.length)))('%s on a bad network', (_
     expect(relay.connections).toBe(1);
   });
 
-  it(`that breaks connections within frames delivers what it delivers in order, once, and whole (seed ${FIRST_SEED})`, async () => {
+  it(`never reorders, duplicates or corrupts messages on mid-frame disconnects (seed ${FIRST_SEED})`, async () => {
     const random = seededRandom(FIRST_SEED + 1);
     const [a, b] = await nodes({ reconnectMaxMs: 10 });
     const atA = watch(a.channel('c'));
@@ -95,12 +95,13 @@ describe.each(kinds.slice(0, budget(2, kinds.length)))('%s on a bad network', (_
     );
     const numbers = numbersIn(atA.messages);
     expect(numbers.every((n, i) => i === 0 || n > numbers[i - 1]!)).toBe(true);
-    // A listener is told of each break, also where the new connection comes before the old one is seen to be dead.
+    // The listener is notified of every disconnect, even if the new connection arrives before the old one is found
+    // dead.
     expect(atA.notices.every((notice, i) => notice === (i % 2 === 0 ? 'b up' : 'b down'))).toBe(true);
     expect(atA.notices.length).toBeGreaterThanOrEqual(15);
   });
 
-  it('that stalls lets the queue fill up to its limit, and delivers all that was taken when it goes on', async () => {
+  it('queues up to `maxQueuedBytes` during a stall, then delivers every accepted message', async () => {
     const [a, b] = await nodes({ maxFrameBytes: 100_000, maxQueuedBytes: 300_000 });
     const atA = watch(a.channel('c'));
     await b.connected('a');
@@ -119,7 +120,7 @@ describe.each(kinds.slice(0, budget(2, kinds.length)))('%s on a bad network', (_
     expect(b.status().peers).toMatchObject([{ sent: taken.length, dropped: 20, queuedBytes: 0 }]);
   });
 
-  it('that stalls during the handshake is given up in time, and dialed again', async () => {
+  it('times out a stalled handshake, and dials again', async () => {
     const a = await bench.node('a');
     relay = await Relay.open(/[\d.]+:\d+/.exec(a.address!)![0]);
     relay.stall();

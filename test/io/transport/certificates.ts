@@ -18,22 +18,22 @@ const WEAK = {
 };
 const HOUR_MS = 3_600_000;
 
-/** What a certificate says, where it is not a good one for the node. */
+/** Ways in which a certificate differs from a valid default for the node. */
 export interface Wanted {
   /** The alternative names. @defaultValue the id, as a DNS name */
   readonly names?: readonly { readonly type: 'dns' | 'ip' | 'url' | 'email'; readonly value: string }[];
-  /** @defaultValue a name that is no id */
+  /** @defaultValue a name that is not a node id */
   readonly commonName?: string;
   readonly expired?: boolean;
   readonly notYetValid?: boolean;
-  /** With a key that is too short for OpenSSL. */
+  /** Uses a key that OpenSSL rejects as too short. */
   readonly weak?: boolean;
 }
 
-/** A certificate with its key and its authority: the options of a node. */
+/** A node's TLS options: its certificate, key and CA certificate. */
 export type Identity = TlsOptions & { readonly cert: string; readonly key: string; readonly ca: string };
 
-/** Makes certificates for tests, anew in each run. */
+/** A test certificate authority. Certificates are generated on each test run. */
 export class Authority {
   readonly pem: string;
   readonly #certificate: X509Certificate;
@@ -61,7 +61,7 @@ export class Authority {
     return new Authority(certificate, keys);
   }
 
-  /** An authority below this one. */
+  /** Creates an intermediate CA signed by this CA. */
   async intermediate(name: string): Promise<Authority> {
     const keys = await newKeys();
     const certificate = await X509CertificateGenerator.create({
@@ -78,14 +78,14 @@ export class Authority {
     return new Authority(certificate, keys);
   }
 
-  /** A good certificate of a node; the same each time. */
+  /** Returns a valid certificate for a node, cached by id. */
   identity(id: string): Promise<Identity> {
     const known = this.#issued.get(id) ?? this.issue(id);
     this.#issued.set(id, known);
     return known;
   }
 
-  /** A new certificate of a node. */
+  /** Issues a new certificate for a node. */
   async issue(id: string, wanted: Wanted = {}): Promise<Identity> {
     const keys = await newKeys(wanted.weak === true ? WEAK : ALGORITHM);
     const names = wanted.names ?? [{ type: 'dns', value: id }];

@@ -10,7 +10,7 @@ import { openPortTransport } from '../../../src/entries/transport/worker.js';
 
 const general = messagePackCodec();
 
-/** A codec that leaves its mark on what it encodes. */
+/** A codec that tags values with `mark`, so that a test can see which codec was used. */
 function marking(mark: string): Codec {
   return {
     encode: (value) => general.encode({ mark, value }),
@@ -38,7 +38,7 @@ function inMemory(codec?: Codec): Transport[] {
   return [network.transport('a'), network.transport('b')];
 }
 
-/** What arrives at `a` when `b` sends a word on a channel to which both give these codecs. */
+/** Opens a channel on both nodes with each codec in turn, sends a word from `b`, and returns what `a` receives. */
 function delivered([a, b]: readonly Transport[], ...codecs: readonly Codec[]): Promise<unknown> {
   for (const codec of codecs) for (const transport of [a!, b!]) transport.channel('c', { codec });
   return new Promise((resolve) => {
@@ -48,30 +48,30 @@ function delivered([a, b]: readonly Transport[], ...codecs: readonly Codec[]): P
   });
 }
 
-it('over TCP is that which the protocol brings along', async () => {
+it('uses the codec passed to channel() over TCP', async () => {
   expect(await delivered(await overTcp(), marking('own'))).toBe('own: word');
 });
 
-it('is the first one that was given', async () => {
+it('keeps the first codec when a channel is opened twice', async () => {
   expect(await delivered(await overTcp(), marking('first'), marking('second'))).toBe('first: word');
 });
 
-it('gives way to that which the options of the transport name', async () => {
+it("prefers the transport's `codecs` option to the codec passed to channel()", async () => {
   expect(await delivered(await overTcp({ c: marking('named') }), marking('own'))).toBe('named: word');
 });
 
-it('in memory counts where the network encodes', async () => {
+it("uses a channel's codec in memory only if the network encodes messages", async () => {
   expect(await delivered(inMemory(general), marking('own'))).toBe('own: word');
   expect(await delivered(inMemory(), marking('own'))).toBe('word');
 });
 
-it('passes through a transport that records', async () => {
+it("passes a channel's codec through RecordingTransport", async () => {
   const recorded = inMemory(general).map((transport) => new RecordingTransport(transport, { clock: systemClock }));
   expect(await delivered(recorded, marking('own'))).toBe('own: word');
 });
 
-describe.each(['UDP', 'ports'])('over %s, where only the options of the transport count,', (kind) => {
-  /** What is logged when a channel is opened twice with this codec. */
+describe.each(['UDP', 'ports'])('channel codecs over %s, where only the `codecs` option applies', (kind) => {
+  /** Opens a channel twice with this codec, and returns the logged lines. */
   async function logged(codec: Codec, codecs: Record<string, Codec> = {}): Promise<string[]> {
     const lines: string[] = [];
     const log = (level: string, message: string): void => void lines.push(`${level}: ${message}`);
@@ -85,15 +85,15 @@ describe.each(['UDP', 'ports'])('over %s, where only the options of the transpor
     return lines;
   }
 
-  it('is warned of once, with the remedy', async () => {
+  it('warns once about an ignored codec, and points to the `codecs` option', async () => {
     expect(await logged(marking('own'))).toEqual([expect.stringMatching(/^warn: .*channel c.*codecs/)]);
   });
 
-  it('is not warned of when those name one', async () => {
+  it('does not warn when `codecs` has an entry for the channel', async () => {
     expect(await logged(marking('own'), { c: marking('own') })).toEqual([]);
   });
 
-  it('is not warned of when it only saves time', async () => {
+  it('does not warn about a codec that is only an optimization', async () => {
     expect(await logged(raftCodec())).toEqual([]);
   });
 });

@@ -3,13 +3,13 @@ import { ChannelNumbers, type NumberedPort } from '../../../src/io/transport/str
 
 const port = (hasListener: boolean): NumberedPort => ({ number: 0, hasListener }) as NumberedPort;
 
-it('a channel with a listener keeps its number while many without one come and go', () => {
+it("a channel with a listener keeps its number while other channels' numbers are recycled", () => {
   const numbers = new ChannelNumbers();
   const kept = numbers.of(port(true));
   expect(Array.from({ length: 600 }, () => numbers.of(port(false)))).not.toContain(kept);
 });
 
-it('numbers are taken over in turn when all of them have listeners', () => {
+it('reassigns channel numbers round-robin when all channels have listeners', () => {
   const numbers = new ChannelNumbers();
   const ports = Array.from({ length: 257 }, () => port(true));
   expect(ports.map((one) => numbers.of(one)).slice(-3)).toEqual([255, 1, 2]);

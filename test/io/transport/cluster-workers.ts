@@ -1,4 +1,6 @@
-/** Two workers of `node:cluster`, each with a transport on a free port of its own. Tells its parent their addresses. */
+/**
+ * Forks two `node:cluster` workers that each listen on their own free ports, and sends their addresses to the parent.
+ */
 import cluster from 'node:cluster';
 import { openTcpTransport } from '../../../src/entries/transport/tcp.js';
 import { openWebSocketTransport } from '../../../src/entries/transport/websocket/node.js';

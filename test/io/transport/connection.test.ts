@@ -3,7 +3,7 @@ import type { ByteStream, ByteStreamListener } from '../../../src/io/transport/s
 import { Connection, type ConnectionOwner } from '../../../src/io/transport/stream/connection.js';
 import { Pulse } from '../../../src/io/transport/stream/pulse.js';
 
-/** A stream that takes what is written and never gets rid of it. */
+/** A stream that accepts writes but never completes them. */
 class StuckStream implements ByteStream {
   readonly remote = 'x:1';
   readonly host = 'x';
@@ -38,7 +38,7 @@ function connect(stream: ByteStream): Connection {
   return new Connection(stream, null, self, owner);
 }
 
-it('a peer that pings again and again, and reads no answer, fills no memory', async () => {
+it('keeps the queue bounded when a peer pings repeatedly without reading replies', async () => {
   const stream = new StuckStream();
   const connection = connect(stream);
   for (let i = 0; i < 1000; i++) {
@@ -68,7 +68,7 @@ function opened() {
   return { connection, write };
 }
 
-it('counts a write that is under way against the limit, until it ends', async () => {
+it('counts an in-flight write toward the queue limit until it completes', async () => {
   const { connection, write } = opened();
   const send = (bytes: number) => connection.send(1, 'c', new Uint8Array(bytes));
   send(588); // 600 bytes with its header and the name of the channel
@@ -78,7 +78,7 @@ it('counts a write that is under way against the limit, until it ends', async ()
   expect([connection.queuedBytes, write.mock.calls.length]).toEqual([400, 2]);
 });
 
-it('writes the rest once when it closes during a write', async () => {
+it('flushes queued data exactly once when closed during a write', async () => {
   const { connection, write } = opened();
   for (const byte of [1, 2, 3]) {
     connection.send(1, 'c', Uint8Array.of(byte));
@@ -89,7 +89,7 @@ it('writes the rest once when it closes during a write', async () => {
   expect(write.mock.calls.map(([bytes]) => bytes.at(-1))).toEqual([1, 3]);
 });
 
-it('queues no message before it is open, and nothing after its end', () => {
+it('queues nothing before the connection opens or after it is destroyed', () => {
   const early = connect(new StuckStream());
   onTestFinished(() => early.destroy());
   const { connection: late } = opened();

@@ -15,7 +15,7 @@ function watch() {
 it.each([
   [3000, true],
   [60_000, false],
-])('shows a dropped packet for %i ms (a later one has passed: %s)', (ms, hasPassed) => {
+])('lists a dropped packet as a problem for %i ms (later packet accepted: %s)', (ms, hasPassed) => {
   const { now, packets } = watch();
   packets.accepted();
   packets.dropped('malformed', problem);
@@ -40,7 +40,7 @@ it.each([
   [undefined, [200, 299, 600, '500']],
   ['refused', [300, 404, 413, 500, 599]],
   ['unreachable', [408, 429, 502, 503, 504]],
-])('finds the problem %s for the statuses %j', (reason, statuses) => {
+])('reports the problem %s for the HTTP statuses %j', (reason, statuses) => {
   for (const response of statuses.flatMap((status) => [{ status }, { statusCode: status }]))
     expect(failureOfResult(response, 'b', 1)?.problem.reason).toBe(reason);
 });
@@ -50,7 +50,7 @@ it('finds a 413 in the error of an HTTP client', () => {
   expect(errors.map((error) => failureOfError(error).isTooLarge)).toEqual([true, false, false]);
 });
 
-it('releases the refusals of undici and node:http', () => {
+it('drains the bodies of error responses from undici and node:http', () => {
   const release = vi.fn();
   failureOfResult({ statusCode: 500, body: { dump: release } }, 'b', 1);
   failureOfResult({ statusCode: 500, resume: release }, 'b', 1);

@@ -32,17 +32,17 @@ function network(
   };
 }
 
-describe('a transport of a function that sends packets', () => {
+describe('createTransport', () => {
   const supports = { ordered: false, loss: false, duplicates: false, notices: false, addresses: true };
   const more = { copies: true, checksValues: true, queuedMessages: 100, reopens: true };
   for (const { name, run } of transportCases({ network: () => ({ open: network(true) }) }, { ...supports, ...more }))
     it(name, run);
 
-  it('has its address as a field, as one over TCP has', () => {
+  it('exposes `address`, like the TCP transport', () => {
     expect([network(true)('a').address, network(false)('a').address]).toEqual(['at a', null]);
   });
 
-  it('carries a replicated state, also without addresses', async () => {
+  it('supports a replicated state, even without addresses', async () => {
     const state = defineState({ sum: counter() }, { add: ({ sum }) => sum.add() });
     const [cluster, open] = [new StateCluster<typeof state>(), network(false)];
     for (const id of ids) await cluster.open(id, state, {}, open(id));
@@ -53,7 +53,7 @@ describe('a transport of a function that sends packets', () => {
 });
 
 describe('a small maxMessageBytes', () => {
-  it('is enough for a state with many calls at once, and with updates that are larger', async () => {
+  it('still replicates many concurrent calls whose updates exceed the limit', async () => {
     const state = defineState(
       { texts: map<string>() },
       { put: ({ texts }, key: string, text: string) => void texts.set(key, text.repeat(10)) },
@@ -67,7 +67,7 @@ describe('a small maxMessageBytes', () => {
     }
   });
 
-  it('lowers the default sizes of registers, but no given one', async () => {
+  it("lowers RegisterNode's default sizes, but rejects an explicit size that is too large", async () => {
     const transport = network(false, { maxMessageBytes: 30_000 })('a');
     const options = { transport, journal: new MemoryJournal(), members: { a: null }, changes: {} };
     await expect(RegisterNode.open({ ...options, maxValueBytes: 30_000 })).rejects.toThrow('maxValueBytes');
@@ -84,7 +84,7 @@ describe('a small maxMessageBytes', () => {
   });
 });
 
-describe('what a custom transport counts', () => {
+describe('custom transport status and limits', () => {
   const open = (options: Partial<CustomTransportOptions> = {}): CustomTransport =>
     createTransport({ id: 'a', send: () => {}, ...options });
   const packet = (other: object = {}): Uint8Array =>
@@ -105,7 +105,7 @@ describe('what a custom transport counts', () => {
     expect([transport.status().refused, message.mock.calls]).toEqual([{ [reason]: 1 }, []]);
   });
 
-  it('says why a peer cannot be reached, until a packet gets there', async () => {
+  it('reports why a peer is unreachable until a send succeeds', async () => {
     const send = vi.fn().mockRejectedValueOnce(new Error('no route'));
     const transport = open({ send });
     const peerAfterSending = async (): Promise<unknown> => {
@@ -117,12 +117,12 @@ describe('what a custom transport counts', () => {
     expect(await peerAfterSending()).not.toHaveProperty('problem');
   });
 
-  it('limits how many small packets are under way', () => {
+  it('limits the number of small packets in flight', () => {
     const channel = open({ maxQueuedBytes: 8192 }).channel('c');
     expect([1, 2, 3].map((n) => channel.trySend!('b', n))).toEqual([null, null, 'queue-full']);
   });
 
-  it('remembers 4096 peers', () => {
+  it('tracks at most 4096 peers', () => {
     const transport = open();
     transport.channel('c').listen({ message: () => {} });
     for (let i = 0; i <= 4096; i++) transport.receive(packet({ from: `n${i}` }));
@@ -130,7 +130,7 @@ describe('what a custom transport counts', () => {
     expect([peers.length, peers[0]!.id]).toEqual([4096, 'n1']);
   });
 
-  it('frees what carries its packets once', async () => {
+  it('calls the `close` option only once', async () => {
     const close = vi.fn();
     const transport = open({ close });
     await Promise.all([transport.close(), transport.close()]);
@@ -138,7 +138,7 @@ describe('what a custom transport counts', () => {
   });
 });
 
-it('answers where a peer last wrote from, unless it was given an address', async () => {
+it("replies to a peer's latest reply address, unless setAddress() overrides it", async () => {
   const used: string[] = [];
   await using node = createTransport({ id: 'a', address: 'here', send: (_, to) => void used.push(to.address) });
   const channel = node.channel('c');
@@ -151,7 +151,7 @@ it('answers where a peer last wrote from, unless it was given an address', async
   expect(used).toEqual(['first', 'second', 'given']);
 });
 
-it('has room again after each packet that could not be sent', async () => {
+it('frees queue capacity after each failed send', async () => {
   const send = () => Promise.reject(new Error('no'));
   await using node = createTransport({ id: 'a', send, onError() {} });
   for (const message of [1, 2, 3]) node.channel('c').send('b', message);
@@ -159,7 +159,7 @@ it('has room again after each packet that could not be sent', async () => {
   expect(node.status().peers).toMatchObject([{ sent: 3, queuedBytes: 0 }]);
 });
 
-it('has room again after send has transferred each packet, as to a worker', async () => {
+it("frees queue capacity even if `send` transfers the packet's buffer", async () => {
   await using node = createTransport({
     id: 'a',
     send: (packet) => void structuredClone(packet, { transfer: [packet.buffer] }),
@@ -186,16 +186,16 @@ it('keeps messages intact when the caller of receive reuses its buffer', async (
   expect(received).toEqual(sent);
 });
 
-it.each(['a', 'not an id'])('a custom transport of the node a does not send to %j', (to) => {
+it.each(['a', 'not an id'])('a custom transport with id "a" refuses to send to %j', (to) => {
   expect(createTransport({ id: 'a', send() {} }).channel('c').trySend!(to, 1)).toBe('unreachable');
 });
 
-describe('the cluster of a custom transport', () => {
+describe("a custom transport's `cluster` option", () => {
   type Cluster = CustomTransportOptions['cluster'];
   const packetOf = (cluster: Cluster): Promise<Uint8Array> =>
     new Promise((send) => createTransport({ id: 'b', cluster, send }).channel('c').send('a', 7));
 
-  it.each<[Cluster]>([[undefined], [[null, 'live']]])('%j sends the bytes of version 0.2', async (cluster) => {
+  it.each<[Cluster]>([[undefined], [[null, 'live']]])('keeps the 0.2 wire format when set to %j', async (cluster) => {
     expect([...(await packetOf(cluster))]).toEqual([1, 1, 98, 0, 1, 97, 1, 99, 0, 0, 0, 1, 7]);
   });
 
@@ -207,7 +207,7 @@ describe('the cluster of a custom transport', () => {
     [[null, 'live'], ['live', null], true],
     [['live', null], 'live', true],
     [['live', null], 'test', false],
-  ])('%j and %j hear each other: %s', async (one, other, hears) => {
+  ])("nodes with cluster %j and %j accept each other's packets: %s", async (one, other, hears) => {
     for (const [cluster, sender] of [
       [one, other],
       [other, one],
@@ -222,7 +222,7 @@ describe('the cluster of a custom transport', () => {
   });
 });
 
-it('releases the body of a refusal', async () => {
+it('cancels the body of an error Response', async () => {
   const cancel = vi.fn();
   const send = () => new Response(new ReadableStream({ cancel }), { status: 503 });
   createTransport({ id: 'a', send }).channel('c').send('b', 1);

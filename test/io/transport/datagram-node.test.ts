@@ -4,7 +4,7 @@ import { encodeDatagram } from '../../../src/io/transport/udp/datagram.js';
 import { checkUdpOptions } from '../../../src/io/transport/udp/options.js';
 import { UdpNode } from '../../../src/io/transport/udp/transport.js';
 
-/** The node a on a mock socket, and a datagram from b. */
+/** Creates node `a` on a mock socket. `receiveFrom` delivers a datagram from `b`. */
 function setUp() {
   const socket = Object.assign(new EventEmitter(), { close: (done: () => void) => done() });
   const onError = vi.fn();

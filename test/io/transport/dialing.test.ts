@@ -15,7 +15,7 @@ afterEach(() => {
   vi.restoreAllMocks();
 });
 
-/** A node that dials b, which fails at once, with what it says of that and how often it dialed. */
+/** Creates a node whose dials to `b` fail immediately. Records the reported problems and the number of dials. */
 function dialsInVain(error: Error): { readonly node: StreamNode; readonly told: string[]; dials: number } {
   const scene = { told: [] as string[], dials: 0 };
   function Refusing(): never {
@@ -36,14 +36,14 @@ function dialsInVain(error: Error): { readonly node: StreamNode; readonly told: 
   return Object.assign(scene, { node: new StreamNode(checkStreamOptions(options, edge.checkAddress), edge) });
 }
 
-it('a dial of a name with several addresses says why each of them failed', async () => {
+it('reports the error for each address when dialing a host with several addresses fails', async () => {
   const reasons = ['connect ECONNREFUSED ::1:7', 'connect ECONNREFUSED 127.0.0.1:7'];
   const { told } = dialsInVain(new AggregateError(reasons.map((reason) => new Error(reason))));
   await vi.advanceTimersByTimeAsync(10);
   expect(told).toEqual([`cannot connect to b (${reasons.join('; ')}); retrying`]);
 });
 
-it('dials that fail leave nothing at the signal that would end them', async () => {
+it('failed dials leak no abort listeners', async () => {
   const [added, removed] = [
     vi.spyOn(AbortSignal.prototype, 'addEventListener'),
     vi.spyOn(AbortSignal.prototype, 'removeEventListener'),
@@ -52,13 +52,13 @@ it('dials that fail leave nothing at the signal that would end them', async () =
   while (scene.dials < 20) await vi.advanceTimersByTimeAsync(100);
   expect(added.mock.calls.length).toBeGreaterThan(0);
   expect(added.mock.calls.length - removed.mock.calls.length).toBeLessThanOrEqual(2);
-  // Callbacks share one listener, so those that are left show only when the signal aborts.
+  // Abort callbacks share one listener, so leaked callbacks only become visible when the signal aborts.
   const destroy = vi.spyOn(Connection.prototype, 'destroy');
   await scene.node.close();
   expect(new Set(destroy.mock.contexts).size).toBeLessThanOrEqual(1);
 });
 
-it('a closed node takes no address, no message and no connection', async () => {
+it('a closed node accepts no new addresses, messages or connections', async () => {
   const wire = new VirtualWire();
   const listen = vi.spyOn(wire, 'listen');
   const node = wire.node('a');

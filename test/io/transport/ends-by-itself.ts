@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { bundle } from '../../e2e/process/bundle.js';
 
-/** Runs a program, whose imports are relative to the root of the project. Rejects when it does not end within 15 s. */
+/** Runs a program whose imports are relative to the project root. Rejects if it does not exit within 15 s. */
 export async function endsByItself(program: string): Promise<void> {
   const folder = mkdtempSync(join(tmpdir(), 'quorate-ends-'));
   try {

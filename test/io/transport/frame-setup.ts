@@ -1,6 +1,6 @@
 import { FrameParser } from '../../../src/io/transport/stream/frame.js';
 
-/** Parses `stream` cut at the given places; returns the frames and the lengths that were refused. */
+/** Parses `stream`, split into chunks at the given offsets. Returns the frames and the rejected lengths. */
 export function parse(
   stream: Uint8Array,
   cuts: readonly number[],
@@ -20,5 +20,5 @@ export function parse(
     at = Math.max(at, cut);
   }
   parser.push(stream.slice(at));
-  return { frames: frames.map((frame) => [...frame]), bad }; // read at the end: no memory may have been reused
+  return { frames: frames.map((frame) => [...frame]), bad }; // read last, to detect frames whose memory was reused
 }

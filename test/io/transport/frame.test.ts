@@ -6,7 +6,7 @@ import { WINDOW } from '../../../src/traffic/rpc/streams/link.js';
 import { budget } from '../../support/budget.js';
 import { parse } from './frame-setup.js';
 
-/** The naive twin: looks at the whole stream at once. */
+/** A reference parser that reads the whole stream at once. */
 function parseNaively(stream: Uint8Array, maxFrameBytes: number): { frames: number[][]; bad: number[] } {
   const frames: number[][] = [];
   for (let at = 0; at + LENGTH_BYTES <= stream.length;) {
@@ -20,7 +20,7 @@ function parseNaively(stream: Uint8Array, maxFrameBytes: number): { frames: numb
 }
 
 describe('FrameParser and SendBuffer', () => {
-  it('give back all frames, however the stream is cut', () => {
+  it('round-trips all frames however the stream is chunked', () => {
     const bodies = fc.array(fc.uint8Array({ maxLength: 40 }), { maxLength: 12 });
     fc.assert(
       fc.property(bodies, fc.array(fc.nat(600), { maxLength: 30 }), (sent, cuts) => {
@@ -33,7 +33,7 @@ describe('FrameParser and SendBuffer', () => {
     );
   });
 
-  it('agree with a naive parser on any bytes', () => {
+  it('agrees with a naive parser on arbitrary bytes', () => {
     const smallLength = fc.nat(12).map((length) => [0, 0, 0, length]);
     const bytes = fc.array(fc.oneof(smallLength, fc.array(fc.nat(255), { maxLength: 6 })), { maxLength: 20 });
     fc.assert(
@@ -45,7 +45,7 @@ describe('FrameParser and SendBuffer', () => {
     );
   });
 
-  it('a length that is only announced claims no memory', () => {
+  it("does not allocate a frame's declared length before its bytes arrive", () => {
     const parser = new FrameParser(1 << 30, { frame: () => true, badLength: () => expect.fail() });
     const before = process.memoryUsage().arrayBuffers;
     parser.push(Uint8Array.of(0x3f, 0xff, 0xff, 0xff, 1, 2, 3));
@@ -53,7 +53,7 @@ describe('FrameParser and SendBuffer', () => {
     expect(process.memoryUsage().arrayBuffers - before).toBeLessThan(1 << 20);
   });
 
-  it('stops for good at a bad length, or when it is told to', () => {
+  it('stops parsing permanently when the frame callback returns false', () => {
     const frames: number[] = [];
     const parser = new FrameParser(100, {
       frame: (bytes) => frames.push(bytes[0]!) < 2,
@@ -65,7 +65,7 @@ describe('FrameParser and SendBuffer', () => {
     expect(frames).toEqual([1, 2]);
   });
 
-  it('a buffer keeps its memory when the window of a stream was in it', () => {
+  it('reuses a send buffer that has grown to hold a full stream window', () => {
     const buffer = new SendBuffer();
     const fill = (): ArrayBufferLike => {
       buffer.clear();
@@ -75,7 +75,7 @@ describe('FrameParser and SendBuffer', () => {
     expect(fill()).toBe(fill());
   });
 
-  it('a buffer is reused, and gives large memory back', () => {
+  it('reuses a small send buffer, and shrinks a very large buffer on clear()', () => {
     const buffer = new SendBuffer();
     buffer.append(1, new Uint8Array(10_000));
     const first = buffer.view().buffer;

@@ -5,23 +5,23 @@ const header = { kind: 'message', cluster: 'zwölf', from: 'ann', to: 'bob', cha
 const packet = encodePacket(header, new Uint8Array([1, 2]));
 
 describe('a gossip packet', () => {
-  it('is the same after its way', () => {
+  it('round-trips through encodePacket and parsePacket', () => {
     expect(parsePacket(packet)).toEqual({ ...header, body: new Uint8Array([1, 2]) });
   });
 
-  it('is refused when it ends within its names', () => {
+  it('is rejected when truncated inside its header', () => {
     for (let length = 0; length < packet.length - 2; length++)
       expect(parsePacket(packet.subarray(0, length))).toBeNull();
   });
 
-  it('has a receiver, unless it asks who receives it', () => {
+  it('must name a recipient, except for an identity probe, which must not', () => {
     expect(parsePacket(encodePacket({ ...header, to: '' }, new Uint8Array()))).toBeNull();
     const question = { ...header, kind: 'question', to: '', channel: '' } as const;
     expect(parsePacket(encodePacket(question, new Uint8Array()))).toMatchObject(question);
     expect(parsePacket(encodePacket({ ...question, to: 'b' }, new Uint8Array()))).toBeNull();
   });
 
-  it('names its cluster in UTF-8', () => {
+  it('is rejected if its cluster name is not valid UTF-8', () => {
     const damaged = Buffer.from(packet);
     damaged[5] = 0xff;
     expect(parsePacket(damaged)).toBeNull();

@@ -1,7 +1,7 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { Questions } from '../../../src/io/transport/gossip/questions.js';
 
-it('gives each question its own answer, and asks no more once all have ended', async () => {
+it('matches each reply to its identity probe, and stops resending after close()', async () => {
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
   onTestFinished(() => void vi.useRealTimers());
   const asked: Uint8Array[] = [];
@@ -13,7 +13,7 @@ it('gives each question its own answer, and asks no more once all have ended', a
   expect(vi.getTimerCount()).toBe(0);
 });
 
-it('asks a host name only once it is resolved', async () => {
+it('sends an identity probe only after the host name has resolved', async () => {
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
   onTestFinished(() => void vi.useRealTimers());
   const asked: unknown[] = [];

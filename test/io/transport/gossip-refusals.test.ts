@@ -28,24 +28,28 @@ async function open(options: Partial<GossipTransportOptions> = {}) {
   return { node, heard, port: Number(node.address.split(':')[1]) };
 }
 
-/** Sends packets over a new connection. Resolves when the other side has ended it. */
+/** Sends packets over a new connection. Resolves when the other side has closed it. */
 function sendOverTcp(port: number, ...packets: Buffer[]): Promise<unknown> {
   const socket = connect(port, HOST).on('error', () => {});
   for (const bytes of packets) socket.write(Buffer.concat([Buffer.of(0, 0, 0, bytes.length), bytes]));
   return new Promise((resolve) => socket.resume().on('close', resolve));
 }
 
-describe('a gossip transport refuses', () => {
+describe('gossip transport rejections', () => {
   it.each<[string, Buffer, string]>([
-    ['of another cluster', packet({ cluster: 'another' }), 'cluster'],
-    ['that asks from another cluster', packet({ kind: 'question', cluster: 'x', to: '', channel: '' }), 'cluster'],
+    ['from another cluster', packet({ cluster: 'another' }), 'cluster'],
+    [
+      'with an identity probe from another cluster',
+      packet({ kind: 'question', cluster: 'x', to: '', channel: '' }),
+      'cluster',
+    ],
     ['for another node', packet({ to: 'c' }), 'receiver'],
-    ['with its own id', packet({ from: 'a' }), 'own-id'],
-    ['above the limit', packet({}, 'x'.repeat(1200)), 'too-large'],
-    ['that greets', greeting, 'malformed'],
+    ["that claims the receiver's own id", packet({ from: 'a' }), 'own-id'],
+    ['above the size limit', packet({}, 'x'.repeat(1200)), 'too-large'],
+    ['that contains a connection greeting', greeting, 'malformed'],
     ['of one byte', Buffer.of(2), 'malformed'],
     ['with unknown flags', packet().fill(2, 1, 2), 'malformed'],
-  ])('a datagram %s', async (_, bytes, reason) => {
+  ])('rejects a datagram %s', async (_, bytes, reason) => {
     const { node, heard, port } = await open();
     const socket = createSocket('udp4');
     onTestFinished(() => void socket.close());
@@ -55,16 +59,16 @@ describe('a gossip transport refuses', () => {
   });
 
   it.each([
-    ['that begins with a message', [packet(), packet()]],
+    ['that sends a message before its greeting', [packet(), packet()]],
     ['that greets twice', [greeting, greeting]],
-    ['with a message of another sender', [greeting, packet({ from: 'c' })]],
-  ])('a connection %s', async (_, packets) => {
+    ['with a message from a different sender', [greeting, packet({ from: 'c' })]],
+  ])('closes a connection %s', async (_, packets) => {
     const { node, heard, port } = await open();
     await sendOverTcp(port, ...packets);
     expect([heard, node.status().refused]).toEqual([[], { malformed: 1 }]);
   });
 
-  it('a connection beyond the limit, and keeps those of known peers', async () => {
+  it('rejects a connection beyond `maxConnections`, and keeps identified peers connected', async () => {
     const { node, heard, port } = await open({ maxConnections: 1 });
     void sendOverTcp(port, greeting, packet({}, 'good'));
     await expect.poll(() => heard, soon).toEqual(['good']);
@@ -72,7 +76,7 @@ describe('a gossip transport refuses', () => {
     expect([heard, node.status().refused]).toEqual([['good'], { 'too-many-connections': 1 }]);
   });
 
-  it('to dial beyond the limit while bytes wait, and then ends an idle connection instead', async () => {
+  it('dials at `maxConnections` only when it can evict an idle connection', async () => {
     const [b, c] = [await open({ id: 'b' }), await open({ id: 'c' })];
     const { node } = await open({ maxConnections: 1, addresses: { b: b.node.address, c: c.node.address } });
     const channel = node.channel('c', { stream: true });
@@ -82,7 +86,7 @@ describe('a gossip transport refuses', () => {
     await expect.poll(() => c.heard, soon).toEqual([2]);
   });
 
-  it('a port at which only datagrams are received already, and frees it for connections', async () => {
+  it('fails to open if the UDP port is in use, and releases the TCP port', async () => {
     const listen = { host: HOST, port: (await freePorts(1))[0]! };
     const socket = createSocket('udp4').bind(listen.port, HOST);
     await once(socket, 'listening');
@@ -91,14 +95,14 @@ describe('a gossip transport refuses', () => {
     expect((await open({ listen })).port).toBe(listen.port);
   });
 
-  it('a question after it was closed', async () => {
+  it('rejects identify() after close()', async () => {
     const { node } = await open();
     await node.close();
     await expect(node.identify(node.address)).rejects.toMatchObject({ code: 'closed' });
   });
 });
 
-it('a sealed packet does not open when any byte is changed or missing', () => {
+it('a sealed packet fails to decrypt when any byte is changed or missing', () => {
   const envelope = new Envelope(new Keys([secret]));
   const sealed = packet({}, 'good', envelope);
   expect(envelope.unwrap(sealed)).toBeInstanceOf(Buffer);
@@ -116,6 +120,6 @@ it.each<Partial<PacketHeader>>([
   { channel: 'a b' },
   { channel: 'x'.repeat(65) },
   { kind: 'greeting' },
-])('a packet with a wrong name is not parsed: %#', (fields) => {
+])('parsePacket rejects an invalid header field: %#', (fields) => {
   expect(parsePacket(encodePacket({ ...header, ...fields }, Uint8Array.of(1)))).toBe(null);
 });

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { Keys } from '../../../src/io/transport/gossip/keyring.js';
 import { Sealer } from '../../../src/io/transport/gossip/seal.js';
 
-it('no nonce comes twice with a key: the same bytes are never sealed alike, by one sender or by two', () => {
+it('never reuses a nonce: equal plaintexts encrypt differently, within and across senders', () => {
   const keys = new Keys(new Uint8Array(32).map((_, i) => i));
   const encrypted = [new Sealer(keys), new Sealer(keys)].flatMap((sealer) =>
     Array.from({ length: 300 }, () =>
@@ -12,7 +12,7 @@ it('no nonce comes twice with a key: the same bytes are never sealed alike, by o
   expect(new Set(encrypted).size).toBe(600);
 });
 
-it('a sealed packet does not open when any byte is changed, also of its plain prefix', () => {
+it('a sealed packet fails to decrypt when any byte changes, including in its plaintext prefix', () => {
   const sealer = new Sealer(new Keys(new Uint8Array(32).map((_, i) => i)));
   const sealed = sealer.seal(Uint8Array.of(1, 2, 3), Buffer.from('news'));
   expect(sealer.open(sealed, 3)?.toString()).toBe('news');

@@ -41,7 +41,7 @@ function setUp() {
   return { accept, deliver, peer, send: (bytes = 1) => streams.send(peer as never, Buffer.alloc(bytes)) };
 }
 
-it('keeps greeted connections at the limit, and takes another when one has closed', () => {
+it('rejects new connections at the limit until an identified connection closes', () => {
   const { accept } = setUp();
   const sockets = [accept('greeting a'), accept('greeting b'), accept()];
   expect(sockets.map(({ destroyed }) => destroyed)).toEqual([false, false, true]);
@@ -49,13 +49,13 @@ it('keeps greeted connections at the limit, and takes another when one has close
   expect(accept().destroyed).toBe(false);
 });
 
-it('reads nothing more after a message in the name of another peer', () => {
+it("destroys a connection that sends a message under another peer's id", () => {
   const { accept, deliver } = setUp();
   expect(accept('greeting a', 'message a', 'message b', 'message a').destroyed).toBe(true);
   expect(deliver).toHaveBeenCalledOnce();
 });
 
-it('answers on the newer connection when the older one closes, until that ends too', () => {
+it("replies on a peer's newer connection after its older connection closes", () => {
   const { accept, send } = setUp();
   const older = accept('greeting a');
   const newer = accept('greeting a');
@@ -65,7 +65,7 @@ it('answers on the newer connection when the older one closes, until that ends t
   expect(send()).toBe('unreachable');
 });
 
-it('queues two frames of the largest size at most', () => {
+it('queues at most twice `maxFrameBytes`', () => {
   const { accept, send } = setUp();
   accept('greeting a').writableLength = 150;
   expect([send(50), send(51)]).toEqual([null, 'queue-full']);
@@ -80,7 +80,7 @@ it('counts bytes as queued until they are written or lost', () => {
   expect(peer).toMatchObject({ queuedBytes: 0, sent: 2, dropped: 1 });
 });
 
-it('ends an idle connection later than its dialer would, and destroys it if it stays open', () => {
+it('half-closes an inbound connection after twice the idle timeout, then destroys it', () => {
   const socket = setUp().accept('greeting a');
   socket.emit('timeout');
   expect([socket.timeout, socket.end.mock.calls.length, socket.destroyed]).toEqual([60, 1, false]);
@@ -88,7 +88,7 @@ it('ends an idle connection later than its dialer would, and destroys it if it s
   expect(socket.destroyed).toBe(true);
 });
 
-it('does not answer on a connection whose greeting came after its end', () => {
+it('does not send on a connection whose greeting arrived after it timed out', () => {
   const { accept, send } = setUp();
   const socket = accept();
   socket.emit('timeout');

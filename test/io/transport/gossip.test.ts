@@ -21,7 +21,7 @@ async function openPair(options: Partial<GossipTransportOptions> = {}): Promise<
   return [a, b];
 }
 
-/** A connection to a transport by something that is no node. */
+/** Opens a raw TCP connection to a transport, without a greeting. */
 async function dial(to: Transport): Promise<Socket> {
   const socket = connect(Number(to.status().address!.split(':')[1]), '127.0.0.1');
   sockets.push(socket);
@@ -47,7 +47,7 @@ const supports: TransportSupports = {
 };
 
 describe.each<[string, Partial<GossipTransportOptions>]>([
-  ['in the clear', {}],
+  ['without encryption', {}],
   ['over IPv6 with a secret', { listen: { host: '::1', port: 0 }, secret: SECRET }],
 ])('the gossip transport %s', (_how, options) => {
   const limits = { maxMessageBytes: 1 << 20 };
@@ -59,18 +59,18 @@ describe.each<[string, Partial<GossipTransportOptions>]>([
 describe('a gossip transport', () => {
   afterEach(reset);
 
-  it('sends what fits into a datagram as one, and dials nobody', async () => {
+  it('sends a small message as a datagram, without opening a connection', async () => {
     const [a, b] = await openPair({ maxConnections: 1 });
     const { maxDatagramBytes } = a.channel('c').supports;
     const atB = watch(b.channel('c'));
-    const stranger = await dial(b); // gives way to the next connection
+    const stranger = await dial(b); // any new connection would evict this socket
     a.channel('c').send('b', new Uint8Array(maxDatagramBytes! - 3));
     await atB.count(1);
     expect(stranger.destroyed).toBe(false);
     expect(b.status().refused).toEqual({});
   });
 
-  it('sends what is larger over a connection', async () => {
+  it('sends a message that exceeds a datagram over TCP', async () => {
     const [a, b] = await openPair();
     const atB = watch(b.channel('c'));
     const large = new Uint8Array(3_000_000).fill(7);
@@ -79,22 +79,22 @@ describe('a gossip transport', () => {
     expect(Buffer.compare(large, atB.contents[0] as Uint8Array)).toBe(0);
   });
 
-  it('refuses what is larger than a message may be', async () => {
+  it('drops a message larger than `maxMessageBytes`', async () => {
     const [a] = await openPair({ maxMessageBytes: 2000 });
     expect(a.channel('c').trySend!('b', new Uint8Array(2001))).toBe('too-large');
     expect(peerOf(a, 'b')).toMatchObject({ sent: 0, dropped: 1 });
   });
 
-  it('sends small messages over a connection where the channel asks for it', async () => {
+  it('sends small messages over TCP on a channel opened with `stream: true`', async () => {
     const [a, b] = await openPair({ maxConnections: 1 });
     const atB = watch(b.channel('c'));
     const stranger = await dial(b);
     a.channel('c', { stream: true }).send('b', 'hello');
-    await Promise.all([closed(stranger), atB.count(1)]); // it gave way
+    await Promise.all([closed(stranger), atB.count(1)]); // the new connection evicted the raw socket
     expect(atB.contents).toEqual(['hello']);
   });
 
-  it('answers a peer without an address, in both ways', async () => {
+  it('sends small and large replies to a peer whose address is not configured', async () => {
     const a = await openNode('a');
     const b = await openNode('b', { addresses: { a: a.address } });
     const large = new Uint8Array(5000);
@@ -103,13 +103,13 @@ describe('a gossip transport', () => {
       a.channel('c').send(from, large);
     });
     const atB = watch(b.channel('c'));
-    b.channel('c').send('a', large); // over a connection, and that says nothing of where datagrams reach b
+    b.channel('c').send('a', large); // sent over TCP, which does not reveal b's UDP address
     await atA.count(1);
     await atB.count(2);
     expect(atB.contents).toEqual(['small', large]);
   });
 
-  it('closes a connection on which nothing was said, and makes a new one when it is needed', async () => {
+  it('closes an idle connection, and reconnects on demand', async () => {
     const a = await openNode('a', { idleTimeoutMs: 20 });
     const server = createServer((socket) => socket.resume());
     await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
@@ -124,7 +124,7 @@ describe('a gossip transport', () => {
     await new Promise((resolve) => server.close(resolve));
   });
 
-  it('counts what a broken connection lost as dropped', async () => {
+  it('counts messages lost on a failed connection as dropped', async () => {
     const [a, b] = await openPair();
     await b.close();
     expect(a.channel('c').send('b', new Uint8Array(5000))).toBe(true);
@@ -132,7 +132,7 @@ describe('a gossip transport', () => {
     expect(peerOf(a, 'b')).toMatchObject({ sent: 0, queuedBytes: 0 });
   });
 
-  it('sends what is queued before it closes', async () => {
+  it('flushes queued messages before closing', async () => {
     const [a, b] = await openPair();
     const atB = watch(b.channel('c'));
     a.channel('c').send('b', new Uint8Array(100_000));
@@ -140,7 +140,7 @@ describe('a gossip transport', () => {
     await atB.count(1);
   });
 
-  it('takes a free port that is free for both', async () => {
+  it('holds its automatically chosen port until close()', async () => {
     const a = await openNode('a');
     const port = Number(a.address.split(':')[1]);
     await expect(openNode('b', { listen: { host: '127.0.0.1', port } })).rejects.toMatchObject({
@@ -159,7 +159,7 @@ describe('a gossip transport', () => {
     ['maxMessageBytes is 5', { maxMessageBytes: 5 }],
     ['maxConnections is 0', { maxConnections: 0 }],
     ['idleTimeoutMs is 0', { idleTimeoutMs: 0 }],
-  ])('refuses wrong options: %s', async (message, options) => {
+  ])('rejects invalid options: %s', async (message, options) => {
     await expect(openNode('a', options)).rejects.toThrow(message);
   });
 });
@@ -169,9 +169,9 @@ describe('a connection to a gossip transport', () => {
 
   it.each<[string, string, Buffer]>([
     ['announces a greeting that is too large', 'bad-frame-length', Buffer.of(0, 0, 4, 1)],
-    ['begins with something else', 'version', Buffer.from('\0\0\0\x05GET /', 'latin1')],
-    ['begins with a wrong packet', 'malformed', Buffer.of(0, 0, 0, 3, 2, 0, 9)],
-  ])('ends when it %s', async (_what, reason, bytes) => {
+    ['speaks a different protocol', 'version', Buffer.from('\0\0\0\x05GET /', 'latin1')],
+    ['begins with a malformed packet', 'malformed', Buffer.of(0, 0, 0, 3, 2, 0, 9)],
+  ])('is closed when it %s', async (_what, reason, bytes) => {
     const a = await openNode('a');
     const socket = await dial(a);
     socket.write(bytes);
@@ -179,12 +179,12 @@ describe('a connection to a gossip transport', () => {
     expect(a.status().refused).toEqual({ [reason]: 1 });
   });
 
-  it('ends when it says nothing', async () => {
+  it('is closed if it sends nothing within `handshakeTimeoutMs`', async () => {
     const a = await openNode('a', { handshakeTimeoutMs: 20 });
     await closed((await dial(a)).resume());
   });
 
-  it('gives way to others while it has not said who it is', async () => {
+  it('is evicted at the connection limit if it has not identified itself', async () => {
     const a = await openNode('a', { maxConnections: 2 });
     const [first] = [await dial(a), await dial(a), await dial(a)];
     await closed(first);
@@ -192,10 +192,10 @@ describe('a connection to a gossip transport', () => {
   });
 });
 
-describe('the question who is at an address', () => {
+describe('GossipTransport.identify', () => {
   afterEach(reset);
 
-  it.each([{}, { secret: SECRET }])('is answered with the id (options %o)', async (options) => {
+  it.each([{}, { secret: SECRET }])('resolves with the id of the node at an address (options %o)', async (options) => {
     const a = await openNode('a', options);
     const b = await openNode('b', options);
     expect(await a.identify(b.address)).toBe('b');
@@ -207,7 +207,7 @@ describe('the question who is at an address', () => {
     await expect(one.identify(other.address)).rejects.toMatchObject({ code: 'same-id' });
   });
 
-  it('is asked until somebody answers', async () => {
+  it('retries until a node answers', async () => {
     const a = await openNode('a');
     const b = await openNode('b');
     await b.close();
@@ -216,9 +216,9 @@ describe('the question who is at an address', () => {
     expect(await answer).toBe('c');
   });
 
-  it('ends with its signal, and with the transport', async () => {
+  it('rejects when the signal aborts or the transport closes', async () => {
     const a = await openNode('a');
-    const b = await openNode('b', { cluster: 'another' }); // which does not answer
+    const b = await openNode('b', { cluster: 'another' }); // a node of another cluster does not answer
     const controller = new AbortController();
     const [aborted, ended] = [a.identify(b.address, { signal: controller.signal }), a.identify(b.address)];
     controller.abort(new Error('enough'));
@@ -228,10 +228,10 @@ describe('the question who is at an address', () => {
   });
 });
 
-describe('keys', () => {
+describe('gossip keys', () => {
   afterEach(reset);
 
-  /** Whether a message of that size gets through. */
+  /** Sends a message of the given size, and returns whether it passed authentication. */
   const passes = async (from: GossipTransport, to: GossipTransport, bytes: number): Promise<boolean> => {
     const before = to.status().refused.unauthenticated ?? 0;
     const atTo = watch(to.channel('c'));
@@ -247,41 +247,41 @@ describe('keys', () => {
     await passes(from, to, 5000),
   ];
 
-  it('keep out those who have none, or another one', async () => {
+  it('rejects peers that have no key or a different key', async () => {
     const a = await openNode('a', { secret: SECRET });
     const b = await openNode('b', { addresses: { a: a.address } });
     const c = await openNode('c', { addresses: { a: a.address }, secret: NEXT });
     expect([...(await both(b, a)), ...(await both(c, a))]).toEqual([false, false, false, false]);
   });
 
-  it('are replaced without a gap', async () => {
+  it('rotates keys without interrupting traffic', async () => {
     const [a, b] = await openPair({ secret: SECRET });
     const old = a.keyring!.status()[0]!.id;
     const next = a.keyring!.add(NEXT);
-    expect(await both(a, b)).toEqual([true, true]); // b has only the old one yet
+    expect(await both(a, b)).toEqual([true, true]); // b has only the old key so far
     expect(b.keyring!.add(NEXT)).toBe(next);
     a.keyring!.use(next);
-    expect([...(await both(a, b)), ...(await both(b, a))]).toEqual([true, true, true, true]); // b still uses the old one
+    expect([...(await both(a, b)), ...(await both(b, a))]).toEqual([true, true, true, true]); // b still encrypts with the old key
     b.keyring!.use(next);
     for (const { keyring } of [a, b]) keyring!.remove(old);
     expect([...(await both(a, b)), ...(await both(b, a))]).toEqual([true, true, true, true]);
     expect(a.keyring!.status()).toEqual([{ id: next, isPrimary: true }]);
   });
 
-  it('are the same with the end of a line or a byte-order mark', async () => {
+  it('ignores a trailing newline or byte order mark in a secret', async () => {
     const a = await openNode('a', { secret: `\ufeff${SECRET}\r\n` });
     const b = await openNode('b', { secret: `${SECRET}\n`, addresses: { a: a.address } });
     expect(await passes(b, a, 10)).toBe(true);
   });
 
-  it('are eight at most', async () => {
+  it('holds at most eight keys', async () => {
     const { keyring } = await openNode('a', { secret: SECRET });
     for (let i = 1; i < 8; i++) keyring!.add(`${NEXT} ${i}`);
-    expect(keyring!.add(`${NEXT} 7`)).toBe(keyring!.status()[7]!.id); // is there already
+    expect(keyring!.add(`${NEXT} 7`)).toBe(keyring!.status()[7]!.id); // already in the keyring
     expect(() => keyring!.add(NEXT)).toThrow(expect.objectContaining({ code: 'overloaded' }));
   });
 
-  it('are not removed while they are in use, nor used before they are there', async () => {
+  it('refuses to remove the primary key or to use an unknown key', async () => {
     const { keyring } = await openNode('a', { secret: SECRET });
     expect(() => keyring!.remove(keyring!.status()[0]!.id)).toThrow('call use() with another key first');
     expect(() => keyring!.use('00000000')).toThrow('the id of a key that was added');

@@ -18,7 +18,7 @@ function self(id: string, secret?: Secret | readonly Secret[], cluster = 'test')
   return { id, cluster, incarnation: `run of ${id}`, maxFrameBytes: 1000, prover: createProver(secret) };
 }
 
-/** Two nodes that shake hands; `change` may replace each body under way, and sees who said it. */
+/** Runs a handshake between two nodes, recording each frame in `said`. `change` may alter frames in transit. */
 class Pair {
   readonly dialer: Handshake;
   readonly acceptor: Handshake;
@@ -68,7 +68,7 @@ const accepted = [
 ];
 
 describe('a handshake', () => {
-  it('without a secret is one hello of each side', async () => {
+  it('exchanges one hello in each direction when there is no secret', async () => {
     const pair = new Pair(self('a'), self('b'));
     expect(await pair.run()).toMatchObject(accepted);
     const said = pair.said.map(({ by, body }) => ({ by, ...(codec.decode(body) as object) }));
@@ -79,14 +79,14 @@ describe('a handshake', () => {
     ]);
   });
 
-  it('fits into its frame with the longest names and all features', () => {
+  it('fits the hello into its frame even with the longest names and all features', () => {
     const longest = { ...self('i'.repeat(MAX_NODE_ID_LENGTH), SECRET, '\uffff'.repeat(MAX_LABEL_LENGTH)) };
     const hello = new Handshake({ ...longest, incarnation: longest.cluster }, 'b', () => null).start(longest.id);
     expect(hello.length).toBeLessThan(MAX_HELLO_BYTES / 2);
     expect(parseHandshakeFrame(hello)).toMatchObject({ type: 'hello', hello: { features: STREAM_FEATURES } });
   });
 
-  it('with a secret proves both sides before either is accepted, the acceptor first', async () => {
+  it('authenticates both sides, acceptor first, without sending the secret', async () => {
     const pair = new Pair(self('a', SECRET), self('b', SECRET));
     expect(await pair.run()).toMatchObject(accepted);
     const types = pair.said.map(({ by, body }) => `${by} ${(codec.decode(body) as { type: string }).type}`);
@@ -95,7 +95,7 @@ describe('a handshake', () => {
     expect(everything.includes(SECRET)).toBe(false);
   });
 
-  it('has proofs that are HMACs with SHA-256 over a label and both hellos', async () => {
+  it('computes proofs as HMAC-SHA256 over a label and both hellos', async () => {
     const pair = new Pair(self('a', SECRET), self('b', SECRET));
     await pair.run();
     const [dialer, acceptor, ...rest] = pair.said.map(({ body }) => body);
@@ -114,7 +114,7 @@ describe('a handshake', () => {
     expect(proofs).toEqual(wanted);
   });
 
-  it('draws new nonces for each connection', async () => {
+  it('uses fresh nonces for each connection', async () => {
     const nonces = new Set<string>();
     for (let round = 0; round < 10; round++) {
       const pair = new Pair(self('a', SECRET), self('b', SECRET));
@@ -128,7 +128,7 @@ describe('a handshake', () => {
     expect(nonces.size).toBe(20);
   });
 
-  it('offers the connection once the acceptor has all that it needs', async () => {
+  it('sets `offered` once the dialer has sent its last frame', async () => {
     const plain = new Handshake(self('a'), 'b', () => null);
     plain.start('b');
     expect(plain.offered).toBe(true);
@@ -157,36 +157,36 @@ describe('a handshake', () => {
     }
   });
 
-  it.each(['\n', '\r\n', '\ufeff', '\ufeff\n'])('takes a secret that has %j besides for the same', async (more) => {
+  it.each(['\n', '\r\n', '\ufeff', '\ufeff\n'])('ignores an extra %j around a secret', async (more) => {
     const other = more.startsWith('\ufeff') ? `\ufeff${SECRET}${more.slice(1)}` : SECRET + more;
     expect(await new Pair(self('a', SECRET), self('b', other)).run()).toMatchObject(accepted);
     expect(await new Pair(self('a', other), self('b', SECRET)).run()).toMatchObject(accepted);
     expect((await new Pair(self('a', other), self('b', `${SECRET}x`)).run())[1]).toMatchObject({ type: 'refused' });
   });
 
-  it('takes bytes and text for the same secret', async () => {
+  it('treats a string secret and its UTF-8 bytes as equal', async () => {
     const bytes = new TextEncoder().encode(SECRET);
     expect(await new Pair(self('a', SECRET), self('b', bytes)).run()).toMatchObject(accepted);
   });
 });
 
-describe('a handshake is refused', () => {
-  it('by the dialer, when the acceptor has another secret', async () => {
+describe('handshake rejection', () => {
+  it('the dialer rejects an acceptor with a different secret', async () => {
     const verdicts = await new Pair(self('a', SECRET), self('b', `${SECRET}!`)).run();
     expect(verdicts[1]).toMatchObject({ type: 'refused', reason: 'unauthenticated', aloud: true });
   });
 
-  it('by the acceptor, when the dialer has no secret', async () => {
+  it('the acceptor rejects a dialer without a secret', async () => {
     const [verdict] = await new Pair(self('a'), self('b', SECRET)).run();
     expect(verdict).toMatchObject({ reason: 'unauthenticated', detail: expect.stringContaining('it has no secret') });
   });
 
-  it('by the acceptor, when only the dialer has a secret', async () => {
+  it('an acceptor without a secret rejects a dialer that has a secret', async () => {
     const [verdict] = await new Pair(self('a', SECRET), self('b')).run();
     expect(verdict).toMatchObject({ reason: 'unauthenticated', detail: expect.stringContaining('this node has none') });
   });
 
-  it('by the dialer, when somebody took the nonce out of the hello of the acceptor', async () => {
+  it('the dialer rejects a hello whose nonce was stripped in transit', async () => {
     const verdicts = await new Pair(self('a', SECRET), self('b', SECRET), (body, index) =>
       index === 1 ? edit(body, { nonce: undefined }) : body,
     ).run();
@@ -204,7 +204,7 @@ describe('a handshake is refused', () => {
     ['the proof of the acceptor', 2, { proof: new Uint8Array(32) }],
     ['the proof of the dialer', 3, { proof: new Uint8Array(32) }],
   ];
-  it.each(changes)('when somebody changes %s on the way', async (_name, at, fields) => {
+  it.each(changes)('fails when %s is altered in transit', async (_name, at, fields) => {
     const change = (body: Uint8Array, index: number): Uint8Array => (index === at ? edit(body, fields) : body);
     const verdicts = await new Pair(self('a', SECRET), self('b', SECRET), change).run();
     const last = verdicts[at === 3 ? 0 : 1];
@@ -214,7 +214,7 @@ describe('a handshake is refused', () => {
     });
   });
 
-  it('when a whole conversation is said again to the acceptor', async () => {
+  it('the acceptor rejects a replayed handshake', async () => {
     const recorded = new Pair(self('a', SECRET), self('b', SECRET));
     await recorded.run();
     const acceptor = new Handshake(self('b', SECRET), null, () => null);
@@ -223,7 +223,7 @@ describe('a handshake is refused', () => {
     expect(await acceptor.receive(proof!)).toMatchObject({ type: 'refused', reason: 'unauthenticated' });
   });
 
-  it('when the acceptor is sent its own proof', async () => {
+  it('the acceptor rejects its own proof reflected back', async () => {
     const acceptor = new Handshake(self('b', SECRET), null, () => null);
     const hello = new Handshake(self('a', SECRET), 'b', () => null).start('b');
     const verdict = await acceptor.receive(hello);
@@ -231,12 +231,12 @@ describe('a handshake is refused', () => {
     expect(await acceptor.receive(proof)).toMatchObject({ type: 'refused', reason: 'unauthenticated' });
   });
 
-  it('when the dialer is sent its own hello', async () => {
+  it('the dialer rejects its own hello reflected back', async () => {
     const dialer = new Handshake(self('a', SECRET), 'b', () => null);
     expect(await dialer.receive(dialer.start('b'))).toMatchObject({ reason: 'own-id' });
   });
 
-  it('when a frame comes before the answer to the last one', async () => {
+  it('rejects a frame that arrives before the previous frame was answered', async () => {
     const acceptor = new Handshake(self('b', SECRET), null, () => null);
     const hello = new Handshake(self('a', SECRET), 'b', () => null).start('b');
     const slow = acceptor.receive(hello);
@@ -244,14 +244,14 @@ describe('a handshake is refused', () => {
     await slow;
   });
 
-  it.each(['proof', 'welcome'])('when the first frame is a %s', async (type) => {
+  it.each(['proof', 'welcome'])('rejects a %s as the first frame', async (type) => {
     const dialer = new Handshake(self('a', SECRET), 'b', () => null);
     dialer.start('b');
     const body = codec.encode({ type, proof: new Uint8Array(32) });
     expect(await dialer.receive(body)).toMatchObject({ reason: 'malformed', detail: `it sent ${type} out of turn` });
   });
 
-  it('when the welcome comes before the proof', async () => {
+  it('rejects a welcome that arrives before the proof', async () => {
     const dialer = new Handshake(self('a', SECRET), 'b', () => null);
     const acceptor = new Handshake(self('b', SECRET), null, () => null);
     const verdict = await acceptor.receive(dialer.start('b'));
@@ -260,7 +260,7 @@ describe('a handshake is refused', () => {
     expect(await dialer.receive(codec.encode({ type: 'welcome' }))).toMatchObject({ reason: 'malformed' });
   });
 
-  it('when the acceptor cannot sign, or the dialer cannot verify', async () => {
+  it('fails when the acceptor cannot sign or the dialer cannot verify', async () => {
     const broken: Prover = {
       sign: () => Promise.reject(new Error('no keys')),
       verify: () => Promise.reject(new Error('no keys')),
@@ -273,26 +273,34 @@ describe('a handshake is refused', () => {
 
   it.each([
     ['a short nonce', { nonce: new Uint8Array(31) }],
-    ['a nonce that is a text', { nonce: 'x'.repeat(32) }],
-  ])('for %s', async (_name, fields) => {
+    ['a string nonce', { nonce: 'x'.repeat(32) }],
+  ])('rejects a hello with %s', async (_name, fields) => {
     const hello = edit(new Handshake(self('a', SECRET), 'b', () => null).start('b'), fields);
     const acceptor = new Handshake(self('b', SECRET), null, () => null);
     expect(await acceptor.receive(hello)).toMatchObject({ reason: 'malformed', aloud: false });
   });
 });
 
-describe('a certificate', () => {
+describe('handshake certificate checks', () => {
   const problem = 'its certificate has expired';
   it.each([
-    ['that names the id is good', { names: { ids: ['c', 'a'], hosts: [] }, problem: null }, { type: 'accepted' }],
     [
-      'that names another node is refused',
+      "accepts a certificate that names the peer's id",
+      { names: { ids: ['c', 'a'], hosts: [] }, problem: null },
+      { type: 'accepted' },
+    ],
+    [
+      'rejects a certificate that names another node',
       { names: { ids: ['c'], hosts: [] }, problem: null },
       { reason: 'certificate' },
     ],
-    ['that names nobody is refused', { names: { ids: [], hosts: [] }, problem: null }, { reason: 'certificate' }],
     [
-      'with a problem is refused, whatever it names',
+      'rejects a certificate without names',
+      { names: { ids: [], hosts: [] }, problem: null },
+      { reason: 'certificate' },
+    ],
+    [
+      'rejects an invalid certificate even if it names the peer',
       { names: { ids: ['a'], hosts: [] }, problem },
       { reason: 'certificate', detail: problem },
     ],
@@ -303,19 +311,19 @@ describe('a certificate', () => {
   });
 });
 
-describe('the option secret', () => {
+describe('the `secret` option', () => {
   it.each([
     ['too short', 'x'.repeat(15), 'secret is "15 bytes long"; it must be a string or bytes, at least 16 bytes long'],
-    ['of another type', 17, 'secret is "of type number"'],
+    ['of the wrong type', 17, 'secret is "of type number"'],
     ['an empty list', [], 'secret is "a list of 0"; it must be one secret, or 1 to 4 of them'],
-    ['a long list', new Array(5).fill(SECRET), 'secret is "a list of 5"'],
-    ['a list with a short one', [SECRET, 'short'], 'secret is "5 bytes long"'],
-  ])('%s is refused, and not repeated in the error', (_name, secret, message) => {
+    ['too long a list', new Array(5).fill(SECRET), 'secret is "a list of 5"'],
+    ['a list with a short entry', [SECRET, 'short'], 'secret is "5 bytes long"'],
+  ])('rejects a secret that is %s, without leaking it in the error', (_name, secret, message) => {
     expect(() => createProver(secret as Secret)).toThrow(message);
     expect(() => createProver(secret as Secret)).not.toThrow(/xxx|correct horse|"short"/);
   });
 
-  it('counts bytes, not characters', () => {
+  it('measures the minimum length in bytes, not characters', () => {
     expect(createProver('\u00e4'.repeat(8))).not.toBeNull();
     expect(createProver(undefined)).toBeNull();
   });

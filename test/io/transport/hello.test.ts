@@ -26,12 +26,12 @@ describe.each([
     [limit, 1.5],
     ['features', 'ping'],
     ['features', ['ping', 7]],
-  ])('is malformed with a wrong %s (%#)', (field, value) => {
+  ])('is rejected as malformed with an invalid %s (%#)', (field, value) => {
     expect(() => parse(codec.encode({ ...hello, [field]: value }))).toThrow(malformed);
   });
 
   it.each([null, 7, { type: 'other' }, { type: 'proof', proof: new Uint8Array(31) }])(
-    'is not any other value (%#)',
+    'rejects a value that is not a valid handshake frame (%#)',
     (value) => {
       expect(() => parse(codec.encode(value))).toThrow(malformed);
     },

@@ -6,7 +6,7 @@ const SECRETS = ['a', 'b', 'c'].map((letter) => letter.repeat(32));
 const holders = () => SECRETS.map((secret) => new Sealer(new Keys(secret)));
 const seal = (sealer: Sealer) => sealer.seal(new Uint8Array(), Uint8Array.of(7));
 
-it('gossip is sealed with the key in use, after each change of that key', () => {
+it('encrypts gossip with the current primary key after each rotation', () => {
   const keys = new Keys(SECRETS);
   const ids = keys.status().map(({ id }) => id);
   const sender = new Sealer(keys);
@@ -16,7 +16,7 @@ it('gossip is sealed with the key in use, after each change of that key', () => 
   }
 });
 
-it('a removed key opens no more gossip, and the other keys still do', () => {
+it('stops decrypting gossip with a removed key, but not with the remaining keys', () => {
   const keys = new Keys(SECRETS);
   const receiver = new Sealer(keys);
   const opened = () => holders().map((holder) => receiver.open(seal(holder), 0)?.[0]);

@@ -2,7 +2,7 @@ import { expect, it, vi } from 'vitest';
 import { Liveness } from '../../../src/io/transport/stream/liveness.js';
 import { BEAT_MS, type Pulse } from '../../../src/io/transport/stream/pulse.js';
 
-it('each silence counts from the first unanswered message, and its timeout is rounded up to a beat', () => {
+it('measures silence from the first unanswered message, and rounds the timeout up to a tick', () => {
   const events: string[] = [];
   let beat = 0;
   const liveness: Liveness = new Liveness({ add: () => {} } as unknown as Pulse, true, 6.3 * BEAT_MS, {
@@ -21,7 +21,7 @@ it('each silence counts from the first unanswered message, and its timeout is ro
   expect(silences).toEqual(['ping 2', 'ping 2, silent 4', 'back, ping 2, silent 4', 'back, ping 2, silent 4, lost 7']);
 });
 
-it('a peer that knows no pings is sent none', () => {
+it('does not ping a peer that does not support pings', () => {
   const user = { sayAlive: vi.fn(), changed() {}, lost() {} };
   new Liveness({ add: () => {} } as unknown as Pulse, false, 1000, user).ask();
   expect(user.sayAlive).not.toHaveBeenCalled();

@@ -1,4 +1,4 @@
-/** A member of a Raft cluster in a thread of its own. It ends by itself when the main thread says goodbye. */
+/** A Raft member that runs in a worker thread, and exits when the main thread disconnects. */
 import { parentPort, workerData, type MessagePort } from 'node:worker_threads';
 import { systemClock, type NodeId } from '../../../src/entries/core.js';
 import { openRequests } from '../../../src/entries/host.js';
@@ -7,7 +7,7 @@ import { MemoryJournal } from '../../../src/entries/storage/memory.js';
 import { openPortTransport } from '../../../src/entries/transport/worker.js';
 import { Lines } from '../../e2e/process/lines.js';
 
-/** What the main thread gives a member. */
+/** The `workerData` that the main thread passes to a member. */
 export interface MemberData {
   readonly id: NodeId;
   readonly members: readonly NodeId[];

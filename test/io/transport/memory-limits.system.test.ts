@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
 
-it('a transport in memory has listeners on 65,536 channels at most', () => {
+it('a memory transport allows listeners on at most 65,536 channels', () => {
   const a = new MemoryNetwork().transport('a');
   const stops = Array.from({ length: 65_536 }, (_, i) => a.channel(`c${i}`).listen({ message() {} }));
   const listen = (): unknown => a.channel('one-more').listen({ message() {} });

@@ -53,7 +53,7 @@ describe('MemoryNetwork', () => {
     expect(copied.atB.messages[0]!.message).toEqual(message);
   });
 
-  it('takes its latency from the clock', async () => {
+  it('delays each message by `latencyMs` on the given clock', async () => {
     const clock = new VirtualClock();
     const { a, atB } = pairOn(new MemoryNetwork({ latencyMs: 10, clock }));
     await clock.run(0);
@@ -68,7 +68,7 @@ describe('MemoryNetwork', () => {
     expect(atB.messages).toHaveLength(2);
   });
 
-  it('loses what is under way when two nodes are cut off, and tells both', async () => {
+  it('drops in-flight messages on disconnect(), and notifies both nodes', async () => {
     const clock = new VirtualClock();
     const network = new MemoryNetwork({ latencyMs: 10, clock });
     const { a, atA, atB } = pairOn(network);
@@ -85,7 +85,7 @@ describe('MemoryNetwork', () => {
     expect(atB.notices).toEqual(['a up', 'a down', 'a up']);
   });
 
-  it('loses the rest of what arrives together when a listener cuts the link', async () => {
+  it('drops the rest of a batch when a listener disconnects the link', async () => {
     const network = new MemoryNetwork();
     const [a, b] = [network.transport('a'), network.transport('b')];
     const atB = watch(b.channel('c'), (_, message) => {
@@ -99,7 +99,7 @@ describe('MemoryNetwork', () => {
     expect(atB.messages.map(({ message }) => message)).toEqual([1, 2, 5]);
   });
 
-  it('drops and counts what exceeds the limit of the queue', async () => {
+  it('drops and counts messages beyond `maxQueuedMessages`', async () => {
     const { a, atB } = pairOn(new MemoryNetwork({ maxQueuedMessages: 3, codec: messagePackCodec() }));
     await new Promise((resolve) => setImmediate(resolve));
     expect([1, 2, 3, 4, 5].map((i) => a.channel('c').send('b', i))).toEqual([true, true, true, false, false]);
@@ -109,7 +109,7 @@ describe('MemoryNetwork', () => {
     expect(a.status().peers).toMatchObject([{ queuedBytes: 1 }]);
   });
 
-  it('counts for the limit of the queue what has not arrived yet', async () => {
+  it('counts only undelivered messages toward `maxQueuedMessages`', async () => {
     const clock = new VirtualClock();
     const { a } = pairOn(new MemoryNetwork({ latencyMs: 10, clock, maxQueuedMessages: 5 }));
     await clock.run(0);
@@ -120,7 +120,7 @@ describe('MemoryNetwork', () => {
     expect([6, 7].map((message) => a.channel('c').send('b', message))).toEqual([true, false]);
   });
 
-  it('tells whoever listens anew once of a peer that comes at that moment', async () => {
+  it('notifies a new listener exactly once of a peer that joins in the same tick', async () => {
     const network = new MemoryNetwork();
     const channel = network.transport('a').channel('c');
     const stop = channel.listen({ message() {} });
@@ -133,7 +133,7 @@ describe('MemoryNetwork', () => {
     expect(notices).toEqual(['b up']);
   });
 
-  it('notices a node that is closed and opened anew in one go', async () => {
+  it('reports down and then up for a node that closes and reopens in the same tick', async () => {
     const network = new MemoryNetwork();
     const { b, atA } = pairOn(network);
     await atA.until('one notice', () => atA.notices.length === 1);
@@ -142,7 +142,7 @@ describe('MemoryNetwork', () => {
     await atA.until('b up,b down,b up', () => atA.notices.join() === 'b up,b down,b up');
   });
 
-  it('forgets nodes that are gone, also those that came and went at once', async () => {
+  it('removes closed nodes from status(), even if they opened and closed in one tick', async () => {
     const network = new MemoryNetwork();
     const a = network.transport('a');
     for (let i = 0; i < 20; i++) {
@@ -153,7 +153,7 @@ describe('MemoryNetwork', () => {
     expect(a.status().peers).toEqual([]);
   });
 
-  it('stays cut when a node comes back', async () => {
+  it('applies disconnect() to nodes that are opened later', async () => {
     const network = new MemoryNetwork();
     network.disconnect('a', 'b');
     const { a, atA } = pairOn(network);
@@ -162,7 +162,7 @@ describe('MemoryNetwork', () => {
     expect(a.channel('c').send('b', 1)).toBe(false);
   });
 
-  it('gives nodes different limits of messages, and features of their own', () => {
+  it('supports per-node message size limits and features', () => {
     const network = new MemoryNetwork({ codec: messagePackCodec() });
     const [a, b] = [network.transport('a'), network.transport('b', { maxMessageBytes: 100, features: [] })];
     const [fromA, fromB] = [a.channel('c'), b.channel('c')];
@@ -175,7 +175,7 @@ describe('MemoryNetwork', () => {
     expect(() => new MemoryNetwork().transport('a', { maxMessageBytes: 100 })).toThrow('codec is undefined');
   });
 
-  it('remembers 255 channels to which nobody listens', () => {
+  it('caches at most 255 channels without listeners', () => {
     const a = new MemoryNetwork().transport('a');
     const [first, second] = [a.channel('first'), a.channel('second')];
     for (let i = 0; i < 254; i++) a.channel(`c${i}`);
@@ -183,7 +183,7 @@ describe('MemoryNetwork', () => {
     expect(a.channel('first')).not.toBe(first);
   });
 
-  it('refuses wrong options and a second transport of one node', () => {
+  it('rejects invalid options and a duplicate node id', () => {
     expect(() => new MemoryNetwork({ latencyMs: 5 })).toThrow('clock is undefined');
     expect(() => new MemoryNetwork({ latencyMs: -1 })).toThrow('latencyMs is -1');
     const network = new MemoryNetwork();

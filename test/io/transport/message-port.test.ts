@@ -8,7 +8,7 @@ it.each([
   ['exit', 'gone'],
   ['close', 'gone'],
   ['messageerror', 'unreadable'],
-] as const)('reports %s as %s, and leaves no listener', (name, event) => {
+] as const)('reports the %s event as `%s`, and removes its listeners on close()', (name, event) => {
   const worker = Object.assign(new EventEmitter(), { postMessage() {} });
   const events = listeners();
   const port = openPort(worker, events);
@@ -17,7 +17,7 @@ it.each([
   expect([events[event].mock.calls.length, worker.eventNames()]).toEqual([1, []]);
 });
 
-it('reads the global scope of a worker until it is closed, and does not end the worker', () => {
+it("stops reading a worker's global scope on close(), without terminating the worker", () => {
   const scope = Object.assign(new EventTarget(), { postMessage() {}, close: vi.fn() });
   const events = listeners();
   const port = openPort(scope, events);

@@ -59,19 +59,19 @@ it.each(['', 'ä', 'a\nb', 'x'.repeat(256)])(
   },
 );
 
-it('defaults grow with the options that they must exceed', () => {
+it('raises dependent defaults to stay consistent with the given limits', () => {
   const names = { id: 'a', cluster: 'test' };
   const stream = checkStreamOptions({ ...names, maxFrameBytes: 20e6, reconnectMinMs: 3000 }, checkUrl);
   expect(stream).toMatchObject({ maxQueuedBytes: 40e6, reconnectMaxMs: 3000 });
   expect(checkPortOptions({ ...names, maxMessageBytes: 20e6 }).maxQueuedBytes).toBe(40e6);
 });
 
-it('UDP takes the times that it is given', () => {
+it('UDP accepts custom `resolveEveryMs` and `heardWithinMs`', () => {
   const times = { resolveEveryMs: 7, heardWithinMs: 9 };
   expect(checkUdpOptions({ ...options, ...times })).toMatchObject(times);
 });
 
-it('UDP refuses a cluster name that UTF-8 would change', () => {
+it('UDP rejects a cluster name that contains a lone surrogate', () => {
   expect(() => checkUdpOptions({ ...options, cluster: 'a\ud800' })).toThrow(/^cluster is/);
 });
 
@@ -83,10 +83,10 @@ it.each<[string, object]>([
   ['addresses.b', { addresses: { b: 'nowhere' } }],
   ['addresses.b', { addresses: { b: 'ws://b/#part' } }],
   ['origins', { origins: ['https://a.example', 'https://b.example/'] }],
-])('a WebSocket transport refuses a wrong %s (%#)', (option, wrong) => {
+])('a WebSocket transport rejects an invalid %s (%#)', (option, wrong) => {
   expect(() => checkWebSocketOptions({ ...options, ...wrong })).toThrow(expect.objectContaining({ option }));
 });
 
-it('a secret loses its line break only if 16 bytes are left', () => {
+it("trims a secret's trailing newline only if at least 16 bytes remain", () => {
   expect([15, 16].map((length) => bareSecret(Buffer.from(`${'x'.repeat(length)}\r\n`)).length)).toEqual([17, 16]);
 });

@@ -6,7 +6,7 @@ afterEach(() => {
   vi.useRealTimers();
 });
 
-/** A stream over a WebSocket that the test plays. */
+/** Creates a stream over a mock WebSocket that the test controls. */
 function dial() {
   vi.useFakeTimers();
   const socket = Object.assign(new EventTarget(), { bufferedAmount: 0, send: vi.fn(), close: vi.fn() });
@@ -22,7 +22,7 @@ function dial() {
   return { socket, stream, listener, emit };
 }
 
-it('a write to a full WebSocket ends when there is room again, each time', async () => {
+it('completes each write to a full WebSocket only after its buffer drains', async () => {
   const { socket, stream } = dial();
   for (let i = 0; i < 2; i++) {
     const written = vi.fn();
@@ -36,7 +36,7 @@ it('a write to a full WebSocket ends when there is room again, each time', async
   }
 });
 
-it('a destroyed WebSocket says so once, and neither sends nor keeps a timer', async () => {
+it('a destroyed WebSocket stream reports `closed` once, stops sending and clears its timer', async () => {
   const { socket, stream, listener, emit } = dial();
   socket.bufferedAmount = 1 << 20;
   stream.write(Uint8Array.of(1), () => {});
@@ -47,14 +47,14 @@ it('a destroyed WebSocket says so once, and neither sends nor keeps a timer', as
   expect([listener.closed.mock.calls, socket.send.mock.calls.length, vi.getTimerCount()]).toEqual([[[null]], 1, 0]);
 });
 
-it('a message above the limit ends the WebSocket, and nothing behind it is read', () => {
+it('closes the WebSocket on an oversized message, and ignores later messages', () => {
   const { socket, listener, emit } = dial();
   for (const bytes of [MAX_MESSAGE_BYTES, MAX_MESSAGE_BYTES + 1, 1]) emit('message', new ArrayBuffer(bytes));
   expect([listener.data.mock.calls.length, socket.close.mock.calls.length]).toEqual([1, 1]);
   expect(listener.closed.mock.calls).toEqual([[null, expect.objectContaining({ reason: 'bad-frame-length' })]]);
 });
 
-it('a WebSocket that broke ends with an error', () => {
+it('reports an error when the WebSocket closes after an error event', () => {
   const { listener, emit } = dial();
   emit('error');
   emit('close');

@@ -2,7 +2,9 @@ import type { Transport } from 'quorate/core';
 import type { TransportNetwork, TransportSupports } from 'quorate/testing';
 import { openPortTransport, type MessagePortLike, type PortTransport } from 'quorate/transport/worker';
 
-/** All in one thread, with a pair of ports for each pair of nodes: a port does not know where its other end is. */
+/**
+ * Connects each pair of nodes with a `MessageChannel`. One thread suffices, since ports behave the same across threads.
+ */
 export class PortNetwork implements TransportNetwork {
   readonly #adapt: (port: MessagePort) => MessagePortLike;
   readonly #open: PortTransport[] = [];
@@ -31,7 +33,7 @@ export class PortNetwork implements TransportNetwork {
   }
 }
 
-/** What the transport over message ports promises, with the limits above. */
+/** The guarantees of the message port transport, given the limits above. */
 export const portSupports: TransportSupports = {
   ordered: true,
   loss: false,

@@ -15,14 +15,14 @@ function open(): Port {
   );
 }
 
-it('a listener that stops at the first peer hears of no other', async () => {
+it('a listener that unsubscribes at the first peer event receives no more events', async () => {
   const peer = vi.fn();
   peer.mockImplementation(open().listen({ message() {}, peer }));
   await Promise.resolve();
   expect(peer.mock.calls).toEqual([['a', true]]);
 });
 
-it('a listener that stops and listens again at once hears of each peer once', async () => {
+it('a listener that resubscribes immediately is notified of each peer once', async () => {
   const port = open();
   const heard: string[] = [];
   const listener = { message() {}, peer: (id: string) => void heard.push(id) };
@@ -32,7 +32,7 @@ it('a listener that stops and listens again at once hears of each peer once', as
   expect(heard).toEqual(['a', 'b', 'c']);
 });
 
-it('a second listener hears once of a peer that comes just as it begins', async () => {
+it('a new listener is notified only once of a peer that connects as it subscribes', async () => {
   const port = open();
   const stop = port.listen({ message() {} });
   await Promise.resolve();

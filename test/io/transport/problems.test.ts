@@ -29,7 +29,7 @@ async function close(node: StreamNode): Promise<void> {
 }
 
 describe('a transport without onConnectionProblem', () => {
-  it('reports a peer that is set up wrongly once, and again when that happens a second time', async () => {
+  it('reports a misconfigured peer once, and again if the problem recurs', async () => {
     const [onError, atPeer] = [vi.fn(), vi.fn()];
     wire.node('a', { addresses, onError });
     for (const cluster of ['another', 'test', 'another']) {
@@ -42,7 +42,7 @@ describe('a transport without onConnectionProblem', () => {
       message: expect.stringContaining('cluster'),
     });
     expect(onError.mock.calls).toEqual([[refusal], [refusal]]);
-    expect(atPeer).not.toHaveBeenCalled(); // there the dialer is a stranger
+    expect(atPeer).not.toHaveBeenCalled(); // the acceptor does not report dialers that it does not know
   });
 
   it('reports a connected peer whose messages it cannot read', async () => {
@@ -59,7 +59,7 @@ describe('a transport without onConnectionProblem', () => {
     expect(onError.mock.calls).toEqual([[expect.objectContaining({ reason: 'malformed' })]]);
   });
 
-  it('only notes peers that are down, fall silent or leave, at the level debug', async () => {
+  it('logs unreachable, unresponsive and departing peers at debug level only', async () => {
     const [warnings, log] = [catchWarnings(), vi.fn()];
     const nodes = [wire.node('a', { addresses, log }), wire.node('quiet', { addresses })];
     await run(2000);
@@ -75,22 +75,25 @@ describe('a transport without onConnectionProblem', () => {
   });
 });
 
-it.each(['onConnectionProblem', 'onRefused'])('%s takes the place of onError and log', async (name) => {
-  const [listener, onError, log] = [vi.fn(), vi.fn(), vi.fn()];
-  wire.node('b', { cluster: 'another' });
-  wire.node('a', { addresses: { b: 'b', c: 'c' }, [name]: listener, onError, log });
-  await run(3000);
-  expect([listener, onError, log].map(({ mock }) => mock.calls.length)).toEqual([2, 0, 0]);
-});
+it.each(['onConnectionProblem', 'onRefused'])(
+  '%s receives connection problems instead of onError and log',
+  async (name) => {
+    const [listener, onError, log] = [vi.fn(), vi.fn(), vi.fn()];
+    wire.node('b', { cluster: 'another' });
+    wire.node('a', { addresses: { b: 'b', c: 'c' }, [name]: listener, onError, log });
+    await run(3000);
+    expect([listener, onError, log].map(({ mock }) => mock.calls.length)).toEqual([2, 0, 0]);
+  },
+);
 
-it('a server that cannot accept is counted and reported', () => {
+it('counts and reports a failure to accept connections', () => {
   const [onError, full] = [vi.fn(), new Error('too many open files')];
   const edge = { address: 'a', listen: (_: unknown, failed: (error: Error) => void) => failed(full) } as StreamEdge;
   const node = new StreamNode(checkStreamOptions({ id: 'a', cluster: 'test', onError }, String), edge);
   expect([onError.mock.calls, node.status().refused]).toEqual([[[full]], { 'accept-failed': 1 }]);
 });
 
-it('a dial that throws is reported once, and repeated after pauses', async () => {
+it('reports a dial that throws once, and retries with backoff', async () => {
   const [onError, dial] = [vi.fn(), vi.fn(() => new URL('not a URL'))];
   const edge = { address: null, dial, listen() {}, close() {} } as unknown as StreamEdge;
   const options = checkStreamOptions({ id: 'a', cluster: 'test', addresses, onError }, (_, address) => String(address));
@@ -103,7 +106,7 @@ it('a dial that throws is reported once, and repeated after pauses', async () =>
   await close(node);
 });
 
-it('a custom transport reports the first failure of each series, and no peer that is down', async () => {
+it('a custom transport reports the first of consecutive send errors, and ignores ECONNREFUSED', async () => {
   const [onError, bug] = [vi.fn(), new TypeError('a bug')];
   const down = new TypeError('fetch failed', { cause: Object.assign(new Error('down'), { code: 'ECONNREFUSED' }) });
   const results = [down, null, bug, bug, null, bug, null, bug];
@@ -121,7 +124,7 @@ it('a custom transport reports the first failure of each series, and no peer tha
   expect(onError.mock.calls).toEqual([[bug], [bug]]);
 });
 
-it('a failed lookup counts as repeated until one has succeeded', async () => {
+it('marks consecutive lookup failures as repeated until a lookup succeeds', async () => {
   const answers = [null, null, ['::1'], ['10.0.0.1'], null];
   const repeated: boolean[] = [];
   const lookup = async () => answers.shift() ?? Promise.reject(new Error('not found'));
@@ -136,7 +139,7 @@ it('a failed lookup counts as repeated until one has succeeded', async () => {
   expect([answers, repeated]).toEqual([[], [false, true, true, false]]);
 });
 
-it('dials pause for half to all of a time that doubles, and keep the process alive until they end', async () => {
+it('keepDialing uses jittered exponential backoff, and keeps the process alive until aborted', async () => {
   const [times, holds, controller] = [[] as number[], processHolds(), new AbortController()];
   const attempt = async (): Promise<'again'> =>
     times.push(Date.now()) === 20 ? 'again' : Promise.reject(new Error('refused'));
@@ -152,8 +155,8 @@ it('dials pause for half to all of a time that doubles, and keep the process ali
   expect(new Set(pauses.slice(3, 19)).size).toBeGreaterThan(8);
 });
 
-describe('a peer that dials while it is dialed', () => {
-  /** Dials a as the peer b would, and collects what a answers. */
+describe('simultaneous dials', () => {
+  /** Dials node `a` as peer `b`, and collects the replies. */
   async function dialAsB(): Promise<() => unknown[]> {
     const [stream, received] = [wire.dial('b', 'a'), [] as Buffer[]];
     const hello = helloFrame({ id: 'b', incarnation: '1' });
@@ -166,7 +169,7 @@ describe('a peer that dials while it is dialed', () => {
     return () => controlsIn(received).map(({ type, reason }) => reason ?? type);
   }
 
-  it('waits, and its newest connection is taken when the own dial fails', async () => {
+  it('holds the newest inbound connection, and accepts it if the outbound dial fails', async () => {
     const unanswered: ByteStream[] = [];
     wire.listen('b', (stream) => unanswered.push(stream));
     const a = wire.node('a', { addresses });
@@ -178,7 +181,7 @@ describe('a peer that dials while it is dialed', () => {
     expect([second(), a.status().peers[0]!.connected]).toEqual([['hello'], true]);
   });
 
-  it('is refused when the own dial has just won, and nothing is reported', async () => {
+  it('silently rejects the inbound connection if the outbound dial has just won', async () => {
     const [onError, peer] = [vi.fn(), vi.fn()];
     wire.node('b', { incarnation: '1' });
     wire

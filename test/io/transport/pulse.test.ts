@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { VirtualClock } from '../../../src/entries/testing.js';
 import { BEAT_MS, Pulse } from '../../../src/io/transport/stream/pulse.js';
 
-it('beats for each until it has had enough, also after a time with nobody', async () => {
+it('ticks each subscriber until it returns false, and restarts after an idle period', async () => {
   const clock = new VirtualClock();
   const pulse = new Pulse(clock);
   for (let round = 0; round < 2; round++) {

@@ -7,7 +7,7 @@ import { Lines } from '../../e2e/process/lines.js';
 const LINES = 20;
 const BOUND_MS = 10_000;
 
-/** Opens a member of a cluster on each transport, has one elected, and replicates lines to all. */
+/** Opens a Raft node on each transport, and checks that proposed lines replicate to all of them. */
 export async function replicateOver(
   transports: readonly Transport[],
   options: Partial<Omit<RaftNodeOptions<number>, 'transport' | 'members'>> = {},
@@ -31,13 +31,13 @@ export async function replicateOver(
     const lines = Array.from({ length: LINES }, (_, i) => `line ${i}`);
     for (const line of lines) await proposeSomewhere(nodes, line, signal);
     await until(signal, () => machines.every((machine) => machine.lines.length >= LINES));
-    for (const machine of machines) expect([...new Set(machine.lines)]).toEqual(lines); // one may be proposed twice
+    for (const machine of machines) expect([...new Set(machine.lines)]).toEqual(lines); // a retry may propose a line twice
   } finally {
     await Promise.all(nodes.map((node) => node.close()));
   }
 }
 
-/** Proposes to the leader, whoever that is, until it is acknowledged. */
+/** Proposes a line to the current leader, retrying until it is acknowledged. */
 async function proposeSomewhere(nodes: readonly RaftNode<number>[], line: string, signal: AbortSignal): Promise<void> {
   for (;;) {
     await until(signal, () => nodes.some((node) => node.status().role === 'leader'));
@@ -50,7 +50,7 @@ async function proposeSomewhere(nodes: readonly RaftNode<number>[], line: string
   }
 }
 
-/** Resolves when the condition holds; it is looked at each turn of the event loop, until the signal aborts. */
+/** Polls the condition on each event loop turn until it holds or the signal aborts. */
 async function until(signal: AbortSignal, condition: () => boolean): Promise<void> {
   while (!condition()) {
     signal.throwIfAborted();

@@ -29,7 +29,7 @@ afterEach(async () => {
   }
 });
 
-/** A member of a cluster of `a` and `b`. */
+/** Opens a Raft node in a cluster of `a` and `b`. */
 async function member(
   transport: StreamTransport,
   addressOfB: string | null,
@@ -47,7 +47,7 @@ async function member(
   return node;
 }
 
-/** The address of another program, which does that with each connection. */
+/** Starts a plain TCP server that passes each connection to `serve`, and returns its address. */
 async function program(serve: (socket: Socket) => void): Promise<string> {
   const sockets: Socket[] = [];
   const server = createServer((socket) => {
@@ -59,7 +59,7 @@ async function program(serve: (socket: Socket) => void): Promise<string> {
   return `127.0.0.1:${(server.address() as { port: number }).port}`;
 }
 
-/** Waits until a node has a problem with `b`, and returns what `ready` says. */
+/** Waits until the node reports `reason` for member `b`, and returns the error message of `ready`. */
 async function complaint(node: RaftNode<number>, reason: string): Promise<string> {
   const has = (): boolean => node.status().problems.some((found) => found.member === 'b' && found.reason === reason);
   await spinUntil(has, () => `${reason} in ${JSON.stringify(node.status().problems)}`);
@@ -78,8 +78,8 @@ const identities = {
   foreign: await foreign.identity('b'),
 };
 
-describe('why a member cannot be reached over TCP:', () => {
-  it('nothing listens at the address of one that was never up', async () => {
+describe('ready() diagnostics for an unreachable TCP member', () => {
+  it('reports `never-up` when a member has never listened at its address', async () => {
     const b = await bench.node('b');
     const { address } = b;
     await b.close();
@@ -90,7 +90,7 @@ describe('why a member cannot be reached over TCP:', () => {
     );
   });
 
-  it('nothing listens any more at the address of one that was up', async () => {
+  it('reports `not-listening` when a previously connected member has stopped', async () => {
     const [a, b] = [await bench.node('a'), await bench.node('b')];
     const node = await member(a, b.address);
     a.setAddress('b', b.address);
@@ -103,20 +103,20 @@ describe('why a member cannot be reached over TCP:', () => {
     );
   });
 
-  it('the host name in its address is not known', async () => {
-    const name = 'n'.repeat(64); // longer than names may be, so that nobody is asked
+  it('reports `unknown-host` when the host name does not resolve', async () => {
+    const name = 'n'.repeat(64); // too long for a DNS label, so no DNS query is sent
     const node = await member(await bench.node('a'), `${name}:7000`);
     expect(await complaint(node, 'unknown-host')).toMatch(/ENOTFOUND.*; correct the host name in its address/);
   });
 
-  it('no address is known', async () => {
+  it('reports `no-address` when the member has no address', async () => {
     const node = await member(await bench.node('a'), null);
     expect(await complaint(node, 'no-address')).toContain(
       'no address is known for it here, and it has not connected; set its address in the option members',
     );
   });
 
-  it('its address in the log is not one for TCP', async () => {
+  it('reports `invalid-address` when the address in the log is not a TCP address', async () => {
     const store = new MemoryStore();
     const elsewhere = await member(
       new MemoryNetwork().transport('a') as unknown as StreamTransport,
@@ -128,13 +128,13 @@ describe('why a member cannot be reached over TCP:', () => {
     expect(await complaint(node, 'invalid-address')).toContain('cannot use its address, "the other one"');
   });
 
-  it('a program there takes the connection and says nothing', async () => {
+  it('reports `no-answer` when the server accepts but never sends a hello', async () => {
     const address = await program(() => {});
     const node = await member(await bench.node('a', { handshakeTimeoutMs: 20 }), address);
     expect(await complaint(node, 'no-answer')).toContain('b cannot be reached: no hello within 20 ms; check');
   });
 
-  it('another program answers there', async () => {
+  it('reports `other-program` when an HTTP server answers', async () => {
     const address = await program((socket) =>
       socket.once('data', () => socket.end('HTTP/1.1 400 Bad Request\r\n\r\n')),
     );
@@ -142,7 +142,7 @@ describe('why a member cannot be reached over TCP:', () => {
     expect(await complaint(node, 'other-program')).toContain('correct its address');
   });
 
-  it('it speaks another version of the protocol', async () => {
+  it('reports `other-version` when the protocol versions differ', async () => {
     const hello = helloFrame({ version: 2, id: 'b' });
     const address = await program((socket) => socket.once('data', () => socket.write(hello)));
     const node = await member(await bench.node('a'), address);
@@ -153,25 +153,49 @@ describe('why a member cannot be reached over TCP:', () => {
 
   it.each<[string, PeerProblemReason, Options, Options, RegExp]>([
     [
-      'it belongs to another cluster',
+      'reports `other-cluster` when the cluster names differ',
       'other-cluster',
       {},
       { cluster: 'other' },
       /give all nodes and clients the same option cluster/,
     ],
     [
-      'it has another secret',
+      'reports `other-secret` when the secrets differ',
       'other-secret',
       { secret },
       { secret: `${secret}!` },
       /give all nodes the same option secret/,
     ],
-    ['it has no secret', 'other-secret', { secret }, {}, /give all nodes the same option secret/],
-    ['only it has a secret', 'other-secret', {}, { secret }, /give all nodes the same option secret/],
-    ['only it has TLS', 'hung-up', {}, { tls: identities.b }, /all nodes have the option tls, or none/],
-    ['it has no TLS', 'hung-up', { tls: identities.a }, {}, /all nodes have the option tls, or none/],
     [
-      'its certificate is of a foreign authority',
+      'reports `other-secret` when the peer has no secret',
+      'other-secret',
+      { secret },
+      {},
+      /give all nodes the same option secret/,
+    ],
+    [
+      'reports `other-secret` when only the peer has a secret',
+      'other-secret',
+      {},
+      { secret },
+      /give all nodes the same option secret/,
+    ],
+    [
+      'reports `hung-up` when only the peer uses TLS',
+      'hung-up',
+      {},
+      { tls: identities.b },
+      /all nodes have the option tls, or none/,
+    ],
+    [
+      'reports `hung-up` when the peer does not use TLS',
+      'hung-up',
+      { tls: identities.a },
+      {},
+      /all nodes have the option tls, or none/,
+    ],
+    [
+      "reports `certificate` when the peer's certificate is from an untrusted CA",
       'certificate',
       { tls: identities.a },
       { tls: identities.foreign },
@@ -183,26 +207,26 @@ describe('why a member cannot be reached over TCP:', () => {
     expect(await complaint(node, reason)).toMatch(remedy);
   });
 
-  it('the certificate at its address is for another node', async () => {
+  it("reports `certificate` when the peer's certificate names another node", async () => {
     const [own, other]: Options[] = [{ tls: identities.a }, { tls: identities.c }];
     const c = await bench.node('c', other);
     const node = await member(await bench.node('a', own), c.address);
     expect(await complaint(node, 'certificate')).toContain('names "c", not b; give each node a certificate for its id');
   });
 
-  it('another member is at its address', async () => {
+  it('reports `other-member` when a different node answers at the address', async () => {
     const c = await bench.node('c');
     const node = await member(await bench.node('a'), c.address);
     expect(await complaint(node, 'other-member')).toContain('another node answers there; correct its address');
   });
 
-  it('the process at its address has the id of this one', async () => {
+  it("reports `same-id` when the peer has this node's id", async () => {
     const again = await bench.node('a');
     const node = await member(await bench.node('a'), again.address);
     expect(await complaint(node, 'same-id')).toContain('the node there has the id of this one; give each node an id');
   });
 
-  it('two processes connect with its id by turns', async () => {
+  it('reports `same-id` when two processes keep connecting with one id', async () => {
     const a = await bench.node('a');
     const node = await member(a, null);
     for (let i = 0; i < 2; i++) await bench.client('b', [a]);

@@ -10,7 +10,7 @@ import { watch } from './transport-suite.js';
 /** Opens a transport of one kind. */
 export type OpenSecurely = (options: StreamOptions & { readonly tls?: TlsOptions }) => Promise<SecureTransport>;
 
-/** The fingerprint of the certificate that a transport shows to who dials it now. */
+/** Connects to a transport, and returns the fingerprint of the certificate that it presents. */
 export async function shownBy({ address }: SecureTransport): Promise<string> {
   const { hostname, port } = new URL(address!.includes('://') ? address! : `tcp://${address}`);
   const socket = connect({ host: hostname, port: Number(port), rejectUnauthorized: false });
@@ -26,9 +26,9 @@ export function fingerprintOf({ cert }: Identity): string {
   return new X509Certificate(cert).fingerprint256;
 }
 
-/** What renewed certificates mean for every transport that has TLS. */
+/** Certificate renewal tests for every transport that supports TLS. */
 export function renewalSuite(name: string, openTransport: OpenSecurely): void {
-  describe(`${name}: certificates that are renewed`, () => {
+  describe(`${name}: renewTls`, () => {
     const opened: SecureTransport[] = [];
     let authority: Authority;
 
@@ -49,7 +49,7 @@ export function renewalSuite(name: string, openTransport: OpenSecurely): void {
     });
     afterEach(() => Promise.all(opened.splice(0).map((transport) => transport.close())));
 
-    it('are shown to those who dial from then on, while open connections stay', async () => {
+    it('presents the new certificate to new clients, and keeps existing connections', async () => {
       const renewed = await authority.issue('a');
       const a = await node('a', []);
       const b = await node('b', [a]);
@@ -65,7 +65,7 @@ export function renewalSuite(name: string, openTransport: OpenSecurely): void {
       expect([...atA.notices, ...atB.notices]).toEqual(['b up', 'c up', 'a up']);
     });
 
-    it('are shown to those who are dialed from then on', async () => {
+    it('presents the new certificate on later outbound connections', async () => {
       const foreign = await Authority.create('another authority');
       const a = await node('a', []);
       const b = await node('b', [a], { ...(await foreign.identity('b')), ca: authority.pem });
@@ -74,7 +74,7 @@ export function renewalSuite(name: string, openTransport: OpenSecurely): void {
       await b.connected('a');
     });
 
-    it('may be of another authority', async () => {
+    it('supports migrating to a different CA', async () => {
       const next = await Authority.create('the next authority');
       const both = [authority.pem, next.pem];
       const a = await node('a', []);
@@ -89,14 +89,14 @@ export function renewalSuite(name: string, openTransport: OpenSecurely): void {
       expect(b.channel('c').send('a', 'the connection is still there')).toBe(true);
     });
 
-    it('are still asked of clients, whatever the renewal says', async () => {
+    it('keeps requiring client certificates even if the new options disable them', async () => {
       const a = await node('a', []);
       a.renewTls({ ...(await authority.issue('a')), clientCertificates: false });
       await node('b', [a], { ca: authority.pem, clientCertificates: false });
       await untilRefused(a, 'certificate');
     });
 
-    it('are needed by a client as when it was opened, whatever the renewal says', async () => {
+    it("validates a client's new options against its original `clientCertificates` setting", async () => {
       const a = await node('a', []);
       const b = await node('b', [a]);
       const withoutAny = { ca: authority.pem, clientCertificates: false };
@@ -105,7 +105,7 @@ export function renewalSuite(name: string, openTransport: OpenSecurely): void {
       expect(() => c.renewTls({ ca: authority.pem })).not.toThrow();
     });
 
-    it('are refused when they cannot be used, and the former ones stay in use', async () => {
+    it('rejects invalid certificates, and keeps using the previous certificate', async () => {
       const former = await authority.identity('a');
       const a = await node('a', []);
       const wrong: readonly [object, string][] = [
@@ -124,7 +124,7 @@ export function renewalSuite(name: string, openTransport: OpenSecurely): void {
       await (await node('b', [a])).connected('a');
     });
 
-    it('are refused by a transport that was opened without any', async () => {
+    it('throws on a transport that was opened without TLS', async () => {
       const a = await openTransport({ id: 'a', cluster: 'test', listen: null });
       opened.push(a);
       expect(() => a.renewTls({ ca: authority.pem })).toThrow('the transport was opened without');

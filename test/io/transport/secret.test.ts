@@ -7,7 +7,7 @@ import { watch } from './transport-suite.js';
 
 const secret = 'a secret of twenty-seven bytes';
 
-describe('nodes with a secret', () => {
+describe('shared secret authentication', () => {
   const bench = new StreamBench(tcp);
   const relays: Relay[] = [];
 
@@ -22,7 +22,7 @@ describe('nodes with a secret', () => {
     await Promise.all(relays.splice(0).map((relay) => relay.close()));
   });
 
-  it('talk, without ever sending it', async () => {
+  it('exchanges messages without ever sending the secret', async () => {
     const a = await bench.node('a', { secret });
     const relay = await relayTo(a.address!);
     const b = await bench.node('b', { secret, listen: null, addresses: { a: relay.address } });
@@ -36,7 +36,7 @@ describe('nodes with a secret', () => {
     expect(sent.includes(secret)).toBe(false);
   });
 
-  it('that dial each other at once end up with one connection, and keep it', async () => {
+  it('settles on one stable connection when both nodes dial at once', async () => {
     for (let round = 0; round < 30; round++) {
       const [a, b] = await Promise.all([bench.node('a', { secret }), bench.node('b', { secret })]);
       const [atA, atB] = [watch(a.channel('c')), watch(b.channel('c'))];
@@ -50,12 +50,12 @@ describe('nodes with a secret', () => {
     }
   });
 
-  it('refuse one with another secret, on both sides, and tell it once while they count each time', async () => {
+  it('rejects a mismatched secret, counting every attempt but reporting once on each side', async () => {
     const [atA, atB]: [QuorateError[], QuorateError[]] = [[], []];
     const a = await bench.node('a', { secret, onConnectionProblem: (error) => atA.push(error) });
     const other = `${secret}!`;
     const b = await bench.client('b', [a], { secret: other, onConnectionProblem: (error) => atB.push(error) });
-    await untilRefused(a, 'refused-by-peer', 3); // the dialer checks first, and says why it hangs up
+    await untilRefused(a, 'refused-by-peer', 3); // the dialer verifies first, and sends its reason before closing
     expect(b.status().refused.unauthenticated).toBeGreaterThanOrEqual(3);
     expect(atB).toMatchObject([{ code: 'connection-refused', reason: 'unauthenticated' }]);
     expect(atA).toMatchObject([{ reason: 'refused-by-peer', message: expect.stringContaining('unauthenticated') }]);
@@ -63,7 +63,7 @@ describe('nodes with a secret', () => {
     expect([a.status().peers, b.status().peers]).toMatchObject([[], [{ connected: false }]]);
   });
 
-  it('tell again of one that was refused, connected and refused again', async () => {
+  it('reports a rejected peer again if it connected successfully in between', async () => {
     const errors: QuorateError[] = [];
     const a = await bench.node('a', { secret, onConnectionProblem: (error) => errors.push(error) });
     for (const round of [1, 2]) {
@@ -78,16 +78,16 @@ describe('nodes with a secret', () => {
   });
 
   it.each([
-    ['a node without one', { secret }, {}],
-    ['a node that has one, when they have none', {}, { secret }],
-  ])('and %s refuse each other', async (_name, ofA, ofB) => {
+    ['only the acceptor has a secret', { secret }, {}],
+    ['only the dialer has a secret', {}, { secret }],
+  ])('rejects the connection when %s', async (_name, ofA, ofB) => {
     const a = await bench.node('a', ofA);
     const b = await bench.client('b', [a], ofB);
     await untilRefused(a, 'unauthenticated', 2);
     await untilRefused(b, 'refused-by-peer', 2);
   });
 
-  it('refuse one who says again what another one has said', async () => {
+  it('rejects a replayed handshake', async () => {
     const errors: QuorateError[] = [];
     const a = await bench.node('a', { secret, onConnectionProblem: (error) => errors.push(error) });
     const relay = await relayTo(a.address!);
@@ -106,7 +106,7 @@ describe('nodes with a secret', () => {
     expect(a.status().peers).toEqual([]);
   });
 
-  it('keep the connection of a peer while a stranger claims its id', async () => {
+  it("keeps a peer's connection while an unauthenticated client claims its id", async () => {
     const a = await bench.node('a', { secret });
     const b = await bench.client('b', [a], { secret });
     const atA = watch(a.channel('c'));
@@ -122,7 +122,7 @@ describe('nodes with a secret', () => {
     expect(atA.notices).toEqual(['b up']);
   });
 
-  it('remember a stranger by its machine, whatever ids it claims', async () => {
+  it('reports an unauthenticated host only once, whatever ids it claims', async () => {
     const errors: QuorateError[] = [];
     const a = await bench.node('a', { secret, onConnectionProblem: (error) => errors.push(error) });
     for (let i = 1; i <= 5; i++) {
@@ -134,7 +134,7 @@ describe('nodes with a secret', () => {
     expect(errors).toHaveLength(1);
   });
 
-  it('wait for the proof no longer than for the hello', async () => {
+  it('applies `handshakeTimeoutMs` while waiting for the proof', async () => {
     const a = await bench.node('a', { secret, handshakeTimeoutMs: 30 });
     const silent = await bench.dial(a);
     silent.write(helloFrame({ nonce: new Uint8Array(32) }));
@@ -142,7 +142,7 @@ describe('nodes with a secret', () => {
     expect(a.status().refused).toEqual({ 'handshake-timeout': 1 });
   });
 
-  it('refuse messages before the proof', async () => {
+  it('rejects messages sent before the proof', async () => {
     const a = await bench.node('a', { secret });
     const hasty = await bench.dial(a);
     hasty.write(Buffer.concat([helloFrame({ nonce: new Uint8Array(32) }), Uint8Array.of(0, 0, 0, 2, 1, 0xc0)]));

@@ -7,7 +7,7 @@ import { budget } from '../../support/budget.js';
 import { helloFrame } from './stream-bench.js';
 import { VirtualWire } from './virtual-wire.js';
 
-/** What a node was told, with the time of each message. */
+/** The message arrival times and peer events that a node received. */
 interface Heard {
   readonly at: number[];
   readonly notices: string[];
@@ -22,7 +22,7 @@ function listen(node: StreamNode): Heard {
   return heard;
 }
 
-/** Says something ten times a second, as protocols do. */
+/** Sends a message ten times a second, like a protocol's heartbeat. */
 function talk(node: StreamNode, to: string): void {
   systemClock.after(100, () => {
     node.channel('c').send(to, 'beat');
@@ -30,7 +30,7 @@ function talk(node: StreamNode, to: string): void {
   });
 }
 
-describe('a connection on which something is on its way', () => {
+describe('dead connection detection', () => {
   let wire: VirtualWire;
   const run = (ms: number): Promise<unknown> => vi.advanceTimersByTimeAsync(ms);
 
@@ -43,7 +43,7 @@ describe('a connection on which something is on its way', () => {
     vi.useRealTimers();
   });
 
-  /** Two nodes that are connected, and what b hears of a. */
+  /** Connects two nodes, and records the events at `b`. */
   async function pair(options: Partial<StreamTransportOptions> = {}): Promise<[StreamNode, StreamNode, Heard]> {
     const [a, b] = [wire.node('a', options), wire.node('b', options)];
     const atB = listen(b);
@@ -53,7 +53,7 @@ describe('a connection on which something is on its way', () => {
   }
 
   it.each([1, 2, 3, 5, 8, 20, 60, ...budget([], [600])])(
-    'is of use again soon after a cut of %i s',
+    'resumes delivery soon after a partition of %i s',
     async (seconds) => {
       const [a, , atB] = await pair();
       talk(a, 'b');
@@ -67,7 +67,7 @@ describe('a connection on which something is on its way', () => {
     },
   );
 
-  it('with each peer is of use again as soon as one of them can be reached', async () => {
+  it('reconnects to all peers as soon as one peer is reachable again', async () => {
     const [a] = await pair();
     const atA = listen(a);
     wire.node('c');
@@ -84,21 +84,24 @@ describe('a connection on which something is on its way', () => {
     expect(atA.notices.toSorted()).toEqual(['b down', 'b up', 'b up', 'c down', 'c up', 'c up']);
   });
 
-  // Not all of these cuts can end just when the peer is dialled again anyway.
-  it.each([10_000, 10_080, 10_160])('is made anew at once when another peer answers after %i ms', async (cutMs) => {
-    const [a] = await pair();
-    const atA = listen(a);
-    wire.node('c');
-    wire.cut('a');
-    talk(a, 'b');
-    await run(cutMs);
-    wire.heal();
-    a.setAddress('c', 'c');
-    await run(20);
-    expect(atA.notices).toEqual(['b up', 'b down', 'c up', 'b up']);
-  });
+  // Several durations, so that they cannot all coincide with a scheduled redial.
+  it.each([10_000, 10_080, 10_160])(
+    'redials immediately when another peer connects after a %i ms partition',
+    async (cutMs) => {
+      const [a] = await pair();
+      const atA = listen(a);
+      wire.node('c');
+      wire.cut('a');
+      talk(a, 'b');
+      await run(cutMs);
+      wire.heal();
+      a.setAddress('c', 'c');
+      await run(20);
+      expect(atA.notices).toEqual(['b up', 'b down', 'c up', 'b up']);
+    },
+  );
 
-  it('is replaced when it carries nothing any more though the peer can be dialled', async () => {
+  it('replaces a black-holed connection when the peer accepts new connections', async () => {
     const [a, , atB] = await pair();
     talk(a, 'b');
     await run(5000);
@@ -109,17 +112,17 @@ describe('a connection on which something is on its way', () => {
     expect(atB.notices).toEqual(['a up', 'a down', 'a up']);
   });
 
-  it('stays when its peer has the address of another one that is still dialled there', async () => {
+  it('keeps a connection to a peer whose address is still dialed for a former peer', async () => {
     const a = wire.node('a');
     const atA = listen(a);
-    wire.node('d', {}, 'machine'); // c was there
+    wire.node('d', {}, 'machine'); // c's former address
     a.setAddress('c', 'machine');
     a.setAddress('d', 'machine');
     await run(10_000);
     expect(atA.notices).toEqual(['d up']);
   });
 
-  it('is made anew, though nobody says anything on it, where pings find that it carries nothing', async () => {
+  it('replaces an idle black-holed connection when `pingIntervalMs` is set', async () => {
     const [, , atB] = await pair({ pingIntervalMs: 10_000 });
     wire.flows[0]!.isForgotten = true;
     await run(9000);
@@ -128,7 +131,7 @@ describe('a connection on which something is on its way', () => {
     expect(atB.notices).toEqual(['a up', 'a down', 'a up']);
   });
 
-  it('stays while the program of the peer is busy, and brings all that was sent', async () => {
+  it("keeps the connection and loses no messages while the peer's process is paused", async () => {
     const [a, , atB] = await pair();
     const atA = listen(a);
     talk(a, 'b');
@@ -142,7 +145,7 @@ describe('a connection on which something is on its way', () => {
     expect(a.status().refused).not.toHaveProperty('silent');
   });
 
-  it('stays while a large message takes its time', async () => {
+  it('keeps the connection during a slow transfer of a large message', async () => {
     const [a, , atB] = await pair();
     wire.bytesAtATime = 10_000;
     a.channel('c').send('b', new Uint8Array(2_000_000));
@@ -151,7 +154,7 @@ describe('a connection on which something is on its way', () => {
     expect(wire.flows).toHaveLength(1);
   });
 
-  it('is given up after silenceTimeoutMs when the peer answers nowhere, and says so', async () => {
+  it('drops and reports a connection to an unreachable peer after `silenceTimeoutMs`', async () => {
     const errors: QuorateError[] = [];
     const [a] = await pair({ silenceTimeoutMs: 3000, onConnectionProblem: (error) => errors.push(error) });
     const atA = listen(a);
@@ -167,7 +170,7 @@ describe('a connection on which something is on its way', () => {
     );
   });
 
-  it('is given up also by a node that cannot dial the other one', async () => {
+  it('drops a dead connection even if the node has no address to redial', async () => {
     const [, b] = await pair();
     wire.cut('a');
     b.channel('c').send('a', 'lost');
@@ -175,7 +178,7 @@ describe('a connection on which something is on its way', () => {
     expect(b.status().peers).toEqual([]);
   });
 
-  it('costs a peer that never answers two short frames a second, and an idle one nothing', async () => {
+  it('sends at most two keepalives a second for one-way traffic, and none when idle', async () => {
     const [a, b] = await pair();
     const frames = (): number => wire.flows[0]!.ends[1].written.length;
     const before = frames();
@@ -191,7 +194,7 @@ describe('a connection on which something is on its way', () => {
     expect(b.status().peers).toMatchObject([{ connected: true }]);
   });
 
-  it('goes to the new address of a peer that has moved, though nothing is sent', async () => {
+  it("connects to a moved peer's new address even when no messages are sent", async () => {
     const [a] = await pair();
     wire.cut('b');
     const anew = wire.node('b', {}, 'elsewhere');
@@ -201,7 +204,7 @@ describe('a connection on which something is on its way', () => {
     expect(a.channel('c').send('b', 'there')).toBe(true);
   });
 
-  it('stays when a peer that is there is given another address', async () => {
+  it("keeps a healthy connection when the peer's address changes", async () => {
     const [a, , atB] = await pair();
     wire.node('nobody', {}, 'alias');
     a.setAddress('b', 'alias');
@@ -210,10 +213,10 @@ describe('a connection on which something is on its way', () => {
   });
 });
 
-describe('a connection with a peer of the first version, which answers no pings', () => {
+describe('a connection to a legacy peer without ping support', () => {
   let wire: VirtualWire;
   const run = (ms: number): Promise<unknown> => vi.advanceTimersByTimeAsync(ms);
-  /** Connections that the peer was dialled by, with all that came on each. */
+  /** The chunks that the peer received, for each inbound connection. */
   let received: Uint8Array[][];
 
   beforeEach(() => {
@@ -238,7 +241,7 @@ describe('a connection with a peer of the first version, which answers no pings'
     vi.useRealTimers();
   });
 
-  it('is sent none, and stays although nothing comes back', async () => {
+  it('sends no pings, and stays open although the peer is silent', async () => {
     const a = wire.node('a', { addresses: { x: 'x' } });
     const atA = listen(a);
     talk(a, 'x');
@@ -247,7 +250,7 @@ describe('a connection with a peer of the first version, which answers no pings'
     expect(Buffer.concat(received.flat()).includes(Buffer.of(0, 0, 0, 3, 0, 0, 0))).toBe(false);
   });
 
-  it('is given up when the peer cannot be dialled either, and made anew when it can', async () => {
+  it('is dropped when the peer cannot be dialed, and re-established when it can', async () => {
     const a = wire.node('a', { addresses: { x: 'x' } });
     const atA = listen(a);
     talk(a, 'x');
@@ -261,7 +264,7 @@ describe('a connection with a peer of the first version, which answers no pings'
   });
 });
 
-it('a pulse does not make up for beats that a paused process missed', () => {
+it('Ticker does not catch up on ticks missed during a process pause', () => {
   const timers: (() => void)[] = [];
   let now = 0;
   const clock: Clock = { now: () => now, wall: () => now, after: (_ms, callback) => (timers.push(callback), () => {}) };

@@ -19,7 +19,7 @@ async function pair() {
   return { stream, begin, socket, other };
 }
 
-/** A stream that has read something, so that its next write is an answer. */
+/** Creates a stream that has already read data, so that its next write is a reply. */
 async function asked() {
   const ends = await pair();
   ends.other.write('?');
@@ -27,8 +27,8 @@ async function asked() {
   return ends;
 }
 
-describe('a socket as a stream', () => {
-  it('tells bytes that waited before newer ones', async () => {
+describe('SocketStream', () => {
+  it('delivers buffered bytes before newer bytes', async () => {
     const { begin, socket } = await pair();
     const told: number[] = [];
     socket.push(Uint8Array.of(1));
@@ -39,10 +39,10 @@ describe('a socket as a stream', () => {
     expect(told).toEqual([1, 2]);
   });
 
-  it('needs the bytes of an answer that had to wait no more once it says that they are written', async () => {
+  it("lets the caller reuse a delayed reply's buffer once the write callback runs", async () => {
     const { stream, socket, other } = await asked();
     const bytes = Uint8Array.of(7, 7);
-    socket.cork(); // as when the system takes no more
+    socket.cork(); // simulates a full kernel buffer
     setImmediate(() => socket.uncork());
     stream.write(bytes, () => {
       bytes.fill(0);

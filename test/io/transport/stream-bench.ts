@@ -12,31 +12,31 @@ import {
 import { spinUntil } from '../../support/until.js';
 import type { Authority } from './certificates.js';
 
-/** The options that all transports over streams of bytes have. */
+/** Options common to all byte stream transports. */
 export interface StreamOptions extends StreamTransportOptions {
   readonly listen: HostPort | null;
 }
 
-/** A bare connection to a transport, on which nothing has been said yet. */
+/** A raw connection to a transport, on which the test writes the protocol by hand. */
 export interface Bare {
   readonly received: Buffer[];
-  /** Resolves when it is over. */
+  /** Resolves when the connection has closed. */
   readonly closed: Promise<void>;
   write(bytes: Uint8Array): void;
-  /** Writes and says goodbye. */
+  /** Writes the bytes, then closes gracefully. */
   end(bytes: Uint8Array): void;
-  /** Breaks it without a word. */
+  /** Destroys the connection abruptly. */
   reset(): void;
-  /** Stops to read. */
+  /** Stops reading. */
   pause(): void;
 }
 
-/** One kind of transport over streams of bytes. */
+/** Adapts one byte stream transport, such as TCP or WebSocket, to the shared tests. */
 export interface StreamKind {
   open(options: StreamOptions): Promise<StreamTransport>;
-  /** The address of the form that this kind takes, of `host:port`. */
+  /** Converts `host:port` to this transport's address format. */
   address(hostPort: string): string;
-  /** @param id - who dials, where the kind itself asks for proof of that */
+  /** @param id - the dialer's id, for transports that require a client certificate */
   dial(address: string, id: string): Promise<Bare>;
 }
 
@@ -52,7 +52,7 @@ export const tcp: StreamKind = {
   },
 };
 
-/** TCP with mutual TLS, each node with a certificate of the authority. */
+/** TCP with mutual TLS, using node certificates issued by `authority`. */
 export function tls(authority: Authority): StreamKind {
   return {
     open: async (options) => openTcpTransport({ ...options, tls: await authority.identity(options.id) }),
@@ -61,7 +61,7 @@ export function tls(authority: Authority): StreamKind {
   };
 }
 
-/** A bare connection with TLS, which shows that certificate, if any, and believes every other. */
+/** Opens a raw TLS connection that presents the given certificate, if any, and does not verify the server. */
 export function dialSecurely(address: string, options: ConnectionOptions): Promise<Bare> {
   const [host, port] = address.split(':');
   const unchecked = { rejectUnauthorized: false, checkServerIdentity: () => undefined };
@@ -69,7 +69,7 @@ export function dialSecurely(address: string, options: ConnectionOptions): Promi
   return bareSocket(socket, 'secureConnect');
 }
 
-/** A socket, plain or secured, as a bare connection, once it is connected. */
+/** Waits for a plain or TLS socket to connect, and wraps it as a `RawConnection`. */
 export async function bareSocket(socket: Socket, connected: 'connect' | 'secureConnect'): Promise<Bare> {
   const received: Buffer[] = [];
   socket.on('data', (chunk: Buffer) => received.push(chunk));
@@ -86,7 +86,7 @@ export async function bareSocket(socket: Socket, connected: 'connect' | 'secureC
   };
 }
 
-/** Opens nodes of one kind and bare connections to them, and ends what a test left open. */
+/** Opens nodes and raw connections for a test, and closes them on `reset`. */
 export class StreamBench {
   readonly kind: StreamKind;
   readonly open: StreamTransport[] = [];
@@ -102,7 +102,7 @@ export class StreamBench {
     return transport;
   }
 
-  /** A node that only dials, and knows where the given ones are. */
+  /** Opens a dial-only node that knows the addresses of `nodes`. */
   client(id: string, nodes: readonly Transport[], options: Partial<StreamOptions> = {}): Promise<StreamTransport> {
     const addresses = Object.fromEntries(nodes.map((node) => [node.id, node.status().address!]));
     return this.node(id, { listen: null, addresses, ...options });
@@ -136,13 +136,13 @@ function controlFrame(fields: Record<string, unknown>): Uint8Array {
   return frame(0, codec.encode(fields));
 }
 
-/** The hello of node x to node a, with other fields where the test wants them. */
+/** Builds the hello frame from node `x` to node `a`, with optional field overrides. */
 export function helloFrame(fields: Record<string, unknown> = {}): Uint8Array {
   const hello = { type: 'hello', version: 1, cluster: 'test', id: 'x', incarnation: '1', to: 'a', maxFrameBytes: 1024 };
   return controlFrame({ ...hello, ...fields });
 }
 
-/** The frames in what was received so far. */
+/** Splits the received bytes into complete frames. */
 export function framesIn(received: readonly Buffer[]): Uint8Array[] {
   const bytes = Buffer.concat(received);
   const frames: Uint8Array[] = [];
@@ -154,13 +154,13 @@ export function framesIn(received: readonly Buffer[]): Uint8Array[] {
   return frames;
 }
 
-/** The frames of the handshake in what was received so far, decoded. */
+/** Decodes the handshake frames in the received bytes. */
 export function controlsIn(received: readonly Buffer[]): Record<string, unknown>[] {
   const controls = framesIn(received).filter((bytes) => bytes[0] === 0);
   return controls.map((bytes) => codec.decode(bytes.subarray(1)) as Record<string, unknown>);
 }
 
-/** Resolves when the transport has refused so often for that reason. */
+/** Resolves once the transport has counted `count` refusals for `reason`. */
 export function untilRefused(transport: Transport, reason: string, count = 1): Promise<void> {
   const show = (): string => `${count} times ${reason} in ${JSON.stringify(transport.status())}`;
   return spinUntil(() => (transport.status().refused[reason] ?? 0) >= count, show);

@@ -21,7 +21,7 @@ function portOf(address: string): number {
   return Number(/:(\d+)/.exec(address)![1]);
 }
 
-/** What all transports over streams of bytes have in common: links, refusals, hostile bytes, limits, closing. */
+/** Shared tests for all byte stream transports: connecting, refusals, malformed input, limits and closing. */
 export function streamSuite(name: string, kind: StreamKind): void {
   const bench = new StreamBench(kind);
 
@@ -44,7 +44,7 @@ export function streamSuite(name: string, kind: StreamKind): void {
   describe(`${name}: a client`, () => {
     afterEach(bench.reset);
 
-    it('reaches a node, and is answered while it is connected', async () => {
+    it('reaches a node, and can receive replies only while connected', async () => {
       const a = await bench.node('a');
       const client = await bench.node('client', { listen: null, addresses: { a: a.address! } });
       expect(client.address).toBeNull();
@@ -59,7 +59,7 @@ export function streamSuite(name: string, kind: StreamKind): void {
       expect(a.status().peers).toEqual([]);
     });
 
-    it('waits for a peer, until its signal aborts or it is closed', async () => {
+    it('rejects connected() when the signal aborts or the transport closes', async () => {
       const client = await bench.node('client', { listen: null });
       const reason = new Error('enough');
       await expect(client.connected('a', { signal: AbortSignal.abort(reason) })).rejects.toBe(reason);
@@ -74,7 +74,7 @@ export function streamSuite(name: string, kind: StreamKind): void {
       await expect(client.connected('a')).rejects.toMatchObject({ code: 'closed' });
     });
 
-    it('is found again by itself after the node restarts on the same port', async () => {
+    it('reconnects automatically after the node restarts on the same port', async () => {
       let a = await bench.node('a');
       const port = portOf(a.address!);
       const client = await bench.node('client', { listen: null, addresses: { a: a.address! } });
@@ -90,11 +90,11 @@ export function streamSuite(name: string, kind: StreamKind): void {
       expect(atClient.notices).toEqual(Array.from({ length: 7 }, (_, i) => (i % 2 === 0 ? 'a up' : 'a down')));
     });
 
-    it('follows a new address, and stops dialing an address that was taken back', async () => {
+    it('dials an updated address, and stops dialing a cleared address', async () => {
       const a = await bench.node('a');
       const wrong = await bench.node('wrong');
       const client = await bench.node('client', { listen: null, addresses: { a: wrong.address! } });
-      // With certificates the client sees it first, and says nothing.
+      // With TLS, the client detects the mismatch first and sends nothing, so check both sides.
       const refused = (): number => Object.values({ ...wrong.status().refused, ...client.status().refused }).length;
       await spinUntil(() => refused() > 0, 'a refusal');
       client.setAddress('a', a.address);
@@ -111,10 +111,10 @@ export function streamSuite(name: string, kind: StreamKind): void {
     });
   });
 
-  describe(`${name}: what a peer can do`, () => {
+  describe(`${name}: peer features`, () => {
     afterEach(bench.reset);
 
-    it('is known from when it connects, and is nothing for a peer of the first version', async () => {
+    it("lists a peer's features once connected, and none for a legacy peer", async () => {
       const a = await bench.node('a');
       const client = await bench.node('client', { listen: null, addresses: { a: a.address! } });
       expect(client.status().peers[0]).not.toHaveProperty('features');
@@ -128,7 +128,7 @@ export function streamSuite(name: string, kind: StreamKind): void {
   describe(`${name}: two nodes that dial each other`, () => {
     afterEach(bench.reset);
 
-    it('end up with one connection, whoever was first, and keep it', async () => {
+    it('settles on one stable connection, whichever node dials first', async () => {
       for (let round = 0; round < 20; round++) {
         const [a, b] = await Promise.all([bench.node('a'), bench.node('b')]);
         const atA = watch(a.channel('c'));
@@ -139,27 +139,27 @@ export function streamSuite(name: string, kind: StreamKind): void {
         expect(a.channel('c').send('b', round)).toBe(true);
         expect(b.channel('c').send('a', round)).toBe(true);
         await Promise.all([atA, atB].map((one) => one.count(1)));
-        expect([atA.notices, atB.notices]).toEqual([['b up'], ['a up']]); // neither saw a connection come and go
+        expect([atA.notices, atB.notices]).toEqual([['b up'], ['a up']]); // neither node saw the connection flap
         await bench.reset();
       }
     });
 
-    it('replace a connection that the other side has forgotten', async () => {
+    it('replaces a stale connection when the peer dials again', async () => {
       const a = await bench.node('a');
       const first = await bench.dial(a);
       first.write(helloFrame({ incarnation: 'first run' }));
       await a.connected('x');
-      const second = await bench.dial(a); // of the same dialer
+      const second = await bench.dial(a); // same incarnation
       second.write(helloFrame({ incarnation: 'first run' }));
       await first.closed;
-      const third = await bench.dial(a); // started anew
+      const third = await bench.dial(a); // after a restart
       third.write(helloFrame({ incarnation: 'second run' }));
       await second.closed;
       expect(a.status().peers).toMatchObject([{ id: 'x', connected: true }]);
     });
   });
 
-  describe(`${name}: a connection is refused, counted and closed`, () => {
+  describe(`${name}: refused connections`, () => {
     afterEach(bench.reset);
 
     const cases: readonly [string, Record<string, unknown>, string][] = [
@@ -170,7 +170,7 @@ export function streamSuite(name: string, kind: StreamKind): void {
       ['an invalid id', { id: 'with space' }, 'malformed'],
       ['a missing field', { incarnation: undefined }, 'malformed'],
     ];
-    it.each(cases)('for %s', async (_name, fields, reason) => {
+    it.each(cases)('rejects and counts a hello with %s', async (_name, fields, reason) => {
       const errors: QuorateError[] = [];
       const a = await bench.node('a', { onRefused: (error) => errors.push(error) });
       const bare = await bench.dial(a);
@@ -181,7 +181,7 @@ export function streamSuite(name: string, kind: StreamKind): void {
       expect(a.status().peers).toEqual([]);
     });
 
-    it('and the side that dialed learns why, and waits longer and longer', async () => {
+    it('reports the refusal reason to the dialer, which keeps retrying', async () => {
       const errors: QuorateError[] = [];
       const a = await bench.node('a');
       const b = await bench.node('b', {
@@ -195,14 +195,14 @@ export function streamSuite(name: string, kind: StreamKind): void {
       expect(b.status().peers).toMatchObject([{ id: 'a', connected: false }]);
     });
 
-    it('when the hello does not come', async () => {
+    it('closes a connection that sends no hello within `handshakeTimeoutMs`', async () => {
       const a = await bench.node('a', { handshakeTimeoutMs: 20 });
       const { closed } = await bench.dial(a);
       await closed;
       expect(a.status().refused).toEqual({ 'handshake-timeout': 1 });
     });
 
-    it('beyond the limit of connections, until one is free again', async () => {
+    it('rejects connections beyond `maxConnections` until a slot is free', async () => {
       const a = await bench.node('a', { maxConnections: 2 });
       const first = await bench.dial(a);
       first.write(helloFrame({ id: 'x' }));
@@ -219,10 +219,10 @@ export function streamSuite(name: string, kind: StreamKind): void {
     });
   });
 
-  describe(`${name}: bad bytes close that connection only`, () => {
+  describe(`${name}: malformed input`, () => {
     afterEach(bench.reset);
 
-    /** A node with a healthy client, and a bare socket that said hello. */
+    /** Creates a node with a healthy client, and a raw connection that has sent its hello. */
     async function scene(): Promise<{ a: StreamTransport; bad: Bare; check(): Promise<void> }> {
       const a = await bench.node('a', { maxFrameBytes: 1024 });
       const client = await bench.node('client', { listen: null, addresses: { a: a.address! } });
@@ -253,21 +253,21 @@ export function streamSuite(name: string, kind: StreamKind): void {
       ['a bomb', Buffer.concat([name, frame(1, Buffer.from('dd00ffffff'.repeat(10), 'hex'))]), 'malformed'],
       ['an empty message', Buffer.concat([name, frame(1, Uint8Array.of())]), 'malformed'],
     ];
-    it.each(cases)('%s', async (_name, bytes, reason) => {
+    it.each(cases)('closes only the connection that sends %s', async (_name, bytes, reason) => {
       const { a, bad, check } = await scene();
       bad.write(bytes);
       await check();
       expect(a.status().refused).toEqual({ [reason]: 1 });
     });
 
-    it('a frame that never ends, and a connection that is reset', async () => {
+    it('keeps other connections when a peer resets in the middle of a frame', async () => {
       const { bad, check } = await scene();
       bad.write(frame(1, new Uint8Array(500)).subarray(0, 300));
       bad.reset();
       await check();
     });
 
-    it('random bytes, before and after the hello', async () => {
+    it('survives random bytes before and after the hello', async () => {
       const a = await bench.node('a', { handshakeTimeoutMs: 200 });
       for (let seed = 1; seed <= 40; seed++) {
         let state = seed;
@@ -306,7 +306,7 @@ export function streamSuite(name: string, kind: StreamKind): void {
       expect(b.status().peers).toMatchObject([{ sent: 1, dropped: 1 }]);
     });
 
-    it('respects the limit of the other side', async () => {
+    it("respects the peer's `maxFrameBytes`", async () => {
       const a = await bench.node('a', { maxFrameBytes: 100 });
       const b = await bench.node('b', { listen: null, addresses: { a: a.address! } });
       await b.connected('a');
@@ -316,7 +316,7 @@ export function streamSuite(name: string, kind: StreamKind): void {
       expect(channel.trySend!('a', new Uint8Array(97))).toBeNull();
     });
 
-    it('carries large messages in pieces, without disturbing small ones', async () => {
+    it('delivers a mix of large and small messages intact and in order', async () => {
       const [a, b] = await linked();
       const atA = watch(a.channel('c'));
       const sizes = [0, 1, 4090, 65_536, 3_000_000, 17, 7_999_999, 5];
@@ -328,7 +328,7 @@ export function streamSuite(name: string, kind: StreamKind): void {
       }
     });
 
-    it('delivered bytes stay as they are', async () => {
+    it('does not overwrite delivered bytes when later messages arrive', async () => {
       const [a, b] = await linked();
       const atA = watch(a.channel('c'));
       for (let i = 0; i < 2000; i++) {
@@ -341,7 +341,7 @@ export function streamSuite(name: string, kind: StreamKind): void {
       );
     });
 
-    it('bounds what waits for a peer that does not read', async () => {
+    it('bounds the send queue for a peer that does not read', async () => {
       const maxQueuedBytes = 200_000;
       const a = await bench.node('a', { maxFrameBytes: 10_000, maxQueuedBytes });
       const bare = await bench.dial(a);
@@ -358,16 +358,16 @@ export function streamSuite(name: string, kind: StreamKind): void {
       }
       const { sent, dropped } = a.status().peers[0]!;
       expect(dropped).toBeGreaterThanOrEqual(1000);
-      await a.close(); // what waits cannot be sent: closing is bounded all the same
+      await a.close(); // must finish even though the queue cannot be flushed
       expect(sent * 9000).toBeLessThan(50 << 20);
     });
 
-    it('sends what is queued before it closes, also behind a write that is under way', async () => {
+    it('flushes queued messages on close(), even behind an in-flight write', async () => {
       const [a, b] = await linked({ closeGraceMs: 5000 });
       const atA = watch(a.channel('c'));
       for (let i = 0; i < 4; i++) {
         expect(b.channel('c').send('a', new Uint8Array(3 << 20).fill(i))).toBe(true);
-        await Promise.resolve(); // the first one is being written now, the others gather
+        await Promise.resolve(); // the first message is now being written, and the rest queue up
       }
       for (let i = 0; i < 1000; i++) b.channel('c').send('a', i);
       await b.close();
@@ -375,7 +375,7 @@ export function streamSuite(name: string, kind: StreamKind): void {
       await atA.until('b up,b down', () => atA.notices.join() === 'b up,b down');
     });
 
-    it('uses the codec of a channel where there is one', async () => {
+    it("uses a channel's own codec when it is configured", async () => {
       const codecs = {
         text: {
           encode: (value: unknown) => new TextEncoder().encode(String(value)),
@@ -389,7 +389,7 @@ export function streamSuite(name: string, kind: StreamKind): void {
       expect(atA.messages).toEqual([{ from: 'b', message: '17' }]);
     });
 
-    it('throws for what a codec cannot encode', async () => {
+    it('throws for a value that the codec cannot encode', async () => {
       const [, b] = await linked();
       expect(() => b.channel('c').send('a', new Map())).toThrow('the value is a Map');
     });
@@ -399,7 +399,7 @@ export function streamSuite(name: string, kind: StreamKind): void {
     afterEach(bench.reset);
 
     it('leaves nothing behind: no socket, no server, no timer', async () => {
-      // What runs at once is over at once; everything else must be gone.
+      // Immediates finish on their own. Every other resource must be released.
       const resources = (): string[] => process.getActiveResourcesInfo().filter((kind) => kind !== 'Immediate');
       const before = resources();
       const added = (): string[] => {
@@ -411,7 +411,7 @@ export function streamSuite(name: string, kind: StreamKind): void {
         addresses: { a: a.address!, dead: kind.address('127.0.0.1:1'), deaf: kind.address('192.0.2.1:1') },
       });
       await b.connected('a');
-      const bare = await bench.dial(a); // says nothing
+      const bare = await bench.dial(a); // never sends a hello
       await Promise.all([a.close(), b.close(), bare.closed]);
       await spinUntil(
         () => added().length === 0,
@@ -419,7 +419,7 @@ export function streamSuite(name: string, kind: StreamKind): void {
       );
     });
 
-    it('while it dials and while it is dialed', async () => {
+    it('closes cleanly at any point during simultaneous dials', async () => {
       for (let round = 0; round < 20; round++) {
         const [a, b] = await Promise.all([bench.node('a'), bench.node('b')]);
         a.setAddress('b', b.address);

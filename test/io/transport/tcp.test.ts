@@ -10,10 +10,10 @@ streamSuite('tcp', tcp);
 
 const bench = new StreamBench(tcp);
 
-describe('a dialer refuses', () => {
+describe('TCP dialer', () => {
   afterEach(bench.reset);
 
-  it('a node that answers for another one', async () => {
+  it('rejects a node that answers with an unexpected id', async () => {
     const impostor = createServer((socket) => {
       socket.on('error', () => {});
       socket.resume();
@@ -28,7 +28,7 @@ describe('a dialer refuses', () => {
   });
 });
 
-describe('a silent socket', () => {
+describe('TCP keepalive', () => {
   afterEach(bench.reset);
 
   it.each([
@@ -36,7 +36,7 @@ describe('a silent socket', () => {
     [999, 1000],
     [1, 1000],
     [1500, 2000],
-  ])('is probed after whole seconds: %i ms are %i', async (keepAliveMs, wanted) => {
+  ])('rounds a `keepAliveMs` of %i up to whole seconds: %i ms', async (keepAliveMs, wanted) => {
     const set = vi.spyOn(Socket.prototype, 'setKeepAlive');
     const a = await bench.node('a', { keepAliveMs } as never);
     await (await bench.client('b', [a], { keepAliveMs } as never)).connected('a');
@@ -48,10 +48,10 @@ describe('a silent socket', () => {
   });
 });
 
-describe('opening', () => {
+describe('openTcpTransport', () => {
   afterEach(bench.reset);
 
-  it('says what is wrong with an address', async () => {
+  it('reports addresses that are in use, unavailable or malformed', async () => {
     const a = await bench.node('a');
     const port = Number(a.address!.split(':')[1]);
     await expect(bench.node('b', { listen: { host: '127.0.0.1', port } })).rejects.toMatchObject({

@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import { keepsPresent, whileDialing } from '../../../src/io/transport/stream/peer.js';
 
-describe('two connections of one pair of nodes', () => {
+describe('duplicate connection tie-break', () => {
   const run = 'run 1';
 
-  it('of which each side dialed one at the same time: that of the smaller id stays, on both sides', () => {
+  it('keeps the connection dialed by the smaller id after simultaneous dials', () => {
     const [small, large] = [
       { dialer: 'a', incarnation: run },
       { dialer: 'b', incarnation: run },
@@ -13,16 +13,16 @@ describe('two connections of one pair of nodes', () => {
     expect(keepsPresent(large, small, 10, 2000)).toBe(false);
   });
 
-  it('of which one is older than a dial takes: the peer has lost it, and the new one stays', () => {
+  it('prefers the new connection if the existing connection is too old to be a dial race', () => {
     expect(keepsPresent({ dialer: 'a', incarnation: run }, { dialer: 'b', incarnation: run }, 2001, 2000)).toBe(false);
   });
 
-  it('of the same dialer, or of another run of the peer: the new one stays', () => {
+  it('prefers the new connection if it has the same dialer or the peer has restarted', () => {
     expect(keepsPresent({ dialer: 'a', incarnation: run }, { dialer: 'a', incarnation: run }, 1, 2000)).toBe(false);
     expect(keepsPresent({ dialer: 'a', incarnation: run }, { dialer: 'b', incarnation: 'run 2' }, 1, 2000)).toBe(false);
   });
 
-  it('while dialing: only the smaller id that has said hello lets the other one wait', () => {
+  it('holds an inbound connection only if this node has the smaller id and has sent its hello', () => {
     expect(whileDialing('a', 'b', true)).toBe('wait');
     expect(whileDialing('a', 'b', false)).toBe('take');
     expect(whileDialing('b', 'a', true)).toBe('take');

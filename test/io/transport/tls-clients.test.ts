@@ -5,13 +5,13 @@ import { authority } from './tls-setup.js';
 
 const UUID = '01234567-89ab-4def-8123-456789abcdef';
 
-it('a certificate names its own clients, and no other node', () => {
+it("a certificate is valid for its node and that node's client ids, but for no other id", () => {
   const own = ['a', `a/client-${UUID}`, `web/client-${UUID}`];
   const others = [`b/client-${UUID}`, `client-${UUID}`, 'a/b', 'a/client-1', `w/client-${UUID}eb`];
   expect([...own, ...others].filter((id) => namesNode({ ids: ['a'], hosts: ['web'] }, id))).toEqual(own);
 });
 
-it('a client takes the first name of its certificate that fits into an id', async () => {
+it('a client uses the first name of its certificate that fits into an id', async () => {
   const long = { type: 'dns', value: 'x'.repeat(85) } as const;
   const usable = await authority.issue('web', { names: [long, { type: 'dns', value: 'web' }] });
   const unusable = await authority.issue('web', { names: [long] });

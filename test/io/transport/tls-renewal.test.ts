@@ -13,8 +13,8 @@ const client = { id: 'b', cluster: 'test', listen: null };
 describe.each([
   ['TCP', openTcpTransport],
   ['WebSockets', openWebSocketTransport],
-])('renewed certificates over %s', (_, open) => {
-  it('are used by the side that listens and by the side that dials', async () => {
+])('renewTls over %s', (_, open) => {
+  it('applies new certificates to both listening and dialing', async () => {
     await using a = await open({ id: 'a', cluster: 'test', listen: LOOPBACK, tls: await authority.identity('a') });
     await using b = await open({ ...client, tls: await authority.identity('b') });
     const renewed = await next.identity('a');

@@ -18,7 +18,7 @@ import {
 import { watch } from './transport-suite.js';
 import { authority } from './tls-setup.js';
 
-const foreign = await Authority.create('an authority'); // of the same name
+const foreign = await Authority.create('an authority'); // a different CA with the same name
 
 const bench = new StreamBench({
   ...tls(authority),
@@ -26,7 +26,7 @@ const bench = new StreamBench({
 });
 type Options = Partial<TcpTransportOptions>;
 
-/** Collects what is told of refusals. */
+/** Collects the errors passed to `onRefused`. */
 function told(): { readonly errors: QuorateError[]; readonly onRefused: (error: QuorateError) => void } {
   const errors: QuorateError[] = [];
   return { errors, onRefused: (error) => errors.push(error) };
@@ -35,7 +35,7 @@ function told(): { readonly errors: QuorateError[]; readonly onRefused: (error: 
 describe('a node with mutual TLS', () => {
   afterEach(bench.reset);
 
-  it('talks to another one, and nobody between them can read it', async () => {
+  it('encrypts its traffic to another node', async () => {
     const a = await bench.node('a');
     const relay = await Relay.open(a.address!, { record: true });
     const b = await bench.node('b', { listen: null, addresses: { a: relay.address } });
@@ -50,7 +50,7 @@ describe('a node with mutual TLS', () => {
     await relay.close();
   });
 
-  it('asks for the secret, too, when it has one', async () => {
+  it('also requires the shared secret when one is configured', async () => {
     const secret = 'a secret of twenty-seven bytes';
     const a = await bench.node('a', { secret });
     const b = await bench.client('b', [a], { secret });
@@ -84,7 +84,7 @@ describe('a node with mutual TLS', () => {
     ['has expired', () => authority.issue('a', { expired: true }), 'its certificate has expired'],
     ['is of a foreign authority', () => foreign.identity('a'), 'was not made by an authority in tls.ca'],
   ];
-  it.each(impostors)('refuses whom it dials, when that certificate %s', async (_name, identity, message) => {
+  it.each(impostors)('rejects a server whose certificate %s', async (_name, identity, message) => {
     const { errors, onRefused } = told();
     const a = await bench.node('a', { tls: await identity() } as Options);
     const b = await bench.client('b', [a], { onRefused });
@@ -94,7 +94,7 @@ describe('a node with mutual TLS', () => {
     expect(a.status().peers).toEqual([]);
   });
 
-  it('refuses whom it dials, when that is another node, and says nothing to it', async () => {
+  it("rejects a server with another node's certificate before sending a hello", async () => {
     const { errors, onRefused } = told();
     const c = await bench.node('c');
     const relay = await Relay.open(c.address!);
@@ -107,7 +107,7 @@ describe('a node with mutual TLS', () => {
     await relay.close();
   });
 
-  it('learns why it is refused for its certificate', async () => {
+  it("reports the peer's reason when its own certificate is rejected", async () => {
     const { errors, onRefused } = told();
     const a = await bench.node('a');
     const b = await bench.client('b', [a], {
@@ -120,7 +120,7 @@ describe('a node with mutual TLS', () => {
   });
 });
 
-describe('a certificate names a node', () => {
+describe('certificate name matching', () => {
   afterEach(bench.reset);
   const cases: readonly [string, Wanted, boolean][] = [
     ['by a DNS name', { names: [{ type: 'dns', value: 'x' }] }, true],
@@ -137,7 +137,7 @@ describe('a certificate names a node', () => {
     ['not by a prefix', { names: [{ type: 'dns', value: 'x.example' }] }, false],
     ['not by a wildcard', { names: [{ type: 'dns', value: '*' }] }, false],
   ];
-  it.each(cases)('%s', async (_name, wanted, good) => {
+  it.each(cases)('matches a node id %s', async (_name, wanted, good) => {
     const a = await bench.node('a');
     const bare = await dialSecurely(a.address!, await authority.issue('x', wanted));
     bare.write(helloFrame());
@@ -147,10 +147,10 @@ describe('a certificate names a node', () => {
   });
 });
 
-describe('TLS on one side only', () => {
+describe('TLS mismatches', () => {
   afterEach(bench.reset);
 
-  it('is refused, counted and told, when the side that dials has none', async () => {
+  it('rejects, counts and reports a plaintext dialer on a TLS listener', async () => {
     const [ofA, ofB] = [told(), told()];
     const a = await bench.node('a', { onRefused: ofA.onRefused });
     await bench.client('b', [a], { onRefused: ofB.onRefused, tls: undefined } as never);
@@ -159,7 +159,7 @@ describe('TLS on one side only', () => {
     expect(ofB.errors).toMatchObject([{ code: 'dial-failed', message: expect.stringContaining('hung up before') }]);
   });
 
-  it('is refused, counted and told, when only the side that dials has it', async () => {
+  it('rejects, counts and reports a TLS dialer on a plaintext listener', async () => {
     const [ofA, ofB] = [told(), told()];
     const a = await bench.node('a', { onRefused: ofA.onRefused, tls: undefined } as never);
     const b = await bench.client('b', [a], { onRefused: ofB.onRefused });
@@ -169,7 +169,7 @@ describe('TLS on one side only', () => {
     expect(b.status().peers).toMatchObject([{ connected: false }]);
   });
 
-  it('is refused for versions before 1.2', async () => {
+  it('rejects TLS versions before 1.2', async () => {
     const a = await bench.node('a');
     const old = { minVersion: 'TLSv1', maxVersion: 'TLSv1.1', ciphers: 'DEFAULT@SECLEVEL=0' } as const;
     const bare = await dialSecurely(a.address!, { ...(await authority.identity('x')), ...old });
@@ -177,7 +177,7 @@ describe('TLS on one side only', () => {
     await untilRefused(a, 'tls');
   });
 
-  it('works with version 1.2', async () => {
+  it('accepts TLS 1.2', async () => {
     const a = await bench.node('a');
     const bare = await dialSecurely(a.address!, { ...(await authority.identity('x')), maxVersion: 'TLSv1.2' });
     bare.write(helloFrame());
@@ -186,13 +186,13 @@ describe('TLS on one side only', () => {
   });
 });
 
-describe('a handshake of TLS', () => {
+describe('TLS handshake', () => {
   afterEach(bench.reset);
 
   it.each([
-    ['does not come', new Uint8Array(0)],
+    ['never starts', new Uint8Array(0)],
     ['stops after its first bytes', Uint8Array.of(0x16, 3, 1, 2, 0, 1)],
-  ])('that %s counts as a connection, and is over after handshakeTimeoutMs', async (_name, bytes) => {
+  ])('applies `maxConnections` and `handshakeTimeoutMs` to a handshake that %s', async (_name, bytes) => {
     const a = await bench.node('a', { handshakeTimeoutMs: 200, maxConnections: 1 });
     const [host, port] = a.address!.split(':');
     const bare = await bareSocket(connect(Number(port), host), 'connect');
@@ -205,7 +205,7 @@ describe('a handshake of TLS', () => {
     expect(a.status().refused).toEqual({ 'too-many-connections': 1, 'handshake-timeout': 1 });
   });
 
-  it('of garbage is refused', async () => {
+  it('rejects bytes that are not TLS', async () => {
     const a = await bench.node('a');
     const [host, port] = a.address!.split(':');
     for (const bytes of [new Uint8Array(100), new Uint8Array(100).fill(255), Buffer.from('GET / HTTP/1.1\r\n\r\n')]) {
@@ -218,10 +218,10 @@ describe('a handshake of TLS', () => {
   });
 });
 
-describe('TLS without certificates of clients', () => {
+describe('TLS without client certificates', () => {
   afterEach(bench.reset);
 
-  it('lets a client without one in, which still checks whom it dials', async () => {
+  it('accepts a client without a certificate, while the client still verifies the server', async () => {
     const a = await bench.node('a', {
       tls: { ...(await authority.identity('a')), clientCertificates: false },
     } as Options);
@@ -233,8 +233,8 @@ describe('TLS without certificates of clients', () => {
   });
 });
 
-describe('the option tls', () => {
-  it('takes files in UTF-16, also when they were read as UTF-8', async () => {
+describe('the `tls` option', () => {
+  it('accepts UTF-16 PEM files, even if they were read as UTF-8', async () => {
     const { cert, key, ca } = await authority.identity('a');
     const utf16 = (pem: unknown): Buffer => Buffer.from(`\uFEFF${pem as string}`, 'utf16le');
     const tls = { cert: utf16(cert), key: utf16(key).toString(), ca: utf16(ca).swap16() };
@@ -242,7 +242,7 @@ describe('the option tls', () => {
     expect(transport.address).not.toBeNull();
   });
 
-  it('is checked, and keys are not repeated in errors', async () => {
+  it('rejects invalid values without leaking keys in errors', async () => {
     const good = await authority.identity('a');
     const other = await authority.issue('a');
     const ofB = await authority.identity('b');
@@ -276,7 +276,7 @@ describe('the option tls', () => {
     ['\\r\\n', 'those of Windows, too'],
     [' ', 'spaces in their place'],
     ['\r\n', 'ends of lines of Windows'],
-  ])('takes certificates and keys with %j: %s', async (end) => {
+  ])('accepts PEM with %j as the line separator (%s)', async (end) => {
     const odd = (pem: string): string => `\ufeff${pem.replaceAll('\n', end)}`;
     const identity = async (id: string): Promise<TlsOptions> => {
       const { cert, key, ca } = await authority.identity(id);
@@ -288,7 +288,7 @@ describe('the option tls', () => {
     await bench.reset();
   });
 
-  it('takes bytes, chains, and several authorities', async () => {
+  it('accepts bytes, certificate chains and multiple CAs', async () => {
     const good = await authority.identity('a');
     const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
     const options = { cert: bytes(good.cert + authority.pem), key: bytes(good.key), ca: [authority.pem + foreign.pem] };
@@ -302,7 +302,7 @@ it.each([
   ['ERR_SSL_TLSV1_ALERT_UNKNOWN_CA', 'certificate', 'the certificate of this node'],
   ['CERT_REVOKED', 'certificate', 'is not valid'],
   ['EPROTO', 'tls', 'TLS failed'],
-])('the error %s is a refusal with the reason %s', (code, reason, detail) => {
+])('maps the TLS error %s to the refusal reason %s', (code, reason, detail) => {
   expect(refusalByTls(Object.assign(new Error(), { code }))).toEqual({
     reason,
     detail: expect.stringContaining(detail),

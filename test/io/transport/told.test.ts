@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { Told } from '../../../src/io/transport/stream/told.js';
 
-describe('what was told of those that were refused', () => {
-  it('is news once for each reason, until the peer was connected', () => {
+describe('LogThrottle', () => {
+  it('allows one report per peer and reason, and resets when the peer connects', () => {
     const told = new Told();
     expect([told.isNews('a', 'cluster'), told.isNews('a', 'cluster')]).toEqual([true, false]);
     expect([told.isNews('a', 'version'), told.isNews('b', 'cluster')]).toEqual([true, true]);
@@ -10,7 +10,7 @@ describe('what was told of those that were refused', () => {
     expect([told.isNews('a', 'cluster'), told.isNews('b', 'cluster')]).toEqual([true, false]);
   });
 
-  it('is forgotten of the one that has been remembered for longest when there are too many', () => {
+  it('evicts the oldest peer when full', () => {
     const told = new Told(2);
     for (const who of ['a', 'b', 'c']) told.isNews(who, 'cluster');
     expect(told.isNews('b', 'cluster')).toBe(false);

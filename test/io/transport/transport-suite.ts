@@ -2,24 +2,24 @@ import { afterEach, describe, expect, it } from 'vitest';
 import { systemClock, type Channel, type NodeId, type Transport } from '../../../src/entries/core.js';
 import { Watch } from '../../../src/tools/testing/conformance/watch.js';
 
-/** How the suite makes transports of one implementation. */
+/** Hooks that create the transports under test. */
 export interface TransportSetup {
   /** Opens a transport that can reach all others opened since the last `reset`, once `settle` resolved. */
   open(id: NodeId): Promise<Transport>;
   /** Resolves when all open transports are connected with each other. */
   settle(): Promise<void>;
-  /** Closes what the test left open. */
+  /** Closes all open transports. */
   reset(): Promise<void>;
 }
 
-/** Listens to a channel, and waits for what comes for five seconds at most. */
+/** Records a channel's messages and peer events. Waits time out after five seconds. */
 export function watch(channel: Channel, onMessage?: (from: NodeId, message: unknown) => void): Watch {
   return new Watch(channel, { clock: systemClock, timeoutMs: 5000 }, onMessage);
 }
 
-/** What the transports of this library have in common beyond what `transportCases` asks of every transport. */
+/** Shared tests for this library's transports, beyond the general contract in `transportCases`. */
 export function transportSuite(name: string, setup: TransportSetup): void {
-  describe(`${name}: what the transports here have in common`, () => {
+  describe(`${name}: common transport behaviour`, () => {
     afterEach(() => setup.reset());
 
     const pair = async (): Promise<[Transport, Transport]> => {
@@ -28,7 +28,7 @@ export function transportSuite(name: string, setup: TransportSetup): void {
       return transports;
     };
 
-    it('counts what arrives on a channel that nobody knows, or listens to', async () => {
+    it('counts messages for unknown channels and channels without a listener', async () => {
       const [a, b] = await pair();
       b.channel('silent');
       const atB = watch(b.channel('c'));
@@ -39,7 +39,7 @@ export function transportSuite(name: string, setup: TransportSetup): void {
       expect(b.status().refused).toEqual({ 'no-listener': 1, 'unknown-channel': 1 });
     });
 
-    it('carries one channel after the other, more than a byte can number', async () => {
+    it('supports more than 255 channels used one after another', async () => {
       const [a, b] = await pair();
       const all = Array.from({ length: 600 }, (_, i) => `job-${i}`);
       for (const name of all) {
@@ -60,13 +60,13 @@ export function transportSuite(name: string, setup: TransportSetup): void {
       for (const round of [1, 2]) {
         for (const [i, name] of all.entries()) {
           a.channel(name).send('b', `${name} ${round}`);
-          if (i % 50 === 49) await watches[i]!.count(round); // no more at a time than a socket holds
+          if (i % 50 === 49) await watches[i]!.count(round); // throttled, so that the socket buffer does not overflow
         }
       }
       expect(watches.map(({ contents }) => contents)).toEqual(all.map((name) => [`${name} 1`, `${name} 2`]));
     });
 
-    it('lets one listen to a name, also on a channel that it has forgotten', async () => {
+    it('allows only one listener per channel name, even on an evicted channel object', async () => {
       const [a] = await pair();
       const first = a.channel('c');
       for (let i = 0; i < 1000; i++) a.channel(`c${i}`);
@@ -75,11 +75,11 @@ export function transportSuite(name: string, setup: TransportSetup): void {
       expect(() => second.listen({ message() {} })).toThrow(expect.objectContaining({ code: 'channel-in-use' }));
       stop();
       second.listen({ message() {} });
-      stop(); // stops nothing that is not its own
+      stop(); // a stale stop must not remove the new listener
       expect(() => first.listen({ message() {} })).toThrow(expect.objectContaining({ code: 'channel-in-use' }));
     });
 
-    it('goes on after a listener throws', async () => {
+    it('keeps delivering after a listener throws', async () => {
       const [a, b] = await pair();
       const errors: unknown[] = [];
       const others = process.listeners('uncaughtException');
@@ -99,12 +99,12 @@ export function transportSuite(name: string, setup: TransportSetup): void {
       expect(errors).toEqual([new Error('mistake of the listener')]);
     });
 
-    it('takes no message for itself', async () => {
+    it('refuses to send to its own id', async () => {
       const [a] = await pair();
       expect(a.channel('c').send('a', 1)).toBe(false);
     });
 
-    it('refuses wrong names and ids', async () => {
+    it('rejects invalid channel names and node ids', async () => {
       const [a] = await pair();
       expect(() => a.channel('')).toThrow('1 to 64 printable ASCII characters');
       expect(() => a.channel('x'.repeat(65))).toThrow('1 to 64 printable ASCII characters');

@@ -32,7 +32,7 @@ function altered(at: number, byte: number): Buffer {
 }
 
 describe('a datagram', () => {
-  it('comes back from its bytes as it was', () => {
+  it('round-trips through encodeDatagram and parseDatagram', () => {
     fc.assert(
       fc.property(headers, fc.uint8Array({ maxLength: 100 }), (sent, content) => {
         const bytes = encodeDatagram(sent, content);
@@ -42,7 +42,7 @@ describe('a datagram', () => {
     );
   });
 
-  it('is made of names that satisfy their rules, whatever the bytes were, and parsing never throws', () => {
+  it('never throws or yields invalid names when parsed from arbitrary bytes', () => {
     const near = fc
       .tuple(headers, fc.uint8Array({ maxLength: 40 }), fc.nat(), fc.integer({ min: 0, max: 255 }), fc.nat())
       .map(([sent, content, at, byte, cut]) => {
@@ -62,30 +62,30 @@ describe('a datagram', () => {
     );
   });
 
-  it('hands out its body as a Uint8Array, not as a Buffer', () => {
+  it('exposes its body as a Uint8Array, not as a Buffer', () => {
     const parsed = parseDatagram(encodeDatagram(header, body));
     expect(Object.getPrototypeOf((parsed as { body: Uint8Array }).body)).toBe(Uint8Array.prototype);
   });
 
   it.each<[string, Buffer]>([
-    ['no byte', Buffer.alloc(0)],
-    ['fewer bytes than lengths', Buffer.of(1, 0, 4)],
+    ['no bytes', Buffer.alloc(0)],
+    ['a truncated header', Buffer.of(1, 0, 4)],
     ['an unknown flag', altered(1, 2)],
     ['an empty cluster', altered(2, 0)],
     ['an empty sender', altered(3, 0)],
-    ['a sender longer than ids may be', Buffer.concat([altered(3, 129), Buffer.alloc(200, 'x')])],
-    ['a receiver longer than ids may be', Buffer.concat([altered(4, 129), Buffer.alloc(200, 'x')])],
-    ['a channel longer than names may be', Buffer.concat([altered(5, 65), Buffer.alloc(100, 'x')])],
+    ['an overlong sender id', Buffer.concat([altered(3, 129), Buffer.alloc(200, 'x')])],
+    ['an overlong receiver id', Buffer.concat([altered(4, 129), Buffer.alloc(200, 'x')])],
+    ['an overlong channel name', Buffer.concat([altered(5, 65), Buffer.alloc(100, 'x')])],
     ['names longer than the datagram', altered(5, 60)],
     ['a space in the sender', altered(10, 0x20)],
     ['a control character in the channel', altered(12, 0x07)],
-    ['a cluster that is no UTF-8', altered(6, 0xff)],
+    ['a cluster name that is not UTF-8', altered(6, 0xff)],
     ['a tag that overlaps the names', altered(1, 1)],
   ])('is malformed with %s', (_what, bytes) => {
     expect(parseDatagram(bytes)).toBe('malformed');
   });
 
-  it('says nothing but its version when that is another one', () => {
+  it('is rejected as `version` without further parsing if its version is unknown', () => {
     expect(parseDatagram(altered(0, 2))).toBe('version');
     expect(parseDatagram(Buffer.of(0))).toBe('version');
   });
@@ -95,7 +95,7 @@ describe('an authenticator', () => {
   const tagged = { ...header, tagged: true };
   const authenticator = new Authenticator([Buffer.alloc(16, 1)]);
 
-  it('accepts what it signed, and nothing of which any byte was changed', () => {
+  it('verifies a signed datagram, and rejects it if any byte changes', () => {
     const bytes = encodeDatagram(tagged, body);
     authenticator.sign(bytes);
     expect(authenticator.verify(bytes)).toBe(true);
@@ -106,13 +106,13 @@ describe('an authenticator', () => {
     }
   });
 
-  it('refuses what was signed with another secret', () => {
+  it('rejects a datagram signed with a different secret', () => {
     const bytes = encodeDatagram(tagged, body);
     new Authenticator([Buffer.alloc(16, 2)]).sign(bytes);
     expect(authenticator.verify(bytes)).toBe(false);
   });
 
-  it('signs with the first secret, and accepts what any of them signed', () => {
+  it('signs with the first secret, and verifies with any of the secrets', () => {
     const both = new Authenticator([Buffer.alloc(16, 2), Buffer.alloc(16, 1)]);
     const bytes = encodeDatagram(tagged, body);
     authenticator.sign(bytes);
@@ -121,7 +121,7 @@ describe('an authenticator', () => {
     expect(authenticator.verify(bytes)).toBe(false);
   });
 
-  it('takes a secret with the end of a line for the same, and tries it once a second at most', () => {
+  it('accepts a secret with a trailing newline, trying that variant at most once a second', () => {
     let now = 0;
     const secret = Buffer.from('a secret of a file');
     const plain = new Authenticator([secret], () => now);
@@ -133,10 +133,10 @@ describe('an authenticator', () => {
     now = 1000;
     expect(plain.verify(withEnd)).toBe(true);
     expect(plain.verify(forged)).toBe(false);
-    expect(plain.verify(withEnd)).toBe(true); // known from now on
+    expect(plain.verify(withEnd)).toBe(true); // the variant is now cached
   });
 
-  it('spends 16 bytes', () => {
+  it('adds 16 bytes of overhead', () => {
     expect(overhead(tagged) - overhead(header)).toBe(TAG_BYTES);
     expect(TAG_BYTES).toBe(16);
   });

@@ -6,7 +6,7 @@ import { RETRY_MS, Target } from '../../../src/io/transport/udp/target.js';
 const AT = { address: '10.0.0.1', port: 1 };
 const ELSEWHERE = { address: '10.6.6.6', port: 6 };
 
-/** Lookups that the test answers, on a clock that it sets. */
+/** A mock DNS resolver. The test answers its lookups and sets its clock. */
 class Names {
   now = 0;
   readonly asked: { host: string; resolve(addresses: string[]): void; reject(error: Error): void }[] = [];
@@ -37,29 +37,29 @@ class Names {
   }
 }
 
-describe('the table of peers', () => {
-  it('answers a peer without an address where its last datagram came from', () => {
+describe('PeerTable', () => {
+  it('uses the source of the latest datagram for a peer without a configured address', () => {
     const table = new PeerTable(10, () => {});
     expect(table.heard('x', AT, 0).endpoint()).toEqual(AT);
     expect(table.heard('x', ELSEWHERE, 1)).toBe(table.get('x'));
     expect(table.get('x')!.endpoint()).toEqual(ELSEWHERE);
   });
 
-  it('never replaces an address that was told by one that was learned', () => {
+  it('never replaces a configured address with a learned address', () => {
     const table = new PeerTable(10, () => {});
     table.tell('x', new Names().target('10.0.0.1'));
     table.heard('x', ELSEWHERE, 0);
     expect(table.get('x')!.endpoint()).toEqual({ address: '10.0.0.1', port: 5 });
   });
 
-  it('has a peer once that was heard from before its address was told', () => {
+  it('does not duplicate a learned peer when its address is configured later', () => {
     const table = new PeerTable(10, () => {});
     table.heard('x', AT, 0);
     table.tell('x', new Names().target('10.0.0.1'));
     expect([...table].map(({ id }) => id)).toEqual(['x']);
   });
 
-  it('answers a peer whose address was taken back where it was heard from, or forgets it', () => {
+  it('falls back to the learned address, or drops the peer, when its address is cleared', () => {
     const table = new PeerTable(10, () => {});
     for (const id of ['heard', 'silent']) table.tell(id, new Names().target('10.0.0.1'));
     table.heard('heard', AT, 0);
@@ -68,7 +68,7 @@ describe('the table of peers', () => {
     expect(table.get('silent')).toBeUndefined();
   });
 
-  it('forgets the learned peer that was silent for longest when there is one too many', () => {
+  it('evicts the least recently seen learned peer when full', () => {
     let evicted = 0;
     const table = new PeerTable(3, () => evicted++);
     table.tell('told', new Names().target('10.0.0.1'));
@@ -79,33 +79,33 @@ describe('the table of peers', () => {
     expect(Array.from(table, ({ id }) => id)).toEqual(['told', 'c', 'a', 'd']);
   });
 
-  it('counts a peer as connected while it was heard from lately', () => {
+  it('counts a peer as connected only if it was seen recently', () => {
     const table = new PeerTable(3, () => {});
     const peer = table.heard('x', AT, 100);
     expect([peer.status(100).connected, peer.status(101).connected]).toEqual([true, false]);
   });
 });
 
-describe('an address', () => {
-  it('of numbers is used at once, without a lookup', () => {
+describe('UDP address resolution', () => {
+  it('uses an IP address directly, without a lookup', () => {
     const names = new Names();
     expect(names.target('10.0.0.1').endpoint()).toEqual({ address: '10.0.0.1', port: 5 });
     expect(names.target('fe80::1%lo', true).endpoint()).toEqual({ address: 'fe80::1%lo', port: 5 });
     expect(names.asked).toEqual([]);
   });
 
-  it('of IPv4 is mapped for an IPv6 socket', () => {
+  it('maps an IPv4 address for an IPv6 socket', () => {
     expect(new Names().target('10.0.0.1', true).endpoint()!.address).toBe('::ffff:10.0.0.1');
   });
 
-  it('of IPv6 is not known to an IPv4 socket, which says so', () => {
+  it('reports an IPv6 address as unresolved on an IPv4 socket', () => {
     const names = new Names();
     expect(names.target('::1').endpoint()).toBeNull();
     expect(names.errors).toMatchObject([{ code: 'address-unresolved' }]);
     expect(names.errors[0]!.message).toContain('listen on an IPv6 address');
   });
 
-  it('by name is looked up at once, and not known until the answer comes', async () => {
+  it('looks up a host name immediately, and has no endpoint until it resolves', async () => {
     const names = new Names();
     const target = names.target('a.test');
     expect(target.endpoint()).toBeNull();
@@ -114,14 +114,14 @@ describe('an address', () => {
     expect(names.asked).toHaveLength(1);
   });
 
-  it('by name prefers IPv6 on an IPv6 socket', async () => {
+  it("prefers a host's IPv6 address on an IPv6 socket", async () => {
     const names = new Names();
     const target = names.target('a.test', true);
     await names.answer('10.0.0.2', '::2');
     expect(target.endpoint()!.address).toBe('::2');
   });
 
-  it('by name is looked up again when it is used after a while, and the former answer serves meanwhile', async () => {
+  it('refreshes a host name after `resolveEveryMs`, using the cached address meanwhile', async () => {
     const names = new Names();
     const target = names.target('a.test');
     await names.answer('10.0.0.2');
@@ -136,7 +136,7 @@ describe('an address', () => {
     expect(target.endpoint()!.address).toBe('10.0.0.3');
   });
 
-  it('by name keeps its former answer when a lookup fails, tells, and tries again soon', async () => {
+  it('keeps the cached address when a lookup fails, reports the error and retries soon', async () => {
     const names = new Names();
     const target = names.target('a.test');
     await names.answer('10.0.0.2');
@@ -153,7 +153,7 @@ describe('an address', () => {
   });
 });
 
-it('a peer that moves to another host and keeps its port is answered there', () => {
+it('updates a learned endpoint when only its host changes', () => {
   const table = new PeerTable(10, () => {});
   const moved = { ...ELSEWHERE, port: AT.port };
   table.heard('x', AT, 0);

@@ -7,7 +7,7 @@ it('a Raft cluster elects a leader and replicates over UDP, with a secret', asyn
     cluster: 'test',
     listen: { host: '127.0.0.1', port: 0 },
     secret: 'a secret of more than sixteen bytes',
-    maxDatagramBytes: 65_507, // one message of Raft holds several entries
+    maxDatagramBytes: 65_507, // a Raft message holds several entries
   };
   const transports = await Promise.all(['a', 'b', 'c'].map((id) => openUdpTransport({ id, ...options })));
   onTestFinished(async () => void (await Promise.all(transports.map((transport) => transport.close()))));

@@ -22,7 +22,7 @@ async function openPair(options: Partial<UdpTransportOptions> = {}): Promise<[Ud
   return [a, b];
 }
 
-/** A bare socket, which collects what it is sent, and sends to a transport. */
+/** Opens a raw UDP socket that records received datagrams and can send to a transport. */
 async function stranger(): Promise<{ send(to: Transport, bytes: Uint8Array): void; received: Buffer[] }> {
   const socket = createSocket('udp4');
   sockets.push(socket);
@@ -54,7 +54,7 @@ const supports: TransportSupports = {
   addresses: true,
   copies: true,
   checksValues: true,
-  queuedMessages: null, // the largest datagram is smaller than the messages of that case
+  queuedMessages: null, // skipped: that test's messages do not fit into a datagram
   reopens: true,
 };
 
@@ -70,7 +70,7 @@ describe.each<[string, Partial<UdpTransportOptions>]>([
   runCases(transportCases({ network: () => ({ open }) }, supports));
 });
 
-describe('a datagram is refused, counted and not answered', () => {
+describe('incoming datagram validation', () => {
   afterEach(reset);
 
   const plain: readonly [string, string, () => Buffer][] = [
@@ -97,16 +97,18 @@ describe('a datagram is refused, counted and not answered', () => {
     const { send, received } = await stranger();
     send(a, bytes);
     await spinUntil(() => (a.status().refused[reason] ?? 0) > 0, reason);
-    send(a, options.secret === undefined ? datagram() : signed(SECRET)); // it goes on
+    send(a, options.secret === undefined ? datagram() : signed(SECRET)); // a valid datagram is still delivered
     await atA.count(1);
     expect(a.status().refused).toEqual({ [reason]: 1 });
     expect(atA.contents).toEqual(['hello']);
     expect(received).toEqual([]);
   };
-  it.each(plain)('%s', (_what, reason, make) => check(reason, make(), {}));
-  it.each(withSecret)('%s', (_what, reason, make) => check(reason, make(), { secret: SECRET }));
+  it.each(plain)('drops and counts a datagram %s', (_what, reason, make) => check(reason, make(), {}));
+  it.each(withSecret)('with a secret, drops and counts a datagram %s', (_what, reason, make) =>
+    check(reason, make(), { secret: SECRET }),
+  );
 
-  it('unless it has exactly as many bytes as allowed', async () => {
+  it('accepts a datagram of exactly the maximum size', async () => {
     const a = await openNode('a');
     const atA = watch(a.channel('c'));
     const bytes = codec.encode(new Uint8Array(1200 - 13 - 3));
@@ -116,10 +118,10 @@ describe('a datagram is refused, counted and not answered', () => {
   });
 });
 
-describe('answers', () => {
+describe('UDP replies', () => {
   afterEach(reset);
 
-  it('go where a peer without an address was last heard from', async () => {
+  it('replies to the latest source address of a peer without a configured address', async () => {
     const a = await openNode('a');
     const atA = watch(a.channel('c'));
     const [first, second] = [await stranger(), await stranger()];
@@ -132,7 +134,7 @@ describe('answers', () => {
     expect(first.received).toEqual([]);
   });
 
-  it('go to the address that was told, whoever claims to be that peer', async () => {
+  it("replies to the configured address even if another socket claims the peer's id", async () => {
     const [a, b] = await openPair();
     const atB = watch(b.channel('c'));
     const atA = watch(a.channel('c'));
@@ -144,7 +146,7 @@ describe('answers', () => {
     expect(liar.received).toEqual([]);
   });
 
-  it('reach as many peers without an address as allowed, the last ones heard from', async () => {
+  it('can reply only to the most recent `maxLearnedPeers` learned peers', async () => {
     const a = await openNode('a', { maxLearnedPeers: 2 });
     const atA = watch(a.channel('c'));
     const { send } = await stranger();
@@ -156,7 +158,7 @@ describe('answers', () => {
     expect(a.status().refused).toEqual({ 'peer-evicted': 1 });
   });
 
-  it('go nowhere after a datagram that could not prove where it came from', async () => {
+  it('does not learn an address from an unauthenticated datagram', async () => {
     const a = await openNode('a', { secret: SECRET });
     const { send } = await stranger();
     send(a, datagram());
@@ -169,10 +171,10 @@ describe('answers', () => {
 describe('a UDP transport', () => {
   afterEach(reset);
 
-  it('makes datagrams of 1200 bytes at most', async () => {
+  it('limits datagrams to 1200 bytes by default', async () => {
     const [a, b] = await openPair({ codec: { encode: (value) => value as Uint8Array, decode: (bytes) => bytes } });
     const { maxBytes } = a.channel('c').supports;
-    expect(maxBytes).toBe(1200 - (6 + 'test'.length + 'a'.length + 128 + 'c'.length)); // with the longest id there is
+    expect(maxBytes).toBe(1200 - (6 + 'test'.length + 'a'.length + 128 + 'c'.length)); // 128 is the maximum length of the receiver's id
     const atB = watch(b.channel('c'));
     expect(a.channel('c').send('b', new Uint8Array(maxBytes + 1))).toBe(false);
     expect(a.channel('c').send('b', new Uint8Array(maxBytes))).toBe(true);
@@ -180,10 +182,10 @@ describe('a UDP transport', () => {
     expect(peerOf(a, 'b')).toMatchObject({ sent: 1, dropped: 1 });
   });
 
-  it('gives the system no more than the limit until that has sent it', async () => {
+  it('limits unsent datagrams to `maxQueuedBytes`', async () => {
     const [a, b] = await openPair({ maxQueuedBytes: 3000 });
     const atB = watch(b.channel('c'));
-    const bytes = new Uint8Array(984); // with MessagePack and names datagrams of 1000 bytes
+    const bytes = new Uint8Array(984); // a 1000-byte datagram, including MessagePack overhead and header
     expect([1, 2, 3, 4].map(() => a.channel('c').send('b', bytes))).toEqual([true, true, true, false]);
     expect(peerOf(a, 'b')).toMatchObject({ sent: 3, dropped: 1, queuedBytes: 3000 });
     await spinUntil(() => peerOf(a, 'b')!.queuedBytes === 0, 'that all is sent');
@@ -191,7 +193,7 @@ describe('a UDP transport', () => {
     await atB.count(4);
   });
 
-  it('loses what a small buffer of the receiver does not hold, and nothing else happens', async () => {
+  it('keeps working after datagrams overflow a small receive buffer', async () => {
     const a = await openNode('a');
     const b = await openNode('b', { receiveBufferBytes: 4096 });
     a.setAddress('b', b.address);
@@ -207,8 +209,8 @@ describe('a UDP transport', () => {
     expect(b.status().refused).toEqual({});
   });
 
-  it('counts what the system does not take as dropped', async () => {
-    const a = await openNode('a', { addresses: { b: '255.255.255.255:9' } }); // broadcast, which the socket may not do
+  it('counts a datagram that the OS rejects as dropped', async () => {
+    const a = await openNode('a', { addresses: { b: '255.255.255.255:9' } }); // the socket is not allowed to broadcast
     expect(a.channel('c').send('b', 1)).toBe(true);
     await spinUntil(() => peerOf(a, 'b')!.dropped === 1, 'the drop');
     expect(peerOf(a, 'b')).toMatchObject({ sent: 0, queuedBytes: 0 });
@@ -224,7 +226,7 @@ describe('a UDP transport', () => {
     expect(peerOf(a, 'b')!.connected).toBe(false);
   });
 
-  it('says where it sends to a peer, unless only the datagrams of that tell', async () => {
+  it('lists configured peer addresses in status(), but not learned addresses', async () => {
     const [a, b] = await openPair();
     expect(peerOf(a, 'b')).toMatchObject({ address: b.address });
     const atA = watch(a.channel('c'));
@@ -234,7 +236,7 @@ describe('a UDP transport', () => {
     expect(peerOf(a, 'b')).toMatchObject({ address: null });
   });
 
-  it('hears nodes with the secret before, while it is replaced', async () => {
+  it('accepts the previous secret during a rotation', async () => {
     const a = await openNode('a', { secret: ['the next secret of enough bytes', SECRET] });
     const b = await openNode('b', { secret: SECRET, addresses: { a: a.address } });
     const atA = watch(a.channel('c'));
@@ -254,7 +256,7 @@ describe('a UDP transport', () => {
     await atB.count(1);
   });
 
-  it('tells of a name that it cannot find', async () => {
+  it('reports a failed DNS lookup to `onLookupFailed`', async () => {
     const errors: QuorateError[] = [];
     await openNode('a', { addresses: { b: 'no-such-host.invalid:1' }, onLookupFailed: (error) => errors.push(error) });
     await spinUntil(() => errors.length > 0, 'the error');
@@ -262,7 +264,7 @@ describe('a UDP transport', () => {
     expect(errors[0]!.message).toContain('no-such-host.invalid was not found');
   });
 
-  it('names the remedy when its port is in use, and frees the port when it closes', async () => {
+  it('suggests a fix when its port is in use, and frees the port on close()', async () => {
     const a = await openNode('a');
     const port = Number(a.address.split(':')[1]);
     await expect(openNode('b', { listen: { host: '127.0.0.1', port } })).rejects.toMatchObject({
@@ -274,7 +276,7 @@ describe('a UDP transport', () => {
     expect(b.address).toBe(`127.0.0.1:${port}`);
   });
 
-  it('says so when the address is not of this machine', async () => {
+  it('rejects a non-local listen address with `address-unavailable`', async () => {
     for (const host of ['192.0.2.1', 'no-such-host.invalid']) {
       await expect(openNode('a', { listen: { host, port: 0 } })).rejects.toMatchObject({ code: 'address-unavailable' });
     }
@@ -295,11 +297,11 @@ describe('a UDP transport', () => {
     ['maxDatagramBytes is 65508; it must be a whole number from 267 to 65507', { maxDatagramBytes: 65_508 }],
     ['maxQueuedBytes is 1199', { maxQueuedBytes: 1199 }],
     ['maxLearnedPeers is -1', { maxLearnedPeers: -1 }],
-  ])('refuses wrong options: %s', async (message, options) => {
+  ])('rejects invalid options: %s', async (message, options) => {
     await expect(openNode('a', options)).rejects.toThrow(message);
   });
 
-  it.runIf(hasIpv6)('says so when a socket of one IPv6 address is to reach an IPv4 peer', async () => {
+  it.runIf(hasIpv6)('reports an IPv4 peer as unreachable when bound to a specific IPv6 address', async () => {
     const errors: QuorateError[] = [];
     const options = { listen: { host: '::1', port: 0 }, onLookupFailed: (error: QuorateError) => errors.push(error) };
     const a = await openNode('a', { ...options, addresses: { b: '127.0.0.1:9' } });
@@ -309,7 +311,7 @@ describe('a UDP transport', () => {
     expect(a.channel('c').trySend!('b', 1)).toBe('unreachable');
   });
 
-  it('sends again after the system refused more datagrams than the queue holds', async () => {
+  it('frees queue capacity when the OS rejects datagrams', async () => {
     const [a, b] = await openPair({ maxQueuedBytes: 2000 });
     const atB = watch(b.channel('c'));
     const send = vi.spyOn(Socket.prototype, 'send').mockImplementation((...given: unknown[]) => {

@@ -2,7 +2,7 @@ import type { X509Certificate } from 'node:crypto';
 import { expect, it } from 'vitest';
 import { namesIn } from '../../../src/io/transport/tcp/certificate.js';
 
-it('finds no node in a certificate whose alternative names cannot be read, not even by its common name', () => {
+it("does not fall back to the common name when a certificate's alternative names are unreadable", () => {
   const certificate = {
     get subjectAltName(): string {
       throw new Error('Failed to format subject alternative name');

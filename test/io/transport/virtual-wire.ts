@@ -5,16 +5,17 @@ import { checkStreamOptions, type StreamTransportOptions } from '../../../src/io
 
 const LATENCY_MS = 1;
 const SLOW_MS = 100;
-/** How long TCP waits before it greets again, and before it sends again for the first time. */
+/** TCP's SYN retry interval and initial retransmission timeout. */
 const GREET_AGAIN_MS = 1000;
 const SEND_AGAIN_MS = 200;
 
 /**
- * Machines with connections between them, on the timers of the platform, which a test may replace. A cut loses what is sent, and TCP sends it
- * again after pauses that double. A busy machine takes connections and bytes in, and its program sees them later.
+ * A simulated TCP network that runs on platform timers, which a test may fake. A partition drops data, which is
+ * retransmitted with exponential backoff. A paused machine still accepts connections and bytes, but its process sees
+ * them only after it resumes.
  */
 export class VirtualWire {
-  /** How much a connection carries in {@link SLOW_MS}; there is no limit by default. */
+  /** The bytes that a connection carries per {@link SLOW_MS}. Unlimited by default. */
   bytesAtATime = Infinity;
   /** The connections that were made, in order. */
   readonly flows: Flow[] = [];
@@ -22,7 +23,7 @@ export class VirtualWire {
   readonly #busy = new Map<string, (() => void)[]>();
   readonly #listening = new Map<string, (stream: ByteStream) => void>();
 
-  /** The transport of a node on a machine; peers dial the machine by its name. */
+  /** Creates a node's transport on a machine. The machine's name is its address. */
   node(id: string, options: Partial<StreamTransportOptions> = {}, machine = id): StreamNode {
     const edge: StreamEdge = {
       address: machine,
@@ -34,7 +35,7 @@ export class VirtualWire {
     return new StreamNode(checkStreamOptions({ id, cluster: 'test', ...options }, edge.checkAddress), edge);
   }
 
-  /** From now on a machine takes connections. */
+  /** Starts accepting connections on a machine. */
   listen(machine: string, accept: (stream: ByteStream) => void): void {
     this.#listening.set(machine, accept);
   }
@@ -47,12 +48,12 @@ export class VirtualWire {
     this.#cut.clear();
   }
 
-  /** From now on the program there has no turn. */
+  /** Pauses a machine's process, queuing its events. */
   pause(machine: string): void {
     this.#busy.set(machine, []);
   }
 
-  /** The program there sees all that has come, in order. */
+  /** Resumes a machine's process, and delivers its queued events in order. */
   resume(machine: string): void {
     const missed = this.#busy.get(machine) ?? [];
     this.#busy.delete(machine);
@@ -81,7 +82,7 @@ export class VirtualWire {
     return !this.#cut.has(from) && !this.#cut.has(to);
   }
 
-  /** Something that the program of a machine sees when it has a turn. */
+  /** Delivers an event to a machine's process, or queues it if the process is paused. */
   happen(machine: string, event: () => void): void {
     const missed = this.#busy.get(machine);
     if (missed === undefined) event();
@@ -89,11 +90,11 @@ export class VirtualWire {
   }
 }
 
-/** One connection: the end that dialed, and the other one. */
+/** A simulated connection. `ends` holds the dialing end, then the accepting end. */
 class Flow {
   readonly wire: VirtualWire;
   readonly ends: readonly [End, End];
-  /** Nothing gets through any more and nobody is told, as when a firewall forgot the connection. */
+  /** Silently drops all traffic, as when a firewall has expired the connection. */
   isForgotten = false;
   isOver = false;
 
@@ -116,10 +117,10 @@ class End implements ByteStream {
   readonly certificate = null;
   isUnanswered = true;
   listener: ByteStreamListener | null = null;
-  /** All that was written, in pieces. */
+  /** All chunks written so far. */
   readonly written: Uint8Array[] = [];
   readonly #flow: Flow;
-  /** How many of the pieces have left. */
+  /** The number of chunks already sent. */
   #sent = 0;
   #isSending = false;
 
@@ -141,7 +142,7 @@ class End implements ByteStream {
     if (!this.#isSending) this.#send(SEND_AGAIN_MS);
   }
 
-  /** The goodbye comes after all that was written. */
+  /** Closes the connection after all written data has been sent. */
   end(): void {
     const rest = (): void => {
       if (this.#isSending) systemClock.after(LATENCY_MS, rest);

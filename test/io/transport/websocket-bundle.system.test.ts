@@ -14,7 +14,7 @@ it('quorate/transport/websocket bundles for browsers, and the bundle reaches a n
   const folder = mkdtempSync(join(tmpdir(), 'quorate-browser-'));
   const bench = new StreamBench(ws());
   try {
-    // The build fails where a module of Node is imported: browsers have none.
+    // The build fails if the bundle imports a Node.js module.
     await build({
       entry: { page: 'src/entries/transport/websocket.ts' },
       outDir: folder,

@@ -4,7 +4,7 @@ import { openWebSocketTransport } from '../../../src/entries/transport/websocket
 import { fingerprintOf, shownBy } from './renewal-suite.js';
 import { authority, bench, only } from './websocket-setup.js';
 
-describe('on a secure server that was given', () => {
+describe("WebSocket transport on a user's HTTPS server", () => {
   afterEach(bench.reset);
 
   it('certificates are renewed by the server, not by the transport', async () => {

@@ -13,7 +13,7 @@ export function ws(constructor?: WebSocketConstructor): StreamKind {
   };
 }
 
-/** WebSockets with mutual TLS, each node with a certificate of the authority. */
+/** WebSockets with mutual TLS, using node certificates issued by `authority`. */
 export function wss(authority: Authority): StreamKind {
   return {
     open: async (options) => openWebSocketTransport({ ...options, tls: await authority.identity(options.id) }),
@@ -22,7 +22,7 @@ export function wss(authority: Authority): StreamKind {
   };
 }
 
-/** A bare WebSocket, once it is open or over. */
+/** Dials a raw WebSocket, and resolves once it has opened or closed. */
 export function dialWebSocket(address: string, options: Partial<Identity> & { origin?: string } = {}): Promise<Bare> {
   const unchecked = { rejectUnauthorized: false, perMessageDeflate: false };
   return bareWebSocket(new WebSocket(address, { ...unchecked, ...options }));
@@ -47,7 +47,7 @@ async function bareWebSocket(socket: WebSocket): Promise<Bare> {
   };
 }
 
-/** The WebSockets that the platform may bring: Node has one from version 22 on. */
+/** The browser-style WebSocket implementations to test. Node.js has a built-in one since version 22. */
 export const platformWebSockets: readonly [string, WebSocketConstructor][] = [
   ['of the package ws, used as that of a browser', WebSocket],
   ...('WebSocket' in globalThis

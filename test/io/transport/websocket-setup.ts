@@ -10,7 +10,7 @@ export const authority = await Authority.create('an authority');
 
 export const bench = new StreamBench({ ...ws(), open: (options) => openWebSocketTransport(options) });
 
-/** Options that only this transport has. */
+/** Type-checks WebSocket-specific options, and widens them for `StreamBench`. */
 export function only(options: Partial<WebSocketNodeTransportOptions>): object {
   return options;
 }

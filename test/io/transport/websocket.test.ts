@@ -16,7 +16,7 @@ import { watch } from './transport-suite.js';
 import { dialWebSocket, platformWebSockets } from './websocket-kinds.js';
 import { authority, bench, only } from './websocket-setup.js';
 
-/** A bare socket to a transport. */
+/** Opens a raw TCP connection to a transport. */
 function dialTcp(address: string): ReturnType<typeof bareSocket> {
   const { hostname, port } = new URL(address);
   return bareSocket(connect(Number(port), hostname), 'connect');
@@ -26,15 +26,15 @@ function portOf(server: Server): number {
   return (server.address() as AddressInfo).port;
 }
 
-it('is tested with the WebSocket of the platform where there is one', () => {
+it('includes the built-in WebSocket in the test matrix on Node.js 22 and later', () => {
   const version = Number(process.versions.node.split('.')[0]);
   expect(platformWebSockets).toHaveLength(version >= 22 ? 2 : 1);
 });
 
-describe('a client that runs anywhere', () => {
+describe('portable WebSocket client', () => {
   afterEach(bench.reset);
 
-  it.each(platformWebSockets)('reaches a node by a WebSocket %s, with a secret', async (_name, WebSocket) => {
+  it.each(platformWebSockets)('connects with a secret using the WebSocket %s', async (_name, WebSocket) => {
     const secret = 'a secret of twenty-seven bytes';
     const a = await bench.node('a', { secret });
     const atA = watch(a.channel('c'), (from, message) => a.channel('c').send(from, message));
@@ -51,7 +51,7 @@ describe('a client that runs anywhere', () => {
     await atA.noticed('page down');
   });
 
-  it('refuses text from whom it dials', async () => {
+  it('rejects a text message from the server', async () => {
     const server = new WebSocketServer({ host: '127.0.0.1', port: 0 });
     server.on('connection', (socket) => socket.send('hello'));
     await new Promise((resolve) => server.once('listening', resolve));
@@ -65,7 +65,7 @@ describe('a client that runs anywhere', () => {
     await new Promise((resolve) => server.close(resolve));
   });
 
-  it('is told when the platform refuses to dial, and dials again', async () => {
+  it('reports an error thrown by the WebSocket constructor, and dials again', async () => {
     const a = await bench.node('a');
     const errors: QuorateError[] = [];
     let refusals = 2;
@@ -90,13 +90,13 @@ describe('a client that runs anywhere', () => {
     ]);
   });
 
-  it('needs a WebSocket', async () => {
+  it('rejects a `WebSocket` option that is not a constructor', async () => {
     const options = { id: 'page', cluster: 'test', WebSocket: 17 as never };
     await expect(openClient(options)).rejects.toThrow('on Node.js import from quorate/transport/websocket/node');
   });
 });
 
-/** A request to upgrade, without the empty line that ends it. */
+/** An HTTP upgrade request, without its terminating blank line. */
 const UPGRADE = [
   'GET / HTTP/1.1',
   'Host: a',
@@ -106,10 +106,10 @@ const UPGRADE = [
   'Sec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==',
 ].join('\r\n');
 
-describe('what is no WebSocket as it must be', () => {
+describe('invalid WebSocket traffic', () => {
   afterEach(bench.reset);
 
-  it('is refused: a message of text', async () => {
+  it('rejects a text message', async () => {
     const a = await bench.node('a');
     const bare = await bench.dial(a);
     bare.write('text' as never);
@@ -117,7 +117,7 @@ describe('what is no WebSocket as it must be', () => {
     expect(a.status().refused).toEqual({ malformed: 1 });
   });
 
-  it('is refused: a message above 64 KiB, before and after the hello', async () => {
+  it('rejects a message over 64 KiB, before and after the hello', async () => {
     const a = await bench.node('a');
     const hasty = await bench.dial(a);
     hasty.write(new Uint8Array(64 * 1024 + 1));
@@ -130,7 +130,7 @@ describe('what is no WebSocket as it must be', () => {
     await untilRefused(a, 'bad-frame-length', 2);
   });
 
-  it('is refused: another path', async () => {
+  it('rejects an upgrade on the wrong path', async () => {
     const a = await bench.node('a', only({ listen: { ...LOOPBACK, path: '/cluster' } }));
     expect(a.address).toMatch(/^ws:\/\/127\.0\.0\.1:\d+\/cluster$/);
     const lost = await dialWebSocket(a.address!.replace('/cluster', '/elsewhere'));
@@ -139,7 +139,7 @@ describe('what is no WebSocket as it must be', () => {
     await (await bench.client('b', [a])).connected('a');
   });
 
-  it('is refused: a request for a page', async () => {
+  it('answers a plain HTTP request with 426', async () => {
     const a = await bench.node('a');
     const status = await new Promise((resolve, reject) => {
       const asked = request(a.address!.replace('ws:', 'http:'), (response) => resolve(response.resume().statusCode));
@@ -161,7 +161,7 @@ describe('what is no WebSocket as it must be', () => {
       'malformed',
     ],
   ];
-  it.each(bytes)('is refused: %s', async (_name, text, reason) => {
+  it.each(bytes)('rejects %s', async (_name, text, reason) => {
     const a = await bench.node('a');
     const bare = await dialTcp(a.address!);
     bare.write(Buffer.from(text));
@@ -170,7 +170,7 @@ describe('what is no WebSocket as it must be', () => {
   });
 
   it.each(['', 'GET / HTTP/1.1\r\nHost: a\r\n'])(
-    'is refused in time, and counts: %j and then silence',
+    'applies the connection limit and handshake timeout to a client that stalls after %j',
     async (text) => {
       const a = await bench.node('a', { handshakeTimeoutMs: 200, maxConnections: 1 });
       const bare = await dialTcp(a.address!);
@@ -183,10 +183,10 @@ describe('what is no WebSocket as it must be', () => {
   );
 });
 
-describe('web pages', () => {
+describe('origin checks', () => {
   afterEach(bench.reset);
 
-  it('are refused, told once, and let in from the origins that are listed', async () => {
+  it('accepts listed origins, and rejects others with a single report', async () => {
     const errors: QuorateError[] = [];
     const onConnectionProblem = (error: QuorateError): void => void errors.push(error);
     const a = await bench.node('a', only({ origins: ['https://app.example'], onConnectionProblem }));
@@ -210,7 +210,7 @@ describe('web pages', () => {
     'tauri://localhost',
     'file://',
     'null',
-  ])('are let in from %s when that is listed', async (origin) => {
+  ])('accepts the origin %s when it is listed', async (origin) => {
     const a = await bench.node('a', only({ origins: [origin] }));
     const page = await dialWebSocket(a.address!, { origin });
     page.write(helloFrame());
@@ -218,7 +218,7 @@ describe('web pages', () => {
     page.reset();
   });
 
-  it('are all let in by a star', async () => {
+  it('accepts any origin when `origins` contains "*"', async () => {
     const a = await bench.node('a', only({ origins: ['*'] }));
     const page = await dialWebSocket(a.address!, { origin: 'https://any.example' });
     page.write(helloFrame());
@@ -227,14 +227,14 @@ describe('web pages', () => {
   });
 });
 
-describe('with TLS', () => {
+describe('WebSocket with TLS', () => {
   afterEach(bench.reset);
 
   async function secured(id: string): Promise<object> {
     return only({ tls: await authority.identity(id) });
   }
 
-  it('a node without a certificate is refused on both sides', async () => {
+  it('rejects a client certificate from an untrusted CA, and counts it on both sides', async () => {
     const a = await bench.node('a', await secured('a'));
     const foreign = await Authority.create('another authority');
     const tls = { ...(await foreign.identity('b')), ca: authority.pem };
@@ -244,7 +244,7 @@ describe('with TLS', () => {
     expect(a.status().peers).toEqual([]);
   });
 
-  it('whom it dials is refused when the certificate is foreign, expired, or of another node', async () => {
+  it('rejects a server whose certificate is untrusted, expired or for another node', async () => {
     const foreign = await Authority.create('another authority');
     const identities = [foreign.identity('a'), authority.issue('a', { expired: true }), authority.identity('c')];
     for (const identity of identities) {
@@ -260,7 +260,7 @@ describe('with TLS', () => {
     }
   });
 
-  it('a node dials no URL without TLS', async () => {
+  it('rejects a ws:// address when `tls` is set', async () => {
     const a = await bench.node('a', await secured('a'));
     expect(() => a.setAddress('b', 'ws://127.0.0.1:1/')).toThrow('a URL wss://..., because the option tls is set');
   });
@@ -277,10 +277,10 @@ describe('with TLS', () => {
   });
 });
 
-describe('on a server that was given', () => {
+describe("WebSocket transport on a user's server", () => {
   afterEach(bench.reset);
 
-  it('shares the port with other things, and leaves the server open', async () => {
+  it('shares the port with other handlers, and leaves the server open on close()', async () => {
     const server = createServer((_, response) => response.end('a page'));
     await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
     const a = await bench.node('a', only({ listen: { server, path: '/a' } }));
@@ -295,7 +295,7 @@ describe('on a server that was given', () => {
     await new Promise((resolve) => server.close(resolve));
   });
 
-  it('refuses paths that no transport serves, and a path that another one has', async () => {
+  it('answers 404 for an unknown path, and rejects a second transport on the same path', async () => {
     const server = createServer();
     await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
     await bench.node('a', only({ listen: { server, path: '/a' } }));
@@ -313,7 +313,7 @@ describe('on a server that was given', () => {
     await new Promise((resolve) => server.close(resolve));
   });
 
-  it('leaves upgrades to others who listen to them', async () => {
+  it("leaves unrelated upgrades to the server's other listeners", async () => {
     const server = createServer();
     server.on('upgrade', ({ url }, stream) => {
       if (url !== '/a') stream.end('HTTP/1.1 299 Mine\r\n\r\n');
@@ -331,7 +331,7 @@ describe('on a server that was given', () => {
     await new Promise((resolve) => server.close(resolve));
   });
 
-  it('serves requests that would like to upgrade to something else, with their bodies, one after the other', async () => {
+  it('serves consecutive h2c upgrade requests as plain HTTP, including their bodies', async () => {
     const tls = await authority.identity('a');
     const answer = (request: IncomingMessage, response: ServerResponse): void => {
       const parts: Buffer[] = [];
@@ -357,7 +357,7 @@ describe('on a server that was given', () => {
     }
   });
 
-  it('refuses an upgrade whose body does not come', async () => {
+  it('rejects an upgrade request whose declared body never arrives', async () => {
     const server = createServer();
     await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
     const a = await bench.node('a', only({ listen: { server } }));
@@ -369,7 +369,7 @@ describe('on a server that was given', () => {
     await new Promise((resolve) => server.close(resolve));
   });
 
-  it('limits connections from the upgrade on, and refuses paths that nobody serves', async () => {
+  it('applies `maxConnections` to upgrades, and counts unknown paths as malformed', async () => {
     const server = createServer();
     await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
     const a = await bench.node('a', only({ listen: { server, path: '/a' }, maxConnections: 1 }));
@@ -384,7 +384,7 @@ describe('on a server that was given', () => {
     await new Promise((resolve) => server.close(resolve));
   });
 
-  it('asks for certificates when there is tls, also where the server does not', async () => {
+  it('requires client certificates when `tls` is set, even if the server does not request them', async () => {
     const tls = await authority.identity('a');
     for (const server of [createServer(), createSecureServer({ ...tls })]) {
       await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
@@ -398,8 +398,8 @@ describe('on a server that was given', () => {
   });
 });
 
-describe('opening', () => {
-  it('has idle connections pinged more often than proxies close them', () => {
+describe('openWebSocketTransport', () => {
+  it('pings idle connections more often than a typical 30 s proxy timeout by default', () => {
     const { stream } = checkWebSocketOptions({ id: 'a', cluster: 'test', listen: null });
     expect(stream.pingIntervalMs).toBeGreaterThan(0);
     expect(stream.pingIntervalMs).toBeLessThan(30_000);

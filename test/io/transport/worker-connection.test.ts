@@ -12,7 +12,7 @@ import {
 
 const mockPort = () => Object.assign(new EventEmitter(), { postMessage: vi.fn() });
 
-/** The node a with three peers, of which the test plays b. */
+/** Creates node `a` with three peers on mock ports. The test acts as peer `b`. */
 function setUp() {
   const port = mockPort();
   const ports = { b: port, c: mockPort(), d: mockPort() };
@@ -23,20 +23,20 @@ function setUp() {
   return { node, port, greet, channel: node.channel('c') };
 }
 
-it('drops messages until the hello has come', () => {
+it("drops outgoing messages until the peer's hello arrives", () => {
   const { node, channel } = setUp();
   expect([channel.trySend!('b', 1), channel.maxBytesTo!('b')]).toEqual(['unreachable', undefined]);
   expect(node.status().peers).toMatchObject([{ id: 'b', connected: false, dropped: 1 }, { id: 'c' }, { id: 'd' }]);
 });
 
-it('takes the limit from a hello that is an answer, and does not answer it', () => {
+it('reads the size limit from a hello reply, and does not reply to it', () => {
   const { port, channel, greet } = setUp();
   greet();
   expect(channel.maxBytesTo!('b')).toBe(100);
   expect(port.postMessage).toHaveBeenCalledOnce();
 });
 
-it('frees the room of all packets that are acknowledged together', async () => {
+it('frees queue capacity for every packet that an acknowledgement covers', async () => {
   const { node, port, channel, greet } = setUp();
   greet();
   for (const message of ['first', 'second', 3]) {
@@ -47,7 +47,7 @@ it('frees the room of all packets that are acknowledged together', async () => {
   expect(node.status().peers[0]!.queuedBytes).toBe(packedBytes('c', Uint8Array.of(3)));
 });
 
-it('reads on behind a message for an unknown channel', () => {
+it('continues reading a packet after a message for an unknown channel', () => {
   const { port, channel, greet } = setUp();
   const message = vi.fn();
   channel.listen({ message });
@@ -58,13 +58,13 @@ it('reads on behind a message for an unknown channel', () => {
   expect(message.mock.calls).toEqual([['b', 7]]);
 });
 
-it('gives a port up when a message cannot be deserialized', () => {
+it('drops a port when a message cannot be deserialized', () => {
   const { node, port } = setUp();
   port.emit('messageerror');
   expect(node.status()).toMatchObject({ peers: [{ id: 'c' }, { id: 'd' }], refused: { malformed: 1 } });
 });
 
-it('tells a sender that it is closed', async () => {
+it('trySend returns `closed` after close()', async () => {
   const { node, channel } = setUp();
   await node.close();
   expect(channel.trySend!('b', 1)).toBe('closed');

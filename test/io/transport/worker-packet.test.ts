@@ -22,14 +22,14 @@ function read(bytes: Uint8Array): { readonly channel: string; readonly body: Uin
 }
 
 describe('a packet', () => {
-  it('comes back from its bytes as it was, also from a writer that was used before', () => {
+  it('round-trips its messages, even with a reused writer', () => {
     const writer = new PacketWriter();
     fc.assert(
       fc.property(messages, fc.integer({ min: 0, max: 0xffff_ffff }), (sent, taken) => {
         for (const { channel, body } of sent) writer.append(channel, body);
         expect(writer.waiting).toBe(sent.reduce((sum, { channel, body }) => sum + packedBytes(channel, body), 0));
         const bytes = writer.take(taken);
-        expect(bytes.buffer.byteLength).toBe(bytes.length); // it is transferred, and nothing else with it
+        expect(bytes.buffer.byteLength).toBe(bytes.length); // the buffer is transferred, so it must hold nothing else
         expect(new PacketReader(bytes, 300).taken).toBe(taken);
         expect(read(bytes)).toEqual(sent);
         expect(writer.waiting).toBe(0);
@@ -37,7 +37,7 @@ describe('a packet', () => {
     );
   });
 
-  it('of whatever bytes is read, or refused as malformed', () => {
+  it('is either parsed or rejected as malformed, for arbitrary bytes', () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 100 }), (bytes) => {
         for (const parse of [read, parseHello]) {
@@ -53,7 +53,7 @@ describe('a packet', () => {
   });
 });
 
-it('a writer grows at once to a large message, and is empty after it', () => {
+it('PacketWriter grows to fit a large message, and can be reused afterwards', () => {
   const writer = new PacketWriter();
   for (const length of [1_100_000, 3]) {
     writer.append('c', new Uint8Array(length).fill(7));

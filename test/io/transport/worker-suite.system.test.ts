@@ -5,7 +5,7 @@ import { runCases } from '../../tools/testing/conformance/run-cases.js';
 import { PortNetwork, portSupports } from './port-network.js';
 import { transportSuite } from './transport-suite.js';
 
-/** The port as one of a browser, which knows events and nothing else of Node. */
+/** Restricts a port to the browser API, without Node.js's EventEmitter methods. */
 function asInBrowsers(port: MessagePort): MessagePortLike {
   return {
     postMessage: (message, transfer) => port.postMessage(message, transfer),
@@ -17,8 +17,8 @@ function asInBrowsers(port: MessagePort): MessagePortLike {
 }
 
 describe.each<[string, (port: MessagePort) => MessagePortLike]>([
-  ['as they are', (port) => port],
-  ['as browsers have them', asInBrowsers],
+  ['with the Node.js API', (port) => port],
+  ['with the browser API', asInBrowsers],
 ])('the transport over message ports %s', (_where, adapt) => {
   runCases(transportCases({ network: () => new PortNetwork(adapt) }, portSupports));
 });

@@ -28,7 +28,7 @@ function start(members: readonly string[]): { main: PortTransport; workers: Reco
       const workerData: MemberData = { id, members, ports: ports.get(id)! };
       const transferList = Object.values(workerData.ports);
       const worker = new Worker(program('member-thread'), { workerData, transferList });
-      worker.on('error', () => {}); // its exit code says so
+      worker.on('error', () => {}); // tests check the exit code instead
       return [id, worker];
     }),
   );
@@ -40,7 +40,7 @@ function start(members: readonly string[]): { main: PortTransport; workers: Reco
   return { main, workers };
 }
 
-/** Asks one member after the other until one answers as wished. */
+/** Sends a request to each member in turn until a reply satisfies `isExpected`. */
 async function ask<T>(requests: Requests, body: unknown, wished: (answer: unknown) => answer is T): Promise<T> {
   const signal = AbortSignal.timeout(BOUND_MS);
   for (let turn = 0; ; turn++) {
@@ -52,7 +52,7 @@ async function ask<T>(requests: Requests, body: unknown, wished: (answer: unknow
   }
 }
 
-it('a Raft cluster in three threads elects a leader, replicates, and ends by itself after the last goodbye', async () => {
+it('a Raft cluster in three threads replicates, and exits when the main thread disconnects', async () => {
   const { main, workers } = start(MEMBERS);
   await Promise.all(MEMBERS.map((id) => main.connected(id)));
   const requests = openRequests(main.channel('lines'), { clock: systemClock });
@@ -69,7 +69,7 @@ it('a Raft cluster in three threads elects a leader, replicates, and ends by its
   expect(await Promise.all(exits)).toEqual([[0], [0], [0]]);
 });
 
-it('tells that a peer is gone when its thread dies', async () => {
+it('reports a peer as down when its thread dies', async () => {
   const { main, workers } = start(['a']);
   await main.connected('a');
   const life = watch(main.channel('life'));

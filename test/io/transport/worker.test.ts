@@ -47,7 +47,7 @@ afterEach(async () => {
   open = [];
 });
 
-/** A bare port to a transport, which believes to be connected with `x`; it collects what it is posted. */
+/** A raw message port that a transport sees as peer `x`. It records the packets that it receives. */
 class Stranger {
   readonly port: MessagePort;
   readonly received: Uint8Array[] = [];
@@ -69,7 +69,7 @@ class Stranger {
     this.port.postMessage(data);
   }
 
-  /** Resolves when that many packets of a kind have come; the test's own timeout bounds it. */
+  /** Resolves once `count` packets of this kind have arrived. Relies on the test's own timeout. */
   async got(kind: number, count = 1): Promise<Uint8Array[]> {
     for (;;) {
       const found = this.received.filter(([first]) => first === kind);
@@ -79,7 +79,7 @@ class Stranger {
   }
 }
 
-/** As the first version says it, unless there are other fields. */
+/** Builds a hello in the original format, with optional field overrides. */
 function hello(fields: Record<string, unknown> = {}): Uint8Array {
   const base = { version: 1, cluster: 'test', id: 'x', to: 'a', maxMessageBytes: 1 << 20, answer: false };
   return packetOf(PacketKind.hello, encodeHello({ ...base, ...fields } as Hello));
@@ -91,7 +91,7 @@ function packet(body: Uint8Array, channel = 'c'): Uint8Array {
   return writer.take(0);
 }
 
-describe('a port is refused, counted and closed, and the others go on,', () => {
+describe('refused message ports', () => {
   const first: readonly [string, string, unknown][] = [
     ['for another cluster', 'cluster', hello({ cluster: 'other' })],
     ['for another version', 'version', hello({ version: 2 })],
@@ -130,17 +130,19 @@ describe('a port is refused, counted and closed, and the others go on,', () => {
     await atA.count(1);
     expect(atA.contents).toEqual(['still here']);
   };
-  it.each(first)('%s', (_what, reason, data) => check(reason, [data]));
-  it.each(later)('%s', (_what, reason, data) => check(reason, [hello(), data]));
+  it.each(first)('closes only the offending port %s', (_what, reason, data) => check(reason, [data]));
+  it.each(later)('after the handshake, closes only the offending port %s', (_what, reason, data) =>
+    check(reason, [hello(), data]),
+  );
 
-  it('and the other side is told why', async () => {
+  it('sends the refusal reason to the peer', async () => {
     const stranger = new Stranger(openNode('a'));
     stranger.post(hello({ cluster: 'other' }));
     const [told] = await stranger.got(PacketKind.refused);
     expect(Buffer.from(told!.subarray(1)).toString()).toBe('cluster');
   });
 
-  it('and who is refused tells logs the reason that the other side gave', async () => {
+  it("reports the peer's refusal reason, with control characters replaced", async () => {
     const errors: QuorateError[] = [];
     const stranger = new Stranger(openNode('a', { onConnectionProblem: (error) => errors.push(error) }));
     stranger.post(packetOf(PacketKind.refused, Buffer.from('cluster\u0007')));
@@ -149,17 +151,17 @@ describe('a port is refused, counted and closed, and the others go on,', () => {
   });
 });
 
-describe('a connection', () => {
-  it('is made although what was first said got lost, as workers of browsers lose it', async () => {
+describe('a message port connection', () => {
+  it('connects even if the first hello is lost, as happens with browser workers', async () => {
     const a = openNode('a');
     const stranger = new Stranger(a);
-    await stranger.got(PacketKind.hello); // and it does as if it had not heard
+    await stranger.got(PacketKind.hello); // ignore the first hello
     stranger.post(hello());
     await stranger.got(PacketKind.hello, 2);
     await a.connected('x');
   });
 
-  it('ends with a goodbye, once all that was taken is posted', async () => {
+  it('flushes accepted messages before disconnect() notifies the peer', async () => {
     const [a, b] = await openPair();
     const atB = watch(b.channel('c'));
     for (let i = 0; i < 1000; i++) expect(a.channel('c').send('b', i)).toBe(true);
@@ -171,7 +173,7 @@ describe('a connection', () => {
     expect(a.channel('c').send('b', 1)).toBe(false);
   });
 
-  it('is replaced by that of a new port', async () => {
+  it('is replaced when the same peer is connected on a new port', async () => {
     const [a, b] = await openPair();
     const atA = watch(a.channel('c'));
     await atA.noticed('b up');
@@ -194,7 +196,7 @@ describe('a connection', () => {
     expect(b.status().refused).toEqual({});
   });
 
-  it('closes its port, so that the other end learns of it by that alone', async () => {
+  it('reports the peer as down when the remote port closes', async () => {
     const a = openNode('a');
     const stranger = new Stranger(a);
     stranger.port.close();
@@ -208,18 +210,18 @@ describe('a connection', () => {
     expect(a.status().peers).toEqual([]);
   });
 
-  it('takes messages up to what the other side accepts', async () => {
+  it("respects the peer's `maxMessageBytes`", async () => {
     const [a, b] = [openNode('a'), openNode('b', { maxMessageBytes: 100 })];
     await connect(a, b);
     const atB = watch(b.channel('c'));
-    expect(a.channel('c').send('b', new Uint8Array(99))).toBe(false); // two bytes besides in MessagePack
+    expect(a.channel('c').send('b', new Uint8Array(99))).toBe(false); // MessagePack adds two bytes
     expect(a.channel('c').send('b', new Uint8Array(98))).toBe(true);
     await atB.count(1);
   });
 });
 
-describe('a port that ends a worker when it is closed', () => {
-  it('is left open, and no longer listened to', async () => {
+describe("a worker's global scope used as a port", () => {
+  it('stays open after a disconnect, with its listeners removed', async () => {
     const { port1, port2 } = new MessageChannel();
     let [listeners, ended] = [0, 0];
     const scope: MessagePortLike = {
@@ -239,10 +241,10 @@ describe('a port that ends a worker when it is closed', () => {
   });
 });
 
-describe('what waits for a peer', () => {
+describe('message port backpressure', () => {
   const bytes = new Uint8Array(991); // 1000 bytes with lengths, name and MessagePack
 
-  it('has as many bytes as allowed, until the peer has taken them out', async () => {
+  it('limits unacknowledged data to `maxQueuedBytes`', async () => {
     const a = openNode('a', { maxMessageBytes: 1000, maxQueuedBytes: 3000 });
     const stranger = new Stranger(a);
     stranger.post(hello());
@@ -259,14 +261,14 @@ describe('what waits for a peer', () => {
     expect([send(), send(), send(), send()]).toEqual([true, true, true, false]);
   });
 
-  it(`is in ${MAX_PACKETS} packets at most, and what is sent meanwhile leaves together`, async () => {
+  it(`keeps at most ${MAX_PACKETS} packets in flight, and batches the messages sent meanwhile`, async () => {
     const a = openNode('a');
     const stranger = new Stranger(a);
     stranger.post(hello());
     await a.connected('x');
     for (let i = 0; i < MAX_PACKETS + 10; i++) {
       a.channel('c').send('x', i);
-      await Promise.resolve(); // each leaves in a packet of its own
+      await Promise.resolve(); // flush each message in its own packet
       await Promise.resolve();
     }
     await stranger.got(PacketKind.messages, MAX_PACKETS);
@@ -281,14 +283,14 @@ describe('what waits for a peer', () => {
 });
 
 describe('a transport over message ports', () => {
-  it('carries Raft', async () => {
+  it('supports Raft replication', async () => {
     const transports = ['a', 'b', 'c'].map((id) => openNode(id));
     const [a, b, c] = transports as [PortTransport, PortTransport, PortTransport];
     await Promise.all([connect(a, b), connect(a, c), connect(b, c)]);
     await replicateOver(transports);
   });
 
-  it('waits for a peer, until its signal aborts or it is closed', async () => {
+  it('rejects connected() when the signal aborts or the transport closes', async () => {
     const a = openNode('a');
     const reason = new Error('enough');
     await expect(a.connected('b', { signal: AbortSignal.abort(reason) })).rejects.toBe(reason);
@@ -298,7 +300,7 @@ describe('a transport over message ports', () => {
     await expect(a.connected('b')).rejects.toMatchObject({ code: 'closed' });
   });
 
-  it('takes no port once it is closed', async () => {
+  it('rejects connect() after close()', async () => {
     const a = openNode('a');
     await a.close();
     const { port1 } = new MessageChannel();
@@ -313,11 +315,11 @@ describe('a transport over message ports', () => {
     ['ports.a is null; it must be left out, since that id is this node', { ports: { a: null } }],
     ['maxMessageBytes is 63', { maxMessageBytes: 63 }],
     ['maxQueuedBytes is 355; it must be a whole number at least 356', { maxMessageBytes: 100, maxQueuedBytes: 355 }],
-  ])('refuses wrong options: %s', (message, options) => {
+  ])('rejects invalid options: %s', (message, options) => {
     expect(() => openNode('a', options)).toThrow(message);
   });
 
-  it('refuses a port to itself, and what is no port', () => {
+  it('rejects a connection to its own id, and values that are not ports', () => {
     const a = openNode('a');
     const { port1 } = new MessageChannel();
     expect(() => a.connect('a', port1)).toThrow('id is "a"; it must be the id of another node');

@@ -13,7 +13,7 @@ function dial() {
 }
 
 it.each([2 * MAX_MESSAGE_BYTES + 1, 3 * MAX_MESSAGE_BYTES])(
-  'a write of %i bytes ends when its last part has left',
+  'completes a write of %i bytes only when its last chunk is sent',
   (bytes) => {
     const { ws, stream, written } = dial();
     stream.write(new Uint8Array(bytes), written);
@@ -28,7 +28,7 @@ it('a failed write does not count as written', () => {
   expect(written).not.toHaveBeenCalled();
 });
 
-it('an error ends the WebSocket at once, and is reported', () => {
+it('terminates the WebSocket on an error, and reports the error', () => {
   const { ws, closed } = dial();
   const error = new Error('reset');
   ws.emit('error', error);
@@ -53,7 +53,7 @@ it('a dialed socket gets keep-alive, and has no valid certificate without TLS', 
   expect([setKeepAlive.mock.calls, stream.certificate?.problem]).toEqual([[[true, 2000]], 'it came without TLS']);
 });
 
-it('refuses a peer that breaks the rules of WebSocket', () => {
+it('rejects a peer that violates the WebSocket protocol', () => {
   const { ws, closed } = dial();
   const error = Object.assign(new Error('opcode 3'), { code: 'WS_ERR_INVALID_OPCODE' });
   ws.emit('error', error);
