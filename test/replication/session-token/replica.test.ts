@@ -32,26 +32,26 @@ class Shard {
   }
 
   move(epoch: number, index: number): void {
-    this.#listener(); // a log tells before it has moved its index
+    this.#listener(); // a real log notifies listeners before it advances its index
     this.#position = { epoch, index };
   }
 }
 
 const seen = (epoch: number, index: number): string => `1:s=${epoch}.${index}`;
 
-describe('a replica of sessions', () => {
-  it('answers at once what the session has seen already, and tells how far it is', async () => {
+describe('SessionReplica', () => {
+  it('serves a call immediately if it has reached the token, and returns its position', async () => {
     const { sessions } = new Shard({ epoch: 1, index: 5 });
     await expect(sessions.run('', () => 'new')).resolves.toEqual({ value: 'new', token: seen(1, 5) });
     await expect(sessions.run(seen(1, 5), () => 'same')).resolves.toMatchObject({ value: 'same' });
   });
 
-  it('takes a call without a token, such as one that lacks the header, for the first one', async () => {
+  it('treats a missing token as a new session', async () => {
     const { sessions } = new Shard({ epoch: 1, index: 5 });
     await expect(sessions.run(undefined, () => 1)).resolves.toMatchObject({ value: 1 });
   });
 
-  it('waits for what the session has seen', async () => {
+  it("waits until it reaches the token's position", async () => {
     const shard = new Shard({ epoch: 1, index: 5 });
     const answer = shard.sessions.run(seen(1, 6), () => 'here');
     expect(shard.sessions.waiting).toBe(1);
@@ -60,7 +60,7 @@ describe('a replica of sessions', () => {
     expect(shard.sessions.waiting).toBe(0);
   });
 
-  it('says how far it is when the time is up: a token newer than every replica ends in an error, not in a hang', async () => {
+  it('times out with `replica-behind` and its position if the token stays ahead', async () => {
     const shard = new Shard({ epoch: 1, index: 5 });
     let called = false;
     const answer = shard.sessions.run(seen(1, 900), () => (called = true));
@@ -81,7 +81,7 @@ describe('a replica of sessions', () => {
     await expect(sessions.run(seen(1, 900), () => 1)).resolves.toMatchObject({ value: 1 });
   });
 
-  it('answers when a crash can no longer take away what the token names, and names nothing newer', async () => {
+  it('responds only after `flush`, with a token that covers only flushed writes', async () => {
     let flushed = (): void => {};
     const flush = (): Promise<void> => new Promise((resolve) => (flushed = resolve));
     const shard = new Shard({ epoch: 1, index: 5 }, { flush });
@@ -102,7 +102,7 @@ describe('a replica of sessions', () => {
     await answer;
   });
 
-  it('ends a session that saw what was lost, and none that did not', async () => {
+  it('rejects with `session-lost` only if the token is past the end of its epoch', async () => {
     const { sessions } = new Shard(
       { epoch: 2, index: 900 },
       { endOf: (_shard, epoch) => (epoch === 1 ? 700 : undefined) },
@@ -111,12 +111,12 @@ describe('a replica of sessions', () => {
     await expect(sessions.run(seen(1, 700), () => 1)).resolves.toMatchObject({ value: 1 });
   });
 
-  it('does not wait for shards of others', async () => {
+  it('ignores shards in the token that it does not host', async () => {
     const { sessions } = new Shard({ epoch: 1, index: 5 });
     await expect(sessions.run('1:constructor=9.9;other=9.9', () => 1)).resolves.toMatchObject({ value: 1 });
   });
 
-  it('lets a limited number of calls wait', async () => {
+  it('rejects with `overloaded` beyond `maxWaiting` waiting calls', async () => {
     const shard = new Shard({ epoch: 1, index: 5 }, { maxWaiting: 1 });
     const first = shard.sessions.run(seen(1, 6), () => 1);
     await expect(shard.sessions.run(seen(1, 6), () => 1)).rejects.toMatchObject({ code: 'overloaded' });
@@ -124,7 +124,7 @@ describe('a replica of sessions', () => {
     await first;
   });
 
-  it('ends a wait by its signal, and all when it is closed', async () => {
+  it('rejects a waiting call on abort, and all calls on close', async () => {
     const { sessions } = new Shard({ epoch: 1, index: 5 });
     const controller = new AbortController();
     const given = expect(sessions.run(seen(1, 6), () => 1, controller)).rejects.toThrow('enough');
@@ -143,18 +143,18 @@ const store = defineState(
   { get: ({ values }, key: string) => values.get(key) },
 );
 
-describe('the token of an answer', () => {
+describe('the response token', () => {
   const many = (count: number): Record<string, Position> =>
     Object.fromEntries(Array.from({ length: count }, (_, i) => [`s${i}`, { epoch: 0, index: 1 }]));
   const tokenOf = async (sent: string, options: Partial<SessionReplicaOptions>): Promise<string> =>
     (await new Shard({ epoch: 1, index: 5 }, options).sessions.run(sent, () => {})).token;
   const isRetired = (shard: string): boolean => shard.startsWith('old');
 
-  it('names the retired shards that the session has, and no shards of others', async () => {
+  it("marks the session's retired shards, and omits shards hosted elsewhere", async () => {
     expect(await tokenOf('1:old=0.3;other=0.3', { isRetired })).toBe('1:s=1.5;old=00.0');
   });
 
-  it('does not name a retired shard again to a client that only sends it back', async () => {
+  it('does not repeat a retired marker that the client merely echoed', async () => {
     expect(await tokenOf('1:s=1.5;old=00.0', { isRetired })).toBe('1:s=1.5');
   });
 
@@ -162,11 +162,11 @@ describe('the token of an answer', () => {
     expect(await tokenOf('1:s=1.5', { isRetired: () => true })).toBe('1:s=1.5');
   });
 
-  it('names as many retired shards as fit into maxTokenBytes', async () => {
+  it('marks only as many retired shards as fit in `maxTokenBytes`', async () => {
     expect(await tokenOf('1:old1=0.3;old2=0.3', { isRetired, maxTokenBytes: 17 })).toBe('1:s=1.5;old1=00.0');
   });
 
-  it('names as many retired shards as fit into 1000 shards', async () => {
+  it('marks only as many retired shards as fit within the 1000-shard limit', async () => {
     const token = await tokenOf('1:old1=0.3;old2=0.3', { isRetired, positions: () => many(999) });
     expect(Object.keys(parseToken(token))).toHaveLength(1000);
   });
@@ -174,7 +174,7 @@ describe('the token of an answer', () => {
   it.each<[string, Partial<SessionReplicaOptions>]>([
     ['maxTokenBytes is 6', { maxTokenBytes: 6 }],
     ['1001 shards', { positions: () => many(1001) }],
-  ])('is never cut short: the call is not made (%s)', async (problem, options) => {
+  ])('is never truncated: the call is rejected without running (%s)', async (problem, options) => {
     let calls = 0;
     await expect(new Shard({ epoch: 1, index: 5 }, options).sessions.run('', () => calls++)).rejects.toMatchObject({
       code: 'token-too-large',
@@ -184,7 +184,7 @@ describe('the token of an answer', () => {
     expect(calls).toBe(0);
   });
 
-  it('ends a call with an unknown outcome when it becomes too long meanwhile', async () => {
+  it('fails the call with an unknown outcome if it grows too long during the call', async () => {
     const shard = new Shard({ epoch: 1, index: 9 }, { maxTokenBytes: 7 });
     const run = shard.sessions.run('', () => shard.move(1, 10));
     await expect(run).rejects.toMatchObject({ code: 'token-too-large', outcome: 'unknown' });
@@ -192,7 +192,7 @@ describe('the token of an answer', () => {
 });
 
 describe('a session on members of a Raft cluster', () => {
-  it('reads what it wrote from a follower, and never older data from another one', async () => {
+  it('reads its own latest write from every follower', async () => {
     const cluster = await StateCluster.start(store);
     const sessionsOf = (replica: Replica<typeof store>): SessionReplica =>
       new SessionReplica({ ...positionsOf(replica), clock: cluster.clock });
@@ -210,7 +210,7 @@ describe('a session on members of a Raft cluster', () => {
     }
   });
 
-  it('reads what it wrote through a follower that has the answer before the change', async () => {
+  it('reads its own write on a follower that gets the result before applying the entry', async () => {
     const { cluster, late } = await StateCluster.startWithLateFollower(store);
     const sessions = new SessionReplica({ ...positionsOf(late), clock: cluster.clock });
     const written = sessions.run('', () => late.state.put('a', 1));
@@ -219,7 +219,7 @@ describe('a session on members of a Raft cluster', () => {
   });
 });
 
-it('a wait ends at once with the second change, when the first was not enough', async () => {
+it('a waiting call resumes on a later change if the first change was not enough', async () => {
   const shard = new Shard({ epoch: 1, index: 5 });
   const answer = shard.sessions.run(seen(1, 7), () => 'read');
   for (const index of [6, 7]) {
@@ -230,7 +230,7 @@ it('a wait ends at once with the second change, when the first was not enough', 
   await answer;
 });
 
-it('a call is made if the replica has caught up unnoticed when the time is up', async () => {
+it('a call still runs at its timeout if the replica caught up without a notification', async () => {
   const clock = new VirtualClock();
   const status = { appliedIndex: 1 };
   using replica = new SessionReplica({ ...positionsOf({ status: () => status, onApplied: () => () => {} }), clock });

@@ -5,7 +5,7 @@ import { formatToken, splitToken } from '../../../src/replication/session-token/
 
 const at = (index: number, epoch = 2) => ({ epoch, index });
 
-/** A replica at index 10 of three shards, whose first epochs ended at different places. */
+/** Opens a replica at index 10 on three shards, whose first epochs ended at different indexes. */
 function openReplica() {
   const clock = new VirtualClock();
   const positions: Record<string, ReturnType<typeof at>> = { x: at(10), y: at(10), z: at(10) };
@@ -31,7 +31,7 @@ describe.each([
   ['x', 3],
   ['y', 5],
   ['z', 7],
-])('with a token of three shards and a foreign one, in %s', (shard, end) => {
+])('shard %s, in a token with three local shards and one foreign shard', (shard, end) => {
   const tokenWith = (position: ReturnType<typeof at>) =>
     formatToken({ foreign: at(99), x: at(10), y: at(10), z: at(10), [shard]: position });
 
@@ -49,6 +49,6 @@ describe.each([
   });
 });
 
-it('a split lowers no position that the token has for a part', () => {
+it('`splitToken` never lowers the existing position of a child shard', () => {
   expect(splitToken('1:all=1.5;other=1.1;x=1.9;y=1.2', 'all', ['x', 'y', 'z'])).toBe('1:other=1.1;x=1.9;y=1.5;z=1.5');
 });

@@ -3,7 +3,7 @@ import { parseToken, Session } from '../../../src/entries/session-token.js';
 import { at } from './token-setup.js';
 
 describe('session tokens', () => {
-  it('of a session end at 1000 shards', () => {
+  it('are limited to 1000 shards per session', () => {
     const session = new Session();
     session.receive(`1:${Array.from({ length: 1000 }, (_, i) => `s${i}=1.1`).join(';')}`);
     expect(() => session.receive('1:more=1.1')).toThrow(expect.objectContaining({ code: 'overloaded' }));

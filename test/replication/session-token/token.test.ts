@@ -21,7 +21,7 @@ describe('session tokens', () => {
     expect(comparePositions(at(2, 50), at(1, 900))).toBeGreaterThan(0);
   });
 
-  it('join in any order, any grouping and repeatedly to the same', () => {
+  it('have a commutative, associative and idempotent join', () => {
     fc.assert(
       fc.property(tokens, tokens, tokens, (a, b, c) => {
         const joined = joinTokens(joinTokens(a, b), c);
@@ -31,7 +31,7 @@ describe('session tokens', () => {
     );
   });
 
-  it('are printable texts that come back, equal for equal tokens', () => {
+  it('round-trip through a canonical printable string', () => {
     expect(formatToken({ users: at(1, 900), orders: at(2, 50) })).toBe('1:orders=2.50;users=1.900');
     fc.assert(
       fc.property(tokens, (token) => {
@@ -43,14 +43,14 @@ describe('session tokens', () => {
     );
   });
 
-  it('refuse texts that are none, without growing', () => {
+  it('are rejected by `parseToken` if malformed or larger than 1000 shards', () => {
     const wrong = ['2:a=1.1', '1:a', '1:a=1', '1:a=1.x', '1:%=1.1', '1:a=1.99999999999999999', '1:a=1.1;', 'a=1.1'];
     for (const text of wrong) expect(() => parseToken(text), text).toThrow('session token');
     const many = `1:${Array.from({ length: 1001 }, (_, i) => `s${i}=1.1`).join(';')}`;
     expect(() => parseToken(many)).toThrow('session token');
   });
 
-  it('of a shard that was split are inherited by both parts', () => {
+  it('pass the position of a split shard on to both child shards', () => {
     const token: SessionToken = { all: at(1, 7), other: at(1, 1) };
     expect(splitToken(token, 'all', ['left', 'right'])).toEqual({ left: at(1, 7), right: at(1, 7), other: at(1, 1) });
     expect(splitToken({ ...token, all: at(1, 7) }, 'all', ['all', 'new'])).toMatchObject({
@@ -60,46 +60,46 @@ describe('session tokens', () => {
     expect(splitToken(token, 'constructor', ['x'])).toBe(token);
   });
 
-  it('of a session only rise, in whichever order answers come', () => {
+  it('only advance, whatever order responses arrive in', () => {
     const session = new Session();
     expect(session.token).toBe('');
     for (const text of ['1:s=1.5', '1:s=1.3', '1:t=1.1', '']) session.receive(text);
     expect(session.token).toBe('1:s=1.5;t=1.1');
   });
 
-  it('of a session lose the shards that an answer calls retired', () => {
+  it('drop shards that a response marks as retired', () => {
     const session = new Session();
     for (const text of ['1:s=1.5;t=1.1', '1:t=1.2;s=00.0']) session.receive(text);
     expect(session.token).toBe('1:t=1.2');
   });
 
-  it('of a session keep a shard of which a late answer had nothing yet', () => {
+  it("keep a shard's position when a late response reports it at zero", () => {
     const session = new Session();
     for (const text of ['1:s=1.5', '1:s=0.0']) session.receive(text);
     expect(session.token).toBe('1:s=1.5');
   });
 
-  it('ask nothing of retired shards, when a client of an earlier version or a cookie keeps them', () => {
+  it('parse a retired marker, as kept by an older client or a cookie, as position zero', () => {
     expect(parseToken('1:s=00.0')).toEqual({ s: at(0, 0) });
   });
 });
 
-describe('a token as text', () => {
-  it('is split and joined as a text', () => {
+describe('a token in string form', () => {
+  it('is accepted and returned by `splitToken` and `joinTokens`', () => {
     expect(splitToken('1:a=1.5;b=0.2', 'a', ['a1', 'b'])).toBe('1:a1=1.5;b=1.5');
     expect([splitToken('1:b=0.2', 'constructor', ['c']), splitToken(undefined, 'a', ['c'])]).toEqual(['1:b=0.2', '']);
     expect(joinTokens('1:a=0.9;b=0.2', '1:a=0.10')).toBe('1:a=0.10;b=0.2');
     expect(formatToken(joinTokens({ a: { epoch: 0, index: 1 } }, ''))).toBe(formatToken('1:a=0.1'));
   });
 
-  it('must be a token', () => {
+  it('is rejected with a clear error if invalid', () => {
     expect(() => splitToken('a=1.5', 'a', ['b'])).toThrow('is not a session token');
     expect(() => joinTokens('', new Map() as never)).toThrow('it must be a session token');
     expect(() => formatToken({ '\ud800': { epoch: 0, index: 1 } })).toThrow('well-formed Unicode');
   });
 });
 
-it('formatToken refuses what parseToken would', () => {
+it('`formatToken` rejects tokens that `parseToken` would reject', () => {
   const shards = (count: number) =>
     Object.fromEntries(Array.from({ length: count }, (_, i) => [i, { epoch: 0, index: 1 }]));
   expect(parseToken(formatToken(shards(1000)))).toEqual(shards(1000));
@@ -107,7 +107,7 @@ it('formatToken refuses what parseToken would', () => {
   for (const index of [-1, 0.5, 2 ** 53]) expect(() => formatToken({ a: { epoch: 0, index } })).toThrow('token.a');
 });
 
-it('a session refuses shard 1001, and keeps what it has seen', () => {
+it('a session rejects a 1001st shard, and keeps its token unchanged', () => {
   const session = new Session();
   const full = formatToken(
     Object.fromEntries(Array.from({ length: 1000 }, (_, n) => [`s${n}`, { epoch: 0, index: 1 }])),

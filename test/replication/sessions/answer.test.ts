@@ -10,7 +10,7 @@ it.each([
   { limits: null },
   { limits: { maxSessions: 1 } },
   { type: 'refused', code: 'toString' },
-])('an answer with %j is malformed, and its outcome unknown', (fields) => {
+])('`parseAnswer` rejects %j as malformed, with an unknown outcome', (fields) => {
   expect(parseAnswer(opened)).toEqual(opened);
   expect(() => parseAnswer({ ...opened, ...fields })).toThrow(
     expect.objectContaining({ code: 'malformed', outcome: 'unknown' }),

@@ -5,7 +5,7 @@ import { plainCommand, sessionLimits, type SessionMachine } from '../../../src/e
 import { encodeSessionCommand } from '../../../src/replication/sessions/session-command.js';
 import { collect } from './ledger.js';
 
-/** A log of batches with commands of all kinds that the first version knew, and with bytes that are none. */
+/** Generates a random log, in batches, with every command type of the first version and some invalid bytes. */
 export function anyLog(seed: number): CommittedCommand[][] {
   const random = seededRandom(seed);
   const below = (limit: number): number => Math.floor(random() * limit);
@@ -42,7 +42,7 @@ export function anyLog(seed: number): CommittedCommand[][] {
   );
 }
 
-/** What a machine makes of a log: its answers, and its snapshot behind each batch. */
+/** Hashes a machine's answers and its snapshot after each batch of the log. */
 export async function digest(machine: SessionMachine, log: readonly CommittedCommand[][]): Promise<string> {
   const hash = createHash('sha256');
   for (const batch of log) {

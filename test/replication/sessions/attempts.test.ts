@@ -8,7 +8,7 @@ const opened = (session: number) => ({ type: 'opened', session, used: false, lim
 const expired = { type: 'refused', code: 'session-expired' } as const;
 const command = Uint8Array.of(1);
 
-/** A session under the first rules, whose log answers 7 unless the test says otherwise. */
+/** Opens a session under the version 1 rules, on a mock log that returns 7 by default. */
 async function start() {
   const time = new VirtualTime();
   const propose = vi
@@ -30,7 +30,7 @@ it('a command is retried when the proposer throws instead of rejecting', async (
   expect(await time.settled(session.propose(command))).toBe(7);
 });
 
-it('an error of the program reaches the caller unchanged, also after a lost attempt', async () => {
+it('an application error reaches the caller unchanged, even after a timed-out attempt', async () => {
   const { time, propose, session } = await start();
   const error = new RangeError('mine');
   propose
@@ -39,7 +39,7 @@ it('an error of the program reaches the caller unchanged, also after a lost atte
   expect(await time.rejection(session.propose(command))).toBe(error);
 });
 
-it('commands that come while the session is reopened share that attempt', async () => {
+it('commands proposed while the session is reopening wait for the same open request', async () => {
   const { time, propose, session, answerAfter } = await start();
   propose.mockResolvedValueOnce(expired);
   answerAfter(50, opened(2));
@@ -50,7 +50,7 @@ it('commands that come while the session is reopened share that attempt', async 
   ]);
 });
 
-it('a late refusal of a keep-alive does not end the reopened session', async () => {
+it('a late `session-expired` reply to a keep-alive does not expire the reopened session', async () => {
   const { time, session, answerAfter } = await start();
   answerAfter(50, expired).mockResolvedValueOnce(expired).mockResolvedValueOnce(opened(2));
   await time.clock.run(DEFAULT_LIMITS.sessionTimeoutMs / 20);
@@ -60,13 +60,13 @@ it('a late refusal of a keep-alive does not end the reopened session', async () 
 });
 
 it.each([100_000.1, 100_000.6, 100_001.1])(
-  'a keep-alive is sent when its timer fires, also if times are rounded: %d',
+  'a keep-alive is sent when its timer fires, despite floating-point rounding at %d ms',
   async (startMs) => {
     const { time, session, propose } = await start();
     await time.clock.run(startMs);
     await session.propose(command);
     const after = time.clock.after.bind(time.clock);
-    vi.spyOn(time.clock, 'after').mockImplementation((ms, callback) => after(ms || Infinity, callback)); // ends a busy loop
+    vi.spyOn(time.clock, 'after').mockImplementation((ms, callback) => after(ms || Infinity, callback)); // prevents a busy loop
     propose.mockClear();
     await time.clock.run(DEFAULT_LIMITS.sessionTimeoutMs / 20);
     expect(propose).toHaveBeenCalledOnce();

@@ -17,7 +17,7 @@ import { collect, Log } from './ledger.js';
 
 type Cluster = Awaited<ReturnType<typeof startCluster>>;
 
-/** Three members whose notebooks are wrapped, and a client that goes to whoever leads. */
+/** Three members whose notebooks use `withSessions`, and a proposer that routes to the current leader. */
 class SessionCluster implements Proposer<string> {
   readonly cluster: Cluster;
   readonly notebooks = new Map<string, Notebook>();
@@ -30,7 +30,7 @@ class SessionCluster implements Proposer<string> {
     this.cluster = cluster;
   }
 
-  /** Starts the members anew, on blank journals and with sessions. */
+  /** Starts a cluster, then restarts its members with empty journals and with sessions. */
   static async start(): Promise<SessionCluster> {
     const sessions = new SessionCluster(await startCluster());
     const ids = ['a', 'b', 'c'];
@@ -71,7 +71,7 @@ class SessionCluster implements Proposer<string> {
     );
   }
 
-  /** Waits until all members that run have applied the same. */
+  /** Waits until all running members have applied the whole log. */
   async inStep(): Promise<void> {
     await this.cluster.until('all in step', () => {
       const applied = [...this.cluster.running.values()].map(({ node }) => node.status().appliedIndex);
@@ -80,14 +80,14 @@ class SessionCluster implements Proposer<string> {
     });
   }
 
-  /** The lines of each member that runs. */
+  /** Returns the lines of each running member. */
   lines(): string[][] {
     return [...this.cluster.running.keys()].map((id) => this.notebooks.get(id)!.lines);
   }
 }
 
-describe('on a cluster of Raft', () => {
-  it('a leader that dies between commit and answer: the repeated proposal is applied once', async () => {
+describe('sessions on a Raft cluster', () => {
+  it('a retried proposal is applied once if the leader crashes between commit and reply', async () => {
     const sessions = await SessionCluster.start();
     const { cluster } = sessions;
     const { id } = await cluster.leader();
@@ -95,7 +95,7 @@ describe('on a cluster of Raft', () => {
     expect(await cluster.settled(session.propose(line('before')))).toBe('1: before');
     sessions.proposals();
 
-    // The leader's state machine hangs: others apply, and nobody is answered.
+    // The leader's state machine hangs, so followers apply the command but the client gets no reply.
     sessions.notebooks.get(id)!.beforeApply = () => new Promise(() => {});
     const proposal = session.propose(line('once'));
     const others = cluster.others(id).map((other) => sessions.notebooks.get(other)!);
@@ -110,7 +110,7 @@ describe('on a cluster of Raft', () => {
     await cluster.settled(session.close());
   });
 
-  it('without a session the same client applies it twice', async () => {
+  it('a retried proposal without a session is applied twice', async () => {
     const sessions = await SessionCluster.start();
     const { cluster } = sessions;
     const { id, node } = await cluster.leader();
@@ -126,7 +126,7 @@ describe('on a cluster of Raft', () => {
     expect(sessions.notebooks.get(next.id)!.lines).toEqual(['twice', 'twice']);
   });
 
-  it('a member that was restored from a snapshot remembers what was applied', async () => {
+  it('a member restored from a snapshot still deduplicates earlier commands', async () => {
     const sessions = await SessionCluster.start();
     const { cluster } = sessions;
     await cluster.leader();
@@ -148,36 +148,33 @@ describe('on a cluster of Raft', () => {
   });
 
   const seeds = seedsFor(1, 20);
-  it.each(seeds)(
-    'leaders that die while a client writes: each line is there once, in all members (seed %d)',
-    async (seed) => {
-      const random = seededRandom(seed);
-      const sessions = await SessionCluster.start();
-      const { cluster } = sessions;
+  it.each(seeds)('every member applies each command exactly once across leader crashes (seed %d)', async (seed) => {
+    const random = seededRandom(seed);
+    const sessions = await SessionCluster.start();
+    const { cluster } = sessions;
+    await cluster.leader();
+    const session = await sessions.open();
+    const answers: Promise<string>[] = [];
+    for (let round = 0; round < 4; round++) {
+      for (let i = 0; i < 10; i++) answers.push(session.propose(line(`line ${round}-${i}`)));
+      await cluster.run(Math.floor(random() * 8)); // somewhere between sending, storing and answering
+      const { id } = await cluster.leader();
+      await cluster.stop(id);
       await cluster.leader();
-      const session = await sessions.open();
-      const answers: Promise<string>[] = [];
-      for (let round = 0; round < 4; round++) {
-        for (let i = 0; i < 10; i++) answers.push(session.propose(line(`line ${round}-${i}`)));
-        await cluster.run(Math.floor(random() * 8)); // somewhere between sending, storing and answering
-        const { id } = await cluster.leader();
-        await cluster.stop(id);
-        await cluster.leader();
-        await sessions.startMember(id);
-      }
-      const results = await cluster.settled(Promise.all(answers));
-      await sessions.inStep();
-      const [lines, ...others] = sessions.lines();
-      for (const other of others) expect(other).toEqual(lines);
-      expect(new Set(lines).size).toBe(lines!.length);
-      expect(results.map((result) => result.replace(/^\d+: /, '')).sort()).toEqual([...lines!].sort());
-      await cluster.settled(session.close());
-    },
-  );
+      await sessions.startMember(id);
+    }
+    const results = await cluster.settled(Promise.all(answers));
+    await sessions.inStep();
+    const [lines, ...others] = sessions.lines();
+    for (const other of others) expect(other).toEqual(lines);
+    expect(new Set(lines).size).toBe(lines!.length);
+    expect(results.map((result) => result.replace(/^\d+: /, '')).sort()).toEqual([...lines!].sort());
+    await cluster.settled(session.close());
+  });
 });
 
 describe('over the network', () => {
-  it('a client that is no member has its commands applied once, though requests are lost', async () => {
+  it("a remote client's commands are applied once even if responses are lost", async () => {
     const network = new MemoryNetwork();
     const log = new Log();
     let asked = 0;

@@ -11,7 +11,7 @@ import { encodeSessionCommand, type SessionCommand } from '../../../src/replicat
 import { budget } from '../../support/budget.js';
 import { bytes, collect, cut, Ledger } from './ledger.js';
 
-/** What one client does: sends a new command, repeats one, or goes on without an answer to the oldest one. */
+/** A client action: send a new command, retry one, acknowledge the oldest, or send a keep-alive. */
 type Move =
   | { readonly do: 'send'; readonly client: number }
   | { readonly do: 'repeat'; readonly client: number; readonly which: number }
@@ -27,7 +27,7 @@ const move: fc.Arbitrary<Move> = fc.oneof(
   { weight: 1, arbitrary: fc.record({ do: fc.constant('keepAlive' as const), client }) },
 );
 
-/** What a client sends: by session, sequence and payload, with all copies in the order of sending. */
+/** Converts client actions into session commands, including retries, in send order. */
 function commandsOf(moves: readonly Move[]): SessionCommand[] {
   const clients = Array.from({ length: CLIENTS }, (_, i) => ({ session: i + 1, sent: 0, lowest: 1 }));
   return moves.flatMap((made): SessionCommand[] => {
@@ -53,10 +53,10 @@ function commandsOf(moves: readonly Move[]): SessionCommand[] {
   });
 }
 
-/** Opens the sessions 1 to CLIENTS, which is where a log begins. */
+/** The first commands of each log, which open sessions 1 to `CLIENTS`. */
 const opening = Array.from({ length: CLIENTS }, (_, i): SessionCommand => ({ type: 'open', stampMs: 5, id: `c${i}` }));
 
-/** A log as the network makes it: every command dropped, or there several times, each copy somewhere later. */
+/** The network's effect on one command: the delay of each delivered copy. With no copies, the command is lost. */
 interface Disorder {
   readonly copies: readonly number[];
 }
@@ -73,13 +73,15 @@ function shuffled(commands: readonly SessionCommand[], faults: readonly Disorder
   return placed.sort((a, b) => a.at - b.at).map(({ command }) => command);
 }
 
-/** Remembers everything, forever: what was applied, and up to where each client has its answers. */
+/**
+ * A reference model that never evicts: it keeps every result, and each client's lowest unacknowledged sequence number.
+ */
 class Twin {
   readonly lines: string[] = [];
   readonly #results = new Map<string, string>();
   readonly #lowest = new Map<number, number>();
 
-  /** The result, or `null` where there need be none. */
+  /** Returns the command's result, or `null` if none is expected. */
   apply(command: SessionCommand): string | null {
     if (command.type !== 'command' && command.type !== 'keepAlive') return null;
     const lowest = Math.max(this.#lowest.get(command.session) ?? 1, command.lowest);
@@ -94,7 +96,7 @@ class Twin {
   }
 }
 
-/** A member: applies a log in batches, and is restored from a snapshot at some of their ends. */
+/** A member that applies a log in batches, and restarts from a snapshot after some of them. */
 class Member {
   ledger = new Ledger();
   machine: SessionMachine = withSessions(this.ledger);
@@ -124,8 +126,8 @@ const batches = fc.array(fc.integer({ min: 1, max: 9 }), { minLength: 1, maxLeng
 const restarts = fc.array(fc.nat(40), { maxLength: 5 }).map((turns) => new Set(turns));
 const moves = fc.array(move, { minLength: 1, maxLength: 60 });
 
-describe('any log of repeated, reordered and lost commands', () => {
-  it('is applied as by a twin that remembers everything, with any batches and restarts', async () => {
+describe('a random log of duplicated, reordered and lost commands', () => {
+  it('applies each command at most once and matches a model, under any batching and restarts', async () => {
     await fc.assert(
       fc.asyncProperty(moves, disorder, batches, restarts, async (made, faults, sizes, turns) => {
         const log = [...opening, ...shuffled(commandsOf(made), faults)];
@@ -143,7 +145,7 @@ describe('any log of repeated, reordered and lost commands', () => {
 const stampMs = fc.oneof(fc.nat(20_000), fc.constantFrom(0, 2 ** 41, 2 ** 53 - 1, 1000, 2000, 3000));
 const session = fc.nat(12);
 const sequence = fc.integer({ min: 1, max: 6 });
-/** Anything that may stand in a log: sessions that come and go, limits that change, bytes that are none of it. */
+/** Generates any log entry: session commands, limit changes, plain commands and invalid bytes. */
 const anything: fc.Arbitrary<Uint8Array> = fc.oneof(
   fc
     .record({ stampMs, session, sequence, ahead: fc.nat(5), text: fc.string({ maxLength: 5 }) })
@@ -175,7 +177,7 @@ const anything: fc.Arbitrary<Uint8Array> = fc.oneof(
 const limits = sessionLimits({ maxSessions: 2, maxOutstanding: 3 });
 
 describe('members that are fed the same log', () => {
-  it('have the same snapshots byte by byte, however it is cut into batches and wherever they restart', async () => {
+  it('produce byte-identical snapshots regardless of batching and restarts', async () => {
     await fc.assert(
       fc.asyncProperty(fc.array(anything, { maxLength: 60 }), batches, restarts, async (log, sizes, turns) => {
         const [one, other] = [new Member(), new Member()];
@@ -188,7 +190,7 @@ describe('members that are fed the same log', () => {
     );
   });
 
-  it('keep to the limits of the log, by any rules', async () => {
+  it('stay within `maxSessions` and `maxOutstanding` under either rules version', async () => {
     const commands = anything.filter((data) => data[0] !== limits[0]);
     await fc.assert(
       fc.asyncProperty(fc.array(commands, { maxLength: 60 }), batches, fc.boolean(), async (log, sizes, isNew) => {

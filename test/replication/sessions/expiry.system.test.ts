@@ -8,7 +8,7 @@ const MINUTE = 60_000;
 const HOUR = 60 * MINUTE;
 const DAY = 24 * HOUR;
 
-/** A client that is heard of at intervals; its clock is off by so many milliseconds at a time. */
+/** A client that sends keep-alives. Its clock offset is a function of the true time. */
 class Client {
   readonly #log: Log;
   readonly #off: (nowMs: number) => number;
@@ -28,14 +28,14 @@ class Client {
     return this.#log.nowMs + this.#off(this.#log.nowMs);
   }
 
-  /** Whether its session is still open. */
+  /** Sends a keep-alive, and returns whether the session is still open. */
   async isHeard(): Promise<boolean> {
     const command: SessionCommand = { type: 'keepAlive', stampMs: this.stampMs, session: this.session, lowest: 1 };
     return (await this.#log.one(command)).type === 'done';
   }
 }
 
-/** Lets time pass, with commands of some clients at intervals. Whether all of them still have their sessions. */
+/** Advances time while the clients send keep-alives every `everyMs`. Returns whether all their sessions stayed open. */
 async function pass(log: Log, ms: number, everyMs: number, clients: readonly Client[]): Promise<boolean> {
   let isWell = true;
   for (const end = log.nowMs + ms; log.nowMs < end;) {
@@ -46,7 +46,7 @@ async function pass(log: Log, ms: number, everyMs: number, clients: readonly Cli
 }
 
 describe('a session whose client is silent', () => {
-  it('is open until the whole timeout is over, and not after it', async () => {
+  it('stays open for exactly the session timeout', async () => {
     const log = new Log();
     const [idle, busy] = [await new Client(log).open('idle'), await new Client(log).open('busy')];
     await pass(log, HOUR, MINUTE, [busy]);
@@ -56,7 +56,7 @@ describe('a session whose client is silent', () => {
     expect(await idle.isHeard()).toBe(false);
   });
 
-  it('ends by the commands of many clients that are rarely heard of, too', async () => {
+  it('expires even if each other client only rarely sends a command', async () => {
     const log = new Log();
     await log.open('idle');
     const clients = await Promise.all(Array.from({ length: 20 }, (_, i) => new Client(log).open(`c${i}`)));
@@ -65,8 +65,8 @@ describe('a session whose client is silent', () => {
   });
 });
 
-describe('a session whose client is heard of within the timeout does not end', () => {
-  it('after a quiet night, when another client sends many commands in a row', async () => {
+describe('an active session', () => {
+  it("survives another client's burst of commands after a quiet night", async () => {
     const log = new Log();
     const [one, other] = [await new Client(log).open('one'), await new Client(log).open('other')];
     await pass(log, 8 * HOUR, 10 * MINUTE, [one, other]);
@@ -74,7 +74,7 @@ describe('a session whose client is heard of within the timeout does not end', (
     expect(await other.isHeard()).toBe(true);
   });
 
-  it('after an outage of any length, when all others are back before it', async () => {
+  it('survives a long outage, even if all other clients reconnect first', async () => {
     const log = new Log();
     const clients = await Promise.all(Array.from({ length: 50 }, (_, i) => new Client(log).open(`c${i}`)));
     await pass(log, HOUR, 10 * MINUTE, clients);
@@ -90,9 +90,9 @@ describe('a session whose client is heard of within the timeout does not end', (
     ['is set forward by a day each hour', (nowMs) => (hours(nowMs) % 1000) * DAY],
     ['is set back by a day each hour', (nowMs) => -(hours(nowMs) % 1000) * DAY],
     ['jumps between two days with each command', (nowMs) => (Math.floor(nowMs / MINUTE) % 2) * DAY],
-    ['says anything', (nowMs) => Math.floor((Math.sin(nowMs) + 1) * 10 * DAY)],
-    ['is at the end of time', () => Number.MAX_SAFE_INTEGER - 3 * 10 ** 12],
-  ])('when the clock of another client %s', async (_, off) => {
+    ['is erratic', (nowMs) => Math.floor((Math.sin(nowMs) + 1) * 10 * DAY)],
+    ['is near the maximum timestamp', () => Number.MAX_SAFE_INTEGER - 3 * 10 ** 12],
+  ])("survives when another client's clock %s", async (_, off) => {
     const log = new Log();
     const [quiet, others] = [await new Client(log).open('quiet'), await new Client(log).open('other')];
     const wrong = await new Client(log, off).open('wrong');
@@ -102,7 +102,7 @@ describe('a session whose client is heard of within the timeout does not end', (
     }
   });
 
-  it('when the clocks of all clients are wrong, each by something else', async () => {
+  it("survives when every client's clock has a different offset", async () => {
     const log = new Log();
     const clients = await Promise.all(
       Array.from({ length: 50 }, (_, i) => new Client(log, () => i * DAY).open(`c${i}`)),
@@ -111,7 +111,7 @@ describe('a session whose client is heard of within the timeout does not end', (
   });
 });
 
-it('a session ends also when all clocks are set back by a day', async () => {
+it('an idle session expires even if all clocks are set back by a day', async () => {
   const log = new Log();
   const noon = log.nowMs + HOUR / 2;
   const busy = await new Client(log, (nowMs) => (nowMs > noon ? -DAY : 0)).open('busy');
@@ -120,7 +120,7 @@ it('a session ends also when all clocks are set back by a day', async () => {
   expect(log.machine.status().sessions).toBe(1);
 });
 
-it('the log time begins anew, by any clock, when no session is open', async () => {
+it("the log time resets to the next client's clock when no session is open", async () => {
   const log = new Log();
   const wrong = await new Client(log, () => 1000 * DAY).open('wrong');
   await pass(log, 10 * HOUR, HOUR, [wrong]);
@@ -132,11 +132,11 @@ it('the log time begins anew, by any clock, when no session is open', async () =
   expect(log.machine.status().sessions).toBe(1);
 });
 
-describe('one session more than there may be', () => {
+describe('opening a session beyond `maxSessions`', () => {
   const three = sessionLimits({ maxSessions: 3 });
   const opening = (log: Log, stampMs = log.nowMs): SessionCommand => ({ type: 'open', stampMs, id: 'one-more' });
 
-  it('is refused while all others are in use, with a code that clients of all versions know', async () => {
+  it('is refused with a backward-compatible code while all sessions are active', async () => {
     const log = new Log();
     await log.append(three);
     const clients = await Promise.all(['a', 'b', 'c'].map((id) => new Client(log).open(id)));
@@ -146,7 +146,7 @@ describe('one session more than there may be', () => {
     for (const client of clients) expect(await client.isHeard()).toBe(true);
   });
 
-  it('takes the place of one that was idle for the whole timeout', async () => {
+  it('succeeds once another session has been idle for the whole timeout', async () => {
     const log = new Log();
     await log.append(three);
     const clients = await Promise.all(['gone', 'b', 'c'].map((id) => new Client(log).open(id)));
@@ -155,7 +155,7 @@ describe('one session more than there may be', () => {
     expect(log.machine.status().sessions).toBe(3);
   });
 
-  it('gets a place in the end when all others are gone, and nobody but those that find none tells the time', async () => {
+  it('eventually succeeds even if only refused clients advance the log time', async () => {
     const log = new Log();
     await log.append(three);
     for (const id of ['a', 'b', 'c']) await log.open(id);
@@ -167,7 +167,7 @@ describe('one session more than there may be', () => {
     expect(await log.one(opening(log))).toMatchObject({ type: 'opened' });
   });
 
-  it('does not displace others by a clock that is far ahead, however often it is tried', async () => {
+  it('never evicts live sessions, even if retried with a clock far ahead', async () => {
     const log = new Log();
     await log.append(three);
     const clients = await Promise.all(['a', 'b', 'c'].map((id) => new Client(log).open(id)));
@@ -178,7 +178,7 @@ describe('one session more than there may be', () => {
     for (const client of clients) expect(await client.isHeard()).toBe(true);
   });
 
-  it('is no new one when its opening is repeated', async () => {
+  it('returns the existing session if the open is a retry', async () => {
     const log = new Log();
     await log.append(three);
     for (const id of ['a', 'b', 'c']) await log.open(id);
@@ -186,7 +186,7 @@ describe('one session more than there may be', () => {
   });
 });
 
-it('the log time begins anew with the first session after all were closed, whatever that is called', async () => {
+it('the log time resets after all sessions close, even if the next session reuses an id', async () => {
   const log = new Log();
   await log.one(log.close(await log.open('a')));
   log.nowMs += 10 * DAY;

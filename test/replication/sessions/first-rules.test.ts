@@ -3,17 +3,17 @@ import { sessionLimits } from '../../../src/entries/host/sessions.js';
 import { Log, refused, result } from './ledger.js';
 
 const TIMEOUT = 16_000;
-/** What one stamp may move the log time by. */
+/** The most that one timestamp can advance the log time. */
 const LEAP = TIMEOUT / 16;
 
-/** A log that began with the first version, whose sessions last 16 s. */
+/** Returns a log under the version 1 rules, with a session timeout of 16 s. */
 async function shortSessions(): Promise<Log> {
   const log = new Log('long ago');
   await log.append(sessionLimits({ sessionTimeoutMs: TIMEOUT }));
   return log;
 }
 
-/** Lets log time pass, by the keep-alives of a session. */
+/** Advances the log time with keep-alives from one session. */
 async function pass(log: Log, session: number, ms: number): Promise<void> {
   for (const end = log.nowMs + ms; log.nowMs < end;) {
     log.nowMs = Math.min(log.nowMs + LEAP, end);
@@ -21,8 +21,8 @@ async function pass(log: Log, session: number, ms: number): Promise<void> {
   }
 }
 
-describe('in a log of the first version an idle session', () => {
-  it('is open until its timeout is over, and not after it', async () => {
+describe('an idle session under the version 1 rules', () => {
+  it('stays open for exactly the session timeout', async () => {
     const log = await shortSessions();
     const [idle, busy] = [await log.open('idle'), await log.open('busy')];
     await pass(log, busy, TIMEOUT);
@@ -37,7 +37,7 @@ describe('in a log of the first version an idle session', () => {
     ['a command', (log: Log, session: number) => log.command(session, 1)],
     ['a keep-alive', (log: Log, session: number) => log.keepAlive(session)],
     ['being opened again', (log: Log) => ({ type: 'open', stampMs: log.nowMs, id: 'idle' }) as const],
-  ])('lasts anew from %s on', async (_, use) => {
+  ])('has its timeout reset by %s', async (_, use) => {
     const log = await shortSessions();
     const [idle, busy] = [await log.open('idle'), await log.open('busy')];
     await pass(log, busy, TIMEOUT);
@@ -48,7 +48,7 @@ describe('in a log of the first version an idle session', () => {
     expect(log.machine.status().sessions).toBe(1);
   });
 
-  it('that is used by its own late command goes on: nobody was told that it is gone', async () => {
+  it('survives if its own command is the first to pass its deadline', async () => {
     const log = await shortSessions();
     const [idle, busy] = [await log.open('idle'), await log.open('busy')];
     await pass(log, busy, TIMEOUT);
@@ -57,8 +57,8 @@ describe('in a log of the first version an idle session', () => {
   });
 });
 
-describe('in a log of the first version the log time', () => {
-  it('never goes back', async () => {
+describe('the log time under the version 1 rules', () => {
+  it('never decreases', async () => {
     const log = await shortSessions();
     const session = await log.open('a');
     const { logTimeMs } = log.machine.status();
@@ -67,7 +67,7 @@ describe('in a log of the first version the log time', () => {
     expect(log.machine.status().logTimeMs).toBe(logTimeMs);
   });
 
-  it('is moved by a sixteenth of the timeout at most, so that one wrong clock ends no session', async () => {
+  it('advances by at most a sixteenth of the timeout per command', async () => {
     const log = await shortSessions();
     const idle = await log.open('a');
     const { logTimeMs } = log.machine.status();
@@ -81,15 +81,15 @@ describe('in a log of the first version the log time', () => {
     expect(await log.one(log.command(idle, 1))).toEqual(refused('session-expired'));
   });
 
-  it('is taken as it comes while no session is open, which nobody can lose', async () => {
+  it('adopts any timestamp while no session is open', async () => {
     const log = await shortSessions();
     await log.open('a');
     expect(log.machine.status().logTimeMs).toBe(log.nowMs);
   });
 });
 
-describe('in a log of the first version one session more than there may be', () => {
-  it('ends the one that was idle for longest, also when all are as old', async () => {
+describe('opening a session beyond `maxSessions` under the version 1 rules', () => {
+  it('evicts the least recently used session, even if all timestamps are equal', async () => {
     const log = new Log('long ago');
     await log.append(sessionLimits({ maxSessions: 3 }));
     const [a, b, c] = [await log.open('a'), await log.open('b'), await log.open('c')];
@@ -99,7 +99,7 @@ describe('in a log of the first version one session more than there may be', () 
     expect(answers.map(({ type }) => type)).toEqual(['refused', 'done', 'done', 'done']);
   });
 
-  it('with a limit of one leaves the new one', async () => {
+  it('keeps the new session when the limit is 1', async () => {
     const log = new Log('long ago');
     await log.append(sessionLimits({ maxSessions: 1 }));
     await log.open('a');
@@ -108,7 +108,7 @@ describe('in a log of the first version one session more than there may be', () 
   });
 });
 
-it('lower limits forget the sessions that were idle for longest, in a log of the first version', async () => {
+it('lowering `maxSessions` evicts the least recently used sessions under the version 1 rules', async () => {
   const log = new Log('long ago');
   const sessions = [await log.open('a'), await log.open('b'), await log.open('c')];
   await log.append(log.keepAlive(sessions[0]!), sessionLimits({ maxSessions: 2 }));

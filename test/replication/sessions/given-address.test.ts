@@ -3,7 +3,7 @@ import type { PeerProblem, Transport } from '../../../src/entries/core.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
 import { RouteAddresses } from '../../../src/replication/sessions/route-addresses.js';
 
-/** A transport whose one peer `a` was given an address, or none. */
+/** Fakes a transport with one peer, `a`, which may have a configured address. */
 function start(address: string | null) {
   const clock = new VirtualClock();
   const peer = { id: 'a', address, connected: true, problem: undefined as PeerProblem | undefined };
@@ -20,8 +20,8 @@ function start(address: string | null) {
   return { clock, peer, addresses, failDial };
 }
 
-describe('the address of a member', () => {
-  it('stays the given one while that works, or is being dialled', () => {
+describe('RouteAddresses', () => {
+  it('keeps the configured address while it is connected or being dialled', () => {
     for (const connected of [true, false]) {
       const { peer, addresses } = start('given');
       peer.connected = connected;
@@ -31,13 +31,13 @@ describe('the address of a member', () => {
     }
   });
 
-  it('is the given one and that of the log in turns while neither works, 250 ms each at least', async () => {
+  it('alternates between the configured and learned addresses, at least 250 ms apart', async () => {
     const { addresses, failDial } = start('given');
     addresses.learn('a', 'logged');
     expect([await failDial(), await failDial(249), await failDial(1)]).toEqual(['logged', 'logged', 'given']);
   });
 
-  it('changes after 5 s where the transport does not say that a dial has failed', async () => {
+  it('switches address after 5 s if the transport reports no dial failure', async () => {
     const { clock, peer, addresses, failDial } = start('given');
     addresses.learn('a', 'logged');
     await failDial();
@@ -49,7 +49,7 @@ describe('the address of a member', () => {
     expect(peer.address).toBe('given');
   });
 
-  it('follows the log where none was given, until the user gives one', async () => {
+  it('uses the latest learned address until the user configures an address', async () => {
     const { peer, addresses, failDial } = start(null);
     addresses.learn('a', 'first');
     addresses.learn('a', 'second');
@@ -59,7 +59,7 @@ describe('the address of a member', () => {
     expect([peer.address, await failDial(), await failDial()]).toEqual(['given', 'third', 'given']);
   });
 
-  it('is named in problems as it was given, also while that of the log is tried', async () => {
+  it("reports the configured address's problem even while trying the learned address", async () => {
     const { peer, addresses, failDial } = start('given');
     addresses.learn('a', 'logged');
     await failDial();

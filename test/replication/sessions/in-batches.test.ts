@@ -6,11 +6,11 @@ import { VirtualClock } from '../../../src/entries/testing.js';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
 
 interface Setting {
-  /** What a member does with the number in a command, before it is applied. */
+  /** Called with a command's number before a member applies it. */
   readonly check?: (number: number, member: string) => void;
 }
 
-/** Two members of a log that is none: a command is a number, and its answer ten times that. */
+/** Starts two members of a fake log. A command is a number, and its result is ten times that number. */
 function start({ check = () => {} }: Setting = {}) {
   const clock = new VirtualClock();
   const network = new MemoryNetwork({ clock });
@@ -30,7 +30,7 @@ function start({ check = () => {} }: Setting = {}) {
   const requests = openRequests(transport.channel('clients'), { clock });
   const route = new LeaderRoute({ transport, requests, members: ['a'] });
   const proposer = inBatches(route, { clock });
-  /** What comes of each of these: its answer, or its error. */
+  /** Proposes the numbers concurrently, and returns each result or error. */
   const together = async (...numbers: number[]): Promise<unknown[]> => {
     const all = numbers.map((number) => proposer.propose(Uint8Array.of(number)).catch((error: unknown) => error));
     await Promise.resolve();
@@ -48,15 +48,15 @@ function refusing(number: number, error: Error): Setting {
   };
 }
 
-it('inBatches sends each command by itself', async () => {
+it('`inBatches` sends each command as a separate request', async () => {
   const { route, together } = start();
   expect([await together(1, 2, 3), route.sentToOthers]).toEqual([[10, 20, 30], 3]);
 });
 
-describe('a list of commands from a client of version 0.1', () => {
+describe('a batch of commands from a version 0.1 client', () => {
   const list = [1, 2, 3].map((number) => Uint8Array.of(number));
 
-  it('is answered with a list, in which a refused command is to be sent alone', async () => {
+  it('gets a list of results, with `send-alone` for a refused command', async () => {
     const { applied, route } = start(refusing(2, new QuorateError('too-large', 'no')));
     expect([await route.ask(list), applied]).toEqual([
       [10, 'send-alone', 30],
@@ -66,12 +66,12 @@ describe('a list of commands from a client of version 0.1', () => {
 
   it.each([
     ['an unknown outcome', new QuorateError('timeout', 'late', { outcome: 'unknown' })],
-    ['an error of another origin', new Error('broken')],
-  ])('has an unknown outcome after %s of one command', async (_, error) => {
+    ['a plain `Error`', new Error('broken')],
+  ])('has an unknown outcome if one command fails with %s', async (_, error) => {
     await expect(start(refusing(2, error)).route.ask(list)).rejects.toMatchObject({ outcome: 'unknown' });
   });
 
-  it('has a list of 2048 commands proposed, and none of a longer one', async () => {
+  it('is proposed with 2048 commands, but rejected entirely with 2049', async () => {
     const { applied, route, together } = start();
     const ask = (count: number) => route.ask(Array(count).fill(Uint8Array.of(1))).catch((error: unknown) => error);
     const [, refusal] = await Promise.all([ask(2048), ask(2049), together()]);

@@ -24,7 +24,7 @@ function fakeLog(id: string, leader: string | null) {
   return log;
 }
 
-describe('a member that is asked who leads', () => {
+describe('LeaderNotifier', () => {
   function start(leader: string | null) {
     const [clock, log] = [new VirtualClock(), fakeLog('a', leader)];
     const news = new LeaderNews(log as unknown as ReplicatedLog, clock, 2);
@@ -32,7 +32,7 @@ describe('a member that is asked who leads', () => {
     return { clock, log, news };
   }
 
-  it('answers all questions after one read, when another leader is elected', async () => {
+  it('answers all waiting polls with a single read when a new leader is elected', async () => {
     const { log, news } = start('a');
     const answers = Promise.all([news.answer({ $leader: 'a' }), news.answer({ $leader: 'a' })]);
     log.elect(null);
@@ -40,13 +40,13 @@ describe('a member that is asked who leads', () => {
     expect([await answers, log.reads]).toEqual([[{ leader: 'b' }, { leader: 'b' }], 1]);
   });
 
-  it('does not name a leader that it cannot read from', async () => {
+  it('does not report a leader that a read cannot confirm', async () => {
     const { log, news } = start('a');
     log.read = () => Promise.reject(new NotLeaderError(null));
     await expect(news.answer({ $leader: null })).rejects.toMatchObject({ code: 'not-leader' });
   });
 
-  it('refuses more questions than its limit, and ends those that have waited for 30 s', async () => {
+  it('rejects polls beyond its limit, and answers waiting polls after 30 s', async () => {
     const { clock, news } = start(null);
     const waiting = Promise.all([news.answer({ $leader: null }), news.answer({ $leader: null })]);
     await expect(news.answer({ $leader: null })).rejects.toMatchObject({ code: 'overloaded' });
@@ -55,7 +55,7 @@ describe('a member that is asked who leads', () => {
   });
 });
 
-describe('a route whose answer is late', () => {
+describe('a `LeaderRoute` waiting for a response', () => {
   function start() {
     const clock = new VirtualClock();
     const network = new SilentNetwork({ clock });
@@ -69,7 +69,7 @@ describe('a route whose answer is late', () => {
     return { clock, network, logs, route: new LeaderRoute({ transport, requests, members: ['a', 'b'] }) };
   }
 
-  /** Makes a proposal, and keeps how it has ended. */
+  /** Proposes a command, and records its result or error in `end`. */
   function proposing(route: LeaderRoute): { end?: unknown } {
     const seen: { end?: unknown } = {};
     const note = (end: unknown): void => void (seen.end = end);
@@ -77,7 +77,7 @@ describe('a route whose answer is late', () => {
     return seen;
   }
 
-  it('gives a command up with an unknown outcome when another member is elected, and not before', async () => {
+  it('fails a sent command with an unknown outcome only once a new leader is elected', async () => {
     const { clock, network, logs, route } = start();
     await route.propose(Uint8Array.of(1));
     network.silent.add('a');
@@ -89,7 +89,7 @@ describe('a route whose answer is late', () => {
     expect([seen.end, route.knownLeader]).toMatchObject([{ code: 'not-leader', outcome: 'unknown' }, 'c']);
   });
 
-  it('takes a command that was not sent yet to the leader, also to one that it did not know', async () => {
+  it('redirects an unsent command to the new leader, even a previously unknown member', async () => {
     const { clock, network, logs, route } = start();
     network.silent.add('a');
     for (const log of logs) log.elect('c');
@@ -98,14 +98,14 @@ describe('a route whose answer is late', () => {
     expect(seen.end).toBe('c');
   });
 
-  it('sends nothing but its commands while they are answered in time', async () => {
+  it('sends no leader polls while its commands are answered promptly', async () => {
     const { clock, network, route } = start();
     for (let count = 0; count < 100; count++, await clock.run(10)) await route.propose(Uint8Array.of(1));
     expect(network.sent.get('client')).toBe(101);
   });
 });
 
-it('a member does not name a leader that was replaced during its read', async () => {
+it('a member reports the new leader if leadership changes during its confirming read', async () => {
   const log = fakeLog('a', 'b');
   log.read = async () => log.elect('c');
   const news = new LeaderNews(log as unknown as ReplicatedLog, new VirtualClock(), 2);

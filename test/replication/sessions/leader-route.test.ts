@@ -6,7 +6,7 @@ import { NotLeaderError } from '../../../src/entries/raft.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
 
-/** Members of a log that is none: each says who leads, and the leader answers with its name. */
+/** Starts members of a fake log. Followers redirect to the leader, which responds with its id. */
 function start(leaderOf: (id: string) => string | null, addresses: Readonly<Record<string, string | null>>) {
   const clock = new VirtualClock();
   const network = new MemoryNetwork({ clock });
@@ -32,16 +32,16 @@ async function settled<T>(clock: VirtualClock, promise: Promise<T>): Promise<T> 
 }
 
 describe('LeaderRoute', () => {
-  it('asks the leader that the refusal names at once, also one that it did not know', async () => {
+  it('follows a `not-leader` redirect, even to a previously unknown member', async () => {
     const { clock, route } = start(() => 'c', { a: null, b: null, c: null });
     expect(await settled(clock, route.propose(new Uint8Array(1)))).toBe('c');
     expect([route.leader, route.members]).toEqual(['c', ['a', 'b', 'c']]);
   });
 
   it.each([
-    ['takes an idempotent request', true, 'b'],
-    ['does not take another request', false, 'timeout'],
-  ])('%s from a silent member to the leader that a command has found', async (_, idempotent, answer) => {
+    ['moves an idempotent request', true, 'b'],
+    ['does not move a non-idempotent request', false, 'timeout'],
+  ])('%s from a silent member to a newly found leader', async (_, idempotent, answer) => {
     const clock = new VirtualClock();
     const network = new MemoryNetwork({ clock });
     const [a, b] = ['a', 'b'].map((id) => openRequests(network.transport(id).channel('clients'), { clock }));
@@ -58,7 +58,7 @@ describe('LeaderRoute', () => {
     expect(await settled(clock, waiting)).toBe(answer);
   });
 
-  it('gives up a command at a silent member, with an unknown outcome, when it is told of a new leader', async () => {
+  it('fails a command at a silent member with an unknown outcome after a leader change', async () => {
     const clock = new VirtualClock();
     const network = new MemoryNetwork({ clock });
     const open = (transport: Transport) => openRequests(transport.channel('clients'), { clock });
@@ -71,28 +71,28 @@ describe('LeaderRoute', () => {
     expect(await settled(clock, waiting)).toMatchObject({ code: 'not-leader', outcome: 'unknown' });
   });
 
-  it('knows the members that were added, each once', () => {
+  it('deduplicates added members', () => {
     const { route } = start(() => 'a', { a: null });
     route.addMembers(['b', 'a', 'b']);
     expect(route.members).toEqual(['a', 'b']);
   });
 
-  it('forgets the oldest members beyond 256, but none of those that are added', () => {
+  it('evicts the oldest members beyond 256, but never those being added', () => {
     const { route } = start(() => 'a', { a: null });
     for (let i = 0; i < 300; i++) route.addMembers(['a', `m${i}`]);
     expect(route.members).toEqual(['a', ...Array.from({ length: 255 }, (_, i) => `m${45 + i}`)]);
   });
 
-  it('follows one refusal for each call, where members name each other', async () => {
+  it('follows only one redirect per call when members redirect to each other', async () => {
     const { clock, asked, route } = start((id) => (id === 'a' ? 'b' : 'a'), { a: null, b: null });
     await expect(settled(clock, route.propose(new Uint8Array(1)))).rejects.toMatchObject({ code: 'not-leader' });
     expect(asked).toEqual(['a', 'b']);
   });
 
-  it('turns within a second from a member that takes messages in and answers none, and has not sent it the call', async () => {
+  it('abandons an unresponsive member within a second, without having sent it the call', async () => {
     const clock = new VirtualClock();
     const network = new MemoryNetwork({ clock });
-    network.transport('a'); // it is being opened: nothing listens yet
+    network.transport('a'); // a is still starting, so nothing listens yet
     const transport = network.transport('client');
     const requests = openRequests(transport.channel('clients'), { clock });
     const route = new LeaderRoute({ transport, requests, members: ['a', 'b'] });
@@ -117,20 +117,20 @@ describe('LeaderRoute', () => {
     await expect(settled(clock, route.ask('second'))).rejects.toMatchObject({ code: 'unreachable', outcome: 'failed' });
   });
 
-  it('goes on with another member when nobody leads', async () => {
+  it('moves on to another member when there is no leader', async () => {
     const { clock, route } = start(() => null, { a: null, b: null });
     await expect(settled(clock, route.propose(new Uint8Array(1)))).rejects.toThrow();
     expect(route.leader).toBe('b');
   });
 
-  it('remembers 256 members at most, whatever it is told', async () => {
+  it('keeps at most 256 members from a longer member list', async () => {
     const many = Object.fromEntries(Array.from({ length: 1000 }, (_, i) => [i === 0 ? 'a' : `m${i}`, null]));
     const { clock, route } = start(() => 'a', many);
     await settled(clock, route.learnMembers());
     expect(route.members).toHaveLength(256);
   });
 
-  it('refuses to begin without a member', () => {
+  it('throws if `members` is empty', () => {
     const transport = new MemoryNetwork().transport('client');
     const requests = openRequests(transport.channel('clients'));
     expect(() => new LeaderRoute({ transport, requests, members: [] })).toThrow(
@@ -139,7 +139,7 @@ describe('LeaderRoute', () => {
   });
 });
 
-it('a call that waits for a silent member to say who the members are ends with its signal', async () => {
+it("a call can be aborted while it waits for a silent member's member list", async () => {
   const [network, giveUp] = [new MemoryNetwork(), new AbortController()];
   network
     .transport('a')
@@ -175,7 +175,7 @@ it('a command at a member that stops answering pings ends with an unknown outcom
   expect(rejected.mock.calls).toMatchObject([[{ code: 'unavailable', outcome: 'unknown' }]]);
 });
 
-it('a member that had no news of a leader is asked again', async () => {
+it('a member is polled again if it knew of no leader', async () => {
   const news = vi.fn<() => unknown>().mockReturnValueOnce({ leader: null }).mockReturnValue({ leader: 'b' });
   const { clock, route } = routeTo((id, body) => {
     if (body === 'members') return {};
@@ -186,13 +186,13 @@ it('a member that had no news of a leader is asked again', async () => {
   expect(route.knownLeader).toBe('b');
 });
 
-it.each(['a', 'stranger'])('a route turns to the next member when a refuses and names %s', async (named) => {
+it.each(['a', 'stranger'])('a route moves to the next member when member a redirects to %s', async (named) => {
   const { clock, route } = routeTo((_, body) => (body === 'members' ? {} : Promise.reject(new NotLeaderError(named))));
   await expect(settled(clock, route.propose(Uint8Array.of(1)))).rejects.toMatchObject({ code: 'not-leader' });
   expect([route.leader, route.knownLeader]).toEqual(['b', null]);
 });
 
-it('a route never forgets the member of its own process', () => {
+it('a route never evicts the local member', () => {
   const { route } = start(() => 'a', { a: null });
   route.addMembers(['client']);
   route.addMembers(Array.from({ length: 256 }, (_, i) => `m${i}`));

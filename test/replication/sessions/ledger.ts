@@ -5,15 +5,15 @@ import { encodeSessionCommand, type SessionCommand } from '../../../src/replicat
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
 
-/** The bytes of a text. */
+/** Encodes a string as UTF-8. */
 export const bytes = (text: string): Uint8Array => encoder.encode(text);
 
-/** A state machine that keeps every line, and answers each with its number and the line. */
+/** A state machine that stores each command as a line, and returns the line with its number. */
 export class Ledger implements StateMachine<unknown> {
   lines: string[] = [];
-  /** The log index and the line of each command, by call. */
+  /** The log index and line of each command, grouped by `apply` call. */
   readonly batches: [number, string][][] = [];
-  /** What a line is answered with. */
+  /** Computes the result for a line. */
   answer = (line: string): unknown => `${this.lines.length}: ${line}`;
 
   apply(commands: readonly CommittedCommand[]): readonly unknown[] | Promise<readonly unknown[]> {
@@ -34,19 +34,19 @@ export class Ledger implements StateMachine<unknown> {
   }
 }
 
-/** Pieces as one. */
+/** Concatenates chunks. */
 export async function collect(chunks: Iterable<Uint8Array> | AsyncIterable<Uint8Array>): Promise<Uint8Array> {
   const all: number[] = [];
   for await (const chunk of chunks) all.push(...chunk);
   return Uint8Array.from(all);
 }
 
-/** Bytes in pieces of a given size. */
+/** Splits bytes into chunks of the given size. */
 export async function* cut(all: Uint8Array, size: number): AsyncGenerator<Uint8Array> {
   for (let at = 0; at < all.length; at += size) yield all.subarray(at, at + size);
 }
 
-/** A log of one member in memory: what is appended is applied at once, in one batch. */
+/** A single-member in-memory log. Each append is applied immediately, as one batch. */
 export class Log {
   readonly ledger = new Ledger();
   readonly machine: SessionMachine = withSessions(this.ledger);
@@ -54,7 +54,7 @@ export class Log {
   /** The time that commands are stamped with. */
   nowMs = 1_700_000_000_000;
 
-  /** @param begins - whether it is a new log, or one that began with the first version */
+  /** @param begins - `now` for a new log, or `long ago` for a log that still has the version 1 rules */
   constructor(begins: 'now' | 'long ago' = 'now') {
     if (begins === 'now') void this.machine.apply([{ index: 0, data: this.machine.firstCommand() }]);
   }
@@ -80,7 +80,7 @@ export class Log {
     return answer.session;
   }
 
-  /** A command of a session. */
+  /** Builds a session command. */
   command(session: number, sequence: number, text = `line ${sequence}`, lowest = 1): SessionCommand {
     return { type: 'command', stampMs: this.nowMs, session, sequence, lowest, payload: bytes(text) };
   }
@@ -99,10 +99,10 @@ export class Log {
   }
 }
 
-/** The answer with a result. */
+/** Builds a successful answer. */
 export const result = (value: unknown): SessionAnswer => ({ type: 'result', result: value });
 
-/** The answer that refuses. */
+/** Builds a refusal. */
 export const refused = (code: string, reason?: string): unknown => ({
   type: 'refused',
   code,

@@ -1,7 +1,7 @@
 import { it } from 'vitest';
 import { endsByItself } from '../../io/transport/ends-by-itself.js';
 
-/** What a client does on a log of its own; it ends with an error unless it comes to its last line. */
+/** Returns a client program with its own in-memory log. It exits with an error unless it reaches its last line. */
 const client = (body: string): string => `
   import { openSession, withSessions } from './src/entries/host/sessions.ts';
   import { QuorateError, systemClock } from './src/entries/core.ts';
@@ -24,7 +24,7 @@ const client = (body: string): string => `
   void main();
 `;
 
-it('an open call keeps the process alive, and an idle session does not', async () => {
+it('a pending call keeps the process alive, and an idle session does not', async () => {
   const program = client(`
     refusals = 2;
     const session = await openSession(log, { keepAlive: true });
@@ -34,7 +34,7 @@ it('an open call keeps the process alive, and an idle session does not', async (
   await endsByItself(program);
 });
 
-it('a call whose attempt waits for nothing but a timer keeps the process alive', async () => {
+it('a call that is waiting only on a timer keeps the process alive', async () => {
   const program = client(`
     const session = await openSession(log);
     const { propose } = log;
@@ -48,7 +48,7 @@ it('a call whose attempt waits for nothing but a timer keeps the process alive',
   await endsByItself(program);
 });
 
-it('a call that was given up no longer keeps the process alive', async () => {
+it('an aborted call no longer keeps the process alive', async () => {
   const program = client(`
     const session = await openSession(log);
     refusals = Infinity;

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { VirtualClock } from '../../../src/entries/testing.js';
 import { RouteAddresses } from '../../../src/replication/sessions/route-addresses.js';
 
-/** A transport that takes only WebSocket addresses, and does not reach `a`. */
+/** Fakes a transport that accepts only WebSocket addresses, and is not connected to `a`. */
 function start(given: string | null) {
   const clock = new VirtualClock();
   const peer = { id: 'a', address: given, connected: false };
@@ -17,7 +17,7 @@ function start(given: string | null) {
   };
 }
 
-it('an address of another kind of transport is an error only if the user gave none', async () => {
+it('an unusable learned address throws only if no address was configured', async () => {
   const { clock, peer, addresses } = start('ws://given');
   addresses.learn('a', 'told:4000');
   await clock.run(5000);
@@ -27,7 +27,7 @@ it('an address of another kind of transport is an error only if the user gave no
 });
 
 it.each([null, 'ws://given'])(
-  'a transport that began with %s and has dropped its address gets the learned one',
+  'a transport configured with %s gets the learned address after dropping its address',
   (given) => {
     const { peer, addresses } = start(given);
     addresses.learn('a', 'ws://told');

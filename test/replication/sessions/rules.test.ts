@@ -3,7 +3,7 @@ import { plainCommand, sessionRules, withSessions } from '../../../src/entries/h
 import { anyLog, digest } from './any-log.js';
 import { bytes, collect, cut, Ledger, Log, refused, result } from './ledger.js';
 
-/** What version 0.1.0 made of `anyLog(1)`, `anyLog(2)` and so on. */
+/** The digests that version 0.1.0 produced for `randomLog(1)`, `randomLog(2)` and so on. */
 const FIRST_VERSION = [
   '60cf846ce8a51532',
   'a339549d2aa04462',
@@ -15,32 +15,32 @@ const FIRST_VERSION = [
   '044d5aa94aeaf285',
 ];
 
-/** A command for rules of a given version, with what follows that. */
+/** Builds a rules command from a version byte and any bytes after it. */
 const rulesCommand = (...rest: number[]): Uint8Array => Uint8Array.of(0xfe, 0x51, 0x53, 0x45, 0x53, ...rest);
 
-describe('a log that began with the first version', () => {
+describe('a log under the version 1 rules', () => {
   it.each(FIRST_VERSION.map((expected, i) => [i + 1, expected] as const))(
-    'is answered and kept as by that version, byte for byte (%d)',
+    'produces the same answers and snapshots as version 0.1.0 (seed %d)',
     async (seed, expected) => {
       expect(await digest(withSessions(new Ledger()), anyLog(seed))).toBe(expected);
     },
   );
 
-  it('follows the newest rules from the command on that says so', async () => {
+  it('switches to the newest rules on a `sessionRules()` command', async () => {
     const log = new Log('long ago');
     expect(log.machine.status().rules).toBeUndefined();
     expect(await log.one(sessionRules())).toEqual({ type: 'done' });
     expect(log.machine.status().rules).toBe(2);
   });
 
-  it('keeps its sessions and what they remember when it does', async () => {
+  it('keeps its sessions and cached results when the rules are upgraded', async () => {
     const log = new Log('long ago');
     const session = await log.open('a');
     await log.append(log.command(session, 1, 'x'), sessionRules(), sessionRules());
     expect(await log.one(log.command(session, 1, 'x'))).toEqual(result('1: x'));
   });
 
-  it('leads to equal members, though one of them has its sessions from a snapshot of that version', async () => {
+  it('upgrades identically on a member restored from a version 1 snapshot', async () => {
     const [one, other] = [new Log('long ago'), new Log('long ago')];
     for (const id of ['a', 'b', 'c']) await one.open(id);
     await other.machine.restore(cut(await one.snapshot(), 9));
@@ -63,14 +63,14 @@ describe('a new log', () => {
     expect(new Log().machine.status().rules).toBe(2);
   });
 
-  it('brings the first command of the state machine inside along, and answers it', async () => {
+  it("applies the wrapped state machine's first command, and returns its result", async () => {
     const ledger = Object.assign(new Ledger(), { firstCommand: () => bytes('begin') });
     const machine = withSessions(ledger);
     expect(await machine.apply([{ index: 3, data: machine.firstCommand() }])).toEqual([result('1: begin')]);
     expect(ledger.batches).toEqual([[[3, 'begin']]]);
   });
 
-  it('may begin with an empty command of the state machine inside', async () => {
+  it('accepts an empty first command from the wrapped state machine', async () => {
     const ledger = Object.assign(new Ledger(), { firstCommand: () => new Uint8Array(0) });
     const machine = withSessions(ledger);
     await machine.apply([{ index: 1, data: machine.firstCommand() }]);
@@ -78,40 +78,40 @@ describe('a new log', () => {
   });
 });
 
-describe('rules that this version does not know', () => {
+describe('a rules command for an unknown version', () => {
   it.each([
-    ['without anything else', rulesCommand(3)],
-    ['in another form', rulesCommand(3, 9, 9, 9)],
-  ])('end the member, which would have another state than the others: %s', async (_, command) => {
+    ['with no payload', rulesCommand(3)],
+    ['with an unknown payload', rulesCommand(3, 9, 9, 9)],
+  ])('fails the member instead of letting it diverge: %s', async (_, command) => {
     const log = new Log();
     await expect(log.one(command)).rejects.toMatchObject({ code: 'unknown-rules' });
   });
 
-  it('are refused where they are proposed, so that no client can end the members', () => {
+  it('is rejected by `checkCommand`, so that a client cannot crash the members', () => {
     const { machine } = new Log();
     expect(() => machine.checkCommand?.(rulesCommand(3))).toThrow(expect.objectContaining({ code: 'unknown-rules' }));
     machine.checkCommand?.(sessionRules());
   });
 
   it.each([
-    ['rules that are not the next ones', rulesCommand(4)],
-    ['rules of version 0', rulesCommand(0, 0)],
-    ['bytes behind the command', rulesCommand(2, 0, 1)],
-    ['two commands inside', rulesCommand(2, 2, 1)],
+    ['a skipped version', rulesCommand(4)],
+    ['version 0', rulesCommand(0, 0)],
+    ['trailing bytes', rulesCommand(2, 0, 1)],
+    ['two inner commands', rulesCommand(2, 2, 1)],
     ['no version', rulesCommand()],
-    ['the first byte alone', Uint8Array.of(0xfe, 3)],
-  ])('are not meant by %s, which members of all versions refuse', async (_, command) => {
+    ['only the first byte of the prefix', Uint8Array.of(0xfe, 3)],
+  ])('is refused as malformed, without failing the member, if it has %s', async (_, command) => {
     expect(await new Log().one(command)).toEqual(refused('malformed'));
   });
 });
 
-it('rules are never gone back from', async () => {
+it('the rules version is never downgraded', async () => {
   const log = new Log();
   expect(await log.one(rulesCommand(1, 0))).toEqual({ type: 'done' });
   expect(log.machine.status().rules).toBe(2);
 });
 
-it('the state machine inside may refuse its own commands where they are proposed', () => {
+it("the wrapped state machine's `checkCommand` receives only its own commands", () => {
   const checked: string[] = [];
   const checkCommand = (command: Uint8Array): void => void checked.push(new TextDecoder().decode(command));
   const machine = withSessions(Object.assign(new Ledger(), { checkCommand }));
@@ -119,7 +119,7 @@ it('the state machine inside may refuse its own commands where they are proposed
   expect(checked).toEqual(['x']);
 });
 
-it('a snapshot of a new log is refused by the first version, which cannot go on with it', async () => {
+it('a snapshot has format version 2 under the new rules, and 1 under the old rules', async () => {
   const [magic, version] = [await collect(new Log().machine.snapshot()), 4];
   expect(magic[version]).toBe(2);
   expect((await collect(new Log('long ago').machine.snapshot()))[version]).toBe(1);

@@ -39,8 +39,8 @@ const command: fc.Arbitrary<SessionCommand> = fc.oneof(
   }),
 );
 
-describe('commands in the log', () => {
-  it('come back as they were written', () => {
+describe('session commands', () => {
+  it('survive an encoding round trip', () => {
     fc.assert(
       fc.property(command, (original) => {
         expect(parseSessionCommand(encodeSessionCommand(original))).toEqual(original);
@@ -48,7 +48,7 @@ describe('commands in the log', () => {
     );
   });
 
-  it('are none when they are cut off, or when something follows', () => {
+  it('fail to parse if truncated or followed by extra bytes', () => {
     fc.assert(
       fc.property(command, fc.nat(), (original, where) => {
         if ('payload' in original || original.type === 'open') return;
@@ -62,27 +62,27 @@ describe('commands in the log', () => {
   it.each<[string, number[]]>([
     ['nothing', []],
     ['a number above the safe integers', [0xfc, 1, 255, 255, 255, 255, 255, 255, 255, 127]],
-    ['a number without an end', [0xfc, 1, ...new Array<number>(20).fill(255)]],
+    ['an unterminated varint', [0xfc, 1, ...new Array<number>(20).fill(255)]],
     ['the sequence number 0', [0xfa, 1, 1, 0, 0]],
     ['a lowest sequence number of 0', [0xfa, 1, 1, 5, 5]],
     ['a lowest sequence number of 0 in a keep-alive', [0xfb, 1, 1, 0]],
-    ['an id that is empty', [0xf9, 1]],
+    ['an empty id', [0xf9, 1]],
     ['an id with a space', [0xf9, 1, 0x61, 0x20]],
     ['an id of 129 characters', [0xf9, 1, ...new Array<number>(129).fill(0x61)]],
     ['a limit out of range', [0xfd, 1, 1, 1, 1]],
-    ['limits that end', [0xfd, 0xe8, 7, 1, 1]],
-    ['a kind that is none', [0xfe, 1, 1, 1, 1]],
-  ])('with %s are none', (_, raw) => {
+    ['truncated limits', [0xfd, 0xe8, 7, 1, 1]],
+    ['an unknown command type', [0xfe, 1, 1, 1, 1]],
+  ])('fail to parse if they contain %s', (_, raw) => {
     expect(parseSessionCommand(Uint8Array.from(raw))).toBeNull();
   });
 
-  it('are never mistaken for a text', () => {
+  it('are never confused with UTF-8 text', () => {
     fc.assert(
       fc.property(fc.string({ minLength: 1, unit: codePoint }), (text) => parseSessionCommand(bytes(text)) === null),
     );
   });
 
-  it('of any bytes are answered, and never end the node', () => {
+  it('never make `apply` throw, even with random bytes', () => {
     const kind = fc.integer({ min: 0xf8, max: 0xff });
     const anyBytes = fc
       .tuple(kind, fc.uint8Array({ maxLength: 30 }))

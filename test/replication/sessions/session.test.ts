@@ -20,10 +20,13 @@ import {
 import { CountingClock } from '../../io/driver/counting-clock.js';
 import { bytes, Log } from './ledger.js';
 
-/** What becomes of an attempt: applied and answered; applied, but no answer; lost; refused by a follower; neither yet. */
+/**
+ * The outcome of an attempt. An `unanswered` attempt is applied, a `lost` one is not, and a `pending` one waits for the
+ * test.
+ */
 type Fate = 'answered' | 'unanswered' | 'lost' | 'not the leader' | 'pending';
 
-/** A client's way to a log, with a fate for each attempt; when there are none left, they are answered. */
+/** A proposer whose attempts have the outcomes listed in `fates`. Once that list is empty, attempts succeed. */
 class Way implements Proposer {
   readonly clock = new VirtualClock(0, 1_700_000_000_000);
   readonly timers = new CountingClock(this.clock);
@@ -31,10 +34,10 @@ class Way implements Proposer {
   fates: Fate[] = [];
   /** The attempts, and when they were made. */
   readonly attempts: (SessionCommand & { readonly at: number })[] = [];
-  /** Lets the attempts go that are pending. */
+  /** Callbacks that release the pending attempts. */
   readonly pending: (() => void)[] = [];
 
-  /** @param begins - when the log began */
+  /** @param begins - `now` for a new log, or `long ago` for a log that still has the version 1 rules */
   constructor(begins?: 'now' | 'long ago') {
     this.log = new Log(begins);
   }
@@ -50,7 +53,7 @@ class Way implements Proposer {
     return answer;
   }
 
-  /** The sequence number of the first attempt, which is a command. */
+  /** The sequence number of the first attempt, which must be a command. */
   get first(): number {
     return (this.attempts[0] as OrderedCommand).sequence;
   }
@@ -60,7 +63,7 @@ class Way implements Proposer {
     return this.log.ledger.lines;
   }
 
-  /** A session that is open. When the test ends no timer may be left. */
+  /** Opens a session. Fails the test if a timer is still armed at its end. */
   async open(options: SessionOptions = {}): ReturnType<typeof openSession> {
     const session = await openSession(this, { clock: this.timers, random: () => 0, ...options });
     onTestFinished(async () => {
@@ -72,7 +75,7 @@ class Way implements Proposer {
   }
 }
 
-/** What a promise was rejected with. */
+/** Returns a promise's rejection reason. */
 const failure = (promise: Promise<unknown>): Promise<unknown> =>
   promise.then(
     (value) => `no error but ${String(value)}`,
@@ -83,7 +86,7 @@ const refusals = (count: number): Fate[] => new Array<Fate>(count).fill('not the
 
 describe('a command', () => {
   it.each<Fate>(['lost', 'unanswered', 'not the leader'])(
-    'whose first attempt was %s is applied once',
+    'is applied exactly once after attempts that end as "%s"',
     async (fate) => {
       const way = new Way();
       const session = await way.open();
@@ -96,7 +99,7 @@ describe('a command', () => {
     },
   );
 
-  it('is repeated as it was at the call, whatever becomes of its bytes', async () => {
+  it('is retried with its original bytes even if the caller mutates the buffer', async () => {
     const way = new Way();
     const session = await way.open();
     way.fates = ['lost'];
@@ -108,7 +111,7 @@ describe('a command', () => {
     expect(way.lines).toEqual(['x']);
   });
 
-  it('is stamped anew and says anew what is answered, each time', async () => {
+  it('gets a fresh timestamp and acknowledgement on each attempt', async () => {
     const way = new Way();
     const session = await way.open();
     way.fates = ['answered', 'lost'];
@@ -124,7 +127,7 @@ describe('a command', () => {
     ]);
   });
 
-  it('is repeated after pauses that double, up to the longest', async () => {
+  it('is retried with exponential backoff up to `maxPauseMs`', async () => {
     const way = new Way();
     const session = await way.open({ minPauseMs: 10, maxPauseMs: 50, random: () => 0.999_999 });
     way.fates = new Array<Fate>(5).fill('lost');
@@ -134,7 +137,7 @@ describe('a command', () => {
     expect(way.attempts.map(({ at }) => Math.round(at))).toEqual([0, 10, 30, 70, 120, 170]);
   });
 
-  it('is repeated after pauses that chance shortens by a half at most', async () => {
+  it('is retried with jitter that shortens the backoff by at most half', async () => {
     const way = new Way();
     const session = await way.open({ minPauseMs: 10, maxPauseMs: 50, random: () => 0 });
     way.fates = ['lost', 'lost'];
@@ -144,7 +147,7 @@ describe('a command', () => {
     expect(way.attempts.map(({ at }) => Math.round(at))).toEqual([0, 5, 15]);
   });
 
-  it('that is refused for being ahead of a window that was shortened is applied later', async () => {
+  it('is applied later if a lowered `maxOutstanding` refuses it at first', async () => {
     const way = new Way();
     const session = await way.open();
     await way.log.append(sessionLimits({ maxOutstanding: 1 }));
@@ -158,9 +161,9 @@ describe('a command', () => {
   });
 
   it.each([
-    ['the log says that it never will', new QuorateError('too-large', 'too large'), 'failed'],
-    ['an error comes from elsewhere', new TypeError('no such function'), undefined],
-  ])('is not repeated when %s', async (_, error, outcome) => {
+    ['the error is permanent', new QuorateError('too-large', 'too large'), 'failed'],
+    ['the error is not a `QuorateError`', new TypeError('no such function'), undefined],
+  ])('is not retried when %s', async (_, error, outcome) => {
     const way = new Way();
     const session = await way.open();
     way.propose = () => Promise.reject(error);
@@ -169,7 +172,7 @@ describe('a command', () => {
     expect(caught.outcome).toBe(outcome);
   });
 
-  it('is repeated after what the options say, and after nothing else', async () => {
+  it('is retried only on errors that the `repeat` option accepts', async () => {
     const way = new Way();
     const session = await way.open({ repeat: (error) => error instanceof TypeError });
     const errors = [new TypeError('fetch failed'), new QuorateError('too-large', 'too large')];
@@ -179,7 +182,7 @@ describe('a command', () => {
     expect(await caught).toMatchObject({ code: 'too-large', outcome: 'unknown' });
   });
 
-  it('that failed after an attempt with an unknown outcome has an unknown outcome', async () => {
+  it('has an unknown outcome if any earlier attempt had one', async () => {
     const way = new Way();
     const session = await way.open();
     const errors = [new TimeoutError('the proposal', 10), new QuorateError('closed', 'the node is closed')];
@@ -189,7 +192,7 @@ describe('a command', () => {
     expect(await caught).toMatchObject({ code: 'closed', outcome: 'unknown', cause: { outcome: 'failed' } });
   });
 
-  it('goes to a state machine without sessions once only', async () => {
+  it('is not retried if the state machine lacks `withSessions`', async () => {
     const way = new Way();
     const session = await way.open();
     let applied = 0;
@@ -198,19 +201,19 @@ describe('a command', () => {
     expect(applied).toBe(1);
   });
 
-  it('that is answered with something else than a result is rejected', async () => {
+  it('rejects with `malformed` if the answer is not a result', async () => {
     const way = new Way();
     const session = await way.open();
     way.propose = async () => ({ type: 'done' });
     expect(await failure(session.propose(bytes('x')))).toMatchObject({ code: 'malformed', outcome: 'unknown' });
   });
 
-  it('of another type than bytes is refused', async () => {
+  it('is rejected if it is not a `Uint8Array`', async () => {
     const session = await new Way().open();
     await expect(session.propose('x' as never)).rejects.toMatchObject({ code: 'invalid-option' });
   });
 
-  it('whose result is not kept is rejected, though it was applied', async () => {
+  it('rejects with `result-not-kept` if it was applied but its result cannot be cached', async () => {
     const way = new Way();
     way.log.ledger.answer = () => Number.NaN;
     const session = await way.open();
@@ -219,10 +222,10 @@ describe('a command', () => {
   });
 });
 
-describe('any way to the log', () => {
+describe('a session under random failures', () => {
   const fate = fc.constantFrom<Fate>('answered', 'unanswered', 'lost', 'not the leader');
 
-  it('leads to each command being applied once, and answered with its own result, though all copies come again', async () => {
+  it('applies each command once with the right result, even if every attempt is replayed', async () => {
     const window = fc.integer({ min: 1, max: 5 });
     await fc.assert(
       fc.asyncProperty(fc.array(fate, { maxLength: 60 }), window, fc.nat(20), async (fates, maxOutstanding, count) => {
@@ -243,8 +246,8 @@ describe('any way to the log', () => {
   });
 });
 
-describe('commands under way', () => {
-  it('are as many as the window allows; others wait for their turn, in order', async () => {
+describe('concurrent commands', () => {
+  it('queue in order beyond `maxOutstanding`', async () => {
     const way = new Way();
     const session = await way.open({ maxOutstanding: 2 });
     way.fates = ['pending', 'pending', 'pending'];
@@ -261,7 +264,7 @@ describe('commands under way', () => {
     expect(await Promise.all(proposals)).toEqual(['2: a', '1: b', '4: c', '3: d']);
   });
 
-  it('keep to the limit of the log when it is lower', async () => {
+  it("respect the log's `maxOutstanding` if it is lower than the client's", async () => {
     const way = new Way();
     await way.log.append(sessionLimits({ maxOutstanding: 2 }));
     const session = await way.open({ maxOutstanding: 5 });
@@ -273,7 +276,7 @@ describe('commands under way', () => {
     await Promise.all(proposals);
   });
 
-  it('are refused when too many wait', async () => {
+  it('are rejected with `overloaded` beyond `maxWaiting`', async () => {
     const way = new Way();
     const session = await way.open({ maxOutstanding: 1, maxWaiting: 2 });
     way.fates = ['pending'];
@@ -285,8 +288,8 @@ describe('commands under way', () => {
   });
 });
 
-describe('a signal', () => {
-  it('ends the wait for a turn: the command is not proposed', async () => {
+describe('an abort signal', () => {
+  it('cancels a queued command before it is proposed', async () => {
     const way = new Way();
     const session = await way.open({ maxOutstanding: 1 });
     way.fates = ['pending'];
@@ -300,7 +303,7 @@ describe('a signal', () => {
     expect(way.attempts).toHaveLength(1);
   });
 
-  it('ends the wait for an answer; the command can be applied no more once the next one was', async () => {
+  it('cancels an in-flight command, which cannot be applied after the next command', async () => {
     const way = new Way();
     const session = await way.open();
     way.fates = ['pending'];
@@ -315,7 +318,7 @@ describe('a signal', () => {
     expect(way.lines).toEqual(['b']);
   });
 
-  it('ends the attempts, though the last one fails later', async () => {
+  it('stops retries, even if the in-flight attempt fails afterwards', async () => {
     const way = new Way();
     const session = await way.open();
     const propose = way.propose.bind(way);
@@ -331,7 +334,7 @@ describe('a signal', () => {
     expect(attempts).toHaveLength(1);
   });
 
-  it('ends a pause, and leaves no timer', async () => {
+  it('cancels a backoff without leaking a timer', async () => {
     const way = new Way();
     const session = await way.open();
     way.fates = ['lost'];
@@ -343,7 +346,7 @@ describe('a signal', () => {
     expect(way.timers.armed).toBe(0);
   });
 
-  it('that has aborted before refuses at once', async () => {
+  it('rejects immediately if it is already aborted', async () => {
     const way = new Way();
     const session = await way.open();
     const signal = AbortSignal.abort(new Error('enough'));
@@ -352,7 +355,7 @@ describe('a signal', () => {
     expect(way.attempts).toEqual([]);
   });
 
-  it('is listened to no longer when the command is answered', async () => {
+  it('has its listener removed when the command completes', async () => {
     const way = new Way();
     const session = await way.open();
     let listeners = 0;
@@ -364,10 +367,10 @@ describe('a signal', () => {
   });
 });
 
-describe('a call that may take so long', () => {
+describe('a call with `callTimeoutMs`', () => {
   const callTimeoutMs = 100;
 
-  it('and was refused each time has failed, and says after what', async () => {
+  it('times out as `failed`, with the last error as cause, if every attempt was refused', async () => {
     const way = new Way();
     way.propose = () => Promise.reject(new QuorateError('unreachable', 'b cannot be reached'));
     const opening = failure(openSession(way, { clock: way.timers, callTimeoutMs }));
@@ -377,10 +380,10 @@ describe('a call that may take so long', () => {
   });
 
   it.each<[string, Fate[], string | undefined]>([
-    ['may have been applied by an attempt before', ['lost', ...refusals(9)], 'not-leader'],
-    ['may be applied by the attempt under way', ['not the leader', 'pending'], 'not-leader'],
-    ['may be applied by its first attempt', ['pending'], undefined],
-  ])('and %s has an unknown outcome', async (_, fates, cause) => {
+    ['an earlier attempt was lost', ['lost', ...refusals(9)], 'not-leader'],
+    ['a retry is in flight', ['not the leader', 'pending'], 'not-leader'],
+    ['its first attempt is in flight', ['pending'], undefined],
+  ])('times out with an unknown outcome if %s', async (_, fates, cause) => {
     const way = new Way();
     const session = await way.open({ callTimeoutMs });
     way.fates = fates;
@@ -393,7 +396,7 @@ describe('a call that may take so long', () => {
     expect(way.timers.armed).toBe(0);
   });
 
-  it('while it waits for its turn has failed, and is not proposed any more', async () => {
+  it('times out as `failed`, and is never proposed, if it is still queued', async () => {
     const way = new Way();
     const session = await way.open({ callTimeoutMs, maxOutstanding: 1 });
     way.fates = ['pending'];
@@ -413,9 +416,9 @@ describe('a call that may take so long', () => {
   });
 });
 
-describe('opening', () => {
+describe('openSession', () => {
   it.each<Fate>(['lost', 'unanswered', 'not the leader'])(
-    'whose first attempt was %s opens one session',
+    'opens exactly one session after an attempt that ends as "%s"',
     async (fate) => {
       const way = new Way();
       way.fates = [fate];
@@ -428,21 +431,21 @@ describe('opening', () => {
     },
   );
 
-  it('with an id that another client has used is refused', async () => {
+  it('rejects with `session-in-use` if another client has used the id', async () => {
     const way = new Way();
     const session = await way.open({ id: 'me' });
     await session.propose(bytes('x'));
     await expect(way.open({ id: 'me' })).rejects.toMatchObject({ code: 'session-in-use', outcome: 'failed' });
   });
 
-  it('draws an id of 128 random bits by default', async () => {
+  it('generates a random 128-bit id by default', async () => {
     const way = new Way();
     const draws = [0, 0.25, 0.5, 0.999_999_999_9];
     const session = await way.open({ random: () => draws.shift() ?? 0 });
     expect(session.id).toBe('000000004000000080000000ffffffff');
   });
 
-  it('ends when its signal aborts, also in a pause', async () => {
+  it('rejects when its signal aborts during a backoff', async () => {
     const way = new Way();
     way.fates = ['lost'];
     const controller = new AbortController();
@@ -454,11 +457,11 @@ describe('opening', () => {
   });
 
   it.each<[string, SessionOptions, Fate[], number]>([
-    ['whose answer comes too late', {}, ['pending'], 0],
-    ['whose answer was lost', {}, ['unanswered'], 0],
-    ['that reached nobody', {}, refusals(9), 0],
-    ['of an id of its own, which may be opened again', { id: 'x' }, ['pending'], 1],
-  ])('that is given up leaves no session behind: %s', async (_, options, fates, left) => {
+    ['the answer arrives too late', {}, ['pending'], 0],
+    ['the answer is lost', {}, ['unanswered'], 0],
+    ['no attempt reaches the leader', {}, refusals(9), 0],
+    ['a session with an explicit id stays open', { id: 'x' }, ['pending'], 1],
+  ])('cleans up a session with a generated id after a timeout: %s', async (_, options, fates, left) => {
     const way = new Way();
     way.fates = fates;
     const opening = failure(openSession(way, { clock: way.timers, callTimeoutMs: 10, ...options }));
@@ -478,14 +481,14 @@ describe('opening', () => {
     ['maxPauseMs', 0],
     ['callTimeoutMs', 0],
     ['callTimeoutMs', 2 ** 31],
-  ])('refuses a wrong %s: %j', async (name, value) => {
+  ])('rejects an invalid %s: %j', async (name, value) => {
     const options = { [name]: value } as SessionOptions;
     await expect(openSession(new Way(), options)).rejects.toMatchObject({ code: 'invalid-option', option: name });
   });
 });
 
-describe('a session that the log has forgotten', () => {
-  it('rejects the command: nothing of it happened', async () => {
+describe('an expired session', () => {
+  it('rejects a command with `session-expired` and a `failed` outcome', async () => {
     const way = new Way();
     const session = await way.open();
     await way.log.append(way.log.close(session.number));
@@ -506,7 +509,7 @@ describe('a session that the log has forgotten', () => {
     expect(way.lines).toEqual(['x']);
   });
 
-  it('rejects with a certain outcome when all earlier attempts failed', async () => {
+  it('rejects with a `failed` outcome if all earlier attempts definitely failed', async () => {
     const way = new Way();
     const session = await way.open();
     way.fates = ['not the leader'];
@@ -516,7 +519,7 @@ describe('a session that the log has forgotten', () => {
     expect(await proposal).toMatchObject({ code: 'session-expired', outcome: 'failed' });
   });
 
-  it('rejects what waits, and what comes later, without asking', async () => {
+  it('rejects queued and later commands without proposing them', async () => {
     const way = new Way();
     const session = await way.open({ maxOutstanding: 1 });
     await way.log.append(way.log.close(session.number));
@@ -527,11 +530,11 @@ describe('a session that the log has forgotten', () => {
   });
 });
 
-describe('in a log of the first version a session that the log has forgotten', () => {
-  /** What was sent, without the first opening. */
+describe('an expired session under the version 1 rules', () => {
+  /** Returns the types of the commands sent after the initial open. */
   const types = (way: Way): string[] => way.attempts.map(({ type }) => type);
 
-  it('is opened again, and the command applied there', async () => {
+  it('is reopened, and the command is applied in the new session', async () => {
     const way = new Way('long ago');
     const session = await way.open();
     await way.log.append(way.log.close(session.number));
@@ -541,7 +544,7 @@ describe('in a log of the first version a session that the log has forgotten', (
     expect(session.status().expired).toBe(false);
   });
 
-  it('is opened once for all commands, which keep their order', async () => {
+  it('is reopened once for all queued commands, which keep their order', async () => {
     const way = new Way('long ago');
     const session = await way.open({ maxOutstanding: 2 });
     await way.log.append(way.log.close(session.number));
@@ -550,7 +553,7 @@ describe('in a log of the first version a session that the log has forgotten', (
     expect(types(way).filter((type) => type === 'open')).toHaveLength(1);
   });
 
-  it('rejects the command of which an earlier attempt may have been applied, and goes on with the others', async () => {
+  it('rejects a command that may already have been applied, and continues with the rest', async () => {
     const way = new Way('long ago');
     const session = await way.open();
     way.fates = ['unanswered'];
@@ -566,7 +569,7 @@ describe('in a log of the first version a session that the log has forgotten', (
     expect(way.lines).toEqual(['x', 'y', 'z']);
   });
 
-  it('is not opened again while the outcome of another command is open', async () => {
+  it('is not reopened while another command is still in flight', async () => {
     const way = new Way('long ago');
     const session = await way.open();
     await way.log.append(way.log.close(session.number));
@@ -578,7 +581,7 @@ describe('in a log of the first version a session that the log has forgotten', (
     expect(await Promise.all(proposals)).toEqual(['1: a', '2: b']);
   });
 
-  it('is not opened for a command that was given up meanwhile', async () => {
+  it('stops reopening if the waiting command is aborted', async () => {
     const way = new Way('long ago');
     const session = await way.open();
     await way.log.append(way.log.close(session.number));
@@ -593,7 +596,7 @@ describe('in a log of the first version a session that the log has forgotten', (
     expect(await session.propose(bytes('y'))).toBe('1: y');
   });
 
-  it('rejects what was certainly not applied when it cannot be opened again, and says why', async () => {
+  it('rejects the command as `failed`, with the cause, if reopening fails', async () => {
     const way = new Way('long ago');
     const session = await way.open();
     await way.log.append(way.log.close(session.number));
@@ -603,7 +606,7 @@ describe('in a log of the first version a session that the log has forgotten', (
     expect(error).toMatchObject({ code: 'session-expired', outcome: 'failed', cause: { message: 'no way' } });
   });
 
-  it('is opened for the next command when it could not be for the one before', async () => {
+  it('is reopened by the next command after a failed reopen', async () => {
     const way = new Way('long ago');
     const session = await way.open({ repeat: () => false });
     await way.log.append(way.log.close(session.number));
@@ -615,7 +618,7 @@ describe('in a log of the first version a session that the log has forgotten', (
     await next;
   });
 
-  it('may be closed while it is opened again', async () => {
+  it('can be closed while it is reopening', async () => {
     const way = new Way('long ago');
     const session = await way.open();
     await way.log.append(way.log.close(session.number));
@@ -629,7 +632,7 @@ describe('in a log of the first version a session that the log has forgotten', (
     expect(way.lines).toEqual([]);
   });
 
-  it('has the rest of the time that the call may take', async () => {
+  it('counts the time spent reopening towards `callTimeoutMs`', async () => {
     const way = new Way('long ago');
     const session = await way.open({ callTimeoutMs: 100 });
     await way.log.append(way.log.close(session.number));
@@ -640,8 +643,8 @@ describe('in a log of the first version a session that the log has forgotten', (
   });
 });
 
-describe('one session more than there may be', () => {
-  it('is refused with a code of its own, and what helps', async () => {
+describe('opening a session beyond `maxSessions`', () => {
+  it('rejects with `too-many-sessions`, naming the option', async () => {
     const way = new Way();
     await way.log.append(sessionLimits({ maxSessions: 1 }));
     await way.open();
@@ -650,7 +653,7 @@ describe('one session more than there may be', () => {
     expect(String(error)).toContain('maxSessions');
   });
 
-  it('is let in by the log that displaces another one, which is in use and opened again', async () => {
+  it('evicts another session under the version 1 rules, which then reopens itself', async () => {
     const way = new Way('long ago');
     await way.log.append(sessionLimits({ maxSessions: 1 }));
     const sessions = [await way.open({ id: 'a' }), await way.open({ id: 'b' })];
@@ -662,14 +665,14 @@ describe('one session more than there may be', () => {
 describe('keep-alive', () => {
   const HOUR = 3_600_000;
 
-  it('sends a command each twentieth of the timeout while the session is idle', async () => {
+  it('is sent every twentieth of the session timeout while the session is idle', async () => {
     const way = new Way();
     await way.open({ keepAlive: true });
     await way.clock.run(HOUR / 10);
     expect(way.attempts).toMatchObject([1, 2].map((part) => ({ type: 'keepAlive', at: (part * HOUR) / 20 })));
   });
 
-  it('sends none at once when the session is opened by a process that has run for long', async () => {
+  it('is not sent early when a long-running process opens a session', async () => {
     const way = new Way();
     await way.clock.run(HOUR);
     await way.open({ keepAlive: true });
@@ -677,14 +680,14 @@ describe('keep-alive', () => {
     expect(way.attempts).toEqual([]);
   });
 
-  it.each(['now', 'long ago'] as const)('lets the log time follow in a log that began %s', async (begins) => {
+  it.each(['now', 'long ago'] as const)('keeps the log time current in a log created %s', async (begins) => {
     const way = new Way(begins);
     await way.open({ keepAlive: true });
     await way.clock.run(8 * HOUR);
     expect(way.log.machine.status().logTimeMs).toBe(way.clock.wall());
   });
 
-  it('goes on when the session was opened again', async () => {
+  it('continues after the session is reopened', async () => {
     const way = new Way('long ago');
     const session = await way.open({ keepAlive: true });
     await way.log.append(way.log.close(session.number));
@@ -695,7 +698,7 @@ describe('keep-alive', () => {
     expect(session.status().expired).toBe(false);
   });
 
-  it('sends none while commands are answered', async () => {
+  it('is postponed by a successful command', async () => {
     const way = new Way();
     const session = await way.open({ keepAlive: true });
     await way.clock.run(HOUR / 40);
@@ -706,7 +709,7 @@ describe('keep-alive', () => {
     expect(way.attempts).toMatchObject([{ type: 'command' }, { type: 'keepAlive', lowest: way.first + 1 }]);
   });
 
-  it('does not use up the id of a session without commands', async () => {
+  it('does not mark the id of a session without commands as used', async () => {
     const way = new Way();
     const first = await way.open({ id: 'me', keepAlive: true });
     await way.clock.run(HOUR / 20);
@@ -715,7 +718,7 @@ describe('keep-alive', () => {
     await first.close();
   });
 
-  it('that is lost is followed by the next', async () => {
+  it('continues on schedule after failed attempts', async () => {
     const way = new Way();
     const session = await way.open({ keepAlive: true });
     way.fates = ['lost', 'not the leader'];
@@ -724,7 +727,7 @@ describe('keep-alive', () => {
     expect(session.status().expired).toBe(false);
   });
 
-  it('learns that the session is gone, and stops', async () => {
+  it('detects that the session has expired, and stops', async () => {
     const way = new Way();
     const session = await way.open({ keepAlive: true });
     await way.log.append(way.log.close(session.number));
@@ -733,15 +736,15 @@ describe('keep-alive', () => {
     expect(way.attempts).toHaveLength(1);
   });
 
-  it('is not done unless it is asked for', async () => {
+  it('is off by default', async () => {
     const way = new Way();
     await way.open();
     expect(way.timers.total).toBe(0);
   });
 });
 
-describe('closing', () => {
-  it('tells the log, and twice is harmless', async () => {
+describe('closing a session', () => {
+  it('sends one close command, even if called repeatedly', async () => {
     const way = new Way();
     const session = await way.open();
     await Promise.all([session.close(), session.close()]);
@@ -750,7 +753,7 @@ describe('closing', () => {
     expect(way.log.machine.status().sessions).toBe(0);
   });
 
-  it('rejects what is under way with an unknown outcome, and what waits as failed', async () => {
+  it('rejects in-flight commands with an unknown outcome, and queued commands as failed', async () => {
     const way = new Way();
     const session = await way.open({ maxOutstanding: 1 });
     way.fates = ['lost'];
@@ -766,7 +769,7 @@ describe('closing', () => {
     expect(way.timers.armed).toBe(0);
   });
 
-  it('does not ask the log when that has forgotten the session', async () => {
+  it('sends no close command if the session has expired', async () => {
     const way = new Way();
     const session = await way.open();
     await way.log.append(way.log.close(session.number));
@@ -775,13 +778,13 @@ describe('closing', () => {
     expect(way.attempts).toMatchObject([{ type: 'command' }]);
   });
 
-  it('refuses what comes later', async () => {
+  it('makes later commands reject with `closed`', async () => {
     const session = await new Way().open();
     await session.close();
     await expect(session.propose(bytes('x'))).rejects.toMatchObject({ code: 'closed', outcome: 'failed' });
   });
 
-  it('ends well though the log does not answer with success, or throws at once', async () => {
+  it('resolves even if the proposer throws', async () => {
     const way = new Way();
     const session = await way.open();
     way.propose = () => {
@@ -798,7 +801,7 @@ describe('closing', () => {
   });
 });
 
-describe('what is worth repeating', () => {
+describe('isWorthRepeating', () => {
   const dropped = (reason: string): RequestError =>
     new RequestError('reply-dropped', '', { outcome: 'unknown', details: { reason } });
 
@@ -816,13 +819,16 @@ describe('what is worth repeating', () => {
     [false, 'an answer that fits into no message', dropped('too-large')],
     [false, 'an answer that is none', new QuorateError('malformed', '', { outcome: 'unknown' })],
     [false, 'an error of other origin', new Error()],
-  ])('is %s for %s', (expected, _, error) => {
+  ])('returns %s for %s', (expected, _, error) => {
     expect(isWorthRepeating(error)).toBe(expected);
   });
 });
 
 describe('a session that has outlived its log', () => {
-  /** It has had a command applied. Then a new log has given its number to another session, which has had one applied, too. */
+  /**
+   * Creates an old session from a lost log and a young session in a new log, with the same number. Each has applied one
+   * command.
+   */
   async function sharingANumber(ids: readonly [old: string, young: string]) {
     const way = new Way();
     const old = await way.open({ id: ids[0] });
@@ -836,21 +842,21 @@ describe('a session that has outlived its log', () => {
 
   const bothOrders = [[['p', 'q']], [['q', 'p']]] as const;
 
-  it.each(bothOrders)('gets no result of a session with the same number, nor that one of it: %j', async (ids) => {
+  it.each(bothOrders)('never exchanges cached results with a new session that has the same number: %j', async (ids) => {
     const { way, old, young } = await sharingANumber(ids);
     const results = await Promise.allSettled([old.propose(bytes('old')), young.propose(bytes('young'))]);
     const answered = results.flatMap((result, i) => (result.status === 'fulfilled' ? [['old', 'young'][i]] : []));
     expect(answered).toEqual(way.lines.slice(1));
   });
 
-  it.each(bothOrders)('or the other one expires, so that its client opens one of its own: %j', async (ids) => {
+  it.each(bothOrders)('exactly one of two sessions with the same number expires: %j', async (ids) => {
     const { old, young } = await sharingANumber(ids);
     await Promise.allSettled([old.propose(bytes('old')), young.propose(bytes('young'))]);
     expect([old, young].filter((session) => session.status().expired)).toHaveLength(1);
   });
 });
 
-it('closing a session ends after a second, also on a log that ignores the signal', async () => {
+it('closing a session times out after a second, even if the proposer ignores the signal', async () => {
   const way = new Way();
   const session = await way.open();
   way.fates = ['pending'];
@@ -859,7 +865,7 @@ it('closing a session ends after a second, also on a log that ignores the signal
   await expect(closed).resolves.toBeUndefined();
 });
 
-it('an error is worth repeating by its cause, when a proposer has wrapped it', () => {
+it('`isWorthRepeating` checks the `cause` of a wrapped error', () => {
   const causes = [new NotLeaderError(null), new QuorateError('too-large', 'no'), new Error('other')];
   expect(causes.map((cause) => isWorthRepeating(new Error('wrapped', { cause })))).toEqual([true, false, false]);
 });
@@ -867,7 +873,7 @@ it('an error is worth repeating by its cause, when a proposer has wrapped it', (
 describe('a session with large commands', () => {
   const LARGE = new Uint8Array(2 * 1024 ** 2);
 
-  /** Proposes large commands that get no answer, and can be given up. */
+  /** Proposes large commands that stay pending, each with its own abort controller. */
   async function sending(count: number, options?: SessionOptions) {
     const way = new Way();
     const session = await way.open(options);
@@ -881,14 +887,14 @@ describe('a session with large commands', () => {
     return { session, propose, calls: Array.from({ length: count }, () => propose(LARGE)) };
   }
 
-  it('sends 6 MiB at a time, and refuses none for that', async () => {
+  it('keeps at most 6 MiB in flight, and queues the rest regardless of `maxWaiting`', async () => {
     const { session, calls } = await sending(5, { maxWaiting: 0 });
     expect(session.status()).toMatchObject({ outstanding: 3, waiting: 2 });
     calls[0]!.abort();
     expect(session.status()).toMatchObject({ outstanding: 3, waiting: 1 });
   });
 
-  it('keeps a small command behind them, however many wait', async () => {
+  it('does not let a small command overtake queued large commands', async () => {
     const { session, propose } = await sending(12);
     propose(bytes('small'));
     expect(session.status()).toMatchObject({ outstanding: 3, waiting: 10 });

@@ -6,7 +6,7 @@ import { encodeSessionCommand, type SessionCommand } from '../../../src/replicat
 import { budget } from '../../support/budget.js';
 import { bytes, collect, cut, Ledger, Log, refused, result } from './ledger.js';
 
-/** A log with sessions that remember something of each kind. */
+/** Returns a log whose sessions have cached every kind of result. */
 async function used(): Promise<Log> {
   const log = new Log();
   await log.append(sessionLimits({ maxSessions: 5, maxResultBytes: 300, sessionTimeoutMs: 5000, maxOutstanding: 9 }));
@@ -18,7 +18,7 @@ async function used(): Promise<Log> {
   return log;
 }
 
-/** A log that goes on from a snapshot. */
+/** Returns a log restored from a snapshot. */
 async function restored(from: Log, snapshot: Uint8Array, pieces = 1000): Promise<Log> {
   const log = new Log();
   await log.machine.restore(cut(snapshot, pieces));
@@ -26,8 +26,8 @@ async function restored(from: Log, snapshot: Uint8Array, pieces = 1000): Promise
   return log;
 }
 
-describe('a snapshot', () => {
-  it.each([1, 2, 3, 10, 1000])('brings everything back, in pieces of %d bytes', async (pieces) => {
+describe('a session snapshot', () => {
+  it.each([1, 2, 3, 10, 1000])('restores the full state from chunks of %d bytes', async (pieces) => {
     const log = await used();
     const snapshot = await log.snapshot();
     const again = await restored(log, snapshot, pieces);
@@ -36,7 +36,7 @@ describe('a snapshot', () => {
     expect(again.ledger.lines).toEqual(log.ledger.lines);
   });
 
-  it('remembers the results', async () => {
+  it('restores cached results', async () => {
     const log = await used();
     const again = await restored(log, await log.snapshot());
     const answers = await again.append(...[3, 4, 5, 6, 7].map((sequence) => again.command(2, sequence, 'again', 3)));
@@ -50,16 +50,19 @@ describe('a snapshot', () => {
     expect(again.ledger.batches).toEqual([]);
   });
 
-  it.each([7, -1.5, 2 ** 60, -0, true, null])('holds the result %s as the codec writes it', async (value) => {
-    const ledger = Object.assign(new Ledger(), { answer: () => value });
-    const machines = [withSessions(ledger), withSessions(ledger, { resultCodec: messagePackCodec() })];
-    const commands: SessionCommand[] = [{ type: 'open', stampMs: 5, id: 'a' }, new Log().command(1, 1)];
-    const log = commands.map((command, i) => ({ index: i + 1, data: encodeSessionCommand(command) }));
-    for (const machine of machines) await machine.apply(log);
-    ledger.lines = [];
-    const [kept, encoded] = await Promise.all(machines.map((machine) => collect(machine.snapshot())));
-    expect(kept).toEqual(encoded);
-  });
+  it.each([7, -1.5, 2 ** 60, -0, true, null])(
+    'encodes the result %s exactly as the MessagePack codec does',
+    async (value) => {
+      const ledger = Object.assign(new Ledger(), { answer: () => value });
+      const machines = [withSessions(ledger), withSessions(ledger, { resultCodec: messagePackCodec() })];
+      const commands: SessionCommand[] = [{ type: 'open', stampMs: 5, id: 'a' }, new Log().command(1, 1)];
+      const log = commands.map((command, i) => ({ index: i + 1, data: encodeSessionCommand(command) }));
+      for (const machine of machines) await machine.apply(log);
+      ledger.lines = [];
+      const [kept, encoded] = await Promise.all(machines.map((machine) => collect(machine.snapshot())));
+      expect(kept).toEqual(encoded);
+    },
+  );
 
   it('keeps the order in which sessions were used', async () => {
     const log = new Log();
@@ -73,11 +76,11 @@ describe('a snapshot', () => {
   });
 
   it.each<[string, (log: Log) => (SessionCommand | Uint8Array)[]]>([
-    ['are applied, and others forgotten', (log) => [log.command(2, 8, 'later', 4)]],
-    ['tell that their client has all answers', (log) => [log.keepAlive(2, 8)]],
+    ['add and evict results', (log) => [log.command(2, 8, 'later', 4)]],
+    ['acknowledge all results', (log) => [log.keepAlive(2, 8)]],
     ['close sessions and open others', (log) => [log.close(3), { type: 'open', stampMs: log.nowMs + 100, id: 'c' }]],
     ['lower the limits', () => [sessionLimits({ maxSessions: 1 })]],
-  ])('is that of the call, though commands %s while it is being taken', async (_, later) => {
+  ])('captures the state at the call, even if commands %s while it is read', async (_, later) => {
     const log = await used();
     const expected = await log.snapshot();
     const taking = log.machine.snapshot();
@@ -86,7 +89,7 @@ describe('a snapshot', () => {
     expect(await log.snapshot()).not.toEqual(expected);
   });
 
-  it('replaces all sessions that were there', async () => {
+  it('replaces all existing sessions on restore', async () => {
     const log = await used();
     const snapshot = await log.snapshot();
     await log.open('c');
@@ -94,7 +97,7 @@ describe('a snapshot', () => {
     expect(await log.snapshot()).toEqual(snapshot);
   });
 
-  it('gives the state machine its own bytes, and nothing when there are none', async () => {
+  it('passes no chunks to the wrapped state machine if its snapshot was empty', async () => {
     const pieces: Uint8Array[] = [];
     const machine = withSessions({
       apply: () => [],
@@ -108,20 +111,20 @@ describe('a snapshot', () => {
   });
 });
 
-describe('bytes that are no snapshot of sessions', () => {
-  it('are refused: those of the state machine alone', async () => {
+describe('restoring an invalid session snapshot', () => {
+  it('rejects a snapshot taken without `withSessions`', async () => {
     const machine = withSessions(new Ledger());
     await expect(machine.restore(cut(bytes('["a","b"]'), 10))).rejects.toMatchObject({ code: 'malformed' });
   });
 
-  it('are refused: those of another version', async () => {
+  it('rejects an unknown format version', async () => {
     const log = await used();
     const snapshot = await log.snapshot();
     snapshot[4]!++;
     await expect(restored(log, snapshot)).rejects.toThrow('its version is 3');
   });
 
-  it('are refused: those that end too early, wherever that is', async () => {
+  it('rejects a session table truncated at any byte', async () => {
     const log = await used();
     const [snapshot, own] = [await log.snapshot(), await collect(log.ledger.snapshot())];
     for (let length = 0; length < snapshot.length - own.length; length++) {
@@ -133,10 +136,10 @@ describe('bytes that are no snapshot of sessions', () => {
 
   it.each<[string, number[]]>([
     ['sessions', []],
-    ['bytes of an id', [1, 1, 1, 1, 0]],
+    ['id bytes', [1, 1, 1, 1, 0]],
     ['results', [1, 1, 1, 1]],
-    ['bytes of a result', [1, 1, 1, 1, 1, 1, 0x61, 0]],
-  ])('are refused before anything is read when they claim too many %s', async (_, before) => {
+    ['result bytes', [1, 1, 1, 1, 1, 1, 0x61, 0]],
+  ])('rejects a snapshot that claims too many %s without reading further', async (_, before) => {
     const head = [0x51, 0x53, 0x45, 0x53, 1, 0, 0xe8, 7, 1, 1, 0x80, 0x80, 0x80, 8];
     const huge = [0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x0f];
     let read = 0;
@@ -148,7 +151,7 @@ describe('bytes that are no snapshot of sessions', () => {
     expect(read).toBeLessThanOrEqual(1);
   });
 
-  it('never lead to anything but an error of type malformed, or a state that can be used', async () => {
+  it('yields either a `malformed` error or a usable state after random corruption', async () => {
     const log = await used();
     const [snapshot, own] = [await log.snapshot(), await collect(log.ledger.snapshot())];
     const at = fc.nat(snapshot.length - own.length - 1);

@@ -5,7 +5,7 @@ import { encodeTable, readTable } from '../../../src/replication/sessions/table-
 import { newSession, SessionTable } from '../../../src/replication/sessions/table.js';
 import { cut } from './ledger.js';
 
-it('a table of sessions comes back from a snapshot with all that decides about sessions and time', async () => {
+it("a session table's rules, limits, time and sessions survive a snapshot round trip", async () => {
   const table = new SessionTable();
   table.follow(2);
   Object.assign(table.time, { nowMs: 5000, cutAtMs: 4000, refused: { usedAtMs: 3000, aheadMs: -10, furthestMs: 20 } });
@@ -18,7 +18,7 @@ it('a table of sessions comes back from a snapshot with all that decides about s
   ]);
 });
 
-it('what is read from a snapshot keeps nothing else of it in memory', async () => {
+it("bytes read from a snapshot do not retain the whole chunk's buffer", async () => {
   const reader = new SnapshotReader(cut(new Uint8Array(10_000), 10_000));
   expect((await reader.bytes('a result', 2)).buffer.byteLength).toBe(2);
 });

@@ -19,12 +19,12 @@ function fullTable(): SessionTable {
 
 const textOf = (table: SessionTable): string => Buffer.concat([...encodeTable(table)]).toString('hex');
 
-describe('the fork of a table, on which a primary runs ahead,', () => {
-  it('has its rules, limits, time, order and results', () => {
+describe('SessionTable.fork', () => {
+  it('copies the rules, limits, time, session order and results', () => {
     expect(textOf(fullTable().fork())).toBe(textOf(fullTable()));
   });
 
-  it('changes nothing of the table', () => {
+  it('leaves the original table untouched when the fork changes', () => {
     const table = fullTable();
     const fork = table.fork();
     expect(fork.open(50_000, 'refused', 4)).toBeNull();
@@ -40,7 +40,7 @@ it.each([
   [4, [9]],
   [9, [9]],
   [10, []],
-])('a session that still waits for %i keeps the results %j', (lowest, kept) => {
+])('acknowledging everything below %i keeps the results %j', (lowest, kept) => {
   const session = fullTable().find(2)!;
   acknowledge(session, lowest);
   expect(

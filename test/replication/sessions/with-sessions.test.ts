@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { plainCommand, resultOf, sessionLimits, withSessions } from '../../../src/entries/host/sessions.js';
 import { bytes, Ledger, Log, refused, result } from './ledger.js';
 
-describe('a command of a session', () => {
+describe('a session command', () => {
   it('reaches the state machine as it was proposed, at its index', async () => {
     const log = new Log();
     const session = await log.open('a');
@@ -10,7 +10,7 @@ describe('a command of a session', () => {
     expect(log.ledger.batches).toEqual([[[2, 'x']]]);
   });
 
-  it('that comes again is answered with the remembered result', async () => {
+  it('returns the cached result when it is retried', async () => {
     const log = new Log();
     const session = await log.open('a');
     await log.append(log.command(session, 1, 'x'));
@@ -19,7 +19,7 @@ describe('a command of a session', () => {
     expect(log.ledger.lines).toEqual(['x', 'y']);
   });
 
-  it('that is in a batch twice is applied once, and both get the result', async () => {
+  it('is applied once if it appears twice in a batch, and both copies get the result', async () => {
     const log = new Log();
     const session = await log.open('a');
     const command = log.command(session, 1, 'x');
@@ -36,14 +36,14 @@ describe('a command of a session', () => {
     ]);
   });
 
-  it('is told apart from the same sequence number in another session', async () => {
+  it('is not deduplicated against the same sequence number in another session', async () => {
     const log = new Log();
     const [a, b] = [await log.open('a'), await log.open('b')];
     await log.append(log.command(a, 1, 'x'), log.command(b, 1, 'x'));
     expect(log.ledger.lines).toEqual(['x', 'x']);
   });
 
-  it('may come out of order', async () => {
+  it('is applied once even if it arrives out of order', async () => {
     const log = new Log();
     const session = await log.open('a');
     await log.append(log.command(session, 3), log.command(session, 1), log.command(session, 2));
@@ -51,7 +51,7 @@ describe('a command of a session', () => {
     expect(log.ledger.lines).toEqual(['line 3', 'line 1', 'line 2']);
   });
 
-  it('whose result was undefined is answered with undefined again', async () => {
+  it('returns a cached `undefined` result when it is retried', async () => {
     const log = new Log();
     log.ledger.answer = () => undefined;
     const session = await log.open('a');
@@ -60,7 +60,7 @@ describe('a command of a session', () => {
     expect(log.ledger.lines).toHaveLength(1);
   });
 
-  it('is answered with a copy: who changes it does not change what is remembered', async () => {
+  it('returns a copy of the cached result, so callers cannot mutate the cache', async () => {
     const log = new Log();
     log.ledger.answer = () => Uint8Array.of(1, 2, 3);
     const session = await log.open('a');
@@ -70,7 +70,7 @@ describe('a command of a session', () => {
     expect(await log.one(log.command(session, 1))).toEqual(result(Uint8Array.of(1, 2, 3)));
   });
 
-  it('waits for a state machine that takes its time', async () => {
+  it('is deduplicated with an async state machine too', async () => {
     const ledger = new Ledger();
     const log = new Log();
     const machine = withSessions({
@@ -86,8 +86,8 @@ describe('a command of a session', () => {
   });
 });
 
-describe('what the client has the answers of', () => {
-  it('is forgotten', async () => {
+describe('acknowledgements', () => {
+  it('a command evicts the cached results that it acknowledges', async () => {
     const log = new Log();
     const session = await log.open('a');
     for (let sequence = 1; sequence <= 5; sequence++) await log.append(log.command(session, sequence));
@@ -96,7 +96,7 @@ describe('what the client has the answers of', () => {
     expect(log.machine.status().results).toBe(2);
   });
 
-  it('is forgotten on a keep-alive, too', async () => {
+  it('a keep-alive evicts the cached results that it acknowledges', async () => {
     const log = new Log();
     const session = await log.open('a');
     await log.append(log.command(session, 1), log.command(session, 2));
@@ -104,7 +104,7 @@ describe('what the client has the answers of', () => {
     expect(log.machine.status().results).toBe(0);
   });
 
-  it('is not applied again by a copy that comes late', async () => {
+  it('a late duplicate of an acknowledged command is not applied again', async () => {
     const log = new Log();
     const session = await log.open('a');
     const first = log.command(session, 1, 'x');
@@ -114,7 +114,7 @@ describe('what the client has the answers of', () => {
     expect(log.ledger.lines).toEqual(['x', 'y']);
   });
 
-  it('is not applied at all when the client gave it up before it came', async () => {
+  it('a command is never applied if the client abandoned it before it arrived', async () => {
     const log = new Log();
     const session = await log.open('a');
     const givenUp = log.command(session, 1, 'x');
@@ -123,7 +123,7 @@ describe('what the client has the answers of', () => {
     expect(log.ledger.lines).toEqual(['y']);
   });
 
-  it('is found at once however far the lowest number leaps', async () => {
+  it('a huge jump in the acknowledged sequence number is handled immediately', async () => {
     const log = new Log();
     const session = await log.open('a');
     await log.append(log.command(session, 1));
@@ -132,7 +132,7 @@ describe('what the client has the answers of', () => {
     expect(log.machine.status().results).toBe(1);
   });
 
-  it('is forgotten in the batch in which it was applied, too, as when the log is applied one by one', async () => {
+  it('eviction within one batch gives the same state as applying commands singly', async () => {
     const [batched, single] = [new Log(), new Log()];
     const commands = [
       { type: 'open', stampMs: batched.nowMs, id: 'a' } as const,
@@ -144,7 +144,7 @@ describe('what the client has the answers of', () => {
     expect(await batched.snapshot()).toEqual(await single.snapshot());
   });
 
-  it('does not grow again when an older copy names a lower number', async () => {
+  it('a stale command cannot lower the acknowledged sequence number', async () => {
     const log = new Log();
     const session = await log.open('a');
     await log.append(log.command(session, 3, 'x', 3), log.command(session, 4, 'y', 1));
@@ -153,7 +153,7 @@ describe('what the client has the answers of', () => {
 });
 
 describe('the window of a session', () => {
-  it('refuses what is too far ahead, and applies it once there is room', async () => {
+  it('refuses a command beyond `maxOutstanding`, and applies it once the window advances', async () => {
     const log = new Log();
     await log.append(sessionLimits({ maxOutstanding: 3 }));
     const session = await log.open('a');
@@ -164,13 +164,13 @@ describe('the window of a session', () => {
   });
 });
 
-describe('a result that cannot be kept', () => {
+describe('`result-not-kept`', () => {
   const nan = Number.NaN;
 
   it.each([
-    ['it is no value of the codec', () => nan],
-    ['it is too large', () => 'x'.repeat(99)],
-  ])('because %s: its command is applied once, and always answered so', async (_, answer) => {
+    ['the result cannot be encoded', () => nan],
+    ['the result is too large', () => 'x'.repeat(99)],
+  ])('is returned for every copy of a command, which is applied once, if %s', async (_, answer) => {
     const log = new Log();
     await log.append(sessionLimits({ maxResultBytes: 99 }));
     log.ledger.answer = answer;
@@ -181,7 +181,7 @@ describe('a result that cannot be kept', () => {
     expect(log.ledger.lines).toHaveLength(1);
   });
 
-  it('is judged by the limit of its own place in the log, not by one that comes later in the batch', async () => {
+  it("depends on the size limit at the command's index, not a later limit in the batch", async () => {
     const log = new Log();
     log.ledger.answer = () => 'four';
     const session = await log.open('a');
@@ -190,7 +190,7 @@ describe('a result that cannot be kept', () => {
     expect(await log.one(log.command(session, 2))).toEqual(refused('result-not-kept'));
   });
 
-  it('because another codec wrote it is answered so, too', async () => {
+  it('is returned if the cached result was written by another codec', async () => {
     const log = new Log();
     const session = await log.open('a');
     await log.append(log.command(session, 1));
@@ -208,8 +208,8 @@ describe('a result that cannot be kept', () => {
   });
 });
 
-describe('opening', () => {
-  it('names the index and the limits', async () => {
+describe('opening a session', () => {
+  it('returns the log index as the session number, along with the limits', async () => {
     const log = new Log();
     await log.append(sessionLimits({ maxSessions: 5 }));
     const limits = { sessionTimeoutMs: 3_600_000, maxSessions: 5, maxOutstanding: 64, maxResultBytes: 16_384 };
@@ -217,7 +217,7 @@ describe('opening', () => {
     expect(answer).toEqual({ type: 'opened', session: 2, used: false, limits, rules: 2 });
   });
 
-  it('again leads to the same session', async () => {
+  it('returns the same session for a repeated id', async () => {
     const log = new Log();
     const session = await log.open('a');
     expect(await log.open('b')).not.toBe(session);
@@ -225,7 +225,7 @@ describe('opening', () => {
     expect(log.machine.status().sessions).toBe(2);
   });
 
-  it('tells when the id is in use by somebody who has proposed already', async () => {
+  it('reports `used` if a command was already proposed under the id', async () => {
     const log = new Log();
     const session = await log.open('a');
     await log.append(log.command(session, 1));
@@ -235,7 +235,7 @@ describe('opening', () => {
     expect(await log.one(open)).toMatchObject({ used: true });
   });
 
-  it('after closing leads to another session, in which old copies are not applied', async () => {
+  it('creates a new session after a close, and refuses commands of the old session', async () => {
     const log = new Log();
     const old = await log.open('a');
     const copy = log.command(old, 1, 'x');
@@ -247,7 +247,7 @@ describe('opening', () => {
 });
 
 describe('a session that is not open', () => {
-  it('refuses commands and keep-alives, and may be closed', async () => {
+  it('refuses commands and keep-alives, but accepts a close', async () => {
     const log = new Log();
     expect(await log.append(log.command(7, 1), log.keepAlive(7), log.close(7))).toEqual([
       refused('session-expired'),
@@ -257,7 +257,7 @@ describe('a session that is not open', () => {
     expect(log.ledger.batches).toEqual([]);
   });
 
-  it('because it is closed in the same batch remembers nothing', async () => {
+  it('keeps no results if it was closed in the same batch as its command', async () => {
     const log = new Log();
     const session = await log.open('a');
     const command = log.command(session, 1, 'x');
@@ -271,47 +271,44 @@ describe('a session that is not open', () => {
 });
 
 describe('plain commands', () => {
-  it('are applied as often as they are in the log', async () => {
+  it('are not deduplicated', async () => {
     const log = new Log();
     const plain = plainCommand(bytes('x'));
     expect(await log.append(plain, plain)).toEqual([result('1: x'), result('2: x')]);
   });
 
-  it('without the mark are refused', async () => {
+  it('are refused if not wrapped with `plainCommand`', async () => {
     const log = new Log();
     expect(await log.one(bytes('x'))).toEqual(refused('malformed'));
     expect(log.ledger.batches).toEqual([]);
   });
 
-  it('of another type than bytes are refused at once', () => {
+  it('throw immediately if the payload is not a `Uint8Array`', () => {
     expect(() => plainCommand('x' as never)).toThrow(/payload is "x"/);
   });
 });
 
-describe('the result of an answer', () => {
-  it('is what the state machine returned', async () => {
+describe('resultOf', () => {
+  it("returns the state machine's result", async () => {
     expect(resultOf(await new Log().one(plainCommand(bytes('x'))))).toBe('1: x');
   });
 
-  it('is an error when the envelope was forgotten: nothing was applied', async () => {
+  it('throws `malformed` with a `failed` outcome if the command had no envelope', async () => {
     const answer = await new Log().one(bytes('x'));
     expect(() => resultOf(answer)).toThrow(expect.objectContaining({ code: 'malformed', outcome: 'failed' }));
   });
 
-  it('is undefined for a command that has none, such as one that sets limits', async () => {
+  it('returns `undefined` for a command without a result, such as `sessionLimits`', async () => {
     expect(resultOf(await new Log().one(sessionLimits({ maxSessions: 2 })))).toBeUndefined();
   });
 
-  it.each([undefined, null, 'x', {}])(
-    'is an error for %j, which a state machine without sessions returns',
-    (answer) => {
-      const wrapIt = expect.stringContaining('wrap it in withSessions') as string;
-      expect(() => resultOf(answer as never)).toThrow(expect.objectContaining({ code: 'malformed', message: wrapIt }));
-    },
-  );
+  it.each([undefined, null, 'x', {}])('throws and suggests `withSessions` for the raw result %j', (answer) => {
+    const wrapIt = expect.stringContaining('wrap it in withSessions') as string;
+    expect(() => resultOf(answer as never)).toThrow(expect.objectContaining({ code: 'malformed', message: wrapIt }));
+  });
 });
 
-describe('limits', () => {
+describe('sessionLimits', () => {
   it.each([
     ['sessionTimeoutMs', 999],
     ['sessionTimeoutMs', 2 ** 40 + 1],
@@ -321,11 +318,11 @@ describe('limits', () => {
     ['maxOutstanding', 2 ** 16 + 1],
     ['maxResultBytes', 0],
     ['maxResultBytes', 2 ** 24 + 1],
-  ])('refuse %s of %d', (name, value) => {
+  ])('rejects a %s of %d', (name, value) => {
     expect(() => sessionLimits({ [name]: value })).toThrow(new RegExp(`${name} is ${value}`));
   });
 
-  it('that are lowered end no session, but those that are not used from then on give way to new ones', async () => {
+  it('lowering `maxSessions` closes no session, but lets new sessions evict unused ones', async () => {
     const log = new Log();
     const sessions = [await log.open('a'), await log.open('b'), await log.open('c')];
     await log.append(sessionLimits({ maxSessions: 2 }), log.keepAlive(sessions[0]!));
@@ -335,14 +332,14 @@ describe('limits', () => {
     expect(answers.map(({ type }) => type)).toEqual(['done', 'refused', 'refused', 'done']);
   });
 
-  it('that are lowered take no place from whoever uses it afterwards', async () => {
+  it('a session used after `maxSessions` was lowered is not evicted', async () => {
     const log = new Log();
     const sessions = [await log.open('a'), await log.open('b')];
     await log.append(sessionLimits({ maxSessions: 1 }), ...sessions.map((session) => log.keepAlive(session)));
     expect(await log.one({ type: 'open', stampMs: log.nowMs, id: 'c' })).toMatchObject({ type: 'refused' });
   });
 
-  it('that are the same again, or higher, let nobody give way', async () => {
+  it('setting the same `maxSessions` again makes no session evictable', async () => {
     const log = new Log();
     await log.append(sessionLimits({ maxSessions: 1 }));
     await log.open('a');
@@ -351,7 +348,7 @@ describe('limits', () => {
   });
 });
 
-it('a state machine that returns too few results ends the node as without sessions', async () => {
+it('a wrapped state machine that returns too few results fails with a `state-machine` error', async () => {
   const log = new Log();
   log.ledger.apply = () => [];
   await expect(log.one(plainCommand(bytes('x')))).rejects.toMatchObject({

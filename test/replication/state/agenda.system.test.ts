@@ -3,7 +3,7 @@ import { openTestCluster } from '../../../src/entries/state/testing.js';
 import { state } from './agenda-setup.js';
 import { ids } from './cluster.js';
 
-describe('an entry with a time', () => {
+describe('an entry with an expiry', () => {
   it('expires after a restart from a snapshot, and under another leader', async () => {
     await using cluster = await openTestCluster(state);
     await cluster.state.set('k', { ttlMs: 60_000 });
@@ -15,7 +15,7 @@ describe('an entry with a time', () => {
     for (const id of ids) expect(cluster.member(id).local.keys()).toEqual([]);
   });
 
-  it('is seen by no command after that, however many expire at once; queries see them go together', async () => {
+  it('is hidden from commands and deleted with its related entries, even if thousands expire', async () => {
     await using cluster = await openTestCluster(state);
     const expiresAt = Math.floor(cluster.clock.wall()) + 20_000;
     await Promise.all(Array.from({ length: 1000 }, (_, at) => cluster.state.setBoth(`${at}`, expiresAt)));
@@ -32,7 +32,7 @@ describe('an entry with a time', () => {
 });
 
 describe('a scheduled command', () => {
-  it('runs once, though its leader is cut off while it does', async () => {
+  it('runs exactly once even if the leader is partitioned just before it is due', async () => {
     await using cluster = await openTestCluster(state);
     await cluster.state.later('note', ['once'], { delayMs: 100 });
     await cluster.advance(50);

@@ -3,8 +3,8 @@ import { defineState, type Expiry } from '../../../src/entries/state.js';
 import { openTestCluster, openTestState } from '../../../src/entries/state/testing.js';
 import { collections, state } from './agenda-setup.js';
 
-describe('an entry with a time', () => {
-  it('is there until that, and is deleted then without any call', async () => {
+describe('an entry with an expiry', () => {
+  it('is deleted automatically at its expiry time, and no earlier', async () => {
     await using one = await openTestState(state);
     await one.state.set('k', { ttlMs: 60_000 });
     expect(one.local.expiresAt('k')).toBe(Math.floor(one.clock.wall()) + 60_000);
@@ -15,10 +15,10 @@ describe('an entry with a time', () => {
   });
 
   it.each<[string, Expiry | undefined]>([
-    ['without one', undefined],
-    ['with a later one', { ttlMs: 5000 }],
-    ['with an empty one', {}],
-  ])('stays when it is set again %s', async (_, expiry) => {
+    ['without an expiry', undefined],
+    ['with a later expiry', { ttlMs: 5000 }],
+    ['with empty expiry options', {}],
+  ])('outlives its first expiry if it is set again %s', async (_, expiry) => {
     await using one = await openTestState(state);
     await one.state.set('k', { ttlMs: 1000 });
     await one.state.set('k', expiry);
@@ -26,14 +26,14 @@ describe('an entry with a time', () => {
     expect(one.local.keys()).toEqual(['k']);
   });
 
-  it('loses that when it is deleted', async () => {
+  it('loses its expiry when it is deleted', async () => {
     await using one = await openTestState(state);
     await one.state.set('k', { ttlMs: 1000 });
     await one.state.remove('k');
     expect(one.local.expiresAt('k')).toBeUndefined();
   });
 
-  it('keeps that when a command that set it again is taken back', async () => {
+  it('keeps its original expiry if a command that changed it is rolled back', async () => {
     await using one = await openTestState(state);
     await one.state.set('k', { ttlMs: 1000 });
     await expect(one.state.set('k', { ttlMs: 9000 }, true)).rejects.toThrow('taken back');
@@ -41,7 +41,7 @@ describe('an entry with a time', () => {
     expect(one.local.keys()).toEqual([]);
   });
 
-  it('is deleted at once when that is over', async () => {
+  it('is deleted immediately if its expiry is in the past', async () => {
     await using one = await openTestState(state);
     await one.state.set('k');
     expect(await Promise.all([one.state.set('k', { expiresAt: 5 }), one.state.has('k')])).toEqual([undefined, false]);
@@ -54,7 +54,7 @@ describe('an entry with a time', () => {
     ['expiresAt', { expiresAt: 'tomorrow' }],
     ['expiry', 1000],
     ['a key of expiry', { ttl: 1000 }],
-  ])('is refused with the name of %s for %j', async (option, expiry) => {
+  ])('is rejected with an error that names %s for the expiry %j', async (option, expiry) => {
     await using one = await openTestState(state);
     await expect(one.state.set('k', expiry as Expiry)).rejects.toMatchObject({
       code: 'invalid-option',
@@ -64,7 +64,7 @@ describe('an entry with a time', () => {
 });
 
 describe('a scheduled command', () => {
-  it('runs at its time, in the order of the times', async () => {
+  it('runs when it is due, in order of due time', async () => {
     await using one = await openTestState(state);
     await one.state.later('note', ['month'], { delayMs: 30 * 86_400_000 });
     await one.state.later('note', ['second'], { at: one.clock.wall() + 2000 });
@@ -75,14 +75,14 @@ describe('a scheduled command', () => {
     expect(one.local.ran()).toEqual(['first', 'second', 'month']);
   });
 
-  it('may change its arguments, as when it is called', async () => {
+  it('can mutate its arguments, as in a direct call', async () => {
     await using one = await openTestState(state);
     await one.state.later('sort', [['b', 'a']], { delayMs: 1 });
     await one.advance(2);
     expect(one.local.ran()).toEqual(['a,b']);
   });
 
-  it('is cancelled by its id, and replaced by another one with that', async () => {
+  it('can be cancelled by id, or replaced by scheduling the same id again', async () => {
     await using one = await openTestState(state);
     const id = await one.state.later('note', ['cancelled'], { delayMs: 1000 });
     for (const text of ['replaced', 'kept']) await one.state.later('note', [text], { delayMs: 1000, id: 'mine' });
@@ -92,7 +92,7 @@ describe('a scheduled command', () => {
     expect([one.local.ran(), await one.state.cancel('mine')]).toEqual([['kept'], false]);
   });
 
-  it('that throws changes nothing, is reported once, and does not run again', async () => {
+  it('is rolled back, reported once and not retried if it throws', async () => {
     const onError = vi.fn();
     await using cluster = await openTestCluster(state, { onError });
     await cluster.state.later('fail', [], { delayMs: 1000, id: 'mine' });
@@ -103,7 +103,7 @@ describe('a scheduled command', () => {
     ]);
   });
 
-  it('waits for a release that has it, and is reported meanwhile', async () => {
+  it('is reported while the running release lacks it, and runs once a release defines it', async () => {
     const onError = vi.fn();
     await using one = await openTestState(state, { onError });
     await one.state.later('note', ['late'], { delayMs: 10_000 });
@@ -115,7 +115,7 @@ describe('a scheduled command', () => {
     expect(again.local.ran()).toEqual(['late']);
   });
 
-  it('that schedules itself at once leaves room for others', async () => {
+  it('does not starve other commands by rescheduling itself with no delay', async () => {
     await using one = await openTestState(state);
     await one.state.again();
     await one.advance(5);
@@ -128,7 +128,7 @@ describe('a scheduled command', () => {
     ['delayMs', 'note', [], {}],
     ['delayMs', 'note', [], { delayMs: -1 }],
     ['id', 'note', [], { delayMs: 1, id: 7 }],
-  ])('is refused for a wrong %s', async (option, name, args, options) => {
+  ])('is rejected if %s is invalid', async (option, name, args, options) => {
     await using one = await openTestState(state);
     await expect(one.state.later(name, args as [], options as object)).rejects.toThrow(new RegExp(`^${option} is`));
   });

@@ -33,15 +33,15 @@ afterAll(async () => {
   rmSync(folder, { recursive: true });
 });
 
-describe('a backup that a client takes', () => {
-  it('has the checkpoint and the last acknowledged command', async () => {
+describe('client.backUp', () => {
+  it('includes the checkpoint and the last acknowledged command', async () => {
     const { commitIndex } = member.status();
     const { groups, takenAt } = await client.backUp(join(folder, 'whole'));
     expect([takenAt, groups[0]!.checkpoint]).not.toContain(null);
     expect(groups[0]!.lastIndex).toBeGreaterThanOrEqual(commitIndex);
   });
 
-  it('comes in pieces that fit small frames', async () => {
+  it('transfers chunks that fit a small `maxFrameBytes`', async () => {
     const listen = { host: '127.0.0.1', port: 0 };
     const place = { members: { a: '127.0.0.1:1' }, listen, directory: join(folder, 'small') };
     await using small = await openMember({ id: 'a', ...place, state, maxFrameBytes: 99_000 });
@@ -50,13 +50,13 @@ describe('a backup that a client takes', () => {
     expect((await operator.backUp(join(folder, 'pieces'))).groups).toHaveLength(1);
   });
 
-  it('tells its progress up to the total', async () => {
+  it('reports progress up to the total size', async () => {
     const shares: number[] = [];
     await client.backUp(join(folder, 'told'), { onProgress: (bytes, total) => shares.push(bytes / total) });
     expect([shares.length > 2, shares.at(-1)]).toEqual([true, 1]);
   });
 
-  it('leaves nothing behind on either side when it is given up', async () => {
+  it('cleans up on both client and member when aborted', async () => {
     for (let i = 0; i <= MOST_BACKUPS; i++) {
       const end = new AbortController();
       const options = { signal: end.signal, onProgress: () => end.abort('enough') };
@@ -72,7 +72,7 @@ describe('a backup that a client takes', () => {
   });
 });
 
-describe('the member that serves backups', () => {
+describe('BackupServer', () => {
   function opened() {
     const clock = new VirtualClock();
     const server = new BackupServer(member.journal, clock);
@@ -82,18 +82,18 @@ describe('the member that serves backups', () => {
     return { clock, server, ask, begin };
   }
 
-  it('refuses one beyond its limit', async () => {
+  it('rejects a backup beyond `MAX_BACKUPS` with `overloaded`', async () => {
     const { begin } = opened();
     for (let i = 0; i < MOST_BACKUPS; i++) await begin();
     await expect(begin()).rejects.toMatchObject({ code: 'overloaded' });
   });
 
-  it('refuses one that begins while it closes', async () => {
+  it('rejects a backup that begins while the server is closing', async () => {
     const { server, begin } = opened();
     await expect(Promise.all([begin(), server.close()])).rejects.toMatchObject({ code: 'not-served' });
   });
 
-  it('keeps one for as long as its client reads', async () => {
+  it('keeps a backup open as long as its client keeps reading', async () => {
     const { clock, ask, begin } = opened();
     const { id, files } = await begin();
     for (let offset = 0; offset < 3; offset++) {
@@ -102,7 +102,7 @@ describe('the member that serves backups', () => {
     }
   });
 
-  it('forgets one whose client is gone', async () => {
+  it('expires a backup after `BACKUP_IDLE_MS` without a read', async () => {
     const { clock, ask, begin } = opened();
     const { id, files } = await begin();
     clock.advance(BACKUP_IDLE_MS);
@@ -112,7 +112,7 @@ describe('the member that serves backups', () => {
   });
 
   it.each([{ name: 'journal.json' }, { offset: -1 }, { offset: 0.5 }, { type: 'other' }, { offset: 2 ** 40 }])(
-    'refuses the piece %j',
+    'rejects a read request with %j as malformed',
     async (wrong) => {
       const { ask, begin } = opened();
       const { id, files } = await begin();

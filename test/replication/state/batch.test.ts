@@ -20,7 +20,7 @@ const state = defineState(
   { all: ({ notes }) => [...notes] },
 );
 
-/** The members of a log whose programs all read batches. */
+/** Returns a log whose members have all announced support for batches. */
 function ready(): StateLog {
   const log = new StateLog(state);
   log.announce('a', ['note', BATCHES]);
@@ -33,7 +33,7 @@ function begun(): StateLog {
   return log;
 }
 
-/** Calls as one entry of the log. */
+/** Encodes calls as a single log entry. */
 function batchOf(log: StateLog, ...texts: readonly string[]): CommittedCommand {
   const commands = texts.map((text) => {
     log.wallMs++;
@@ -43,13 +43,13 @@ function batchOf(log: StateLog, ...texts: readonly string[]): CommittedCommand {
   return { index: log.index, data: encodeBatch(commands.map(({ data }) => data)) };
 }
 
-/** The notes, without their numbers. */
+/** Returns the text of each note. */
 function textsOf(log: StateLog): string[] {
   return (log.query('all') as [number, [string, number]][]).map(([, [text]]) => text);
 }
 
 describe('a batch of commands', () => {
-  it('is applied in order, and answered with a list of what each returned or threw', () => {
+  it("is applied in order, and returns each command's result or error", () => {
     const log = begun();
     const answers = log.machine.apply([batchOf(log, 'x', '', 'y')]) as unknown as SessionAnswer<CallResult>[][];
     expect(answers).toEqual([
@@ -69,7 +69,7 @@ describe('a batch of commands', () => {
     expect(log.machine.apply(entries)).toEqual([['a', 'b'].map(answer), answer('c'), ['d', 'e'].map(answer)]);
   });
 
-  it('gives each command a number of its own that grows, and its own time', () => {
+  it('gives each command an increasing index and its own time', () => {
     const log = begun();
     const [first, second] = [batchOf(log, 'a', 'b', 'c'), batchOf(log, 'd', 'e')];
     void log.machine.apply([first, second, log.callOf('note', 'f')]);
@@ -79,7 +79,7 @@ describe('a batch of commands', () => {
     expect(textsOf(log)).toEqual(['a', 'b', 'c', 'd', 'e', 'f']);
   });
 
-  it('comes to the same state wherever the entries are cut, also behind a snapshot', async () => {
+  it('produces the same state wherever a snapshot and restore splits the log', async () => {
     const log = ready();
     const entries = [log.callOf(BATCHES), batchOf(log, 'a', 'b'), log.callOf('note', 'c'), batchOf(log, 'd', 'e')];
     void log.machine.apply(entries);
@@ -92,7 +92,7 @@ describe('a batch of commands', () => {
     }
   });
 
-  it('is a command that nobody can read before the log has said that there may be batches', () => {
+  it('is refused as malformed before batching is enabled in the log', () => {
     const log = ready();
     const [early, begin, late] = [batchOf(log, 'early'), log.callOf(BATCHES), batchOf(log, 'late')];
     const [answer] = log.machine.apply([early, begin, late]) as SessionAnswer[];
@@ -100,7 +100,7 @@ describe('a batch of commands', () => {
     expect(textsOf(log)).toEqual(['late']);
   });
 
-  it('is refused with the command in it that the member lacks', () => {
+  it('is rejected by `checkCommand` if it contains an unknown command', () => {
     const log = begun();
     const unknown = log.callOf('unknown');
     const refusal = expect.objectContaining({ code: 'unknown-function' });
@@ -108,22 +108,22 @@ describe('a batch of commands', () => {
   });
 
   it.each<[string, number[]]>([
-    ['its end is missing', [2, 0, 0, 0, 9, 1]],
-    ['it is a batch in a batch', [2, 0, 0, 0, 5, 2, 0, 0, 0, 0]],
+    ['it is truncated', [2, 0, 0, 0, 9, 1]],
+    ['it contains a nested batch', [2, 0, 0, 0, 5, 2, 0, 0, 0, 0]],
   ])('changes nothing when %s', (_, bytes) => {
     const log = begun();
     void log.machine.apply([{ index: ++log.index, data: Uint8Array.from(bytes) }]);
     expect(textsOf(log)).toEqual([]);
   });
 
-  it('is cut into the commands that it was made of', () => {
+  it('decodes into its original commands', () => {
     const commands = [Uint8Array.of(1, 2), new Uint8Array(0), Uint8Array.of(3)];
     expect(commandsIn(encodeBatch(commands))).toEqual(commands);
   });
 });
 
-describe('a log begins to hold batches', () => {
-  it('once all members can read them, and not before', () => {
+describe('enabling batches in a log', () => {
+  it('becomes possible only once all members have announced support', () => {
     const log = ready();
     expect(log.machine.programs.areReadyForBatches(['a', 'b'])).toBe(false);
     log.announce('b', ['note', BATCHES]);
@@ -132,7 +132,7 @@ describe('a log begins to hold batches', () => {
     expect(log.machine.programs.areReadyForBatches(['a', 'b'])).toBe(false);
   });
 
-  it('never by itself when a program was there that cannot read them, to which the members may go back', async () => {
+  it('is never automatic if a member once ran a release without batches', async () => {
     const log = ready();
     log.announce('b', ['note']);
     log.announce('b', ['note', BATCHES]);
@@ -140,7 +140,7 @@ describe('a log begins to hold batches', () => {
     expect((await log.restored()).machine.programs.areReadyForBatches(['a', 'b'])).toBe(false);
   });
 
-  it('not while a member has announced that it cannot read them', () => {
+  it('is rejected while a member lacks support for batches', () => {
     const log = ready();
     log.announce('b', ['note']);
     expect(() => log.call(BATCHES)).toThrow(expect.objectContaining({ code: 'command-unavailable' }));
@@ -148,11 +148,11 @@ describe('a log begins to hold batches', () => {
   });
 });
 
-describe('the batch of a client as an entry', () => {
+describe('stampedBatch', () => {
   const time = 1_798_000_000_123;
 
   it.each([[[]], [[0]], [[1, 248, 249, 70_000, 3]]])(
-    'has each command behind a stamp, for lengths of %j',
+    'prefixes each command with a timestamp, for lengths %j',
     (lengths) => {
       const commands = lengths.map((length, i) => new Uint8Array(length).fill(i + 1));
       const expected = encodeBatch(commands.map((command) => stamped(command, time)));
