@@ -7,7 +7,7 @@ import { seedsFor } from '../../support/budget.js';
 import { setUp } from './set-up.js';
 
 describe('types', () => {
-  it('infers values from a loader that takes the signal', async () => {
+  it('infers the value type from a loader that uses its context argument', async () => {
     const cache = new Cache({ load: (key: string, { signal }) => Promise.resolve(signal.aborted ? 0 : key.length) });
     const length: number | undefined = await cache.fetch('four');
     expect(length).toBe(4);
@@ -15,20 +15,20 @@ describe('types', () => {
 });
 
 describe('limits', () => {
-  it('gives up entries beyond maxEntries', () => {
+  it('evicts entries beyond `maxEntries`', () => {
     const cache = new Cache<number, string>({ maxEntries: 2, policy: Lru });
     for (const key of [1, 2, 3]) cache.set(key, 'x');
     expect([1, 2, 3].map((key) => cache.get(key))).toEqual([undefined, 'x', 'x']);
     expect(cache.status()).toMatchObject({ entries: 2, evictions: 1 });
   });
 
-  it('has 10,000 entries by default', () => {
+  it('holds at most 10,000 entries by default', () => {
     const cache = new Cache<number, number>();
     for (let key = 0; key < 10_001; key++) cache.set(key, key);
     expect(cache.status()).toMatchObject({ entries: 10_000, evictions: 1 });
   });
 
-  it('gives up as many entries as a large value needs', () => {
+  it('evicts as many entries as needed to fit a large value', () => {
     const cache = new Cache<string, string>({ maxBytes: 10, sizeOf: (value) => value.length, policy: Lru });
     for (const key of ['a', 'b', 'c']) cache.set(key, 'xxx');
     cache.set('d', 'xxxxxx');
@@ -36,14 +36,14 @@ describe('limits', () => {
     expect(cache.status()).toMatchObject({ entries: 2, bytes: 9 });
   });
 
-  it('gives up others when a value is replaced by a larger one', () => {
+  it('evicts other entries when a value is replaced by a larger value', () => {
     const cache = new Cache<string, string>({ maxBytes: 10, sizeOf: (value) => value.length, policy: Lru });
     for (const key of ['a', 'b', 'a']) cache.set(key, key.repeat(5));
     cache.set('a', 'x'.repeat(6));
     expect([cache.get('a'), cache.get('b'), cache.status().bytes]).toEqual(['xxxxxx', undefined, 6]);
   });
 
-  it('does not keep a value larger than maxBytes, nor the one that it replaces', () => {
+  it("does not store a value larger than `maxBytes`, and drops the key's old value", () => {
     const cache = new Cache<string, string>({ maxBytes: 3, sizeOf: (value) => value.length });
     cache.set('a', 'xxx');
     cache.set('a', 'xxxx');
@@ -51,19 +51,19 @@ describe('limits', () => {
     expect(cache.status()).toMatchObject({ entries: 0, bytes: 0, evictions: 0 });
   });
 
-  it('keeps empty values, which count as 1', () => {
+  it('counts an empty value as 1 byte', () => {
     const cache = new Cache<string, string>({ maxBytes: 3, sizeOf: (value) => value.length });
     cache.set('a', '');
     expect([cache.get('a'), cache.status().bytes]).toEqual(['', 1]);
   });
 
-  it('counts keys without a value, too', () => {
+  it('counts negative entries toward `maxBytes`', () => {
     const cache = new Cache<number, string>({ maxBytes: 3, sizeOf: (value) => value.length });
     for (let key = 0; key < 5; key++) cache.set(key, undefined);
     expect(cache.status()).toMatchObject({ entries: 3, bytes: 3 });
   });
 
-  it('refuses loads beyond maxLoads, until one ends', async () => {
+  it('rejects a fetch while `maxLoads` loads are in flight', async () => {
     const { cache, loads } = setUp({ maxLoads: 1 });
     const first = cache.fetch('a');
     await expect(cache.fetch('b')).rejects.toMatchObject({ code: 'overloaded', outcome: 'failed' });
@@ -75,7 +75,7 @@ describe('limits', () => {
 });
 
 describe('time to live', () => {
-  it('has a value until its time is over, not at that moment', () => {
+  it('expires a value exactly at `ttlMs`', () => {
     const { cache, clock } = setUp({ ttlMs: 100 });
     cache.set('a', 'A');
     clock.advance(99.9);
@@ -84,7 +84,7 @@ describe('time to live', () => {
     expect(cache.get('a')).toBeUndefined();
   });
 
-  it('takes that of a single value, and one that depends on the value', () => {
+  it('supports a per-entry TTL and a TTL function', () => {
     const { cache, clock } = setUp({ ttlMs: (value, key) => value.length + key.length });
     cache.set('a', 'xxxx');
     cache.set('b', 'xxxx', { ttlMs: 10 });
@@ -92,7 +92,7 @@ describe('time to live', () => {
     expect([cache.get('a'), cache.get('b')]).toEqual([undefined, 'xxxx']);
   });
 
-  it('asks a clock that tells turns of the event loop once in each of them', () => {
+  it('reads the clock once per event loop turn if the clock implements soon()', () => {
     let [now, reads] = [0, 0];
     const over: (() => void)[] = [];
     const clock = {
@@ -111,7 +111,7 @@ describe('time to live', () => {
 });
 
 describe('fetch', () => {
-  it('loads once for all who ask meanwhile, and keeps the value', async () => {
+  it('shares one load among concurrent callers, and caches the result', async () => {
     const { cache, loads } = setUp();
     const all = [cache.fetch('a'), cache.fetch('a')];
     loads[0]!.resolve('A');
@@ -119,7 +119,7 @@ describe('fetch', () => {
     expect(cache.status()).toMatchObject({ loads: 1, loading: 0, hits: 1, misses: 2 });
   });
 
-  it('tells the loader the expired value', async () => {
+  it('passes the expired value to the loader', async () => {
     const { cache, clock, loads, fill } = setUp({ ttlMs: 10 });
     await fill('a', 'A');
     clock.advance(10);
@@ -127,7 +127,7 @@ describe('fetch', () => {
     expect(loads[0]!.previous).toBe('A');
   });
 
-  it('remembers for a shorter time that there is no value', async () => {
+  it('caches a not-found result for a shorter time', async () => {
     const { cache, clock, loads, fill } = setUp({ ttlMs: 60_000 });
     await fill('a', undefined);
     clock.advance(4999);
@@ -138,7 +138,7 @@ describe('fetch', () => {
     expect(loads).toHaveLength(1);
   });
 
-  it('does not load what cannot exist', async () => {
+  it('skips the load when `mayExist` returns false', async () => {
     const { cache, loads } = setUp({ mayExist: (key) => key !== 'a' });
     expect(await cache.fetch('a')).toBeUndefined();
     expect([loads.length, cache.status().entries]).toEqual([0, 0]);
@@ -148,13 +148,13 @@ describe('fetch', () => {
     await expect(new Cache().fetch('a')).rejects.toThrow('load is undefined; it must be a function');
   });
 
-  it('rejects at once for a signal that has aborted', async () => {
+  it('rejects without loading if the signal is already aborted', async () => {
     const { cache, loads } = setUp();
     await expect(cache.fetch('a', { signal: AbortSignal.abort('gone') })).rejects.toBe('gone');
     expect(loads).toHaveLength(0);
   });
 
-  it('gives up a load that takes longer than loadTimeoutMs, with one timer for all', async () => {
+  it('aborts each load after `loadTimeoutMs`, and ignores a late result', async () => {
     const { cache, clock, loads } = setUp({ loadTimeoutMs: 100 });
     const first = cache.fetch('a');
     clock.advance(60);
@@ -169,8 +169,8 @@ describe('fetch', () => {
   });
 });
 
-describe('values that have expired', () => {
-  it('are returned at once within staleWhileRevalidateMs, while one load replaces them', async () => {
+describe('stale values', () => {
+  it('serves a stale value within `staleWhileRevalidateMs` while a single load refreshes it', async () => {
     const { cache, clock, loads, fill } = setUp({ ttlMs: 100, staleWhileRevalidateMs: 50 });
     await fill('a', 'old');
     clock.advance(149);
@@ -184,7 +184,7 @@ describe('values that have expired', () => {
     expect(cache.status()).toMatchObject({ hits: 3, misses: 2 });
   });
 
-  it('are returned within staleIfErrorMs when the load fails', async () => {
+  it('serves a stale value within `staleIfErrorMs` when the load fails', async () => {
     const { cache, clock, loads, fill } = setUp({ ttlMs: 100, staleIfErrorMs: 50 });
     await fill('a', 'old');
     const fetchAndFail = async (): Promise<unknown> => {
@@ -198,7 +198,7 @@ describe('values that have expired', () => {
     await expect(fetchAndFail()).rejects.toThrow('down');
   });
 
-  it('are counted for each caller that gets one in place of an error', async () => {
+  it('counts `staleOnError` once per caller', async () => {
     const { cache, clock, loads, fill } = setUp({ ttlMs: 100, staleIfErrorMs: 50 });
     await fill('a', 'old');
     clock.advance(100);
@@ -208,7 +208,7 @@ describe('values that have expired', () => {
     expect(cache.status()).toMatchObject({ staleOnError: 2, staleHits: 0 });
   });
 
-  it('are not returned on error once the key was deleted', async () => {
+  it('does not serve a stale value on error if the key was deleted during the load', async () => {
     const { cache, clock, loads, fill } = setUp({ ttlMs: 100, staleIfErrorMs: 50 });
     await fill('a', 'old');
     clock.advance(100);
@@ -218,7 +218,7 @@ describe('values that have expired', () => {
     await expect(fetched).rejects.toThrow('down');
   });
 
-  it('are returned also when their load changes a full cache', async () => {
+  it('serves the stale value even if its loader evicts it synchronously', async () => {
     const { cache, clock } = setUp({
       maxEntries: 1,
       ttlMs: 10,
@@ -233,7 +233,7 @@ describe('values that have expired', () => {
     expect(await cache.fetch('a')).toBe('old');
   });
 
-  it('stay when their refresh fails, which onError learns', async () => {
+  it('keeps the stale value and calls `onError` when a refresh fails', async () => {
     const errors: unknown[] = [];
     const { cache, clock, loads, fill } = setUp({
       ttlMs: 100,
@@ -251,22 +251,25 @@ describe('values that have expired', () => {
 });
 
 describe('early refresh', () => {
-  // XFetch: at so many times the duration of a load before the end, with this probability.
+  // XFetch: the probability is exp(-n / earlyRefresh), where n is the time to expiry in load durations.
   it.each([
     [1, 1, 0.368],
     [2, 1, 0.135],
     [2, 2, 0.368],
-  ])('%i loads before the end, with eagerness %i, begins with probability %f', async (loadsBefore, earlyRefresh, p) => {
-    for (const [drawn, refreshes] of [
-      [p - 0.001, 1],
-      [p + 0.001, 0],
-    ] as const) {
-      const { cache, clock, loads, fill } = setUp({ ttlMs: 1000, earlyRefresh, random: () => drawn });
-      await fill('a', 'A', 100);
-      clock.advance(1000 - 100 * loadsBefore);
-      expect([await cache.fetch('a'), loads.length]).toEqual(['A', refreshes]);
-    }
-  });
+  ])(
+    'at %i load durations before expiry, with earlyRefresh %i, refreshes with probability %f',
+    async (loadsBefore, earlyRefresh, p) => {
+      for (const [drawn, refreshes] of [
+        [p - 0.001, 1],
+        [p + 0.001, 0],
+      ] as const) {
+        const { cache, clock, loads, fill } = setUp({ ttlMs: 1000, earlyRefresh, random: () => drawn });
+        await fill('a', 'A', 100);
+        clock.advance(1000 - 100 * loadsBefore);
+        expect([await cache.fetch('a'), loads.length]).toEqual(['A', refreshes]);
+      }
+    },
+  );
 
   it('is off by default', async () => {
     const { cache, clock, loads, fill } = setUp({ ttlMs: 1000, random: () => 0 });
@@ -276,14 +279,14 @@ describe('early refresh', () => {
   });
 });
 
-describe('changes', () => {
-  it('says whether a deleted key was there', () => {
+describe('set, delete and clear', () => {
+  it('delete() returns whether the key existed', () => {
     const { cache } = setUp();
     cache.set('a', 'A');
     expect([cache.delete('a'), cache.delete('a'), cache.get('a')]).toEqual([true, false, undefined]);
   });
 
-  it('does not keep what was being loaded when the key was set, or all were cleared', async () => {
+  it('discards the result of an in-flight load after set() or clear()', async () => {
     const { cache, loads } = setUp();
     const fetched = [cache.fetch('a'), cache.fetch('b')];
     cache.clear();
@@ -313,11 +316,11 @@ it.each([
   [{ load: 'x' }, 'load is "x"; it must be a function'],
   [{ staleIfErrorMs: NaN }, 'staleIfErrorMs is NaN'],
   [{ clock: Date }, 'clock is a function'],
-])('refuses %o', (options, message) => {
+])('rejects the invalid options %o', (options, message) => {
   expect(() => new Cache(options as never)).toThrow(message);
 });
 
-describe('a value that was loaded', () => {
+describe('a loaded value', () => {
   const fail = (): never => {
     throw new Error('broken');
   };
@@ -327,7 +330,7 @@ describe('a value that was loaded', () => {
     [{ sizeOf: fail }, 'broken'],
     [{ ttlMs: () => NaN }, 'ttlMs(value) is NaN'],
     [{ ttlMs: fail }, 'broken'],
-  ])('is returned and not kept if a callback fails, which is reported (%#)', async (options, message) => {
+  ])('is returned uncached, with an error report, if `sizeOf` or `ttlMs` fails (%#)', async (options, message) => {
     const errors: unknown[] = [];
     const { cache, loads } = setUp({ ...options, onError: (error) => errors.push(String(error)) });
     const fetched = cache.fetch('a');
@@ -337,7 +340,7 @@ describe('a value that was loaded', () => {
     expect(cache.status()).toMatchObject({ loading: 0, entries: 0, failedLoads: 0 });
   });
 
-  it('has expired already if its time to live is negative', async () => {
+  it('is treated as expired if its TTL is negative', async () => {
     const cache = new Cache({ ttlMs: () => -30, staleWhileRevalidateMs: 30, sizeOf: () => 1.5, load: () => 'A' });
     expect([await cache.fetch('a'), await cache.fetch('a'), cache.get('a')]).toEqual(['A', 'A', undefined]);
     expect(cache.status()).toMatchObject({ loads: 2, staleHits: 0, bytes: 2 });
@@ -346,8 +349,8 @@ describe('a value that was loaded', () => {
   });
 });
 
-describe('a load that fails', () => {
-  it('is reported once if callers get the old value, and not if they get the error', async () => {
+describe('failed loads', () => {
+  it('reports a failure to `onError` only if callers receive a stale value instead', async () => {
     const reported: unknown[] = [];
     const onError = (error: unknown, key: string): unknown => reported.push(`${key} ${String(error)}`);
     const { cache, clock, loads, fill } = setUp({
@@ -367,7 +370,7 @@ describe('a load that fails', () => {
     expect(reported).toEqual(['a Error: first', 'a Error: second']);
   });
 
-  it('is reported if a refresh finds too many loads under way', async () => {
+  it('reports a background refresh that exceeds `maxLoads`', async () => {
     const reported: unknown[] = [];
     const { cache, fill } = setUp({
       ttlMs: 0,
@@ -380,7 +383,7 @@ describe('a load that fails', () => {
     expect([await cache.fetch('a'), reported]).toMatchObject(['old', [{ code: 'overloaded' }]]);
   });
 
-  it('after its time was up does not end the next load, and finds its signal aborted', async () => {
+  it('aborts a timed-out load, and does not let its late failure affect the next load', async () => {
     const clock = new VirtualClock();
     const loads: { context: { signal: AbortSignal }; resolve(value: string): void; reject(error: Error): void }[] = [];
     const cache = new Cache<string, string>({
@@ -399,7 +402,7 @@ describe('a load that fails', () => {
   });
 });
 
-it('follows a clock that is moved by hand', () => {
+it('expires values by a manually advanced clock', () => {
   let now = 0;
   const cache = new Cache({ ttlMs: 10, clock: { now: () => now, wall: () => now, after: () => () => {} } });
   cache.set('a', 'A');
@@ -407,7 +410,7 @@ it('follows a clock that is moved by hand', () => {
   expect(cache.get('a')).toBeUndefined();
 });
 
-it('keeps the process alive for a caller, but not for a refresh in the background', async () => {
+it('does not keep the process alive for a background refresh', async () => {
   const cache = new Cache({ ttlMs: 0, staleWhileRevalidateMs: Infinity, load: () => new Promise<string>(() => {}) });
   const holds = processHolds();
   cache.set('a', 'old');
@@ -415,7 +418,7 @@ it('keeps the process alive for a caller, but not for a refresh in the backgroun
 });
 
 it.each([Lru, Sieve, WTinyLfu].map((policy) => [policy.name, policy] as const))(
-  '%s counts the bytes that it holds through a long run, and gives no key the value of another',
+  '%s keeps its byte count and values consistent under random operations',
   (_, policy) => {
     const keys = [...'abcdefghi'];
     for (const seed of seedsFor(1, 50)) {
@@ -448,7 +451,7 @@ it('an entry does not inherit the expiry of one that it replaces or evicts', () 
   expect([cache.get('b'), cache.get('c')]).toEqual(['lasting', 'lasting']);
 });
 
-it('a load from before a delete neither stores its value nor voids the load after it', async () => {
+it('a load started before delete() neither stores its value nor invalidates a later load', async () => {
   const { cache, loads } = setUp();
   const before = cache.fetch('a');
   cache.delete('a');
@@ -461,7 +464,7 @@ it('a load from before a delete neither stores its value nor voids the load afte
   expect(cache.get('a')).toBe('new');
 });
 
-it('drops the old value when the new one cannot be kept', async () => {
+it('drops the old value when the new value cannot be cached', async () => {
   const { cache, clock, fill } = setUp({ ttlMs: (value) => (value === 'old' ? 10 : NaN), onError() {} });
   await fill('a', 'old');
   clock.advance(10);
@@ -469,7 +472,7 @@ it('drops the old value when the new one cannot be kept', async () => {
   expect(cache.status().entries).toBe(0);
 });
 
-it('serves a stale value without a report when there is no loader', async () => {
+it('serves a stale value without reporting an error when there is no loader', async () => {
   const errors: unknown[] = [];
   const cache = new Cache({
     clock: new VirtualClock(),
@@ -481,7 +484,7 @@ it('serves a stale value without a report when there is no loader', async () => 
   expect([await cache.fetch('a'), errors]).toEqual(['old', []]);
 });
 
-it('aborts a load whose caller gives up while the loader starts', async () => {
+it('aborts a load if the caller aborts synchronously inside the loader', async () => {
   const caller = new AbortController();
   const signals: AbortSignal[] = [];
   const { cache } = setUp({
@@ -495,7 +498,7 @@ it('aborts a load whose caller gives up while the loader starts', async () => {
   expect(signals.map(({ aborted }) => aborted)).toEqual([true, true]);
 });
 
-it('a caller who gives up gets its reason, and not the old value', async () => {
+it('rejects an aborted fetch with the abort reason instead of serving a stale value', async () => {
   const { cache, clock, fill } = setUp({ ttlMs: 10, staleIfErrorMs: 1000 });
   await fill('k', 'old');
   clock.advance(20);

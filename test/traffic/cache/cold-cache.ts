@@ -2,25 +2,28 @@ import { Cache } from 'quorate/cache';
 import { VirtualClock } from 'quorate/testing';
 import { zipfTrace } from './traces.js';
 
-/** Whether callers who miss a key together wait for one load of it, or each loads it. */
+/** Whether concurrent misses of a key share one load, or each start their own. */
 export type Loading = 'coalesced' | 'each';
 
-/** What a tenth of a second looked like. */
+/** A sample, taken every tenth of a second. */
 export interface Moment {
-  /** When it ended, in seconds. */
+  /** The sample time, in seconds. */
   readonly at: number;
-  /** Loads that the source had not answered then. */
+  /** The number of loads pending at the source. */
   readonly open: number;
 }
 
-/** The cache is emptied at this second, as by a restart. */
+/** The time at which the cache is cleared, simulating a restart. */
 export const EMPTIED_SECOND = 1;
 const SECONDS = 12;
 const REQUESTS_PER_SECOND = 2000;
-/** What the source can do: 400 loads a second. */
+/** The source's capacity: 400 loads a second. */
 const [WORKERS, LOAD_MS] = [20, 50];
 
-/** Requests by Zipf's law for 2,000 keys, whose cache is emptied. A run on virtual time; returns also how many loads there were. */
+/**
+ * Simulates Zipf-distributed requests for 2,000 keys across a cache flush, on virtual time. Returns the samples and the
+ * total number of loads.
+ */
 export async function coldCache(loading: Loading): Promise<{ readonly moments: Moment[]; readonly loads: number }> {
   const clock = new VirtualClock();
   const source = new Source(clock);
@@ -42,7 +45,7 @@ export async function coldCache(loading: Loading): Promise<{ readonly moments: M
   return { moments, loads: source.loads };
 }
 
-/** Answers so many loads at a time; others wait in a queue. */
+/** A backend that serves `WORKERS` loads at a time, and queues the rest. */
 class Source {
   loads = 0;
   readonly #clock: VirtualClock;

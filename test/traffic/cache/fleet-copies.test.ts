@@ -1,20 +1,20 @@
 import { describe, expect, it } from 'vitest';
 import { owned, setUp } from './fleet-fixtures.js';
 
-describe("a member's copy of another's key", () => {
+describe('FleetCache hot cache', () => {
   const key = owned('b');
 
-  it('may be an empty value', async () => {
+  it("returns an empty string from the key's owner", async () => {
     const { source, a } = setUp();
     source.value = '';
     expect(await a.fetch(key)).toBe('');
   });
 
-  it('is fetched with the signal of the caller', async () => {
+  it("honours the caller's abort signal", async () => {
     await expect(setUp().a.fetch(key, { signal: AbortSignal.abort(new Error('left')) })).rejects.toThrow('left');
   });
 
-  it('says only for hotTtlMs that there is no value', async () => {
+  it('expires a not-found result by `hotTtlMs`, not `notFoundTtlMs`', async () => {
     const { clock, source, a } = setUp({ hotTtlMs: 30, ownerTimeoutMs: 70, notFoundTtlMs: 9000 });
     source.value = undefined;
     await a.fetch(key);
@@ -24,7 +24,7 @@ describe("a member's copy of another's key", () => {
   });
 });
 
-describe('a copy of a value with its own lifetime', () => {
+describe('FleetCache hot cache with a TTL function', () => {
   const key = owned('b');
 
   it.each([
@@ -32,13 +32,13 @@ describe('a copy of a value with its own lifetime', () => {
     [1000, 6],
     [2000, 6],
     [Infinity, 6],
-  ])('of %d ms costs its owner %d requests in six seconds', async (ms, requests) => {
+  ])('with a TTL of %d ms, sends the owner %d requests in six seconds', async (ms, requests) => {
     const { clock, a } = setUp({ ttlMs: () => ms });
     for (let i = 0; i < 60; i++) await a.fetch(key).then(() => clock.run(100));
     expect(a.status().hot.loads).toBe(requests);
   });
 
-  it.each([0, 300])('expires with that of its owner, and %d ms of grace', async (graceMs) => {
+  it.each([0, 300])("expires a copy together with the owner's entry, plus a stale window of %d ms", async (graceMs) => {
     const { clock, source, a, b } = setUp({ ttlMs: () => 9000, staleWhileRevalidateMs: graceMs });
     await b.fetch(key);
     source.value = 'new';
@@ -51,7 +51,7 @@ describe('a copy of a value with its own lifetime', () => {
     expect(a.status().hot.loads).toBe(2);
   });
 
-  it('expires also if its owner does not say when', async () => {
+  it('expires a copy by the local TTL if the owner sends no expiry', async () => {
     const { clock, open } = setUp();
     const members = ['d', 'e'];
     open('d', { members });
@@ -60,7 +60,7 @@ describe('a copy of a value with its own lifetime', () => {
     expect(e.status().hot).toMatchObject({ hits: 1, misses: 2 });
   });
 
-  it('is kept while its owner serves it in place of an error', async () => {
+  it('caches a stale value that the owner serves after a failed load', async () => {
     let loads = 0;
     const load = () => (loads++ === 0 ? 'old' : Promise.reject(new Error('down')));
     const { clock, a } = setUp({ load, ttlMs: () => 500, staleIfErrorMs: 9000 });

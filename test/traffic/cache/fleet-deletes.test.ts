@@ -9,7 +9,7 @@ function open() {
   return { deletes, tell, sentKeys: () => tell.mock.calls.map(([, keys]) => keys) };
 }
 
-it('a member that is listed again gets the clear that it missed', () => {
+it('sends a missed clear to a member that rejoins', () => {
   const { deletes, sentKeys } = open();
   deletes.list([]);
   deletes.record(null);
@@ -17,7 +17,7 @@ it('a member that is listed again gets the clear that it missed', () => {
   expect(sentKeys()).toEqual([null]);
 });
 
-it('a member that is listed again gets the delete that it had not confirmed', async () => {
+it('resends an unacknowledged delete to a member that rejoins', async () => {
   const { deletes, tell, sentKeys } = open();
   tell.mockRejectedValueOnce(new Error('unreachable'));
   deletes.record('k');

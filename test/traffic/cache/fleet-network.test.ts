@@ -51,7 +51,7 @@ it('asks a live owner again if the request was lost', async () => {
 });
 
 it.each([new Date(5), { rows: [{ at: new Date(1) }, { at: new Date(NaN) }], bytes: Uint8Array.of(1), text: '1' }])(
-  'shares the dates in %o',
+  'preserves Date values when sharing %o between members',
   async (value) => {
     const { fetchAll, source } = await setUp();
     source.value = value;
@@ -59,7 +59,7 @@ it.each([new Date(5), { rows: [{ at: new Date(1) }, { at: new Date(NaN) }], byte
   },
 );
 
-it('waits in full for a silent member once in each outage', async () => {
+it('delete() waits the full timeout for an unresponsive member only once per outage', async () => {
   const { world, a, timeOf } = await setUp();
   for (let outage = 0; outage < 2; outage++) {
     world.isolated.add('b');
@@ -70,7 +70,7 @@ it('waits in full for a silent member once in each outage', async () => {
   }
 });
 
-it.each([false, true])('clears all members (the owner is away: %s)', async (isAway) => {
+it.each([false, true])('clear() reaches all members (owner temporarily unreachable: %s)', async (isAway) => {
   const { world, a, source, fetchAll } = await setUp();
   await fetchAll();
   source.value = 'new';
@@ -81,7 +81,7 @@ it.each([false, true])('clears all members (the owner is away: %s)', async (isAw
   expect(await fetchAll()).toEqual(['new', 'new', 'new']);
 });
 
-it('a fleet cache takes the second outage of an owner for a restart, too', async () => {
+it("does not warn about an owner's second brief outage", async () => {
   const warnings = catchWarnings();
   const scene = new Scene();
   const options = { members: ['a', 'b'], load: () => 'value', clock: scene.clock };

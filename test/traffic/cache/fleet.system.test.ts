@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { owned, setUp } from './fleet-fixtures.js';
 
-describe('a delete', () => {
-  it('makes a member that missed more than 1000 forget everything, also when it misses one more', async () => {
+describe('FleetCache.delete', () => {
+  it("still clears a member's cache when more deletes follow a backlog overflow", async () => {
     const { a, b, network, clock } = setUp();
     await b.fetch(owned('b'));
     network.disconnect('a', 'b');
@@ -12,7 +12,7 @@ describe('a delete', () => {
     expect(b.status().own.entries).toBe(0);
   });
 
-  it('makes a member that missed more than 1000 forget everything', async () => {
+  it('clears the whole cache of a member that missed more than 1000 deletes', async () => {
     const { a, b, network, clock } = setUp();
     const kept = owned('b');
     await b.fetch(kept);

@@ -4,8 +4,8 @@ import { uncaughtDuring } from '../../replication/raft/node-cluster.js';
 import { catchWarnings } from '../../support/warnings.js';
 import { ids, owned, setUp } from './fleet-fixtures.js';
 
-describe('a fleet of caches', () => {
-  it('warns the process of an owner that stays away, not of one that restarts', async () => {
+describe('FleetCache', () => {
+  it('warns about an unreachable owner only if the outage persists', async () => {
     const warnings = catchWarnings();
     const { a, clock } = setUp({ members: ['a', 'd'], onError: undefined, hotTtlMs: 0 });
     const key = owned('d', ['a', 'd']);
@@ -21,7 +21,7 @@ describe('a fleet of caches', () => {
     expect(loads).toEqual([`b ${key}`]);
   });
 
-  it('keeps answers of others for a second, and asks again in the background', async () => {
+  it('caches values from other members for a second, then refreshes them in the background', async () => {
     const { a, b, clock } = setUp();
     const key = owned('b');
     const asked = (): number => b.status().own.hits + b.status().own.misses;
@@ -33,7 +33,7 @@ describe('a fleet of caches', () => {
     expect([asked(), a.status().hot.staleHits]).toEqual([2, 1]);
   });
 
-  it('answers when onError throws, too', async () => {
+  it('returns a value even if `onError` throws', async () => {
     const onError = (): never => {
       throw new Error('listener');
     };
@@ -43,22 +43,22 @@ describe('a fleet of caches', () => {
     expect(uncaught).toMatchObject([{ message: 'listener' }]);
   });
 
-  it('says of every member that a key does not exist', async () => {
+  it('shares a not-found result between members', async () => {
     const { a, b, source, loads } = setUp();
     source.value = undefined;
     expect([await a.fetch(owned('b')), await b.fetch(owned('b')), loads.length]).toEqual([undefined, undefined, 1]);
   });
 
-  it('does not fail a read when the owner is away', async () => {
+  it('loads locally when the owner is unreachable', async () => {
     const { a, network, errors } = setUp();
     network.disconnect('a', 'b');
     expect(await a.fetch(owned('b'))).toBe('old');
     expect([a.status().ownersAway, errors]).toEqual([1, [expect.objectContaining({ code: 'unreachable' })]]);
   });
 
-  it('does not fail a read when the owner hangs, after ownerTimeoutMs', async () => {
+  it('loads locally after `ownerTimeoutMs` when the owner hangs', async () => {
     const { a, b, clock } = setUp({ ownerTimeoutMs: 100 });
-    await b.close(); // its transport stays, where nothing answers
+    await b.close(); // b's transport stays open, but nothing replies
     const fetched = a.fetch(owned('b'));
     await clock.run(99);
     expect(a.status().ownersAway).toBe(0);
@@ -66,7 +66,7 @@ describe('a fleet of caches', () => {
     expect(await fetched).toBe('old');
   });
 
-  it('does not load by itself what the owner could not load', async () => {
+  it("rejects with `load-failed` instead of loading locally when the owner's load fails", async () => {
     const { a, loads, errors } = setUp({
       load: (key) => {
         loads.push(key);
@@ -80,7 +80,7 @@ describe('a fleet of caches', () => {
     expect([loads.length, errors.length]).toEqual([1, 1]);
   });
 
-  it('members that disagree about an owner do not ask each other in a circle', async () => {
+  it('does not forward in a loop when members disagree about the owner', async () => {
     const { open, loads } = setUp();
     const d = open('d', { members: ['e'] });
     const e = open('e', { members: ['d'] });
@@ -89,7 +89,7 @@ describe('a fleet of caches', () => {
   });
 
   it.each([null, 7, {}, { type: 'fetch', key: 1 }, { type: 'forget', keys: [1] }, { type: 'forget' }])(
-    'refuses %j from another program',
+    'rejects the malformed request %j',
     async (body) => {
       const { network } = setUp();
       const stranger = openRequests(network.transport('x').channel('cache'));
@@ -99,8 +99,8 @@ describe('a fleet of caches', () => {
   );
 });
 
-describe('a delete', () => {
-  it('reaches all members, also what the owner is loading', async () => {
+describe('FleetCache.delete', () => {
+  it('invalidates the key on all members, whichever member owns it', async () => {
     const { a, b, c, source } = setUp();
     for (const key of ids.map((id) => owned(id))) {
       source.value = 'old';
@@ -111,11 +111,11 @@ describe('a delete', () => {
     }
   });
 
-  it('reaches the owner first, whom the others would else ask again too early', async () => {
+  it('invalidates the owner first, so that other members cannot refetch the old value', async () => {
     const { a, b, c, clock } = setUp({ ownerTimeoutMs: 100 });
     const key = owned('b');
     await a.fetch(key);
-    await b.close(); // it does not answer
+    await b.close(); // b no longer replies
     const deleted = c.delete(key);
     await clock.run(99);
     expect(a.status().hot.entries).toBe(1);
@@ -124,14 +124,14 @@ describe('a delete', () => {
     expect(a.status().hot.entries).toBe(0);
   });
 
-  it('is kept for a member that does not answer in time', async () => {
+  it('marks a member as behind if it does not acknowledge in time', async () => {
     const { b, c, clock } = setUp({ ownerTimeoutMs: 100 });
-    await b.close(); // it does not answer
+    await b.close(); // b no longer replies
     await Promise.all([c.delete(owned('b')), clock.run(100)]);
     expect(c.status().behind).toEqual(['b']);
   });
 
-  it('reaches a member that is away when it is back', async () => {
+  it('delivers the delete to an unreachable member once it reconnects', async () => {
     const { a, b, source, network, clock } = setUp();
     const key = owned('b');
     await b.fetch(key);
@@ -145,8 +145,8 @@ describe('a delete', () => {
   });
 });
 
-describe('members', () => {
-  it('follow a source of lists, and the caches load by themselves until the first one', async () => {
+describe('the `members` option', () => {
+  it('follows an async iterable of member lists, and loads locally until the first list', async () => {
     const { open, loads } = setUp();
     let next!: (list: readonly string[]) => void;
     async function* lists(): AsyncGenerator<readonly string[]> {
@@ -170,13 +170,13 @@ it.each([
   [{ transport: {} }, 'transport is an object; it must be a transport'],
   [{ members: 'abc' }, 'members is "abc"; it must be a list of ids'],
   [{ hotTtlMs: -1 }, 'hotTtlMs is -1'],
-])('refuses %o', (options, message) => {
+])('rejects the invalid options %o', (options, message) => {
   const { open } = setUp();
   expect(() => open('d', options as never)).toThrow(message);
 });
 
-describe('a member that answers wrongly', () => {
-  /** A member e, and a program d that refuses the first requests, and answers the others with `null`. */
+describe('a misbehaving member', () => {
+  /** Creates member `e` and a mock peer `d`, which fails the first `refusals` requests and then replies with `null`. */
   function replaced(refusals: number) {
     const fleet = setUp();
     const asked: unknown[] = [];
@@ -189,14 +189,14 @@ describe('a member that answers wrongly', () => {
     return { ...fleet, asked, e: open('e', { members: ['d', 'e'] }) };
   }
 
-  it('is asked again and again to forget all keys that it missed', async () => {
+  it('is sent its missed deletes repeatedly until it acknowledges them', async () => {
     const { e, clock, asked } = replaced(10);
     for (const key of ['x', 'y']) await e.delete(key);
     await clock.run(20_000);
     expect([asked.length, asked.at(-1), e.status().behind]).toEqual([11, { type: 'forget', keys: ['x', 'y'] }, []]);
   });
 
-  it('is asked no more, and not reported, after close', async () => {
+  it('is neither retried nor reported after close()', async () => {
     const { e, clock, asked, errors } = replaced(10);
     await Promise.all([e.delete('x'), e.close()]);
     const count = asked.length;
@@ -204,19 +204,19 @@ describe('a member that answers wrongly', () => {
     expect([asked.length, errors]).toEqual([count, []]);
   });
 
-  it('is not believed that a key has no value', async () => {
+  it('causes a local load, not a not-found result, when its reply is malformed', async () => {
     const { e, errors } = replaced(0);
     expect([await e.fetch(owned('d', ['d', 'e'])), errors]).toMatchObject(['old', [{ code: 'malformed' }]]);
   });
 });
 
-it('keeps of the answers of others an eighth of maxEntries', async () => {
+it('limits the hot cache to an eighth of `maxEntries`', async () => {
   const { a } = setUp({ maxEntries: 16 });
   for (let i = 0; i < 30; i++) await a.fetch(`key:${i}`);
   expect(a.status().hot.entries).toBe(2);
 });
 
-it('each member that was away gets all deletes that it missed, in each outage', async () => {
+it('delivers all missed deletes to each member after every outage', async () => {
   const { clock, network, open } = setUp();
   const cache = open('x', { members: ['x', 'y', 'z'] });
   let isAway = false;
@@ -242,7 +242,7 @@ it('each member that was away gets all deletes that it missed, in each outage', 
   }
 });
 
-it('a member that has missed more than 1000 deletes forgets everything', async () => {
+it('a member that missed more than 1000 deletes clears both its caches', async () => {
   const { a, b, network, clock } = setUp({ members: ['a', 'b'] });
   for (const owner of 'ab') await b.fetch(owned(owner, ['a', 'b']));
   network.disconnect('a', 'b');
@@ -253,7 +253,7 @@ it('a member that has missed more than 1000 deletes forgets everything', async (
   expect(b.status()).toMatchObject({ own: { entries: 0 }, hot: { entries: 0 } });
 });
 
-it('a member that has missed a few deletes forgets exactly those keys', async () => {
+it('a member that missed a few deletes evicts only those keys', async () => {
   const { a, b, network, clock, source } = setUp({ members: ['b'] });
   const fetchAll = () => Promise.all([...'wxyz'].map((key) => b.fetch(key)));
   await fetchAll();
@@ -265,13 +265,13 @@ it('a member that has missed a few deletes forgets exactly those keys', async ()
   expect(await fetchAll()).toEqual(['old', 'new', 'new', 'new']);
 });
 
-it('keeps of the answers of others an eighth of maxBytes', async () => {
+it('limits the hot cache to an eighth of `maxBytes`', async () => {
   const { a } = setUp({ members: ['b'], maxBytes: 80, sizeOf: (value) => value.length });
   for (const key of 'vwxyz') await a.fetch(key);
   expect(a.status().hot.bytes).toBe(9);
 });
 
-it('a caller that gives up ends the load at the owner, and nobody is blamed', async () => {
+it("aborting a fetch cancels the owner's load without reporting an error", async () => {
   const { a, b, clock, errors } = setUp({ load: () => new Promise(() => {}) });
   const caller = new AbortController();
   const fetched = a.fetch(owned('b'), { signal: caller.signal });
@@ -283,19 +283,19 @@ it('a caller that gives up ends the load at the owner, and nobody is blamed', as
   expect([b.status().own.loading, a.status().ownersAway, errors]).toEqual([0, 0, []]);
 });
 
-it('a closed member loads by itself, and reports nothing', async () => {
+it('a closed member loads locally without reporting an error', async () => {
   const { a, errors } = setUp();
   await a.close();
   expect([await a.fetch(owned('b')), errors]).toEqual(['old', []]);
 });
 
-it('logs an owner that is away at once', async () => {
+it('logs an unreachable owner immediately when `log` is set', async () => {
   const log = vi.fn();
   await setUp({ members: ['d'], onError: undefined, log }).a.fetch('x');
   expect(log).toHaveBeenCalledOnce();
 });
 
-it('reports a source of members that fails, and keeps its last list', async () => {
+it('reports a failing member source, and keeps its last list', async () => {
   const { open, clock, errors } = setUp();
   async function* lists(): AsyncGenerator<readonly string[]> {
     yield ids;

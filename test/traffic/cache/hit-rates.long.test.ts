@@ -4,7 +4,7 @@ import { seededRandom } from 'quorate/core';
 import { NaiveFifo } from './naive-policies.js';
 import { loopTrace, oneTimersTrace, zipfTrace } from './traces.js';
 
-// The figures of the guide.
+// Counts a policy's hits on a trace. These tests pin the figures in the guide.
 function hits(policy: EvictionPolicyClass, maxEntries: number, trace: readonly number[]): number {
   const cache = new Cache<number, true>({ maxEntries, policy, random: seededRandom(7) });
   return trace.filter((key) => {
@@ -14,7 +14,7 @@ function hits(policy: EvictionPolicyClass, maxEntries: number, trace: readonly n
   }).length;
 }
 
-describe('the trace by which policies are compared', () => {
+describe('the Zipf benchmark trace', () => {
   const trace = zipfTrace();
 
   it('begins with the pinned keys', () => {
@@ -24,7 +24,7 @@ describe('the trace by which policies are compared', () => {
   it.each([
     [100, 68_509],
     [1000, 125_708],
-  ])('has the pinned hits with FIFO and %i entries', (size, expected) => {
+  ])('yields the expected hit count with FIFO and %i entries', (size, expected) => {
     const fifo = new NaiveFifo(size);
     const isHit = (key: number): boolean => fifo.keys.includes(key) || void fifo.request(key) === true;
     expect(trace.filter(isHit)).toHaveLength(expected);
@@ -37,18 +37,18 @@ describe('the trace by which policies are compared', () => {
     ['SIEVE', 1000, Sieve, 146_065],
     ['W-TinyLFU', 100, WTinyLfu, 102_704],
     ['W-TinyLFU', 1000, WTinyLfu, 148_516],
-  ])('has the pinned hits with %s and %i entries', (_name, size, Policy, expected) => {
+  ])('yields the expected hit count with %s and %i entries', (_name, size, Policy, expected) => {
     expect(hits(Policy, size, trace)).toBe(expected);
   });
 });
 
-it('keeps popular keys when every second one never comes again, SIEVE and W-TinyLFU more than LRU', () => {
+it('SIEVE and W-TinyLFU beat LRU when half the requests are for one-off keys', () => {
   const trace = oneTimersTrace();
   const rates = [Lru, Sieve, WTinyLfu].map((Policy) => hits(Policy, 1000, trace) / trace.length);
   expect(rates.map((rate) => rate.toFixed(3))).toEqual(['0.272', '0.347', '0.355']);
 });
 
-it('has hits in a loop longer than the cache only with W-TinyLFU', () => {
+it('only W-TinyLFU gets hits on a loop that is longer than the cache', () => {
   const rates = [Lru, Sieve, WTinyLfu].map((Policy) => hits(Policy, 100, loopTrace()) / 200_000);
   expect(rates.map((rate) => rate.toFixed(2))).toEqual(['0.00', '0.00', '0.98']);
 });

@@ -1,7 +1,7 @@
 import { mix } from '../../../src/traffic/cache/hash-key.js';
 import { FrequencySketch } from '../../../src/traffic/cache/w-tiny-lfu.js';
 
-/** What a cache of so many keys does with a request, told as plainly as possible: returns what it gives up, if anything. */
+/** A simple reference model of an eviction policy. `request` returns the evicted key, if any. */
 export interface NaiveCache {
   readonly keys: readonly number[];
   request(key: number): number | undefined;
@@ -34,7 +34,7 @@ export class NaiveLru extends NaiveFifo {
 /** As in the paper: new keys come in at the head, and the hand goes from the tail to the head. */
 export class NaiveSieve implements NaiveCache {
   #queue: { readonly key: number; visited: boolean }[] = []; // the head first
-  #hand: number | null = null; // the key that it is at
+  #hand: number | null = null; // the key that the hand points to
 
   constructor(readonly size: number) {}
 
@@ -70,7 +70,7 @@ export class NaiveSieve implements NaiveCache {
   }
 }
 
-/** A window, and two lists of what was admitted, all with the least recently used first. Counts by the same sketch. */
+/** Window, probation and protected lists, each in LRU order. Uses the real `FrequencySketch`. */
 export class NaiveWTinyLfu implements NaiveCache {
   readonly #sketch = new FrequencySketch();
   #window: number[] = [];

@@ -1,7 +1,7 @@
 import { Cache, type Lru, type Entry, type EvictionPolicyClass } from 'quorate/cache';
 import { seededRandom } from 'quorate/core';
 
-/** A cache that gets what it lacks, and what it gave up. */
+/** Creates a cache that records its evictions. `request` fills a key on a miss, and returns whether it was a hit. */
 export function setUp(Policy: EvictionPolicyClass, maxEntries: number, seed = 7) {
   const evicted: unknown[] = [];
   class Recorded extends (Policy as typeof Lru) {

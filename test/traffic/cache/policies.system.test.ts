@@ -8,6 +8,6 @@ function hits(Policy: EvictionPolicyClass, maxEntries: number, trace: readonly n
   return trace.filter(request).length;
 }
 
-it('W-TinyLFU has the pinned hits with 100 entries', () => {
+it('W-TinyLFU gets the expected hit count on the Zipf trace with 100 entries', () => {
   expect(hits(WTinyLfu, 100, zipfTrace())).toBe(102_704);
 });

@@ -6,18 +6,18 @@ import { seedsFor } from '../../support/budget.js';
 import { NaiveLru, NaiveSieve, NaiveWTinyLfu, type NaiveCache } from './naive-policies.js';
 import { setUp } from './policies-fixtures.js';
 
-it('SIEVE gives up the pinned keys of a short trace', () => {
+it('SIEVE evicts the expected keys on a short trace', () => {
   const { evicted, request } = setUp(Sieve, 3);
   expect([...'ABCABDEAFB'].filter(request)).toHaveLength(2);
   expect(evicted.join('')).toBe('CABDE');
 });
 
-describe('a policy and its naive twin', () => {
+describe('eviction policies', () => {
   it.each<[string, EvictionPolicyClass, (size: number, random: () => number) => NaiveCache]>([
     ['LRU', Lru, (size) => new NaiveLru(size)],
     ['SIEVE', Sieve, (size) => new NaiveSieve(size)],
     ['W-TinyLFU', WTinyLfu, (size, random) => new NaiveWTinyLfu(size, random)],
-  ])('%s: give up the same keys', (_name, Policy, makeTwin) => {
+  ])('%s evicts the same keys as its reference model', (_name, Policy, makeTwin) => {
     for (const seed of seedsFor(3, 1000)) {
       const random = seededRandom(seed, 1);
       const size = 1 + Math.floor(random() * (seed % 10 === 1 ? 400 : 30));
@@ -40,7 +40,7 @@ describe('a policy and its naive twin', () => {
   });
 });
 
-it('W-TinyLFU knows keys of every type again', () => {
+it('W-TinyLFU supports keys of every type', () => {
   const keys = ['a', 1.5, 2 ** 40, -1, 10n, true, null, undefined, Symbol('s'), {}];
   const { request } = setUp(WTinyLfu, 2000);
   expect(keys.map(request)).toEqual(keys.map(() => false));
@@ -53,7 +53,7 @@ it('the smallest sketch halves its counts after 1280 uses, and then after every 
   const changes: number[][] = [];
   for (let uses = 16; uses <= 2000; uses++) {
     const before = sketch.get(0);
-    sketch.add(Math.imul(uses, 0x85eb_ca6b) | 1); // never shares the first count of key 0
+    sketch.add(Math.imul(uses, 0x85eb_ca6b) | 1); // never collides with the first counter of key 0
     if (sketch.get(0) !== before) changes.push([uses, sketch.get(0)]);
   }
   expect(changes).toEqual([

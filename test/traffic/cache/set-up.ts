@@ -1,7 +1,7 @@
 import { Cache, type CacheOptions, type LoadContext, type Loader } from 'quorate/cache';
 import { VirtualClock } from 'quorate/testing';
 
-/** A load that the test ends. */
+/** A pending load that the test resolves or rejects. */
 export interface OpenLoad extends LoadContext {
   readonly key: string;
   readonly previous: string | undefined;
@@ -16,7 +16,7 @@ export function setUp(options: CacheOptions<string, string> = {}) {
   const load: Loader<string, string> = (key, { signal }, previous) =>
     new Promise((resolve, reject) => loads.push({ key, signal, previous, resolve, reject }));
   const cache = new Cache<string, string>({ clock, load, random: () => 0.5, ...options });
-  /** Loads a key that takes so long. */
+  /** Loads a value for a key, simulating a load time of `tookMs`. */
   const fill = async (key: string, value: string | undefined, tookMs = 0): Promise<void> => {
     const fetched = cache.fetch(key);
     clock.advance(tookMs);

@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
 import { setUp } from './set-up.js';
 
-// Mistakes that caches are known for, each by its name.
+// Each test in this file covers a common cache bug.
 
-it('when the first caller aborts, those who joined still get the value', async () => {
+it('other callers of a shared load still get the value when the first caller aborts', async () => {
   const { cache, loads } = setUp();
   const controller = new AbortController();
   const first = cache.fetch('a', { signal: controller.signal });
@@ -15,7 +15,7 @@ it('when the first caller aborts, those who joined still get the value', async (
   expect(await second).toBe('A');
 });
 
-it('the load is aborted when the last one leaves, and no new caller joins it', async () => {
+it('aborts a shared load when its last caller aborts, and starts a new load for the next', async () => {
   const { cache, loads } = setUp();
   const controllers = [new AbortController(), new AbortController()];
   const left = controllers.map(({ signal }) => cache.fetch('a', { signal }));
@@ -29,7 +29,7 @@ it('the load is aborted when the last one leaves, and no new caller joins it', a
   expect(cache.get('a')).toBe('A');
 });
 
-it('a full cache does not abort a load under way, nor answer undefined for it', async () => {
+it('eviction from a full cache does not affect in-flight loads', async () => {
   const { cache, loads } = setUp({ maxEntries: 1 });
   const fetched = [cache.fetch('a'), cache.fetch('b')];
   cache.set('c', 'C');
@@ -50,7 +50,7 @@ it('a loader that throws does not lock its key', async () => {
   expect(await cache.fetch('a')).toBe('A');
 });
 
-it('a refresh in the background runs once a key', async () => {
+it('runs only one background refresh per key', async () => {
   const { cache, clock, loads, fill } = setUp({ ttlMs: 10, staleWhileRevalidateMs: 10 });
   await fill('a', 'A');
   clock.advance(10);
@@ -58,7 +58,7 @@ it('a refresh in the background runs once a key', async () => {
   expect(loads).toHaveLength(1);
 });
 
-it('a delete during a load voids its result, and the next caller loads again', async () => {
+it('a delete during a load discards its result, and the next caller loads again', async () => {
   const { cache, loads } = setUp();
   const before = cache.fetch('a');
   cache.delete('a');

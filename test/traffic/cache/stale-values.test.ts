@@ -6,7 +6,7 @@ import { ids, owned, setUp } from './fleet-fixtures.js';
 
 beforeEach(forgetWarnings);
 
-/** A fleet, and a member d whose lists come from the test. b has loaded x, y and z, which have changed since. */
+/** Creates a fleet plus a member `d` whose member list the test controls. `b` holds stale values for x, y and z. */
 async function withLists() {
   const fleet = setUp({ members: ['b'] });
   let next!: (list: readonly string[]) => void;
@@ -24,15 +24,15 @@ async function withLists() {
   return { ...fleet, d, list, atB };
 }
 
-describe('a member of a fleet gets the deletes', () => {
-  it('that came before the first list', async () => {
+describe('FleetCache delete delivery', () => {
+  it('delivers deletes made before the first member list arrived', async () => {
     const { d, list, atB } = await withLists();
     for (const key of 'xy') await d.delete(key);
     await list('b', 'd');
     expect(await atB()).toEqual(['new', 'new', 'old']);
   });
 
-  it('of the time in which it was not listed, and no earlier ones', async () => {
+  it('sends a rejoining member only the deletes made while it was unlisted', async () => {
     const { d, list, atB, source } = await withLists();
     await list('b', 'd');
     await d.delete('x');
@@ -44,7 +44,7 @@ describe('a member of a fleet gets the deletes', () => {
     expect(await atB()).toEqual(['new', 'newest', 'old']);
   });
 
-  it('that it had not confirmed when it left the list', async () => {
+  it('resends deletes that a member had not acknowledged when it left the list', async () => {
     const { d, list, atB, network } = await withLists();
     await list('b', 'd');
     network.disconnect('b', 'd');
@@ -58,7 +58,7 @@ describe('a member of a fleet gets the deletes', () => {
   it.each([
     [1000, 'old'],
     [1001, 'new'],
-  ])('after %i of them, with its other keys %s', async (count, others) => {
+  ])('after %i missed deletes, a member returns the %s value for undeleted keys', async (count, others) => {
     const { d, list, atB } = await withLists();
     await d.delete('x');
     for (let i = 1; i < count; i++) await d.delete(`other:${i}`);
@@ -66,7 +66,7 @@ describe('a member of a fleet gets the deletes', () => {
     expect(await atB()).toEqual(['new', others, others]);
   });
 
-  it('of a member that it has asked, and whose list is older', async () => {
+  it('delivers deletes to an unlisted member that has fetched from this member', async () => {
     const { a, open, source, clock } = setUp();
     const members = [...ids, 'd'];
     const d = open('d', { members });
@@ -78,7 +78,7 @@ describe('a member of a fleet gets the deletes', () => {
     expect(await d.fetch(key)).toBe('new');
   });
 
-  it.each(['42', 42])('of a number, for the key %j', async (key) => {
+  it.each(['42', 42])('deleting the number 42 invalidates the key %j', async (key) => {
     catchWarnings();
     const { a, b, c, source } = setUp();
     const fetchAll = () => Promise.all([a, b, c].map((member) => member.fetch(key as string)));
@@ -98,7 +98,7 @@ it('an unlisted process that is gone is neither reported nor retried', async () 
   expect([errors, a.status().behind]).toEqual([[], []]);
 });
 
-it('deletes go to the last 100 unlisted processes', async () => {
+it('sends deletes to the 100 most recent unlisted clients', async () => {
   const { a, open, clock } = setUp({ members: ['a'] });
   const guests = Array.from({ length: 101 }, (_, i) => open(`guest-${i}`));
   for (const guest of guests) await guest.fetch('x');

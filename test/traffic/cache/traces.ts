@@ -1,6 +1,6 @@
 import { seededRandom } from 'quorate/core';
 
-/** Draws of keys by Zipf's law with exponent 1: key k comes 1 / (k + 1) times as often as key 0. */
+/** Generates Zipf-distributed keys with exponent 1: key k occurs 1 / (k + 1) times as often as key 0. */
 export function zipfTrace(length = 200_000, keys = 10_000): readonly number[] {
   const sums: number[] = [];
   for (let k = 0, sum = 0; k < keys; k++) sums.push((sum += 1 / (k + 1)));
@@ -17,12 +17,12 @@ export function zipfTrace(length = 200_000, keys = 10_000): readonly number[] {
   });
 }
 
-/** The same, where every second request is for a key that never comes again. */
+/** A Zipf trace in which every second request is for a one-off key. */
 export function oneTimersTrace(): readonly number[] {
   return zipfTrace(100_000).flatMap((key, i) => [key, 10_000 + i]);
 }
 
-/** Keys that come one after the other, again and again. */
+/** A trace that cycles through the keys in order. */
 export function loopTrace(length = 200_000, keys = 101): readonly number[] {
   return Array.from({ length }, (_, i) => i % keys);
 }

@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { allOf, type HealthSource } from 'quorate/health';
 
-/** A source that is told what it says. */
+/** A health source that the test controls. */
 class Said implements HealthSource {
   readonly #unwell = new Set<string>();
   readonly #listeners = new Set<(node: string, healthy: boolean) => void>();
@@ -27,7 +27,7 @@ class Said implements HealthSource {
   }
 }
 
-it('a node is well when all sources say so, and whoever follows what is told knows that always', () => {
+it('reports a node as healthy to subscribers exactly when all sources do', () => {
   const nodes = ['a', 'b'];
   const change = fc.record({
     source: fc.nat({ max: 2 }),
@@ -49,7 +49,7 @@ it('a node is well when all sources say so, and whoever follows what is told kno
   );
 });
 
-it('to unsubscribe from several sources is to unsubscribe from each', () => {
+it('unsubscribing from allOf unsubscribes from every source', () => {
   const sources = [new Said(), new Said()];
   const unsubscribe = allOf(...sources).subscribe(() => expect.fail('told'));
   expect(sources.map(({ listeners }) => listeners)).toEqual([1, 1]);
@@ -58,11 +58,11 @@ it('to unsubscribe from several sources is to unsubscribe from each', () => {
   expect(sources.map(({ listeners }) => listeners)).toEqual([0, 0]);
 });
 
-it('without sources all nodes are well', () => {
+it('allOf with no sources treats every node as healthy', () => {
   expect(allOf().isHealthy('a')).toBe(true);
 });
 
-it('passes on a recovery only if all sources find the server healthy, and refuses a list', () => {
+it('forwards a recovery only if all sources report healthy, and rejects an array argument', () => {
   const other = new Said();
   let recover: ((node: string) => void) | undefined;
   const onRecovery: HealthSource['onRecovery'] = (listener) => ((recover = listener), () => (recover = undefined));

@@ -1,6 +1,6 @@
 import { EventQueue, type Cancel, type Clock } from '../../../src/entries/core.js';
 
-/** An event loop that something blocks: time passes, then timers that are late fire, then what has arrived is read. */
+/** Simulates a blocked event loop: time passes, overdue timers fire, and only then is pending I/O handled. */
 export class BusyLoop implements Clock {
   #now = 0;
   readonly #timers = new EventQueue<{ callback: () => void }>();
@@ -24,7 +24,7 @@ export class BusyLoop implements Clock {
     this.#soon.push(callback);
   }
 
-  /** One turn, in which it is blocked for so long; `arrival` is what has come meanwhile. */
+  /** Runs one turn after blocking for `blockedMs`. `arrival` delivers the I/O that arrived in the meantime. */
   async turn(blockedMs: number, arrival: () => void = () => {}): Promise<void> {
     this.#now += blockedMs;
     while (this.#timers.nextAt <= this.#now) this.#timers.take()!.callback();

@@ -14,12 +14,12 @@ function bench() {
   return { api, replacePod, servers: kubernetesEndpoints(api.client(), { service: 'stock' }) };
 }
 
-/** Answers with the host that was asked, and dials nothing. */
+/** Responds with the requested host, without using the network. */
 const fetch = async (input: string | URL | Request) =>
   new Response(new URL(input instanceof Request ? input.url : input).host);
 
 describe('when a pod is replaced', () => {
-  it('a balancer keeps the old one, and picks the new one', async () => {
+  it('a balancer keeps the terminating pod listed, but picks only the new pod', async () => {
     const { servers, replacePod } = bench();
     const balancer = new RoundRobin();
     const following = followEndpoints(balancer, servers);
@@ -34,7 +34,7 @@ describe('when a pod is replaced', () => {
     await following;
   });
 
-  it('balancedFetch, which waits for the first list, moves to the new one', async () => {
+  it('balancedFetch switches to the new pod', async () => {
     const { servers, replacePod } = bench();
     await using stock = balancedFetch({ servers, fetch });
     const ask = async () => (await stock.fetch('/')).text();
@@ -43,7 +43,7 @@ describe('when a pod is replaced', () => {
     expect([await ask(), await ask()]).toEqual(['10.0.0.2', '10.0.0.2']);
   });
 
-  it('rpcClient, which waits for the first list, moves to the new one', async () => {
+  it('rpcClient switches to the new pod', async () => {
     const { servers, replacePod } = bench();
     const stock = defineService('stock', { who: method({ input: type<null>(), output: type<string>() }) });
     const network = new MemoryNetwork();

@@ -2,8 +2,8 @@ import { describe, expect, it } from 'vitest';
 import { follow } from './bench.js';
 import { page } from './list-watch-fixtures.js';
 
-describe('a list', () => {
-  it('is given up after 1000 pages', async () => {
+describe('a list request', () => {
+  it('is abandoned after 1000 pages', async () => {
     const { api, errors } = await follow([], {}, () => page([], 'again'));
     expect([api.requests.length, errors[0]!.message]).toEqual([1000, expect.stringContaining('more than 1000 pages')]);
   });

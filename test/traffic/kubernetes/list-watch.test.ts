@@ -13,8 +13,8 @@ const errorLine = (code: number): string => `${JSON.stringify({ type: 'ERROR', o
 const toWatches = (reply: Reply) => (request: Seen) => (request.isWatch ? reply : undefined);
 const pausesOf = (requests: readonly Seen[]): number[] => requests.slice(1).map(({ at }, n) => at - requests[n]!.at);
 
-describe('a list', () => {
-  it('selects the slices of the Service, and its version begins the watch', async () => {
+describe('a list request', () => {
+  it("selects the Service's slices, and its resourceVersion starts the watch", async () => {
     const item = { ...ONE[0], metadata: { name: 'a', resourceVersion: '3' } };
     const { api } = await follow([item], { namespace: 'other' });
     const labelSelector = 'kubernetes.io/service-name=stock';
@@ -25,7 +25,7 @@ describe('a list', () => {
     ]);
   });
 
-  it('counts only with all its pages, of which some may be empty', async () => {
+  it('yields servers only after all pages have arrived, including empty pages', async () => {
     const pages: Record<string, Reply> = { first: page(ONE, 'x'), x: page(null, 'y'), y: page(TWO, '') };
     const { lists } = await follow([], {}, ({ isWatch, query }) =>
       isWatch ? undefined : pages[query['continue'] ?? 'first'],
@@ -44,7 +44,7 @@ describe('a list', () => {
     ]);
   });
 
-  it('begins anew when its next page has expired, without what the first page had', async () => {
+  it('starts over and discards earlier pages when its continue token expires', async () => {
     const replies = [page(ONE, 'x'), { status: 410 }];
     const { api, clock, lists } = await follow(TWO, {}, () => replies.shift());
     await clock.run(800);
@@ -60,7 +60,7 @@ describe('a list', () => {
       'endpoints that are not a list',
       { metadata: { resourceVersion: '1' }, items: [slice('a', [], { endpoints: 1 })] },
     ],
-  ])('with %s is reported, and not taken for an empty one', async (_, body) => {
+  ])('reports a response with %s as malformed instead of treating it as empty', async (_, body) => {
     const { lists, codes } = await follow([], {}, () => ({ body }));
     expect([lists, codes()]).toEqual([[], ['malformed']]);
   });
@@ -82,7 +82,7 @@ describe('a watch', () => {
     expect(lists).toHaveLength(1);
   });
 
-  it('reads events that are split anywhere, also within a character', async () => {
+  it('reads events that are split anywhere, even within a character', async () => {
     const { api, errors } = await follow(ONE);
     const lines = `${api.line('BOOKMARK')}\n${api.line('ADDED', slice('b', ['zwölf']))}`;
     for (const byte of Buffer.from(lines)) {
@@ -92,7 +92,7 @@ describe('a watch', () => {
     expect(errors).toMatchObject([{ message: expect.stringContaining('address "zwölf"') }]);
   });
 
-  it('may bring more than maxAnswerBytes in lines of up to that size', async () => {
+  it('applies `maxAnswerBytes` to each line, not to the whole stream', async () => {
     const { api, nodes, errors } = await follow(ONE);
     const full = (line: string): string => `${line.trim().padEnd(100_000)}\n`;
     api.watch.write(full(api.line('BOOKMARK')) + full(api.line('ADDED', TWO[0])));
@@ -101,7 +101,7 @@ describe('a watch', () => {
   });
 
   it.each(['BOOKMARK', 'ADDED', 'MODIFIED', 'DELETED'])(
-    'is renewed quietly from the version of its last event, %s',
+    'resumes without an error from the version of its last event (%s)',
     async (type) => {
       const { api, clock, errors } = await follow(ONE);
       await api.emit(type, TWO[0]);
@@ -117,7 +117,7 @@ describe('a watch', () => {
     expect(api.requests[1]!.query['timeoutSeconds']).toBe('75');
   });
 
-  it('goes on from its version after an outage, which is reported and changes no server', async () => {
+  it('resumes from its version after an outage, reports the errors and keeps the servers', async () => {
     const { api, clock, lists, codes } = await follow(ONE);
     await api.emit('BOOKMARK');
     const replies = [refused(), { status: 429 }];
@@ -135,7 +135,7 @@ describe('a watch', () => {
     ['an event without a version', '{"type":"DELETED","object":{"metadata":{"name":"a"}}}\n', 'malformed'],
     ['an unknown type', '{"type":"MOVED","object":{"metadata":{"resourceVersion":"99"}}}\n', 'malformed'],
     ['a line past the limit', ' '.repeat(100_001), 'too-large'],
-  ])('is ended by %s, which is reported and followed by a list', async (_, line, code) => {
+  ])('reports %s, closes and relists', async (_, line, code) => {
     const { api, clock, lists, codes } = await follow(ONE);
     await api.emit('BOOKMARK');
     api.watch.write(line);
@@ -153,7 +153,7 @@ describe('a watch', () => {
     expect(nodes()).toEqual(['10.0.0.2:80']);
   });
 
-  it('outlives the rotation of its token', async () => {
+  it('survives a token rotation', async () => {
     const { api, clock, nodes, errors } = await follow(ONE);
     await api.emit('BOOKMARK');
     await clock.run(600_000);
@@ -166,7 +166,7 @@ describe('a watch', () => {
   });
 });
 
-describe('an expired version', () => {
+describe('an expired resourceVersion', () => {
   async function expire(reply: Reply) {
     const bench = await follow(ONE);
     await bench.api.emit('BOOKMARK');
@@ -179,9 +179,9 @@ describe('an expired version', () => {
   }
 
   it.each([
-    ['inside a 200', { body: errorLine(410) }],
-    ['as the status', { status: 410 }],
-  ])('%s leads quietly to a list, which replaces the old slices at once', async (_, reply) => {
+    ['in an ERROR event', { body: errorLine(410) }],
+    ['as the HTTP status', { status: 410 }],
+  ])('triggers a relist without an error when the 410 arrives %s', async (_, reply) => {
     const { api, lists, errors } = await expire(reply);
     expect(api.calls.slice(2)).toEqual(['watch 11', 'list', 'watch 50']);
     expect([lists.map((list) => list.map(({ node }) => node)), errors]).toEqual([
@@ -190,7 +190,7 @@ describe('an expired version', () => {
     ]);
   });
 
-  it('in the middle of a watch leaves the servers in place while lists fail', async () => {
+  it('keeps the current servers while the relist fails', async () => {
     const { api, clock, lists, codes } = await follow(ONE);
     await api.emit('BOOKMARK');
     api.answer = () => ({ status: 503 });
@@ -200,8 +200,8 @@ describe('an expired version', () => {
   });
 });
 
-describe('silence', () => {
-  it('of an open watch ends 10 s after the server should have ended it', async () => {
+describe('a silent watch', () => {
+  it('times out 10 s after the server should have ended it', async () => {
     const { api, clock, codes } = await follow(ONE);
     await api.emit('BOOKMARK');
     await clock.run(609_999);
@@ -210,7 +210,7 @@ describe('silence', () => {
     expect([codes(), api.watches.map(({ destroyed }) => destroyed)]).toEqual([['timeout'], [true, false]]);
   });
 
-  it('of a server that does not even accept the watch ends after the time limit of a request', async () => {
+  it('times out after the request timeout if the server never accepts it', async () => {
     const { api, clock, codes } = await follow(ONE, {}, toWatches('silence'));
     await clock.run(10_000);
     expect([codes(), api.requests[1]!.signal.aborted]).toEqual([['timeout'], true]);
@@ -219,7 +219,7 @@ describe('silence', () => {
   it.each([
     ['the server ends', (api: MockApi) => api.watch.end()],
     ['a proxy cuts', (api: MockApi) => api.watch.destroy(reset())],
-  ])('of a whole watch that %s leads to a list, since its version may be from the future', async (_, end) => {
+  ])('triggers a relist when %s it, since its version may be from the future', async (_, end) => {
     const { api, clock, nodes } = await follow(ONE);
     Object.assign(api, { items: TWO, version: 4 });
     await clock.run(600_000);
@@ -229,7 +229,7 @@ describe('silence', () => {
   });
 });
 
-describe('the pauses', () => {
+describe('the backoff', () => {
   const bookmark = new MockApi().line('BOOKMARK');
 
   it.each<[string, Reply]>([
@@ -238,7 +238,7 @@ describe('the pauses', () => {
     ['end at once', { body: '' }],
     ['end after one event', { body: bookmark }],
     ['expire at once', { body: errorLine(410) }],
-  ])('double up to 30 s while watches %s, and each is reported', async (_, reply) => {
+  ])('doubles up to 30 s while watches %s, and each failure is reported', async (_, reply) => {
     const { api, clock, errors } = await follow(ONE, {}, toWatches(reply));
     await clock.run(120_000);
     const watches = api.requests.filter(({ isWatch }) => isWatch);
@@ -246,7 +246,7 @@ describe('the pauses', () => {
     expect(errors).toHaveLength(watches.length);
   });
 
-  it('are short again after a watch that lasted', async () => {
+  it('resets after a long-lived watch', async () => {
     const { api, clock } = await follow(ONE, {}, refused);
     await clock.run(100_000);
     api.answer = () => undefined;
@@ -259,13 +259,13 @@ describe('the pauses', () => {
   it.each([
     ['20', 20_800],
     ['86400', 300_800],
-  ])('follow Retry-After: %s, for five minutes at most', async (retryAfter, ms) => {
+  ])('honours Retry-After: %s, capped at five minutes', async (retryAfter, ms) => {
     const { api, clock } = await follow(ONE, {}, () => ({ status: 429, retryAfter }));
     await clock.run(ms);
     expect(pausesOf(api.requests)).toEqual([ms]);
   });
 
-  it('end in lists where only the right to watch is missing, so that servers still follow', async () => {
+  it('is followed by a relist when the watch permission is missing, so servers still update', async () => {
     const { api, clock, nodes } = await follow(ONE, {}, toWatches({ status: 403 }));
     api.items = TWO;
     await clock.run(800);
@@ -273,7 +273,7 @@ describe('the pauses', () => {
   });
 });
 
-describe('a source', () => {
+describe('an endpoint source', () => {
   it('sends nothing before it is read', async () => {
     const api = new MockApi();
     kubernetesEndpoints(api.client(), { service: 'stock' });
@@ -281,7 +281,7 @@ describe('a source', () => {
     expect(api.requests).toEqual([]);
   });
 
-  it('keeps the process alive with its first request alone', async () => {
+  it('keeps the process alive only during its first request', async () => {
     const { api, clock } = await follow(ONE);
     api.watch.end();
     await clock.run(800);
@@ -292,18 +292,21 @@ describe('a source', () => {
     ['lists', () => 'silence'],
     ['watches', () => undefined],
     ['pauses', (request) => (request.isWatch ? { body: errorLine(500) } : undefined)],
-  ])('that %s', (_, answer) => {
-    it.each(['source', 'client'] as const)('ends when the %s is closed, and leaves nothing behind', async (which) => {
-      const bench = await follow(ONE, {}, answer);
-      const { api, clock, errors, client } = bench;
-      const before = [api.requests.length, errors.length];
-      await bench[which].close();
-      await bench.ended;
-      await nextTurn();
-      expect([clock.timers, getEventListeners(client.closed, 'abort')]).toEqual([0, []]);
-      expect(api.watches.filter(({ destroyed }) => !destroyed)).toEqual([]);
-      expect([api.requests.length, errors.length]).toEqual(before);
-    });
+  ])('while it %s', (_, answer) => {
+    it.each(['source', 'client'] as const)(
+      'ends when the %s is closed, and leaks no timer, listener or watch',
+      async (which) => {
+        const bench = await follow(ONE, {}, answer);
+        const { api, clock, errors, client } = bench;
+        const before = [api.requests.length, errors.length];
+        await bench[which].close();
+        await bench.ended;
+        await nextTurn();
+        expect([clock.timers, getEventListeners(client.closed, 'abort')]).toEqual([0, []]);
+        expect(api.watches.filter(({ destroyed }) => !destroyed)).toEqual([]);
+        expect([api.requests.length, errors.length]).toEqual(before);
+      },
+    );
   });
 
   it('rejects with the reason of its signal, and ends its watch', async () => {
@@ -314,21 +317,21 @@ describe('a source', () => {
     expect(api.watch.destroyed).toBe(true);
   });
 
-  it('sends nothing if its signal has aborted before', async () => {
+  it('sends nothing if its signal is already aborted', async () => {
     const [api, reason] = [new MockApi(), new Error('given up')];
     const source = kubernetesEndpoints(api.client(), { service: 'stock', signal: AbortSignal.abort(reason) });
     await expect(source.next()).rejects.toBe(reason);
     expect(api.requests).toEqual([]);
   });
 
-  it('is over at once if its client was closed before', async () => {
+  it('ends immediately if its client is already closed', async () => {
     const client = new MockApi().client();
     await client.close();
     expect(await kubernetesEndpoints(client, { service: 'stock' }).next()).toEqual({ done: true, value: undefined });
   });
 });
 
-it('a backoffMs above 30 s is not cut', async () => {
+it('a `backoffMs` above 30 s is not capped', async () => {
   const { api, clock } = await follow(ONE, { backoffMs: 45_000 }, refused);
   await clock.run(100_000);
   expect(pausesOf(api.requests)).toEqual([45_000, 45_000]);
@@ -345,7 +348,7 @@ it.each([
   expect(codes()).toEqual(reported);
 });
 
-it('a list with an empty version begins no watch', async () => {
+it('a list with an empty resourceVersion is reported as malformed and starts no watch', async () => {
   const { api, codes } = await follow([], {}, () => ({ body: { items: [], metadata: { resourceVersion: '' } } }));
   expect([api.calls, codes()]).toEqual([['list'], ['malformed']]);
 });

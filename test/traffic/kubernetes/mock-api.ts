@@ -10,20 +10,20 @@ import {
 } from '../../../src/traffic/kubernetes/client.js';
 import { nextTurn } from '../../support/next-turn.js';
 
-/** A request as the mock got it. */
+/** A request as received by the mock. */
 export interface Seen extends ApiRequest {
   readonly at: number;
   readonly isWatch: boolean;
   readonly query: Readonly<Record<string, string>>;
 }
 
-/** An answer, an error of the network, or none at all. */
+/** A response, a network error, or no reply at all. */
 export type Reply =
   | { readonly status?: number; readonly retryAfter?: string; readonly body?: unknown }
   | Error
   | 'silence';
 
-/** An EndpointSlice of the Service `stock`. A text stands for an endpoint with that address. */
+/** An EndpointSlice of the Service `stock`. A string stands for an endpoint with that address. */
 export function slice(name: string, endpoints: readonly (string | object)[] | null, more: object = {}) {
   return {
     metadata: { name, labels: { 'kubernetes.io/service-name': 'stock' } },
@@ -37,7 +37,7 @@ export function slice(name: string, endpoints: readonly (string | object)[] | nu
 export const refused = (): Error => Object.assign(new Error('connect ECONNREFUSED'), { code: 'ECONNREFUSED' });
 export const reset = (): Error => Object.assign(new Error('aborted'), { code: 'ECONNRESET' });
 
-/** A clock that lets streams come to rest between its timers. */
+/** A virtual clock that lets streams settle between timers. */
 class PatientClock extends VirtualClock {
   readonly #due = new Set<{ readonly at: number }>();
 
@@ -61,7 +61,7 @@ class PatientClock extends VirtualClock {
   }
 }
 
-/** An API server in memory. It lists `items`, and leaves the bodies of watches to the test. */
+/** An in-memory API server. It lists `items`; the test writes the watch events. */
 export class MockApi {
   readonly clock = new PatientClock();
   readonly requests: Seen[] = [];
@@ -69,7 +69,7 @@ export class MockApi {
   readonly watches: PassThrough[] = [];
   items: readonly object[] = [];
   version = 10;
-  /** Answers in place of the mock, unless it returns `undefined`. */
+  /** Overrides the mock's reply, unless it returns `undefined`. */
   answer: (request: Seen) => Reply | undefined = () => undefined;
   token: (wasRefused: boolean) => string = () => 'the-first-token';
 
@@ -93,7 +93,7 @@ export class MockApi {
     return this.requests.map(({ isWatch, query }) => (isWatch ? `watch ${query['resourceVersion']}` : 'list'));
   }
 
-  /** The line of an event, with the next version. */
+  /** Serializes a watch event with the next resourceVersion. */
   line(type: string, object: { readonly metadata?: object } = {}): string {
     const metadata = { ...object.metadata, resourceVersion: String(++this.version) };
     return `${JSON.stringify({ type, object: { ...object, metadata } })}\n`;

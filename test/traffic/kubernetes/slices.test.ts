@@ -10,7 +10,7 @@ const withPorts = (name: string, addresses: string[], ports: Record<string, numb
 const LEAVING = { ready: false, serving: true, terminating: true };
 
 describe('the servers of a Service', () => {
-  it('are those of all its slices, each once and in order', async () => {
+  it('are merged from all slices, deduplicated and sorted', async () => {
     const { nodes } = await follow([slice('b', ['10.0.0.3', '10.0.0.1']), slice('a', ['10.0.0.2', '10.0.0.3'])]);
     expect(nodes()).toEqual(['10.0.0.1:80', '10.0.0.2:80', '10.0.0.3:80']);
   });
@@ -20,17 +20,17 @@ describe('the servers of a Service', () => {
     expect(lists).toEqual([[{ node: '10.0.0.2:80', weight: 1, zone: 'west' }]]);
   });
 
-  it('are not disturbed by slices whose endpoints and ports are null', async () => {
+  it('are not affected by slices whose endpoints and ports are null', async () => {
     const { nodes, errors } = await follow([slice('a', null, { ports: null }), slice('b', ['10.0.0.1'])]);
     expect([nodes(), errors]).toEqual([['10.0.0.1:80'], []]);
   });
 
-  it('are none, without an error, when it has no pods', async () => {
+  it('are an empty list, without an error, when there are no pods', async () => {
     const { lists, errors } = await follow([slice('a', null, { ports: null })], { port: 'http' });
     expect([lists, errors]).toEqual([[[]], []]);
   });
 
-  it('are none, with a hint at name and namespace, when it has no slices', async () => {
+  it('are an empty list when there are no slices, with an error that suggests checking the name', async () => {
     const { lists, errors } = await follow([]);
     expect(lists).toEqual([[]]);
     expect(errors.map(({ message }) => message)).toEqual([
@@ -39,7 +39,7 @@ describe('the servers of a Service', () => {
   });
 });
 
-describe('the conditions of an endpoint', () => {
+describe('endpoint conditions', () => {
   it.each([
     [null, 1],
     [{}, 1],
@@ -50,12 +50,12 @@ describe('the conditions of an endpoint', () => {
     [{ terminating: true }, 0],
     [{ ready: true, serving: true, terminating: true }, 0],
     [{ ready: true, serving: false, terminating: true }, undefined],
-  ])('%j give it the weight %s beside a ready one', async (conditions, weight) => {
+  ])('an endpoint with %j gets the weight %s next to a ready endpoint', async (conditions, weight) => {
     const { lists } = await follow([slice('a', ['10.0.0.1', pod('10.0.0.2', conditions)])]);
     expect(lists[0]!.map((server) => server.weight)).toEqual(weight === undefined ? [1] : [1, weight]);
   });
 
-  it('let terminating pods serve while no other is left', async () => {
+  it('terminating pods keep serving while no ready pod exists', async () => {
     const { api, lists } = await follow([slice('a', [pod('10.0.0.1', LEAVING), pod('10.0.0.2', { ready: false })])]);
     await api.emit('ADDED', slice('b', ['10.0.0.3']));
     expect(lists.map((list) => list.map(({ weight }) => weight))).toEqual([[1], [0, 1]]);
@@ -64,7 +64,7 @@ describe('the conditions of an endpoint', () => {
   it.each([
     ['a', 'b'],
     ['b', 'a'],
-  ])('count as ready if slice %s says so and slice %s does not', async (ready, leaving) => {
+  ])('an endpoint is ready if slice %s marks it ready and slice %s marks it terminating', async (ready, leaving) => {
     const { lists } = await follow([
       slice(ready, ['10.0.0.1', '10.0.0.2']),
       slice(leaving, [pod('10.0.0.1', LEAVING)]),
@@ -76,11 +76,12 @@ describe('the conditions of an endpoint', () => {
 describe('the address family', () => {
   const dual = [v6('a', 'fd00::1'), slice('b', ['10.0.0.1'])];
 
-  it('is IPv4 where pods have both', async () => expect((await follow(dual)).nodes()).toEqual(['10.0.0.1:80']));
+  it('defaults to IPv4 for dual-stack pods', async () => expect((await follow(dual)).nodes()).toEqual(['10.0.0.1:80']));
 
-  it('can be chosen', async () => expect((await follow(dual, { family: 'IPv6' })).nodes()).toEqual(['[fd00::1]:80']));
+  it('can be chosen with `family`', async () =>
+    expect((await follow(dual, { family: 'IPv6' })).nodes()).toEqual(['[fd00::1]:80']));
 
-  it('is IPv6 where there is no other, and two spellings are one address', async () => {
+  it('is IPv6 for an IPv6-only Service, with equivalent addresses deduplicated', async () => {
     expect((await follow([v6('a', 'fd00::1', 'FD00:0::0001')])).nodes()).toEqual(['[fd00::1]:80']);
   });
 
@@ -109,7 +110,7 @@ describe('the port', () => {
     ['its name', { http: 80 }, undefined],
     ['its number, if it had no name', { '': 8080 }, undefined],
     ['its name, if it was given as a number', { http: 80 }, 80],
-  ])('stays in use when others are added, by %s', async (_, first, port) => {
+  ])('is tracked when other ports are added, by %s', async (_, first, port) => {
     const { api, nodes, errors } = await follow([withPorts('a', ['10.0.0.1'], first)], { port });
     await api.emit('MODIFIED', slice('a', null, { ports: null }));
     await api.emit('MODIFIED', withPorts('a', ['10.0.0.2'], { admin: 81, http: 8080, metrics: 9090 }));
@@ -127,10 +128,10 @@ describe('the port', () => {
 
   const udp = { name: 'dns', port: 53, protocol: 'UDP' };
   it.each([
-    ['the only one of TCP', [udp, { name: 'http', port: 80, protocol: 'TCP' }], undefined, 80],
-    ['the only one of any protocol', [udp], undefined, 53],
+    ['the only TCP port', [udp, { name: 'http', port: 80, protocol: 'TCP' }], undefined, 80],
+    ['the only port, whatever its protocol', [udp], undefined, 53],
     ['the given number, if the Service has none', null, 7000, 7000],
-  ])('is %s', async (_, ports, port, expected) => {
+  ])('resolves to %s', async (_, ports, port, expected) => {
     const { nodes } = await follow([slice('a', ['10.0.0.1'], { ports })], { port });
     expect(nodes()).toEqual([`10.0.0.1:${expected}`]);
   });
@@ -158,7 +159,7 @@ describe('the port', () => {
     ['http', [{ '': 80 }], 'leave out the option port'],
     [80, [{ http: 8080 }], 'has no pod that listens on port 80'],
     [undefined, [{}], 'has no port; add one'],
-  ])('%s is not guessed among %j', async (port, ports, advice) => {
+  ])('reports `endpoints-refused` instead of guessing for port %s among %j', async (port, ports, advice) => {
     const slices = ports.map((one, n) => withPorts(`s${n}`, ['10.0.0.1'], one as Record<string, number>));
     const { lists, errors } = await follow(slices, { port });
     expect([lists, errors]).toMatchObject([
@@ -167,7 +168,7 @@ describe('the port', () => {
     ]);
   });
 
-  it('leaves the last list in place when it is renamed, and is reported once', async () => {
+  it('keeps the last server list and reports one error when the named port disappears', async () => {
     const { api, lists, codes } = await follow([slice('a', ['10.0.0.1'])], { port: 'http' });
     await api.emit('MODIFIED', withPorts('a', ['10.0.0.2'], { web: 80 }));
     await api.emit('MODIFIED', withPorts('a', ['10.0.0.3'], { web: 80 }));
@@ -187,7 +188,7 @@ describe('an unusable entry', () => {
     ['port null', slice('odd', ['10.0.0.2'], { ports: [{ name: 'http', port: null }] })],
     ['port 65536', withPorts('odd', ['10.0.0.2'], { http: 65_536 })],
     ['zone "a b"', slice('odd', [{ addresses: ['10.0.0.1'], zone: 'a b' }])],
-  ])('with the %s is left out and reported, and the others count', async (what, odd) => {
+  ])('is reported and skipped without affecting other entries: %s', async (what, odd) => {
     const { lists, errors } = await follow([odd, slice('usual', ['10.0.0.1'])]);
     expect(lists).toEqual([[{ node: '10.0.0.1:80', weight: 1 }]]);
     expect(errors).toMatchObject([{ message: expect.stringContaining(`${what} in the EndpointSlice odd`) }]);
@@ -195,13 +196,13 @@ describe('an unusable entry', () => {
 });
 
 describe('maxNodes', () => {
-  it('refuses one endpoint more, and the last list stays', async () => {
+  it('reports `too-large` for one endpoint too many, and keeps the last list', async () => {
     const { api, nodes, codes } = await follow([slice('a', ['10.0.0.1', '10.0.0.2'])], { maxNodes: 2 });
     await api.emit('ADDED', slice('b', ['10.0.0.3']));
     expect([nodes(), codes()]).toEqual([['10.0.0.1:80', '10.0.0.2:80'], ['too-large']]);
   });
 
-  it('does not count what was replaced or deleted', async () => {
+  it('does not count replaced or deleted endpoints', async () => {
     const { api, nodes, codes } = await follow([slice('a', ['10.0.0.1']), slice('b', ['10.0.0.2'])], { maxNodes: 2 });
     await api.emit('MODIFIED', slice('a', ['10.0.0.3']));
     await api.emit('DELETED', slice('b', ['10.0.0.2']));

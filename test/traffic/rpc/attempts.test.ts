@@ -16,7 +16,10 @@ import { Scene } from './scene.js';
 const service = defineService('s', { get: method({ input: type<number>(), idempotent: true }) });
 const IDS = ['a', 'b', 'c'];
 
-/** Three servers that fail after 100 ms, with the outcome unknown on `doubtful`. A message takes 1 ms. */
+/**
+ * Starts three servers that fail after 100 ms. The server named `doubtful` reports the outcome `unknown`. Network
+ * latency is 1 ms.
+ */
 async function failing(options: Partial<RpcClientOptions> = {}, doubtful = '') {
   const scene = new Scene();
   const seen: (Pick<CallContext, 'metadata' | 'timeLeftMs' | 'signal'> & { id: string; input: number })[] = [];
@@ -33,7 +36,7 @@ async function failing(options: Partial<RpcClientOptions> = {}, doubtful = '') {
 }
 
 describe('each attempt of a call', () => {
-  it('has its input, its metadata and the time that is left', async () => {
+  it("carries the call's input, metadata and remaining time", async () => {
     const { scene, seen, get } = await failing();
     const metadata = { user: 'ann', tenant: 'x' };
     await scene.rejection(get(7, { metadata, timeoutMs: 777 }));
@@ -46,7 +49,7 @@ describe('each attempt of a call', () => {
     expect(seen.map(({ id }) => id)).toEqual(new HashRing(IDS).getN(key, 3));
   });
 
-  it('follows its signal', async () => {
+  it("is aborted by the caller's signal", async () => {
     const { scene, seen, get } = await failing();
     const caller = new AbortController();
     scene.clock.after(150, () => caller.abort());
@@ -55,20 +58,23 @@ describe('each attempt of a call', () => {
     expect(seen.map(({ signal }) => signal.aborted)).toEqual([false, true]);
   });
 
-  it.each([...IDS, 'none'])('counts for the outcome, when %s of three may have had an effect', async (doubtful) => {
-    const { scene, get } = await failing({}, doubtful);
-    expect(await scene.rejection(get(7))).toMatchObject({ outcome: doubtful === 'none' ? 'failed' : 'unknown' });
-  });
+  it.each([...IDS, 'none'])(
+    'contributes to the final outcome (server with an unknown outcome: %s)',
+    async (doubtful) => {
+      const { scene, get } = await failing({}, doubtful);
+      expect(await scene.rejection(get(7))).toMatchObject({ outcome: doubtful === 'none' ? 'failed' : 'unknown' });
+    },
+  );
 });
 
 describe('a client that hedges', () => {
-  it('sends a second attempt also with maxAttempts 1', async () => {
+  it('sends a second attempt even with maxAttempts 1', async () => {
     const { scene, seen, get } = await failing({ hedgeMs: 10, maxAttempts: 1 });
     await scene.rejection(get(7));
     expect(seen.map(({ id }) => id)).toEqual(['a', 'b']);
   });
 
-  it('sends a slow stream to one server', async () => {
+  it('does not hedge a slow stream', async () => {
     const scene = new Scene();
     const feed = defineService('feed', {
       list: method({ output: type<string>(), stream: 'server', idempotent: true }),
@@ -87,7 +93,7 @@ describe('a client that hedges', () => {
     expect(asked).toHaveLength(1);
   });
 
-  it.each([[['a']], [['a', 'b']]])('asks none of %j again before the longest wait that was named', async (ids) => {
+  it.each([[['a']], [['a', 'b']]])('waits for the longest `retryAfterMs` before retrying any of %j', async (ids) => {
     const scene = new Scene();
     const times: number[] = [];
     const get = (): void => {

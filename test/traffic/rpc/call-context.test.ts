@@ -34,7 +34,7 @@ describe('the context of a handler', () => {
     expect([signal.aborted, call.timeLeftMs]).toEqual([true, 0]);
   });
 
-  it('is aborted by a server that closes, also without a deadline', () => {
+  it('is aborted by a server that closes, even without a deadline', () => {
     const { signals, call } = setUp(Infinity);
     const { signal } = call;
     signals.close((open) => open.abort('closed'));
@@ -63,7 +63,7 @@ describe('the context of a handler', () => {
   });
 });
 
-it('a call is given up at its deadline, also if its signal was never read', () => {
+it('a call expires at its deadline even if its signal was never read', () => {
   const { clock, call } = setUp();
   clock.advance(69);
   expect(call.isGivenUp).toBe(false);
@@ -71,7 +71,7 @@ it('a call is given up at its deadline, also if its signal was never read', () =
   expect(call.isGivenUp).toBe(true);
 });
 
-it('observers hear of the end from the innermost out, and none is added afterwards', () => {
+it('observers are notified innermost first when a call ends, and none can be added afterwards', () => {
   const { call } = setUp();
   const heard: string[] = [];
   for (const name of 'abc') call.observe((code) => heard.push(`${name} ${code}`), false);
@@ -82,7 +82,7 @@ it('observers hear of the end from the innermost out, and none is added afterwar
 
 const shop = defineService('shop', { ask: method({ input: type<null>(), output: type<unknown>() }) });
 
-it('a call does not get metadata that only the call before had', async () => {
+it('a call does not inherit metadata from the previous call', async () => {
   const scene = new Scene();
   await scene.server('s', implement(shop, { ask: (_, { metadata }) => metadata }));
   const client = (await scene.client(['s'])).service(shop);
@@ -90,7 +90,7 @@ it('a call does not get metadata that only the call before had', async () => {
   expect(await scene.settled(client.ask(null, { metadata: { tenant: 't' } }))).toEqual({ tenant: 't' });
 });
 
-it('metadata of a call goes before global metadata of the call to which it belongs', async () => {
+it("a call's own metadata overrides global metadata inherited from its parent call", async () => {
   const scene = new Scene();
   await scene.server('s', implement(shop, { ask: (_, { metadata }) => metadata }));
   const client = (await scene.client(['s'])).service(shop);
@@ -99,7 +99,7 @@ it('metadata of a call goes before global metadata of the call to which it belon
 });
 
 describe('the signal of a handler', () => {
-  it('has aborted when it is first read after the caller gave up', async () => {
+  it('is already aborted when first read after the caller has cancelled', async () => {
     let aborted: boolean | undefined;
     const { time, echo } = await mathScene({
       async echo(_, context) {

@@ -5,13 +5,13 @@ import { RequestError } from '../../../src/entries/host.js';
 import { defineService, implement, method, type, type CallContext } from '../../../src/entries/rpc.js';
 import { Scene } from './scene.js';
 
-/** A schema that takes text of digits and makes a number of it, at once or later. */
+/** A schema that parses a string of digits into a number, synchronously or, with `later`, asynchronously. */
 function digits(later = false): StandardSchema<string, number> {
   const validate = (value: unknown): { value: number } | { issues: { message: string; path: string[] }[] } =>
     typeof value === 'string' && /^\d+$/.test(value)
       ? { value: Number(value) }
       : { issues: [{ message: 'must be digits', path: ['amount'] }] };
-  // A promise of another library has only `then`.
+  // A bare thenable, as another promise library might return.
   const thenable = (value: unknown): never =>
     ({ then: (resolve: (result: unknown) => void) => resolve(validate(value)) }) as never;
   return { '~standard': { version: 1, vendor: 'test', validate: later ? thenable : validate } };
@@ -49,7 +49,7 @@ describe('a call', () => {
   });
 
   it.each(['double', 'doubleLater'] as const)(
-    'with wrong input is refused before the handler runs: %s',
+    'is refused with `invalid-input` if its input fails validation: %s',
     async (name) => {
       const { time, client } = await scene();
       expect(await time.rejection(client[name]('x'))).toMatchObject({
@@ -61,7 +61,7 @@ describe('a call', () => {
     },
   );
 
-  it('whose output is wrong may have had an effect', async () => {
+  it('has the outcome `unknown` if its output fails validation', async () => {
     const time = new Scene();
     const handlers = { double: () => 'x', doubleLater: () => 'x', say: () => '', ping: () => {} };
     await time.server('server', implement(math, handlers));
@@ -69,14 +69,14 @@ describe('a call', () => {
     expect(await time.rejection(client.double('1'))).toMatchObject({ code: 'invalid-output', outcome: 'unknown' });
   });
 
-  it('to a method that the server does not have certainly had no effect', async () => {
+  it('fails with `unknown-method` and no effect if the server lacks the method', async () => {
     const { time } = await scene();
     const other = defineService('other', { get: method() });
     const client = (await time.client(['server'], { transport: time.transport('b'), maxAttempts: 1 })).service(other);
     expect(await time.rejection(client.get())).toMatchObject({ code: 'unknown-method', outcome: 'failed' });
   });
 
-  it('gets code, outcome and details of the error that its handler makes', async () => {
+  it('receives the code, outcome and details of a RequestError thrown by its handler', async () => {
     const { time, client } = await scene(() => {
       throw new RequestError('sold-out', 'none is left', { details: { left: 0 } });
     });
@@ -84,7 +84,7 @@ describe('a call', () => {
     expect(error).toMatchObject({ code: 'sold-out', outcome: 'failed', message: 'none is left', details: { left: 0 } });
   });
 
-  it('gets nothing of the text of other errors, which the server is told', async () => {
+  it("receives `internal` for an unexpected error, whose message goes only to the server's onError", async () => {
     const bug = new TypeError('password');
     const { time, client, errors } = await scene(() => Promise.reject(bug));
     const error = await time.rejection(client.say('a'));
@@ -96,16 +96,16 @@ describe('a call', () => {
     expect(errors).toEqual([bug]);
   });
 
-  it('may have had an effect when its handler met with an error that it did not make', async () => {
+  it("has the outcome `unknown` when its handler lets another component's error escape", async () => {
     const { time, client } = await scene(() => {
-      throw new QuorateError('overloaded', 'a lock was not free'); // says of the lock that nothing happened
+      throw new QuorateError('overloaded', 'a lock was not free'); // this error's outcome describes the lock, not the whole call
     });
     expect(await time.rejection(client.say('a'))).toMatchObject({ code: 'overloaded', outcome: 'unknown' });
   });
 });
 
-describe('the time of a call', () => {
-  it('is told to the handler, less what has passed', async () => {
+describe('the deadline of a call', () => {
+  it('is exposed to the handler as a decreasing `timeLeftMs`', async () => {
     let left: readonly number[] = [];
     const { time, client } = await scene(async (text, context) => {
       left = [context.timeLeftMs];
@@ -117,7 +117,7 @@ describe('the time of a call', () => {
     expect(left).toEqual([1000, 900]);
   });
 
-  it('is no error of the server when the handler stops since the caller gave up', async () => {
+  it('causes no server error when it aborts the handler', async () => {
     let stopped = false;
     const { time, client, errors } = await scene(
       (_, { signal }) =>
@@ -134,7 +134,7 @@ describe('the time of a call', () => {
     expect(errors).toEqual([]);
   });
 
-  it('ends the signal of the handler though the message that the caller has given up was lost', async () => {
+  it("aborts the handler's signal even if the caller's cancellation message is lost", async () => {
     let signal: AbortSignal | undefined;
     const { time, client } = await scene((_, context) => {
       signal = context.signal;
@@ -148,7 +148,7 @@ describe('the time of a call', () => {
     await call;
   });
 
-  it('the deadline of the outer call does not replace a shorter one of its own', async () => {
+  it("is the earlier of its own and its parent call's deadline", async () => {
     const left: number[] = [];
     const time = new Scene();
     const inner = implement(math, {
@@ -177,13 +177,13 @@ describe('the time of a call', () => {
     expect(left[2]).toBe(5000);
   });
 
-  it('that is up already sends nothing', async () => {
+  it('fails the call without effect if it has already passed', async () => {
     const { time, client } = await scene();
     const error = await time.rejection(client.say('a', { within: { timeLeftMs: 0 } }));
     expect(error).toMatchObject({ code: 'timeout', outcome: 'failed' });
   });
 
-  it('the handler is told when the deadline passes', async () => {
+  it("aborts the handler's signal when it passes", async () => {
     let reason: unknown;
     const { time, client } = await scene((_, { signal }) => {
       signal.addEventListener('abort', () => void (reason = signal.reason));
@@ -195,8 +195,8 @@ describe('the time of a call', () => {
   });
 });
 
-describe('a call that is given up', () => {
-  it('ends with the first of its own signal and that of the call to which it belongs', async () => {
+describe('call cancellation', () => {
+  it("a call rejects when either its own signal or its parent call's signal aborts", async () => {
     const { time, client } = await scene(never);
     for (const which of [0, 1]) {
       const controllers = [new AbortController(), new AbortController()] as const;
@@ -207,7 +207,7 @@ describe('a call that is given up', () => {
     }
   });
 
-  it('and one that is over leave nothing with a signal that lives on', async () => {
+  it('finished calls leave no listeners or references on a long-lived signal', async () => {
     const { time, client } = await scene((text) => text);
     const { signal } = new AbortController();
     for (let i = 0; i < 3; i++)
@@ -217,7 +217,7 @@ describe('a call that is given up', () => {
     expect(getEventListeners(signal, 'abort')).toEqual([]);
   });
 
-  it('ends the signals of all handlers that work for it', async () => {
+  it('cancelling a call aborts the signals of all downstream handlers', async () => {
     const ended: string[] = [];
     const { time, client } = await scene((text, { signal }) => {
       signal.addEventListener('abort', () => ended.push(text));
@@ -241,7 +241,7 @@ describe('a call that is given up', () => {
 });
 
 describe('metadata', () => {
-  it('ends at the server, but for what is global', async () => {
+  it('propagates to nested calls only if its name starts with `global-`', async () => {
     const seen: unknown[] = [];
     const { time, client } = await scene((text, { metadata }) => {
       seen.push(metadata);
@@ -257,7 +257,7 @@ describe('metadata', () => {
     expect(seen).toEqual([{ own: '1', 'global-tenant': 't' }]);
   });
 
-  it('is refused also when other metadata that looks the same was sent before', async () => {
+  it('is validated even if metadata with the same serialized form was sent before', async () => {
     const { time, client } = await scene((text) => text);
     await time.settled(client.say('a', { metadata: { name: 'x', user: 'admin' } }));
     const error = await time.rejection(client.say('a', { metadata: { name: 'x\nuser:admin' } }));

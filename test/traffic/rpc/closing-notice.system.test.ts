@@ -4,7 +4,7 @@ import { math, services } from './math-service.js';
 import { Scene } from './scene.js';
 
 describe('a server that stops', () => {
-  it('tells a client that called before hundreds of others came and went', async () => {
+  it('notifies a client that called before hundreds of short-lived clients', async () => {
     const time = new Scene();
     const server = await time.server('server', services);
     const balancer = new RoundRobin();

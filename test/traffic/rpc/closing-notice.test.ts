@@ -6,7 +6,7 @@ import { Endpoint } from '../../../src/traffic/rpc/endpoint.js';
 import { VirtualTime } from '../../support/virtual-time.js';
 import { math, services } from './math-service.js';
 
-it('a server that stops waits for a distant client that called before hundreds of others came and went', async () => {
+it('a closing server waits for a high-latency client even after hundreds of other callers', async () => {
   const time = new VirtualTime();
   const { clock } = time;
   const network = new MemoryNetwork({ clock, latencyMs: 300 });

@@ -46,7 +46,7 @@ const handlers = {
   stop: () => {},
 };
 
-/** MessagePack under another name, which counts what it writes. */
+/** MessagePack under another content type, with a count of the values encoded. */
 function counting(name: string): CallCodec & { written: number } {
   const inner = messagePackCodec();
   const codec: Codec = {
@@ -70,7 +70,7 @@ describe('the codec of a call', () => {
   it.each([
     ['JSON', jsonCodec()],
     ['Protobuf', protobufCodec(root)],
-  ])('can be %s, also for each item of streams', async (_, codec) => {
+  ])('can be %s, for unary calls and stream items', async (_, codec) => {
     const { time, client } = await scene({ codecs: [codec] }, { codecs: [codec] });
     expect(await time.settled(client.reserve({ name: 'a', count: 2 }))).toEqual({ left: 3 });
     const items = await time.settled(toArray(client.pass([{ name: 'a' }, { name: 'b' }])));
@@ -78,14 +78,14 @@ describe('the codec of a call', () => {
     await time.settled(client.stop());
   });
 
-  it('is the first of the client that the server knows, too', async () => {
+  it("is the client's first codec that the server also supports", async () => {
     const [best, second, third] = [counting('x/best'), counting('x/second'), counting('x/third')];
     const { time, client } = await scene({ codecs: [third, second] }, { codecs: [best, second, third] });
     for (let i = 0; i < 10; i++) await time.settled(client.plain('a'));
-    expect([best.written, second.written, third.written]).toEqual([1, 20, 0]); // it tried the best one once
+    expect([best.written, second.written, third.written]).toEqual([1, 20, 0]); // the client tried its preferred codec once
   });
 
-  it('is another one for methods that the first does not have', async () => {
+  it('falls back to the next codec for methods that the first does not cover', async () => {
     const codecs = [protobufCodec(root), counting('x/other')] as const;
     const { time, client } = await scene({ codecs }, { codecs });
     expect(await time.settled(client.plain('a'))).toBe('a');
@@ -109,7 +109,7 @@ describe('the codec of a call', () => {
     expect(calls).toEqual(['stock/plain application/json', 'stock/plain', 'stock/plain']);
   });
 
-  it('is tried again after a minute, since the server may have been upgraded', async () => {
+  it('is renegotiated after a minute, since the server may have been upgraded', async () => {
     const codec = counting('x/new');
     const { time, client } = await scene({}, { codecs: [codec] });
     await time.settled(client.plain('a'));
@@ -133,13 +133,13 @@ describe('the codec of a call', () => {
     expect(negotiation.choose('1', call)).toBeUndefined();
   });
 
-  it('refuses input that it cannot hold, before it is sent', async () => {
+  it('refuses unencodable input before it is sent', async () => {
     const { time, client } = await scene({}, { codecs: [jsonCodec()] });
     const call = client.echo({ name: 'a', data: new Uint8Array(1) });
     expect(await time.rejection(call)).toMatchObject({ code: 'not-encodable', outcome: 'failed' });
   });
 
-  it('does not say that a call had no effect whose output it cannot hold', async () => {
+  it('fails the call with the outcome `unknown` if the output cannot be encoded', async () => {
     const time = new Scene();
     await time.server('server', implement(stock, { ...handlers, plain: () => 1n as never }));
     const client = (await time.client(['server'], { codecs: [jsonCodec()] })).service(stock);
@@ -148,8 +148,8 @@ describe('the codec of a call', () => {
 
   it.each([
     ['is not bytes', 'x'],
-    ['is not what the codec writes', new Uint8Array([1, 2, 3])],
-  ])('refuses input from outside that %s', async (_, input) => {
+    ['cannot be decoded', new Uint8Array([1, 2, 3])],
+  ])('refuses untrusted input that %s', async (_, input) => {
     const { time } = await scene();
     const requests = openRequests(time.transport('stranger').channel('rpc'), { clock: time.clock });
     await time.clock.run(0);
@@ -158,9 +158,17 @@ describe('the codec of a call', () => {
   });
 
   it.each([
-    ['codecs is a codec', { codecs: jsonCodec() as never }, /codecs is an object; it must be a list/],
-    ['one is none', { codecs: [{}] as never }, /a codec in codecs is an object; it must be a codec, such as jsonCodec/],
-    ['its type is none', { codecs: [{ ...jsonCodec(), type: 'JSON' }] }, /"JSON"; it must be a content type/],
+    ['`codecs` is not an array', { codecs: jsonCodec() as never }, /codecs is an object; it must be a list/],
+    [
+      'an entry of `codecs` is not a codec',
+      { codecs: [{}] as never },
+      /a codec in codecs is an object; it must be a codec, such as jsonCodec/,
+    ],
+    [
+      'its `type` is not a content type',
+      { codecs: [{ ...jsonCodec(), type: 'JSON' }] },
+      /"JSON"; it must be a content type/,
+    ],
   ])('is refused when %s', (_, options, message) => {
     expect(() => rpcServer({ services: [], ...options })).toThrow(message);
   });
@@ -169,13 +177,13 @@ describe('the codec of a call', () => {
 describe('protobufCodec', () => {
   const through = (value: unknown): unknown => codecs.decode(codecs.encode(value));
 
-  it('gives values as other codecs do', () => {
+  it('decodes to plain numbers, strings and Uint8Arrays, like other codecs', () => {
     const item = { name: 'a', count: 2 ** 40, color: 'BLUE', data: new Uint8Array([1, 2]) };
     expect(through({ ...item, parts: [item] })).toEqual({ ...item, parts: [{ ...item, parts: [] }] });
     expect(Object.getPrototypeOf((through(item) as Item).data)).toBe(Uint8Array.prototype);
   });
 
-  it('gives defaults for what is not sent, and leaves messages out that are not there', () => {
+  it('fills in defaults for absent fields, but omits absent messages', () => {
     expect(through({})).toEqual({ name: '', count: 0, color: 'RED', data: new Uint8Array(0), parts: [] });
   });
 
@@ -191,12 +199,12 @@ describe('protobufCodec', () => {
     expect(protobufCodec(root).of(service, name)).toBeUndefined();
   });
 
-  it('refuses what is no message', () => {
+  it('refuses to encode values that do not match the message type', () => {
     expect(() => codecs.encode('a')).toThrow('the value must be a plain object');
     expect(() => codecs.encode({ parts: 5 })).toThrow('parts must be an array');
   });
 
-  it('says what it takes', () => {
+  it('throws unless it is given a protobufjs root', () => {
     expect(() => protobufCodec('item.proto' as never)).toThrow(
       'root is "item.proto"; it must be the root of protobufjs',
     );
@@ -214,12 +222,12 @@ describe('over HTTP', () => {
   }
 
   it.each([
-    ['that of the request', undefined, types.json],
-    ['that of the request when the client takes any', 'text/plain, */*', types.json],
-    ['what the client accepts', types.protobuf, types.protobuf],
-    ['the first known of what the client accepts', `text/html, ${types.msgpack};q=0.9`, types.msgpack],
-    ['that of the request when no other is known', 'text/html', types.json],
-  ])('the type of the answer is %s', async (_, accept, expected) => {
+    ["the request's type without Accept", undefined, types.json],
+    ["the request's type when Accept allows any", 'text/plain, */*', types.json],
+    ['the type in Accept', types.protobuf, types.protobuf],
+    ['the first supported type in Accept', `text/html, ${types.msgpack};q=0.9`, types.msgpack],
+    ["the request's type when Accept has no supported type", 'text/html', types.json],
+  ])("the response's content type is %s", async (_, accept, expected) => {
     const headers = { 'content-type': types.json, ...(accept !== undefined && { accept }) };
     const response = await ask('reserve', headers, '{"name":"a"}');
     expect(response.headers.get('content-type')).toBe(expected);
@@ -233,7 +241,7 @@ describe('over HTTP', () => {
 
   it.each([
     ['with Protobuf', withProtobuf, [types.protobuf, types.protobuf]],
-    ['without it, by JSON from the second request on', without, [types.protobuf, types.json, types.json]],
+    ['without Protobuf by falling back to JSON', without, [types.protobuf, types.json, types.json]],
   ])('a client with Protobuf calls a server %s', async (_, handler, expected) => {
     const sent: (string | null)[] = [];
     const fetch = (path: unknown, init?: RequestInit): Promise<Response> => {
@@ -269,7 +277,7 @@ describe('jsonCodec', () => {
     expect(() => json.encode({ value })).toThrow(/value is of type (Map|Set), which JSON cannot hold/);
   });
 
-  it('sends what toJSON makes of other values', () => {
+  it('encodes the result of toJSON()', () => {
     const value = { at: new Date(0), price: { toJSON: () => ({ cents: 5 }) } };
     expect(json.decode(json.encode(value))).toEqual({ at: '1970-01-01T00:00:00.000Z', price: { cents: 5 } });
   });

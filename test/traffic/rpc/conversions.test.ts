@@ -7,11 +7,11 @@ import { catchWarnings } from '../../support/warnings.js';
 
 beforeEach(forgetWarnings);
 
-describe('JSON', () => {
+describe('JSON encoding', () => {
   const codec = jsonCodec().of('s', 'm')!.input;
   const changed = [NaN, -Infinity, undefined, new Date(NaN), Symbol('a'), () => 1, /a/, new Error('a')];
 
-  it.each(changed)('of a call writes %o as JSON.stringify does, and warns once with the path', (item) => {
+  it.each(changed)('the call codec encodes %o like JSON.stringify, and warns once with the path', (item) => {
     const warnings = catchWarnings();
     for (const key of ['a', 'b', 'c']) {
       const value = { [key]: [1, item] };
@@ -20,14 +20,17 @@ describe('JSON', () => {
     expect(warnings).toMatchObject([{ message: expect.stringContaining('a[1] is') }]);
   });
 
-  it.each(changed)('that is stored refuses %o', (item) => {
+  it.each(changed)('toJsonText() refuses to store %o', (item) => {
     expect(() => toJsonText([item])).toThrow('[0] is');
   });
 
-  it.each([new Map(), new Set(), 1n, Buffer.of(1), new ArrayBuffer(1)])('refuses %o behind a NaN', (lost) => {
-    catchWarnings();
-    expect(() => codec.encode({ mean: NaN, lost })).toThrow(expect.objectContaining({ path: 'lost' }));
-  });
+  it.each([new Map(), new Set(), 1n, Buffer.of(1), new ArrayBuffer(1)])(
+    'the call codec refuses %o even after a NaN',
+    (lost) => {
+      catchWarnings();
+      expect(() => codec.encode({ mean: NaN, lost })).toThrow(expect.objectContaining({ path: 'lost' }));
+    },
+  );
 });
 
 describe('Protobuf', () => {
@@ -64,7 +67,7 @@ describe('Protobuf', () => {
     ['map<int32, int32>', { '01': '2' }, { 1: 2 }],
     ['map<bool, int32>', { 0: 5, 1: 6 }, { false: 5, true: 6 }],
     ['map<string, int32>', null, {}],
-  ])('converts for a %s the value %o, and warns once', (type, field, arrived) => {
+  ])('coerces to %s the value %o, and warns once', (type, field, arrived) => {
     const warnings = catchWarnings();
     const { input, output, json } = codecsOf(`${type} field = 1;`);
     for (const codec of [input, output, json!.output])
@@ -83,7 +86,7 @@ describe('Protobuf', () => {
     ['Note', [new Date(1), 'a', ['a']]],
     ['repeated string', [[null], 'a', new Set(['a'])]],
     ['map<int32, int32>', [new Map([[1, 1]]), { a: 1 }, { 1: 3e9 }]],
-  ])('refuses for a %s what would get another meaning, also behind a null', (type, values) => {
+  ])('refuses values that would change meaning as %s, even after a coerced null', (type, values) => {
     const { input } = codecsOf(`string first = 1; ${type} field = 2;`);
     for (const field of values) expect(() => input.encode({ first: null, field })).toThrow(/^field/);
   });
@@ -94,13 +97,13 @@ describe('Protobuf', () => {
     expect(input.decode(input.encode({ card: '', account: 5 }))).toEqual({ account: 5 });
   });
 
-  it('does not convert what a caller sends in another format', () => {
+  it('does not coerce input that arrives in another format', () => {
     const { input } = protobufService(rootOf('string field = 1;'), 'S').methods['m']!;
     expect(input['~standard'].validate({ field: 1 })).toEqual({ issues: [{ message: 'field must be a string' }] });
   });
 });
 
-it('stored JSON takes objects that only look like a Buffer, or have a tag of their own', () => {
+it('toJsonText() accepts objects that only resemble a Buffer or have a custom toStringTag', () => {
   expect(
     toJsonText([{ type: 'Buffer' }, Object.assign(Object.create(null), { [Symbol.toStringTag]: 'Row', id: 1 })]),
   ).toBe('[{"type":"Buffer"},{"id":1}]');

@@ -7,7 +7,7 @@ import { Scene } from './scene.js';
 const jobs = defineService('jobs', { run: method() });
 const never = (): Promise<never> => new Promise(() => {});
 
-/** The status and code of a call over HTTP that has 100 ms. */
+/** Makes an HTTP call with a 100 ms timeout, and returns its status and error code. */
 async function answerOf(time: Scene, run: (input: unknown, within: CallContext) => Promise<void>): Promise<string> {
   const handler = httpHandler(rpcServer({ services: [implement(jobs, { run })], clock: time.clock }));
   const request = new Request('http://api/jobs/run', { method: 'POST', headers: { 'timeout-ms': '100' } });
@@ -20,14 +20,14 @@ async function hanging(time: Scene) {
   return (await time.client(['hanging'])).service(jobs);
 }
 
-describe('a handler whose own call has no answer', () => {
-  it('answers timeout when its deadline has ended that call', async () => {
+describe('a handler whose downstream call hangs', () => {
+  it('responds with `timeout` when its own deadline ends the downstream call', async () => {
     const time = new Scene();
     const { run } = await hanging(time);
     expect(await answerOf(time, (_, within) => run(undefined, { within }))).toBe('504 timeout');
   });
 
-  it('answers timeout also when the timer of that call fires a little early', async () => {
+  it("responds with `timeout` even if the downstream call's timer fires slightly early", async () => {
     const time = new Scene();
     const clock: Clock = {
       now: () => time.clock.now(),
@@ -40,7 +40,7 @@ describe('a handler whose own call has no answer', () => {
     expect(await answerOf(time, (_, within) => run(undefined, { within }))).toBe('504 timeout');
   });
 
-  it('answers dependency-failed when that call had less time', async () => {
+  it('responds with `dependency-failed` when the downstream call had a shorter timeout', async () => {
     const time = new Scene();
     const { run } = await hanging(time);
     const answer = await answerOf(time, (_, within) => run(undefined, { within, timeoutMs: 90 }));

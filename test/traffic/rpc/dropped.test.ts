@@ -31,19 +31,19 @@ it('gRPC warns of a header that is set after the first item', async () => {
   expect(warnings).toMatchObject(naming('metadata late'));
 });
 
-it('a name that gRPC reserves gives a warning', () => {
+it('warns about a metadata name that gRPC reserves', () => {
   const warnings = catchWarnings();
   withMetadata({}, { host: 'a', 'grpc-trace-bin': 'AQ==', 'grpc-cost': '1', 'grpc-more': '2' });
   expect(warnings).toMatchObject(naming('grpc-cost'));
 });
 
-it('global metadata that cannot be passed on gives a warning', () => {
+it('warns about global metadata that cannot be propagated', () => {
   const warnings = catchWarnings();
   passOn({ local: 'é', 'global-plain': 'e', 'global-tenant': 'é' }, {});
   expect(warnings).toMatchObject(naming('global-tenant'));
 });
 
-it('details that HTTP cannot send give a warning', async () => {
+it('warns about error details that cannot be sent over HTTP', async () => {
   const warnings = catchWarnings();
   const error = new RequestError('sold-out', 'none is left', { details: { left: 0n } });
   await scene({ none: () => Promise.reject(error) }).send('echo/none', null, {});

@@ -55,7 +55,7 @@ describe.each(['TCP', 'fetch', 'gRPC'])('over %s', (way) => {
     expect(await all(client.items())).toStrictEqual(values);
   });
 
-  it('an exact service strips stream items', async () => {
+  it('an exact service strips undeclared fields from stream items', async () => {
     expect(await all((await open(true, false)).rows())).toEqual([{ id: 1 }]);
   });
 
@@ -93,19 +93,19 @@ describe('the response of an exact service', () => {
     ['only validates', user, { id }],
     ['has a default', user.extend({ role: z.string().default('guest') }), { id, role: 'guest' }],
     ['changes a number', z.object({ id: z.number().transform((n) => n * 100) }), { id }],
-    ['makes a Date', z.object({ at: z.coerce.date(), tags: z.unknown() }), { at, tags }],
+    ['produces a Date', z.object({ at: z.coerce.date(), tags: z.unknown() }), { at, tags }],
     ['renames an optional field', user.partial().transform((one) => ({ key: one.id })), { id }],
-    ['makes a string, asynchronously', user.transform(async (one) => `#${one.id}`), { id }],
+    ['produces a string asynchronously', user.transform(async (one) => `#${one.id}`), { id }],
     ['adds a field with a private name', user.transform((one) => ({ secret: one.id })), { id }],
     ['copies all fields first', copying(z.number()), { id }],
-    ['copies all fields and makes a string', copying(z.number()).transform(({ key }) => String(key)), { id }],
+    ['copies all fields and produces a string', copying(z.number()).transform(({ key }) => String(key)), { id }],
     [
-      'makes a Map',
+      'produces a Map',
       z.object({ tags: z.record(z.string(), z.unknown()).transform((all) => new Map(Object.entries(all))) }),
       { tags },
     ],
     ['is a union', z.union([z.object({ secret: z.number() }), z.object({ at: z.coerce.date() })]), { at }],
-  ])('has only the fields of a schema that %s', async (_, schema, expected) => {
+  ])('contains only the declared fields when the schema %s', async (_, schema, expected) => {
     expect(await sent(z.array(schema), () => [row, row])).toEqual([expected, expected]);
   });
 

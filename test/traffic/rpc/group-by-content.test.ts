@@ -22,19 +22,22 @@ describe('groupByContent', () => {
     ['http://shop.example/', { 'accept-language': 'en;q=0.1, fr, de-CH;q=0.5' }, 'german'],
     ['http://shop.example/', { 'accept-language': 'de;q=0, *' }, 'others'],
     ['http://shop.example/', {}, 'others'],
-  ])('gives %s with %j to %s', (url, headers, group) => {
+  ])('routes %s with %j to the group %s', (url, headers, group) => {
     expect(groupOf(new Request(url, { headers }))).toBe(group);
   });
 
-  it('takes requests of Node.js, whose path may begin with two slashes', () => {
+  it('accepts Node.js requests, whose path may begin with two slashes', () => {
     expect(groupOf({ url: '/v2/x', headers: { host: 'a.beta.example:8080' } })).toBe('beta');
     expect(groupOf({ url: '//v2/x', headers: { host: 'shop.example' } })).toBe('others');
   });
 
-  it.each(['*', 'shop.example:443', 'http://[bad/x', 'http://', '', '/%', '/%ff'])('takes the target %j', (url) => {
-    expect(groupOf({ url, headers: {} })).toBe('others');
-    expect(groupOf({ url, headers: { host: '[ /' } })).toBe('others');
-  });
+  it.each(['*', 'shop.example:443', 'http://[bad/x', 'http://', '', '/%', '/%ff'])(
+    'uses the default group for the unusual target %j',
+    (url) => {
+      expect(groupOf({ url, headers: {} })).toBe('others');
+      expect(groupOf({ url, headers: { host: '[ /' } })).toBe('others');
+    },
+  );
 
   it.each([
     ['/café/', '/caf%C3%A9/x', true],
@@ -51,11 +54,11 @@ describe('groupByContent', () => {
     ['/.', '/.git', true],
     ['/.', '/a', false],
     ['/find?q=', '/find?q=a', true],
-  ])('compares the rule %s with %s: %s', (path, url, fits) => {
+  ])('matching the path rule %s against %s returns %s', (path, url, fits) => {
     expect(groupByContent([{ path, group: true }], false)({ url, headers: {} })).toBe(fits);
   });
 
-  it('finds the host in the target, in HTTP/2, and with a dot at its end', () => {
+  it('reads the host from an absolute target or :authority, and ignores a trailing dot', () => {
     expect(groupOf({ url: 'http://a.beta.example/', headers: { host: 'shop.example' } })).toBe('beta');
     expect(groupOf({ url: '/', headers: { ':authority': 'a.beta.example' } })).toBe('beta');
     expect(groupOf({ url: '/', headers: { host: 'A.beta.example.:80' } })).toBe('beta');

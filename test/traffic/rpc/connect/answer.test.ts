@@ -9,24 +9,24 @@ function answer(echo: typeof handlers.echo, more = {}): Promise<Response> {
   return handle(new Request('http://inner.example/math/echo', { method: 'POST', headers, body: '1' }));
 }
 
-it('has all values of all metadata', async () => {
+it('a unary Connect response has a `trailer-` header with every value of each trailer', async () => {
   const { headers } = await answer((_, context) =>
     Object.assign(answerMetadata(context).trailers, { a: '1', 'b-bin': 'AQ==,Ag==,Aw==', c: '3' }),
   );
   expect(['a', 'b-bin', 'c'].map((name) => headers.get(`trailer-${name}`))).toEqual(['1', 'AQ==, Ag==, Aw==', '3']);
 });
 
-it('gives the handler the header Host before the host of the URL', async () => {
+it("the handler's `host` metadata prefers the Host header to the URL's host", async () => {
   const response = await answer((_, { metadata }) => metadata['host'], { host: 'shop.example' });
   expect(await response.json()).toBe('shop.example');
 });
 
-it('does not blame the caller for malformed data that the handler met', async () => {
+it('responds with 500 when the handler itself encounters malformed data', async () => {
   const response = await answer(() => Promise.reject(new RequestError('malformed', 'a row', { outcome: 'unknown' })));
   expect(response.status).toBe(500);
 });
 
-it('sendHeaders gives the response of a stream before its first item', async () => {
+it('sendHeaders() starts a streaming response before its first item', async () => {
   const news = defineService('news', { follow: method({ stream: 'both' }) });
   const service = implement(news, { follow: (items, context) => (sendHeaders(context), items) });
   const init = {

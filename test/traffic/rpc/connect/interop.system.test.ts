@@ -30,7 +30,10 @@ import {
   type Message,
 } from '../grpc/interop.js';
 
-/** The descriptors that connect-es takes in place of generated code. Those of protobufjs lack full names and the names in JSON. */
+/**
+ * Builds the descriptors that connect-es accepts instead of generated code. The descriptors from protobufjs lack fully
+ * qualified names and JSON names.
+ */
 function registry() {
   const root = protobuf.parse(INTEROP_PROTO).root.resolveAll() as unknown as { toDescriptor(syntax: string): object };
   const set = fromBinary(
@@ -52,7 +55,7 @@ type Client = Record<string, (input: Input, options?: CallOptions) => Promise<Me
 
 const listen = { host: '127.0.0.1', port: 0 };
 
-/** Each way to serve gives its port. */
+/** Each entry starts one kind of listener and returns its port. */
 const PORTS = {
   'node:http': (server: RpcServer) => portOf(createServer(fetchListener(httpHandler(server)))),
   'node:http2': (server: RpcServer) => portOf(createHttp2Server(fetchListener(httpHandler(server)))),
@@ -141,7 +144,7 @@ describe.each(WAYS)('the interop cases, with connect-node as the client: %s, HTT
     expect(payload!.body.length).toBe(314_159);
   });
 
-  it('reads a stream of the client', async () => {
+  it('reads a client stream', async () => {
     const total = await (await start(way)).client.streamingInputCall!(from(IN.map((size) => ofSize(size))));
     expect(total.aggregatedPayloadSize).toBe(74_922);
   });
@@ -181,7 +184,7 @@ describe.each(WAYS)('the interop cases, with connect-node as the client: %s, HTT
     expect(errors).toEqual([]);
   });
 
-  it('ends a silent call at its deadline, by itself', async () => {
+  it('enforces the deadline of an idle call on the server side', async () => {
     const requests = createWritableIterable<Message>();
     requests.write({}).catch(() => {});
     const headers = way[0] === 'gRPC' ? { 'grpc-timeout': '50m' } : { 'connect-timeout-ms': '50' };
@@ -189,7 +192,7 @@ describe.each(WAYS)('the interop cases, with connect-node as the client: %s, HTT
     expect([code, details.length]).toEqual([Code.DeadlineExceeded, 1]);
   });
 
-  it.each(['unaryCall', 'streamingOutputCall'])('sends metadata before and after the answer of %s', async (name) => {
+  it.each(['unaryCall', 'streamingOutputCall'])('sends headers and trailers with the response of %s', async (name) => {
     const got: (string | null)[] = [];
     const call = (await start(way)).client[name]!(
       {},
@@ -203,26 +206,32 @@ describe.each(WAYS)('the interop cases, with connect-node as the client: %s, HTT
     expect(got).toEqual(['first', 'q6ur']);
   });
 
-  it.each(['unaryCall', 'streamingOutputCall'])('gives each status and a special message from %s', async (name) => {
-    const [{ client }, message] = [await start(way), '\t\nspace at both ends,\r\n100 % of the BMP ☺ and beyond 😈 '];
-    for (let code = 1; code <= 16; code++) {
-      const call = client[name]!({ responseStatus: { code, message } });
-      const told = code === Number(Code.Internal) ? { code } : { code, rawMessage: message }; // its text stays on the server
-      expect(await errorOf(name === 'unaryCall' ? call : sizesOf(call))).toMatchObject(told);
-    }
-  });
+  it.each(['unaryCall', 'streamingOutputCall'])(
+    'returns every status code, and a message with special characters, from %s',
+    async (name) => {
+      const [{ client }, message] = [await start(way), '\t\nspace at both ends,\r\n100 % of the BMP ☺ and beyond 😈 '];
+      for (let code = 1; code <= 16; code++) {
+        const call = client[name]!({ responseStatus: { code, message } });
+        const told = code === Number(Code.Internal) ? { code } : { code, rawMessage: message }; // the message of an internal error stays on the server
+        expect(await errorOf(name === 'unaryCall' ? call : sizesOf(call))).toMatchObject(told);
+      }
+    },
+  );
 
-  it.each(['TestService', 'UnimplementedService'])('says what %s lacks, with our code and outcome', async (service) => {
-    const { code, details } = await errorOf(clientOf((await start(way)).transport, service).unimplementedCall!({}));
-    const own = errorOfStatus(
-      { code, message: '', details: details as never },
-      `grpc.testing.${service}/UnimplementedCall`,
-    );
-    expect([code, own.code, own.outcome]).toEqual([Code.Unimplemented, 'unknown-method', 'failed']);
-  });
+  it.each(['TestService', 'UnimplementedService'])(
+    "returns UNIMPLEMENTED with quorate's code and outcome for a method that %s lacks",
+    async (service) => {
+      const { code, details } = await errorOf(clientOf((await start(way)).transport, service).unimplementedCall!({}));
+      const own = errorOfStatus(
+        { code, message: '', details: details as never },
+        `grpc.testing.${service}/UnimplementedCall`,
+      );
+      expect([code, own.code, own.outcome]).toEqual([Code.Unimplemented, 'unknown-method', 'failed']);
+    },
+  );
 });
 
-describe('one port', () => {
+describe('a shared port', () => {
   it('answers gRPC, Connect and plain JSON', async () => {
     const { port } = await start(['gRPC', '2', 'proto', 'openGrpcServer']);
     const calls = WAYS.map((way) => clientOf(transportOf(way, port)).unaryCall!({ responseSize: 3 }));

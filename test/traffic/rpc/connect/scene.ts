@@ -45,7 +45,7 @@ const echoing: Required<EchoHandlers> = {
 
 type Body = Uint8Array | string | ReadableStream<Uint8Array> | null;
 
-/** A handler that is called without a network. */
+/** Creates an HTTP handler, and helpers that call it without a network. */
 export function scene(
   handlers: EchoHandlers = {},
   options: HttpHandlerOptions = {},
@@ -71,12 +71,12 @@ export function scene(
   return { server, handler, errors, send, unary, stream };
 }
 
-/** Values as the messages of a stream. */
+/** Encodes values as the enveloped messages of a stream. */
 export function messages(...values: unknown[]): Uint8Array {
   return Buffer.concat(values.map((value) => envelope(0, Buffer.from(JSON.stringify(value)))));
 }
 
-/** A body that has these pieces, and stays open. */
+/** Creates a body that yields these chunks and then stays open. */
 export function openBody(...pieces: Uint8Array[]) {
   const state = { isCancelled: false };
   const body = new ReadableStream<Uint8Array>({
@@ -86,13 +86,13 @@ export function openBody(...pieces: Uint8Array[]) {
   return { body, state };
 }
 
-/** The error that a client of this library would make of one of Connect. */
+/** Converts a Connect error to the error that a quorate client would throw. */
 function ownErrorOf({ code, message, details }: ConnectError, path: string) {
   const decoded = details.map(({ type, value }) => ({ type, value: Buffer.from(value, 'base64') }));
   return errorOfStatus({ code: STATUSES.findIndex(([name]) => name === code), message, details: decoded }, path);
 }
 
-/** What an answer without streams says of its error. */
+/** Parses a unary error response. */
 export async function refusalOf(answered: Response | Promise<Response>, path = 'echo/one') {
   const response = await answered;
   const body = (await response.json()) as ConnectError;
@@ -100,7 +100,7 @@ export async function refusalOf(answered: Response | Promise<Response>, path = '
   return { status: response.status, headers, ...body, own: ownErrorOf(body, path) };
 }
 
-/** All that an answer with streams says. */
+/** Reads and parses a whole streaming response. */
 export async function streamOf(answered: Response | Promise<Response>, path = '') {
   const [response, found] = [await answered, [] as Envelope[]];
   new EnvelopeReader(Infinity, '').push(new Uint8Array(await response.arrayBuffer()), (one) => found.push(one));

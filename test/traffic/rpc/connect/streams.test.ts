@@ -8,14 +8,14 @@ import { messages, openBody, scene, streamOf } from './scene.js';
 
 const GZIP = { 'connect-content-encoding': 'gzip' };
 
-describe('a call of Connect with streams', () => {
+describe('a streaming Connect call', () => {
   it.each([
     ['down', messages([1, 2]), [1, 2]],
     ['down', messages([]), []],
     ['up', messages(1, 2), [[1, 2]]],
     ['up', null, [[]]],
     ['both', messages(1, null), [1, null]],
-  ])('answers %s with items and an empty last message', async (name, body, items) => {
+  ])('answers `%s` with its items and an empty end-of-stream message', async (name, body, items) => {
     const answer = await streamOf(scene().stream(`echo/${name}`, body));
     expect([answer.items, answer.end, answer.flags]).toEqual([items, {}, [...items.map(() => 0), 2]]);
     expect(answer.headers['content-type']).toBe('application/connect+json');
@@ -32,7 +32,7 @@ describe('a call of Connect with streams', () => {
     expect((await streamOf(scene().stream('echo/both', body, GZIP))).items).toEqual([1, 2]);
   });
 
-  it('sends header fields first, and trailers and the error in the last message', async () => {
+  it('sends headers first, and trailers and the error in the end-of-stream message', async () => {
     const { stream } = scene({
       *down(_, context) {
         answerMetadata(context).headers['region'] = 'west';
@@ -54,7 +54,7 @@ describe('a call of Connect with streams', () => {
     expect(await streamOf(stream('echo/up', null))).toMatchObject({ items: [], own: { code: 'internal' } });
   });
 
-  it('fails after the good items when one cannot be written', async () => {
+  it('delivers earlier items and then fails when an item cannot be encoded', async () => {
     const answer = await streamOf(scene({ down: () => [1, 2n] }).stream('echo/down', messages(0)));
     expect(answer).toMatchObject({ items: [1], own: { code: 'internal', outcome: 'unknown' } });
   });
@@ -63,31 +63,31 @@ describe('a call of Connect with streams', () => {
     ['no message', null, {}, 'unimplemented'],
     ['two messages', messages([], []), {}, 'unimplemented'],
     ['half a message', messages([1]).subarray(0, 6), {}, 'internal'],
-    ['the flags of a last message', envelope(2, Buffer.from('[]')), {}, 'internal'],
+    ['the end-of-stream flag', envelope(2, Buffer.from('[]')), {}, 'internal'],
     ['gzip that it did not announce', envelope(1, gzipSync('[]')), {}, 'internal'],
     ['an unknown compression', messages([]), { 'connect-content-encoding': 'br' }, 'unimplemented'],
-    ['no time', messages([]), { 'connect-timeout-ms': '0' }, 'deadline_exceeded'],
+    ['a zero timeout', messages([]), { 'connect-timeout-ms': '0' }, 'deadline_exceeded'],
   ])('refuses a request with %s, with no effect', async (_, body, headers, code) => {
     const answer = await streamOf(scene().stream('echo/down', body, headers), 'echo/down');
     expect(answer).toMatchObject({ status: 200, end: { error: { code } }, own: { outcome: 'failed' } });
   });
 });
 
-describe('the limits of a stream of Connect', () => {
-  it('refuse an item by its length, after those before it', async () => {
+describe('a Connect stream', () => {
+  it('refuses an oversized item by its length prefix, after handling earlier items', async () => {
     const { body, state } = openBody(messages('x'.repeat(98), 'x'.repeat(99)).subarray(0, 110));
     const answer = await streamOf(scene({}, { maxBodyBytes: 100 }).stream('echo/both', body), 'echo/both');
     expect(answer).toMatchObject({ items: ['x'.repeat(98)], own: { code: 'too-large', outcome: 'unknown' } });
     expect(state.isCancelled).toBe(true);
   });
 
-  it('hold for an item once it is decompressed', async () => {
+  it('applies `maxBodyBytes` to the decompressed item', async () => {
     const body = envelope(1, gzipSync(Buffer.alloc(1 << 20)));
     const { own } = await streamOf(scene({}, { maxBodyBytes: 2000 }).stream('echo/up', body, GZIP));
     expect(own?.code).toBe('too-large');
   });
 
-  it('hold the handler back while the client does not read, and end it when the client leaves', async () => {
+  it('applies backpressure to the handler, and stops the handler when the client disconnects', async () => {
     const [time, ended] = [new VirtualTime(), deferred()];
     let sent = 0;
     function* down() {
@@ -104,7 +104,7 @@ describe('the limits of a stream of Connect', () => {
     expect(sent).toBeLessThan(30);
   });
 
-  it('read no more of the request than the handler takes', async () => {
+  it('reads the request only as fast as the handler consumes it', async () => {
     let pulled = 0;
     const body = new ReadableStream({ pull: (to) => to.enqueue(messages(pulled++)) });
     const { stream } = scene({ up: async (items) => (await items[Symbol.asyncIterator]().next()).value as unknown });
@@ -112,7 +112,7 @@ describe('the limits of a stream of Connect', () => {
     expect(pulled).toBeLessThan(5);
   });
 
-  it('end a silent stream at its deadline', async () => {
+  it('times out at its deadline while idle', async () => {
     const time = new VirtualTime();
     const { stream, server } = scene({}, {}, { clock: time.clock });
     const response = await stream('echo/both', openBody(messages(1)).body, { 'connect-timeout-ms': '500' });
@@ -121,7 +121,7 @@ describe('the limits of a stream of Connect', () => {
     expect(server.status().running).toBe(0);
   });
 
-  it('do not let the stream of a client that has left look whole', async () => {
+  it("fails the handler's input with `cancelled` when the client disconnects", async () => {
     const [caller, read] = [new AbortController(), deferred<unknown>()];
     async function up(items: AsyncIterable<unknown>) {
       try {

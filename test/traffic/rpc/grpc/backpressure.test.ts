@@ -26,18 +26,18 @@ async function many(length: number, open: (index: number) => Call): Promise<Call
 
 const statuses = (calls: Call[]): string => calls.map(({ status }) => status ?? '-').join('');
 const begun = (calls: Call[]): string => calls.map(({ writtenBytes }) => Math.sign(writtenBytes)).join('');
-/** Five of these fill the budget. */
+/** Opens `count` partly sent requests. Five of them fill the memory budget. */
 const unfinished = (count: number) => many(count, () => server.open('get').sendPart(160_005));
 const unread = (count: number, connection?: string) =>
   many(count, () => server.open('watch', connection).sendAll(LARGE));
 
-describe('requests', () => {
-  it('all pass in a burst, and hold no room while their answers wait', async () => {
+describe('gRPC requests under a memory budget', () => {
+  it('are all handled in a burst, and release their memory while their responses wait', async () => {
     await many(11, () => server.open('get', 'a').sendAll(1, LARGE));
     expect(server.handled).toBe(11);
   });
 
-  it('wait above 64 KiB, until a call leaves', async () => {
+  it('wait for free memory if they exceed 64 KiB', async () => {
     const [first] = await unfinished(5);
     const calls = await many(2, (more) =>
       server
@@ -51,7 +51,7 @@ describe('requests', () => {
     expect([statuses(calls), server.codes]).toEqual(['00', ['ok', 'cancelled', 'ok']]);
   });
 
-  it('need room for each item of a stream, and none in between', async () => {
+  it('reserve memory for each stream item, and hold none between items', async () => {
     const calls = await many(5, () => server.open('chat').send(1, LARGE).readAll());
     await unfinished(5);
     calls[0]!.send(1, LARGE);
@@ -59,7 +59,7 @@ describe('requests', () => {
     expect(calls.map(({ writtenBytes }) => writtenBytes)).toEqual([7, 7, 7, 7, 7]);
   });
 
-  it('are ended if they stall, but only as many as wait', async () => {
+  it('are aborted when stalled, but only one for each waiting request', async () => {
     const calls = await unfinished(7);
     await pass(5000);
     calls[0]!.sendPart(16_384);
@@ -81,7 +81,7 @@ describe('requests', () => {
     expect(statuses(calls)).toBe('000000000');
   });
 
-  it('are refused when 2,048 wait', async () => {
+  it('are refused when 2,048 are already waiting', async () => {
     await unfinished(5);
     const calls = await many(2048 + 1, () => server.open('get').sendPart(66_000));
     expect(statuses(calls.slice(-2))).toBe('-8');
@@ -89,7 +89,7 @@ describe('requests', () => {
 });
 
 describe('stream items', () => {
-  it('wait for room, and all arrive', async () => {
+  it('wait for free memory, and all arrive', async () => {
     const calls = await unread(7);
     expect(begun(calls)).toBe('1111000');
     for (const call of calls) call.readAll();
@@ -97,16 +97,16 @@ describe('stream items', () => {
     for (const call of calls) expect([call.status, call.writtenBytes]).toEqual(['0', 3 * (LARGE + 5)]);
   });
 
-  it('pass a full server up to 64 KiB', async () => {
+  it('bypass an exhausted memory budget if they are at most 64 KiB', async () => {
     await unread(4);
     expect(begun(await many(2, (more) => server.open('watch').sendAll(65_536 + more)))).toBe('10');
   });
 
-  it('of one connection leave room for others', async () => {
+  it('cannot use the whole memory budget from a single connection', async () => {
     expect([begun(await unread(5, 'a')), begun(await unread(2, 'b'))]).toEqual(['11100', '10']);
   });
 
-  it('get room in order, unless their call has left', async () => {
+  it('are granted memory in FIFO order, skipping cancelled calls', async () => {
     const calls = await unread(9);
     for (const index of [4, 0, 1]) calls[index]!.destroy();
     await pass();
@@ -123,7 +123,7 @@ describe('stream items', () => {
     expect([server.codes, server.errors]).toMatchObject([['overloaded'], [{ code: 'overloaded' }]]);
   });
 
-  it('wait for a paused reader that holds up no other connection, and let its small calls pass', async () => {
+  it('wait indefinitely for a paused reader that blocks no other connection or small call', async () => {
     const calls = await unread(7, 'a');
     expect(begun(await many(1, () => server.open('get', 'a').sendAll(9)))).toBe('1');
     await pass(600_000);
@@ -132,7 +132,7 @@ describe('stream items', () => {
     expect(statuses(calls)).toBe('0000000');
   });
 
-  it('are not cut by a status, which is logged as it is sent', async () => {
+  it('are sent in full before the status when the server closes', async () => {
     const [call] = await unread(1);
     server.calls.close(new ClosedError('the server'));
     call!.readAll();
@@ -145,7 +145,7 @@ describe('stream items', () => {
   });
 });
 
-it('connections that each hold little leave room for one that holds nothing', () => {
+it('many connections with small reservations leave memory for a new connection', () => {
   const { sending } = new Memory(clock, 1000);
   const callOn = (connection: object) => ({ connection, stalled() {} });
   const stalled = Array.from({ length: 40 }, () => ({}));
@@ -153,11 +153,11 @@ it('connections that each hold little leave room for one that holds nothing', ()
   expect([stalled[0]!, {}].map((one) => sending.hasRoom(callOn(one)))).toEqual([false, true]);
 });
 
-describe('answers', () => {
+describe('unary responses', () => {
   const ask = (count: number, bytes = LARGE, connection?: string) =>
     many(count, () => server.open('get', connection).sendAll(bytes));
 
-  it('of one connection all arrive, however many it asks for', async () => {
+  it('all arrive, however many one connection requests', async () => {
     const calls = await ask(30, LARGE, 'a');
     expect([server.handled, begun(await ask(1, 9))]).toEqual([4, '1']);
     for (const call of calls) call.readAll();
@@ -165,26 +165,26 @@ describe('answers', () => {
     expect([statuses(calls), server.codes.length]).toEqual(['0'.repeat(30), 31]);
   });
 
-  it('hold back the connection that does not read them', async () => {
+  it('apply backpressure only to the connection that does not read them', async () => {
     await ask(4, LARGE, 'a');
     expect([begun(await ask(1, 9, 'a')), begun(await unread(1, 'b'))]).toEqual(['0', '1']);
   });
 
-  it('fill four budgets, until they have stalled', async () => {
+  it('may use four times the memory budget, and are dropped once they stall', async () => {
     const calls = await many(17, (more) => server.open('get').sendAll(LARGE + more));
     expect([statuses(calls.slice(-2)), begun(await ask(1, 65_536))]).toEqual(['-8', '1']);
     await pass(6000);
     expect(server.codes.filter((code) => code === 'overloaded')).toHaveLength(1 + 5);
   });
 
-  it('are logged as cancelled if the client leaves midway', async () => {
+  it('are logged as cancelled if the client disconnects midway', async () => {
     (await ask(1))[0]!.destroy();
     await pass();
     expect(server.codes).toEqual(['cancelled']);
   });
 });
 
-it('a handler that asks for room waits for it', async () => {
+it('a handler that reserves memory waits until it is available', async () => {
   const [first] = await many(1, () => server.open('list').sendAll(LARGE));
   const calls = await many(5, () => server.open('list').sendAll(LARGE));
   await pass(1000);

@@ -3,8 +3,8 @@ import { describe, expect, it } from 'vitest';
 import { bare, drain, echo, HEAD, reply } from './client-scene.js';
 import { frame } from './scene.js';
 
-describe('a stream of the server', () => {
-  it('holds the server back while it is not read, and no other call', async () => {
+describe('a server stream', () => {
+  it('applies backpressure while unread, without blocking other calls', async () => {
     let sent = 0;
     const { download, write } = await bare(async (stream, count) => {
       if (count > 0) return echo(stream);
@@ -20,8 +20,8 @@ describe('a stream of the server', () => {
   });
 });
 
-describe('a stream of the client', () => {
-  it('is held back while the server does not read, and its source is ended when the server answers early', async () => {
+describe('a client stream', () => {
+  it('is paused while the server does not read, and closes its source on an early response', async () => {
     let [given, isEnded] = [0, false];
     function* items() {
       try {

@@ -24,7 +24,7 @@ import {
 } from './client-scene.js';
 import { frame, serve } from './scene.js';
 
-/** What a call that is not idempotent gets. It must have been sent only once. */
+/** Makes a non-idempotent call, checks that it was sent only once, and returns its result or error. */
 async function resultOf(answer: Answer, options: Partial<GrpcClientOptions> = {}) {
   const { write, heads } = await bare(answer, options);
   const result = await failureOf(write(1));
@@ -37,26 +37,26 @@ const onlyHead = (fields: OutgoingHttpHeaders) => (stream: ServerHttp2Stream) =>
 const unknown = (code: string) => ({ code, outcome: 'unknown' });
 const NOT_FOUND = { 'grpc-status': '5', 'grpc-message': 'no such item' };
 
-describe('the status of an answer', () => {
+describe('the gRPC status of a response', () => {
   it.each<[string, Answer]>([
     ['the trailers', (stream) => reply(stream, [], NOT_FOUND)],
-    ['the trailers behind a message', (stream) => reply(stream, [frame(1)], NOT_FOUND)],
-    ['the trailers behind half a message', (stream) => reply(stream, [frame(123).subarray(0, 6)], NOT_FOUND)],
-    ['the only header fields', onlyHead(NOT_FOUND)],
-    ['header fields before an empty body', (stream) => (stream.respond({ ...HEAD, ...NOT_FOUND }), stream.end())],
-    ['header fields with another HTTP status', onlyHead({ ...NOT_FOUND, ':status': 503, 'content-type': 'text/html' })],
-    ['the trailers, when the header fields have another', (stream) => reply(stream, [frame(1)], NOT_FOUND, OK)],
-  ])('is found in %s', async (_, answer) => {
+    ['the trailers after a message', (stream) => reply(stream, [frame(1)], NOT_FOUND)],
+    ['the trailers after half a message', (stream) => reply(stream, [frame(123).subarray(0, 6)], NOT_FOUND)],
+    ['a trailers-only response', onlyHead(NOT_FOUND)],
+    ['headers followed by an empty body', (stream) => (stream.respond({ ...HEAD, ...NOT_FOUND }), stream.end())],
+    ['headers with a non-200 HTTP status', onlyHead({ ...NOT_FOUND, ':status': 503, 'content-type': 'text/html' })],
+    ['the trailers when the headers disagree', (stream) => reply(stream, [frame(1)], NOT_FOUND, OK)],
+  ])('is read from %s', async (_, answer) => {
     expect(await resultOf(answer)).toMatchObject({ ...unknown('not-found'), message: 'no such item' });
   });
 
   it.each<[string, Answer]>([
     ['there are no trailers', (stream) => (stream.respond(HEAD), stream.end(frame(1)))],
     ['the trailers have none', (stream) => reply(stream, [frame(1)], { other: '1' })],
-    ['there are only header fields', onlyHead({})],
-    ['it stands before a message', (stream) => (stream.respond({ ...HEAD, ...OK }), stream.end(frame(1)))],
+    ['there are only headers', onlyHead({})],
+    ['it precedes a message', (stream) => (stream.respond({ ...HEAD, ...OK }), stream.end(frame(1)))],
     ['the stream is closed before any answer', (stream) => stream.close()],
-  ])('is missing, and the call has not succeeded, when %s', async (_, answer) => {
+  ])('is reported as missing when %s', async (_, answer) => {
     expect(await resultOf(answer)).toMatchObject({
       ...unknown('internal'),
       message: expect.stringContaining('grpc-status'),
@@ -69,7 +69,7 @@ describe('the status of an answer', () => {
     );
   });
 
-  it('keeps a message with a bad percent encoding, and passes over bad details', async () => {
+  it('tolerates bad percent-encoding in its message, and ignores invalid details', async () => {
     const fields = { ...NOT_FOUND, 'grpc-message': '100% %zz %E2%98%BA %E2', 'grpc-status-details-bin': '/////' };
     expect(await resultOf(onlyHead(fields))).toMatchObject({ code: 'not-found', message: '100% %zz ☺ \uFFFD' });
   });
@@ -85,7 +85,7 @@ describe('the status of an answer', () => {
     [504, 14],
     [500, 2],
     [302, 2],
-  ])('is made from the HTTP status %i, even beside an OK', async (status, grpc) => {
+  ])('is derived from the HTTP status %i, even if grpc-status is OK', async (status, grpc) => {
     const error = await resultOf((stream) => reply(stream, [frame(1)], OK, { ':status': status, ...OK }));
     expect(meaningOf(error)).toMatchObject({ grpc, outcome: 'unknown' });
   });
@@ -96,7 +96,7 @@ describe('the status of an answer', () => {
     ['INADEQUATE_SECURITY', 'permission-denied'],
     ['INTERNAL_ERROR', 'internal'],
     ['PROTOCOL_ERROR', 'internal'],
-  ] as const)('is made from the reset code %s', async (name, code) => {
+  ] as const)('is derived from the reset code %s', async (name, code) => {
     expect(await resultOf((stream) => stream.close(constants[`NGHTTP2_${name}`]))).toMatchObject(unknown(code));
   });
 
@@ -105,13 +105,13 @@ describe('the status of an answer', () => {
     ['application/grpc-web', 'not-rpc'],
     [undefined, 'not-rpc'],
     ['application/grpc+proto', 'internal'],
-  ])('does not count with the content type %s', async (type, code) => {
+  ])('is ignored, and the call fails, when the content type is %s', async (type, code) => {
     expect(await resultOf((stream) => reply(stream, [frame(1)], OK, { 'content-type': type }))).toMatchObject(
       unknown(code),
     );
   });
 
-  it('carries the code, outcome and details of our server, over MessagePack', async () => {
+  it('carries the code, outcome and details of a quorate server, over MessagePack', async () => {
     const refuse = (): never => {
       throw new RequestError('sold-out', 'none left', { details: { left: 0 } });
     };
@@ -122,12 +122,12 @@ describe('the status of an answer', () => {
   });
 });
 
-describe('the messages of an answer', () => {
+describe('the messages of a unary response', () => {
   const GZIP = { 'grpc-encoding': 'gzip' };
 
   it.each<[string, Answer, string]>([
     ['none', (stream) => reply(stream, []), 'not-supported'],
-    ['none, with the status in the header fields', onlyHead(OK), 'not-supported'],
+    ['none in a trailers-only response', onlyHead(OK), 'not-supported'],
     ['two', (stream) => reply(stream, [frame(1), frame(2)]), 'not-supported'],
     [
       'one with an unknown compression',
@@ -137,20 +137,20 @@ describe('the messages of an answer', () => {
     ['half of one', (stream) => reply(stream, [frame(123).subarray(0, 6)]), 'malformed'],
     ['one and a half', (stream) => reply(stream, [frame(1), frame(123).subarray(0, 3)]), 'malformed'],
     ['one that the codec cannot read', (stream) => reply(stream, [envelope(0, Buffer.from('{'))]), 'malformed'],
-    ['one that is compressed in no known way', (stream) => reply(stream, [envelope(1, gzipSync('1'))]), 'malformed'],
+    ['a compressed one without grpc-encoding', (stream) => reply(stream, [envelope(1, gzipSync('1'))]), 'malformed'],
     ['one that is not gzip', (stream) => reply(stream, [envelope(1, Buffer.from('1'))], OK, GZIP), 'malformed'],
   ])('are refused when there is %s', async (_, answer, code) => {
     expect(await resultOf(answer)).toMatchObject(unknown(code));
   });
 
-  it('are taken up to maxMessageBytes', async () => {
+  it('are accepted up to `maxMessageBytes`', async () => {
     const text = 'a'.repeat(98);
     expect(await resultOf((stream) => reply(stream, [frame(text)]), { maxMessageBytes: 100 })).toEqual({
       output: text,
     });
   });
 
-  it('are refused as soon as a prefix is past the limit, and the server is told to stop', async () => {
+  it('are refused as soon as the length prefix exceeds the limit, and the stream is reset', async () => {
     const prefix = frame('a'.repeat(99)).subarray(0, 5);
     const { write, streams } = await bare((stream) => (stream.respond(HEAD), stream.write(prefix)), {
       maxMessageBytes: 100,
@@ -177,8 +177,8 @@ describe('the messages of an answer', () => {
   });
 });
 
-describe('a stream of the server', () => {
-  it('gives its items before its error, and is not repeated once it has begun', async () => {
+describe('a server stream', () => {
+  it('yields its items before its error, and is not retried once it has begun', async () => {
     const { download, heads, client } = await bare((stream) =>
       reply(stream, [frame(1), frame(2)], { 'grpc-status': '14' }),
     );
@@ -189,14 +189,14 @@ describe('a stream of the server', () => {
     expect(heads).toHaveLength(1);
   });
 
-  it('is repeated when it fails before it begins', async () => {
+  it('is retried if it fails before its first item', async () => {
     const { download } = await bare((stream, count) =>
       count === 0 ? onlyHead({ 'grpc-status': '14' })(stream) : reply(stream, [frame(1)]),
     );
     expect(await drain(download(1))).toEqual({ items: [1] });
   });
 
-  it('is empty when the only header fields say OK', async () => {
+  it('is empty for a trailers-only OK response', async () => {
     expect(await drain((await bare(onlyHead(OK))).download(1))).toEqual({ items: [] });
   });
 
@@ -220,8 +220,8 @@ describe('a stream of the server', () => {
   });
 });
 
-describe('a stream of the client', () => {
-  /** A server that reads, and notes whether it saw a clean end. */
+describe('a client stream', () => {
+  /** Starts a server that reads the request and records whether it ended cleanly. */
   async function reading() {
     const [begun, ended] = [deferred<unknown>(), deferred<unknown>()];
     const served = await bare((stream) => {
@@ -231,7 +231,7 @@ describe('a stream of the client', () => {
     return { ...served, begun: begun.promise, ended: ended.promise };
   }
 
-  it('is reset, and does not seem whole, when it is cancelled', async () => {
+  it('is reset instead of ended cleanly when it is cancelled', async () => {
     const [{ upload, begun, ended }, controller] = [await reading(), new AbortController()];
     void failureOf(upload(andWait(1), { signal: controller.signal }));
     await begun;
@@ -241,8 +241,8 @@ describe('a stream of the client', () => {
 
   it.each([
     ['its source throws', (): unknown => JSON.parse('{'), { name: 'SyntaxError' }],
-    ['an item cannot be written', (): unknown => 1n, unknown('not-encodable')],
-  ])('is reset, and does not seem whole, when %s', async (_, next, expected) => {
+    ['an item cannot be encoded', (): unknown => 1n, unknown('not-encodable')],
+  ])('is reset instead of ended cleanly when %s', async (_, next, expected) => {
     const { upload, begun, ended } = await reading();
     async function* items() {
       yield 1;
@@ -254,8 +254,8 @@ describe('a stream of the client', () => {
   });
 });
 
-describe('what a call sends', () => {
-  it('has the fields of gRPC, the authority and the metadata, which cannot replace them', async () => {
+describe('a gRPC client request', () => {
+  it('has the gRPC headers, the authority and the metadata, which cannot override them', async () => {
     const { write, heads } = await bare(echo, { authority: 'stock.test' });
     await write(1, {
       metadata: { tenant: 'a', 'content-type': 'text/html', 'grpc-timeout': '1n' },
@@ -274,8 +274,8 @@ describe('what a call sends', () => {
   it.each([
     ['metadata with a line break', 1, { metadata: { a: '1\n2' } }, 'invalid-option'],
     ['an onMetadata that is not a function', 1, { onMetadata: 1 as never }, 'invalid-option'],
-    ['an input that cannot be written', 1n, {}, 'not-encodable'],
-  ])('is nothing for %s', async (_, input, options, code) => {
+    ['an input that cannot be encoded', 1n, {}, 'not-encodable'],
+  ])('is not sent if it has %s', async (_, input, options, code) => {
     const { write, client } = await bare(echo);
     expect(await failureOf(write(input, options))).toMatchObject({ code, outcome: 'failed' });
     expect(client.status()).toMatchObject({ calls: 0, connections: 0 });
@@ -291,7 +291,7 @@ describe('what a call sends', () => {
     expect([heads[0]!['grpc-encoding'], body[0], gunzipSync(body.subarray(5)).length]).toEqual(['gzip', 1, 1002]);
   });
 
-  it('has the time that is left, and is reset at the deadline', async () => {
+  it('carries the remaining time in grpc-timeout, and is reset at the deadline', async () => {
     const clock = new VirtualClock();
     const { write, heads, streams } = await bare(() => {}, { clock });
     const ended = failureOf(write(1, { timeoutMs: 1000 }));
@@ -302,7 +302,7 @@ describe('what a call sends', () => {
     await expect.poll(() => streams[0]!.rstCode).toBe(constants.NGHTTP2_CANCEL);
   });
 
-  it('has no reset after a whole answer', async () => {
+  it('is not reset after a complete response', async () => {
     const { write, upload, streams } = await bare(echo);
     await Promise.all([write(1), upload([1])]);
     await write(1);
@@ -311,9 +311,9 @@ describe('what a call sends', () => {
 });
 
 describe('onMetadata', () => {
-  it('runs in the context of its own call, as the source does, also when another call made the connection', async () => {
+  it("runs in its own call's async context, as does the source, even on a shared connection", async () => {
     const [{ upload }, storage, seen] = [await bare(echo), new AsyncLocalStorage<string>(), [] as string[]];
-    onTestFinished(() => storage.disable()); // it slows down every promise of this process
+    onTestFinished(() => storage.disable()); // an enabled AsyncLocalStorage slows down every promise in the process
     const call = (name: string) => {
       const note = () => seen.push(`${name} in ${storage.getStore()}`);
       function* items() {
@@ -325,7 +325,7 @@ describe('onMetadata', () => {
     expect(new Set(seen)).toEqual(new Set(['a in a', 'b in b']));
   });
 
-  it('gets the only header fields of an error as trailers, with the padding of base64', async () => {
+  it('receives a trailers-only response as trailers, with base64 values padded', async () => {
     const [{ write }, got] = [await bare(onlyHead({ ...NOT_FOUND, 'id-bin': ['AQ', 'AgM='] })), [] as unknown[]];
     await failureOf(write(1, { onMetadata: (metadata: Metadata, part) => got.push([part, metadata['id-bin']]) }));
     expect(got).toEqual([['trailers', 'AQ==,AgM=']]);
@@ -342,9 +342,9 @@ describe('onMetadata', () => {
 });
 
 it.each([
-  ['the codec of the service before those of the client', jsonCodec(), 'application/grpc+json'],
+  ["the service's codec in preference to the client's codecs", jsonCodec(), 'application/grpc+json'],
   [
-    'the first codec of the client if that of the service lacks the method',
+    "the client's first codec if the service's codec lacks the method",
     { ...jsonCodec(), of: () => undefined },
     'application/grpc+first',
   ],

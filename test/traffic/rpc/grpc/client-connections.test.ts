@@ -29,7 +29,10 @@ const {
   NGHTTP2_ENHANCE_YOUR_CALM,
 } = constants;
 
-/** A server that sends its settings, and then only what the test writes. `ids` are those of the calls. */
+/**
+ * Starts a server that sends its SETTINGS and then only frames that the test writes. `ids` collects the stream ids of
+ * calls.
+ */
 async function scripted(onCall: (socket: Socket, id: number) => unknown = () => {}) {
   const [ids, pings] = [[] as number[], [] as Socket[]];
   const served = await bareTcp((socket) => {
@@ -42,7 +45,7 @@ async function scripted(onCall: (socket: Socket, id: number) => unknown = () => 
   return { ...served, ids, pings };
 }
 
-/** A client that asks the servers in this order. */
+/** Creates a client that uses the servers round robin, in this order. */
 const inTurn = (servers: Parameters<typeof clientOf>[0], options = {}) =>
   clientOf(servers, { balancer: new RoundRobin([]), codecs: [jsonCodec()], ...options });
 
@@ -51,8 +54,8 @@ function sourceOf(list: string[]) {
   return { source, set: (next: string[]) => ((list = next), source.changed()) };
 }
 
-describe('a call that the server has not taken', () => {
-  it('is repeated after REFUSED_STREAM, more often than maxAttempts', async () => {
+describe('a call that the server has not processed', () => {
+  it('is retried after REFUSED_STREAM, even beyond `maxAttempts`', async () => {
     const { write } = await bare((stream, count) => (count < 2 ? stream.close(REFUSED) : echo(stream)), {
       maxAttempts: 1,
     });
@@ -60,7 +63,7 @@ describe('a call that the server has not taken', () => {
   });
 
   it.each([NGHTTP2_NO_ERROR, NGHTTP2_ENHANCE_YOUR_CALM, REFUSED])(
-    'is repeated if it is above the last id of a GOAWAY with the code %i, and the call below is not',
+    'is retried only if its stream id is above the last id of a GOAWAY with code %i',
     async (code) => {
       const leaving = await scripted((socket, id) => id === 3 && socket.end(goAway(1, code)));
       const [other, { source, set }] = [await bare(echo), sourceOf([leaving.address])];
@@ -75,7 +78,7 @@ describe('a call that the server has not taken', () => {
     },
   );
 
-  it('is not known to be so when the refusal comes after the header fields', async () => {
+  it('has an unknown outcome if REFUSED_STREAM follows the response headers', async () => {
     const head = Buffer.concat([Buffer.of(0x88, 0x5f, 16), Buffer.from('application/grpc')]); // in HPACK
     const { address, ids } = await scripted((socket, id) =>
       socket.write(Buffer.concat([rawFrame(HEADERS, 4, id, head), rawFrame(RST_STREAM, 0, id, words(REFUSED))])),
@@ -85,7 +88,7 @@ describe('a call that the server has not taken', () => {
     expect(ids).toEqual([1]);
   });
 
-  it('gets the items of its stream again, also one that was awaited meanwhile', async () => {
+  it('resends its stream items on a retry, including an item that was still pending', async () => {
     const second = deferred();
     async function* items() {
       yield 1;
@@ -100,21 +103,21 @@ describe('a call that the server has not taken', () => {
     expect(await upload(items())).toEqual([1, 2, 3]);
   });
 
-  it('says failed, and is not repeated, when more of its stream was sent than is kept', async () => {
+  it('fails without a retry when its stream has outgrown the replay buffer', async () => {
     const { upload, heads } = await bare((stream) => stream.on('data', () => stream.close(REFUSED)));
     expect(await failureOf(upload(andWait('a'.repeat(256 << 10))))).toMatchObject({ outcome: 'failed' });
     expect(heads).toHaveLength(1);
   });
 });
 
-describe('a call that the server may have taken', () => {
-  it('is not repeated after a GOAWAY with INTERNAL_ERROR, behind whose last id Node.js still runs calls', async () => {
+describe('a call that the server may have processed', () => {
+  it('is not retried after a GOAWAY with INTERNAL_ERROR, whose last id is unreliable in Node.js', async () => {
     const { address, ids } = await scripted((socket) => socket.end(goAway(0, NGHTTP2_INTERNAL_ERROR)));
     const error = await failureOf(clientOf([address], { timeoutMs: 10_000 }).write(1));
     expect([error, ids]).toMatchObject([{ code: 'connection-lost', outcome: 'unknown' }, [1]]);
   });
 
-  it('is repeated after a lost connection only if it is idempotent', async () => {
+  it('is retried after a lost connection only if it is idempotent', async () => {
     const { write, read, heads } = await bare((stream, count) =>
       count < 2 ? stream.session!.destroy() : echo(stream),
     );
@@ -122,7 +125,7 @@ describe('a call that the server may have taken', () => {
     expect([await read(2), heads.length]).toEqual([[2], 3]);
   });
 
-  it('is hedged on another server, and the slow one is cancelled', async () => {
+  it('is hedged on another server, and the slow attempt is cancelled', async () => {
     const [clock, slow, quick] = [new VirtualClock(), await bare(() => {}), await bare(echo)];
     const output = inTurn([slow.address, quick.address], { hedgeMs: 10, clock }).read(1);
     await expect.poll(() => slow.streams).toHaveLength(1);
@@ -144,9 +147,9 @@ describe('a call that the server may have taken', () => {
   });
 });
 
-describe('the reset of a stream', () => {
+describe('stream resets', () => {
   it.each(['write', 'upload'] as const)(
-    'of %s waits for the end of the turn in which another call failed, where it would crash Node.js 20',
+    'the reset of `%s` is deferred when another call has just failed, to avoid a Node.js 20 crash',
     async (kind) => {
       const client = await bare((stream, count) => count === 1 && reply(stream, [], { 'grpc-status': '3' }));
       const request = vi.spyOn(Object.getPrototypeOf(await dial(client.address)) as ClientHttp2Session, 'request');
@@ -161,8 +164,8 @@ describe('the reset of a stream', () => {
   );
 });
 
-describe('connecting', () => {
-  it('begins with the first call, and once for many', async () => {
+describe('a gRPC client', () => {
+  it('connects on the first call, and only once for concurrent calls', async () => {
     const { write, client, sessions, address } = await bare(echo);
     expect(client.status()).toEqual({ state: 'open', calls: 0, connections: 0, servers: [{ address, state: 'idle' }] });
     const calls = [1, 2, 3].map((input) => write(input));
@@ -172,7 +175,7 @@ describe('connecting', () => {
     expect(sessions).toHaveLength(1);
   });
 
-  it('ends at connectTimeoutMs, and no later call waits for that server', async () => {
+  it('stops connecting after `connectTimeoutMs`, and later calls skip that server', async () => {
     const [clock, silent, good] = [new VirtualClock(), await bareTcp(), await bare(echo)];
     const { write, client } = inTurn([silent.address, good.address], { clock, connectTimeoutMs: 1000 });
     const first = write(1);
@@ -184,12 +187,12 @@ describe('connecting', () => {
     expect(client.status().connections).toBe(2);
   });
 
-  it('says failed for a call whose time ends before it is done', async () => {
+  it('reports the outcome `failed` for a call that times out while connecting', async () => {
     const { write } = clientOf([(await bareTcp()).address]);
     expect(await failureOf(write(1, { timeoutMs: 20 }))).toMatchObject({ code: 'timeout', outcome: 'failed' });
   });
 
-  it('begins again when the ids of streams are used up', async () => {
+  it('opens a new connection when stream ids are exhausted', async () => {
     const { write, sessions, address, streams } = await bare(echo);
     const prototype = Object.getPrototypeOf(await dial(address)) as ClientHttp2Session;
     const { request } = prototype;
@@ -204,7 +207,7 @@ describe('connecting', () => {
 });
 
 describe('the limits on calls', () => {
-  it('lets calls wait while the server takes no more streams, and knows that those were not sent', async () => {
+  it("queues calls beyond the server's stream limit, and reports `failed` if they time out unsent", async () => {
     const { write, streams } = await bare(
       (stream, count) => count > 0 && echo(stream),
       {},
@@ -217,7 +220,7 @@ describe('the limits on calls', () => {
     expect([await Promise.all(calls), streams.length]).toEqual([[[1], [2]], 2]);
   });
 
-  it('refuses the call after maxCalls', async () => {
+  it('refuses calls beyond `maxCalls`', async () => {
     const { write } = await bare(echo, { maxCalls: 2 });
     const results = await Promise.all([1, 2, 3].map((input) => failureOf(write(input))));
     expect(results).toMatchObject([{ output: [1] }, { output: [2] }, { code: 'overloaded', outcome: 'failed' }]);
@@ -257,7 +260,7 @@ describe('keep-alive', () => {
     await expect.poll(() => client.status().connections).toBe(0);
   });
 
-  it('finds a silent connection by a ping when a call times out', async () => {
+  it('detects a dead connection by pinging when a call times out', async () => {
     const [clock, { address, ids }] = [new VirtualClock(), await scripted()];
     const { write, client } = clientOf([address], { clock, timeoutMs: 50, keepAliveTimeoutMs: 100 });
     void failureOf(write(1));
@@ -279,7 +282,7 @@ describe('keep-alive', () => {
     expect(pings).toBe(1);
   });
 
-  it('doubles its pause after too_many_pings, and says so', async () => {
+  it('doubles its ping interval after too_many_pings, and reports the change', async () => {
     const [clock, { address, ids, pings, sockets }] = [new VirtualClock(), await scripted()];
     const { chat, errors } = clientOf([address], { clock, keepAliveMs: 3000 });
     const first = drain(chat(andWait()));
@@ -299,8 +302,8 @@ describe('keep-alive', () => {
   });
 });
 
-describe('a source of servers', () => {
-  it('has a server that left it finish its calls, and then closes that connection', async () => {
+describe('a client with a server source', () => {
+  it('lets a removed server finish its calls, then closes the connection', async () => {
     const [old, next] = [await bare(() => {}), await bare(echo)];
     const { source, set } = sourceOf([old.address]);
     const { write, client } = inTurn(source);
@@ -314,7 +317,7 @@ describe('a source of servers', () => {
     await expect.poll(() => old.sessions[0]!.destroyed).toBe(true);
   });
 
-  it.each([false, true])('is not followed to a name without a port (skipInvalid: %s)', async (skipInvalid) => {
+  it.each([false, true])('reports and ignores an address without a port (skipInvalid: %s)', async (skipInvalid) => {
     const { address } = await bare(echo);
     const { source, set } = sourceOf([address]);
     const { write, errors, client } = inTurn(Object.assign(source, { skipInvalid }));
@@ -326,7 +329,7 @@ describe('a source of servers', () => {
 });
 
 describe('closing', () => {
-  it('says unknown for calls that were sent, and failed for those that waited or come later', async () => {
+  it('rejects sent calls with the outcome `unknown`, and queued or later calls with `failed`', async () => {
     const { write, client, streams, sessions } = await bare(() => {}, {}, { settings: { maxConcurrentStreams: 1 } });
     const calls = [failureOf(write(1)), failureOf(write(2))];
     await expect.poll(() => streams).toHaveLength(1);

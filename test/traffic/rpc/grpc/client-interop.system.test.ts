@@ -76,7 +76,7 @@ describe.each([
     await expect.poll(streams).toBe(0);
   });
 
-  it('cancels a call when its reader leaves after the first answer', async () => {
+  it('cancels a call when its reader stops after the first response', async () => {
     const { fullDuplexCall, streams } = await start();
     for await (const _ of fullDuplexCall(andWait({ responseParameters: [{ size: 31_415 }] }))) {
       expect(streams()).toBe(1);
@@ -104,7 +104,7 @@ describe.each([
     ]);
   });
 
-  it('gets each status, and never takes one for a call without effect', async () => {
+  it('receives every status code with the outcome `unknown`', async () => {
     const { unaryCall } = await start();
     for (let code = 1; code <= 16; code++) {
       const error = await failureOf(unaryCall({ responseStatus: { code, message: 'no' } }));
@@ -112,7 +112,7 @@ describe.each([
     }
   });
 
-  it('gets a message with white space and emoji as it was, also in a stream', async () => {
+  it('preserves whitespace and emoji in a status message, for unary calls and streams', async () => {
     const responseStatus = { code: 2, message: '\t\nwhite space,\r\nthe BMP ☺ and beyond 😈\t\n' };
     const { unaryCall, fullDuplexCall } = await start();
     const expected = { message: responseStatus.message };
@@ -120,22 +120,22 @@ describe.each([
     expect((await drain(fullDuplexCall(andWait({ responseStatus })))).error).toMatchObject(expected);
   });
 
-  it.each(['TestService', 'UnimplementedService'])('gets unknown-method for what %s lacks', async (name) => {
+  it.each(['TestService', 'UnimplementedService'])('gets `unknown-method` for a method that %s lacks', async (name) => {
     const lacking = defineService(`grpc.testing.${name}`, { unimplementedCall: method() });
     const { unimplementedCall } = (await start()).client.service(lacking);
     expect(await failureOf(unimplementedCall())).toMatchObject({ code: 'unknown-method' });
   });
 });
 
-describe('the limits of a server of grpc-js', () => {
-  it('makes more calls at once than the server takes streams', async () => {
+describe('a client of a grpc-js server with limits', () => {
+  it("completes more concurrent calls than the server's stream limit", async () => {
     const { unaryCall } = connect(await grpcJsServer({ 'grpc.max_concurrent_streams': 2 }));
     const sizes = Array.from({ length: 50 }, (_, at) => at + 1);
     const answers = await Promise.all(sizes.map((responseSize) => unaryCall({ responseSize })));
     expect(answers.map(sizeOf)).toEqual(sizes);
   });
 
-  it('gets the status of a server that refuses a message before it has all of it, and goes on', async () => {
+  it('receives the status when the server rejects a message mid-upload, and stays usable', async () => {
     const { unaryCall, emptyCall } = connect(await grpcJsServer({ 'grpc.max_receive_message_length': 1000 }));
     expect(await failureOf(unaryCall(ofSize(3 << 20)))).toMatchObject({ code: 'overloaded' });
     expect(await emptyCall()).toEqual({});
@@ -151,14 +151,14 @@ describe('TLS, against grpc-js', () => {
     return { server, ca, identity: await authority.issue('orders') };
   }
 
-  /** Why the client cannot connect. Its call goes on waiting. */
+  /** Returns the client's connection error. The call itself keeps waiting. */
   async function refusalOf({ client, emptyCall }: ReturnType<typeof connect>) {
     void failureOf(emptyCall());
     await expect.poll(() => client.status().servers[0]!.state).toBe('failing');
     return client.status().servers[0]!.error;
   }
 
-  it('checks the certificate of an IP address against the authority', async () => {
+  it('verifies the certificate against `authority` when dialling an IP address', async () => {
     const { server, ca } = await start();
     expect(await connect(server, { tls: { ca }, authority: 'stock.test:443' }).emptyCall()).toEqual({});
   });
@@ -172,12 +172,12 @@ describe('TLS, against grpc-js', () => {
     },
   );
 
-  it('trusts only the authorities of the system with an empty tls', async () => {
+  it("trusts only the system's CAs when `tls` is empty", async () => {
     const error = await refusalOf(connect((await start()).server, { tls: {}, authority: 'stock.test' }));
     expect(error).toMatchObject({ outcome: 'failed', message: expect.stringContaining('certificate') });
   });
 
-  it('knows that nothing was sent when its own certificate is missing, and shows that of setTls', async () => {
+  it('reports `failed` without a client certificate, and connects once setTls() provides one', async () => {
     const { server, ca, identity } = await start(true);
     const connected = connect(server, { tls: { ca }, authority: 'stock.test' });
     expect(await refusalOf(connected)).toMatchObject({ code: 'dial-failed', outcome: 'failed' });

@@ -25,7 +25,7 @@ describe.runIf(isThorough)('under load', () => {
     return { made, failures };
   }
 
-  it.each([1, 2])('fails no call and doubles none while each of %i servers restarts', async (count) => {
+  it.each([1, 2])('no call fails or runs twice during a rolling restart of %i servers', async (count) => {
     const seen: unknown[] = [];
     const write = (input: unknown) => seen.push(input);
     const upload = async (items: AsyncIterable<unknown>) => write((await drain(items)).items[1]);
@@ -46,7 +46,7 @@ describe.runIf(isThorough)('under load', () => {
     expect([failures, seen.length, new Set(seen).size]).toEqual([[], made, made]);
   });
 
-  it('fails no other call when it cancels more at once than Node.js 20 allows on a connection', async () => {
+  it("cancelling more calls at once than Node.js 20's reset limit fails no other call", async () => {
     const [answer, controller] = [deferred<number>(), new AbortController()];
     const write = () => answer.promise;
     const { grpc } = await serve({
@@ -62,7 +62,7 @@ describe.runIf(isThorough)('under load', () => {
     expect([await other, await client.write(2)]).toEqual([{ output: 7 }, 7]);
   });
 
-  it('fails no call while a server of grpc-js ends its connections by age', async () => {
+  it('no call fails while a grpc-js server closes connections at their maximum age', async () => {
     const { address } = await grpcJsServer({ 'grpc.max_connection_age_ms': 50 });
     const { unaryCall } = clientOf([address], { codecs: [protobufCodec(interopRoot)] }).client.service(interop);
     const { failures } = await during(
@@ -76,7 +76,7 @@ describe.runIf(isThorough)('under load', () => {
 });
 
 it.each(['', 'await client.close();'])(
-  'lets a process end after its calls, and not before, with "%s"',
+  'keeps the process alive only until its calls finish (last statement: "%s")',
   async (last) => {
     const { address } = await bare(echo);
     const program = `

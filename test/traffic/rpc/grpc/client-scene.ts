@@ -19,7 +19,7 @@ export const kinds = defineService('kinds', {
   chat: method({ ...any, stream: 'both' }),
 });
 
-/** A client that is closed after the test. Its time limits hold on a busy machine. */
+/** Creates a client that is closed after the test, with timeouts long enough for a busy machine. */
 export function clientOf(servers: GrpcClientOptions['servers'], options: Partial<GrpcClientOptions> = {}) {
   const errors: unknown[] = [];
   const onError = (error: unknown) => void errors.push(error);
@@ -34,10 +34,10 @@ async function listening(server: Server): Promise<string> {
   return `127.0.0.1:${(server.address() as AddressInfo).port}`;
 }
 
-/** @param count - of the calls before this one */
+/** @param count - the number of earlier calls */
 export type Answer = (stream: ServerHttp2Stream, count: number) => unknown;
 
-/** A server on bare HTTP/2, and a client of it that speaks JSON. */
+/** Starts a raw HTTP/2 server, and a JSON client connected to it. */
 export async function bare(answer: Answer, options: Partial<GrpcClientOptions> = {}, own: ServerOptions = {}) {
   const [heads, streams, sessions] = [
     [] as IncomingHttpHeaders[],
@@ -54,7 +54,7 @@ export async function bare(answer: Answer, options: Partial<GrpcClientOptions> =
   return { address, heads, streams, sessions, ...clientOf([address], { codecs: [jsonCodec()], ...options }) };
 }
 
-/** A server on bare TCP. */
+/** Starts a raw TCP server. */
 export async function bareTcp(onSocket: (socket: Socket) => unknown = () => {}) {
   const sockets: Socket[] = [];
   onTestFinished(() => sockets.forEach((socket) => socket.destroy()));
@@ -76,7 +76,7 @@ export function reply(
   stream.on('wantTrailers', () => stream.sendTrailers(trailers)).end(Buffer.concat(body));
 }
 
-/** Answers with the list of the messages that came. */
+/** Responds with the list of received messages. */
 export function echo(stream: ServerHttp2Stream): void {
   const [reader, values] = [new EnvelopeReader(2 ** 30, ''), [] as unknown[]];
   stream.on('data', (piece: Buffer) =>
@@ -85,7 +85,7 @@ export function echo(stream: ServerHttp2Stream): void {
   stream.on('end', () => stream.closed || reply(stream, [frame(values)]));
 }
 
-/** A frame of HTTP/2. */
+/** Builds an HTTP/2 frame. */
 export function rawFrame(type: number, flags: number, id: number, payload: Uint8Array = Buffer.alloc(0)): Buffer {
   const head = Buffer.from([0, 0, 0, type, flags, 0, 0, 0, 0]);
   head.writeUIntBE(payload.length, 0, 3);
@@ -93,9 +93,9 @@ export function rawFrame(type: number, flags: number, id: number, payload: Uint8
   return Buffer.concat([head, payload]);
 }
 
-/** Calls `onFrame` with the type and the stream of each frame that a client sends. */
+/** Calls `onFrame` with the type, stream id and flags of each frame that a client sends. */
 export function readFrames(socket: Socket, onFrame: (type: number, id: number, flags: number) => unknown): void {
-  let [bytes, at] = [Buffer.alloc(0), 24]; // behind the preface
+  let [bytes, at] = [Buffer.alloc(0), 24]; // skips the connection preface
   socket.on('data', (piece: Buffer) => {
     bytes = Buffer.concat([bytes, piece]);
     for (let end; at + 9 <= bytes.length && (end = at + 9 + bytes.readUIntBE(at, 3)) <= bytes.length; at = end) {
@@ -115,14 +115,14 @@ export async function drain<Item>(stream: AsyncIterable<Item>): Promise<{ items:
   }
 }
 
-/** The error of a call. */
+/** Resolves with the call's error, or with `{ output }` if it succeeds. */
 export const failureOf = (call: Promise<unknown>): Promise<unknown> =>
   call.then(
     (output) => ({ output }),
     (error: unknown) => error,
   );
 
-/** These items, and then none and no end. */
+/** Yields the items, and then hangs forever. */
 export async function* andWait<Item>(...items: Item[]): AsyncGenerator<Item> {
   yield* items;
   await new Promise(() => {});
