@@ -18,7 +18,7 @@ export type {
 } from '../traffic/detector/configure.js';
 export { empiricalDelay, exponentialDelay } from '../traffic/detector/link.js';
 export type { DelayDistribution, DelayMoments, LinkBehaviour, UnsynchronisedLink } from '../traffic/detector/link.js';
-export { LogisticPhi, NormalPhi, type DeviationPhiOptions } from '../traffic/detector/deviation-phi.js';
+export { LogisticPhi, NormalPhi, type DeviationPhiOptions } from '../traffic/detector/logistic-and-normal-phi.js';
 export type { ExpectedArrivalOptions } from '../traffic/detector/expected-arrival.js';
 export { ExponentialPhi, type ExponentialPhiOptions } from '../traffic/detector/exponential-phi.js';
 export type { FailureDetector } from '../traffic/detector/failure-detector.js';

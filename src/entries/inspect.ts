@@ -22,7 +22,7 @@ export { balancerPart } from '../tools/inspect/kinds/balancer.js';
 export { coordinationPart } from '../tools/inspect/kinds/coordination.js';
 export type { DeadLetter, JobsView, QueueView } from '../tools/inspect/kinds/jobs.js';
 export type { GroupView, StreamsView } from '../tools/inspect/kinds/streams.js';
-export type { EngineView } from '../tools/inspect/kinds/survey.js';
+export type { EngineView } from '../tools/inspect/kinds/engine-reader.js';
 export type { ClusterView, MemberView, StoreView } from '../tools/inspect/cluster.js';
 export type { InspectedEvent, MemberEvent } from '../tools/inspect/events.js';
 export type { Json } from '../tools/inspect/to-json.js';

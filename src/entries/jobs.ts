@@ -22,7 +22,7 @@ export { openSchedule } from '../services/jobs/schedules/in-store.js';
 export type { StoreSchedule, StoreScheduleOptions } from '../services/jobs/schedules/in-store.js';
 export type { SlotHandler, SlotRun, SlotRunOptions } from '../services/jobs/schedules/slot-runs.js';
 export type { ScheduleInfo } from '../services/jobs/schedules/record.js';
-export { FinalError, RetryLaterError } from '../base/waiting/verdict.js';
+export { FinalError, RetryLaterError } from '../base/waiting/retry-decision.js';
 export type {
   CancelMode,
   ChildOutcome,

@@ -5,7 +5,7 @@
  * @module shards
  */
 export { shardClient, type KeyedClient, type ShardClient, type ShardClientOptions } from '../services/shards/client.js';
-export type { OwnedShard } from '../services/shards/holding.js';
+export type { OwnedShard } from '../services/shards/ownership.js';
 export type { ShardMember } from '../services/shards/layout.js';
 export { implementSharded, type KeyedCall, type KeyedHandlers } from '../services/shards/service.js';
 export { openShards } from '../services/shards/shards.js';

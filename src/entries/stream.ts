@@ -27,7 +27,7 @@ export type {
   FailedRecord,
   GroupOptions,
 } from '../services/stream/groups/rules.js';
-export { FinalError } from '../base/waiting/verdict.js';
+export { FinalError } from '../base/waiting/retry-decision.js';
 
 // Event sourcing.
 export { Aggregate } from '../services/stream/events/aggregate.js';

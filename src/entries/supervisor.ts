@@ -15,7 +15,7 @@ export { Fleet, type FleetOptions } from '../tools/supervisor/fleet/fleet.js';
 export type { FleetMember } from '../tools/supervisor/fleet/fleet-member.js';
 export type { FleetPlan, FleetProgram, FleetStatus, HostProgram, HostRecord } from '../tools/supervisor/fleet/view.js';
 export { notifySupervisor, type Notice } from '../tools/supervisor/notify.js';
-export type { GrowingWaitsOptions } from '../tools/supervisor/restarts/growing-waits.js';
+export type { GrowingWaitsOptions } from '../tools/supervisor/restarts/restart-backoff.js';
 export type { IntensityOptions } from '../tools/supervisor/restarts/intensity.js';
 export type { Exit, ProgramState, RestartKind, RestartStrategy } from '../tools/supervisor/restarts/supervision.js';
 export type { Measure, RolloutOptions, RolloutRecord } from '../tools/supervisor/rollout/rollout.js';

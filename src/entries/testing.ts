@@ -9,16 +9,16 @@ export type {
   TransportNetwork,
   TransportSetup,
   TransportSupports,
-} from '../tools/testing/conformance/transport-bench.js';
+} from '../tools/testing/conformance/transport-fixture.js';
 export { transportCases } from '../tools/testing/conformance/transport.js';
-export type { JournalPlace, JournalSetup, JournalSupports } from '../tools/testing/conformance/journal-bench.js';
+export type { JournalPlace, JournalSetup, JournalSupports } from '../tools/testing/conformance/journal-fixture.js';
 export { journalCases } from '../tools/testing/conformance/journal.js';
-export type { StorePlace, StoreSetup } from '../tools/testing/conformance/store-bench.js';
+export type { StorePlace, StoreSetup } from '../tools/testing/conformance/store-fixture.js';
 export { productionCases, type ProductionSetup } from '../tools/testing/conformance/production.js';
 export type { DisruptedPlace } from '../tools/testing/conformance/production-disruptions.js';
 export type { CountedPlace } from '../tools/testing/conformance/production-load.js';
 export { storeCases } from '../tools/testing/conformance/store.js';
-export type { JobEnginePlace } from '../tools/testing/conformance/job-bench.js';
+export type { JobEnginePlace } from '../tools/testing/conformance/job-fixture.js';
 export { jobEngineCases, type JobEngineSetup } from '../tools/testing/conformance/job-engine.js';
 export { streamEngineCases } from '../tools/testing/conformance/stream/engine.js';
 export type { StreamEnginePlace, StreamEngineSetup } from '../tools/testing/conformance/stream/engine.js';
@@ -88,7 +88,7 @@ export { checkLinearizability } from '../tools/testing/linearizability/check.js'
 export type { LinearizabilityOptions, LinearizabilityResult } from '../tools/testing/linearizability/check.js';
 export type { History, HistoryOperation, OperationBase } from '../tools/testing/linearizability/history.js';
 export { parseKeyValueHistory, type KeyValueOperation } from '../tools/testing/linearizability/json-lines.js';
-export type { Mistake } from '../tools/testing/linearizability/mistakes.js';
+export type { Mistake } from '../tools/testing/linearizability/validation.js';
 export type { Hindsight, HindsightOperation, SequentialModel } from '../tools/testing/linearizability/model.js';
 export { casRegisterModel, keyValueModel, lockModel, registerModel } from '../tools/testing/linearizability/models.js';
 export type {
@@ -106,4 +106,4 @@ export { HistoryRecorder, type HistoryRecorderOptions } from '../tools/testing/l
 export type { Describe } from '../tools/testing/linearizability/labels.js';
 export { renderTimeline, type TimelineOptions } from '../tools/testing/linearizability/timeline.js';
 export { queueModel, type QueueState } from '../tools/testing/linearizability/queue.js';
-export type { QueueInput, QueueOutput } from '../tools/testing/linearizability/queue-fates.js';
+export type { QueueInput, QueueOutput } from '../tools/testing/linearizability/queue-lifetimes.js';

@@ -8,7 +8,7 @@ export { AtBranches, type AtOptions } from '../services/transaction/at/branches.
 export type { Branch, BranchContext, BranchWork, RecallingBranch } from '../services/transaction/branch.js';
 export { Coordinator, openCoordinator } from '../services/transaction/coordinator/coordinator.js';
 export type { CoordinatorStatus, WaitOptions } from '../services/transaction/coordinator/coordinator.js';
-export { FinalError } from '../base/waiting/verdict.js';
+export { FinalError } from '../base/waiting/retry-decision.js';
 export { TransactionAbortedError } from '../services/transaction/coordinator/errors.js';
 export { inDatabase, type DatabaseWork } from '../services/transaction/coordinator/in-database.js';
 export { TransactionOperator } from '../services/transaction/coordinator/operator.js';

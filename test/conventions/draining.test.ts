@@ -15,8 +15,8 @@ import { memoryStreams } from 'quorate/stream';
 import { VirtualClock } from 'quorate/testing';
 import { MemoryTransactionStore, openCoordinator, Outbox, saga, sqliteDatabase } from 'quorate/transaction';
 import { MemoryNetwork } from 'quorate/transport/memory';
-import { FinalError, verdictOf } from '../../src/base/waiting/verdict.js';
-import { addWork, afterOtherWork, resetWork, resumeWork, setStopping } from '../../src/base/waiting/work.js';
+import { FinalError, decideRetry } from '../../src/base/waiting/retry-decision.js';
+import { addWork, closeAfterDrain, resetWork, resumeWork, setStopping } from '../../src/base/waiting/work.js';
 import { drainApp } from '../../src/services/app/drain.js';
 
 beforeEach(resetWork);
@@ -277,14 +277,14 @@ it('requests end before handlers drain, and background work after that', async (
     onTestFinished(addWork({ kind, isBusy: () => kind === 'requests', drain }));
   }
   setStopping(() => true);
-  await afterOtherWork(null, async () => void seen.push('engine'));
+  await closeAfterDrain(null, async () => void seen.push('engine'));
   expect(seen.join(' ')).toBe('requests ended handlers ended background ended engine');
 });
 
 it('only a closed part in a stopping process spares the last attempt', () => {
   const cause = new ClosedError('Streams');
   const errors = [new Error('no sale', { cause }), new Error('a bug'), new FinalError('no sale', { cause })];
-  const judge = () => errors.map((error) => verdictOf(error, 1, { maxAttempts: 1, backoffMs: 1, maxBackoffMs: 1 }));
+  const judge = () => errors.map((error) => decideRetry(error, 1, { maxAttempts: 1, backoffMs: 1, maxBackoffMs: 1 }));
   expect(judge()[0]).toMatchObject({ isDead: true });
   setStopping(() => false);
   expect(judge()).toMatchObject([{ isDead: false, putOffMs: 1000 }, { isDead: true }, { isDead: true }]);

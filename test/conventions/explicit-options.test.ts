@@ -4,7 +4,7 @@ import { retrying } from 'quorate/balancer/layers';
 import { Hints } from 'quorate/quorum';
 import { aimd, CircuitBreaker, Retry } from 'quorate/resilience';
 import { VirtualClock } from 'quorate/testing';
-import { growingWaits } from '../../src/tools/supervisor/restarts/growing-waits.js';
+import { createRestartBackoff } from '../../src/tools/supervisor/restarts/restart-backoff.js';
 import { parseName } from '../../src/traffic/tcp/node/options.js';
 import { ServerPool } from '../../src/traffic/http/server-pool.js';
 
@@ -41,6 +41,8 @@ describe('an explicit option wins over the default of another:', () => {
   });
 
   it('either bound of the restart delay', () => {
-    expect([growingWaits({ firstMs: 90_000 })(2), growingWaits({ maxMs: 70 })(2)]).toEqual([90_000, 70]);
+    expect([createRestartBackoff({ firstMs: 90_000 })(2), createRestartBackoff({ maxMs: 70 })(2)]).toEqual([
+      90_000, 70,
+    ]);
   });
 });

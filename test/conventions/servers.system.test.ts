@@ -10,7 +10,7 @@ import { connectPostgresStreams, sqlStreams } from '../../src/entries/stream/sql
 import type { Jobs } from '../../src/entries/jobs.js';
 import type { Streams } from '../../src/entries/stream.js';
 import type { CoordinationStore } from '../../src/entries/coordination.js';
-import { asUpkeep } from '../../src/io/client/engine-calls.js';
+import { markAsMaintenance } from '../../src/io/client/engine-calls.js';
 import { onEachServer } from '../services/transaction/databases.js';
 import { until } from '../support/until.js';
 import { catchWarnings } from '../support/warnings.js';
@@ -104,7 +104,7 @@ onEachServer('talking to a server', (here) => {
       const database = poolOfOne();
       const call = await open({ database, prefix: `p${prefixes++}` });
       await call();
-      const renewal = database.connection(() => call(asUpkeep(new AbortController().signal)));
+      const renewal = database.connection(() => call(markAsMaintenance(new AbortController().signal)));
       await expect(renewal.then(() => 'answered')).resolves.toBe('answered');
     });
 

@@ -6,7 +6,7 @@ import { memoryJobs } from 'quorate/jobs/embedded';
 import { memoryStreams } from 'quorate/stream';
 import { VirtualClock } from 'quorate/testing';
 import { pause } from '../../src/base/waiting/index.js';
-import { verdictOf } from '../../src/base/waiting/verdict.js';
+import { decideRetry } from '../../src/base/waiting/retry-decision.js';
 import { examineQueues } from '../../src/services/jobs/problems.js';
 import { SLOW_MS } from '../../src/services/stream/append-queue.js';
 import { drive } from '../services/jobs/drive.js';
@@ -36,7 +36,7 @@ describe.each(['first', 'last'])('with the worse failure %s', (place) => {
 
   it('a final error is not postponed by a RetryLaterError in its chain of causes', () => {
     const [outer, cause] = inOrder<Error>(new FinalError('no such card'), new RetryLaterError({ delayMs: 5 }));
-    const verdict = verdictOf(Object.assign(outer, { cause }), 1, { backoffMs: 1, maxBackoffMs: 1 });
+    const verdict = decideRetry(Object.assign(outer, { cause }), 1, { backoffMs: 1, maxBackoffMs: 1 });
     expect(verdict).toMatchObject({ isDead: true, putOffMs: undefined });
   });
 

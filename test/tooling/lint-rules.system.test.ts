@@ -126,7 +126,7 @@ describe('the raw forms of the house rules', () => {
     "process.emitWarning('it failed');",
     "await import('yaml');",
   ])('refuses %j, also at an edge', async (code) => {
-    expect(await rulesBrokenBy('src/io/transport/tcp/edge.ts', code)).toEqual([syntax]);
+    expect(await rulesBrokenBy('src/io/transport/tcp/connector.ts', code)).toEqual([syntax]);
     expect(await rulesBrokenBy('src/base/waiting/shutdown.ts', code)).toEqual([]);
   });
 
@@ -144,8 +144,8 @@ describe('packages stay where they belong', () => {
     ],
     [
       'ws',
-      'src/io/transport/websocket/node/edge.ts',
-      ['src/io/transport/websocket.ts', 'src/io/transport/tcp/edge.ts'],
+      'src/io/transport/websocket/node/connector.ts',
+      ['src/io/transport/websocket.ts', 'src/io/transport/tcp/connector.ts'],
     ],
     ['yalps', 'src/base/quorum/analysis/load-yalps.ts', ['src/base/quorum/tally.ts']],
     [

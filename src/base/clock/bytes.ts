@@ -46,14 +46,15 @@ export class CountWriter {
 export class CountReader {
   readonly #bytes: Uint8Array;
   readonly #cursor: Cursor = { at: 1 };
-  readonly #what: string;
+  readonly #description: string;
   #lastNode = '';
 
   /** @param description - names the expected content in error messages, such as "a version vector" */
-  constructor(bytes: Uint8Array, what: string) {
+  constructor(bytes: Uint8Array, description: string) {
     this.#bytes = checkBytes('bytes', bytes);
-    this.#what = what;
-    if (bytes[0] !== FORMAT) throw new MalformedError(`these bytes are not ${what}, or a newer version wrote them`);
+    this.#description = description;
+    if (bytes[0] !== FORMAT)
+      throw new MalformedError(`these bytes are not ${description}, or a newer version wrote them`);
   }
 
   /** Reads a count, which must be at least `min`. */
@@ -80,11 +81,11 @@ export class CountReader {
   }
 
   /** Rejects the input as malformed unless `isValid` is true. */
-  check(holds: boolean): void {
-    if (!holds) this.#fail();
+  check(isValid: boolean): void {
+    if (!isValid) this.#fail();
   }
 
   #fail(): never {
-    throw new MalformedError(`these bytes are not ${this.#what}`);
+    throw new MalformedError(`these bytes are not ${this.#description}`);
   }
 }

@@ -28,17 +28,17 @@ export function emptyContext(): CausalContext {
 
 /** Returns a deep copy of a set of events. */
 export function copyContext({ vector, beyond }: CausalContext): CausalContext {
-  const copied = Object.entries(beyond).map(([node, runs]) => [node, runs.slice()] as const);
+  const copied = Object.entries(beyond).map(([node, ranges]) => [node, ranges.slice()] as const);
   return { vector: { ...vector }, beyond: Object.fromEntries(copied) };
 }
 
 /** Whether event number `count` of a node is in the set. O(log gaps). */
 export function hasDot({ vector, beyond }: CausalContext, node: NodeId, count: number): boolean {
   if (count <= (vector[node] ?? 0)) return true;
-  const runs = beyond[node];
-  if (runs === undefined) return false;
-  const run = firstRunTo(runs, count);
-  return run < runs.length && runs[run]! <= count;
+  const ranges = beyond[node];
+  if (ranges === undefined) return false;
+  const index = findRange(ranges, count);
+  return index < ranges.length && ranges[index]! <= count;
 }
 
 /** The highest event number of a node in the set; 0 if there is none. Add 1 to get the number of its next event. */
@@ -48,19 +48,19 @@ export function newestCount({ vector, beyond }: CausalContext, node: NodeId): nu
 
 /** Adds the events of a node from number `first` to `last`. O(log gaps), or O(gaps) if it opens or closes a gap. */
 export function addDots({ vector, beyond }: CausalContext, node: NodeId, first: number, last = first): void {
-  const known = vector[node] ?? 0;
-  if (last <= known) return;
-  const runs = beyond[node];
-  if (runs === undefined) {
-    if (first <= known + 1) vector[node] = last;
+  const contiguous = vector[node] ?? 0;
+  if (last <= contiguous) return;
+  const ranges = beyond[node];
+  if (ranges === undefined) {
+    if (first <= contiguous + 1) vector[node] = last;
     else beyond[node] = [first, last];
     return;
   }
-  addRun(runs, Math.max(first, known + 1), last);
-  if (runs[0] !== known + 1) return;
-  vector[node] = runs[1]!;
-  runs.splice(0, 2);
-  if (runs.length === 0) delete beyond[node];
+  addRange(ranges, Math.max(first, contiguous + 1), last);
+  if (ranges[0] !== contiguous + 1) return;
+  vector[node] = ranges[1]!;
+  ranges.splice(0, 2);
+  if (ranges.length === 0) delete beyond[node];
 }
 
 /**
@@ -70,8 +70,8 @@ export function addDots({ vector, beyond }: CausalContext, node: NodeId, first: 
 export function mergeContext(context: CausalContext, { vector, beyond }: CausalContext): void {
   for (const node in vector) addDots(context, node, 1, vector[node]);
   for (const node in beyond) {
-    const runs = beyond[node]!;
-    for (let i = 0; i < runs.length; i += 2) addDots(context, node, runs[i]!, runs[i + 1]);
+    const ranges = beyond[node]!;
+    for (let i = 0; i < ranges.length; i += 2) addDots(context, node, ranges[i]!, ranges[i + 1]);
   }
 }
 
@@ -80,26 +80,26 @@ export function isCausalContext(value: unknown): value is CausalContext {
   if (typeof value !== 'object' || value === null) return false;
   const { vector, beyond } = value as Partial<CausalContext>;
   if (!isVersionVector(vector) || Object.prototype.toString.call(beyond) !== '[object Object]') return false;
-  return Object.entries(beyond!).every(([node, runs]) => isNodeId(node) && areRuns(runs, vector[node] ?? 0));
+  return Object.entries(beyond!).every(([node, ranges]) => isNodeId(node) && areValidRanges(ranges, vector[node] ?? 0));
 }
 
 /** Encodes a set. Equal sets give equal bytes. @throws InvalidOptionError for an invalid node id or number */
 export function encodeContext({ vector, beyond }: CausalContext): Uint8Array {
   const writer = new CountWriter();
-  const begun = Object.keys(vector).filter((node) => vector[node]! > 0);
-  const nodes = [...new Set([...begun, ...Object.keys(beyond)])].sort();
+  const nodesInVector = Object.keys(vector).filter((node) => vector[node]! > 0);
+  const nodes = [...new Set([...nodesInVector, ...Object.keys(beyond)])].sort();
   writer.count(nodes.length);
   for (const node of nodes) {
-    const runs = beyond[node] ?? [];
-    let before = vector[node] ?? 0;
+    const ranges = beyond[node] ?? [];
+    let previous = vector[node] ?? 0;
     writer.node(node);
-    if (!areRuns(runs, before) && (runs.length > 0 || before === 0))
-      throw new InvalidOptionError(`beyond.${node}`, runs, 'ascending pairs of whole numbers; build it with addDots');
-    writer.count(before);
-    writer.count(runs.length / 2);
-    for (const count of runs) {
-      writer.count(count - before);
-      before = count;
+    if (!areValidRanges(ranges, previous) && (ranges.length > 0 || previous === 0))
+      throw new InvalidOptionError(`beyond.${node}`, ranges, 'ascending pairs of whole numbers; build it with addDots');
+    writer.count(previous);
+    writer.count(ranges.length / 2);
+    for (const count of ranges) {
+      writer.count(count - previous);
+      previous = count;
     }
   }
   return writer.finish();
@@ -109,36 +109,36 @@ export function encodeContext({ vector, beyond }: CausalContext): Uint8Array {
 export function decodeContext(bytes: Uint8Array): CausalContext {
   const reader = new CountReader(bytes, 'a causal context');
   const { vector, beyond } = emptyContext();
-  for (let left = reader.count(); left > 0; left--) {
+  for (let remaining = reader.count(); remaining > 0; remaining--) {
     const node = reader.node();
-    let before = reader.count();
-    if (before > 0) vector[node] = before;
-    const runs: number[] = [];
-    for (let i = 2 * reader.count(); i > 0; i--) runs.push((before += reader.count(i % 2 === 0 ? 2 : 0)));
-    if (runs.length > 0) beyond[node] = runs;
-    reader.check(before > 0 && Number.isSafeInteger(before));
+    let previous = reader.count();
+    if (previous > 0) vector[node] = previous;
+    const ranges: number[] = [];
+    for (let i = 2 * reader.count(); i > 0; i--) ranges.push((previous += reader.count(i % 2 === 0 ? 2 : 0)));
+    if (ranges.length > 0) beyond[node] = ranges;
+    reader.check(previous > 0 && Number.isSafeInteger(previous));
   }
   reader.end();
   return { vector, beyond };
 }
 
 /** Inserts a range into a sorted list, and merges it with overlapping or adjacent ranges. */
-function addRun(runs: number[], first: number, last: number): void {
-  const from = firstRunTo(runs, first - 1);
+function addRange(ranges: number[], first: number, last: number): void {
+  const from = findRange(ranges, first - 1);
   let [low, high, to] = [first, last, from];
-  for (; to < runs.length && runs[to]! <= last + 1; to += 2) {
-    low = Math.min(low, runs[to]!);
-    high = Math.max(high, runs[to + 1]!);
+  for (; to < ranges.length && ranges[to]! <= last + 1; to += 2) {
+    low = Math.min(low, ranges[to]!);
+    high = Math.max(high, ranges[to + 1]!);
   }
-  runs.splice(from, to - from, low, high);
+  ranges.splice(from, to - from, low, high);
 }
 
 /** The index of the first range that ends at or after `count`; `ranges.length` if there is none. */
-function firstRunTo(runs: readonly number[], count: number): number {
-  let [low, high] = [0, runs.length / 2];
+function findRange(ranges: readonly number[], count: number): number {
+  let [low, high] = [0, ranges.length / 2];
   while (low < high) {
     const middle = (low + high) >> 1;
-    if (runs[2 * middle + 1]! < count) low = middle + 1;
+    if (ranges[2 * middle + 1]! < count) low = middle + 1;
     else high = middle;
   }
   return 2 * low;
@@ -147,12 +147,12 @@ function firstRunTo(runs: readonly number[], count: number): number {
 /**
  * Whether a value is a valid range list for a {@link CausalContext}, with a gap between `previous` and its first range.
  */
-function areRuns(runs: unknown, before: number): boolean {
-  if (!Array.isArray(runs) || runs.length === 0 || runs.length % 2 !== 0) return false;
-  let last = before;
-  return runs.every((count, i) => {
-    const isBehind = isCount(count) && count >= last + (i % 2 === 0 ? 2 : 0);
+function areValidRanges(ranges: unknown, previous: number): boolean {
+  if (!Array.isArray(ranges) || ranges.length === 0 || ranges.length % 2 !== 0) return false;
+  let last = previous;
+  return ranges.every((count, i) => {
+    const isInOrder = isCount(count) && count >= last + (i % 2 === 0 ? 2 : 0);
     last = count as number;
-    return isBehind;
+    return isInOrder;
   });
 }

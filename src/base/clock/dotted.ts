@@ -53,9 +53,9 @@ export function writeDotted<Value>(
 ): DottedVersions<Value> {
   if (!isVersionVector(read)) throw new InvalidOptionError('read', read, 'a version vector, as dottedVector returns');
   const seen = Object.entries(read).map(([id, count]) => [id, { count, values: [] }] as const);
-  const left = mergeDotted(versions, Object.fromEntries(seen));
-  const { count, values } = left[checkNodeId('node', node)] ?? { count: 0, values: [] };
-  return { ...left, [node]: { count: count + 1, values: [value, ...values] } };
+  const surviving = mergeDotted(versions, Object.fromEntries(seen));
+  const { count, values } = surviving[checkNodeId('node', node)] ?? { count: 0, values: [] };
+  return { ...surviving, [node]: { count: count + 1, values: [value, ...values] } };
 }
 
 /** Merges the versions of two servers. A value is dropped only if one of the servers knows a write that replaced it. */

@@ -3,7 +3,7 @@ import type { Clock } from '../core/clock.js';
 import { InvalidOptionError, MalformedError, QuorateError } from '../core/errors.js';
 import { checkFunction, checkNumber, checkFewKeys, checkOptions } from '../core/options.js';
 import { warnOnce } from '../core/report.js';
-import { isPromise } from '../core/returned.js';
+import { isPromise } from '../core/callback-results.js';
 import { checkClock, systemClock } from '../core/system.js';
 
 /** The largest count within a millisecond: 16 bits. */
@@ -14,9 +14,10 @@ const MAX_MS = 2 ** 48 - 1;
 
 const TIMESTAMP_BYTES = 8;
 
-const ASYNC_BOUND = 'storeBound is not awaited, so timestamps can go back after a crash; write the bound synchronously';
+const ASYNC_BOUND_WARNING =
+  'storeBound is not awaited, so timestamps can go back after a crash; write the bound synchronously';
 
-const LOWEST: HybridTimestamp = /* @__PURE__ */ Object.freeze({ ms: 0, counter: 0 });
+const MIN_TIMESTAMP: HybridTimestamp = /* @__PURE__ */ Object.freeze({ ms: 0, counter: 0 });
 
 /**
  * A timestamp of a {@link HybridClock}: close to wall-clock time, and later than every event that its node knew of.
@@ -77,7 +78,12 @@ export class HybridClock {
 
   /** @throws InvalidOptionError */
   constructor(options: HybridClockOptions = {}) {
-    const { clock = systemClock, maxOffsetMs = 500, after = LOWEST, storeBound } = checkOptions('options', options);
+    const {
+      clock = systemClock,
+      maxOffsetMs = 500,
+      after = MIN_TIMESTAMP,
+      storeBound,
+    } = checkOptions('options', options);
     checkFewKeys('HybridClock', options, 'clock maxOffsetMs after storeBound');
     this.#clock = checkClock(clock);
     this.#maxOffsetMs = checkNumber('maxOffsetMs', maxOffsetMs, { min: 1 });
@@ -131,11 +137,11 @@ export class HybridClock {
   /**
    * Returns a timestamp that is later than both the last and the received timestamp, and not before wall-clock time.
    */
-  #next(wall: number, receivedMs: number, received: number): HybridTimestamp {
+  #next(wall: number, receivedMs: number, receivedCounter: number): HybridTimestamp {
     if (receivedMs > this.#ms) {
       this.#ms = receivedMs;
-      this.#counter = received;
-    } else if (receivedMs === this.#ms && received > this.#counter) this.#counter = received;
+      this.#counter = receivedCounter;
+    } else if (receivedMs === this.#ms && receivedCounter > this.#counter) this.#counter = receivedCounter;
     if (wall > this.#ms) {
       this.#ms = wall;
       this.#counter = 0;
@@ -152,7 +158,7 @@ export class HybridClock {
     // After a restart the clock starts at this bound, so keep it close enough for peers to accept the timestamps.
     const ms = this.#ms + Math.ceil(this.#maxOffsetMs / 2);
     const returned: unknown = this.#storeBound!({ ms, counter: 0 });
-    if (isPromise(returned)) warnOnce(ASYNC_BOUND, 'invalid-option', () => ASYNC_BOUND);
+    if (isPromise(returned)) warnOnce(ASYNC_BOUND_WARNING, 'invalid-option', () => ASYNC_BOUND_WARNING);
     this.#boundMs = ms;
   }
 }

@@ -4,13 +4,13 @@ import type { Clock } from '../core/clock.js';
 export const JUMP_MS = 1000;
 
 /** How long a jump must persist before it is accepted. */
-const LASTING_MS = 5000;
+const ACCEPT_JUMP_AFTER_MS = 5000;
 
 /**
  * A wall clock that ignores brief jumps. After a jump it extrapolates from the monotonic clock, until the jump has
  * persisted for 5 s.
  */
-export class SteadyWall {
+export class SteadyWallClock {
   readonly #clock: Clock;
   /** The accepted offset: wall-clock time minus monotonic time. */
   #offset: number;
@@ -28,7 +28,7 @@ export class SteadyWall {
     const offset = wall - now;
     if (Math.abs(offset - this.#offset) > JUMP_MS) {
       if (this.#jump === null || Math.abs(offset - this.#jump.offset) > JUMP_MS) this.#jump = { offset, since: now };
-      if (now - this.#jump.since < LASTING_MS) return now + this.#offset;
+      if (now - this.#jump.since < ACCEPT_JUMP_AFTER_MS) return now + this.#offset;
     }
     this.#jump = null;
     this.#offset = offset;

@@ -2,10 +2,10 @@ import { checkBytes } from '../core/bytes.js';
 import { MAX_COUNT_BYTES, readCount, writeCount } from '../core/counts.js';
 import { InvalidOptionError, MalformedError } from '../core/errors.js';
 import { numberView } from './number-view.js';
-import { decodeText, encodeText, isAscii } from './utf8.js';
+import { decodeText, encodeText, equalsAscii } from './utf8.js';
 
 /** `begin` releases a buffer larger than this, so that one huge message does not pin memory permanently. */
-const KEPT_BYTES = 4 << 20;
+const MAX_RETAINED_BYTES = 4 << 20;
 
 const INITIAL_BYTES = 4096;
 
@@ -25,7 +25,7 @@ export class ByteWriter {
 
   /** Starts a new message, which overwrites the previous one in the buffer. */
   begin(): void {
-    if (this.#bytes.length > KEPT_BYTES) this.#allocate(INITIAL_BYTES);
+    if (this.#bytes.length > MAX_RETAINED_BYTES) this.#allocate(INITIAL_BYTES);
     this.#used = 0;
   }
 
@@ -124,7 +124,7 @@ export class ByteWriter {
  */
 export class ByteReader {
   readonly #bytes: Uint8Array;
-  #at = 0;
+  #offset = 0;
 
   constructor(bytes: Uint8Array) {
     // Convert a Buffer to a plain Uint8Array. Otherwise the returned views would be Buffers, whose `slice` does not
@@ -135,17 +135,17 @@ export class ByteReader {
 
   /** How many bytes are left. */
   get left(): number {
-    return this.#bytes.length - this.#at;
+    return this.#bytes.length - this.#offset;
   }
 
   /** Reads one byte. */
   byte(): number {
-    return this.#bytes[this.#take(1)]!;
+    return this.#bytes[this.#advance(1)]!;
   }
 
   /** Reads a float64. The result can be any number, including `NaN`, so validate it. */
   number(): number {
-    return numberView(this.#bytes, this.#take(8), 8).getFloat64(0);
+    return numberView(this.#bytes, this.#advance(8), 8).getFloat64(0);
   }
 
   /**
@@ -156,8 +156,8 @@ export class ByteReader {
    */
   ascii(likely = ''): string {
     const length = this.byte();
-    const start = this.#take(length);
-    if (isAscii(likely, this.#bytes, start, length)) return likely;
+    const start = this.#advance(length);
+    if (equalsAscii(likely, this.#bytes, start, length)) return likely;
     let text = '';
     for (let i = 0; i < length; i++) text += String.fromCharCode(this.#bytes[start + i]!);
     return text;
@@ -165,8 +165,8 @@ export class ByteReader {
 
   /** Reads a string that `text` of {@link ByteWriter} wrote. */
   text(): string {
-    const length = this.#length();
-    const start = this.#take(length);
+    const length = this.#readLength();
+    const start = this.#advance(length);
     const text = decodeText(this.#bytes, start, start + length);
     if (text === undefined) throw new MalformedError('a text is not UTF-8');
     return text;
@@ -174,26 +174,26 @@ export class ByteReader {
 
   /** Reads bytes with a four-byte length prefix. Returns a view, not a copy. */
   block(): Uint8Array {
-    return this.#part(this.#length());
+    return this.#readBytes(this.#readLength());
   }
 
   /** Reads an integer that `count` of {@link ByteWriter} wrote. */
   count(): number {
-    const cursor = { at: this.#at };
+    const cursor = { at: this.#offset };
     const count = readCount(this.#bytes, cursor);
     if (count < 0) throw new MalformedError('a count is cut off, or too large');
-    this.#at = cursor.at;
+    this.#offset = cursor.at;
     return count;
   }
 
   /** Reads bytes that `piece` of {@link ByteWriter} wrote. Returns a view, not a copy. */
   piece(): Uint8Array {
-    return this.#part(this.count());
+    return this.#readBytes(this.count());
   }
 
   /** Skips a value that `text` or `block` wrote. */
   skipBlock(): void {
-    this.#take(this.#length());
+    this.#advance(this.#readLength());
   }
 
   /** Checks that all bytes were read. @throws MalformedError if unread bytes remain after the message */
@@ -201,20 +201,20 @@ export class ByteReader {
     if (this.left > 0) throw new MalformedError(`${this.left} bytes too many`);
   }
 
-  #length(): number {
+  #readLength(): number {
     const bytes = this.#bytes;
-    const at = this.#take(4);
+    const at = this.#advance(4);
     return ((bytes[at]! << 24) | (bytes[at + 1]! << 16) | (bytes[at + 2]! << 8) | bytes[at + 3]!) >>> 0;
   }
 
-  #part(length: number): Uint8Array {
-    return this.#bytes.subarray(this.#take(length), this.#at);
+  #readBytes(length: number): Uint8Array {
+    return this.#bytes.subarray(this.#advance(length), this.#offset);
   }
 
-  #take(count: number): number {
-    const start = this.#at;
+  #advance(count: number): number {
+    const start = this.#offset;
     if (count > this.left) throw new MalformedError(`cut off: ${count - this.left} bytes are missing`);
-    this.#at += count;
+    this.#offset += count;
     return start;
   }
 }

@@ -3,7 +3,7 @@ import { numberView } from './number-view.js';
 import { decodeText, KeyCache } from './utf8.js';
 
 /** Limits that both the encoder and the decoder enforce. */
-export interface Limits {
+export interface CodecLimits {
   /** The maximum nesting depth. A scalar has depth 1, its container 2, and so on. */
   readonly maxDepth: number;
   /** The maximum number of values in one message, including map keys. */
@@ -21,52 +21,52 @@ const NO_BYTES = new Uint8Array(0);
  * re-entrant.
  */
 export class Decoder {
-  readonly #limits: Limits;
+  readonly #limits: CodecLimits;
   readonly #keys = new KeyCache();
   #bytes: Uint8Array = NO_BYTES;
-  #at = 0;
+  #offset = 0;
   /** The number of values that headers have announced but that are still unread. Each needs at least one byte. */
   #pending = 0;
   #values = 0;
 
-  constructor(limits: Limits) {
+  constructor(limits: CodecLimits) {
     this.#limits = limits;
   }
 
   /** @throws {@link MalformedError} with the problem and its byte offset */
   decode(bytes: Uint8Array): unknown {
-    this.#begin(bytes);
+    this.#reset(bytes);
     try {
-      const value = this.#value(1);
-      if (this.#at !== bytes.length) this.#refuse('bytes follow the value');
+      const value = this.#readValue(1);
+      if (this.#offset !== bytes.length) this.#fail('bytes follow the value');
       return value;
     } finally {
-      this.#begin(NO_BYTES); // do not retain the input, which may be large
+      this.#reset(NO_BYTES); // do not retain the input, which may be large
     }
   }
 
-  #begin(bytes: Uint8Array): void {
+  #reset(bytes: Uint8Array): void {
     this.#bytes = bytes;
-    this.#at = 0;
+    this.#offset = 0;
     this.#values = 0;
     this.#pending = 1;
   }
 
-  #value(depth: number): unknown {
-    if (this.#at >= this.#bytes.length) this.#refuse('the bytes end too early');
-    if (depth > this.#limits.maxDepth) this.#refuse(`nested deeper than ${this.#limits.maxDepth}`);
-    const head = this.#bytes[this.#at++]!;
+  #readValue(depth: number): unknown {
+    if (this.#offset >= this.#bytes.length) this.#fail('the bytes end too early');
+    if (depth > this.#limits.maxDepth) this.#fail(`nested deeper than ${this.#limits.maxDepth}`);
+    const head = this.#bytes[this.#offset++]!;
     this.#pending--;
     this.#values++;
     if (head < 0x80) return head;
     if (head >= 0xe0) return head - 0x100;
-    if (head < 0x90) return this.#map(head & 0x0f, depth);
-    if (head < 0xa0) return this.#array(head & 0x0f, depth);
-    if (head < 0xc0) return this.#text(head & 0x1f);
-    return this.#longValue(head, depth);
+    if (head < 0x90) return this.#readMap(head & 0x0f, depth);
+    if (head < 0xa0) return this.#readArray(head & 0x0f, depth);
+    if (head < 0xc0) return this.#readString(head & 0x1f);
+    return this.#readLongValue(head, depth);
   }
 
-  #longValue(head: number, depth: number): unknown {
+  #readLongValue(head: number, depth: number): unknown {
     switch (head) {
       case 0xc0:
         return null;
@@ -77,118 +77,118 @@ export class Decoder {
       case 0xc4: // bin and str with 8, 16, 32 bits of length
       case 0xc5:
       case 0xc6:
-        return this.#binary(this.#unsigned(head - 0xc4));
+        return this.#readBinary(this.#readUint(head - 0xc4));
       case 0xd9:
       case 0xda:
       case 0xdb:
-        return this.#text(this.#unsigned(head - 0xd9));
+        return this.#readString(this.#readUint(head - 0xd9));
       case 0xca:
-        return this.#finite(this.#number(4).getFloat32(0));
+        return this.#checkFinite(this.#readView(4).getFloat32(0));
       case 0xcb:
-        return this.#finite(this.#number(8).getFloat64(0));
+        return this.#checkFinite(this.#readView(8).getFloat64(0));
       case 0xcc: // integers of 8, 16, 32 bits
       case 0xcd:
       case 0xce:
-        return this.#unsigned(head - 0xcc);
+        return this.#readUint(head - 0xcc);
       case 0xd0:
-        return this.#number(1).getInt8(0);
+        return this.#readView(1).getInt8(0);
       case 0xd1:
-        return this.#number(2).getInt16(0);
+        return this.#readView(2).getInt16(0);
       case 0xd2:
-        return this.#number(4).getInt32(0);
+        return this.#readView(4).getInt32(0);
       case 0xcf:
-        return this.#integer64(false);
+        return this.#readInt64(false);
       case 0xd3:
-        return this.#integer64(true);
+        return this.#readInt64(true);
       case 0xdc:
       case 0xdd:
-        return this.#array(this.#unsigned(head - 0xdb), depth);
+        return this.#readArray(this.#readUint(head - 0xdb), depth);
       case 0xde:
       case 0xdf:
-        return this.#map(this.#unsigned(head - 0xdd), depth);
+        return this.#readMap(this.#readUint(head - 0xdd), depth);
       default:
-        this.#at--;
-        return this.#refuse(head === 0xc1 ? 'type byte c1 is not used' : 'extension types are not allowed');
+        this.#offset--;
+        return this.#fail(head === 0xc1 ? 'type byte c1 is not used' : 'extension types are not allowed');
     }
   }
 
-  #array(size: number, depth: number): unknown[] {
-    this.#promise(size);
+  #readArray(size: number, depth: number): unknown[] {
+    this.#expectValues(size);
     const array: unknown[] = [];
-    for (let i = 0; i < size; i++) array.push(this.#value(depth + 1));
+    for (let i = 0; i < size; i++) array.push(this.#readValue(depth + 1));
     return array;
   }
 
-  #map(pairs: number, depth: number): Record<string, unknown> {
-    this.#promise(2 * pairs);
+  #readMap(pairs: number, depth: number): Record<string, unknown> {
+    this.#expectValues(2 * pairs);
     const map: Record<string, unknown> = {};
     for (let i = 0; i < pairs; i++) {
-      const key = this.#key();
-      map[key] = this.#value(depth + 1);
+      const key = this.#readKey();
+      map[key] = this.#readValue(depth + 1);
     }
     return map;
   }
 
-  #key(): string {
-    const at = this.#at;
-    const head = this.#bytes[this.#at++]!;
+  #readKey(): string {
+    const at = this.#offset;
+    const head = this.#bytes[this.#offset++]!;
     this.#pending--;
     this.#values++;
     let length = head & 0x1f;
-    if (head >= 0xd9 && head <= 0xdb) length = this.#unsigned(head - 0xd9);
-    else if (head < 0xa0 || head >= 0xc0) this.#refuse('a map key is not a string', at);
-    const start = this.#take(length);
-    const key = this.#keys.decode(this.#bytes, start, start + length) ?? this.#refuse('a map key is not UTF-8', start);
-    if (key === '__proto__') this.#refuse('the key __proto__ is not allowed', at);
+    if (head >= 0xd9 && head <= 0xdb) length = this.#readUint(head - 0xd9);
+    else if (head < 0xa0 || head >= 0xc0) this.#fail('a map key is not a string', at);
+    const start = this.#advance(length);
+    const key = this.#keys.decode(this.#bytes, start, start + length) ?? this.#fail('a map key is not UTF-8', start);
+    if (key === '__proto__') this.#fail('the key __proto__ is not allowed', at);
     return key;
   }
 
-  #text(length: number): string {
-    const start = this.#take(length);
-    return decodeText(this.#bytes, start, start + length) ?? this.#refuse('a string is not UTF-8', start);
+  #readString(length: number): string {
+    const start = this.#advance(length);
+    return decodeText(this.#bytes, start, start + length) ?? this.#fail('a string is not UTF-8', start);
   }
 
-  #binary(length: number): Uint8Array {
-    const start = this.#take(length);
+  #readBinary(length: number): Uint8Array {
+    const start = this.#advance(length);
     return new Uint8Array(this.#bytes.buffer, this.#bytes.byteOffset + start, length);
   }
 
   /** Reads an unsigned integer of 1, 2 or 4 bytes, for a `width` of 0, 1 or 2. */
-  #unsigned(width: number): number {
-    if (width === 0) return this.#bytes[this.#take(1)]!;
-    return width === 1 ? this.#number(2).getUint16(0) : this.#number(4).getUint32(0);
+  #readUint(width: number): number {
+    if (width === 0) return this.#bytes[this.#advance(1)]!;
+    return width === 1 ? this.#readView(2).getUint16(0) : this.#readView(4).getUint32(0);
   }
 
   /** Reads `length` bytes into the start of a shared DataView. */
-  #number(length: number): DataView {
-    return numberView(this.#bytes, this.#take(length), length);
+  #readView(length: number): DataView {
+    return numberView(this.#bytes, this.#advance(length), length);
   }
 
-  #finite(number: number): number {
-    return Number.isFinite(number) ? number : this.#refuse('a number is not finite');
+  #checkFinite(number: number): number {
+    return Number.isFinite(number) ? number : this.#fail('a number is not finite');
   }
 
-  #integer64(isSigned: boolean): number {
-    const view = this.#number(8);
+  #readInt64(isSigned: boolean): number {
+    const view = this.#readView(8);
     const number = (isSigned ? view.getInt32(0) : view.getUint32(0)) * 2 ** 32 + view.getUint32(4);
-    return Number.isSafeInteger(number) ? number : this.#refuse('an integer is beyond the safe range');
+    return Number.isSafeInteger(number) ? number : this.#fail('an integer is beyond the safe range');
   }
 
-  #take(length: number): number {
-    const start = this.#at;
-    this.#at += length;
-    if (this.#at > this.#bytes.length) this.#refuse('more is promised than there are bytes', start);
+  #advance(length: number): number {
+    const start = this.#offset;
+    this.#offset += length;
+    if (this.#offset > this.#bytes.length) this.#fail('more is promised than there are bytes', start);
     return start;
   }
 
-  #promise(values: number): void {
+  #expectValues(values: number): void {
     this.#pending += values;
-    if (this.#pending > this.#bytes.length - this.#at) this.#refuse('more is promised than there are bytes');
+    if (this.#pending > this.#bytes.length - this.#offset) this.#fail('more is promised than there are bytes');
     const { maxValues } = this.#limits;
-    if (this.#values + this.#pending > maxValues) this.#refuse(`more than ${maxValues} values`);
+    if (this.#values + this.#pending > maxValues) this.#fail(`more than ${maxValues} values`);
   }
 
-  #refuse(problem: string, at = this.#at): never {
+  #fail(problem: string, at = this.#offset): never {
     throw new MalformedError(`malformed MessagePack at byte ${at}: ${problem}`);
   }
 }

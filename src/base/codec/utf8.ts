@@ -2,7 +2,7 @@ import { warnOnce } from '../core/report.js';
 import { createDecoder, encoder } from '../core/utf8.js';
 
 /** From this length on, the native TextDecoder is faster than a loop. */
-export const PLATFORM_BYTES = 24;
+export const MIN_NATIVE_BYTES = 24;
 
 /**
  * In strings up to this length, a lone surrogate is preserved as three bytes, which is invalid UTF-8. In longer strings
@@ -14,19 +14,20 @@ const MAX_SURROGATE_BYTES = 3 * MAX_SURROGATE_TEXT;
 
 const LONE_SURROGATE = /\p{Surrogate}/u;
 
-const REPLACED = 'a lone surrogate was encoded as U+FFFD; cut strings between characters, or send them as bytes';
+const SURROGATE_WARNING =
+  'a lone surrogate was encoded as U+FFFD; cut strings between characters, or send them as bytes';
 
 const SURROGATE_LEAD = 0xed;
 
 const KEY_SLOTS = 256;
 const MAX_KEY_BYTES = 24;
 
-const platform = /* @__PURE__ */ createDecoder({ fatal: true, ignoreBOM: true });
+const nativeDecoder = /* @__PURE__ */ createDecoder({ fatal: true, ignoreBOM: true });
 
 /** Writes a string as UTF-8, and returns the number of bytes written: at most three per UTF-16 code unit. */
 export function encodeText(text: string, bytes: Uint8Array, start: number): number {
   const { length } = text;
-  if (length < PLATFORM_BYTES) {
+  if (length < MIN_NATIVE_BYTES) {
     let codes = 0;
     for (let i = 0; i < length; i++) {
       const code = text.charCodeAt(i);
@@ -43,7 +44,7 @@ export function encodeKeepingSurrogates(text: string, bytes: Uint8Array, start: 
   const written = encodeText(text, bytes, start);
   if (written === text.length || isWellFormed(text)) return written;
   if (text.length > MAX_SURROGATE_TEXT) {
-    warnOnce(REPLACED, 'not-encodable', () => REPLACED);
+    warnOnce(SURROGATE_WARNING, 'not-encodable', () => SURROGATE_WARNING);
     return written;
   }
   let at = start;
@@ -71,11 +72,11 @@ export function isWellFormed(text: string & { isWellFormed?(): boolean }): boole
  * encoder preserves.
  */
 export function decodeText(bytes: Uint8Array, start: number, end: number): string | undefined {
-  const text = end - start < PLATFORM_BYTES ? decodeAscii(bytes, start, end) : undefined;
+  const text = end - start < MIN_NATIVE_BYTES ? decodeAscii(bytes, start, end) : undefined;
   if (text !== undefined) return text;
   const part = bytes.subarray(start, end);
   try {
-    return platform.decode(part);
+    return nativeDecoder.decode(part);
   } catch {
     return part.length > MAX_SURROGATE_BYTES ? undefined : decodeWithSurrogates(part);
   }
@@ -111,11 +112,11 @@ function decodeWithSurrogates(bytes: Uint8Array): string | undefined {
     for (let at = 0; at + 2 < bytes.length; at++) {
       const [lead, second, third] = bytes.subarray(at, at + 3) as unknown as [number, number, number];
       if (lead !== SURROGATE_LEAD || second >> 5 !== 0b101 || third >> 6 !== 0b10) continue;
-      text += platform.decode(bytes.subarray(from, at));
+      text += nativeDecoder.decode(bytes.subarray(from, at));
       text += String.fromCharCode(0xd000 | ((second & 0x3f) << 6) | (third & 0x3f));
       from = at + 3;
     }
-    return text + platform.decode(bytes.subarray(from));
+    return text + nativeDecoder.decode(bytes.subarray(from));
   } catch {
     return undefined;
   }
@@ -132,8 +133,8 @@ export class KeyCache {
     let hash = length;
     for (let at = start; at < end; at++) hash = (Math.imul(hash, 31) + bytes[at]!) | 0;
     const slot = (hash ^ (hash >>> 8)) & (KEY_SLOTS - 1);
-    const known = this.#keys[slot]!;
-    if (isAscii(known, bytes, start, length)) return known;
+    const cached = this.#keys[slot]!;
+    if (equalsAscii(cached, bytes, start, length)) return cached;
     const text = decodeText(bytes, start, end);
     if (text?.length === length) this.#keys[slot] = text;
     return text;
@@ -141,7 +142,7 @@ export class KeyCache {
 }
 
 /** Whether the bytes equal the character codes of `text`. */
-export function isAscii(text: string, bytes: Uint8Array, start: number, length: number): boolean {
+export function equalsAscii(text: string, bytes: Uint8Array, start: number, length: number): boolean {
   if (text.length !== length) return false;
   for (let i = 0; i < length; i++) if (text.charCodeAt(i) !== bytes[start + i]) return false;
   return true;

@@ -30,15 +30,15 @@ export class EventQueue<T> {
   /** Adds an event. O(log n). */
   add(at: number, event: T): void {
     const order = this.#added++;
-    let place = this.#times.length;
-    this.#put(place, at, order, event);
-    while (place > 0) {
-      const parent = (place - 1) >> 1;
+    let index = this.#times.length;
+    this.#put(index, at, order, event);
+    while (index > 0) {
+      const parent = (index - 1) >> 1;
       if (this.#times[parent]! <= at) break; // equal times: the parent came first
-      this.#move(parent, place);
-      place = parent;
+      this.#move(parent, index);
+      index = parent;
     }
-    this.#put(place, at, order, event);
+    this.#put(index, at, order, event);
   }
 
   /** Removes and returns the earliest event, `undefined` when there is none. O(log n). */
@@ -55,39 +55,39 @@ export class EventQueue<T> {
   /** Keeps only the wanted events. O(n), so call it when about half of the events are unwanted. */
   retain(isWanted: (event: T, at: number) => boolean): void {
     let kept = 0;
-    for (let place = 0; place < this.size; place++) {
-      if (isWanted(this.#events[place]!, this.#times[place]!)) this.#move(place, kept++);
+    for (let index = 0; index < this.size; index++) {
+      if (isWanted(this.#events[index]!, this.#times[index]!)) this.#move(index, kept++);
     }
     for (const array of [this.#times, this.#orders, this.#events]) array.length = kept;
-    for (let place = (kept >> 1) - 1; place >= 0; place--) {
-      this.#siftDown(place, this.#times[place]!, this.#orders[place]!, this.#events[place]!);
+    for (let index = (kept >> 1) - 1; index >= 0; index--) {
+      this.#siftDown(index, this.#times[index]!, this.#orders[index]!, this.#events[index]!);
     }
   }
 
   #siftDown(from: number, at: number, order: number, event: T): void {
     const { size } = this;
-    let place = from;
-    for (let child = 2 * place + 1; child < size; child = 2 * place + 1) {
-      if (child + 1 < size && this.#before(child + 1, this.#times[child]!, this.#orders[child]!)) child++;
-      if (!this.#before(child, at, order)) break;
-      this.#move(child, place);
-      place = child;
+    let index = from;
+    for (let child = 2 * index + 1; child < size; child = 2 * index + 1) {
+      if (child + 1 < size && this.#isBefore(child + 1, this.#times[child]!, this.#orders[child]!)) child++;
+      if (!this.#isBefore(child, at, order)) break;
+      this.#move(child, index);
+      index = child;
     }
-    this.#put(place, at, order, event);
+    this.#put(index, at, order, event);
   }
 
-  #before(place: number, at: number, order: number): boolean {
-    const other = this.#times[place]!;
-    return other < at || (other === at && this.#orders[place]! < order);
+  #isBefore(index: number, at: number, order: number): boolean {
+    const other = this.#times[index]!;
+    return other < at || (other === at && this.#orders[index]! < order);
   }
 
   #move(from: number, to: number): void {
     this.#put(to, this.#times[from]!, this.#orders[from]!, this.#events[from]!);
   }
 
-  #put(place: number, at: number, order: number, event: T): void {
-    this.#times[place] = at;
-    this.#orders[place] = order;
-    this.#events[place] = event;
+  #put(index: number, at: number, order: number, event: T): void {
+    this.#times[index] = at;
+    this.#orders[index] = order;
+    this.#events[index] = event;
   }
 }

@@ -13,12 +13,12 @@ interface Link<Key, Value> {
 export class LinkedMap<Key, Value> {
   readonly #links = new Map<Key, Link<Key, Value>>();
   /** The sentinel of the circular list, between the last and the first entry. */
-  readonly #end: Link<Key, Value>;
+  readonly #sentinel: Link<Key, Value>;
 
   constructor() {
-    const end = { isDeleted: false } as Link<Key, Value>;
-    end.before = end.after = end;
-    this.#end = end;
+    const sentinel = { isDeleted: false } as Link<Key, Value>;
+    sentinel.before = sentinel.after = sentinel;
+    this.#sentinel = sentinel;
   }
 
   /** How many entries there are. */
@@ -28,12 +28,12 @@ export class LinkedMap<Key, Value> {
 
   /** The value that is first; `undefined` when there is none. */
   get first(): Value | undefined {
-    return this.#end.after.value;
+    return this.#sentinel.after.value;
   }
 
   /** The value that is last; `undefined` when there is none. */
   get last(): Value | undefined {
-    return this.#end.before.value;
+    return this.#sentinel.before.value;
   }
 
   /** The value of a key; `undefined` when there is none. */
@@ -48,7 +48,7 @@ export class LinkedMap<Key, Value> {
 
   /** Returns the value of a key and moves its entry to the end; `undefined` if the key is missing. */
   use(key: Key): Value | undefined {
-    if (this.#end.before.key === key) return this.last; // fast path for repeated use of one key
+    if (this.#sentinel.before.key === key) return this.last; // fast path for repeated use of one key
     const link = this.#links.get(key);
     if (link === undefined) return undefined;
     unlink(link);
@@ -59,7 +59,7 @@ export class LinkedMap<Key, Value> {
   /** Sets the value of a key, and moves its entry to the end. */
   set(key: Key, value: Value): void {
     this.delete(key);
-    const link = { key, value, before: this.#end, after: this.#end, isDeleted: false };
+    const link = { key, value, before: this.#sentinel, after: this.#sentinel, isDeleted: false };
     this.#links.set(key, link);
     this.#append(link);
   }
@@ -75,16 +75,17 @@ export class LinkedMap<Key, Value> {
   }
 
   #append(link: Link<Key, Value>): void {
-    const end = this.#end;
-    const last = end.before;
+    const sentinel = this.#sentinel;
+    const last = sentinel.before;
     link.before = last;
-    link.after = end;
-    last.after = end.before = link;
+    link.after = sentinel;
+    last.after = sentinel.before = link;
   }
 
   /** All values, from first to last. You may delete entries while you iterate. */
   *values(): Generator<Value, void, undefined> {
-    for (let link = this.#end.after; link !== this.#end; link = link.after) if (!link.isDeleted) yield link.value;
+    for (let link = this.#sentinel.after; link !== this.#sentinel; link = link.after)
+      if (!link.isDeleted) yield link.value;
   }
 }
 

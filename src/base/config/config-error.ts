@@ -21,13 +21,13 @@ export class ConfigError extends QuorateError {
   readonly problems: readonly ConfigProblem[];
 
   constructor(problems: readonly ConfigProblem[]) {
-    super('invalid-config', `the settings are refused: ${problems.map(sentence).join('; ')}`);
+    super('invalid-config', `the settings are refused: ${problems.map(formatProblem).join('; ')}`);
     this.problems = problems;
   }
 }
 
 /** Formats a problem as `setting (location): message`. */
-export function sentence({ setting, message, place }: ConfigProblem): string {
+export function formatProblem({ setting, message, place }: ConfigProblem): string {
   const where = place === '' ? setting : setting === '' ? place : `${setting} (${place})`;
   return where === '' ? message : `${where}: ${message}`;
 }

@@ -7,13 +7,13 @@ import { reporter, warn, type LogOptions, type Report, type ReportOptions } from
 import { checkSchema, type SchemaOutput, type StandardSchema } from '../core/standard-schema.js';
 import { checkClock } from '../core/system.js';
 import { checkSignal, unlessAborted, waitAtMost, withLimit } from '../waiting/index.js';
-import { build, type Built, type NamedLayer } from './build.js';
+import { buildSettings, type BuiltSettings, type NamedLayer } from './build.js';
 import { ConfigError, type ConfigProblem } from './config-error.js';
 import type { ConfigSource } from './source.js';
 import { isSame } from './tree.js';
 
 /** One day. Native timers overflow after about 24 days. */
-const LONGEST_MS = 86_400_000;
+const MAX_DELAY_MS = 86_400_000;
 
 /**
  * Options of {@link openConfig}. Rejected changes, and sources that cannot be watched, are reported to `onError` or
@@ -71,16 +71,16 @@ export class Config<Value> implements AsyncDisposable {
   readonly #clock: Clock;
   readonly #report: Report;
   readonly #logOptions: LogOptions;
-  readonly #rounds: Rounds;
+  readonly #scheduler: ReloadScheduler;
   readonly #listeners = new Listeners<Parameters<ConfigListener<Value>>>();
   readonly #unwatch: (() => void)[] = [];
   #current: { readonly value: Value } | null = null;
   #status: ConfigStatus = { version: 0, changedAt: 0, error: null, ignored: [] };
   #warned: ReadonlySet<string> = new Set();
   /** The last snapshot that was applied or rejected. */
-  #decided: Reading | null = null;
+  #lastHandled: SourceSnapshot | null = null;
   /** The last snapshot that was read. It may come from a half-written file. */
-  #seen: Reading | null = null;
+  #lastRead: SourceSnapshot | null = null;
 
   /** @internal */
   constructor(options: ConfigOptions<StandardSchema<unknown, Value>>) {
@@ -92,18 +92,19 @@ export class Config<Value> implements AsyncDisposable {
     this.#clock = checkClock(options.clock);
     this.#report = reporter(options, 'the settings may be out of date');
     this.#logOptions = { log: options.log };
-    this.#rounds = new Rounds({
+    this.#scheduler = new ReloadScheduler({
       clock: this.#clock,
-      settleMs: checkNumber('settleMs', settleMs, { min: 0, max: LONGEST_MS, integer: false }),
-      refreshMs: refreshMs === Infinity ? refreshMs : checkNumber('refreshMs', refreshMs, { min: 1, max: LONGEST_MS }),
-      timeoutMs: checkNumber('timeoutMs', timeoutMs, { min: 1, max: LONGEST_MS, integer: false }),
-      round: (signal, isAsked) => this.#round(signal, isAsked),
+      settleMs: checkNumber('settleMs', settleMs, { min: 0, max: MAX_DELAY_MS, integer: false }),
+      refreshMs:
+        refreshMs === Infinity ? refreshMs : checkNumber('refreshMs', refreshMs, { min: 1, max: MAX_DELAY_MS }),
+      timeoutMs: checkNumber('timeoutMs', timeoutMs, { min: 1, max: MAX_DELAY_MS, integer: false }),
+      reload: (signal, isRequested) => this.#load(signal, isRequested),
     });
   }
 
   /** @internal Watches the sources, and reads the first settings. */
   async start(signal: AbortSignal | null | undefined): Promise<void> {
-    const listener = { changed: () => this.#rounds.changed(), failed: (error: unknown) => this.#failed(error) };
+    const listener = { changed: () => this.#scheduler.changed(), failed: (error: unknown) => this.#onError(error) };
     try {
       for (const source of this.#sources) this.#unwatch.push(source.watch?.(listener) ?? (() => {}));
       await this.reload({ signal });
@@ -140,56 +141,56 @@ export class Config<Value> implements AsyncDisposable {
    */
   async reload(options: { readonly signal?: AbortSignal | null | undefined } = {}): Promise<Value> {
     const signal = checkSignal(checkOptionKeys('reload', options, 'signal').signal);
-    await waitAtMost({ clock: this.#clock, signal }, this.#rounds.run());
+    await waitAtMost({ clock: this.#clock, signal }, this.#scheduler.run());
     return this.value;
   }
 
-  async #round(signal: AbortSignal, isAsked: boolean): Promise<void> {
-    const reading = await readSources(this.#sources, signal);
-    const previous = this.#seen;
-    this.#seen = reading;
-    if (!isAsked) {
-      if (isSameReading(reading, this.#decided)) return;
-      const isSettled = isSameReading(reading, previous);
-      if (!isSettled) return this.#rounds.changed();
+  async #load(signal: AbortSignal, isRequested: boolean): Promise<void> {
+    const snapshot = await readSources(this.#sources, signal);
+    const previous = this.#lastRead;
+    this.#lastRead = snapshot;
+    if (!isRequested) {
+      if (isSameSnapshot(snapshot, this.#lastHandled)) return;
+      const isSettled = isSameSnapshot(snapshot, previous);
+      if (!isSettled) return this.#scheduler.changed();
     }
     try {
-      if (reading.problems.length > 0) throw new ConfigError(reading.problems);
-      this.#take(await unlessAborted(build(reading.layers, this.#schema), signal));
-      this.#decided = reading;
+      if (snapshot.problems.length > 0) throw new ConfigError(snapshot.problems);
+      this.#apply(await unlessAborted(buildSettings(snapshot.layers, this.#schema), signal));
+      this.#lastHandled = snapshot;
     } catch (error) {
       if (isQuorateError(signal.reason, 'closed')) throw error;
-      this.#decided = reading;
-      if (isAsked) this.#status = { ...this.#status, error };
-      else this.#failed(error);
+      this.#lastHandled = snapshot;
+      if (isRequested) this.#status = { ...this.#status, error };
+      else this.#onError(error);
       throw error;
     }
   }
 
-  #take({ value, ignored, warnings }: Built<Value>): void {
+  #apply({ value, ignored, warnings }: BuiltSettings<Value>): void {
     for (const warning of warnings)
       if (!this.#warned.has(warning)) warn(this.#logOptions, 'ambiguous-setting', warning);
     this.#warned = new Set(warnings);
-    const former = this.#current;
-    if (former !== null && isSame(former.value, value)) {
+    const previous = this.#current;
+    if (previous !== null && isSame(previous.value, value)) {
       this.#status = { ...this.#status, error: null, ignored };
       return;
     }
     this.#current = { value };
     this.#status = { version: this.#status.version + 1, changedAt: this.#clock.wall(), error: null, ignored };
-    if (former !== null) this.#listeners.tell(value, former.value);
+    if (previous !== null) this.#listeners.emit(value, previous.value);
   }
 
-  #failed(error: unknown): void {
+  #onError(error: unknown): void {
     this.#status = { ...this.#status, error };
     this.#report(error);
   }
 
   /** Stops watching. The settings stay as they are. */
   async close(): Promise<void> {
-    this.#rounds.close(new ClosedError('the config'));
+    this.#scheduler.close(new ClosedError('the config'));
     this.#listeners.clear();
-    for (const end of this.#unwatch.splice(0)) end();
+    for (const unwatch of this.#unwatch.splice(0)) unwatch();
   }
 
   /** The same as {@link Config.close}. */
@@ -219,23 +220,23 @@ export async function openConfig<Schema extends StandardSchema<unknown, unknown>
 }
 
 /** The result of reading all sources once. */
-interface Reading {
+interface SourceSnapshot {
   readonly layers: readonly NamedLayer[];
   /** Errors from the sources that could not be read. */
   readonly problems: readonly ConfigProblem[];
 }
 
 /** Reads all sources concurrently. If the signal aborts, sources that are still pending count as failed. */
-async function readSources(sources: readonly ConfigSource[], signal: AbortSignal): Promise<Reading> {
+async function readSources(sources: readonly ConfigSource[], signal: AbortSignal): Promise<SourceSnapshot> {
   const layers: NamedLayer[] = [];
   const problems: (readonly ConfigProblem[])[] = [];
-  const read = async (source: ConfigSource, at: number): Promise<void> => {
+  const read = async (source: ConfigSource, index: number): Promise<void> => {
     const { name } = source;
     try {
-      layers[at] = { ...(await unlessAborted(Promise.resolve(source.read({ signal })), signal)), name };
+      layers[index] = { ...(await unlessAborted(Promise.resolve(source.read({ signal })), signal)), name };
     } catch (error) {
       const problem = { setting: '', message: reasonOf(error), place: name };
-      problems[at] = error instanceof ConfigError ? error.problems : [problem];
+      problems[index] = error instanceof ConfigError ? error.problems : [problem];
     }
   };
   await Promise.all(sources.map(read));
@@ -246,16 +247,16 @@ async function readSources(sources: readonly ConfigSource[], signal: AbortSignal
  * Whether two snapshots are equal. Used to skip unchanged settings, and to check that a file is no longer being
  * written.
  */
-function isSameReading(one: Reading, other: Reading | null): boolean {
-  const essence = ({ layers, problems }: Reading): unknown => [
+function isSameSnapshot(a: SourceSnapshot, b: SourceSnapshot | null): boolean {
+  const contentOf = ({ layers, problems }: SourceSnapshot): unknown => [
     problems,
     layers.map(({ values, variables = {}, definitions = [] }) => [values, variables, [...definitions]]),
   ];
-  return other !== null && isSame(essence(one), essence(other));
+  return b !== null && isSame(contentOf(a), contentOf(b));
 }
 
 /** Options of a {@link ReloadScheduler}. */
-interface RoundsOptions {
+interface ReloadSchedulerOptions {
   readonly clock: Clock;
   /** The delay between a change and the reload that it triggers. */
   readonly settleMs: number;
@@ -264,23 +265,23 @@ interface RoundsOptions {
   /** The timeout of one reload. */
   readonly timeoutMs: number;
   /** @param isRequested - true for an explicit reload, false if a change or polling triggered it */
-  readonly round: (signal: AbortSignal, isAsked: boolean) => Promise<void>;
+  readonly reload: (signal: AbortSignal, isRequested: boolean) => Promise<void>;
 }
 
 /** Schedules a reload after each change. It runs one reload at a time, and uses a single timer. */
-class Rounds {
-  readonly #options: RoundsOptions;
+class ReloadScheduler {
+  readonly #options: ReloadSchedulerOptions;
   #current: Promise<void> | null = null;
   /** The reload that is queued behind the current one. */
   #next: Promise<void> | null = null;
-  #isNextAsked = false;
+  #isNextRequested = false;
   /** Whether something changed after the last reload began. */
   #isStale = false;
   readonly #closing = new AbortController();
   /** Cancels the timer of the next reload. */
   #cancelTimer: Cancel = () => {};
 
-  constructor(options: RoundsOptions) {
+  constructor(options: ReloadSchedulerOptions) {
     this.#options = options;
   }
 
@@ -293,23 +294,23 @@ class Rounds {
 
   /** Runs a reload that starts no earlier than this call. Concurrent callers share the queued reload. */
   run(): Promise<void> {
-    this.#isNextAsked = true;
+    this.#isNextRequested = true;
     return (this.#next ??= this.#begin());
   }
 
   async #begin(): Promise<void> {
     await this.#current?.catch(() => {});
     this.#closing.signal.throwIfAborted();
-    const isAsked = this.#isNextAsked;
+    const isRequested = this.#isNextRequested;
     this.#current = this.#next;
     this.#next = null;
-    this.#isNextAsked = false;
+    this.#isNextRequested = false;
     this.#isStale = false;
     this.#cancelTimer();
-    const { clock, timeoutMs, round } = this.#options;
+    const { clock, timeoutMs, reload } = this.#options;
     const limit = { clock, timeoutMs, signal: this.#closing.signal, awaitsAction: true, letsProcessEnd: true };
     try {
-      await withLimit({ ...limit, what: 'a source or the schema' }, (signal) => round(signal, isAsked));
+      await withLimit({ ...limit, what: 'a source or the schema' }, (signal) => reload(signal, isRequested));
     } catch (error) {
       this.#closing.signal.throwIfAborted();
       throw error;

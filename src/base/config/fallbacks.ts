@@ -1,9 +1,9 @@
 import type { StandardSchema } from '../core/standard-schema.js';
-import { attempt, pathOf, readingsOf, textsIn } from './readings.js';
-import { isSame, keyOf, replacerOf, valueAt, type Path } from './tree.js';
+import { tryValidate, pathOf, coercionsOf, stringsIn } from './coercion.js';
+import { isSame, pathKey, createReplacer, valueAt, type Path } from './tree.js';
 
 /** A setting whose input is a string, with the schema's output for it. */
-interface Text {
+interface StringSetting {
   readonly path: Path;
   /** The candidate values: the string itself, then its possible coercions. The last candidate is always a list. */
   readonly readings: readonly unknown[];
@@ -25,38 +25,38 @@ const ROUNDS: readonly ((readings: readonly unknown[]) => unknown)[] = [
  * @param value - the schema's output for those settings
  * @returns the output after coercion, and the paths of the strings that still hit a fallback
  */
-export async function pastFallbacks<Value>(
+export async function coerceBehindFallbacks<Value>(
   schema: StandardSchema<unknown, Value>,
   read: unknown,
   value: Value,
 ): Promise<{ readonly value: Value; readonly replaced: readonly Path[] }> {
-  const texts = textsIn(read, []).map(([path, text]) => ({
+  const strings = stringsIn(read, []).map(([path, text]) => ({
     path,
-    readings: readingsOf(text),
+    readings: coercionsOf(text),
     output: valueAt(value, path),
   }));
-  let left = await swallowed(
+  let remaining = await findSwallowed(
     schema,
     read,
-    texts.filter(({ readings, output }) => readings[0] !== output),
+    strings.filter(({ readings, output }) => readings[0] !== output),
   );
   for (const pick of ROUNDS) {
-    if (left.length === 0) break;
-    const tried = await attempt(schema, replaced(read, left, pick));
-    if (tried.issues !== undefined) continue;
-    const isStuck = ({ path, output }: Text): boolean => isSame(valueAt(tried.value, path), output);
-    read = replaced(
+    if (remaining.length === 0) break;
+    const trial = await tryValidate(schema, withCandidates(read, remaining, pick));
+    if (trial.issues !== undefined) continue;
+    const isStuck = ({ path, output }: StringSetting): boolean => isSame(valueAt(trial.value, path), output);
+    read = withCandidates(
       read,
-      left.filter((text) => !isStuck(text)),
+      remaining.filter((text) => !isStuck(text)),
       pick,
     );
-    left = left.filter(isStuck);
-    const result = await attempt(schema, read);
+    remaining = remaining.filter(isStuck);
+    const result = await tryValidate(schema, read);
     if (result.issues === undefined) value = result.value;
   }
   // Without an output, the schema may have moved the setting elsewhere.
-  const lost = left.filter(
-    ({ readings, output }) => output !== undefined && !readings.some((one) => isSame(one, output)),
+  const lost = remaining.filter(
+    ({ readings, output }) => output !== undefined && !readings.some((candidate) => isSame(candidate, output)),
   );
   return { value, replaced: lost.map(({ path }) => path) };
 }
@@ -68,32 +68,36 @@ const MAX_SPLITS = 110;
  * Finds the strings that hit a fallback: replacing them with an invalid value leaves the output unchanged. The other
  * strings were transformed.
  */
-async function swallowed(
+async function findSwallowed(
   schema: StandardSchema,
   read: unknown,
-  texts: readonly Text[],
+  strings: readonly StringSetting[],
   splits = { left: MAX_SPLITS },
-): Promise<readonly Text[]> {
-  if (texts.length === 0) return [];
-  const result = await attempt(
+): Promise<readonly StringSetting[]> {
+  if (strings.length === 0) return [];
+  const result = await tryValidate(
     schema,
-    replaced(read, texts, () => Symbol()),
+    withCandidates(read, strings, () => Symbol()),
   );
   if (result.issues === undefined)
-    return texts.filter(({ path, output }) => isSame(valueAt(result.value, path), output));
-  const refused = new Set(result.issues.map((issue) => keyOf(pathOf(issue))));
-  const others = texts.filter(({ path }) => !path.some((_, i) => refused.has(keyOf(path.slice(0, i + 1)))));
-  if (others.length < texts.length) return swallowed(schema, read, others, splits);
-  if (texts.length === 1 || splits.left-- <= 0) return [];
+    return strings.filter(({ path, output }) => isSame(valueAt(result.value, path), output));
+  const refused = new Set(result.issues.map((issue) => pathKey(pathOf(issue))));
+  const others = strings.filter(({ path }) => !path.some((_, i) => refused.has(pathKey(path.slice(0, i + 1)))));
+  if (others.length < strings.length) return findSwallowed(schema, read, others, splits);
+  if (strings.length === 1 || splits.left-- <= 0) return [];
   // The schema threw, or its issues name none of these paths, so bisect.
-  const half = texts.length >> 1;
+  const half = strings.length >> 1;
   return [
-    ...(await swallowed(schema, read, texts.slice(0, half), splits)),
-    ...(await swallowed(schema, read, texts.slice(half), splits)),
+    ...(await findSwallowed(schema, read, strings.slice(0, half), splits)),
+    ...(await findSwallowed(schema, read, strings.slice(half), splits)),
   ];
 }
 
-function replaced(read: unknown, texts: readonly Text[], pick: (readings: readonly unknown[]) => unknown): unknown {
-  const replaceAt = replacerOf();
-  return texts.reduce((all, { path, readings }) => replaceAt(all, path, pick(readings)), read);
+function withCandidates(
+  read: unknown,
+  strings: readonly StringSetting[],
+  pick: (readings: readonly unknown[]) => unknown,
+): unknown {
+  const replaceAt = createReplacer();
+  return strings.reduce((all, { path, readings }) => replaceAt(all, path, pick(readings)), read);
 }

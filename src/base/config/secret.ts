@@ -1,4 +1,4 @@
-const TEXT = '[secret]';
+const REDACTED = '[secret]';
 
 /**
  * Wraps a value so that it is not printed by accident: strings, JSON, logs and `util.inspect` show `[secret]` instead.
@@ -20,17 +20,17 @@ export class Secret<Value = string> {
 
   /** Returns the string `[secret]` instead of the value. */
   toString(): string {
-    return TEXT;
+    return REDACTED;
   }
 
   /** Returns the string `[secret]`, so that JSON never shows the value. */
   toJSON(): string {
-    return TEXT;
+    return REDACTED;
   }
 
   /** What the `console` of Node.js prints. */
   [Symbol.for('nodejs.util.inspect.custom')](): string {
-    return TEXT;
+    return REDACTED;
   }
 }
 

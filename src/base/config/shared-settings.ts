@@ -31,18 +31,18 @@ export function sharedSettings(settings: VersionedSettings, name = 'shared setti
       return { values: value as ConfigValues, placeOf: () => `${name}, version ${version}` };
     },
     watch({ changed, failed }) {
-      const over = new AbortController();
+      const controller = new AbortController();
       const follow = async (): Promise<void> => {
-        for await (const next of settings.watch({ signal: over.signal })) {
-          if (over.signal.aborted) return;
+        for await (const next of settings.watch({ signal: controller.signal })) {
+          if (controller.signal.aborted) return;
           last = next;
           changed();
         }
       };
       follow()
-        .catch((error: unknown) => over.signal.aborted || failed(error))
+        .catch((error: unknown) => controller.signal.aborted || failed(error))
         .finally(() => (last = null)); // without a watch, every read must query the store
-      return () => over.abort();
+      return () => controller.abort();
     },
   };
 }

@@ -12,13 +12,13 @@ export function isGroup(value: unknown): value is ConfigValues {
 }
 
 /** Normalizes a name, so that `maxSize`, `max_size`, `MAX_SIZE` and `max-size` are equal. */
-function plainName(name: string): string {
+function normalizeName(name: string): string {
   return name.replace(/[-_]/g, '').toLowerCase();
 }
 
 /** A map key for a path that ignores case, hyphens and underscores. */
-export function keyOf(path: Path): string {
-  return path.map(plainName).join('\n');
+export function pathKey(path: Path): string {
+  return path.map(normalizeName).join('\n');
 }
 
 /** Looks up a child of a group or list. Falls back to other spellings of the name. */
@@ -26,7 +26,7 @@ export function childOf(value: unknown, name: string): unknown {
   if (Array.isArray(value)) return /^\d+$/.test(name) ? (value as unknown[])[Number(name)] : undefined;
   if (!isGroup(value)) return undefined;
   if (Object.hasOwn(value, name)) return value[name];
-  const [other] = namesAlike(name, value, () => Object.keys(value));
+  const [other] = matchingNames(name, value, () => Object.keys(value));
   return other === undefined ? undefined : value[other];
 }
 
@@ -36,13 +36,13 @@ const spellings = /* @__PURE__ */ new WeakMap<object, ReadonlyMap<string, readon
  * The names in `owner` that equal `name` after normalization. They are cached per object, so `owner` must not gain keys
  * later.
  */
-export function namesAlike(name: string, owner: object, namesOf: () => readonly string[]): readonly string[] {
-  if (!spellings.has(owner)) spellings.set(owner, collect(namesOf().map((known) => [plainName(known), known])));
-  return spellings.get(owner)!.get(plainName(name)) ?? [];
+export function matchingNames(name: string, owner: object, namesOf: () => readonly string[]): readonly string[] {
+  if (!spellings.has(owner)) spellings.set(owner, groupByName(namesOf().map((key) => [normalizeName(key), key])));
+  return spellings.get(owner)!.get(normalizeName(name)) ?? [];
 }
 
 /** Groups values by name. */
-export function collect<Value>(entries: readonly (readonly [string, Value])[]): Map<string, Value[]> {
+export function groupByName<Value>(entries: readonly (readonly [string, Value])[]): Map<string, Value[]> {
   const collected = new Map<string, Value[]>();
   for (const [name, value] of entries) {
     if (!collected.has(name)) collected.set(name, []);
@@ -59,7 +59,7 @@ export function valueAt(value: unknown, path: Path): unknown {
  * Creates a copy-on-write function that replaces the value at an existing path. It mutates its own copies, so many
  * replacements in one group cost one copy.
  */
-export function replacerOf(): (value: unknown, path: Path, replacement: unknown) => unknown {
+export function createReplacer(): (value: unknown, path: Path, replacement: unknown) => unknown {
   const copies = new Set<unknown>();
   return function replaceAt(value, [name, ...rest], replacement): unknown {
     if (name === undefined) return replacement;
@@ -78,32 +78,30 @@ export function replacerOf(): (value: unknown, path: Path, replacement: unknown)
 export function merge(values: readonly unknown[]): unknown {
   const last = values.findLastIndex((value) => !isGroup(value));
   const [list, groups] = [values[last], values.slice(last + 1) as ConfigValues[]];
-  if (Array.isArray(list) && groups.length > 0 && groups.every((group) => namesItems(group, list)))
+  if (Array.isArray(list) && groups.length > 0 && groups.every((group) => hasOnlyIndexes(group, list)))
     return Object.values(merge([{ ...list }, ...groups]) as ConfigValues);
   if (groups.length <= 1) return values.at(-1);
-  const parts = collect(groups.flatMap((group) => Object.entries(group)));
+  const parts = groupByName(groups.flatMap((group) => Object.entries(group)));
   // Object.fromEntries treats __proto__ as an ordinary key.
   return Object.fromEntries(Array.from(parts, ([name, part]) => [name, merge(part)]));
 }
 
 /** Whether all keys of a group are indexes of the list, as in `POOLS__0__SIZE`. */
-function namesItems(group: ConfigValues, list: readonly unknown[]): boolean {
+function hasOnlyIndexes(group: ConfigValues, list: readonly unknown[]): boolean {
   const names = Object.keys(group);
   return names.length > 0 && names.every((name) => name !== 'length' && Object.hasOwn(list, name));
 }
 
 /** Deep equality for raw or validated settings. */
-export function isSame(one: unknown, other: unknown): boolean {
-  if (Object.is(one, other)) return true;
-  if (isDate(one) && isDate(other)) return JSON.stringify(one) === JSON.stringify(other);
-  if (one instanceof Secret && other instanceof Secret) return isSame(one.reveal(), other.reveal());
-  if (Array.isArray(one) && Array.isArray(other))
-    return one.length === other.length && one.every((item, i) => isSame(item, other[i]));
-  if (!isGroup(one) || !isGroup(other)) return false;
-  const names = Object.keys(one);
+export function isSame(a: unknown, b: unknown): boolean {
+  if (Object.is(a, b)) return true;
+  if (isDate(a) && isDate(b)) return JSON.stringify(a) === JSON.stringify(b);
+  if (a instanceof Secret && b instanceof Secret) return isSame(a.reveal(), b.reveal());
+  if (Array.isArray(a) && Array.isArray(b)) return a.length === b.length && a.every((item, i) => isSame(item, b[i]));
+  if (!isGroup(a) || !isGroup(b)) return false;
+  const names = Object.keys(a);
   return (
-    names.length === Object.keys(other).length &&
-    names.every((name) => Object.hasOwn(other, name) && isSame(one[name], other[name]))
+    names.length === Object.keys(b).length && names.every((name) => Object.hasOwn(b, name) && isSame(a[name], b[name]))
   );
 }
 

@@ -8,7 +8,7 @@ export interface HostPort {
 }
 
 /** Matches `host:port` and `[ipv6%zone]:port`. The optional zone is an interface name, such as `br-0a1b2c`. */
-const FORM = /^(?:\[([0-9a-fA-F:.%\w]+(?:%[^\s/\]]+)?)\]|([^\s:[\]/]+)):(\d{1,5})$/;
+const HOST_PORT = /^(?:\[([0-9a-fA-F:.%\w]+(?:%[^\s/\]]+)?)\]|([^\s:[\]/]+)):(\d{1,5})$/;
 
 /**
  * Parses `host:port`, with an IPv6 host in brackets.
@@ -17,7 +17,7 @@ const FORM = /^(?:\[([0-9a-fA-F:.%\w]+(?:%[^\s/\]]+)?)\]|([^\s:[\]/]+)):(\d{1,5}
  * @group Inner
  */
 export function parseAddress(option: string, address: unknown): HostPort {
-  const match = typeof address === 'string' ? FORM.exec(address) : null;
+  const match = typeof address === 'string' ? HOST_PORT.exec(address) : null;
   const port = Number(match?.[3] ?? 0);
   if (match === null || port < 1 || port > 65_535) {
     throw new InvalidOptionError(

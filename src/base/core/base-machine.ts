@@ -2,13 +2,13 @@ import { addEffect, NOTHING, type Decision, type Effects, type Input, type Machi
 import type { NodeId } from './node-id.js';
 
 /** The fields of the state that {@link BaseMachine} itself uses. */
-interface Kept {
+interface BaseState {
   readonly timers?: Readonly<Record<string, number>>;
   writeCount?: number;
 }
 
 /** An effect whose `after` is still mutable, so that `take` can fill it in. */
-type Gathered<Effect extends { readonly after: number }> = Omit<Effect, 'after'> & { after: number };
+type PendingEffect<Effect extends { readonly after: number }> = Omit<Effect, 'after'> & { after: number };
 
 /** A placeholder for `after`. `take` replaces it with the number of the last write, which is not known earlier. */
 const LAST_WRITE = -1;
@@ -37,10 +37,10 @@ export abstract class BaseMachine<Message, Command, Output, Write, State extends
   Write,
   State
 > {
-  readonly #state: State & Kept;
+  readonly #state: State & BaseState;
   #writes: readonly Write[] = NOTHING.writes;
-  #messages: readonly Gathered<Outgoing<Message>>[] = NOTHING.messages;
-  #outputs: readonly Gathered<Decision<Output>>[] = NOTHING.outputs;
+  #messages: readonly PendingEffect<Outgoing<Message>>[] = NOTHING.messages;
+  #outputs: readonly PendingEffect<Decision<Output>>[] = NOTHING.outputs;
 
   /**
    * @param state - a new state with the journal's records applied, or the state of another machine; the machine changes

@@ -1,10 +1,10 @@
 import { decoder, encoder } from './utf8.js';
 
 /** The number of arguments that is safe to pass in one call on all engines. */
-const CHUNK = 8192;
+const MAX_ARGUMENTS = 8192;
 
 /** From this length on, the native TextDecoder is faster. */
-const DECODED_BYTES = 65;
+const MIN_NATIVE_BYTES = 65;
 
 const ASCII = /^[\0-\x7F]*$/;
 
@@ -12,10 +12,11 @@ const ASCII = /^[\0-\x7F]*$/;
 export function toBinary(value: string | Uint8Array): string {
   if (typeof value === 'string' && ASCII.test(value)) return value;
   const bytes = typeof value === 'string' ? encoder.encode(value) : value;
-  if (bytes.length >= DECODED_BYTES && isAscii(bytes)) return decoder.decode(bytes);
-  if (bytes.length <= CHUNK) return textOf(bytes);
+  if (bytes.length >= MIN_NATIVE_BYTES && isAscii(bytes)) return decoder.decode(bytes);
+  if (bytes.length <= MAX_ARGUMENTS) return fromCharCodes(bytes);
   let text = '';
-  for (let at = 0; at < bytes.length; at += CHUNK) text += textOf(bytes.subarray(at, at + CHUNK));
+  for (let at = 0; at < bytes.length; at += MAX_ARGUMENTS)
+    text += fromCharCodes(bytes.subarray(at, at + MAX_ARGUMENTS));
   return text;
 }
 
@@ -25,7 +26,7 @@ function isAscii(bytes: Uint8Array): boolean {
 }
 
 /** `apply` is five times as fast as spreading the bytes. */
-function textOf(bytes: Uint8Array): string {
+function fromCharCodes(bytes: Uint8Array): string {
   return String.fromCharCode.apply(null, bytes as unknown as number[]);
 }
 

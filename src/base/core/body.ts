@@ -6,18 +6,18 @@ const NO_BYTES = new Uint8Array(0);
  * Collects chunks of bytes in one buffer, which doubles when it is full. A peer can send one byte at a time, and an
  * object for each chunk would take a hundred times as much memory.
  */
-export class Gathered {
+export class ByteCollector {
   length = 0;
   #bytes = NO_BYTES;
 
-  add(piece: Uint8Array): void {
-    const length = this.length + piece.length;
+  add(chunk: Uint8Array): void {
+    const length = this.length + chunk.length;
     if (length > this.#bytes.length) {
       const grown = new Uint8Array(Math.max(length, 2 * this.#bytes.length));
       grown.set(this.#bytes.subarray(0, this.length));
       this.#bytes = grown;
     }
-    this.#bytes.set(piece, this.length);
+    this.#bytes.set(chunk, this.length);
     this.length = length;
   }
 
@@ -31,11 +31,11 @@ export class Gathered {
 }
 
 /** Yields the chunks of a body as they arrive. Cancels the body if the caller stops early. */
-export async function* piecesOf(body: ReadableStream<Uint8Array> | null): AsyncGenerator<Uint8Array, void> {
+export async function* readChunks(body: ReadableStream<Uint8Array> | null): AsyncGenerator<Uint8Array, void> {
   if (body === null) return;
   const reader = body.getReader();
   try {
-    for (let piece = await reader.read(); !piece.done; piece = await reader.read()) yield piece.value;
+    for (let chunk = await reader.read(); !chunk.done; chunk = await reader.read()) yield chunk.value;
   } finally {
     reader.cancel().catch(() => {}); // rejects only with an error that `read` has already thrown
   }
@@ -52,11 +52,11 @@ export async function readBody(
   maxBytes: number,
   remedy: string,
 ): Promise<Uint8Array> {
-  const gathered = new Gathered();
-  for await (const piece of piecesOf(body)) {
-    if (gathered.length + piece.length > maxBytes)
+  const buffer = new ByteCollector();
+  for await (const chunk of readChunks(body)) {
+    if (buffer.length + chunk.length > maxBytes)
       throw new QuorateError('too-large', `the body has more than ${maxBytes} bytes; ${remedy}`);
-    gathered.add(piece);
+    buffer.add(chunk);
   }
-  return gathered.take();
+  return buffer.take();
 }

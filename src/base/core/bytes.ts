@@ -9,7 +9,7 @@ const SLAB_BYTES = 4096;
 /**
  * Larger arrays get their own buffer: they would waste too much of a slab, and filling them dominates the cost anyway.
  */
-const MAX_PIECE_BYTES = 1024;
+const MAX_POOLED_BYTES = 1024;
 
 /** Engines keep arrays up to this size on the heap, where allocation is almost free. */
 const HEAP_BYTES = 64;
@@ -27,14 +27,14 @@ let used = 0;
  */
 export function allocateBytes(length: number): Uint8Array<ArrayBuffer> {
   // Negated so that NaN also takes this branch. It would corrupt the slab offset, which the whole process shares.
-  if (!(length > HEAP_BYTES && length <= MAX_PIECE_BYTES)) return new Uint8Array(length);
+  if (!(length > HEAP_BYTES && length <= MAX_POOLED_BYTES)) return new Uint8Array(length);
   if (used + length > slab.length) {
     slab = new Uint8Array(SLAB_BYTES);
     used = 0;
   }
-  const piece = slab.subarray(used, used + length);
+  const chunk = slab.subarray(used, used + length);
   used += length;
-  return piece;
+  return chunk;
 }
 
 /** Copies bytes into memory from {@link allocateBytes}. No other code writes to the copy. */
@@ -47,12 +47,12 @@ export function copyBytes(bytes: Uint8Array): Uint8Array<ArrayBuffer> {
 /** Concatenates byte arrays into memory from {@link allocateBytes}. */
 export function joinBytes(pieces: readonly Uint8Array[]): Uint8Array<ArrayBuffer> {
   let length = 0;
-  for (const piece of pieces) length += piece.length;
+  for (const chunk of pieces) length += chunk.length;
   const bytes = allocateBytes(length);
   let at = 0;
-  for (const piece of pieces) {
-    bytes.set(piece, at);
-    at += piece.length;
+  for (const chunk of pieces) {
+    bytes.set(chunk, at);
+    at += chunk.length;
   }
   return bytes;
 }

@@ -34,7 +34,8 @@ const BAD_HANDSHAKE = [
 const matches = (patterns: readonly RegExp[], text: string): boolean => patterns.some((pattern) => pattern.test(text));
 
 /** Codes of a connection that broke or timed out. */
-const LOST = /^(ECONN(RESET|ABORTED)|EPIPE|ETIMEDOUT|E(HOST|NET)(UNREACH|DOWN)|UND_ERR_(SOCKET|\w+_TIMEOUT))$/;
+const CONNECTION_LOST =
+  /^(ECONN(RESET|ABORTED)|EPIPE|ETIMEDOUT|E(HOST|NET)(UNREACH|DOWN)|UND_ERR_(SOCKET|\w+_TIMEOUT))$/;
 
 /** Limits the recursion, since an error may contain itself. */
 const MAX_DEPTH = 4;
@@ -46,21 +47,23 @@ const MAX_DEPTH = 4;
  */
 export function meaningOf(error: unknown): ErrorMeaning {
   const causes: PlatformError[] = causesOf(error);
-  const own = causes.find((cause) => isQuorateError(cause));
-  if (own !== undefined) return meaningOfOwn(own);
+  const quorateError = causes.find((cause) => isQuorateError(cause));
+  if (quorateError !== undefined) return classifyQuorateError(quorateError);
   if (isShortage(error)) return { ...ERRORS.overloaded, outcome: 'unknown', fault: 'caller' };
   if (wasNotSent(error)) return ERRORS.unreachable;
   if (causes.some(({ name }) => name === 'TimeoutError')) return ERRORS.timeout;
   if (causes.some(({ name }) => name === 'AbortError')) return ERRORS.cancelled;
-  return causes.some(({ code }) => LOST.test(String(code))) ? ERRORS['connection-lost'] : ERRORS.failed;
+  return causes.some(({ code }) => CONNECTION_LOST.test(String(code))) ? ERRORS['connection-lost'] : ERRORS.failed;
 }
 
 /** Whether a platform error means that a request failed to connect, lost its connection, timed out or was aborted. */
 export function isInterruption(error: PlatformError): boolean {
-  return /^(Timeout|Abort)Error$/.test(error.name) || LOST.test(String(error.code)) || isBeforeRequest(error);
+  return (
+    /^(Timeout|Abort)Error$/.test(error.name) || CONNECTION_LOST.test(String(error.code)) || isBeforeRequest(error)
+  );
 }
 
-function meaningOfOwn(error: QuorateError & { readonly details?: unknown }): ErrorMeaning {
+function classifyQuorateError(error: QuorateError & { readonly details?: unknown }): ErrorMeaning {
   const { code, outcome, details } = error;
   const row = Object.hasOwn(ERRORS, code) ? ERRORS[code as ErrorCode] : OTHER;
   // This process received malformed data. If a server finds a call malformed, the error is a `RequestError` instead.
@@ -70,8 +73,8 @@ function meaningOfOwn(error: QuorateError & { readonly details?: unknown }): Err
   if (code === 'reply-dropped' && (Object(details) as { readonly reason?: unknown }).reason === 'queue-full')
     return { ...row, outcome, duration: 'temporary' };
   // These two classes come from limits of this process. The same codes from a server come as a `RequestError`.
-  const isOwnLimit = hasBrand(error, 'OverloadedError') || hasBrand(error, 'RefusedError');
-  return { ...row, outcome, ...(isOwnLimit && { fault: 'caller' }) };
+  const isLocalLimit = hasBrand(error, 'OverloadedError') || hasBrand(error, 'RefusedError');
+  return { ...row, outcome, ...(isLocalLimit && { fault: 'caller' }) };
 }
 
 /**
@@ -104,7 +107,7 @@ export function httpStatusOf(error: unknown): number {
  * nothing.
  */
 export function wasNotSent(error: unknown, url?: string): boolean {
-  return provesNotSent(error, (cause) => url === undefined || isAbout(cause, url) !== false, MAX_DEPTH);
+  return provesNotSent(error, (cause) => url === undefined || namesServer(cause, url) !== false, MAX_DEPTH);
 }
 
 /**
@@ -115,24 +118,24 @@ export function wasNotSent(error: unknown, url?: string): boolean {
  */
 export function wasNotSentTo(error: unknown, server: string): boolean {
   const url = server.includes('://') ? server : `http://${server}`;
-  return URL.canParse(url) && provesNotSent(error, (cause) => isAbout(cause, url) === true, MAX_DEPTH);
+  return URL.canParse(url) && provesNotSent(error, (cause) => namesServer(cause, url) === true, MAX_DEPTH);
 }
 
-function provesNotSent(error: unknown, counts: (cause: PlatformError) => boolean, depth: number): boolean {
+function provesNotSent(error: unknown, isRelevant: (cause: PlatformError) => boolean, depth: number): boolean {
   for (const cause of causesOf(error) as PlatformError[]) {
     const { errors } = cause;
     if (isQuorateError(cause)) {
       if (cause.outcome === 'unknown') return false; // its cause is only the last of several attempts
-      if (meaningOfOwn(cause).kind === 'not-taken') return true;
+      if (classifyQuorateError(cause).kind === 'not-taken') return true;
     } else if (Array.isArray(errors) && errors.length > 0) {
-      return depth > 0 && errors.every((one) => provesNotSent(one, counts, depth - 1));
-    } else if (isBeforeRequest(cause)) return counts(cause);
+      return depth > 0 && errors.every((inner) => provesNotSent(inner, isRelevant, depth - 1));
+    } else if (isBeforeRequest(cause)) return isRelevant(cause);
   }
   return false;
 }
 
-function isBeforeRequest({ code: given, syscall, message }: PlatformError): boolean {
-  const code = String(given);
+function isBeforeRequest({ code: rawCode, syscall, message }: PlatformError): boolean {
+  const code = String(rawCode);
   if (syscall === 'connect' || syscall === 'getaddrinfo' || matches(BAD_CERTIFICATE, code)) return true;
   if (/^ERR_(SSL|TLS)_/.test(code)) return matches(BAD_HANDSHAKE, code);
   if (code === 'EPROTO') return matches(BAD_HANDSHAKE, message);
@@ -141,16 +144,16 @@ function isBeforeRequest({ code: given, syscall, message }: PlatformError): bool
 }
 
 /** True if an error names this server, false if it names another server, and undefined if that is unclear. */
-function isAbout(named: PlatformError, server: string): boolean | undefined {
+function namesServer(error: PlatformError, server: string): boolean | undefined {
   const url = new URL(server);
   const host = url.hostname.replace(/^\[|\]$/g, '');
   const port = Number(url.port) || (url.protocol === 'https:' ? 443 : 80);
-  if (Number(named.port ?? port) !== port) return false;
+  if (Number(error.port ?? port) !== port) return false;
   const isIp = /^[\d.]+$|:/.test(host);
-  const namedHost = (isIp ? named.address : undefined) ?? named.hostname;
+  const namedHost = (isIp ? error.address : undefined) ?? error.hostname;
   if (namedHost !== undefined) return namedHost === host;
-  if (host === 'localhost' && (named.address === '127.0.0.1' || named.address === '::1')) return true;
-  const attempted = /attempted address: (\S+),/.exec(named.message)?.[1]; // a connect timeout of `fetch`
+  if (host === 'localhost' && (error.address === '127.0.0.1' || error.address === '::1')) return true;
+  const attempted = /attempted address: (\S+),/.exec(error.message)?.[1]; // a connect timeout of `fetch`
   return attempted === `${host}:${port}` ? true : undefined;
 }
 
@@ -159,7 +162,7 @@ function isAbout(named: PlatformError, server: string): boolean | undefined {
  *
  * @param suffix - appended to the message
  */
-export function withUnknownOutcome(error: unknown, note = ''): unknown {
+export function withUnknownOutcome(error: unknown, suffix = ''): unknown {
   if (!isQuorateError(error) || error.outcome === 'unknown') return error;
-  return new QuorateError(error.code, error.message + note, { cause: error, outcome: 'unknown' });
+  return new QuorateError(error.code, error.message + suffix, { cause: error, outcome: 'unknown' });
 }

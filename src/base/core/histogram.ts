@@ -37,16 +37,16 @@ export class Histogram {
   add(value: number): void {
     if (!Number.isFinite(value)) return;
     const limits = this.#limits;
-    let place = 0;
-    while (place < limits.length && value > limits[place]!) place++;
-    this.#counts[place]!++;
+    let bucket = 0;
+    while (bucket < limits.length && value > limits[bucket]!) bucket++;
+    this.#counts[bucket]!++;
     this.#sum += value;
   }
 
   /** Returns the counts so far. O(limits). */
   status(): HistogramStatus {
     let count = 0;
-    const within = this.#limits.map((_, place) => (count += this.#counts[place]!));
+    const within = this.#limits.map((_, bucket) => (count += this.#counts[bucket]!));
     return { limits: this.#limits, within, count: count + this.#counts.at(-1)!, sum: this.#sum };
   }
 }

@@ -8,7 +8,7 @@ export function isPlain(value: object): boolean {
  * Whether a value contains no class instance, function or bigint, so that JSON represents all of it. The value must not
  * be circular.
  */
-export function isPlainThroughout(value: unknown): boolean {
+export function isDeeplyPlain(value: unknown): boolean {
   if (typeof value !== 'object' || value === null) return typeof value !== 'bigint' && typeof value !== 'function';
-  return (Array.isArray(value) || isPlain(value)) && Object.values(value).every(isPlainThroughout);
+  return (Array.isArray(value) || isPlain(value)) && Object.values(value).every(isDeeplyPlain);
 }

@@ -6,9 +6,9 @@ import { warnerOf, type LogOptions } from './report.js';
  * @param label - names the value in the warning. It must be constant, because warnings are deduplicated
  * @param text - the value as JSON
  */
-export function warnOfJsonLoss(what: string, value: unknown, text: string, options: LogOptions = {}): void {
+export function warnOfJsonLoss(label: string, value: unknown, text: string, options: LogOptions = {}): void {
   if (!text.includes('{}') || !hasCollection(value)) return;
-  reportLoss(options, `${what} has a Map or a Set, which is stored as {}; use an array or a plain object`);
+  reportLoss(options, `${label} has a Map or a Set, which is stored as {}; use an array or a plain object`);
 }
 
 function hasCollection(value: unknown): boolean {
@@ -35,13 +35,13 @@ const CHANGES: Readonly<Partial<Record<string, string>>> = {
  *
  * @param label - names the value in the warning. It must be constant, because warnings are deduplicated
  */
-export function warnOfJsonChange(what: string, value: unknown, options: LogOptions): void {
+export function warnOfJsonChange(label: string, value: unknown, options: LogOptions): void {
   let change: string | undefined;
   JSON.stringify(value, function (this: Record<string, unknown>, key, part: unknown) {
     change ??= changeOf(this[key], Array.isArray(this)); // `part` has been through `toJSON`
     return change === undefined && typeof part !== 'bigint' ? part : undefined;
   });
-  if (change !== undefined) reportLoss(options, `${what} has ${change}; convert it to plain data`);
+  if (change !== undefined) reportLoss(options, `${label} has ${change}; convert it to plain data`);
 }
 
 /** Logs each warning once per `options` object. */

@@ -14,12 +14,12 @@ export function checkKey<K extends Key>(key: K): K {
 }
 
 /** A string in a newer engine, whose native `isWellFormed` is O(1) for Latin-1 strings. */
-interface ModernText {
+interface ModernString {
   isWellFormed?(): boolean;
 }
 
 /** Replaces each lone surrogate in a string with U+FFFD, since UTF-8 cannot encode it. */
 export function wellFormed(text: string): string {
-  if ((text as ModernText).isWellFormed?.() === true) return text;
+  if ((text as ModernString).isWellFormed?.() === true) return text;
   return text.replace(/\p{Surrogate}/gu, '\uFFFD');
 }

@@ -19,7 +19,7 @@ export class Listeners<Change extends readonly unknown[]> {
     return () => void this.#entries.delete(entry);
   }
 
-  tell(...change: Change): void {
+  emit(...change: Change): void {
     if (this.#changes.push(change) > 1) return;
     for (const next of this.#changes)
       for (const entry of [...this.#entries]) if (this.#entries.has(entry)) tell(() => entry.listener(...next));

@@ -28,7 +28,7 @@ type Methods = Partial<Record<LogLevel, (...values: unknown[]) => unknown>>;
  */
 export function pinoLog(logger: Readonly<Record<LogLevel, (fields: object, text: string) => void>>): Log {
   return (level, event, { error, err = error, ...others } = {}) => {
-    const fields = visibleFields(err === error || error === undefined ? others : { ...others, error }, 'msg');
+    const fields = serializeFields(err === error || error === undefined ? others : { ...others, error }, 'msg');
     logger[level](err === undefined ? fields : { ...fields, err }, event);
   };
 }
@@ -40,13 +40,13 @@ export function pinoLog(logger: Readonly<Record<LogLevel, (fields: object, text:
  */
 export function winstonLog(logger: { log(level: string, text: string, fields?: object): unknown }): Log {
   const levels: Partial<Record<LogLevel, string>> = { fatal: 'error', trace: 'silly' };
-  return (given, message, fields) => {
-    const level = levels[given] ?? given;
-    const shown = fields && visibleFields(fields, 'message');
+  return (logLevel, message, fields) => {
+    const level = levels[logLevel] ?? logLevel;
+    const serialized = fields && serializeFields(fields, 'message');
     // winston drops the fields if the message contains a placeholder, unless both are passed as one object.
     if (PLACEHOLDER.test(message))
-      (logger as unknown as { log(line: object): unknown }).log({ ...shown, level, message });
-    else logger.log(level, message, shown);
+      (logger as unknown as { log(line: object): unknown }).log({ ...serialized, level, message });
+    else logger.log(level, message, serialized);
   };
 }
 
@@ -54,26 +54,26 @@ export function winstonLog(logger: { log(level: string, text: string, fields?: o
 const PLACEHOLDER = /%[scdjifoO%]/;
 
 /** The arguments for a method of `console`. */
-export function consoleValues(text: string, fields: Fields | undefined): unknown[] {
+export function consoleArgs(text: string, fields: Fields | undefined): unknown[] {
   if (fields === undefined) return [text];
   return PLACEHOLDER.test(text) ? ['%s', text, fields] : [text, fields];
 }
 
 /** Prepares fields for a JSON log line. A field that collides with the level or message key gets the prefix `_`. */
-function visibleFields(fields: Fields, textName: string): Fields {
-  const nameOf = (name: string): string => (name === 'level' || name === textName ? `_${name}` : name);
-  return Object.fromEntries(Object.entries(fields).map(([name, value]) => [nameOf(name), visible(value, [])]));
+function serializeFields(fields: Fields, messageKey: string): Fields {
+  const nameOf = (name: string): string => (name === 'level' || name === messageKey ? `_${name}` : name);
+  return Object.fromEntries(Object.entries(fields).map(([name, value]) => [nameOf(name), serializeError(value, [])]));
 }
 
 /**
  * Converts an `Error` to plain data, because JSON omits its message, stack and causes. An error with `toJSON` is left
  * alone, since that method may hide secrets.
  */
-function visible(value: unknown, outer: readonly unknown[]): unknown {
+function serializeError(value: unknown, ancestors: readonly unknown[]): unknown {
   if (!isError(value) || 'toJSON' in value) return value;
   const { name, message, stack, cause, errors } = value as AggregateError;
-  if (outer.includes(value)) return message;
-  const inner = (part: unknown): unknown => visible(part, [...outer, value]);
+  if (ancestors.includes(value)) return message;
+  const inner = (part: unknown): unknown => serializeError(part, [...ancestors, value]);
   return {
     ...(value as object),
     ...{ name, message, stack },
@@ -88,17 +88,17 @@ export function isLogger(value: unknown): value is Logger {
   return typeof value === 'function' || (typeof warn === 'function' && typeof error === 'function');
 }
 
-export const LOGGERS = 'a logger of pino or winston, console, or a function';
+export const ALLOWED_LOGGERS = 'a logger of pino or winston, console, or a function';
 
 /** Adapts a logger to a {@link Log}. @throws InvalidOptionError */
 export function toLog(logger: Logger): Log {
-  if (!isLogger(logger)) throw new InvalidOptionError('log', logger, LOGGERS);
+  if (!isLogger(logger)) throw new InvalidOptionError('log', logger, ALLOWED_LOGGERS);
   if (typeof logger === 'function') return logger;
   const methods = Object(logger) as Methods;
   if ('transports' in methods) return winstonLog(logger as never);
   if ('child' in methods) return pinoLog(logger as never);
   return (level, event, fields) => {
     const name = level === 'fatal' ? 'error' : level === 'trace' ? 'debug' : level; // `console.trace` prints a stack
-    methods[name]?.(...consoleValues(event, fields));
+    methods[name]?.(...consoleArgs(event, fields));
   };
 }

@@ -13,11 +13,11 @@ const NOT_FOUND = /MODULE_NOT_FOUND|cannot find (module|package)|could not (reso
  *
  * @param feature - the feature that needs the package, such as `a YAML file`
  */
-export function notLoaded(name: string, user: string, cause: unknown): QuorateError {
+export function missingPackageError(name: string, feature: string, cause: unknown): QuorateError {
   const remedy = isNotInstalled(name, cause)
     ? `install it beside quorate: npm install ${name}`
     : `loading it failed: ${reasonOf(cause)}`;
-  return new QuorateError('missing-package', `${user} needs the package ${name}; ${remedy}`, { cause });
+  return new QuorateError('missing-package', `${feature} needs the package ${name}; ${remedy}`, { cause });
 }
 
 /** Whether the error of an `import()` says that the package itself is missing. */
@@ -27,10 +27,10 @@ export function isNotInstalled(name: string, error: unknown): boolean {
 }
 
 /**
- * The cause to pass to {@link notLoaded} if the installed version is too old. Versions are checked at run time, because
+ * The cause to pass to {@link missingPackageError} if the installed version is too old. Versions are checked at run time, because
  * a peer range would also block projects that do not use the feature.
  */
-export function olderThan(name: string, version: string): Error {
+export function outdatedVersionError(name: string, version: string): Error {
   return new Error(`the installed version is older than ${version}; update it: npm install ${name}@latest`);
 }
 

@@ -21,8 +21,8 @@ export function checkNumber(name: string, value: unknown, range: NumberRange): n
   const fits = typeof value === 'number' && value >= min && value <= max && (!integer || Number.isInteger(value));
   if (fits) return value;
   const isTooLarge = typeof value === 'number' && value > max;
-  const isOpen = max === Number.MAX_VALUE || (max === Number.MAX_SAFE_INTEGER && !isTooLarge);
-  const limit = isOpen ? `at least ${min}` : `from ${min} to ${max}`;
+  const isUnbounded = max === Number.MAX_VALUE || (max === Number.MAX_SAFE_INTEGER && !isTooLarge);
+  const limit = isUnbounded ? `at least ${min}` : `from ${min} to ${max}`;
   const fraction = max === Number.MAX_VALUE ? 'a finite number' : 'a number';
   throw new InvalidOptionError(name, value, `${integer ? 'a whole number' : fraction} ${limit}`);
 }
@@ -113,19 +113,19 @@ type Split<Text, By extends string, Found = never> = Text extends `${infer First
   : Found | Text;
 type Words<Text> = Exclude<Split<Split<Text, '\n'>, ' '>, ''>;
 type KeysOf<Options> = Options extends unknown ? keyof Options & string : never;
-type Differing<A, B> = Exclude<A, B> | Exclude<B, A>;
+type SymmetricDifference<A, B> = Exclude<A, B> | Exclude<B, A>;
 /** Causes a compile error that names every key that is in `Options` but not in `Keys`, or the reverse. */
-type AllKeys<Options, Keys> = [Differing<KeysOf<Options>, Words<Keys>>] extends [never]
+type AllKeys<Options, Keys> = [SymmetricDifference<KeysOf<Options>, Words<Keys>>] extends [never]
   ? unknown
-  : { missingOrExtra: Differing<KeysOf<Options>, Words<Keys>> };
+  : { missingOrExtra: SymmetricDifference<KeysOf<Options>, Words<Keys>> };
 
 /** Caps a default at the user's limit. An invalid limit is ignored here, so that its own validation reports it. */
-export function defaultUpTo(usual: number, limit: number | undefined): number {
-  return limit !== undefined && limit >= 1 && limit < usual ? Math.floor(limit) : usual;
+export function defaultUpTo(defaultValue: number, limit: number | undefined): number {
+  return limit !== undefined && limit >= 1 && limit < defaultValue ? Math.floor(limit) : defaultValue;
 }
 
 /** Security options. If one is misspelled, a port, connection or file is left unprotected. */
-const PROTECTING: readonly string[] = ['secret', 'tls', 'token', 'keys', 'password', 'encryption'];
+const SECURITY_OPTIONS: readonly string[] = ['secret', 'tls', 'token', 'keys', 'password', 'encryption'];
 
 /** Maps other libraries' option names to ours. */
 const SYNONYMS: Readonly<Record<string, string>> = {
@@ -137,11 +137,11 @@ const SYNONYMS: Readonly<Record<string, string>> = {
 };
 
 /** Caches parsed key lists. All lists are string literals, so the cache is bounded. */
-const lists = /* @__PURE__ */ new Map<string, ReadonlySet<string>>();
+const keySets = /* @__PURE__ */ new Map<string, ReadonlySet<string>>();
 
 /** Splits a whitespace-separated string literal into a cached set. */
-export function listOf(keys: string): ReadonlySet<string> {
-  return lists.get(keys) ?? lists.set(keys, new Set(keys.trim().split(/\s+/))).get(keys)!;
+export function parseKeys(keys: string): ReadonlySet<string> {
+  return keySets.get(keys) ?? keySets.set(keys, new Set(keys.trim().split(/\s+/))).get(keys)!;
 }
 
 /**
@@ -160,14 +160,14 @@ export function checkOptionKeys<Options extends object | undefined, const Keys e
   owner?: WarningOwner,
 ): Options {
   if (typeof options !== 'object' || options === null) return options;
-  const known = listOf(keys);
-  const given = options as Readonly<Record<string, unknown>>;
-  for (const key of Object.keys(given)) {
-    if (known.has(key) || given[key] === undefined) continue;
-    const missed = missedProtection(key, given, known);
-    const message = describeUnknown(call, key, missed ?? nearest(key, [...known]));
-    const danger = missed === undefined ? '' : ` It runs WITHOUT ${missed}.`;
-    const warnOnce = known.has('log') && given['log'] !== undefined ? warner(options) : warnerOf(owner ?? {});
+  const known = parseKeys(keys);
+  const values = options as Readonly<Record<string, unknown>>;
+  for (const key of Object.keys(values)) {
+    if (known.has(key) || values[key] === undefined) continue;
+    const securityOption = misspelledSecurityOption(key, values, known);
+    const message = describeUnknown(call, key, securityOption ?? suggestName(key, [...known]));
+    const danger = securityOption === undefined ? '' : ` It runs WITHOUT ${securityOption}.`;
+    const warnOnce = known.has('log') && values['log'] !== undefined ? warner(options) : warnerOf(owner ?? {});
     warnOnce(message + danger, 'unknown-option', () => message + danger);
   }
   return options;
@@ -183,7 +183,7 @@ export function checkFewKeys<Options extends object | undefined, const Keys exte
   keys: Keys & NoInfer<AllKeys<NonNullable<Options>, Keys>>,
 ): Options {
   if (typeof options !== 'object' || options === null) return options;
-  const known = listOf(keys);
+  const known = parseKeys(keys);
   for (const key of Object.keys(options)) {
     if (known.has(key) || Reflect.get(options, key) === undefined) continue;
     const problem = `${key} is not an option of ${call}`;
@@ -203,10 +203,11 @@ export function checkProtectedKeys<Options extends object, const Keys extends st
   options: Options,
   keys: Keys & NoInfer<AllKeys<NonNullable<Options>, Keys>>,
 ): Options {
-  const given = Object(options) as Readonly<Record<string, unknown>>;
-  for (const key of Object.keys(given)) {
-    const missed = missedProtection(key, given, listOf(keys));
-    if (missed !== undefined) throw new QuorateError('unknown-option', describeUnknown(call, key, missed));
+  const values = Object(options) as Readonly<Record<string, unknown>>;
+  for (const key of Object.keys(values)) {
+    const securityOption = misspelledSecurityOption(key, values, parseKeys(keys));
+    if (securityOption !== undefined)
+      throw new QuorateError('unknown-option', describeUnknown(call, key, securityOption));
   }
   return checkOptionKeys<Options, Keys>(call, options, keys);
 }
@@ -215,14 +216,14 @@ export function checkProtectedKeys<Options extends object, const Keys extends st
  * The unset security option that an unknown key probably means. Falsy values and numbers are ignored: `ssl: false`
  * enables nothing, and `ttlSeconds: 30` is not a credential.
  */
-function missedProtection(
+function misspelledSecurityOption(
   key: string,
-  given: Readonly<Record<string, unknown>>,
+  values: Readonly<Record<string, unknown>>,
   known: ReadonlySet<string>,
 ): string | undefined {
-  if (known.has(key) || !given[key] || typeof given[key] === 'number') return undefined;
-  const missing = PROTECTING.filter((name) => known.has(name) && given[name] === undefined);
-  return nearest(key, missing);
+  if (known.has(key) || !values[key] || typeof values[key] === 'number') return undefined;
+  const missing = SECURITY_OPTIONS.filter((name) => known.has(name) && values[name] === undefined);
+  return suggestName(key, missing);
 }
 
 /**
@@ -230,10 +231,13 @@ function missedProtection(
  * near misses of the common ones are reported.
  */
 export function checkTlsKeys(tls: object | undefined, options: LogOptions = {}): void {
-  const usual = ['ca', 'cert', 'key', 'pfx', 'passphrase', 'servername', 'rejectUnauthorized', 'minVersion'];
+  const commonKeys = ['ca', 'cert', 'key', 'pfx', 'passphrase', 'servername', 'rejectUnauthorized', 'minVersion'];
   for (const key of Object.keys(tls ?? {})) {
-    const meant = usual.find((name) => isWithin(key.toLowerCase().replace(/_?file$/, ''), name.toLowerCase(), 1));
-    if (meant !== undefined && meant !== key) warn(options, 'unknown-option', describeUnknown('tls', key, meant));
+    const suggestion = commonKeys.find((name) =>
+      isWithinEditDistance(key.toLowerCase().replace(/_?file$/, ''), name.toLowerCase(), 1),
+    );
+    if (suggestion !== undefined && suggestion !== key)
+      warn(options, 'unknown-option', describeUnknown('tls', key, suggestion));
   }
 }
 
@@ -242,7 +246,7 @@ export function pickOptions<Options extends object, const Keys extends string>(
   options: Options,
   keys: Keys,
 ): Pick<Options, Words<Keys> & keyof Options> {
-  const known = listOf(keys);
+  const known = parseKeys(keys);
   return Object.fromEntries(Object.entries(options).filter(([key]) => known.has(key))) as never;
 }
 
@@ -257,11 +261,12 @@ export function pickOptions<Options extends object, const Keys extends string>(
 export function checkOptionNames(call: string, options: object, names: Readonly<Record<string, true>>): void {
   const key = Object.keys(checkOptions('options', options)).find((name) => !Object.hasOwn(names, name));
   if (key === undefined) return;
-  throw new QuorateError('unknown-option', describeUnknown(call, key, nearest(key, Object.keys(names))));
+  throw new QuorateError('unknown-option', describeUnknown(call, key, suggestName(key, Object.keys(names))));
 }
 
-function describeUnknown(call: string, key: string, meant: string | undefined): string {
-  const remedy = meant === undefined ? 'remove it, or look up the options in the API docs' : `did you mean ${meant}?`;
+function describeUnknown(call: string, key: string, suggestion: string | undefined): string {
+  const remedy =
+    suggestion === undefined ? 'remove it, or look up the options in the API docs' : `did you mean ${suggestion}?`;
   return `${key} is not an option of ${call}; ${remedy}`;
 }
 
@@ -269,27 +274,28 @@ function describeUnknown(call: string, key: string, meant: string | undefined): 
  * Suggests the name that was probably meant. Prefers at most one typo, then the shortest substring match, then two
  * typos.
  */
-export function nearest(name: string, known: readonly string[]): string | undefined {
-  const plain = (text: string): string => text.toLowerCase().replace(/[-_]/g, '');
-  const given = Object.hasOwn(SYNONYMS, plain(name)) ? SYNONYMS[plain(name)]! : plain(name);
+export function suggestName(name: string, known: readonly string[]): string | undefined {
+  const normalize = (text: string): string => text.toLowerCase().replace(/[-_]/g, '');
+  const target = Object.hasOwn(SYNONYMS, normalize(name)) ? SYNONYMS[normalize(name)]! : normalize(name);
   const contains = (whole: string, part: string): boolean => part.length > 2 && whole.includes(part);
   const byLength = [...known].sort((a, b) => a.length - b.length);
   const within = (typos: number): string | undefined =>
-    byLength.find((other) => other.length > 2 * typos && isWithin(given, plain(other), typos));
+    byLength.find((other) => other.length > 2 * typos && isWithinEditDistance(target, normalize(other), typos));
   return (
     within(0) ??
     within(1) ??
-    byLength.find((other) => contains(plain(other), given) || contains(given, plain(other))) ??
+    byLength.find((other) => contains(normalize(other), target) || contains(target, normalize(other))) ??
     within(2)
   );
 }
 
 /** Whether two strings differ by at most `typos` insertions, deletions, substitutions or transpositions. */
-export function isWithin(a: string, b: string, typos: number): boolean {
+export function isWithinEditDistance(a: string, b: string, typos: number): boolean {
   if (a === b || typos === 0) return a === b;
   let i = 0;
   while (a[i] === b[i]) i++;
-  const skipping = (inA: number, inB: number): boolean => isWithin(a.slice(i + inA), b.slice(i + inB), typos - 1);
+  const skipping = (inA: number, inB: number): boolean =>
+    isWithinEditDistance(a.slice(i + inA), b.slice(i + inB), typos - 1);
   return (
     skipping(1, 0) || skipping(0, 1) || skipping(1, 1) || (a[i] === b[i + 1] && a[i + 1] === b[i] && skipping(2, 2))
   );

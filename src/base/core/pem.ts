@@ -7,7 +7,7 @@ const BLOCK = /-----BEGIN ([A-Z0-9 ]+)-----((?:[A-Za-z0-9+/=\s]|\\[rn])*)-----EN
  * Normalizes PEM for OpenSSL. Accepts UTF-8 and UTF-16, and the literal `\n` or spaces that replace line breaks in
  * environment variables.
  */
-export function pemText(pem: string | Uint8Array): string {
+export function normalizePem(pem: string | Uint8Array): string {
   const text = typeof pem === 'string' ? pem : decoder.decode(pem);
   // PEM is ASCII, so removing the zero bytes decodes UTF-16 in either byte order.
   return text.replaceAll('\0', '').replace(BLOCK, (_block, label: string, body: string) => {

@@ -11,7 +11,7 @@ export function isError(value: unknown): value is Error {
  * Node.js throws such an error, with an empty message, when no address of a host can be reached.
  */
 export function reasonOf(error: unknown): string {
-  if (!isError(error)) return textOf(error);
+  if (!isError(error)) return safeString(error);
   const { errors, code } = error as { readonly errors?: unknown; readonly code?: unknown };
   const reasons = Array.isArray(errors) ? [...new Set(errors.map(reasonOf))].join('; ') : '';
   const parts = [error.message, reasons].filter((part) => part !== '');
@@ -19,7 +19,7 @@ export function reasonOf(error: unknown): string {
 }
 
 /** `String` throws for an object without a prototype. */
-function textOf(value: unknown): string {
+function safeString(value: unknown): string {
   try {
     return String(value);
   } catch {

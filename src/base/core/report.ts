@@ -1,6 +1,6 @@
 import { tell } from './call-listener.js';
 import type { Clock } from './clock.js';
-import { isLogger, LOGGERS, toLog, type Log, type Logger } from './log.js';
+import { isLogger, ALLOWED_LOGGERS, toLog, type Log, type Logger } from './log.js';
 import { reasonOf } from './reason.js';
 import { systemClock } from './system.js';
 
@@ -24,9 +24,9 @@ export interface ReportOptions extends LogOptions {
 export type Report<Details extends readonly unknown[] = []> = (error: unknown, ...details: Details) => void;
 
 /** The minimum interval between two warnings of the same kind. */
-const AGAIN_MS = 60_000;
+const REPEAT_AFTER_MS = 60_000;
 /** How long suppressed reports of dead work are counted before a summary is printed. */
-const COUNT_MS = 10_000;
+const SUMMARY_AFTER_MS = 10_000;
 /** How many kinds of warnings are remembered. */
 const MAX_KINDS = 100;
 
@@ -51,29 +51,29 @@ export function reporter<Details extends readonly unknown[] = []>(
   if (onError) return (error, ...details) => tell(() => onError(error as never, ...details));
   if (log !== undefined)
     return (error, ...details) => tell(() => log('error', event, { ...fieldsOf?.(...details), error }));
-  const isDue = onceInAWhile(AGAIN_MS);
-  let deaths = 0;
-  const countDeaths = (): void => {
-    warnProcess(`${event}: ${deaths} more are dead; set onError or log to see each`, {});
-    deaths = 0;
+  const isDue = createThrottle(REPEAT_AFTER_MS);
+  let deadCount = 0;
+  const printSummary = (): void => {
+    warnProcess(`${event}: ${deadCount} more are dead; set onError or log to see each`, {});
+    deadCount = 0;
   };
   return (error, ...details) => {
     const { code, stack } = Object(error) as { readonly code?: unknown; readonly stack?: string };
     const kind = typeof code === 'string' ? code : reasonOf(error).replace(/\d+/g, '');
-    const given = fieldsOf?.(...details) ?? {};
-    const isDead = given['isDead'] === true;
+    const logFields = fieldsOf?.(...details) ?? {};
+    const isDead = logFields['isDead'] === true;
     if (!isDue(isDead ? `dead ${kind}` : kind, clock.now())) {
-      if (isDead && deaths++ === 0) clock.after(COUNT_MS, countDeaths);
+      if (isDead && deadCount++ === 0) clock.after(SUMMARY_AFTER_MS, printSummary);
       return;
     }
-    const fields = Object.entries(given).map(([name, value]) => `${name}: ${reasonOf(value)}`);
+    const fields = Object.entries(logFields).map(([name, value]) => `${name}: ${reasonOf(value)}`);
     const message = `${event}${fields.length === 0 ? '' : ` (${fields.join(', ')})`}: ${reasonOf(error)}`;
     warnProcess(message, typeof code === 'string' ? { code } : { ...(stack !== undefined && { detail: stack }) });
   };
 }
 
 /** Creates a throttle that returns true at most once every `ms` milliseconds for each kind. */
-function onceInAWhile(ms: number): (kind: string, now: number) => boolean {
+function createThrottle(ms: number): (kind: string, now: number) => boolean {
   const times = new Map<string, number>();
   return (kind, now) => {
     if (times.has(kind) && now - times.get(kind)! < ms) return false;
@@ -84,11 +84,11 @@ function onceInAWhile(ms: number): (kind: string, now: number) => boolean {
   };
 }
 
-let isNew = /* @__PURE__ */ onceInAWhile(Infinity);
+let isNew = /* @__PURE__ */ createThrottle(Infinity);
 
 /** Resets the deduplication of {@link warn}, for tests that share a process. */
 export function forgetWarnings(): void {
-  isNew = onceInAWhile(Infinity);
+  isNew = createThrottle(Infinity);
 }
 
 /** Warns of an observed fact, such as an unknown option: through `log` if given, otherwise once as a process warning. */
@@ -108,7 +108,7 @@ const warnProcessOnce: WarnOnce = (kind, code, describe) => {
 let currentOwner = warnProcessOnce;
 
 /**
- * Warns on behalf of a primitive that has no `log` option. Emits a process warning, except inside {@link warningTo}.
+ * Warns on behalf of a primitive that has no `log` option. Emits a process warning, except inside {@link redirectWarnings}.
  * Objects with `log` use {@link warner}.
  */
 export const warnOnce: WarnOnce = (kind, code, describe) => currentOwner(kind, code, describe);
@@ -117,7 +117,7 @@ export const warnOnce: WarnOnce = (kind, code, describe) => currentOwner(kind, c
  * Runs a synchronous call, and redirects its warnings to `owner`. Use it for primitives without a `log` option, such as
  * a shared codec.
  */
-export function warningTo<Result>(owner: WarnOnce, call: () => Result): Result {
+export function redirectWarnings<Result>(owner: WarnOnce, call: () => Result): Result {
   const outer = currentOwner;
   if (owner !== warnOnce) currentOwner = owner;
   try {
@@ -131,7 +131,7 @@ export function warningTo<Result>(owner: WarnOnce, call: () => Result): Result {
 export function warner(options: LogOptions): WarnOnce {
   const log = logIn(options);
   if (log === undefined) return warnOnce;
-  const isFirst = onceInAWhile(Infinity);
+  const isFirst = createThrottle(Infinity);
   return (kind, code, describe) => {
     if (isFirst(kind, 0)) tell(() => log('warn', describe(), { code }));
   };
@@ -156,7 +156,7 @@ export function warnerOf(owner: WarningOwner): WarnOnce {
 export function logIn({ log }: LogOptions): Log | undefined {
   if (log === undefined) return undefined;
   if (isLogger(log)) return toLog(log);
-  warn({}, 'invalid-option', `the option log is ignored; it must be ${LOGGERS}`);
+  warn({}, 'invalid-option', `the option log is ignored; it must be ${ALLOWED_LOGGERS}`);
   return undefined;
 }
 
@@ -170,8 +170,8 @@ export function onErrorIn<Listener>({
   return undefined;
 }
 
-function warnProcess(message: string, more: { readonly code?: string; readonly detail?: string }): void {
+function warnProcess(message: string, details: { readonly code?: string; readonly detail?: string }): void {
   const { process, console } = globalThis as { readonly process?: Partial<NodeJS.Process>; readonly console: Console };
   if (process?.emitWarning === undefined) console.warn(`QuorateWarning: ${message}`);
-  else process.emitWarning(message, { type: 'QuorateWarning', ...more });
+  else process.emitWarning(message, { type: 'QuorateWarning', ...details });
 }

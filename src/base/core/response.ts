@@ -8,7 +8,7 @@ const AMBIGUOUS_STATUSES: readonly number[] = [400, 404, 409, 410, 412, 422];
  * function returns a `Response` that is not `ok`. Compatibility: programs rely on the differences. The guides teach
  * throwing instead.
  */
-export const FAILS = {
+export const IS_FAILURE_STATUS = {
   /**
    * The caller of `gather` can handle other statuses itself. A member that denies access does not count as having
    * responded.
@@ -33,6 +33,6 @@ export function isErrorResponse(value: unknown): value is Response {
 }
 
 /** Whether a user's function has returned a `Response` that this part counts as a failure. */
-export function isFailedResponse(value: unknown, part: keyof typeof FAILS): value is Response {
-  return isErrorResponse(value) && FAILS[part](value.status);
+export function isFailedResponse(value: unknown, part: keyof typeof IS_FAILURE_STATUS): value is Response {
+  return isErrorResponse(value) && IS_FAILURE_STATUS[part](value.status);
 }

@@ -16,7 +16,7 @@ export const systemClock: Clock = {
     return () => clearTimeout(timer as ReturnType<typeof setTimeout>);
   },
   wall: () => Date.now(),
-  soon: (callback) => afterSockets(callback),
+  soon: (callback) => runAfterIo(callback),
 };
 
 /**
@@ -38,7 +38,7 @@ export const systemNow: () => number = () => systemClock.now();
 /**
  * Runs a callback after Node.js has read all ready sockets. Other platforms have no such phase, and use a microtask.
  */
-function afterSockets(callback: () => void): void {
+function runAfterIo(callback: () => void): void {
   const { setImmediate = queueMicrotask } = globalThis as { readonly setImmediate?: (callback: () => void) => unknown };
   if (isFake(setImmediate)) queueMicrotask(callback);
   else setImmediate(callback);
@@ -61,7 +61,7 @@ export function systemSeed(): number {
 }
 
 /** 128 random bits in hexadecimal. Avoids `crypto.randomUUID`, which is missing on pages served over plain HTTP. */
-export function systemLabel(): string {
+export function systemRandomId(): string {
   return hexOf(crypto.getRandomValues(new Uint8Array(16)));
 }
 

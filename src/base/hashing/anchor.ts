@@ -7,7 +7,7 @@ import { derive32, mix32 } from './mix.js';
 
 const MAX_CAPACITY = 0x100_0000;
 /** Salt for the second hash of a key, which picks another bucket if the first was removed. */
-const NEXT = 0x3c6e_f372;
+const REHASH_SALT = 0x3c6e_f372;
 
 /** Options of {@link AnchorHash}. */
 export interface AnchorHashOptions {
@@ -60,7 +60,7 @@ export class AnchorHash extends BucketHash {
     this.#L = this.#K.slice();
     this.#used = this.capacity;
     const names = this.checked(nodes);
-    if (names.length > this.capacity) throw this.#full(names.length);
+    if (names.length > this.capacity) throw this.#capacityError(names.length);
     for (let bucket = this.capacity - 1; bucket >= names.length; bucket--) this.removeBucket(bucket);
     names.forEach((node, bucket) => this.name(bucket, node));
   }
@@ -89,7 +89,7 @@ export class AnchorHash extends BucketHash {
 
   /** @internal */
   protected addBucket(): number {
-    if (this.#used === this.capacity) throw this.#full(this.capacity + 1);
+    if (this.#used === this.capacity) throw this.#capacityError(this.capacity + 1);
     const count = this.#used++;
     const bucket = this.#R[count]!;
     this.#A[bucket] = 0;
@@ -115,9 +115,9 @@ export class AnchorHash extends BucketHash {
   /** @internal */
   protected bucketOf(hash: number): number {
     let bucket = hash % this.capacity;
-    const other = mix32(hash ^ NEXT);
+    const secondHash = mix32(hash ^ REHASH_SALT);
     for (let count = this.#A[bucket]!; count > 0; count = this.#A[bucket]!) {
-      let next = derive32(other, bucket) % count;
+      let next = derive32(secondHash, bucket) % count;
       // Find the bucket that was at this position when `bucket` was removed, by following earlier replacements.
       while (this.#A[next]! >= count) next = this.#K[next]!;
       bucket = next;
@@ -125,7 +125,7 @@ export class AnchorHash extends BucketHash {
     return bucket;
   }
 
-  #full(count: number): InvalidOptionError {
+  #capacityError(count: number): InvalidOptionError {
     const allowed = `at least ${count}, the number of nodes; create a larger AnchorHash, or use MementoHash, which has no limit`;
     return new InvalidOptionError('capacity', this.capacity, allowed);
   }

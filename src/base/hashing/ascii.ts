@@ -1,4 +1,4 @@
-import { mix32, scrambled, withWord } from './mix.js';
+import { mix32, scrambleWord, mixWord } from './mix.js';
 
 /**
  * Computes `hashKey32(head + tail, seed) | 0` for ASCII strings. It avoids concatenating and encoding them, which takes
@@ -9,14 +9,14 @@ export function hashAscii(head: string, tail: string, seed: number): number {
   let at = 0;
   for (; at + 4 <= head.length; at += 4) {
     const low = head.charCodeAt(at) | (head.charCodeAt(at + 1) << 8);
-    hash = withWord(hash, low | (head.charCodeAt(at + 2) << 16) | (head.charCodeAt(at + 3) << 24));
+    hash = mixWord(hash, low | (head.charCodeAt(at + 2) << 16) | (head.charCodeAt(at + 3) << 24));
   }
   let block = 0;
   for (; at < head.length + tail.length; at++) {
     block |= (at < head.length ? head.charCodeAt(at) : tail.charCodeAt(at - head.length)) << (8 * (at % 4));
     if (at % 4 < 3) continue;
-    hash = withWord(hash, block);
+    hash = mixWord(hash, block);
     block = 0;
   }
-  return mix32(hash ^ scrambled(block) ^ at) | 0;
+  return mix32(hash ^ scrambleWord(block) ^ at) | 0;
 }

@@ -1,6 +1,6 @@
 import { InvalidOptionError } from '../core/errors.js';
 import { checkFunction, checkNumber, checkFewKeys, checkOptions } from '../core/options.js';
-import { checkSync } from '../core/returned.js';
+import { checkSync } from '../core/callback-results.js';
 import { checkNodes, sortedNames, type ConsistentHash, type Nodes, type NodesLike } from './consistent-hash.js';
 import type { Key, KeyLike } from './key.js';
 import { HashRing } from './ring.js';
@@ -99,11 +99,11 @@ export class BoundedLoads {
   /** The node that {@link BoundedLoads.acquire} would choose; undefined if no node has a weight above 0. */
   peek(key: KeyLike): string | undefined {
     const first = this.#placement.get(key as Key);
-    if (first === undefined || this.#hasRoom(first)) return first;
+    if (first === undefined || this.#hasCapacity(first)) return first;
     // Double the count each round. A longer list of preferences begins with the shorter one.
     for (let seen = 1, count = 2; ; seen = count, count *= 2) {
       const preferred = this.#placement.getN(key as Key, count);
-      const found = preferred.slice(seen).find((node) => this.#hasRoom(node));
+      const found = preferred.slice(seen).find((node) => this.#hasCapacity(node));
       if (found !== undefined) return found;
       // Only nodes that get no keys have capacity, such as a node whose weight is too small for one virtual node.
       if (preferred.length < count) return first;
@@ -120,10 +120,10 @@ export class BoundedLoads {
     const member = this.membersByNode.get(node)!;
     member.load++;
     this.#totalLoad++;
-    let over = false;
+    let isReleased = false;
     const done = (): void => {
-      if (over) return;
-      over = true;
+      if (isReleased) return;
+      isReleased = true;
       // Removing the node already dropped its load, even if it was added again since.
       if (this.membersByNode.get(node) !== member) return;
       member.load--;
@@ -132,14 +132,14 @@ export class BoundedLoads {
     return { node, done };
   }
 
-  #hasRoom(node: string): boolean {
+  #hasCapacity(node: string): boolean {
     const { weight, load } = this.membersByNode.get(node)!;
-    this.#totalWeight ??= this.#addUp();
+    this.#totalWeight ??= this.#sumWeights();
     return load < Math.ceil((1 + this.#epsilon) * (this.#totalLoad + 1) * (weight / this.#totalWeight));
   }
 
   /** Sums in order of name, so that rounding does not depend on the order of changes. */
-  #addUp(): number {
+  #sumWeights(): number {
     return sortedNames(this.membersByNode.keys()).reduce((sum, node) => sum + this.membersByNode.get(node)!.weight, 0);
   }
 }

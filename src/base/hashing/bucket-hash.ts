@@ -10,7 +10,7 @@ import {
 } from './consistent-hash.js';
 import type { KeyHash, KeyLike } from './key.js';
 import { lookupHash, type LookupHash } from './lookup-hash.js';
-import { rehashed } from './mix.js';
+import { rankByRehashing } from './mix.js';
 
 /** The state of an {@link AnchorHash} or a {@link MementoHash}, as plain data. */
 export interface BucketState {
@@ -32,22 +32,25 @@ export interface BucketState {
  * first hole of a huge sparse array; `every` would skip holes.
  */
 export function checkBucketState(state: unknown, algorithm: BucketState['algorithm']): BucketState {
-  const wrong = (what: string): MalformedError => new MalformedError(`invalid state of ${algorithm} hashing: ${what}`);
-  if (typeof state !== 'object' || state === null) throw wrong('it is not an object');
-  const { algorithm: given, buckets, nodes, removed } = state as Record<keyof BucketState, unknown>;
-  if (given !== algorithm) throw wrong('it belongs to another algorithm');
+  const invalid = (problem: string): MalformedError =>
+    new MalformedError(`invalid state of ${algorithm} hashing: ${problem}`);
+  if (typeof state !== 'object' || state === null) throw invalid('it is not an object');
+  const { algorithm: savedAlgorithm, buckets, nodes, removed } = state as Record<keyof BucketState, unknown>;
+  if (savedAlgorithm !== algorithm) throw invalid('it belongs to another algorithm');
   if (!Array.isArray(nodes) || nodes.findIndex((node) => typeof node !== 'string' || node === '') >= 0)
-    throw wrong('nodes is not a list of names');
-  if (!Array.isArray(removed)) throw wrong('removed is not a list of buckets');
+    throw invalid('nodes is not a list of names');
+  if (!Array.isArray(removed)) throw invalid('removed is not a list of buckets');
   // Checked before anything of this size is allocated.
-  if (buckets !== nodes.length + removed.length) throw wrong('buckets is not the number of nodes and removed buckets');
+  if (buckets !== nodes.length + removed.length)
+    throw invalid('buckets is not the number of nodes and removed buckets');
   if (removed.findIndex((bucket) => !Number.isInteger(bucket) || bucket < 0 || bucket >= buckets) >= 0)
-    throw wrong('a removed bucket does not exist');
-  if (new Set(removed).size < removed.length) throw wrong('a bucket is removed twice');
-  if (new Set(nodes).size < nodes.length) throw wrong('a node is listed twice');
-  if (algorithm === 'anchor' && buckets === 0) throw wrong('it has no buckets');
+    throw invalid('a removed bucket does not exist');
+  if (new Set(removed).size < removed.length) throw invalid('a bucket is removed twice');
+  if (new Set(nodes).size < nodes.length) throw invalid('a node is listed twice');
+  if (algorithm === 'anchor' && buckets === 0) throw invalid('it has no buckets');
   // If the last bucket is removed first, MementoHash shrinks instead of recording the removal.
-  if (algorithm === 'memento' && removed[0] === buckets - 1) throw wrong('removed must not begin with the last bucket');
+  if (algorithm === 'memento' && removed[0] === buckets - 1)
+    throw invalid('removed must not begin with the last bucket');
   return { algorithm, buckets, nodes: nodes as string[], removed: removed as number[] };
 }
 
@@ -104,8 +107,8 @@ export abstract class BucketHash implements ConsistentHash {
     const { size } = this.bucketsByNode;
     const wanted = Math.min(count, size);
     if (wanted === 0) return [];
-    const place = (hash: number): string => this.#nodes[this.bucketOf(hash)]!;
-    return [...rehashed(this.#hash(key), wanted, size, place, () => this.nodes)];
+    const nodeOf = (hash: number): string => this.#nodes[this.bucketOf(hash)]!;
+    return [...rankByRehashing(this.#hash(key), wanted, size, nodeOf, () => this.nodes)];
   }
 
   /** Validates the initial nodes, and returns their names, sorted and without duplicates. @internal */
@@ -123,9 +126,9 @@ export abstract class BucketHash implements ConsistentHash {
 
   /** Assigns the working buckets of a saved state to its nodes, in order. @internal */
   protected nameAll({ buckets, nodes, removed }: BucketState): void {
-    const without = new Set(removed);
+    const removedBuckets = new Set(removed);
     for (let bucket = 0, next = 0; bucket < buckets; bucket++)
-      if (!without.has(bucket)) this.name(bucket, nodes[next++]!);
+      if (!removedBuckets.has(bucket)) this.name(bucket, nodes[next++]!);
   }
 
   /** The nodes in order of their buckets. @internal */

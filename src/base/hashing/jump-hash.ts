@@ -2,8 +2,8 @@ import { checkFewKeys, checkOptions } from '../core/options.js';
 import { checkEqualWeight, type NodesLike } from './consistent-hash.js';
 import { jumpOfHash } from './jump.js';
 import { hashKey32, type KeyHash } from './key.js';
-import { LaidOut, type Layout } from './laid-out.js';
-import { rehashed } from './mix.js';
+import { LayoutHash, type Layout } from './layout-hash.js';
+import { rankByRehashing } from './mix.js';
 
 /** Options of {@link JumpHash}. */
 export interface JumpHashOptions {
@@ -24,7 +24,7 @@ export interface JumpHashOptions {
  *
  * @throws InvalidOptionError
  */
-export class JumpHash extends LaidOut {
+export class JumpHash extends LayoutHash {
   constructor(nodes: NodesLike = [], options: JumpHashOptions = {}) {
     super(checkOptions('options', options).hash ?? hashKey32);
     checkFewKeys('JumpHash', options, 'hash');
@@ -40,6 +40,6 @@ export class JumpHash extends LaidOut {
   protected layOut({ length }: readonly string[]): Layout {
     const first = (hash: number): number => jumpOfHash(hash, length);
     const all = (): number[] => Array.from({ length }, (_, bucket) => bucket);
-    return { first, preferred: (hash, wanted) => rehashed(hash, wanted, length, first, all) };
+    return { first, preferred: (hash, wanted) => rankByRehashing(hash, wanted, length, first, all) };
   }
 }

@@ -3,7 +3,7 @@ import { checkNumber } from '../core/options.js';
 import { mix32 } from './mix.js';
 
 /** A shared constant, so that `jump` allocates nothing. */
-const BUCKETS = { min: 1, max: 0x7fff_ffff };
+const BUCKET_RANGE = { min: 1, max: 0x7fff_ffff };
 
 /** The generator's multiplier, 2862933555777941757, in 32-bit halves, and its low half in 16-bit halves. */
 const MULTIPLIER_HIGH = 0x27bb_2ee6;
@@ -12,7 +12,7 @@ const LOW_1 = 0x87b0;
 const LOW_0 = 0xb0fd;
 
 /** Salt that derives the high half of a 64-bit key from a 32-bit hash. */
-const HIGH_HALF = 0x6a09_e667;
+const HIGH_HALF_SALT = 0x6a09_e667;
 
 /**
  * Jump consistent hash (Lamping & Veach 2014). Returns the bucket of a key, from 0 to `buckets - 1`, and agrees with
@@ -25,7 +25,7 @@ const HIGH_HALF = 0x6a09_e667;
  * @throws InvalidOptionError
  */
 export function jump(key: bigint | number, buckets: number): number {
-  checkNumber('buckets', buckets, BUCKETS);
+  checkNumber('buckets', buckets, BUCKET_RANGE);
   if (typeof key === 'bigint') {
     if (key < -(2n ** 63n) || key >= 2n ** 64n) throw new InvalidOptionError('key', key, 'an integer of 64 bits');
     return jumpHalves(Number(BigInt.asIntN(32, key >> 32n)), Number(BigInt.asIntN(32, key)), buckets);
@@ -36,7 +36,7 @@ export function jump(key: bigint | number, buckets: number): number {
 
 /** Expands a 32-bit hash to a 64-bit key, and returns its bucket. */
 export function jumpOfHash(hash: number, buckets: number): number {
-  return jumpHalves(mix32(hash ^ HIGH_HALF), hash, buckets);
+  return jumpHalves(mix32(hash ^ HIGH_HALF_SALT), hash, buckets);
 }
 
 /**

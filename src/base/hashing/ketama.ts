@@ -18,7 +18,7 @@ export interface KetamaRingOptions {
 
 const DIGESTS_PER_NODE = 40;
 const MAX_NODES = Math.floor(MAX_POINTS / (4 * DIGESTS_PER_NODE));
-const EMPTY = 'd41d8cd98f00b204e9800998ecf8427e';
+const MD5_OF_EMPTY = 'd41d8cd98f00b204e9800998ecf8427e';
 
 /**
  * libketama's hash ring (Jones 2007). It places each key on the same node as memcached clients that use libketama. Use
@@ -62,8 +62,8 @@ export class KetamaRing extends Ring {
 
   /** @internal */
   protected addPoints(nodes: readonly string[], digests: readonly number[], points: PointList): void {
-    nodes.forEach((node, number) => {
-      for (let i = 0; i < digests[number]!; i++) this.#add(points, `${node}-${i}`, number);
+    nodes.forEach((node, index) => {
+      for (let i = 0; i < digests[index]!; i++) this.#add(points, `${node}-${i}`, index);
     });
   }
 
@@ -77,7 +77,7 @@ export class KetamaRing extends Ring {
 function checkMd5(md5: Md5): Md5 {
   const digest: unknown = typeof md5 === 'function' ? md5(new Uint8Array(0)) : undefined;
   const hex = isBytes(digest) ? Array.from(digest, (byte) => byte.toString(16).padStart(2, '0')) : [];
-  if (hex.join('') === EMPTY) return md5;
+  if (hex.join('') === MD5_OF_EMPTY) return md5;
   const allowed = 'a function that returns the 16 bytes of MD5, such as md5 of quorate/hashing/node';
   throw new InvalidOptionError('md5', md5, allowed);
 }

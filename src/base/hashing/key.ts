@@ -29,7 +29,7 @@ export type KeyHash = (key: Key, seed?: number) => number;
  *
  * @throws InvalidOptionError for anything but a number: a hash without `return` would place all keys on one node
  */
-export function bitsOf(value: number, name = 'the result of hash', remedy = ''): number {
+export function toUint32(value: number, name = 'the result of hash', remedy = ''): number {
   const bits = refuseBigint(value, name) >>> 0;
   if (bits === 0) checkZero(value, name, remedy);
   return bits;
@@ -50,7 +50,7 @@ function checkZero(value: number, name: string, remedy: string): void {
 
 /** Compatibility: a non-numeric seed counts as 0, and stored data may rely on that. */
 function checkSeed(seed: number): number {
-  return bitsOf(Number.isNaN(Number(seed)) ? NaN : seed, 'seed', '; use 0 to keep stored hashes');
+  return toUint32(Number.isNaN(Number(seed)) ? NaN : seed, 'seed', '; use 0 to keep stored hashes');
 }
 
 const BUFFER_BYTES = 1024;
@@ -88,28 +88,28 @@ export function hashKey128(key: KeyLike, seed = 0): string {
 }
 
 /** Up to this length, copying characters in a loop is faster than calling the encoder. */
-const COPIED_LENGTH = 24;
+const MAX_LOOP_LENGTH = 24;
 
 /** The bytes of a key. For a short string, the result is a shared buffer that is valid until the next call. */
 export function bytesOf(key: KeyLike): Uint8Array {
-  if (typeof key !== 'string') return bytesOfOther(key);
-  if (key.length > COPIED_LENGTH) return encoded(key);
+  if (typeof key !== 'string') return bytesOfNonString(key);
+  if (key.length > MAX_LOOP_LENGTH) return encodeKey(key);
   for (let i = 0; i < key.length; i++) {
     const unit = key.charCodeAt(i);
-    if (unit > 0x7f) return encoded(key);
+    if (unit > 0x7f) return encodeKey(key);
     buffer[i] = unit;
   }
   return view(key.length);
 }
 
-function bytesOfOther(key: Exclude<KeyLike, string>): Uint8Array {
+function bytesOfNonString(key: Exclude<KeyLike, string>): Uint8Array {
   if (isBytes(key)) return key;
   const text = toKey(key);
   if (typeof text === 'string') return bytesOf(text);
   throw new InvalidOptionError('key', key, 'a string or bytes, or a finite number');
 }
 
-function encoded(key: string): Uint8Array {
+function encodeKey(key: string): Uint8Array {
   // One UTF-16 code unit takes at most three bytes.
   return key.length * 3 > BUFFER_BYTES ? encoder.encode(key) : view(encoder.encodeInto(key, buffer).written);
 }

@@ -1,6 +1,6 @@
 import { checkFunction } from '../core/options.js';
-import { unlessThrown } from '../core/returned.js';
-import { bitsOf, hashKey32, toKey, type Key, type KeyHash, type KeyLike } from './key.js';
+import { tryOrUndefined } from '../core/callback-results.js';
+import { toUint32, hashKey32, toKey, type Key, type KeyHash, type KeyLike } from './key.js';
 
 /** Hashes any lookup key to an unsigned 32-bit integer. */
 export type LookupHash = (key: KeyLike) => number;
@@ -14,12 +14,12 @@ const SAMPLES = [1, 2, 1003, 1_000_003, 1e12 + 39, 2 ** 53 - 111];
 export function lookupHash(hash: KeyHash): LookupHash {
   if (hash === hashKey32) return hashKey32;
   checkFunction('hash', hash, 'a function that returns a number for a key, such as hashKey32');
-  let ofNumber: LookupHash | undefined;
-  let ofBigint: LookupHash | undefined;
+  let hashNumber: LookupHash | undefined;
+  let hashBigint: LookupHash | undefined;
   return (key) => {
-    if (typeof key === 'number') return (ofNumber ??= numericHash(hash, SAMPLES))(key);
-    if (typeof key === 'bigint') return (ofBigint ??= numericHash(hash, SAMPLES.map(BigInt)))(key);
-    return bitsOf(hash(key));
+    if (typeof key === 'number') return (hashNumber ??= numericHash(hash, SAMPLES))(key);
+    if (typeof key === 'bigint') return (hashBigint ??= numericHash(hash, SAMPLES.map(BigInt)))(key);
+    return toUint32(hash(key));
   };
 }
 
@@ -28,8 +28,12 @@ export function lookupHash(hash: KeyHash): LookupHash {
  * them unconverted, unless it throws, because stored keys were placed that way.
  */
 function numericHash(hash: KeyHash, samples: readonly KeyLike[]): LookupHash {
-  const ofString: LookupHash = (key) => bitsOf(hash(toKey(key)));
+  const hashAsString: LookupHash = (key) => toUint32(hash(toKey(key)));
   const results = new Set<number>();
-  const tellsApart = samples.some((sample) => unlessThrown(() => results.add(hash(sample as Key) >>> 0).size > 1));
-  return tellsApart ? (key) => unlessThrown(() => bitsOf(hash(key as Key))) ?? ofString(key) : ofString;
+  const supportsNumbers = samples.some((sample) =>
+    tryOrUndefined(() => results.add(hash(sample as Key) >>> 0).size > 1),
+  );
+  return supportsNumbers
+    ? (key) => tryOrUndefined(() => toUint32(hash(key as Key))) ?? hashAsString(key)
+    : hashAsString;
 }

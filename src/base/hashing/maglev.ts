@@ -1,14 +1,14 @@
 import { InvalidOptionError } from '../core/errors.js';
 import { checkFunction, checkNumber, checkFewKeys, checkOptions } from '../core/options.js';
-import { checkSync } from '../core/returned.js';
+import { checkSync } from '../core/callback-results.js';
 import type { NodesLike } from './consistent-hash.js';
 import { hashKey32, refuseBigint, type KeyHash } from './key.js';
-import { LaidOut, type Layout } from './laid-out.js';
+import { LayoutHash, type Layout } from './layout-hash.js';
 import { mix32 } from './mix.js';
 
 const MAX_TABLE_SIZE = 0x100_0000;
 /** Salt that derives a node's skip from the hash of its name. */
-const SKIP = 0xbb67_ae85;
+const SKIP_SALT = 0xbb67_ae85;
 const FREE = -1;
 
 /** The order in which a node takes slots: it starts at `offset` and advances by `skip`, wrapping around the table. */
@@ -49,14 +49,14 @@ export interface MaglevOptions {
  *
  * @throws InvalidOptionError
  */
-export class Maglev extends LaidOut {
+export class Maglev extends LayoutHash {
   /** How many slots the table has. */
   readonly tableSize: number;
   readonly #permutation: (node: string, tableSize: number) => MaglevPermutation;
 
   constructor(nodes: NodesLike = [], options: MaglevOptions = {}) {
     checkOptions('options', options);
-    const { tableSize = 65_537, hash = hashKey32, permutation = permutationBy(hash) } = options;
+    const { tableSize = 65_537, hash = hashKey32, permutation = defaultPermutation(hash) } = options;
     checkFewKeys('Maglev', options, 'tableSize hash permutation');
     super(hash);
     this.tableSize = checkPrime('tableSize', tableSize, MAX_TABLE_SIZE);
@@ -77,7 +77,7 @@ export class Maglev extends LaidOut {
   /** @internal */
   protected layOut(names: readonly string[], weights: readonly number[]): Layout {
     const permutations = names.map((node) => this.#permutationOf(node));
-    return new Slots(filled(this.tableSize, permutations, weights));
+    return new TableLayout(populateTable(this.tableSize, permutations, weights));
   }
 
   #permutationOf(node: string): MaglevPermutation {
@@ -89,10 +89,10 @@ export class Maglev extends LaidOut {
   }
 }
 
-function permutationBy(hash: KeyHash): (node: string, tableSize: number) => MaglevPermutation {
+function defaultPermutation(hash: KeyHash): (node: string, tableSize: number) => MaglevPermutation {
   return (node, size) => {
-    const own = refuseBigint(hash(node)) >>> 0;
-    return { offset: own % size, skip: (mix32(own ^ SKIP) % (size - 1)) + 1 };
+    const nodeHash = refuseBigint(hash(node)) >>> 0;
+    return { offset: nodeHash % size, skip: (mix32(nodeHash ^ SKIP_SALT) % (size - 1)) + 1 };
   };
 }
 
@@ -100,28 +100,32 @@ function permutationBy(hash: KeyHash): (node: string, tableSize: number) => Magl
  * Builds the lookup table, which holds a node index in each slot. There are no more nodes than slots, so every node has
  * a slot after the first turn.
  */
-function filled(size: number, permutations: readonly MaglevPermutation[], weights: readonly number[]): Int32Array {
+function populateTable(
+  size: number,
+  permutations: readonly MaglevPermutation[],
+  weights: readonly number[],
+): Int32Array {
   const table = new Int32Array(size).fill(FREE);
   const skips = Int32Array.from(permutations, ({ skip }) => skip);
   const slots = Int32Array.from(permutations, ({ offset }) => offset);
-  const turns = new Turns(weights, size);
+  const turns = new TurnSchedule(weights, size);
   for (let turn = 1, free = size; ; turn++) {
     for (const node of turns.nodesAt(turn)) {
       // This loop ends: the size is prime, so the permutation visits every slot, and at least one slot is free.
       let slot = slots[node]!;
-      while (table[slot] !== FREE) slot = next(slot, skips[node]!, size);
+      while (table[slot] !== FREE) slot = nextSlot(slot, skips[node]!, size);
       table[slot] = node;
-      slots[node] = next(slot, skips[node]!, size);
+      slots[node] = nextSlot(slot, skips[node]!, size);
       if (--free === 0) return table;
     }
   }
 }
 
-function next(slot: number, skip: number, size: number): number {
+function nextSlot(slot: number, skip: number, size: number): number {
   return slot + skip < size ? slot + skip : slot + skip - size;
 }
 
-class Slots implements Layout {
+class TableLayout implements Layout {
   readonly #table: Int32Array;
 
   constructor(table: Int32Array) {
@@ -135,7 +139,7 @@ class Slots implements Layout {
   preferred(hash: number, wanted: number): Iterable<number> {
     const table = this.#table;
     const found = new Set<number>();
-    for (let slot = hash % table.length; found.size < wanted; slot = next(slot, 1, table.length))
+    for (let slot = hash % table.length; found.size < wanted; slot = nextSlot(slot, 1, table.length))
       found.add(table[slot]!);
     return found;
   }
@@ -160,50 +164,50 @@ export function isPrime(number: number): boolean {
 }
 
 /** Schedules the turns in which each node takes a slot. A node costs nothing in the turns that it skips. */
-export class Turns {
+export class TurnSchedule {
   readonly #weights: readonly number[];
-  readonly #highest: number;
+  readonly #maxWeight: number;
   /** The last possible turn. It equals the table size, because the heaviest node fills a slot in every turn. */
-  readonly #last: number;
+  readonly #lastTurn: number;
   /**
    * For each node, its slot count times the highest weight. The node is due again when `turn * weight` reaches this
    * value.
    */
-  readonly #taken: Float64Array;
+  readonly #thresholds: Float64Array;
   /** The nodes that are due in each turn. */
-  readonly #waiting = new Map<number, number[]>();
+  readonly #nodesByTurn = new Map<number, number[]>();
   /** All nodes. With equal weights, each takes a slot in every turn. */
   readonly #all: readonly number[];
-  readonly #areEqual: boolean;
+  readonly #hasEqualWeights: boolean;
 
   constructor(weights: readonly number[], slots: number) {
     this.#weights = weights;
-    this.#last = slots;
-    this.#highest = weights.reduce((a, b) => Math.max(a, b));
-    this.#taken = new Float64Array(weights.length);
+    this.#lastTurn = slots;
+    this.#maxWeight = weights.reduce((a, b) => Math.max(a, b));
+    this.#thresholds = new Float64Array(weights.length);
     this.#all = [...weights.keys()];
-    this.#areEqual = weights.every((weight) => weight === this.#highest);
+    this.#hasEqualWeights = weights.every((weight) => weight === this.#maxWeight);
   }
 
   /** The nodes that take a slot in this turn, ascending. Call it for turns 1, 2, 3 and so on. */
   nodesAt(turn: number): readonly number[] {
-    if (this.#areEqual) return this.#all;
-    const nodes = turn === 1 ? this.#all : this.#waiting.get(turn)!.sort((a, b) => a - b);
-    this.#waiting.delete(turn);
-    for (const node of nodes) this.#wait(node, turn);
+    if (this.#hasEqualWeights) return this.#all;
+    const nodes = turn === 1 ? this.#all : this.#nodesByTurn.get(turn)!.sort((a, b) => a - b);
+    this.#nodesByTurn.delete(turn);
+    for (const node of nodes) this.#reschedule(node, turn);
     return nodes;
   }
 
-  #wait(node: number, turn: number): void {
+  #reschedule(node: number, turn: number): void {
     const weight = this.#weights[node]!;
-    const due = (this.#taken[node] = this.#taken[node]! + this.#highest);
-    let at = Math.max(turn + 1, Math.ceil(due / weight));
-    if (at > this.#last) return;
+    const due = (this.#thresholds[node] = this.#thresholds[node]! + this.#maxWeight);
+    let nextTurn = Math.max(turn + 1, Math.ceil(due / weight));
+    if (nextTurn > this.#lastTurn) return;
     // Correct any rounding error of the division: a node is due in the first turn where `turn * weight >= due`.
-    while (at > turn + 1 && (at - 1) * weight >= due) at--;
-    while (at * weight < due) at++;
-    const waiting = this.#waiting.get(at);
-    if (waiting === undefined) this.#waiting.set(at, [node]);
+    while (nextTurn > turn + 1 && (nextTurn - 1) * weight >= due) nextTurn--;
+    while (nextTurn * weight < due) nextTurn++;
+    const waiting = this.#nodesByTurn.get(nextTurn);
+    if (waiting === undefined) this.#nodesByTurn.set(nextTurn, [node]);
     else waiting.push(node);
   }
 }

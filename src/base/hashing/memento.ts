@@ -6,7 +6,7 @@ import { hashKey32, type KeyHash } from './key.js';
 import { derive32, mix32 } from './mix.js';
 
 /** Salt for the second hash of a key, which picks another bucket if the first was removed. */
-const NEXT = 0x510e_527f;
+const REHASH_SALT = 0x510e_527f;
 
 /** Options of {@link MementoHash}. */
 export interface MementoHashOptions {
@@ -28,7 +28,7 @@ export class MementoHash extends BucketHash {
   /** The number of buckets, including removed ones. */
   #buckets = 0;
   /** For each removed bucket, the number of buckets that remained in use just after its removal. */
-  readonly #left = new Map<number, number>();
+  readonly #remainingAfter = new Map<number, number>();
   /** The removed buckets, in order of removal. */
   readonly #removed: number[] = [];
 
@@ -48,7 +48,7 @@ export class MementoHash extends BucketHash {
     const checked = checkBucketState(state, 'memento');
     const hash = new MementoHash([], options);
     hash.#buckets = checked.buckets;
-    for (const bucket of checked.removed) hash.#forget(bucket);
+    for (const bucket of checked.removed) hash.#markRemoved(bucket);
     hash.nameAll(checked);
     return hash;
   }
@@ -63,34 +63,38 @@ export class MementoHash extends BucketHash {
   protected addBucket(): number {
     const bucket = this.#removed.pop();
     if (bucket === undefined) return this.#buckets++;
-    this.#left.delete(bucket);
+    this.#remainingAfter.delete(bucket);
     return bucket;
   }
 
   /** @internal */
   protected removeBucket(bucket: number): void {
     if (this.#removed.length === 0 && bucket === this.#buckets - 1) this.#buckets--;
-    else this.#forget(bucket);
+    else this.#markRemoved(bucket);
   }
 
   /** @internal */
   protected bucketOf(hash: number): number {
     let bucket = jumpOfHash(hash, this.#buckets);
-    if (this.#left.size === 0) return bucket;
-    const other = mix32(hash ^ NEXT);
-    for (let count = this.#left.get(bucket); count !== undefined; count = this.#left.get(bucket)) {
-      let next = derive32(other, bucket) % count;
+    if (this.#remainingAfter.size === 0) return bucket;
+    const secondHash = mix32(hash ^ REHASH_SALT);
+    for (let count = this.#remainingAfter.get(bucket); count !== undefined; count = this.#remainingAfter.get(bucket)) {
+      let next = derive32(secondHash, bucket) % count;
       // Find the bucket that was at this position when `bucket` was removed. Each earlier removal was filled from the
       // last position, whose index is the number of buckets that remained.
-      for (let left = this.#left.get(next); left !== undefined && left >= count; left = this.#left.get(next))
-        next = left;
+      for (
+        let remaining = this.#remainingAfter.get(next);
+        remaining !== undefined && remaining >= count;
+        remaining = this.#remainingAfter.get(next)
+      )
+        next = remaining;
       bucket = next;
     }
     return bucket;
   }
 
-  #forget(bucket: number): void {
+  #markRemoved(bucket: number): void {
     this.#removed.push(bucket);
-    this.#left.set(bucket, this.#buckets - this.#removed.length);
+    this.#remainingAfter.set(bucket, this.#buckets - this.#removed.length);
   }
 }

@@ -20,14 +20,14 @@ export function derive32(hash: number, n: number): number {
 // The steps of MurmurHash3 x86_32.
 
 /** Scrambles a 32-bit input word before it is mixed into the state. */
-export function scrambled(word: number): number {
+export function scrambleWord(word: number): number {
   const product = Math.imul(word, 0xcc9e_2d51);
   return Math.imul((product << 15) | (product >>> 17), 0x1b87_3593);
 }
 
 /** Mixes one 32-bit word into the hash state, and returns the new state. */
-export function withWord(state: number, word: number): number {
-  const mixed = state ^ scrambled(word);
+export function mixWord(state: number, word: number): number {
+  const mixed = state ^ scrambleWord(word);
   return (Math.imul((mixed << 13) | (mixed >>> 19), 5) + 0xe654_6b64) | 0;
 }
 
@@ -44,20 +44,20 @@ export function wordAt(bytes: Uint8Array, at: number): number {
  * @param wanted - at least 1, at most `count`
  * @param count - the total number of nodes
  */
-export function rehashed<Place>(
+export function rankByRehashing<Node>(
   hash: number,
   wanted: number,
   count: number,
-  place: (hash: number) => Place,
-  all: () => readonly Place[],
-): Iterable<Place> {
-  const found = new Set([place(hash)]);
+  nodeOf: (hash: number) => Node,
+  all: () => readonly Node[],
+): Iterable<Node> {
+  const found = new Set([nodeOf(hash)]);
   // With equal shares, this many attempts miss a given node with probability e^-4.
   const attempts = 4 * count + 16;
   for (let attempt = 1; attempt <= attempts && found.size < wanted; attempt++)
-    found.add(place(derive32(hash, attempt)));
+    found.add(nodeOf(derive32(hash, attempt)));
   if (found.size === wanted) return found;
-  const places = all();
-  for (let step = 0; found.size < wanted; step++) found.add(places[(hash + step) % count]!);
+  const nodes = all();
+  for (let step = 0; found.size < wanted; step++) found.add(nodes[(hash + step) % count]!);
   return found;
 }

@@ -1,9 +1,9 @@
 import { checkNumber, checkFewKeys, checkOptions } from '../core/options.js';
 import { checkEqualWeight, type NodesLike } from './consistent-hash.js';
 import { hashKey32, refuseBigint, type KeyHash } from './key.js';
-import { LaidOut, type Layout } from './laid-out.js';
+import { LayoutHash, type Layout } from './layout-hash.js';
 import { derive32 } from './mix.js';
-import { KeptPoints, type Points } from './points.js';
+import { PointCache, type Points } from './points.js';
 
 /** Options of {@link MultiProbe}. */
 export interface MultiProbeOptions {
@@ -30,10 +30,10 @@ export interface MultiProbeOptions {
  *
  * @throws InvalidOptionError
  */
-export class MultiProbe extends LaidOut {
+export class MultiProbe extends LayoutHash {
   readonly #probes: number;
   readonly #nodeHash: KeyHash;
-  readonly #kept = new KeptPoints();
+  readonly #pointCache = new PointCache();
 
   constructor(nodes: NodesLike = [], options: MultiProbeOptions = {}) {
     const { probes = 21, hash = hashKey32 } = checkOptions('options', options);
@@ -51,14 +51,14 @@ export class MultiProbe extends LaidOut {
 
   /** @internal */
   protected layOut(names: readonly string[], weights: readonly number[]): Layout {
-    const points = this.#kept.update(names, weights, (nodes, _, list) =>
+    const points = this.#pointCache.update(names, weights, (nodes, _, list) =>
       nodes.forEach((name, node) => list.add(refuseBigint(this.#nodeHash(name)), node)),
     );
-    return new Probed(points, this.#probes);
+    return new ProbeLayout(points, this.#probes);
   }
 }
 
-class Probed implements Layout {
+class ProbeLayout implements Layout {
   readonly #points: Points;
   readonly #probes: number;
 
@@ -69,16 +69,16 @@ class Probed implements Layout {
 
   first(hash: number): number {
     let best = 0;
-    let least = Infinity;
+    let minDistance = Infinity;
     for (let probe = 0; probe < this.#probes; probe++) {
-      const at = derive32(hash, probe);
-      const point = this.#points.next(at);
-      const distance = this.#points.distance(at, point);
-      if (distance > least) continue;
+      const position = derive32(hash, probe);
+      const point = this.#points.next(position);
+      const distance = this.#points.distance(position, point);
+      if (distance > minDistance) continue;
       const node = this.#points.node(point);
-      if (distance === least && node > best) continue;
+      if (distance === minDistance && node > best) continue;
       best = node;
-      least = distance;
+      minDistance = distance;
     }
     return best;
   }
@@ -87,10 +87,10 @@ class Probed implements Layout {
   preferred(hash: number, wanted: number): Iterable<number> {
     const nearest = new Float64Array(this.#points.length).fill(Infinity);
     for (let probe = 0; probe < this.#probes; probe++) {
-      const at = derive32(hash, probe);
+      const position = derive32(hash, probe);
       for (let point = 0; point < nearest.length; point++) {
         const node = this.#points.node(point);
-        nearest[node] = Math.min(nearest[node]!, this.#points.distance(at, point));
+        nearest[node] = Math.min(nearest[node]!, this.#points.distance(position, point));
       }
     }
     const nodes = Array.from(nearest, (_, node) => node);

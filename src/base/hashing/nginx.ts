@@ -59,11 +59,11 @@ export class NginxRing extends Ring {
 
   /** @internal */
   protected addPoints(nodes: readonly string[], weights: readonly number[], points: PointList): void {
-    nodes.forEach((node, number) => {
-      const base = baseOf(node);
-      for (let i = 0, hash = 0; i < weights[number]! * POINTS_PER_WEIGHT; i++) {
+    nodes.forEach((node, index) => {
+      const base = baseHashOf(node);
+      for (let i = 0, hash = 0; i < weights[index]! * POINTS_PER_WEIGHT; i++) {
         hash = crc32Word(hash, base);
-        points.add(hash, number);
+        points.add(hash, index);
       }
     });
   }
@@ -73,7 +73,7 @@ export class NginxRing extends Ring {
  * The CRC-32 of the host, a zero byte and the port. The port is the digits after the last colon; a Unix socket has
  * none.
  */
-function baseOf(server: string): number {
+function baseHashOf(server: string): number {
   const [, host, port] = /^unix:(.*)$/is.exec(server) ?? /^(.*):([0-9]*)$/s.exec(server) ?? [server, server];
   return crc32(bytesOf(`${host}\0${port ?? ''}`));
 }

@@ -26,7 +26,7 @@ export class PointList {
     this.#length += count;
     if (this.#length > this.#hashes.length) {
       const capacity = Math.max(this.#length, 2 * at);
-      [this.#hashes, this.#nodes] = [enlarged(this.#hashes, capacity), enlarged(this.#nodes, capacity)];
+      [this.#hashes, this.#nodes] = [grow(this.#hashes, capacity), grow(this.#nodes, capacity)];
     }
     if (at > 0 && node < this.#nodes[at - 1]!) this.#isAscending = false;
     return at;
@@ -36,13 +36,13 @@ export class PointList {
   sorted(): Points {
     let hashes = this.#hashes.subarray(0, this.#length);
     let nodes = this.#nodes.subarray(0, this.#length);
-    if (!this.#isAscending) [nodes, hashes] = sortedBy(nodes, hashes);
+    if (!this.#isAscending) [nodes, hashes] = radixSort(nodes, hashes);
     this.#isAscending = false; // sorting reorders the arrays
-    return new Points(...sortedBy(hashes, nodes));
+    return new Points(...radixSort(hashes, nodes));
   }
 }
 
-function enlarged(array: Uint32Array, length: number): Uint32Array {
+function grow(array: Uint32Array, length: number): Uint32Array {
   const larger = new Uint32Array(length);
   larger.set(array);
   return larger;
@@ -54,7 +54,7 @@ const DIGITS = 2 ** DIGIT_BITS;
 /**
  * A stable radix sort of key-value pairs, in O(length). Returns new arrays, and uses the input arrays as scratch space.
  */
-function sortedBy(keys: Uint32Array, values: Uint32Array): [Uint32Array, Uint32Array] {
+function radixSort(keys: Uint32Array, values: Uint32Array): [Uint32Array, Uint32Array] {
   const { length } = keys;
   let [toKeys, toValues]: [Uint32Array, Uint32Array] = [new Uint32Array(length), new Uint32Array(length)];
   // The number of passes (three) is odd, so the result ends up in the new arrays.
@@ -73,10 +73,10 @@ function sortedBy(keys: Uint32Array, values: Uint32Array): [Uint32Array, Uint32A
 }
 
 /** The node index that marks a removed node in {@link Points.changed}. */
-const GONE = 0xffff_ffff;
+const REMOVED = 0xffff_ffff;
 
 /** Splits values of the form `hash * 2^20 + node` into hashes and node numbers. */
-function unpacked(packed: ArrayLike<number>): [Uint32Array, Uint32Array] {
+function unpack(packed: ArrayLike<number>): [Uint32Array, Uint32Array] {
   const [hashes, nodes] = [new Uint32Array(packed.length), new Uint32Array(packed.length)];
   for (let point = 0; point < packed.length; point++) {
     hashes[point] = Math.floor(packed[point]! / 2 ** 20);
@@ -104,7 +104,7 @@ export class Points {
    * @param numbers - the node number of each point, ascending where hashes are equal
    */
   constructor(points: Uint32Array | Float64Array, numbers?: Uint32Array) {
-    const [hashes, nodes] = numbers === undefined ? unpacked(points) : [points as Uint32Array, numbers];
+    const [hashes, nodes] = numbers === undefined ? unpack(points) : [points as Uint32Array, numbers];
     const { length } = hashes;
     this.length = length;
     this.#hashes = hashes;
@@ -149,20 +149,20 @@ export class Points {
    * @param others - the points to add; `otherNumbers` maps their node numbers to those of the result
    */
   changed(numbers: Uint32Array, others: Points, otherNumbers: Uint32Array): Points {
-    const most = this.length + others.length;
-    const [hashes, nodes] = [new Uint32Array(most), new Uint32Array(most)];
+    const maxLength = this.length + others.length;
+    const [hashes, nodes] = [new Uint32Array(maxLength), new Uint32Array(maxLength)];
     let [length, point, other] = [0, 0, 0];
     for (; ; length++) {
-      while (point < this.length && numbers[this.#nodes[point]!] === GONE) point++;
+      while (point < this.length && numbers[this.#nodes[point]!] === REMOVED) point++;
       if (point === this.length && other === others.length) break;
       const hash = point < this.length ? this.#hashes[point]! : Infinity;
-      const node = point < this.length ? numbers[this.#nodes[point]!]! : GONE;
+      const node = point < this.length ? numbers[this.#nodes[point]!]! : REMOVED;
       const otherHash = other < others.length ? others.#hashes[other]! : Infinity;
-      const otherNode = other < others.length ? otherNumbers[others.#nodes[other]!]! : GONE;
-      const isOwn = hash < otherHash || (hash === otherHash && node < otherNode);
-      hashes[length] = isOwn ? hash : otherHash;
-      nodes[length] = isOwn ? node : otherNode;
-      if (isOwn) point++;
+      const otherNode = other < others.length ? otherNumbers[others.#nodes[other]!]! : REMOVED;
+      const takesThis = hash < otherHash || (hash === otherHash && node < otherNode);
+      hashes[length] = takesThis ? hash : otherHash;
+      nodes[length] = takesThis ? node : otherNode;
+      if (takesThis) point++;
       else other++;
     }
     return new Points(hashes.slice(0, length), nodes.slice(0, length));
@@ -176,7 +176,7 @@ export class Points {
 type AddPoints = (nodes: readonly string[], sizes: readonly number[], points: PointList) => void;
 
 /** Caches points between changes. Only new or resized nodes are hashed. */
-export class KeptPoints {
+export class PointCache {
   #nodes: readonly string[] = [];
   #sizes: readonly number[] = [];
   #points = new PointList().sorted();
@@ -187,22 +187,22 @@ export class KeptPoints {
    * @param nodes - in ascending order
    */
   update(nodes: readonly string[], sizes: readonly number[], add: AddPoints): Points {
-    const numbers = new Uint32Array(this.#nodes.length).fill(GONE);
-    const fresh: number[] = [];
-    for (let number = 0, old = 0; number < nodes.length; number++) {
-      while (old < this.#nodes.length && this.#nodes[old]! < nodes[number]!) old++;
-      if (this.#nodes[old] === nodes[number] && this.#sizes[old] === sizes[number]) numbers[old] = number;
-      else fresh.push(number);
+    const newIndexes = new Uint32Array(this.#nodes.length).fill(REMOVED);
+    const uncached: number[] = [];
+    for (let index = 0, old = 0; index < nodes.length; index++) {
+      while (old < this.#nodes.length && this.#nodes[old]! < nodes[index]!) old++;
+      if (this.#nodes[old] === nodes[index] && this.#sizes[old] === sizes[index]) newIndexes[old] = index;
+      else uncached.push(index);
     }
     const list = new PointList();
     add(
-      fresh.map((number) => nodes[number]!),
-      fresh.map((number) => sizes[number]!),
+      uncached.map((index) => nodes[index]!),
+      uncached.map((index) => sizes[index]!),
       list,
     );
     const points = list.sorted();
     this.#points =
-      fresh.length === nodes.length ? points : this.#points.changed(numbers, points, Uint32Array.from(fresh));
+      uncached.length === nodes.length ? points : this.#points.changed(newIndexes, points, Uint32Array.from(uncached));
     this.#nodes = nodes;
     this.#sizes = sizes;
     return this.#points;

@@ -1,7 +1,7 @@
 import { checkFewKeys, checkOptions } from '../core/options.js';
 import type { NodesLike } from './consistent-hash.js';
 import { hashKey32, refuseBigint, type KeyHash } from './key.js';
-import { LaidOut, type Layout } from './laid-out.js';
+import { LayoutHash, type Layout } from './layout-hash.js';
 import { mix32 } from './mix.js';
 
 /** Options of {@link RendezvousHash}. */
@@ -23,7 +23,7 @@ export interface RendezvousHashOptions {
  *
  * @throws InvalidOptionError
  */
-export class RendezvousHash extends LaidOut {
+export class RendezvousHash extends LayoutHash {
   readonly #nodeHash: KeyHash;
 
   constructor(nodes: NodesLike = [], options: RendezvousHashOptions = {}) {
@@ -39,13 +39,15 @@ export class RendezvousHash extends LaidOut {
     const hashes = Uint32Array.from(names, (name) => refuseBigint(this.#nodeHash(name, 0)));
     // A second hash separates nodes whose first hashes collide. Otherwise one of them would get no keys.
     const offsets = Uint32Array.from(names, (name) => refuseBigint(this.#nodeHash(name, 1)));
-    const equal = weights.every((weight) => weight === weights[0]);
-    return equal ? new EqualScores(hashes, offsets) : new Scores(hashes, offsets, Float64Array.from(weights));
+    const hasEqualWeights = weights.every((weight) => weight === weights[0]);
+    return hasEqualWeights
+      ? new UnweightedLayout(hashes, offsets)
+      : new WeightedLayout(hashes, offsets, Float64Array.from(weights));
   }
 }
 
 /** The layout for equal weights, in which the raw hash serves as the score. */
-class EqualScores implements Layout {
+class UnweightedLayout implements Layout {
   readonly #hashes: Uint32Array;
   readonly #offsets: Uint32Array;
 
@@ -58,24 +60,24 @@ class EqualScores implements Layout {
     const hashes = this.#hashes;
     const offsets = this.#offsets;
     let best = 0;
-    let most = 0; // not -1, so that all values stay unsigned integers, which compare faster than doubles
+    let maxScore = 0; // not -1, so that all values stay unsigned integers, which compare faster than doubles
     for (let node = 0; node < hashes.length; node++) {
       const bits = mix32((hash ^ hashes[node]!) + offsets[node]!);
-      if (bits <= most) continue;
+      if (bits <= maxScore) continue;
       best = node;
-      most = bits;
+      maxScore = bits;
     }
     return best;
   }
 
   preferred(hash: number, wanted: number): Iterable<number> {
-    const costs = this.#hashes.map((own, node) => 2 ** 32 - 1 - mix32((hash ^ own) + this.#offsets[node]!));
-    return byCost(costs, wanted);
+    const costs = this.#hashes.map((nodeHash, node) => 2 ** 32 - 1 - mix32((hash ^ nodeHash) + this.#offsets[node]!));
+    return rankByCost(costs, wanted);
   }
 }
 
 /** The layout for unequal weights. Maximizing the score -w / ln u is the same as minimizing the cost -ln u / w. */
-class Scores implements Layout {
+class WeightedLayout implements Layout {
   readonly #hashes: Uint32Array;
   readonly #offsets: Uint32Array;
   readonly #weights: Float64Array;
@@ -88,16 +90,16 @@ class Scores implements Layout {
 
   first(hash: number): number {
     let best = 0;
-    let least = Infinity;
+    let minCost = Infinity;
     for (let node = 0; node < this.#hashes.length; node++) {
       const bits = mix32((hash ^ this.#hashes[node]!) + this.#offsets[node]!);
       const weight = this.#weights[node]!;
       // 1 - u is a lower bound of -ln u, even after rounding. So only about ln n of n nodes need the logarithm.
-      if ((1 - unitOf(bits)) / weight >= least) continue;
+      if ((1 - toUnitInterval(bits)) / weight >= minCost) continue;
       const cost = minusLog(bits) / weight;
-      if (cost >= least) continue;
+      if (cost >= minCost) continue;
       best = node;
-      least = cost;
+      minCost = cost;
     }
     return best;
   }
@@ -105,14 +107,14 @@ class Scores implements Layout {
   preferred(hash: number, wanted: number): Iterable<number> {
     const costs = Float64Array.from(
       this.#hashes,
-      (own, node) => minusLog(mix32((hash ^ own) + this.#offsets[node]!)) / this.#weights[node]!,
+      (nodeHash, node) => minusLog(mix32((hash ^ nodeHash) + this.#offsets[node]!)) / this.#weights[node]!,
     );
-    return byCost(costs, wanted);
+    return rankByCost(costs, wanted);
   }
 }
 
 /** The indexes of the `wanted` lowest costs. Ties, including infinite costs, go to the lower index. */
-function byCost(costs: Float64Array | Uint32Array, wanted: number): number[] {
+function rankByCost(costs: Float64Array | Uint32Array, wanted: number): number[] {
   const compare = (a: number, b: number): number => (costs[a]! < costs[b]! ? -1 : costs[a]! > costs[b]! ? 1 : a - b);
   return Array.from(costs, (_, node) => node)
     .sort(compare)
@@ -120,12 +122,12 @@ function byCost(costs: Float64Array | Uint32Array, wanted: number): number[] {
 }
 
 /** Maps 32 random bits to the midpoint of their interval in (0, 1), without rounding. */
-export function unitOf(bits: number): number {
+export function toUnitInterval(bits: number): number {
   return (bits + 0.5) / 2 ** 32;
 }
 
 /**
- * Computes -ln of {@link unitOf}, to 15 digits. `Math.log` may differ in its last bit between engines, so two processes
+ * Computes -ln of {@link toUnitInterval}, to 15 digits. `Math.log` may differ in its last bit between engines, so two processes
  * could place a key differently. This function uses only operations that IEEE 754 specifies exactly.
  *
  * It is strictly decreasing in `bits`, since adjacent results differ by more than 10^-10 of their value. It is never

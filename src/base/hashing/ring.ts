@@ -3,9 +3,9 @@ import { InvalidOptionError } from '../core/errors.js';
 import { checkNumber, checkFewKeys, checkOptions } from '../core/options.js';
 import type { NodesLike } from './consistent-hash.js';
 import { hashKey32, refuseBigint, type KeyHash } from './key.js';
-import { LaidOut, type Layout } from './laid-out.js';
-import { hashNumbered } from './numbered.js';
-import { KeptPoints, type PointList, type Points } from './points.js';
+import { LayoutHash, type Layout } from './layout-hash.js';
+import { hashSequence } from './hash-sequence.js';
+import { PointCache, type PointList, type Points } from './points.js';
 
 /** Limits a ring to half a gigabyte, or twice that while it is sorted. */
 export const MAX_POINTS = 2 ** 26;
@@ -16,9 +16,9 @@ export const MAX_POINTS = 2 ** 26;
  *
  * @group Inner
  */
-export abstract class Ring extends LaidOut {
-  readonly #kept = new KeptPoints();
-  #circle: Circle | null = null;
+export abstract class Ring extends LayoutHash {
+  readonly #pointCache = new PointCache();
+  #ringLayout: RingLayout | null = null;
 
   constructor(nodes: NodesLike, hash: KeyHash) {
     super(hash);
@@ -45,15 +45,15 @@ export abstract class Ring extends LaidOut {
 
   /** The number of virtual nodes on the ring. */
   get points(): number {
-    return this.get('') === undefined ? 0 : this.#circle!.count(); // the lookup builds the layout
+    return this.get('') === undefined ? 0 : this.#ringLayout!.count(); // the lookup builds the layout
   }
 
   /** @internal */
   protected layOut(nodes: readonly string[], weights: readonly number[]): Layout {
     const sizes = this.sizes(weights);
-    const kept = sizes === null ? new KeptPoints() : this.#kept;
-    const points = kept.update(nodes, sizes ?? weights, (...changed) => this.addPoints(...changed));
-    return (this.#circle = new Circle(points, this.countsEqualPointsOnce()));
+    const cache = sizes === null ? new PointCache() : this.#pointCache;
+    const points = cache.update(nodes, sizes ?? weights, (...changed) => this.addPoints(...changed));
+    return (this.#ringLayout = new RingLayout(points, this.countsEqualPointsOnce()));
   }
 }
 
@@ -61,13 +61,13 @@ export abstract class Ring extends LaidOut {
  * Looks up keys on the sorted points. If all weights are too small for a point, the ring is empty and lookups find no
  * node.
  */
-class Circle implements Layout {
+class RingLayout implements Layout {
   readonly #points: Points;
-  readonly #isDistinct: boolean;
+  readonly #skipsDuplicates: boolean;
 
-  constructor(points: Points, isDistinct: boolean) {
+  constructor(points: Points, skipsDuplicates: boolean) {
     this.#points = points;
-    this.#isDistinct = isDistinct;
+    this.#skipsDuplicates = skipsDuplicates;
   }
 
   first(hash: number): number {
@@ -79,7 +79,7 @@ class Circle implements Layout {
     const points = this.#points;
     const found = new Set<number>();
     for (let step = 0, at = points.next(hash); step < points.length && found.size < wanted; step++) {
-      if (this.#counts(at)) found.add(points.node(at));
+      if (this.#isUsable(at)) found.add(points.node(at));
       at = at + 1 === points.length ? 0 : at + 1;
     }
     return found;
@@ -87,12 +87,12 @@ class Circle implements Layout {
 
   count(): number {
     let count = 0;
-    for (let at = 0; at < this.#points.length; at++) if (this.#counts(at)) count++;
+    for (let at = 0; at < this.#points.length; at++) if (this.#isUsable(at)) count++;
     return count;
   }
 
-  #counts(at: number): boolean {
-    return !this.#isDistinct || !this.#points.isRepeated(at);
+  #isUsable(at: number): boolean {
+    return !this.#skipsDuplicates || !this.#points.isRepeated(at);
   }
 }
 
@@ -110,7 +110,7 @@ export interface HashRingOptions {
 }
 
 /** Above this total, points are scaled down. It equals Envoy's largest ring. */
-const MAX_WEIGHED_POINTS = 2 ** 23;
+const MAX_WEIGHTED_POINTS = 2 ** 23;
 /** From this many points per node, `hashSequence` is faster. */
 const MANY_POINTS = 1024;
 
@@ -147,26 +147,26 @@ export class HashRing extends Ring {
   /** @internal */
   protected override admit(node: string, weight: number): void {
     const count = this.takenWith(node, weight);
-    const most = Math.floor(MAX_POINTS / count);
-    if (this.#pointsPerNode > most)
-      throw new InvalidOptionError('pointsPerNode', this.#pointsPerNode, `at most ${most} for ${count} nodes`);
+    const max = Math.floor(MAX_POINTS / count);
+    if (this.#pointsPerNode > max)
+      throw new InvalidOptionError('pointsPerNode', this.#pointsPerNode, `at most ${max} for ${count} nodes`);
   }
 
   /** @internal */
   protected override sizes(weights: readonly number[]): readonly number[] {
     const counts = weights.map((weight) => Math.round(weight * this.#pointsPerNode));
-    const equal = weights.length * this.#pointsPerNode;
-    if (sum(counts) <= Math.max(MAX_WEIGHED_POINTS, equal)) return counts;
+    const unweightedTotal = weights.length * this.#pointsPerNode;
+    if (sum(counts) <= Math.max(MAX_WEIGHTED_POINTS, unweightedTotal)) return counts;
     const total = sum(weights);
-    return weights.map((weight) => Math.round((weight / total) * equal));
+    return weights.map((weight) => Math.round((weight / total) * unweightedTotal));
   }
 
   /** @internal */
   protected addPoints(nodes: readonly string[], counts: readonly number[], points: PointList): void {
-    nodes.forEach((node, number) => {
-      const count = counts[number]!;
-      if (count >= MANY_POINTS && this.#pointHash === hashKey32) points.addAll(hashNumbered(`${node}#`, count), number);
-      else for (let i = 0; i < count; i++) points.add(refuseBigint(this.#pointHash(`${node}#${i}`)), number);
+    nodes.forEach((node, index) => {
+      const count = counts[index]!;
+      if (count >= MANY_POINTS && this.#pointHash === hashKey32) points.addAll(hashSequence(`${node}#`, count), index);
+      else for (let i = 0; i < count; i++) points.add(refuseBigint(this.#pointHash(`${node}#${i}`)), index);
     });
   }
 }

@@ -28,12 +28,12 @@ export function spreadOverZones(hash: ConsistentHash, key: KeyLike, count: numbe
     if (Array.isArray(zone)) return { name, position, path: zone as readonly string[] };
     throw new InvalidOptionError(`zoneOf(${JSON.stringify(name)})`, zone, 'the name of a zone, or an array of names');
   });
-  return spread(nodes, 0)
+  return interleaveZones(nodes, 0)
     .slice(0, count)
     .map(({ name }) => name);
 }
 
-interface PlacedNode {
+interface ZonedNode {
   readonly name: string;
   /** The node's index in the key's order of preference. */
   readonly position: number;
@@ -44,10 +44,10 @@ interface PlacedNode {
  * Interleaves the zones at this depth: the first node of each zone in order of preference, then the second of each, and
  * so on.
  */
-function spread(nodes: readonly PlacedNode[], depth: number): PlacedNode[] {
+function interleaveZones(nodes: readonly ZonedNode[], depth: number): ZonedNode[] {
   const zones = grouped(nodes, ({ path }) => path[depth]);
   if (zones.size === 1 && nodes.every(({ path }) => path.length <= depth)) return [...nodes];
-  const ranked = Array.from(zones.values(), (inZone) => spread(inZone, depth + 1)).flatMap((inZone) =>
+  const ranked = Array.from(zones.values(), (inZone) => interleaveZones(inZone, depth + 1)).flatMap((inZone) =>
     inZone.map((node, rank) => ({ node, rank })),
   );
   return ranked.sort((a, b) => a.rank - b.rank || a.node.position - b.node.position).map(({ node }) => node);

@@ -17,7 +17,7 @@ export function canonicalIp(text: string): string | null {
 
 /** Parses an IPv6 address into its eight 16-bit groups. Returns `null` if it is invalid. */
 function parseIpv6(text: string): number[] | null {
-  const halves = withoutDots(text)?.split('::');
+  const halves = expandIpv4Suffix(text)?.split('::');
   if (halves === undefined || halves.length > 2) return null;
   const [head, tail] = [parseGroups(halves[0]!), parseGroups(halves[1] ?? '')];
   if (head === null || tail === null) return null;
@@ -27,7 +27,7 @@ function parseIpv6(text: string): number[] | null {
 }
 
 /** Converts a trailing IPv4 address to two hexadecimal groups. */
-function withoutDots(text: string): string | null {
+function expandIpv4Suffix(text: string): string | null {
   if (!text.includes('.')) return text;
   const ipv4 = text.slice(text.lastIndexOf(':') + 1);
   if (ipv4 === text || !IPV4.test(ipv4)) return null;

@@ -43,7 +43,8 @@ export interface MessageIdsOptions {
   readonly first?: number;
 }
 
-const SAME_IDS = 'messageIds was called twice for one gpid, and both generators make the same ids; share one generator';
+const DUPLICATE_IDS_WARNING =
+  'messageIds was called twice for one gpid, and both generators make the same ids; share one generator';
 
 /**
  * The first id of the latest generator, to detect a duplicate generator. One id is enough, since a process has one
@@ -51,17 +52,17 @@ const SAME_IDS = 'messageIds was called twice for one gpid, and both generators 
  */
 let latestFirstId = '';
 
-const SHARED_GPID =
+const SHARED_GPID_WARNING =
   'worker threads share the gpid of their process, so their message ids repeat; pass nonce: true to localGpid';
 
 let sharedPrefix = '';
 
 /** Records a gpid that other threads may share, so that {@link messageIds} can warn about it. */
-export function noteSharedGpid(gpid: Gpid): void {
+export function recordSharedGpid(gpid: Gpid): void {
   sharedPrefix = `${formatGpid(gpid)}/`;
 }
 
-let local: Gpid | undefined;
+let processGpid: Gpid | undefined;
 /** The counters of this process's own gpids. Other gpids get none, so that simulations are repeatable. */
 const localCounters = new Map<string, Counter>();
 
@@ -70,20 +71,21 @@ interface Counter {
 }
 
 /** Records the pid and start time that all gpids of this process share. */
-export function noteLocalGpid(gpid: Gpid): void {
-  local = gpid;
+export function recordLocalGpid(gpid: Gpid): void {
+  processGpid = gpid;
 }
 
 function newCounter(prefix: string, first: number): Counter {
-  if (prefix + first === latestFirstId) warnOnce(SAME_IDS, 'invalid-option', () => SAME_IDS);
-  if (prefix === sharedPrefix && first === 1) warnOnce(SHARED_GPID, 'invalid-option', () => SHARED_GPID);
+  if (prefix + first === latestFirstId) warnOnce(DUPLICATE_IDS_WARNING, 'invalid-option', () => DUPLICATE_IDS_WARNING);
+  if (prefix === sharedPrefix && first === 1)
+    warnOnce(SHARED_GPID_WARNING, 'invalid-option', () => SHARED_GPID_WARNING);
   latestFirstId = prefix + first;
   return { next: first };
 }
 
 function defaultCounter(prefix: string, { pid, startTimeUs }: Gpid): Counter {
   const counter = localCounters.get(prefix) ?? newCounter(prefix, 1);
-  if (pid === local?.pid && startTimeUs === local.startTimeUs) localCounters.set(prefix, counter);
+  if (pid === processGpid?.pid && startTimeUs === processGpid.startTimeUs) localCounters.set(prefix, counter);
   return counter;
 }
 

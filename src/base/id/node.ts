@@ -4,9 +4,9 @@ import { performance } from 'node:perf_hooks';
 import { isMainThread } from 'node:worker_threads';
 import { InvalidOptionError } from '../core/errors.js';
 import { checkFewKeys, checkOptions } from '../core/options.js';
-import { isPromise } from '../core/returned.js';
+import { isPromise } from '../core/callback-results.js';
 import { formatGpid, parseGpid, type Gpid } from './gpid.js';
-import { noteLocalGpid, noteSharedGpid } from './message-id.js';
+import { recordLocalGpid, recordSharedGpid } from './message-id.js';
 
 /** Options of {@link localGpid}. */
 export interface LocalGpidOptions {
@@ -31,11 +31,11 @@ export interface LocalGpidOptions {
 }
 
 /** Linux gives lower pids only to the first processes of a machine or container. */
-const LEAST_USUAL_PID = 300;
+const MIN_USUAL_PID = 300;
 
-let drawn: number | undefined;
+let randomNonce: number | undefined;
 /** Cached, so that the gpid stays the same when the network changes. */
-let foundIp: string | undefined;
+let cachedIp: string | undefined;
 
 /**
  * Returns the gpid of this process. Equal options give the same gpid until the process ends, even if the clock changes.
@@ -47,15 +47,15 @@ export function localGpid(options: Partial<LocalGpidOptions> = {}): Gpid {
   checkFewKeys('localGpid', options, 'ip port nonce');
   if (isPromise(options)) throw new InvalidOptionError('options', options, 'awaited first');
   checkOptions('options', options, 'an object, such as { port: 4100 }');
-  const { ip = (foundIp ??= findIp()), port = 0, nonce = process.pid < LEAST_USUAL_PID } = options;
-  const chosen = nonce === true ? (drawn ??= randomBytes(4).readUInt32BE()) : nonce;
+  const { ip = (cachedIp ??= findIp()), port = 0, nonce = process.pid < MIN_USUAL_PID } = options;
+  const resolvedNonce = nonce === true ? (randomNonce ??= randomBytes(4).readUInt32BE()) : nonce;
   const startTimeUs = Math.round(performance.timeOrigin * 1000);
   const fields: Gpid = { ip, port, startTimeUs, pid: process.pid };
-  const gpid = parseGpid(formatGpid(chosen === false ? fields : { ...fields, nonce: chosen })); // the round trip validates and canonicalizes the fields
+  const gpid = parseGpid(formatGpid(resolvedNonce === false ? fields : { ...fields, nonce: resolvedNonce })); // the round trip validates and canonicalizes the fields
   if (gpid.ip === '0.0.0.0' || gpid.ip === '::')
     throw new InvalidOptionError('ip', ip, 'the address at which other machines reach this one');
-  noteLocalGpid(fields);
-  if (!isMainThread && chosen === false) noteSharedGpid(gpid);
+  recordLocalGpid(fields);
+  if (!isMainThread && resolvedNonce === false) recordSharedGpid(gpid);
   return gpid;
 }
 

@@ -1,7 +1,7 @@
 import { InvalidOptionError } from '../core/errors.js';
 import type { NodeId } from '../core/node-id.js';
 import { checkList, checkRecord } from '../core/options.js';
-import { isPromise } from '../core/returned.js';
+import { isPromise } from '../core/callback-results.js';
 import { hasReached, highestReached } from './reached.js';
 import { checkSystem, type QuorumSystem } from './system.js';
 

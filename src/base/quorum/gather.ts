@@ -3,7 +3,7 @@ import { InvalidOptionError, isQuorateError, QuorateError, TimeoutError } from '
 import type { NodeId } from '../core/node-id.js';
 import { checkFunction, checkList, checkNumber, checkOptionKeys, checkOptions } from '../core/options.js';
 import { reasonOf } from '../core/reason.js';
-import { ignoreRejection, isPromise } from '../core/returned.js';
+import { ignoreRejection, isPromise } from '../core/callback-results.js';
 import { checkClock } from '../core/system.js';
 import {
   checkSignal,
@@ -15,7 +15,7 @@ import {
   onDeadline,
   type Deferred,
 } from '../waiting/index.js';
-import { checkResponse } from '../core/answers.js';
+import { checkResponse } from '../core/check-response.js';
 import { hasReached } from './reached.js';
 import { checkSystem, formatSystem, isSystem, type Part, type QuorumSystem } from './system.js';
 
@@ -131,14 +131,14 @@ export async function gather<Answer>(
 ): Promise<Gathered<Answer>> {
   checkOptionKeys('gather', options, `${QUORUM_KEYS} accepts first mayAsk stopRest`);
   const decision = deferred<Gathered<Answer>>();
-  new Gathering(request, system, options, decision);
+  new GatherCall(request, system, options, decision);
   return await decision.promise;
 }
 
 /** The default of the option `timeoutMs`. */
 export const DEFAULT_TIMEOUT_MS = 5000;
 /** The range of delays that timers support. */
-const WAITS = { min: 1, max: 0x7fff_ffff, integer: false };
+const DELAY_RANGE = { min: 1, max: 0x7fff_ffff, integer: false };
 
 // The states of a member, ordered for `hasReached`. If a quorum reaches YES, the call succeeds. If a quorum reaches
 // PENDING, the members already asked may be enough. If it only reaches NOT_ASKED, more members must be asked.
@@ -148,11 +148,11 @@ const NOT_ASKED = -1;
 const NOT_YES = -2;
 
 /** The state of one `gather` call: which members were asked, and how they responded. */
-class Gathering<Answer> {
+class GatherCall<Answer> {
   readonly #request: MemberRequest<Answer>;
   readonly #system: QuorumSystem;
   readonly #options: WithAsyncAccepts<GatherOptions<Answer>, Answer>;
-  readonly #caller: Deferred<Gathered<Answer>>;
+  readonly #decision: Deferred<Gathered<Answer>>;
   readonly #yes = new Map<NodeId, Answer>();
   readonly #no = new Map<NodeId, unknown>();
   readonly #unknown = new Map<NodeId, unknown>();
@@ -173,39 +173,39 @@ class Gathering<Answer> {
     request: MemberRequest<Answer>,
     system: QuorumSystem,
     options: WithAsyncAccepts<GatherOptions<Answer>, Answer>,
-    caller: Deferred<Gathered<Answer>>,
+    decision: Deferred<Gathered<Answer>>,
   ) {
     const { members } = checkSystem('system', system);
     const { timeoutMs = DEFAULT_TIMEOUT_MS, signal } = checkOptions('options', options);
     const clock = checkClock(options.clock);
     const { hedgeAfterMs, first } = options;
-    checkNumber('timeoutMs', timeoutMs, WAITS);
-    if (hedgeAfterMs !== undefined) checkNumber('hedgeAfterMs', hedgeAfterMs, WAITS);
-    const positions = new Map(members.map((member, place) => [member, place]));
-    const places = checkList('first', first ?? members, 'members').map((member) => positions.get(member) ?? -1);
-    if (places.includes(-1)) throw new InvalidOptionError('first', first!.join(), 'members of the system');
+    checkNumber('timeoutMs', timeoutMs, DELAY_RANGE);
+    if (hedgeAfterMs !== undefined) checkNumber('hedgeAfterMs', hedgeAfterMs, DELAY_RANGE);
+    const positions = new Map(members.map((member, index) => [member, index]));
+    const indexes = checkList('first', first ?? members, 'members').map((member) => positions.get(member) ?? -1);
+    if (indexes.includes(-1)) throw new InvalidOptionError('first', first!.join(), 'members of the system');
     if (options.accepts) checkFunction('accepts', options.accepts);
     if (options.mayAsk) checkFunction('mayAsk', options.mayAsk);
     checkSignal(signal);
     this.#request = checkFunction('request', request);
     this.#system = system;
     this.#options = options;
-    this.#caller = caller;
+    this.#decision = decision;
     this.#states = members.map(() => NOT_ASKED);
     if (lacksMembers(system)) {
-      this.#settled.resolve(this.#gathered());
+      this.#settled.resolve(this.#snapshot());
       throw this.#notReached();
     }
     this.#releaseProcess = holdProcess(clock);
     const timeOut = (error: TimeoutError): void => this.#giveUp(error, () => this.#notReached(error));
-    const askOneMore = (): boolean => members.some((_, place) => this.#ask(place));
+    const askOneMore = (): boolean => members.some((_, index) => this.#ask(index));
     this.#cancelTimeout = onDeadline(clock, timeoutMs, () => timeOut(new TimeoutError('a quorum', timeoutMs)));
     const hedge = (ms: number): void => {
       this.#cancelHedge = onDeadline(clock, ms, () => askOneMore() && hedge(ms));
     };
     if (hedgeAfterMs !== undefined) hedge(hedgeAfterMs);
     this.#unwatch = signal && onAbort(signal, () => this.#giveUp(signal.reason));
-    for (const place of places) this.#ask(place);
+    for (const index of indexes) this.#ask(index);
     this.#advance();
   }
 
@@ -213,32 +213,32 @@ class Gathering<Answer> {
    * Sends the request to a member, if allowed. Returns true if it was sent and the call is still undecided. Responses
    * are always handled asynchronously.
    */
-  #ask(place: number): boolean {
+  #ask(index: number): boolean {
     const states = this.#states;
-    const member = this.#system.members[place]!;
-    if (this.#isDecided || states[place] !== NOT_ASKED) return false;
-    states[place] = this.#mayAsk(member) ? PENDING : NOT_YES;
-    if (states[place] !== PENDING) return false;
+    const member = this.#system.members[index]!;
+    if (this.#isDecided || states[index] !== NOT_ASKED) return false;
+    states[index] = this.#mayAsk(member) ? PENDING : NOT_YES;
+    if (states[index] !== PENDING) return false;
     const controller = new AbortController();
     this.#pending.add(member);
     this.#abortable.add(controller);
-    const take = (result: Map<NodeId, unknown>, answer: unknown): void => {
+    const record = (result: Map<NodeId, unknown>, answer: unknown): void => {
       if (!this.#pending.delete(member)) return; // the call has already timed out or been aborted
       result.set(member, answer);
       if (result === this.#yes && holdsBody(answer)) this.#abortable.delete(controller);
       keepLinked(answer, controller, this.#options.signal);
-      states[place] = result === this.#yes ? YES : NOT_YES;
+      states[index] = result === this.#yes ? YES : NOT_YES;
       this.#advance();
     };
-    const judge = (answer: Answer): void | PromiseLike<void> => {
-      const count = (isYes: boolean): void => take(isYes ? this.#yes : this.#no, answer);
+    const onAnswer = (answer: Answer): void | PromiseLike<void> => {
+      const count = (isYes: boolean): void => record(isYes ? this.#yes : this.#no, answer);
       const verdict = this.#accepts(answer, member);
       return isPromise(verdict) ? verdict.then(count) : count(verdict);
     };
     const request = this.#request;
     new Promise<Answer>((answer) => answer(request(member, controller.signal)))
-      .then(judge)
-      .catch((error: unknown) => take(isRefusal(error) ? this.#no : this.#unknown, error));
+      .then(onAnswer)
+      .catch((error: unknown) => record(isRefusal(error) ? this.#no : this.#unknown, error));
     return !this.#isDecided;
   }
 
@@ -265,11 +265,11 @@ class Gathering<Answer> {
   #advance(): void {
     const canReach = (state: number): boolean => hasReached(this.#system, this.#states, state);
     while (!this.#isDecided && !canReach(PENDING) && canReach(NOT_ASKED))
-      for (const place of needed(this.#system, this.#states)) this.#ask(place);
+      for (const index of membersToAsk(this.#system, this.#states)) this.#ask(index);
     if (!this.#isDecided && (canReach(YES) || !canReach(PENDING))) {
       this.#isDecided = true;
-      if (canReach(YES)) this.#caller.resolve(this.#gathered());
-      else this.#caller.reject(this.#notReached());
+      if (canReach(YES)) this.#decision.resolve(this.#snapshot());
+      else this.#decision.reject(this.#notReached());
       if (this.#options.stopRest) for (const controller of this.#abortable) controller.abort();
     }
     if (this.#isDecided) this.#releaseProcess();
@@ -277,7 +277,7 @@ class Gathering<Answer> {
     this.#cancelTimeout();
     this.#cancelHedge?.();
     this.#unwatch?.();
-    this.#settled.resolve(this.#gathered());
+    this.#settled.resolve(this.#snapshot());
   }
 
   /** @param toError - creates the caller's error, after pending members are marked as unknown */
@@ -286,11 +286,11 @@ class Gathering<Answer> {
     for (const member of this.#pending) this.#unknown.set(member, reason);
     this.#pending.clear();
     this.#advance();
-    this.#caller.reject(toError());
+    this.#decision.reject(toError());
     for (const controller of this.#abortable) controller.abort(reason);
   }
 
-  #gathered(): Gathered<Answer> {
+  #snapshot(): Gathered<Answer> {
     return {
       yes: new Map(this.#yes),
       no: new Map(this.#no),
@@ -301,7 +301,7 @@ class Gathering<Answer> {
   }
 
   #notReached(cause?: unknown): QuorumNotReachedError {
-    return new QuorumNotReachedError(this.#system, this.#gathered(), cause);
+    return new QuorumNotReachedError(this.#system, this.#snapshot(), cause);
   }
 }
 
@@ -310,8 +310,8 @@ class Gathering<Answer> {
  * member stored.
  */
 function lacksMembers(system: QuorumSystem): boolean {
-  const nobody = system.members.map(() => NOT_ASKED);
-  return hasReached(system, nobody, YES) && !isVacuous(system);
+  const emptySet = system.members.map(() => NOT_ASKED);
+  return hasReached(system, emptySet, YES) && !isVacuous(system);
 }
 
 /** Whether parts of the form `and()` are enough for a quorum. */
@@ -330,24 +330,24 @@ function isRefusal(error: unknown): boolean {
  * A minimal set of further members that makes a quorum possible, preferring earlier ones. It bisects, so each needed
  * member costs O(log members) evaluations.
  */
-function needed(system: QuorumSystem, states: readonly number[]): number[] {
-  const asked = states.slice();
-  const open = [...states.keys()].filter((place) => states[place] === NOT_ASKED);
+function membersToAsk(system: QuorumSystem, states: readonly number[]): number[] {
+  const trialStates = states.slice();
+  const unasked = [...states.keys()].filter((index) => states[index] === NOT_ASKED);
   const leaveOut = (from: number, to: number): void => {
-    for (let i = from; i < to; i++) asked[open[i]!] = NOT_YES;
-    if (from === to || hasReached(system, asked, NOT_ASKED)) return;
-    for (let i = from; i < to; i++) asked[open[i]!] = NOT_ASKED;
+    for (let i = from; i < to; i++) trialStates[unasked[i]!] = NOT_YES;
+    if (from === to || hasReached(system, trialStates, NOT_ASKED)) return;
+    for (let i = from; i < to; i++) trialStates[unasked[i]!] = NOT_ASKED;
     if (to - from === 1) return;
     const middle = (from + to) >> 1;
     leaveOut(middle, to);
     leaveOut(from, middle);
   };
-  leaveOut(0, open.length);
-  return open.filter((place) => asked[place] === NOT_ASKED);
+  leaveOut(0, unasked.length);
+  return unasked.filter((index) => trialStates[index] === NOT_ASKED);
 }
 
 /** The maximum number of member errors to include in the message. */
-const MOST_REASONS = 3;
+const MAX_REASONS = 3;
 
 /**
  * No quorum said yes. Code `quorum-not-reached`. It holds the answers so far. The outcome is `failed` only if all
@@ -367,12 +367,12 @@ export class QuorumNotReachedError extends QuorateError implements Gathered<unkn
   /** @param cause - the TimeoutError, if the request timed out */
   constructor(system: QuorumSystem, gathered: Gathered<unknown>, cause?: unknown) {
     const { yes, no, unknown, pending } = gathered;
-    const said = `${yes.size} agreed, ${no.size} refused or could not be reached, ${unknown.size} unknown, ${pending.length} pending`;
-    const reasons = Array.from(unknown, ([id, error]) => `; ${id}: ${reasonOf(error)}`).slice(0, MOST_REASONS);
+    const summary = `${yes.size} agreed, ${no.size} refused or could not be reached, ${unknown.size} unknown, ${pending.length} pending`;
+    const reasons = Array.from(unknown, ([id, error]) => `; ${id}: ${reasonOf(error)}`).slice(0, MAX_REASONS);
     const outcome = yes.size + unknown.size + pending.length > 0 ? 'unknown' : 'failed';
     const message = lacksMembers(system)
       ? 'a quorum without members cannot agree to anything; wait until the list of members is filled'
-      : `${formatNeed(system)} must agree: ${said}${reasons.join('')}`;
+      : `${describeQuorum(system)} must agree: ${summary}${reasons.join('')}`;
     super('quorum-not-reached', message, { cause, outcome });
     Object.assign(this, gathered);
   }
@@ -381,8 +381,8 @@ export class QuorumNotReachedError extends QuorateError implements Gathered<unkn
 /**
  * Describes the required quorum: `2 of 3 members (a, b, c)` for a simple threshold, or else the system's expression.
  */
-function formatNeed(system: QuorumSystem): string {
+function describeQuorum(system: QuorumSystem): string {
   const { members, threshold, parts, weights } = system;
-  const counts = parts.every((part, i) => typeof part === 'string' && weights[i] === 1);
-  return counts ? `${threshold} of ${members.length} members (${members.join(', ')})` : formatSystem(system);
+  const isSimpleThreshold = parts.every((part, i) => typeof part === 'string' && weights[i] === 1);
+  return isSimpleThreshold ? `${threshold} of ${members.length} members (${members.join(', ')})` : formatSystem(system);
 }

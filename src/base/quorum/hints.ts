@@ -2,7 +2,7 @@ import { OverloadedError } from '../core/errors.js';
 import type { NodeId } from '../core/node-id.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../core/options.js';
 import { checkSignal } from '../waiting/index.js';
-import { checkResponse } from '../core/answers.js';
+import { checkResponse } from '../core/check-response.js';
 
 /** A value that is kept for its home, the member that should have stored it. Plain data. */
 export type Hint<Value> = readonly [home: NodeId, value: Value];

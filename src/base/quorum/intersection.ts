@@ -1,11 +1,11 @@
 import { QuorateError } from '../core/errors.js';
 import type { NodeId } from '../core/node-id.js';
 import { hasReached } from './reached.js';
-import { Remainders, type Remainder } from './remainder.js';
+import { PartialEvaluator, type PartialState } from './partial-evaluator.js';
 import { checkSystem, type QuorumSystem } from './system.js';
 
 /** How many failed partial assignments {@link disjointQuorums} memoizes before it gives up. */
-const MAX_REMEMBERED = 50_000;
+const MAX_MEMOIZED = 50_000;
 
 /** Two quorums that must share a member do not. Code `quorums-disjoint`. */
 export class DisjointQuorumsError extends QuorateError {
@@ -43,29 +43,36 @@ export function disjointQuorums(first: QuorumSystem, second: QuorumSystem): [Nod
   checkSystem('first', first);
   checkSystem('second', second);
   const members = [...new Set([...first.members, ...second.members])];
-  const [ofFirst, ofSecond] = [new Remainders(first), new Remainders(second)];
+  const [firstEvaluator, secondEvaluator] = [new PartialEvaluator(first), new PartialEvaluator(second)];
   /** True for members assigned to the first quorum, false for the second. */
   const sides = new Map<NodeId, boolean>();
   const failed = new Set<string>();
   /** A backtracking search that assigns each member to one side, until both sides have a quorum. */
-  const assign = (from: number, one: Remainder, other: Remainder): boolean => {
-    if (one.key === '-' || other.key === '-') return false;
-    if (one.key === '+' && other.key === '+') return true;
-    const key = `${from} ${one.key} ${other.key}`;
+  const assign = (from: number, firstState: PartialState, secondState: PartialState): boolean => {
+    if (firstState.key === '-' || secondState.key === '-') return false;
+    if (firstState.key === '+' && secondState.key === '+') return true;
+    const key = `${from} ${firstState.key} ${secondState.key}`;
     if (failed.has(key)) return false;
     const member = members[from]!;
     for (const isFirst of [true, false]) {
       sides.set(member, isFirst);
-      if (assign(from + 1, ofFirst.with(one, member, isFirst), ofSecond.with(other, member, !isFirst))) return true;
+      if (
+        assign(
+          from + 1,
+          firstEvaluator.assign(firstState, member, isFirst),
+          secondEvaluator.assign(secondState, member, !isFirst),
+        )
+      )
+        return true;
     }
     sides.delete(member);
     failed.add(key);
-    if (failed.size <= MAX_REMEMBERED) return false;
+    if (failed.size <= MAX_MEMOIZED) return false;
     const problem = 'it takes too long to check that all quorums have a common member';
     const remedy = 'use fewer members, or build each system so that each member appears only once';
     throw new QuorateError('quorums-too-complex', `${problem}; ${remedy}`);
   };
-  if (!assign(0, ofFirst.start, ofSecond.start)) return null;
+  if (!assign(0, firstEvaluator.start, secondEvaluator.start)) return null;
   const side = (isFirst: boolean): NodeId[] => members.filter((member) => sides.get(member) === isFirst);
   return [minimize(first, side(true)), minimize(second, side(false))];
 }

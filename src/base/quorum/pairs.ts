@@ -31,12 +31,12 @@ export function readWrite(
     | { readonly read: QuorumSystem; readonly write?: QuorumSystem }
     | { readonly write: QuorumSystem; readonly read?: undefined },
 ): ReadWriteSystem {
-  const [read, write] = meeting(systems.read, systems.write, ['read', 'write']);
+  const [read, write] = intersectingPair(systems.read, systems.write, ['read', 'write']);
   return { read, write };
 }
 
 /** Returns two intersecting systems. A missing one is the dual of the other, which needs no check. */
-function meeting(
+function intersectingPair(
   first: QuorumSystem | undefined,
   second: QuorumSystem | undefined,
   names: readonly [string, string],
@@ -101,7 +101,7 @@ export function flexible(
     | { readonly phase1: QuorumSystem; readonly phase2?: QuorumSystem }
     | { readonly phase2: QuorumSystem; readonly phase1?: undefined },
 ): FlexibleSystem {
-  const [phase1, phase2] = meeting(systems.phase1, systems.phase2, ['phase 1', 'phase 2']);
+  const [phase1, phase2] = intersectingPair(systems.phase1, systems.phase2, ['phase 1', 'phase 2']);
   return { phase1, phase2 };
 }
 

@@ -10,21 +10,21 @@ const weights = /* @__PURE__ */ values.slice();
  * Whether the members whose value is at least `min` form a quorum. Equivalent to
  * `reached(system, memberValues) >= min`, but O(parts). Allocates nothing.
  */
-export function hasReached({ program }: QuorumSystem, of: ArrayLike<number>, least: number): boolean {
+export function hasReached({ program }: QuorumSystem, memberValues: ArrayLike<number>, min: number): boolean {
   let top = 0;
   for (let at = 0; at < program.length;) {
     const threshold = program[at++]!;
     const parts = program[at++]!;
-    const inner = program[at++]!;
-    const weighed = program[at++]!;
-    top -= inner;
+    const nestedCount = program[at++]!;
+    const weightCount = program[at++]!;
+    top -= nestedCount;
     let weight = 0;
     for (let i = 0; i < parts; i++) {
-      const value = i < inner ? values[top + i]! : of[program[at + i]!]!;
-      if (value >= least) weight += weighed ? program[at + parts + i]! : 1;
+      const value = i < nestedCount ? values[top + i]! : memberValues[program[at + i]!]!;
+      if (value >= min) weight += weightCount ? program[at + parts + i]! : 1;
     }
     values[top++] = weight >= threshold ? Infinity : -Infinity;
-    at += parts + weighed;
+    at += parts + weightCount;
   }
   return values[0]! > -Infinity;
 }
@@ -45,31 +45,35 @@ export function reached(system: QuorumSystem, of: ArrayLike<number>): number {
 }
 
 /** {@link reached}, where a member without a value counts as `missing`. */
-export function highestReached({ program, members }: QuorumSystem, of: ArrayLike<number>, missing: number): number {
+export function highestReached(
+  { program, members }: QuorumSystem,
+  memberValues: ArrayLike<number>,
+  missing: number,
+): number {
   let top = 0;
   for (let at = 0; at < program.length;) {
     const threshold = program[at++]!;
     const parts = program[at++]!;
-    const inner = program[at++]!;
-    const weighed = program[at++]!;
-    top -= inner; // pop the results of the nested systems
+    const nestedCount = program[at++]!;
+    const weightCount = program[at++]!;
+    top -= nestedCount; // pop the results of the nested systems
     for (let i = 0; i < parts; i++) {
-      let value = i < inner ? values[top + i]! : of[program[at + i]!]!;
+      let value = i < nestedCount ? values[top + i]! : memberValues[program[at + i]!]!;
       if (typeof value !== 'number' || Number.isNaN(value))
-        value = comparable(members[program[at + i]!]!, value, missing);
-      let place = top + i;
-      for (; place > top && values[place - 1]! < value; place--) {
-        values[place] = values[place - 1]!;
-        if (weighed) weights[place] = weights[place - 1]!;
+        value = toComparable(members[program[at + i]!]!, value, missing);
+      let slot = top + i;
+      for (; slot > top && values[slot - 1]! < value; slot--) {
+        values[slot] = values[slot - 1]!;
+        if (weightCount) weights[slot] = weights[slot - 1]!;
       }
-      values[place] = value;
-      if (weighed) weights[place] = program[at + parts + i]!;
+      values[slot] = value;
+      if (weightCount) weights[slot] = program[at + parts + i]!;
     }
     let end = top;
-    for (let weight = 0; weight < threshold; end++) weight += weighed ? weights[end]! : 1;
+    for (let weight = 0; weight < threshold; end++) weight += weightCount ? weights[end]! : 1;
     values[top] = end === top ? Infinity : values[end - 1]!;
     top++;
-    at += parts + weighed;
+    at += parts + weightCount;
   }
   return values[0]!;
 }
@@ -78,7 +82,7 @@ export function highestReached({ program, members }: QuorumSystem, of: ArrayLike
  * Makes a value that is not a number sort correctly. Bigints and dates already do, but as strings, '10' is less than
  * '9'.
  */
-function comparable(member: string, value: unknown, missing: number): number {
+function toComparable(member: string, value: unknown, missing: number): number {
   if (value === undefined || value === null || Number.isNaN(value)) return missing;
   const number = Number(value);
   if (typeof value === 'string') {

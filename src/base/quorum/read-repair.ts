@@ -1,7 +1,7 @@
 import type { NodeId } from '../core/node-id.js';
 import { checkFunction, checkNumber, checkOptionKeys, checkOptions, pickOptions } from '../core/options.js';
 import { checkClock } from '../core/system.js';
-import { checkResponse } from '../core/answers.js';
+import { checkResponse } from '../core/check-response.js';
 import { isQuorum } from './decide.js';
 import { DEFAULT_TIMEOUT_MS, gather, QUORUM_KEYS, type MemberRequest, type QuorumOptions } from './gather.js';
 import type { ReadWriteSystem } from './pairs.js';

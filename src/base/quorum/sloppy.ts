@@ -54,7 +54,7 @@ export async function sloppyQuorum<Answer>(
   const fallbacks = checkList('fallbacks', options.fallbacks, 'members');
   checkMembers('fallbacks', [...checkSystem('homes', homes).members, ...fallbacks]);
   const taken = new Set<NodeId>();
-  const hold = async (home: NodeId, signal: AbortSignal): Promise<Held<Answer>> => {
+  const writeForHome = async (home: NodeId, signal: AbortSignal): Promise<Held<Answer>> => {
     const { yes } = await gather(
       (member, abort) => request(member, abort, member === home ? null : home),
       or(home, ...fallbacks),
@@ -68,5 +68,5 @@ export async function sloppyQuorum<Answer>(
     const [[by, answer]] = yes as unknown as [[NodeId, Answer]];
     return { by, answer };
   };
-  return gather(hold, homes, pickOptions(options, 'clock timeoutMs signal stopRest'));
+  return gather(writeForHome, homes, pickOptions(options, 'clock timeoutMs signal stopRest'));
 }

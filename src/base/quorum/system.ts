@@ -47,7 +47,7 @@ export function makeSystem(
 ): QuorumSystem {
   const positions = new Map<NodeId, number>();
   const program: number[] = [];
-  checkCount(append({ threshold, parts, weights }, positions, program));
+  checkCount(compile({ threshold, parts, weights }, positions, program));
   return { members: [...positions.keys()], threshold, parts: [...parts], weights, program };
 }
 
@@ -57,27 +57,35 @@ function checkCount(parts: number): number {
 }
 
 /** Appends a system to the program, and its new members to `positions`. Returns its number of parts. */
-function append(
+function compile(
   { threshold, parts, weights }: Pick<QuorumSystem, 'threshold' | 'parts' | 'weights'>,
   positions: Map<NodeId, number>,
   program: number[],
 ): number {
-  const inner: number[] = [];
-  const outer: number[] = [];
-  const places: number[] = [];
+  const nestedWeights: number[] = [];
+  const memberWeights: number[] = [];
+  const memberIndexes: number[] = [];
   let count = checkCount(parts.length); // check first: spreading a huge list below would overflow the stack
   parts.forEach((part, i) => {
     if (isSystem(part)) {
-      count += append(part, positions, program);
-      inner.push(weights[i]!);
+      count += compile(part, positions, program);
+      nestedWeights.push(weights[i]!);
     } else {
       if (!positions.has(checkNodeId('member', part))) positions.set(part, positions.size);
-      outer.push(weights[i]!);
-      places.push(positions.get(part)!);
+      memberWeights.push(weights[i]!);
+      memberIndexes.push(positions.get(part)!);
     }
   });
-  const weighed = weights.some((weight) => weight !== 1) ? [...inner, ...outer] : [];
-  program.push(threshold, parts.length, inner.length, weighed.length, ...inner, ...places, ...weighed);
+  const allWeights = weights.some((weight) => weight !== 1) ? [...nestedWeights, ...memberWeights] : [];
+  program.push(
+    threshold,
+    parts.length,
+    nestedWeights.length,
+    allWeights.length,
+    ...nestedWeights,
+    ...memberIndexes,
+    ...allWeights,
+  );
   return count;
 }
 

@@ -171,13 +171,13 @@ export function masking(members: readonly NodeId[], faults: number): QuorumSyste
 }
 
 /** A threshold system in which any two quorums share at least `(factor - 2) * faults + 1` members. */
-function byzantine(members: readonly NodeId[], faults: number, times: number): QuorumSystem {
+function byzantine(members: readonly NodeId[], faults: number, factor: number): QuorumSystem {
   const list = checkMembers('members', members);
   checkNumber('faults', faults, { min: 0 });
-  const needed = times * faults + 1;
+  const needed = factor * faults + 1;
   if (list.length < needed) {
     const remedy = `at least ${needed} members to tolerate ${faults} faulty ones`;
     throw new InvalidOptionError('members', `a list of ${list.length}`, remedy);
   }
-  return makeSystem(Math.ceil((list.length + (times - 2) * faults + 1) / 2), list);
+  return makeSystem(Math.ceil((list.length + (factor - 2) * faults + 1) / 2), list);
 }

@@ -3,8 +3,8 @@ import { isTemporary } from '../core/error-meaning.js';
 import { isQuorateError } from '../core/errors.js';
 import { systemRandom } from '../core/system.js';
 import { pause, pauseInBackground } from './pause.js';
-import { whileHeld } from './process-hold.js';
-import { noteError, withAnySignal } from './signals.js';
+import { holdProcessUntil } from './process-hold.js';
+import { recordLastError, withAnySignal } from './signals.js';
 
 /** The backoff between attempts, in milliseconds. */
 export interface BackOff {
@@ -31,7 +31,7 @@ export interface RetryOptions extends BackOff {
 const MAX_DOUBLINGS = 52;
 
 /** Doubles `firstMs` `times` times, up to `maxMs`. Adds no jitter: for retries, use {@link backOffMs}. */
-export function doubled(firstMs: number, times: number, maxMs = Infinity): number {
+export function exponentialMs(firstMs: number, times: number, maxMs = Infinity): number {
   return Math.min(firstMs * 2 ** Math.min(times, MAX_DOUBLINGS), maxMs);
 }
 
@@ -42,7 +42,7 @@ export function doubled(firstMs: number, times: number, maxMs = Infinity): numbe
  * @param failures - how many attempts have failed, from 1
  */
 export function backOffMs(backOff: BackOff, failures: number, random: () => number = systemRandom): number {
-  return (doubled(backOff.backoffMs, failures - 1, backOff.maxBackoffMs) * (1 + random())) / 2;
+  return (exponentialMs(backOff.backoffMs, failures - 1, backOff.maxBackoffMs) * (1 + random())) / 2;
 }
 
 /**
@@ -52,12 +52,12 @@ export function backOffMs(backOff: BackOff, failures: number, random: () => numb
  * @param wakeUp - the signal that `options.news` returned before the attempt
  * @returns the new failure count, which is 0 after a wake-up
  */
-export async function pauseUntilNews(options: RetryOptions, failures: number, news: AbortSignal): Promise<number> {
+export async function backOffUntilWoken(options: RetryOptions, failures: number, wakeUp: AbortSignal): Promise<number> {
   const { clock, signal, random } = options;
-  if (news.aborted) await pauseInBackground(clock, backOffMs(options, 1, random), signal);
+  if (wakeUp.aborted) await pauseInBackground(clock, backOffMs(options, 1, random), signal);
   else
-    await withAnySignal([signal, news], (end) => pauseInBackground(clock, backOffMs(options, failures, random), end));
-  return news.aborted ? 0 : failures;
+    await withAnySignal([signal, wakeUp], (end) => pauseInBackground(clock, backOffMs(options, failures, random), end));
+  return wakeUp.aborted ? 0 : failures;
 }
 
 /**
@@ -73,18 +73,18 @@ export async function retryTemporary<Result>(
   mayRetry: (error: unknown, failures: number) => boolean = isTemporary,
 ): Promise<Result> {
   const { clock, signal, random } = options;
-  for (let failures = 1, counted = 1; ; failures++, counted++) {
-    const news = options.news?.();
+  for (let failures = 1, backoffStep = 1; ; failures++, backoffStep++) {
+    const wakeUp = options.news?.();
     try {
       const result = await attempt();
-      noteError(signal);
+      recordLastError(signal);
       return result;
     } catch (error) {
       signal?.throwIfAborted();
       if (!mayRetry(error, failures)) throw error;
-      noteError(signal, error);
-      if (news === undefined) await pause(clock, backOffMs(options, failures, random), signal);
-      else counted = await whileHeld(clock, pauseUntilNews(options, counted, news));
+      recordLastError(signal, error);
+      if (wakeUp === undefined) await pause(clock, backOffMs(options, failures, random), signal);
+      else backoffStep = await holdProcessUntil(clock, backOffUntilWoken(options, backoffStep, wakeUp));
       signal?.throwIfAborted();
     }
   }

@@ -3,7 +3,7 @@ import type { Cancel, Clock } from '../core/clock.js';
 import { onDeadline } from './timers.js';
 
 /** The queue is compacted when finished calls outnumber open calls by more than this. */
-const MANY = 64;
+const COMPACTION_SLACK = 64;
 
 /** Options of {@link Deadlines}. */
 export interface DeadlinesOptions<Call> {
@@ -33,7 +33,7 @@ export class Deadlines<Call> {
     const { count, isOpen } = this.#options;
     // Drop finished calls early. Otherwise the garbage collector must copy them, and everything they reference.
     while (this.#calls.size > 0 && !isOpen(this.#calls.next!, this.#calls.nextAt)) this.#calls.take();
-    if (this.#calls.size > 2 * count() + MANY) this.#calls.retain(isOpen);
+    if (this.#calls.size > 2 * count() + COMPACTION_SLACK) this.#calls.retain(isOpen);
     this.#calls.add(deadline, call);
     if (deadline < this.#timerAt) this.#arm(deadline);
   }

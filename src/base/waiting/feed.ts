@@ -21,7 +21,7 @@ export class Feed<Value> implements AsyncIterableIterator<Value> {
   readonly #options: FeedOptions<Value>;
   readonly #unwatch: Cancel | undefined;
   /** The last value that was read, as JSON. */
-  #read: string | undefined;
+  #lastJson: string | undefined;
   #state: 'open' | 'ended' | { readonly reason: unknown } = 'open';
   #change: Deferred | undefined;
 
@@ -50,9 +50,9 @@ export class Feed<Value> implements AsyncIterableIterator<Value> {
   async next(): Promise<IteratorResult<Value, undefined>> {
     while (this.#state === 'open') {
       const value = this.#options.newest();
-      const text = value === undefined ? this.#read : JSON.stringify(value);
-      if (text !== this.#read) {
-        this.#read = text;
+      const json = value === undefined ? this.#lastJson : JSON.stringify(value);
+      if (json !== this.#lastJson) {
+        this.#lastJson = json;
         return { done: false, value: value! };
       }
       await (this.#change ??= deferred()).promise;

@@ -3,15 +3,15 @@
  * once. Unlike `Promise.race` with a long-lived promise, it does not keep earlier results in memory.
  */
 export class Interruptible {
-  #over: { readonly reason: unknown } | null = null;
+  #interruption: { readonly reason: unknown } | null = null;
   #reject: (reason: unknown) => void = () => {};
 
   /** Starts an operation and waits for its result. Only one wait may be open at a time. */
   wait<T>(begin: () => T | PromiseLike<T>): Promise<T> {
     return new Promise<T>((resolve, reject) => {
       this.#reject = reject;
-      if (this.#over === null) Promise.resolve(begin()).then(resolve, reject);
-      else reject(this.#over.reason);
+      if (this.#interruption === null) Promise.resolve(begin()).then(resolve, reject);
+      else reject(this.#interruption.reason);
     });
   }
 
@@ -20,7 +20,7 @@ export class Interruptible {
    * is ignored.
    */
   end(reason: unknown): void {
-    this.#over ??= { reason };
+    this.#interruption ??= { reason };
     this.#reject(reason);
   }
 }

@@ -1,11 +1,11 @@
 import type { Cancel, Clock } from '../core/clock.js';
 import { TimeoutError, type Outcome } from '../core/errors.js';
 import { holdProcess } from './process-hold.js';
-import { keepLastError, onAbort } from './signals.js';
+import { trackLastError, onAbort } from './signals.js';
 import { onDeadline } from './timers.js';
 
 /** The timeout and abort signal that limit a wait. */
-export interface Limit {
+export interface WaitLimit {
   readonly clock: Clock;
   /** @defaultValue `Infinity` */
   readonly timeoutMs?: number | undefined;
@@ -15,7 +15,7 @@ export interface Limit {
 }
 
 /** Options of {@link withLimit}. */
-export interface ActionLimit extends Limit {
+export interface ActionLimit extends WaitLimit {
   /** Names the operation or peer in the `TimeoutError`. */
   readonly what: string;
   /** The outcome of the `TimeoutError`. @defaultValue `'unknown'` */
@@ -37,7 +37,7 @@ export interface Deferred<Value = void> {
 export function deferred<Value = void>(): Deferred<Value> {
   let resolve!: Deferred<Value>['resolve'];
   let reject!: Deferred<Value>['reject'];
-  const promise = new Promise<Value>((...both) => ([resolve, reject] = both));
+  const promise = new Promise<Value>((...resolvers) => ([resolve, reject] = resolvers));
   return { promise, resolve, reject };
 }
 
@@ -47,7 +47,7 @@ export function deferred<Value = void>(): Deferred<Value> {
  *
  * @throws `signal.reason` if the signal is already aborted
  */
-export function watchLimit(limit: Limit, onTimeout: () => void, onSignal: (reason: unknown) => void): Cancel {
+export function watchLimit(limit: WaitLimit, onTimeout: () => void, onSignal: (reason: unknown) => void): Cancel {
   const { clock, timeoutMs = Infinity, signal } = limit;
   signal?.throwIfAborted();
   const end = (): void => {
@@ -74,7 +74,7 @@ export async function withLimit<Result>(
   const { what, timeoutMs = Infinity, outcome = 'unknown', awaitsAction = false } = limit;
   const { promise, resolve, reject } = deferred<Result>();
   const controller = new AbortController();
-  const last = keepLastError(controller.signal, limit.signal);
+  const last = trackLastError(controller.signal, limit.signal);
   const giveUp = (reason: unknown): void => {
     if (!awaitsAction) reject(reason); // reject before aborting, or the action's own rejection could win
     controller.abort(reason);
@@ -99,7 +99,7 @@ export async function withLimit<Result>(
 }
 
 /** Waits for a promise that cannot be cancelled. Resolves with `undefined` when the time is up. @throws the reason of the signal */
-export function waitAtMost<Value>(limit: Limit, promise: Promise<Value>): Promise<Value | undefined> {
+export function waitAtMost<Value>(limit: WaitLimit, promise: Promise<Value>): Promise<Value | undefined> {
   return new Promise((resolve, reject) => {
     let end: Cancel = () => {};
     promise.finally(() => end()).then(resolve, reject);

@@ -1,11 +1,11 @@
 import type { Clock } from '../core/clock.js';
-import { whileHeld } from './process-hold.js';
+import { holdProcessUntil } from './process-hold.js';
 import { onAbort } from './signals.js';
 import { after } from './timers.js';
 
 /** Waits for `ms` milliseconds, and keeps the process alive. @throws `signal.reason` if the signal aborts */
 export async function pause(clock: Clock, ms: number, signal?: AbortSignal): Promise<void> {
-  await whileHeld(clock, pauseInBackground(clock, ms, signal));
+  await holdProcessUntil(clock, pauseInBackground(clock, ms, signal));
   signal?.throwIfAborted();
 }
 

@@ -9,7 +9,7 @@ interface Timer {
 }
 
 /** The longest interval that platforms accept. */
-const RARELY_MS = 0x7fff_ffff;
+const MAX_INTERVAL_MS = 0x7fff_ffff;
 
 /**
  * A no-op timer that keeps the process alive. It is reused, because creating a timer costs half as much as running a
@@ -27,7 +27,7 @@ export function holdProcess(clock: Clock): Cancel {
   const simulated: SimulatedClock = clock;
   if (simulated.hold !== undefined) return simulated.hold();
   if (clock.after !== systemClock.after) return () => {};
-  timer ??= setInterval(() => {}, RARELY_MS) as Timer;
+  timer ??= setInterval(() => {}, MAX_INTERVAL_MS) as Timer;
   if (holds++ === 0) timer.ref?.();
   let held = true;
   return () => {
@@ -37,7 +37,7 @@ export function holdProcess(clock: Clock): Cancel {
 }
 
 /** Keeps the process alive until the promise settles: for a call that awaits background work. */
-export function whileHeld<Result>(clock: Clock, promise: Promise<Result>): Promise<Result> {
+export function holdProcessUntil<Result>(clock: Clock, promise: Promise<Result>): Promise<Result> {
   return promise.finally(holdProcess(clock));
 }
 
@@ -46,15 +46,15 @@ export function processHolds(): number {
   return holds;
 }
 
-const ofBackground = /* @__PURE__ */ new WeakSet<AbortSignal>();
+const backgroundSignals = /* @__PURE__ */ new WeakSet<AbortSignal>();
 
 /** Marks a signal as belonging to background work, whose sockets should not keep the process alive. */
-export function forBackground(signal: AbortSignal): AbortSignal {
-  ofBackground.add(signal);
+export function markAsBackground(signal: AbortSignal): AbortSignal {
+  backgroundSignals.add(signal);
   return signal;
 }
 
-/** Whether {@link forBackground} has marked the signal. */
-export function isOfBackground(signal: AbortSignal): boolean {
-  return ofBackground.has(signal);
+/** Whether {@link markAsBackground} has marked the signal. */
+export function isBackgroundSignal(signal: AbortSignal): boolean {
+  return backgroundSignals.has(signal);
 }

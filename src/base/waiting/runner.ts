@@ -1,12 +1,12 @@
-import { warnIfUndone } from '../core/answers.js';
+import { warnIfErrorReturned } from '../core/check-response.js';
 import type { Cancel, Clock } from '../core/clock.js';
 import { QuorateError, TimeoutError } from '../core/errors.js';
 import { checkNumber } from '../core/options.js';
 import type { Report, WarnOnce } from '../core/report.js';
 import { deferred, waitAtMost } from './limit.js';
 import { pauseInBackground } from './pause.js';
-import { keepLastError, onAbort, withAnySignal, type LastError } from './signals.js';
-import { observed } from './simulated.js';
+import { trackLastError, onAbort, withAnySignal, type LastError } from './signals.js';
+import { runObserved } from './simulated.js';
 import { onDeadline, soon } from './timers.js';
 
 /** How long an aborted handler has to clean up. After that it is stuck. */
@@ -22,12 +22,12 @@ const MAX_STUCK = 1000;
  * The time budget for starting handlers in one event loop turn. Later starts are deferred, so that leases can be
  * renewed in between.
  */
-const TURN_MS = 10;
+const TURN_BUDGET_MS = 10;
 
 /** Checks the option `maxStuckMs`, or returns its default (decision 30). @throws InvalidOptionError */
-export function checkMaxStuck(given: number | undefined, timeoutMs: number): number {
+export function checkMaxStuck(maxStuckMs: number | undefined, timeoutMs: number): number {
   const range = { min: 0, max: Infinity, integer: false };
-  return checkNumber('maxStuckMs', given ?? Math.max(10 * timeoutMs, 600_000), range);
+  return checkNumber('maxStuckMs', maxStuckMs ?? Math.max(10 * timeoutMs, 600_000), range);
 }
 
 const ATTEMPT = /* @__PURE__ */ Symbol('attempt');
@@ -36,7 +36,7 @@ const ATTEMPT = /* @__PURE__ */ Symbol('attempt');
  * The descriptor of the `signal` property on a handler's argument. It is an own property, so that `{ ...job }` has it.
  * All arguments share the getter, since V8 is slow to create and collect objects that each have their own getter.
  */
-const SIGNAL = {
+const SIGNAL_PROPERTY = {
   enumerable: true,
   configurable: true,
   get(this: { readonly [ATTEMPT]: Attempt }): AbortSignal {
@@ -62,23 +62,23 @@ export class Attempt {
   /** Set by the runner, and called on the first abort. */
   onAbort: (() => void) | undefined;
   /** Both controllers are created lazily, since a controller costs more than the rest of an empty job. */
-  #stop: AbortController | undefined;
-  #release: AbortController | undefined;
-  #last: LastError | undefined;
+  #abortController: AbortController | undefined;
+  #releaseController: AbortController | undefined;
+  #errorSlot: LastError | undefined;
 
   /** The signal for the handler. */
   get signal(): AbortSignal {
-    this.#stop ??= new AbortController();
-    this.#last ??= keepLastError(this.#stop.signal, undefined);
-    if (this.reason !== undefined) this.#stop.abort(this.reason);
-    return this.#stop.signal;
+    this.#abortController ??= new AbortController();
+    this.#errorSlot ??= trackLastError(this.#abortController.signal, undefined);
+    if (this.reason !== undefined) this.#abortController.abort(this.reason);
+    return this.#abortController.signal;
   }
 
   /** Adds a lazily created `signal` to a handler's argument. */
   addSignalTo<Fields extends object>(fields: Fields): Fields & { readonly signal: AbortSignal } {
     Object.defineProperty(fields, ATTEMPT, { value: this });
     Object.defineProperty(fields, 'toJSON', TO_JSON);
-    return Object.defineProperty(fields, 'signal', SIGNAL) as Fields & { readonly signal: AbortSignal };
+    return Object.defineProperty(fields, 'signal', SIGNAL_PROPERTY) as Fields & { readonly signal: AbortSignal };
   }
 
   /**
@@ -86,17 +86,17 @@ export class Attempt {
    * returned early.
    */
   get hasSignal(): boolean {
-    return this.#stop !== undefined;
+    return this.#abortController !== undefined;
   }
 
   /** The last error of a call that the handler retried under its signal. */
   get lastError(): unknown {
-    return this.#last?.error;
+    return this.#errorSlot?.error;
   }
 
   /** A signal that aborts when `release` is called. */
   get released(): AbortSignal {
-    return (this.#release ??= new AbortController()).signal;
+    return (this.#releaseController ??= new AbortController()).signal;
   }
 
   /** Aborts the handler's signal. Only the first call has an effect. */
@@ -104,7 +104,7 @@ export class Attempt {
     if (this.reason !== undefined) return;
     this.reason = reason;
     this.onAbort?.();
-    this.#stop?.abort(reason);
+    this.#abortController?.abort(reason);
   }
 
   throwIfAborted(): void {
@@ -117,7 +117,7 @@ export class Attempt {
    * lost or the owner closes.
    */
   release(reason: unknown): void {
-    (this.#release ??= new AbortController()).abort();
+    (this.#releaseController ??= new AbortController()).abort();
     this.abort(reason);
   }
 }
@@ -137,7 +137,7 @@ interface RunnerOptions {
 }
 
 /** Options of one attempt. */
-interface Terms {
+interface AttemptOptions {
   /** Names the work in messages, such as `the job 7`. */
   readonly what: string;
   /** Names the work in a simulation. @defaultValue the same name as in messages */
@@ -168,16 +168,18 @@ interface Turn {
 export class Runner {
   readonly #options: RunnerOptions;
   #turn: Turn | undefined;
-  #stuck = 0;
+  #stuckCount = 0;
 
   constructor(options: RunnerOptions) {
     this.#options = options;
   }
 
   /** Calls `start` now, or in a later turn of the event loop if earlier starts have used up this one. */
-  inTurn<Result>(start: () => Result | Promise<Result>): Result | Promise<Result> {
+  schedule<Result>(start: () => Result | Promise<Result>): Result | Promise<Result> {
     const turn = (this.#turn ??= this.#beginTurn());
-    return this.#options.clock.now() - turn.since < TURN_MS ? start() : turn.ended.then(() => this.inTurn(start));
+    return this.#options.clock.now() - turn.since < TURN_BUDGET_MS
+      ? start()
+      : turn.ended.then(() => this.schedule(start));
   }
 
   /**
@@ -187,13 +189,13 @@ export class Runner {
    *
    * @throws the handler's error; the abort reason
    */
-  run(terms: Terms, call: (attempt: Attempt) => unknown, attempt = new Attempt()): Promise<unknown> {
-    return this.inTurn(() => this.#run(terms, call, attempt)) as Promise<unknown>;
+  run(attemptOptions: AttemptOptions, call: (attempt: Attempt) => unknown, attempt = new Attempt()): Promise<unknown> {
+    return this.schedule(() => this.#run(attemptOptions, call, attempt)) as Promise<unknown>;
   }
 
-  async #run(terms: Terms, call: (attempt: Attempt) => unknown, attempt: Attempt): Promise<unknown> {
+  async #run(attemptOptions: AttemptOptions, call: (attempt: Attempt) => unknown, attempt: Attempt): Promise<unknown> {
     const { clock, timeoutMs, tooLong, name, warnOnce } = this.#options;
-    const { what, signal } = terms;
+    const { what, signal } = attemptOptions;
     if (signal?.aborted === true) attempt.abort(signal.reason);
     attempt.throwIfAborted();
     const unwatch = signal && onAbort(signal, () => attempt.abort(signal.reason));
@@ -206,13 +208,13 @@ export class Runner {
     let endHold: Cancel | undefined;
     try {
       const result = await new Promise((resolve, reject) => {
-        attempt.onAbort = () => (endHold = this.#afterAbort(terms, attempt, reject));
-        const activity = () => ({ code: name, item: terms.item ?? what });
-        Promise.resolve(observed(clock, activity, () => call(attempt))).then(resolve, reject);
+        attempt.onAbort = () => (endHold = this.#scheduleAbandon(attemptOptions, attempt, reject));
+        const activity = () => ({ code: name, item: attemptOptions.item ?? what });
+        Promise.resolve(runObserved(clock, activity, () => call(attempt))).then(resolve, reject);
       });
       if (timeout !== undefined) throw timeout;
       if (attempt.hasSignal) attempt.signal.throwIfAborted();
-      warnIfUndone(name, result, warnOnce);
+      warnIfErrorReturned(name, result, warnOnce);
       return result;
     } catch (thrown) {
       throw attempt.reason ?? thrown;
@@ -228,11 +230,13 @@ export class Runner {
    * Calls `abandon` once the grace period and the wait for a stuck handler are over. The returned function cancels
    * that.
    */
-  #afterAbort(terms: Terms, attempt: Attempt, abandon: () => void): Cancel {
+  #scheduleAbandon(attemptOptions: AttemptOptions, attempt: Attempt, abandon: () => void): Cancel {
     const ended = new AbortController();
     const wait = async (): Promise<void> => {
       await pauseInBackground(this.#options.clock, GRACE_MS, ended.signal);
-      await withAnySignal([ended.signal, attempt.released, terms.holdUntil], (any) => this.#hold(terms, attempt, any));
+      await withAnySignal([ended.signal, attempt.released, attemptOptions.holdUntil], (any) =>
+        this.#awaitStuck(attemptOptions, attempt, any),
+      );
       if (ended.signal.aborted) return;
       attempt.isAbandoned = true;
       abandon();
@@ -242,18 +246,18 @@ export class Runner {
   }
 
   /** Waits up to `holdMs` for a stuck handler, and reports it periodically. */
-  async #hold({ what, holdMs, onStuck }: Terms, attempt: Attempt, signal: AbortSignal): Promise<void> {
+  async #awaitStuck({ what, holdMs, onStuck }: AttemptOptions, attempt: Attempt, signal: AbortSignal): Promise<void> {
     const { clock, report } = this.#options;
-    this.#stuck++;
+    this.#stuckCount++;
     for (let heldMs = 0; heldMs < holdMs && !signal.aborted; heldMs += REMINDER_MS) {
-      if (heldMs === 0 && this.#stuck <= MAX_STUCK) onStuck?.();
+      if (heldMs === 0 && this.#stuckCount <= MAX_STUCK) onStuck?.();
       const limit = holdMs === Infinity ? 'until it ends' : `up to ${holdMs - heldMs} ms more`;
-      const found = `${what} has not stopped ${GRACE_MS + heldMs} ms after its signal aborted, and the work behind it waits ${limit}`;
+      const problem = `${what} has not stopped ${GRACE_MS + heldMs} ms after its signal aborted, and the work behind it waits ${limit}`;
       const remedy = 'pass the signal to all that the handler awaits';
-      report(new QuorateError('timeout', `${found}; ${remedy}`, { cause: attempt.reason, outcome: 'unknown' }));
+      report(new QuorateError('timeout', `${problem}; ${remedy}`, { cause: attempt.reason, outcome: 'unknown' }));
       await pauseInBackground(clock, Math.min(REMINDER_MS, holdMs - heldMs), signal);
     }
-    this.#stuck--;
+    this.#stuckCount--;
   }
 
   #beginTurn(): Turn {

@@ -26,7 +26,7 @@ export interface StopOnSignalsOptions extends ReportOptions {
   readonly exitAfterMs?: number;
 }
 
-interface Part extends LogOptions {
+interface StopHook extends LogOptions {
   readonly stop: () => unknown;
   readonly timeoutMs: number;
   readonly exitAfterMs: number | undefined;
@@ -36,10 +36,10 @@ interface Part extends LogOptions {
 const SIGNALS = ['SIGINT', 'SIGTERM'] as const;
 const EXIT_AFTER_MS = 30_000;
 const RESUME_EVERY_MS = 1000;
-const ANY_TIME = { min: 0, max: Infinity, integer: false };
+const DURATION_RANGE = { min: 0, max: Infinity, integer: false };
 
 /** The registered stop functions, in order of registration. */
-const parts: Part[] = [];
+const hooks: StopHook[] = [];
 let isStopping = false;
 let stopped = Promise.resolve();
 /**
@@ -65,41 +65,41 @@ let mayBeRaisedAgain = false;
 export function stopOnSignals(stop: () => unknown, options: StopOnSignalsOptions = {}): Cancel {
   checkOptionKeys('stopOnSignals', checkOptions('options', options), 'timeoutMs exitAfterMs onError log');
   const { exitAfterMs } = options;
-  const part = {
+  const hook = {
     stop: checkFunction('stop', stop),
-    timeoutMs: checkNumber('timeoutMs', options.timeoutMs ?? 10_000, ANY_TIME),
-    exitAfterMs: exitAfterMs === undefined ? undefined : checkNumber('exitAfterMs', exitAfterMs, ANY_TIME),
+    timeoutMs: checkNumber('timeoutMs', options.timeoutMs ?? 10_000, DURATION_RANGE),
+    exitAfterMs: exitAfterMs === undefined ? undefined : checkNumber('exitAfterMs', exitAfterMs, DURATION_RANGE),
     log: options.log,
     report: reporter(options, 'a part of the program did not stop'),
   };
   // Prepend the listener, so that it can count `once` handlers before they remove themselves.
-  if (parts.push(part) === 1 && !isStopping) for (const signal of SIGNALS) process.prependListener(signal, onSignal);
+  if (hooks.push(hook) === 1 && !isStopping) for (const signal of SIGNALS) process.prependListener(signal, onSignal);
   return () => {
-    if (parts.includes(part)) parts.splice(parts.indexOf(part), 1);
-    if (parts.length === 0 && !isStopping) stopListening();
+    if (hooks.includes(hook)) hooks.splice(hooks.indexOf(hook), 1);
+    if (hooks.length === 0 && !isStopping) stopListening();
   };
 }
 
 function onSignal(signal: NodeJS.Signals): void {
-  const isOurs = process.listenerCount(signal) - passiveHandlers() <= 1;
+  const isOnlyHandler = process.listenerCount(signal) - countPassiveHandlers() <= 1;
   if (!isStopping) {
     isStopping = true;
-    const lasting = process.rawListeners(signal).filter((handler) => !('listener' in handler)); // excludes `once` handlers
-    mayBeRaisedAgain = lasting.length - passiveHandlers() > 1;
+    const persistent = process.rawListeners(signal).filter((handler) => !('listener' in handler)); // excludes `once` handlers
+    mayBeRaisedAgain = persistent.length - countPassiveHandlers() > 1;
     process.on('uncaughtException', ignoreClosed);
-    const graceMs = graceOfHandlers();
-    const logging = parts.find(({ log }) => log !== undefined) ?? {};
+    const graceMs = exitDelayMs();
+    const logging = hooks.find(({ log }) => log !== undefined) ?? {};
     const scope = new AsyncLocalStorage<true>();
     setStopping(() => scope.getStore() === true);
-    stopped = scope.run(true, stopParts);
+    stopped = scope.run(true, runHooks);
     void resumeUntilStopped();
-    if (!isOurs && graceMs !== Infinity)
+    if (!isOnlyHandler && graceMs !== Infinity)
       void stopped.then(() => systemClock.after(graceMs, () => exitLate(signal, logging)));
-  } else if (isOurs) {
+  } else if (isOnlyHandler) {
     if (!mayBeRaisedAgain) exit(signal);
     mayBeRaisedAgain = false;
   }
-  if (isOurs) void stopped.then(() => setImmediate(exit, signal)); // let pending warnings print first
+  if (isOnlyHandler) void stopped.then(() => setImmediate(exit, signal)); // let pending warnings print first
 }
 
 async function resumeUntilStopped(): Promise<void> {
@@ -108,9 +108,9 @@ async function resumeUntilStopped(): Promise<void> {
   while ((await waitAtMost(limit, hasStopped)) === undefined) resumeWork();
 }
 
-function graceOfHandlers(): number {
-  const given = parts.flatMap(({ exitAfterMs }) => exitAfterMs ?? []);
-  return given.length === 0 ? EXIT_AFTER_MS : Math.max(...given);
+function exitDelayMs(): number {
+  const delays = hooks.flatMap(({ exitAfterMs }) => exitAfterMs ?? []);
+  return delays.length === 0 ? EXIT_AFTER_MS : Math.max(...delays);
 }
 
 /**
@@ -118,23 +118,23 @@ function graceOfHandlers(): number {
  * closed.
  */
 function exitLate(signal: NodeJS.Signals, logging: LogOptions): void {
-  const found = `the program's handler of ${signal} did not end the process in time, so it ends now`;
-  warn(logging, 'timeout', `${found}; end it in that handler, or set exitAfterMs of stopOnSignals`);
+  const problem = `the program's handler of ${signal} did not end the process in time, so it ends now`;
+  warn(logging, 'timeout', `${problem}; end it in that handler, or set exitAfterMs of stopOnSignals`);
   setImmediate(exit, signal);
 }
 
-async function stopParts(): Promise<void> {
+async function runHooks(): Promise<void> {
   const stopping: Promise<true>[] = [];
-  for (let part = parts.pop(); part !== undefined; part = parts.pop()) {
-    const { timeoutMs, report } = part;
-    stopping.push(stopPart(part));
+  for (let hook = hooks.pop(); hook !== undefined; hook = hooks.pop()) {
+    const { timeoutMs, report } = hook;
+    stopping.push(runHook(hook));
     const hasStopped = await waitAtMost({ clock: systemClock, timeoutMs }, stopping.at(-1)!);
     if (hasStopped === undefined) report(new TimeoutError('its stop function', timeoutMs));
   }
   await Promise.all(stopping);
 }
 
-async function stopPart({ stop, report }: Part): Promise<true> {
+async function runHook({ stop, report }: StopHook): Promise<true> {
   try {
     await stop();
   } catch (error) {
@@ -152,7 +152,7 @@ function ignoreClosed(error: unknown): void {
  * Compatibility: counts the listeners of the widely used package `signal-exit`. They can be ignored, because they act
  * only if there is no other listener.
  */
-function passiveHandlers(): number {
+function countPassiveHandlers(): number {
   type Counted = Readonly<Record<PropertyKey, { readonly count?: number } | undefined>>;
   const version3 = (process as unknown as Counted)['__signal_exit_emitter__'];
   const version4 = (globalThis as unknown as Counted)[Symbol.for('signal-exit emitter')];

@@ -32,20 +32,20 @@ export function checkSignal(signal: AbortSignal | null | undefined): AbortSignal
  * removed with the last listener, so that the signal can be garbage collected.
  */
 export function onAbort(signal: AbortSignal, listener: () => void): () => void {
-  const all = listeners.get(signal) ?? new Set();
-  listeners.set(signal, all);
-  if (all.size === 0) signal.addEventListener('abort', abort, { once: true });
-  all.add(listener);
+  const callbacks = listeners.get(signal) ?? new Set();
+  listeners.set(signal, callbacks);
+  if (callbacks.size === 0) signal.addEventListener('abort', dispatchAbort, { once: true });
+  callbacks.add(listener);
   return () => {
-    all.delete(listener);
-    if (all.size === 0) signal.removeEventListener('abort', abort);
+    callbacks.delete(listener);
+    if (callbacks.size === 0) signal.removeEventListener('abort', dispatchAbort);
   };
 }
 
-function abort(this: AbortSignal): void {
-  const all = listeners.get(this)!;
-  for (const listener of all) listener();
-  all.clear();
+function dispatchAbort(this: AbortSignal): void {
+  const callbacks = listeners.get(this)!;
+  for (const listener of callbacks) listener();
+  callbacks.clear();
 }
 
 /**
@@ -53,9 +53,9 @@ function abort(this: AbortSignal): void {
  * leaks memory on long-lived signals.
  */
 export function linkAbort(controller: AbortController, signals: readonly (AbortSignal | undefined)[]): Cancel {
-  const given = signals.filter((signal) => signal !== undefined);
-  const unwatch = given.map((signal) => onAbort(signal, () => controller.abort(signal.reason)));
-  for (const signal of given) {
+  const sources = signals.filter((signal) => signal !== undefined);
+  const unwatch = sources.map((signal) => onAbort(signal, () => controller.abort(signal.reason)));
+  for (const signal of sources) {
     if (signal.aborted) controller.abort(signal.reason);
     if (lastErrors.has(signal)) lastErrors.set(controller.signal, lastErrors.get(signal)!);
   }
@@ -124,19 +124,19 @@ export async function withAnySignal<Result>(
   signals: readonly (AbortSignal | undefined)[],
   action: (signal: AbortSignal) => Promise<Result>,
 ): Promise<Result> {
-  const given = signals.filter((signal) => signal !== undefined);
-  if (given.length === 1) return action(given[0]!);
-  const any = new AbortController();
-  const unlink = linkAbort(any, given);
+  const sources = signals.filter((signal) => signal !== undefined);
+  if (sources.length === 1) return action(sources[0]!);
+  const combined = new AbortController();
+  const unlink = linkAbort(combined, sources);
   try {
-    return await action(any.signal);
+    return await action(combined.signal);
   } finally {
     unlink();
   }
 }
 
-/** Creates the holder to which {@link noteError} writes for this signal, and chains it to the holder of `outer`. */
-export function keepLastError(signal: AbortSignal, outer: AbortSignal | undefined): LastError {
+/** Creates the holder to which {@link recordLastError} writes for this signal, and chains it to the holder of `outer`. */
+export function trackLastError(signal: AbortSignal, outer: AbortSignal | undefined): LastError {
   const last = { outer: outer && lastErrors.get(outer) };
   lastErrors.set(signal, last);
   return last;
@@ -145,6 +145,6 @@ export function keepLastError(signal: AbortSignal, outer: AbortSignal | undefine
 /**
  * Records an attempt's error, so that all enclosing timeouts can report it. Omit `error` to clear it after a success.
  */
-export function noteError(signal: AbortSignal | undefined, error?: unknown): void {
+export function recordLastError(signal: AbortSignal | undefined, error?: unknown): void {
   for (let last = signal && lastErrors.get(signal); last !== undefined; last = last.outer) last.error = error;
 }

@@ -25,7 +25,7 @@ export interface SimulatedClock extends Clock {
 }
 
 /** Calls the user's code. A simulation may inject faults into the call. */
-export function observed<Result>(
+export function runObserved<Result>(
   clock: SimulatedClock,
   describe: () => Activity,
   work: () => Result,
@@ -37,7 +37,7 @@ export function observed<Result>(
  * Returns a clock whose `now` includes skipped time, for code that compares `now` with wall-clock time. Outside a
  * simulation, returns `clock` itself.
  */
-export function withLeaps(clock: SimulatedClock): Clock {
+export function withSkippedTime(clock: SimulatedClock): Clock {
   return clock.withLeaps ?? clock;
 }
 

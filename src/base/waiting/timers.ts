@@ -28,11 +28,11 @@ export function onDeadline(clock: Clock, ms: number, expire: (now: number) => vo
   let cancelled = false;
   const cancel = after(clock, ms, () => {
     const now = clock.now();
-    const judge = (): void => {
+    const fire = (): void => {
       if (!cancelled) expire(now);
     };
-    if (clock.soon === undefined) return judge();
-    clock.soon(() => clock.soon!(judge)); // wait two turns: one to read the input, and one for the work that the input defers
+    if (clock.soon === undefined) return fire();
+    clock.soon(() => clock.soon!(fire)); // wait two turns: one to read the input, and one for the work that the input defers
   });
   return () => {
     cancelled = true;

@@ -1,4 +1,4 @@
-import { watchLimit, type Limit } from './limit.js';
+import { watchLimit, type WaitLimit } from './limit.js';
 
 /** Calls that wait until a condition holds. They are checked in the order of their arrival. */
 export class WaitingCalls {
@@ -15,23 +15,23 @@ export class WaitingCalls {
    *
    * @throws any error of `attempt`; `signal.reason`
    */
-  until<Result>(limit: Limit, attempt: () => Result | undefined): Promise<Result | undefined> {
+  until<Result>(limit: WaitLimit, attempt: () => Result | undefined): Promise<Result | undefined> {
     return new Promise((resolve, reject) => {
-      const leave = <Value>(settle: (value: Value) => void, value: Value): void => {
+      const finish = <Value>(settle: (value: Value) => void, value: Value): void => {
         this.#checks.delete(check);
         endLimit();
         settle(value);
       };
-      const fail = (reason: unknown): void => leave(reject, reason);
+      const fail = (reason: unknown): void => finish(reject, reason);
       const check = (): void => {
         try {
           const result = attempt();
-          if (result !== undefined) leave(resolve, result);
+          if (result !== undefined) finish(resolve, result);
         } catch (error) {
           fail(error);
         }
       };
-      const endLimit = watchLimit(limit, () => leave(resolve, undefined), fail);
+      const endLimit = watchLimit(limit, () => finish(resolve, undefined), fail);
       this.#checks.set(check, fail);
     });
   }

@@ -8,18 +8,18 @@ export const DRAIN_MS = 8000;
 export const CLOSE_MS = 1000;
 
 /** A component, with the label values of its metrics. */
-export interface Measured {
+export interface MetricsTarget {
   readonly part: object;
   readonly labels: readonly string[];
 }
 
 /** A component that runs user code. That code may call any engine, so it must finish before any engine closes. */
-export interface Work {
+export interface DrainableWork {
   /** Determines the drain order: requests may depend on handlers, and both may depend on background work. */
   readonly kind: 'requests' | 'handlers' | 'background';
   /** The engine, store or coordinator that the work runs on. */
   readonly owner?: object;
-  readonly measured?: Measured;
+  readonly measured?: MetricsTarget;
   /** Whether user code is running. Work without this method is drained only when its own app closes. */
   isBusy?(): boolean;
   /** Lets running code finish. Background work must continue until `handlersEnded` resolves. */
@@ -29,9 +29,9 @@ export interface Work {
 }
 
 /** All registered work. The references are weak, because a simulated crash unregisters nothing. */
-const open = /* @__PURE__ */ new Set<WeakRef<Work>>();
+const registry = /* @__PURE__ */ new Set<WeakRef<DrainableWork>>();
 /** Work that was drained so that an engine could close. */
-const drained = /* @__PURE__ */ new Set<Work>();
+const drained = /* @__PURE__ */ new Set<DrainableWork>();
 /** The number of engines that are being closed from `stopOnSignals` callbacks. */
 let closingEngines = 0;
 /** Undefined until the first shutdown signal arrives. */
@@ -41,21 +41,21 @@ let isInStopFunction: (() => boolean) | undefined;
  * Registers work until the returned function is called. The caller must retain that function, which protects the work
  * from garbage collection.
  */
-export function addWork(work: Work): Cancel {
+export function addWork(work: DrainableWork): Cancel {
   // eslint-disable-next-line no-restricted-globals -- only work that can never run again is collected
   const reference = new WeakRef(work);
-  open.add(reference);
-  return Object.assign(() => void open.delete(reference), { work });
+  registry.add(reference);
+  return Object.assign(() => void registry.delete(reference), { work });
 }
 
-function openWork(): Work[] {
-  for (const reference of open) if (reference.deref() === undefined) open.delete(reference);
-  return Array.from(open, (reference) => reference.deref()!);
+function registeredWork(): DrainableWork[] {
+  for (const reference of registry) if (reference.deref() === undefined) registry.delete(reference);
+  return Array.from(registry, (reference) => reference.deref()!);
 }
 
 /** Drains requests, and then all the rest at once. Never rejects. */
-export async function drainTogether(works: readonly Work[]): Promise<void> {
-  const drain = (kind: Work['kind'], handlersEnded?: Promise<unknown>): Promise<unknown> =>
+export async function drainTogether(works: readonly DrainableWork[]): Promise<void> {
+  const drain = (kind: DrainableWork['kind'], handlersEnded?: Promise<unknown>): Promise<unknown> =>
     Promise.allSettled(works.filter((work) => work.kind === kind).map((work) => work.drain(handlersEnded)));
   await drain('requests');
   const handlersEnded = drain('handlers');
@@ -76,8 +76,8 @@ export async function drainBackground(
 }
 
 /** The work that runs on one of `owners`. */
-export function workOf(owners: readonly unknown[]): Work[] {
-  return openWork().filter(({ owner }) => owner !== undefined && owners.includes(owner));
+export function workOf(owners: readonly unknown[]): DrainableWork[] {
+  return registeredWork().filter(({ owner }) => owner !== undefined && owners.includes(owner));
 }
 
 /** Records that a shutdown signal has arrived. `isInside` returns whether it is called from within a stop function. */
@@ -87,7 +87,7 @@ export function setStopping(isInside: () => boolean): void {
 
 /** Clears all registered work and the shutdown state, for tests that share a process. */
 export function resetWork(): void {
-  open.clear();
+  registry.clear();
   drained.clear();
   isInStopFunction = undefined;
 }
@@ -107,13 +107,13 @@ export function isProcessStopping(): boolean {
  * @param owner - the engine that is closing; `close` itself stops that engine's work
  * @param appWork - the work of the app that is closing
  */
-export function afterOtherWork(
+export function closeAfterDrain(
   owner: object | null,
   close: () => Promise<void>,
-  ofApp: readonly Work[] = [],
+  appWork: readonly DrainableWork[] = [],
 ): Promise<void> {
   if (isInStopFunction?.() !== true) return close();
-  const works = openWork().filter((work) => 'isBusy' in work || ofApp.includes(work));
+  const works = registeredWork().filter((work) => 'isBusy' in work || appWork.includes(work));
   const isBusy = works.some((work) => work.owner !== owner && work.isBusy?.());
   if (isBusy) for (const work of works) drained.add(work);
   closingEngines++;

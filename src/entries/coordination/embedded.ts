@@ -12,7 +12,7 @@ export {
 } from '../../services/coordination/embedded/client.js';
 export { openStoreReplica, openStoreReplicaOn } from '../../services/coordination/embedded/replica.js';
 export type { StoreMember, StoreReplicaOptions } from '../../services/coordination/embedded/replica.js';
-export type { StoreLimits } from '../../services/coordination/embedded/room.js';
+export type { StoreLimits } from '../../services/coordination/embedded/quota.js';
 export type { MemberStatus } from '../../replication/state/cluster/status.js';
 export type { StoreContents, StoreStatus } from '../../services/coordination/embedded/service.js';
 export { listAt, transact } from '../../services/coordination/embedded/transact.js';

@@ -6,7 +6,7 @@
  */
 export { resultOf, SessionExpiredError } from '../../replication/sessions/answer.js';
 export type { SessionAnswer, SessionRefusal } from '../../replication/sessions/answer.js';
-export { isWorthRepeating, type Proposer, type RepeatOptions } from '../../replication/sessions/attempts.js';
+export { isWorthRepeating, type Proposer, type RepeatOptions } from '../../replication/sessions/retrying-call.js';
 export { inBatches, LeaderRoute, serveClients } from '../../replication/sessions/leader-route.js';
 export type { AskOptions, InBatchesOptions, LeaderRouteOptions } from '../../replication/sessions/leader-route.js';
 export type { SessionLimits } from '../../replication/sessions/limits.js';

@@ -1,35 +1,35 @@
 import type { Clock } from '../../base/core/clock.js';
 
 /** How long the timeout stays raised after the last slow request. */
-const SLOW_FOR_MS = 60_000;
+const RAISED_FOR_MS = 60_000;
 
 /** A timeout that grows to twice the duration of a slow request, so that large requests get through a slow link. */
 export class AdaptiveTimeout {
   readonly #clock: Clock;
-  readonly #usualMs: number;
+  readonly #baseMs: number;
   readonly #maxMs: number;
   #raised = { ms: 0, until: -Infinity };
 
-  constructor(clock: Clock, usualMs: number, maxMs = Infinity) {
+  constructor(clock: Clock, baseMs: number, maxMs = Infinity) {
     this.#clock = clock;
-    this.#usualMs = usualMs;
+    this.#baseMs = baseMs;
     this.#maxMs = maxMs;
   }
 
   /** Runs a request and measures its duration. The request must enforce `timeoutMs` itself. */
   async measure<Result>(request: (timeoutMs: number) => Promise<Result>): Promise<Result> {
     const start = this.#clock.now();
-    const timeoutMs = this.#limitAt(start);
+    const timeoutMs = this.#timeoutAt(start);
     try {
       return await request(timeoutMs);
     } finally {
       const now = this.#clock.now();
       const ms = Math.min(2 * (now - start), 2 * timeoutMs, this.#maxMs); // the process may have been frozen
-      if (ms > this.#usualMs) this.#raised = { ms: Math.max(ms, this.#limitAt(now)), until: now + SLOW_FOR_MS };
+      if (ms > this.#baseMs) this.#raised = { ms: Math.max(ms, this.#timeoutAt(now)), until: now + RAISED_FOR_MS };
     }
   }
 
-  #limitAt(now: number): number {
-    return now < this.#raised.until ? this.#raised.ms : this.#usualMs;
+  #timeoutAt(now: number): number {
+    return now < this.#raised.until ? this.#raised.ms : this.#baseMs;
   }
 }

@@ -14,25 +14,26 @@ export interface EngineCallsOptions {
 /**
  * The limit on calls in flight. Further calls are rejected: an engine this far behind would not answer them in time.
  */
-const MOST_OPEN = 10_000;
+const MAX_IN_FLIGHT = 10_000;
 
-const upkeep = new WeakSet<AbortSignal>();
+const maintenanceSignals = new WeakSet<AbortSignal>();
 
 /**
  * Exempts the call with this signal from the in-flight limit, so that load cannot starve session renewals. Each session
  * has at most one renewal in flight.
  */
-export function asUpkeep(signal: AbortSignal): AbortSignal {
-  upkeep.add(signal);
+export function markAsMaintenance(signal: AbortSignal): AbortSignal {
+  maintenanceSignals.add(signal);
   return signal;
 }
 
-export const isUpkeep = (signal: AbortSignal | undefined): boolean => signal !== undefined && upkeep.has(signal);
+export const isMaintenance = (signal: AbortSignal | undefined): boolean =>
+  signal !== undefined && maintenanceSignals.has(signal);
 
 /** Tracks an engine's in-flight calls. A call settles when it is answered, times out or is aborted, or on `close`. */
 export class EngineCalls {
   readonly #options: EngineCallsOptions;
-  readonly #open = new Set<(reason: unknown) => void>();
+  readonly #inFlight = new Set<(reason: unknown) => void>();
   #isClosed = false;
 
   constructor(options: EngineCallsOptions) {
@@ -47,30 +48,30 @@ export class EngineCalls {
    * @throws TimeoutError; ClosedError; OverloadedError; the reason of the signal
    */
   async run<Result>(
-    given: AbortSignal | undefined,
+    callerSignal: AbortSignal | undefined,
     action: (signal: AbortSignal) => Promise<Result>,
     timeoutMs = this.#options.timeoutMs,
   ): Promise<Result> {
     const { engine, clock } = this.#options;
     if (this.#isClosed) throw this.#closedError();
-    const isFull = this.#open.size >= MOST_OPEN && !isUpkeep(given);
-    if (isFull) throw new OverloadedError(`the number of open calls to ${engine}`, MOST_OPEN);
+    const isFull = this.#inFlight.size >= MAX_IN_FLIGHT && !isMaintenance(callerSignal);
+    if (isFull) throw new OverloadedError(`the number of open calls to ${engine}`, MAX_IN_FLIGHT);
     const call = new AbortController();
-    if (isUpkeep(given)) asUpkeep(call.signal);
+    if (isMaintenance(callerSignal)) markAsMaintenance(call.signal);
     const { promise, resolve, reject } = deferred<Result>();
     const giveUp = (reason: unknown): void => {
       reject(reason);
       call.abort(reason);
     };
     const timeOut = (): void => giveUp(new TimeoutError(engine, timeoutMs));
-    const end = watchLimit({ clock, timeoutMs, signal: given }, timeOut, giveUp);
-    this.#open.add(giveUp);
+    const unwatch = watchLimit({ clock, timeoutMs, signal: callerSignal }, timeOut, giveUp);
+    this.#inFlight.add(giveUp);
     try {
       action(call.signal).then(resolve, reject);
       return await promise;
     } finally {
-      end();
-      this.#open.delete(giveUp);
+      unwatch();
+      this.#inFlight.delete(giveUp);
     }
   }
 
@@ -78,7 +79,7 @@ export class EngineCalls {
   close(): void {
     this.#isClosed = true;
     const reason = this.#closedError();
-    for (const giveUp of this.#open) giveUp(reason);
+    for (const giveUp of this.#inFlight) giveUp(reason);
   }
 
   #closedError(): ClosedError {

@@ -22,16 +22,16 @@ export function unlessRefused<Result>(code: ErrorCode, request: Promise<Result>)
 
 /** How long an outage lasts before it is reported, in milliseconds: longer than an election. */
 const QUIET_MS = 3000;
-const AGAIN_MS = 60_000;
+const REPORT_INTERVAL_MS = 60_000;
 
 /** Throttles the error reports of a retry loop: ignores outages shorter than `quietMs`, then reports once a minute. */
-export function whenLasting(clock: Clock, report: Report, quietMs = QUIET_MS): Report {
+export function throttleReports(clock: Clock, report: Report, quietMs = QUIET_MS): Report {
   let due = -Infinity;
   return (error) => {
     const now = clock.now();
-    if (now > due + 2 * AGAIN_MS) due = now + quietMs; // the first error of a new outage
+    if (now > due + 2 * REPORT_INTERVAL_MS) due = now + quietMs; // the first error of a new outage
     if (now < due) return;
-    due = now + AGAIN_MS;
+    due = now + REPORT_INTERVAL_MS;
     report(error);
   };
 }
@@ -47,7 +47,7 @@ export class UnconfirmedError extends QuorateError {
 type Refusal = 'compacted' | 'future-revision' | 'auth-disabled' | 'unknown-node';
 
 /** Tags an error while the server's response is parsed, so that callers need not match the error message. */
-export function asRefusal(refusal: Refusal | undefined, error: QuorateError): QuorateError {
+export function tagRefusal(refusal: Refusal | undefined, error: QuorateError): QuorateError {
   return refusal === undefined ? error : Object.assign(error, { refusal });
 }
 

@@ -1,6 +1,6 @@
 import type { Agent, IncomingMessage } from 'node:http';
 import type * as Https from 'node:https';
-import { isOfBackground, onAbort } from '../../base/waiting/index.js';
+import { isBackgroundSignal, onAbort } from '../../base/waiting/index.js';
 
 /** How long an idle connection stays open. Servers wait longer: a write that races their close has an unknown outcome. */
 const IDLE_MS = 4000;
@@ -39,7 +39,7 @@ export class HttpsClient {
       if (signal !== undefined) {
         const unwatch = onAbort(signal, () => request.destroy());
         request.once('close', unwatch);
-        if (isOfBackground(signal)) request.once('socket', (socket) => socket.unref());
+        if (isBackgroundSignal(signal)) request.once('socket', (socket) => socket.unref());
       }
       request.setSocketKeepAlive(true, PROBE_MS);
       request.end(body);

@@ -3,7 +3,7 @@ import { isQuorateError } from '../../base/core/errors.js';
 import { checkNumber, checkOptions } from '../../base/core/options.js';
 import { reporter, type Report, type ReportOptions } from '../../base/core/report.js';
 import { checkClock } from '../../base/core/system.js';
-import { whenLasting } from './errors.js';
+import { throttleReports } from './errors.js';
 import { checkEngineTls, type EngineTls, type EngineTlsOptions } from './tls.js';
 
 /** The options shared by all server clients. See `ServerStoreOptions` for descriptions. */
@@ -29,9 +29,9 @@ export interface ServerSettings {
 export function checkServerOptions(options: ServerOptions): ServerSettings {
   const { callTimeoutMs = 5000, random } = checkOptions('options', options);
   const clock = checkClock(options.clock);
-  const always = reporter(options, 'a connection to the store failed');
-  const seldom = whenLasting(clock, always, 0);
-  const report: Report = (error) => (isQuorateError(error, 'went-back') ? always : seldom)(error);
+  const reportAlways = reporter(options, 'a connection to the store failed');
+  const reportThrottled = throttleReports(clock, reportAlways, 0);
+  const report: Report = (error) => (isQuorateError(error, 'went-back') ? reportAlways : reportThrottled)(error);
   checkNumber('callTimeoutMs', callTimeoutMs, { min: 1 });
   return { clock, callTimeoutMs, tls: checkEngineTls(options.tls), random, report };
 }

@@ -1,7 +1,7 @@
 import { isBytes } from '../../base/core/bytes.js';
 import { InvalidOptionError } from '../../base/core/errors.js';
 import { checkOptionKeys, checkOptions } from '../../base/core/options.js';
-import { pemText } from '../../base/core/pem.js';
+import { normalizePem } from '../../base/core/pem.js';
 
 /**
  * TLS options for the connection to an engine's server. Certificates and keys are the contents of PEM files, as strings
@@ -47,7 +47,7 @@ function checkPem(option: string, pem: unknown, label: string): string {
   const allowed = `the contents of a PEM file, not its path: -----BEGIN ${label}-----`;
   if (typeof pem !== 'string' && !isBytes(pem))
     throw new InvalidOptionError(option, pem === undefined ? pem : typeof pem, allowed);
-  const text = pemText(pem);
+  const text = normalizePem(pem);
   if (!text.includes(`${label}-----`)) throw new InvalidOptionError(option, 'text in another format', allowed);
   return text;
 }

@@ -1,12 +1,12 @@
 import { InvalidOptionError } from '../../base/core/errors.js';
 
 /** Matches a URL whose password has an unescaped `/` or `?`. A parser would misread `user:password` as `host:port`. */
-const CUT_PASSWORD = /^[a-z]+:\/\/[^@/?[,:]*:(?!\d*[/?,])[^@/?]*[/?].*@/s;
+const UNESCAPED_PASSWORD = /^[a-z]+:\/\/[^@/?[,:]*:(?!\d*[/?,])[^@/?]*[/?].*@/s;
 
 /** @param schemes - the allowed URL schemes @throws InvalidOptionError, which does not show passwords */
 export function checkUrl(url: unknown, schemes: readonly string[]): string {
   const hasScheme = typeof url === 'string' && schemes.includes(/^([a-z]+):\/\//.exec(url)?.[1] ?? '');
-  if (hasScheme && !CUT_PASSWORD.test(url)) return url;
+  if (hasScheme && !UNESCAPED_PASSWORD.test(url)) return url;
   throw urlError(url, schemes[0]!);
 }
 

@@ -15,19 +15,21 @@ export function appendRecords(
   records: readonly JournalRecord[],
   stored: (count: number) => void,
 ): Promise<void> {
-  let earlier: Promise<void> | undefined;
+  let earlierAppends: Promise<void> | undefined;
   let first = 0;
   let bytes = 0;
   for (let i = 0; i < records.length; i++) {
     const { data } = records[i]!;
     if (i > first && bytes + data.length > MAX_CALL_BYTES) {
-      const piece = checkWrite('append', journal.append(records.slice(first, i)));
-      earlier = Promise.all([earlier, piece]).then(() => stored(i));
+      const append = checkWrite('append', journal.append(records.slice(first, i)));
+      earlierAppends = Promise.all([earlierAppends, append]).then(() => stored(i));
       first = i;
       bytes = 0;
     }
     bytes += data.length;
   }
   if (first === 0) return checkWrite('append', journal.append(records));
-  return Promise.all([earlier, checkWrite('append', journal.append(records.slice(first)))]).then(() => undefined);
+  return Promise.all([earlierAppends, checkWrite('append', journal.append(records.slice(first)))]).then(
+    () => undefined,
+  );
 }

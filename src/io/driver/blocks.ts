@@ -18,22 +18,22 @@ export function encodeBlock(block: Uint8Array): Uint8Array {
  * @param what - names the data in the error message
  * @throws MalformedError if the last block is truncated
  */
-export async function* blocksIn(chunks: AsyncIterable<Uint8Array>, what: string): AsyncGenerator<Uint8Array> {
-  let pieces: Uint8Array[] = [];
-  let [held, needed] = [0, LENGTH_BYTES];
+export async function* decodeBlocks(chunks: AsyncIterable<Uint8Array>, what: string): AsyncGenerator<Uint8Array> {
+  let parts: Uint8Array[] = [];
+  let [bufferedBytes, neededBytes] = [0, LENGTH_BYTES];
   for await (const chunk of chunks) {
-    pieces.push(chunk);
-    held += chunk.length;
-    if (held < needed) continue;
-    let bytes = pieces.length === 1 ? chunk : joinBytes(pieces);
-    for (needed = endOfBlock(bytes); needed <= bytes.length; needed = endOfBlock(bytes)) {
-      yield bytes.subarray(LENGTH_BYTES, needed);
-      bytes = bytes.subarray(needed);
+    parts.push(chunk);
+    bufferedBytes += chunk.length;
+    if (bufferedBytes < neededBytes) continue;
+    let bytes = parts.length === 1 ? chunk : joinBytes(parts);
+    for (neededBytes = endOfBlock(bytes); neededBytes <= bytes.length; neededBytes = endOfBlock(bytes)) {
+      yield bytes.subarray(LENGTH_BYTES, neededBytes);
+      bytes = bytes.subarray(neededBytes);
     }
-    pieces = [bytes];
-    held = bytes.length;
+    parts = [bytes];
+    bufferedBytes = bytes.length;
   }
-  if (held > 0) throw new MalformedError(`${what} is cut off`);
+  if (bufferedBytes > 0) throw new MalformedError(`${what} is cut off`);
 }
 
 /** The end offset of the first block, or of its length prefix if that prefix is still incomplete. */

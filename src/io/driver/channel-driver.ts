@@ -72,8 +72,8 @@ export class ChannelDriver<Message, Command, Output, Write, State> {
   readonly #driver: Driver<Message, Command, Output, Write, State>;
   readonly #stopListening: () => void;
   #malformed = 0;
-  #over: Error | null = null;
-  #failed: Error | null = null;
+  #stopReason: Error | null = null;
+  #failure: Error | null = null;
 
   /** @throws QuorateError with code `channel-in-use` when the channel already has a listener */
   constructor(options: ChannelDriverOptions<Message, Command, Output, Write, State>) {
@@ -102,12 +102,12 @@ export class ChannelDriver<Message, Command, Output, Write, State> {
 
   /** Why the node has stopped; `null` while it runs. */
   get over(): Error | null {
-    return this.#over;
+    return this.#stopReason;
   }
 
   /** The error that stopped the node; `null` while it runs or after `close`. */
   get failed(): Error | null {
-    return this.#failed;
+    return this.#failure;
   }
 
   /** See {@link Driver.diskSilentMs}. */
@@ -117,7 +117,7 @@ export class ChannelDriver<Message, Command, Output, Write, State> {
 
   /** The fields of the node's status that the driver provides. */
   get status(): Pick<NodeStatus, 'failed' | 'malformed' | 'droppedMessages'> {
-    return { failed: this.#failed, ...this.counters };
+    return { failed: this.#failure, ...this.counters };
   }
 
   /** Counts of messages that did not reach the machine or its peers. */
@@ -139,26 +139,26 @@ export class ChannelDriver<Message, Command, Output, Write, State> {
 
   /** @throws ClosedError once the node has stopped; if a failure stopped the node, the error names that failure */
   requireOpen(): void {
-    if (this.#over === null) return;
-    const what = this.#failed === null ? 'the node' : `${this.#failed.message}. The node`;
-    throw new ClosedError(what, { cause: this.#over });
+    if (this.#stopReason === null) return;
+    const what = this.#failure === null ? 'the node' : `${this.#failure.message}. The node`;
+    throw new ClosedError(what, { cause: this.#stopReason });
   }
 
   /** Stops the node because of a fatal error. */
   fail(error: unknown): void {
-    if (this.#over !== null) return;
-    this.#failed = nodeFailedError(error);
-    this.#end(this.#failed);
+    if (this.#stopReason !== null) return;
+    this.#failure = nodeFailedError(error);
+    this.#stop(this.#failure);
     this.#options.failed(error);
   }
 
   /** Stops the node. Does nothing if it has already stopped. */
   close(): void {
-    if (this.#over === null) this.#end(new ClosedError('the node', { outcome: 'unknown' }));
+    if (this.#stopReason === null) this.#stop(new ClosedError('the node', { outcome: 'unknown' }));
   }
 
-  #end(reason: Error): void {
-    this.#over = reason;
+  #stop(reason: Error): void {
+    this.#stopReason = reason;
     this.#stopListening();
     this.#driver.close();
     this.#options.ended(reason);

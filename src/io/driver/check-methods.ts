@@ -1,5 +1,5 @@
 import { InvalidOptionError } from '../../base/core/errors.js';
-import { isPromise } from '../../base/core/returned.js';
+import { isPromise } from '../../base/core/callback-results.js';
 
 /** @throws InvalidOptionError */
 export function checkStateMachine(stateMachine: unknown): void {
@@ -33,8 +33,8 @@ export function checkWrite(method: string, returned: Promise<void>): Promise<voi
 
 /** Checks that an option has these methods. A JavaScript caller may omit the option, or forget an `await`. */
 export function checkMethods(option: string, value: unknown, methods: readonly string[], allowed: string): void {
-  const given = Object(value) as Readonly<Record<string, unknown>>;
-  if (methods.every((method) => typeof given[method] === 'function')) return;
+  const object = Object(value) as Readonly<Record<string, unknown>>;
+  if (methods.every((method) => typeof object[method] === 'function')) return;
   const remedy = isPromise(value) ? '; this is a promise: await it' : '';
   throw new InvalidOptionError(option, value, allowed + remedy);
 }

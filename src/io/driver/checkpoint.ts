@@ -3,7 +3,7 @@ import type { CheckpointOptions, CheckpointPiece, Journal } from '../../base/cor
 import { checkWrite } from './check-methods.js';
 
 /** For each journal and group, a promise that resolves when all checkpoints started so far have ended. */
-const underWay = new WeakMap<Journal, Map<string, Promise<void>>>();
+const pendingCheckpoints = new WeakMap<Journal, Map<string, Promise<void>>>();
 
 /** Calls `Journal.checkpoint` and records the call for {@link checkpointUnderWay}. @group Inner */
 export function checkpoint(
@@ -12,8 +12,8 @@ export function checkpoint(
   chunks: AsyncIterable<Uint8Array>,
   options: CheckpointOptions,
 ): Promise<void> {
-  const groups = underWay.get(journal) ?? new Map<string, Promise<void>>();
-  underWay.set(journal, groups);
+  const groups = pendingCheckpoints.get(journal) ?? new Map<string, Promise<void>>();
+  pendingCheckpoints.set(journal, groups);
   const stored = checkWrite('checkpoint', journal.checkpoint(group, chunks, options));
   const ended = Promise.allSettled([groups.get(group), stored]).then(() => {
     if (groups.get(group) === ended) groups.delete(group);
@@ -28,7 +28,7 @@ export function checkpoint(
  * closed node may still truncate the log, so the next node must wait before it reads the log.
  */
 export function checkpointUnderWay(journal: Journal, group: string): Promise<void> | undefined {
-  return underWay.get(journal)?.get(group);
+  return pendingCheckpoints.get(journal)?.get(group);
 }
 
 /** How many bytes of a checkpoint are read from the journal and processed in one turn of the event loop. */
@@ -44,13 +44,13 @@ export async function* chunksOf(read: (offset: number) => Promise<CheckpointPiec
   let offset = 0;
   let sequence: number | undefined;
   for (;;) {
-    const piece = await read(offset);
-    if (piece === null || (sequence !== undefined && piece.sequence !== sequence)) {
+    const chunk = await read(offset);
+    if (chunk === null || (sequence !== undefined && chunk.sequence !== sequence)) {
       throw new QuorateError('checkpoint-replaced', 'the checkpoint was replaced while it was being read');
     }
-    sequence = piece.sequence;
-    offset += piece.data.length;
-    if (piece.data.length > 0) yield piece.data;
-    if (offset >= piece.size) return;
+    sequence = chunk.sequence;
+    offset += chunk.data.length;
+    if (chunk.data.length > 0) yield chunk.data;
+    if (offset >= chunk.size) return;
   }
 }

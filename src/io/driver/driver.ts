@@ -48,7 +48,7 @@ export class Driver<Message, Command, Output, Write, State> {
   readonly #options: DriverOptions<Message, Command, Output, Write, State>;
   #inbox: Input<Message, Command>[] = [];
   #scheduled = false;
-  #over = false;
+  #isClosed = false;
   #written = 0;
   #stored = 0;
   /**
@@ -90,7 +90,7 @@ export class Driver<Message, Command, Output, Write, State> {
 
   /** Queues an input, which is processed before this event loop turn ends. Ignored once closed or failed. */
   input(input: Input<Message, Command>): void {
-    if (this.#over) return;
+    if (this.#isClosed) return;
     this.#inbox.push(input);
     if (this.#scheduled) return;
     this.#scheduled = true;
@@ -99,7 +99,7 @@ export class Driver<Message, Command, Output, Write, State> {
 
   /** Stops permanently: nothing more is sent. Safe to call twice. */
   close(): void {
-    this.#over = true;
+    this.#isClosed = true;
     this.#inbox = [];
     this.#heldMessages = [];
     this.#heldOutputs = [];
@@ -109,11 +109,11 @@ export class Driver<Message, Command, Output, Write, State> {
 
   readonly #turn = (): void => {
     try {
-      while (!this.#over) {
+      while (!this.#isClosed) {
         this.#stepInbox();
         const effects = this.#options.machine.take();
         if (effects === NOTHING && this.#inbox.length === 0) break;
-        if (effects !== NOTHING && !this.#carryOut(effects)) return queueMicrotask(this.#resume);
+        if (effects !== NOTHING && !this.#runEffects(effects)) return queueMicrotask(this.#resume);
       }
       this.#armTimer();
     } catch (error) {
@@ -145,7 +145,7 @@ export class Driver<Message, Command, Output, Write, State> {
    * deferred by a microtask too. Disk and network then work in parallel with the state machine. Returns `false` if
    * outputs were deferred in this way.
    */
-  #carryOut(effects: Effects<Message, Output, Write>): boolean {
+  #runEffects(effects: Effects<Message, Output, Write>): boolean {
     if (effects.writes.length > 0) this.#store(effects.writes);
     // Indexed loops: the engine does not optimise an iterator away if the array is sometimes the shared empty array.
     for (let i = 0; i < effects.messages.length; i++) {
@@ -167,11 +167,11 @@ export class Driver<Message, Command, Output, Write, State> {
 
   /** Checks `#isClosed` for each message, because an earlier effect may have closed the driver. */
   #send({ to, message }: Outgoing<Message>): void {
-    if (!this.#over) this.#options.send(to, message);
+    if (!this.#isClosed) this.#options.send(to, message);
   }
 
   #deliver({ output }: Decision<Output>): void {
-    if (!this.#over) this.#options.deliver(output);
+    if (!this.#isClosed) this.#options.deliver(output);
   }
 
   #store(writes: readonly Write[]): void {
@@ -193,7 +193,7 @@ export class Driver<Message, Command, Output, Write, State> {
   }
 
   #onStored(upTo: number): void {
-    if (this.#over || upTo <= this.#stored) return;
+    if (this.#isClosed || upTo <= this.#stored) return;
     this.#stored = upTo;
     if (upTo < this.#written) this.#storedAt = this.#options.clock.now();
     try {
@@ -206,17 +206,17 @@ export class Driver<Message, Command, Output, Write, State> {
 
   /** Sends the held messages and delivers the held outputs whose writes are now durable. */
   #release(): void {
-    const waits = (effect: { readonly after: number }): boolean => effect.after > this.#stored;
+    const mustWait = (effect: { readonly after: number }): boolean => effect.after > this.#stored;
     const messages = this.#heldMessages;
     const outputs = this.#heldOutputs;
-    this.#heldMessages = messages.filter(waits);
-    this.#heldOutputs = outputs.filter(waits);
-    for (const outgoing of messages) if (!waits(outgoing)) this.#send(outgoing);
-    for (const decision of outputs) if (!waits(decision)) this.#deliver(decision);
+    this.#heldMessages = messages.filter(mustWait);
+    this.#heldOutputs = outputs.filter(mustWait);
+    for (const outgoing of messages) if (!mustWait(outgoing)) this.#send(outgoing);
+    for (const decision of outputs) if (!mustWait(decision)) this.#deliver(decision);
   }
 
   #armTimer(): void {
-    if (this.#over) return;
+    if (this.#isClosed) return;
     const { machine, clock } = this.#options;
     const { wakeAt } = machine;
     if (wakeAt >= this.#timerAt) return; // the current timer fires first, and is then set again
@@ -231,7 +231,7 @@ export class Driver<Message, Command, Output, Write, State> {
   }
 
   #fail(error: unknown): void {
-    if (this.#over) return;
+    if (this.#isClosed) return;
     this.close();
     this.#options.failed(error);
   }

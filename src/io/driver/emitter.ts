@@ -20,7 +20,7 @@ export interface NodeEmitter {
 }
 
 /** A listener with its context and `once` flag, which `listeners()` does not return. */
-interface Added {
+interface ListenerEntry {
   readonly listener: EventEmitter.ListenerFn;
   readonly context: unknown;
   readonly once: boolean;
@@ -30,7 +30,7 @@ type EventName = string | symbol;
 
 class CompleteEmitter extends EventEmitter implements NodeEmitter {
   /** The listeners of each event, in calling order. Prepending removes all listeners and adds them again. */
-  readonly #added = new Map<EventName, Added[]>();
+  readonly #entries = new Map<EventName, ListenerEntry[]>();
 
   override on(event: EventName, listener: EventEmitter.ListenerFn, context?: unknown): this {
     return this.#add(event, { listener, context: context ?? this, once: false });
@@ -46,11 +46,11 @@ class CompleteEmitter extends EventEmitter implements NodeEmitter {
 
   /** `emit` also calls this method, to remove listeners that were added with `once`. */
   override removeListener(event: EventName, listener?: EventEmitter.ListenerFn, context?: unknown, once = false): this {
-    const stays = (one: Added): boolean =>
-      one.listener !== listener || (once && !one.once) || (Boolean(context) && one.context !== context);
-    const rest = listener ? (this.#added.get(event) ?? []).filter(stays) : [];
-    if (rest.length > 0) this.#added.set(event, rest);
-    else this.#added.delete(event);
+    const shouldKeep = (entry: ListenerEntry): boolean =>
+      entry.listener !== listener || (once && !entry.once) || (Boolean(context) && entry.context !== context);
+    const rest = listener ? (this.#entries.get(event) ?? []).filter(shouldKeep) : [];
+    if (rest.length > 0) this.#entries.set(event, rest);
+    else this.#entries.delete(event);
     return super.removeListener(event, listener, context, once);
   }
 
@@ -64,11 +64,11 @@ class CompleteEmitter extends EventEmitter implements NodeEmitter {
   }
 
   prependListener(event: string, listener: EventEmitter.ListenerFn): this {
-    return this.on(event, listener).#putLastFirst(event);
+    return this.on(event, listener).#moveLastToFront(event);
   }
 
   prependOnceListener(event: string, listener: EventEmitter.ListenerFn): this {
-    return this.once(event, listener).#putLastFirst(event);
+    return this.once(event, listener).#moveLastToFront(event);
   }
 
   rawListeners(event: string): EventEmitter.ListenerFn[] {
@@ -83,20 +83,20 @@ class CompleteEmitter extends EventEmitter implements NodeEmitter {
     return this;
   }
 
-  #add(event: EventName, added: Added): this {
-    if (added.once) super.once(event, added.listener, added.context);
-    else super.on(event, added.listener, added.context);
-    const all = this.#added.get(event) ?? [];
-    all.push(added);
-    this.#added.set(event, all);
+  #add(event: EventName, entry: ListenerEntry): this {
+    if (entry.once) super.once(event, entry.listener, entry.context);
+    else super.on(event, entry.listener, entry.context);
+    const entries = this.#entries.get(event) ?? [];
+    entries.push(entry);
+    this.#entries.set(event, entries);
     return this;
   }
 
   /** Moves the newest listener to the front. An `emit` in progress continues with the old list. */
-  #putLastFirst(event: EventName): this {
-    const all = this.#added.get(event)!;
+  #moveLastToFront(event: EventName): this {
+    const entries = this.#entries.get(event)!;
     this.removeListener(event);
-    for (const added of [...all.slice(-1), ...all.slice(0, -1)]) this.#add(event, added);
+    for (const entry of [...entries.slice(-1), ...entries.slice(0, -1)]) this.#add(event, entry);
     return this;
   }
 }

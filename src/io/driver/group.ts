@@ -32,13 +32,13 @@ export function newIdentity(member?: NodeId): string {
  *
  * @throws QuorateError with code `journal-mismatch`
  */
-export function requireOwn(identity: string | null, member: NodeId): void {
+export function requireJournalOwner(identity: string | null, member: NodeId): void {
   const owner = identity?.slice(24) ?? '';
-  if (owner !== '' && owner !== checksumOf(member)) throw notOwn(member);
+  if (owner !== '' && owner !== checksumOf(member)) throw foreignJournalError(member);
 }
 
 /** The error for a journal that belongs to another member. */
-export function notOwn(member: NodeId): QuorateError {
+export function foreignJournalError(member: NodeId): QuorateError {
   const remedy = 'give each member a journal of its own; if this member lost its journal, replace it with a new member';
   return new QuorateError('journal-mismatch', `the journal belongs to another member, not to ${member}; ${remedy}`);
 }
@@ -62,9 +62,9 @@ const ENVELOPE_BYTES = 4096;
  * node applies
  */
 export function maxPayloadBytes(channel: Channel, to: readonly NodeId[] = []): number {
-  let most = channel.supports.maxBytes;
-  for (const id of to) most = Math.min(most, channel.maxBytesTo?.(id) ?? most);
-  return most - ENVELOPE_BYTES;
+  let maxBytes = channel.supports.maxBytes;
+  for (const id of to) maxBytes = Math.min(maxBytes, channel.maxBytesTo?.(id) ?? maxBytes);
+  return maxBytes - ENVELOPE_BYTES;
 }
 
 /**
@@ -76,11 +76,11 @@ export function advisedPayloadBytes(channel: Channel, to: NodeId): number {
 }
 
 /** Describes, for an error message, which node has the lowest message size limit and which option sets it. */
-export function smallestMessage(channel: Channel, to: readonly NodeId[] = []): string {
-  const most = maxPayloadBytes(channel, to);
-  const member = most < maxPayloadBytes(channel) && to.find((id) => maxPayloadBytes(channel, [id]) === most);
-  const place = member === false || member === undefined ? 'a message of this node' : `a message to ${member}`;
-  return `${place}, whose transport sets the limit (maxFrameBytes over TCP and WebSocket, else maxMessageBytes)`;
+export function describeSizeLimit(channel: Channel, to: readonly NodeId[] = []): string {
+  const maxBytes = maxPayloadBytes(channel, to);
+  const member = maxBytes < maxPayloadBytes(channel) && to.find((id) => maxPayloadBytes(channel, [id]) === maxBytes);
+  const subject = member === false || member === undefined ? 'a message of this node' : `a message to ${member}`;
+  return `${subject}, whose transport sets the limit (maxFrameBytes over TCP and WebSocket, else maxMessageBytes)`;
 }
 
 /**
@@ -90,21 +90,21 @@ export function smallestMessage(channel: Channel, to: readonly NodeId[] = []): s
  * @param maxBytes - the largest payload of a message, in bytes
  * @throws InvalidOptionError if the user's value does not fit, or if a message has no room for any payload
  */
-export function fittedSize<Option extends string>(
+export function resolveSizeOption<Option extends string>(
   option: Option,
-  given: { readonly [Name in NoInfer<Option>]?: number },
+  options: { readonly [Name in NoInfer<Option>]?: number },
   resolved: Readonly<Record<NoInfer<Option>, number>>,
-  most: number,
+  maxBytes: number,
 ): number {
-  if (most < 1) {
-    const remedy = `raise maxMessageBytes of the transport (maxFrameBytes over TCP and WebSocket, maxDatagramBytes over UDP) by more than ${-most}`;
+  if (maxBytes < 1) {
+    const remedy = `raise maxMessageBytes of the transport (maxFrameBytes over TCP and WebSocket, maxDatagramBytes over UDP) by more than ${-maxBytes}`;
     throw new InvalidOptionError(
       option,
       resolved[option],
       `a size that fits into one message, but none does; ${remedy}`,
     );
   }
-  const bytes = given[option] ?? Math.min(resolved[option], most);
-  if (bytes <= most) return bytes;
-  throw new InvalidOptionError(option, bytes, `at most ${most}, so that it fits into one message`);
+  const bytes = options[option] ?? Math.min(resolved[option], maxBytes);
+  if (bytes <= maxBytes) return bytes;
+  throw new InvalidOptionError(option, bytes, `at most ${maxBytes}, so that it fits into one message`);
 }

@@ -4,44 +4,44 @@ import type { Transport } from '../../base/core/transport.js';
 import type { Member } from './members.js';
 
 /** The state shared by all groups that use one transport. */
-interface Shared {
+interface SharedState {
   /** The groups that use the transport. */
   readonly groups: Set<MemberAddresses>;
   /** The addresses set by groups rather than by the user, in the form that the transport reports. */
-  readonly given: Map<NodeId, string>;
+  readonly managedAddresses: Map<NodeId, string>;
 }
 
-const transports = new WeakMap<Transport, Shared>();
+const transports = new WeakMap<Transport, SharedState>();
 
 /**
  * Maps the member addresses stored in a log to the addresses to dial. A member with the address `null` is not dialed.
  */
-export type Redirect = (stored: readonly Member[]) => readonly Member[];
+export type AddressRedirect = (stored: readonly Member[]) => readonly Member[];
 
-const redirects = new WeakMap<Transport, Redirect>();
+const redirects = new WeakMap<Transport, AddressRedirect>();
 
 /**
  * Overrides stored addresses on this transport. Call it before a node opens: a copied log still holds the original
  * cluster's addresses.
  */
-export function setRedirect(transport: Transport, redirect: Redirect): void {
+export function setRedirect(transport: Transport, redirect: AddressRedirect): void {
   redirects.set(transport, redirect);
 }
 
 /** Applies the transport's address overrides. The resulting addresses are dialed and advertised to clients. */
-export function redirected(transport: Transport, stored: readonly Member[]): readonly Member[] {
+export function applyRedirect(transport: Transport, stored: readonly Member[]): readonly Member[] {
   return redirects.get(transport)?.(stored) ?? stored;
 }
 
 /** Keeps a transport's addresses up to date as the members of a group change. */
 export class MemberAddresses {
   readonly #transport: Transport;
-  readonly #shared: Shared;
+  readonly #shared: SharedState;
   #members = new Set<NodeId>();
 
   constructor(transport: Transport) {
     this.#transport = transport;
-    this.#shared = transports.get(transport) ?? { groups: new Set(), given: new Map() };
+    this.#shared = transports.get(transport) ?? { groups: new Set(), managedAddresses: new Map() };
     transports.set(transport, this.#shared);
     this.#shared.groups.add(this);
   }
@@ -51,8 +51,8 @@ export class MemberAddresses {
    * that the node keeps working with the other members.
    */
   add(members: readonly Member[]): void {
-    const before = this.#dialed();
-    for (const { id, address } of redirected(this.#transport, members)) {
+    const before = this.#peerAddresses();
+    for (const { id, address } of applyRedirect(this.#transport, members)) {
       this.#members.add(id);
       if (id === this.#transport.id || address === null) continue;
       try {
@@ -61,8 +61,8 @@ export class MemberAddresses {
         if (!isQuorateError(error, 'invalid-option')) throw error;
       }
     }
-    const { given } = this.#shared;
-    for (const [id, address] of this.#dialed()) if (address !== before.get(id)) given.set(id, address);
+    const { managedAddresses: given } = this.#shared;
+    for (const [id, address] of this.#peerAddresses()) if (address !== before.get(id)) given.set(id, address);
   }
 
   /**
@@ -72,8 +72,8 @@ export class MemberAddresses {
   keep(ids: readonly NodeId[]): void {
     const former = this.#members;
     this.#members = new Set(ids);
-    const { groups, given } = this.#shared;
-    const dialed = this.#dialed();
+    const { groups, managedAddresses: given } = this.#shared;
+    const dialed = this.#peerAddresses();
     for (const id of former) {
       if ([...groups].some((group) => group.#members.has(id))) continue;
       const address = given.get(id);
@@ -87,18 +87,18 @@ export class MemberAddresses {
     this.#shared.groups.delete(this);
   }
 
-  #dialed(): Map<NodeId, string> {
+  #peerAddresses(): Map<NodeId, string> {
     const { peers } = this.#transport.status();
     return new Map(peers.flatMap(({ id, address }) => (typeof address === 'string' ? [[id, address]] : [])));
   }
 }
 
 /** A transport's groups with fixed members share one instance, so that opening and closing nodes leaks no memory. */
-const unchanging = new WeakMap<Transport, MemberAddresses>();
+const fixedMemberAddresses = new WeakMap<Transport, MemberAddresses>();
 
 /** Gives a transport the addresses of a fixed set of members: see {@link MemberAddresses.add}. */
 export function setAddresses(transport: Transport, members: readonly Member[]): void {
-  const addresses = unchanging.get(transport) ?? new MemberAddresses(transport);
-  unchanging.set(transport, addresses);
+  const addresses = fixedMemberAddresses.get(transport) ?? new MemberAddresses(transport);
+  fixedMemberAddresses.set(transport, addresses);
   addresses.add(members);
 }

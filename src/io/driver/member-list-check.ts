@@ -4,7 +4,7 @@ import { checksumOf } from './group.js';
 import { idsOf, type Member } from './members.js';
 
 /** The options of a node that a {@link MemberListCheck} reads. */
-export interface NodeWithList extends LogOptions {
+export interface MemberListCheckOptions extends LogOptions {
   readonly transport: { readonly id: NodeId };
   readonly members: readonly Member[];
   /** The name of the option, if it is not `members`. */
@@ -22,15 +22,15 @@ export interface OptionCheck {
  * the ids, in a field that versions up to 0.2.0 ignore. Nothing is refused, since the quorums may still overlap.
  */
 export class MemberListCheck {
-  readonly #node: NodeWithList;
+  readonly #node: MemberListCheckOptions;
   readonly #ids: string;
   readonly #checksum: string;
-  readonly #also: OptionCheck | undefined;
+  readonly #extraCheck: OptionCheck | undefined;
   #hasWarned = false;
 
   /** @param extraCheck - checks another option on the same messages and records */
-  constructor(node: NodeWithList, also?: OptionCheck) {
-    this.#also = also;
+  constructor(node: MemberListCheckOptions, extraCheck?: OptionCheck) {
+    this.#extraCheck = extraCheck;
     this.#node = node;
     this.#ids = [...idsOf(node.members)].sort().join(', ');
     this.#checksum = checksumOf(this.#ids);
@@ -38,18 +38,18 @@ export class MemberListCheck {
 
   /** A copy of a message or record, with the checksum. */
   mark<Value>(value: Value): Value {
-    return this.#ids === '' ? value : { ...(this.#also?.mark(value) ?? value), $members: this.#checksum };
+    return this.#ids === '' ? value : { ...(this.#extraCheck?.mark(value) ?? value), $members: this.#checksum };
   }
 
   /** Compares the checksum of a peer's message, or else of a stored record. */
   compare(value: unknown, source = 'an earlier start'): void {
-    this.#also?.compare(value, source);
+    this.#extraCheck?.compare(value, source);
     const { $members = this.#checksum } = value as { readonly $members?: unknown };
     if ($members === this.#checksum || this.#ids === '' || this.#hasWarned) return;
     this.#hasWarned = true;
-    const found = `the option ${this.#node.option ?? 'members'} of ${this.#node.transport.id} (${this.#ids}) differs from that of ${source}`;
+    const problem = `the option ${this.#node.option ?? 'members'} of ${this.#node.transport.id} (${this.#ids}) differs from that of ${source}`;
     const remedy = 'give all members the same list, and if the cluster has no data yet, empty journals';
-    warn(this.#node, 'invalid-option', `${found}, so acknowledged writes can be lost; ${remedy}`);
+    warn(this.#node, 'invalid-option', `${problem}, so acknowledged writes can be lost; ${remedy}`);
   }
 
   /** As the `gate` of a `ChannelDriver`: marks each message. */

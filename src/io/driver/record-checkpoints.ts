@@ -40,8 +40,8 @@ export interface RecordCheckpointsOptions {
 export class RecordCheckpoints {
   readonly #options: RecordCheckpointsOptions;
   readonly #report: Report;
-  #bytesSince = 0;
-  #bytesOfLast = 0;
+  #bytesSinceCheckpoint = 0;
+  #lastCheckpointBytes = 0;
   #isWriting = false;
 
   constructor(options: RecordCheckpointsOptions) {
@@ -52,23 +52,23 @@ export class RecordCheckpoints {
   /** Starts a checkpoint when due. Call this after the records were applied to the state and passed to the journal. */
   appended(records: readonly JournalRecord[]): void {
     const { journal, group, everyBytes } = this.#options;
-    for (const { data } of records) this.#bytesSince += data.length;
-    const isDue = this.#bytesSince >= Math.max(everyBytes, this.#bytesOfLast);
+    for (const { data } of records) this.#bytesSinceCheckpoint += data.length;
+    const isDue = this.#bytesSinceCheckpoint >= Math.max(everyBytes, this.#lastCheckpointBytes);
     if (this.#isWriting || !(isDue || journal.wantedCheckpoint?.(group))) return;
     this.#isWriting = true;
-    this.#bytesSince = 0;
-    const end = (error?: unknown): void => {
+    this.#bytesSinceCheckpoint = 0;
+    const onDone = (error?: unknown): void => {
       this.#isWriting = false;
       if (error !== undefined && !isRoutine(error)) this.#report(error);
     };
     // After a failed checkpoint the journal is either unchanged or has failed too, which the next append reports.
-    checkpoint(journal, group, this.#chunks(), { keepFrom: Infinity, carry: [] }).then(() => end(), end);
+    checkpoint(journal, group, this.#chunks(), { keepFrom: Infinity, carry: [] }).then(() => onDone(), onDone);
   }
 
   async *#chunks(): AsyncGenerator<Uint8Array> {
-    this.#bytesOfLast = 0;
+    this.#lastCheckpointBytes = 0;
     for await (const chunk of this.#options.chunks()) {
-      this.#bytesOfLast += chunk.length;
+      this.#lastCheckpointBytes += chunk.length;
       yield chunk;
     }
   }

@@ -1,6 +1,6 @@
 import { joinBytes } from '../../base/core/bytes.js';
 import { decoder, encoder } from '../../base/core/utf8.js';
-import { mix32, withWord, wordAt } from '../../base/hashing/mix.js';
+import { mix32, mixWord, wordAt } from '../../base/hashing/mix.js';
 
 /*
  * Verifies the record files stored next to a journal, for members and for backups. Needs no encryption key.
@@ -20,13 +20,13 @@ const BLOCK_BYTES = 256 * 1024;
  * A range of whole frames; `to` is exclusive. A position is a byte offset into everything ever written to the
  * partition.
  */
-export interface Range {
+export interface FrameRange {
   readonly from: number;
   readonly to: number;
 }
 
 /** A record file and the range of positions that it covers. */
-export interface RecordFile extends Range {
+export interface RecordFile extends FrameRange {
   readonly name: string;
   /** Records before this position are trimmed, so damage to them does no harm. */
   readonly start: number;
@@ -36,19 +36,19 @@ export interface RecordFile extends Range {
 }
 
 /** Reads `length` bytes at a file offset. Returns fewer bytes at the end of the file. */
-export type ReadFile = (at: number, length: number) => Promise<Uint8Array>;
+export type ReadFile = (offset: number, length: number) => Promise<Uint8Array>;
 
 /** A checksum based on MurmurHash3, because a CRC in JavaScript is several times slower. */
 export function checksum(bytes: Uint8Array, from: number, to: number, seed: number): number {
   let sum = seed;
-  let at = from;
-  for (; at + 4 <= to; at += 4) sum = withWord(sum, wordAt(bytes, at));
-  for (; at < to; at++) sum = withWord(sum, bytes[at]!);
+  let offset = from;
+  for (; offset + 4 <= to; offset += 4) sum = mixWord(sum, wordAt(bytes, offset));
+  for (; offset < to; offset++) sum = mixWord(sum, bytes[offset]!);
   return mix32(sum ^ (to - from));
 }
 
 /** Whether the range begins with the checksum of its remaining bytes. */
-export function isSealed(bytes: Uint8Array, from: number, to: number, seed: number): boolean {
+export function hasValidChecksum(bytes: Uint8Array, from: number, to: number, seed: number): boolean {
   return wordAt(bytes, from) >>> 0 === checksum(bytes, from + CHECKSUM_BYTES, to, seed);
 }
 
@@ -64,11 +64,11 @@ export function seedAt(seed: number, position: number): number {
  */
 export async function findDamage(
   file: RecordFile,
-  { from, to }: Range,
+  { from, to }: FrameRange,
   read: ReadFile,
-  onIntact?: (at: number, bytes: Uint8Array) => Promise<void>,
-): Promise<Range[]> {
-  const damage: Range[] = [];
+  onIntact?: (offset: number, bytes: Uint8Array) => Promise<void>,
+): Promise<FrameRange[]> {
+  const damage: FrameRange[] = [];
   let intactTo = from;
   for (let position = from, size = BLOCK_BYTES; position < to;) {
     const bytes = await read(position - file.from, Math.min(size, to - position));
@@ -88,24 +88,24 @@ export async function findDamage(
 /** Returns the runs of intact frames, the position of the next block, and how many bytes that block needs. */
 function checkBlock(file: RecordFile, bytes: Uint8Array, position: number) {
   const runs: { from: number; to: number }[] = [];
-  let at = 0;
-  while (at + file.headBytes <= bytes.length) {
-    const body = at + file.headBytes;
-    const end = body + (wordAt(bytes, at + CHECKSUM_BYTES) >>> 0);
+  let offset = 0;
+  while (offset + file.headBytes <= bytes.length) {
+    const body = offset + file.headBytes;
+    const end = body + (wordAt(bytes, offset + CHECKSUM_BYTES) >>> 0);
     const isPlausible = end > body && position + end <= file.to; // avoids most checksum computations during a scan
-    if (!isPlausible || !isSealed(bytes, at, body, seedAt(file.seed, position + at))) {
-      at++;
+    if (!isPlausible || !hasValidChecksum(bytes, offset, body, seedAt(file.seed, position + offset))) {
+      offset++;
       continue;
     }
-    if (end > bytes.length) return { runs, next: position + at, needed: end - at };
-    if (isSealed(bytes, body, end, BODY_SEED)) {
+    if (end > bytes.length) return { runs, next: position + offset, needed: end - offset };
+    if (hasValidChecksum(bytes, body, end, BODY_SEED)) {
       const last = runs.at(-1);
-      if (last?.to === position + at) last.to = position + end;
-      else runs.push({ from: position + at, to: position + end });
+      if (last?.to === position + offset) last.to = position + end;
+      else runs.push({ from: position + offset, to: position + end });
     }
-    at = end;
+    offset = end;
   }
-  return { runs, next: position + at, needed: 0 };
+  return { runs, next: position + offset, needed: 0 };
 }
 
 /** The name of the manifest, which lists the files of the snapshot at an index. It is never encrypted. */
@@ -130,6 +130,6 @@ export function encodeManifest(files: Iterable<RecordFile>): Uint8Array {
 
 /** Returns `undefined` if the manifest is damaged or incomplete. */
 export function decodeManifest(bytes: Uint8Array): RecordFile[] | undefined {
-  if (!isSealed(bytes, 0, bytes.length, BODY_SEED)) return undefined;
+  if (!hasValidChecksum(bytes, 0, bytes.length, BODY_SEED)) return undefined;
   return JSON.parse(decoder.decode(bytes.subarray(CHECKSUM_BYTES))) as RecordFile[];
 }

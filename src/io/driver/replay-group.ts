@@ -1,6 +1,6 @@
 import { InvalidOptionError, QuorateError } from '../../base/core/errors.js';
 import type { Journal, JournalRecord } from '../../base/core/journal.js';
-import { isPromise } from '../../base/core/returned.js';
+import { isPromise } from '../../base/core/callback-results.js';
 import { isSealed } from '../../base/core/sealed.js';
 import { checkpointUnderWay } from './checkpoint.js';
 
@@ -18,9 +18,9 @@ export async function replayGroup(
   for await (const item of checkReplay(journal.replay({ group }))) {
     checkItem(item);
     if (item.type === 'checkpoint') {
-      if (item.group === group) await restore?.(refuseSealedChunks(group, item.chunks));
+      if (item.group === group) await restore?.(refuseEncryptedChunks(group, item.chunks));
     } else if (item.record.group === group) {
-      refuseSealed(group, item.record.data);
+      refuseEncrypted(group, item.record.data);
       replay(item.record);
     }
   }
@@ -41,20 +41,20 @@ function checkItem(item: unknown): void {
 }
 
 /** Refuses data that is still encrypted, which no protocol can read. @throws QuorateError with code `journal-key` */
-export function refuseSealed(group: string, data: Uint8Array): void {
+export function refuseEncrypted(group: string, data: Uint8Array): void {
   if (!isSealed(data)) return;
   const remedy = 'open it with its keys: the option encryption of openMember, an EncryptedJournal, or --key-file';
   throw new QuorateError('journal-key', `The journal of group ${group} is encrypted; ${remedy}`);
 }
 
 /** Like {@link refuseEncrypted}, but for a checkpoint. */
-export async function* refuseSealedChunks(
+export async function* refuseEncryptedChunks(
   group: string,
   chunks: AsyncIterable<Uint8Array>,
 ): AsyncGenerator<Uint8Array, void, void> {
   let isFirst = true;
   for await (const chunk of checkReplay(chunks, 'chunks of a checkpoint from journal.replay')) {
-    if (isFirst) refuseSealed(group, chunk);
+    if (isFirst) refuseEncrypted(group, chunk);
     isFirst = false;
     yield chunk;
   }

@@ -38,41 +38,45 @@ export interface RedisAccess {
 export const ACCESS_KEYS = 'url username password sentinelUsername sentinelPassword';
 
 /** Credentials passed as options instead of in the URL. */
-export type RedisUsers = Omit<RedisAccess, 'url'>;
+export type RedisCredentials = Omit<RedisAccess, 'url'>;
 
-const SEVERAL = /^(rediss?)\+(sentinel|cluster):\/\/([^/?#]*@)?([^/?#@]+)(\/[^?#@]*)?(?:\?([^#]*))?$/;
+const MULTI_HOST_URL = /^(rediss?)\+(sentinel|cluster):\/\/([^/?#]*@)?([^/?#@]+)(\/[^?#@]*)?(?:\?([^#]*))?$/;
 const HOST = /^([\w.-]+|\[[\da-f:.]+\])(:\d{1,5})?$/i;
 const PATHS = { sentinel: /^\/([^/]+)(\/\d+)?\/?$/, cluster: /^(?:\/0?)?$/ };
 const PORTS = { sentinel: 26_379, cluster: 6379 };
-const FORMS = {
+const URL_FORMATS = {
   sentinel: 'redis+sentinel://user:password@host:port,host:port/name/database',
   cluster: 'redis+cluster://user:password@host:port,host:port',
 };
 
 /** @throws InvalidOptionError, which shows no password */
-export function readAddress(url: string, users: RedisUsers): RedisAddress {
-  const kind = /^rediss?\+(sentinel|cluster):/.exec(url)?.[1] as keyof typeof FORMS | undefined;
-  if (kind !== undefined) return readSeveral(url, kind, users);
+export function parseRedisAddress(url: string, credentials: RedisCredentials): RedisAddress {
+  const kind = /^rediss?\+(sentinel|cluster):/.exec(url)?.[1] as keyof typeof URL_FORMATS | undefined;
+  if (kind !== undefined) return parseMultiHostUrl(url, kind, credentials);
   const [, scheme, login, rest] = /^(\w+:\/\/)([^/?#]*@)?(.*)$/s.exec(checkUrl(url, ['redis', 'rediss']))!;
-  const whole = `${scheme}${oneLogin(login, users)}${rest}`;
-  return { kind: 'server', hosts: [], name: '', urlOf: () => whole, sentinelUrlsOf: () => [] };
+  const fullUrl = `${scheme}${resolveLogin(login, credentials)}${rest}`;
+  return { kind: 'server', hosts: [], name: '', urlOf: () => fullUrl, sentinelUrlsOf: () => [] };
 }
 
-function readSeveral(url: string, kind: keyof typeof FORMS, users: RedisUsers): RedisAddress {
-  const [, scheme, , loginOfUrl, list = '', path = '', query] = SEVERAL.exec(url) ?? [];
-  const [whole, name = '', database = ''] = PATHS[kind].exec(path) ?? [];
-  const given = list.split(',');
-  if (whole === undefined || !given.every((host) => HOST.test(host))) {
-    const shown = url.replace(/^.*@/s, '...@').replace(/\?.*/s, '');
-    throw new InvalidOptionError('url', shown, `like ${FORMS[kind]}, with the password encoded by encodeURIComponent`);
+function parseMultiHostUrl(url: string, kind: keyof typeof URL_FORMATS, credentials: RedisCredentials): RedisAddress {
+  const [, scheme, , urlLogin, list = '', path = '', query] = MULTI_HOST_URL.exec(url) ?? [];
+  const [pathMatch, name = '', database = ''] = PATHS[kind].exec(path) ?? [];
+  const hosts = list.split(',');
+  if (pathMatch === undefined || !hosts.every((host) => HOST.test(host))) {
+    const redactedUrl = url.replace(/^.*@/s, '...@').replace(/\?.*/s, '');
+    throw new InvalidOptionError(
+      'url',
+      redactedUrl,
+      `like ${URL_FORMATS[kind]}, with the password encoded by encodeURIComponent`,
+    );
   }
-  const login = oneLogin(loginOfUrl, users);
-  const ofSentinels = loginOf(users, 'sentinelUsername', 'sentinelPassword');
-  const logins = ofSentinels === '' ? [...new Set(['', login])] : [ofSentinels];
+  const login = resolveLogin(urlLogin, credentials);
+  const sentinelLogin = loginOf(credentials, 'sentinelUsername', 'sentinelPassword');
+  const logins = sentinelLogin === '' ? [...new Set(['', login])] : [sentinelLogin];
   const parameters = query === undefined ? '' : `?${query}`;
   return {
     kind,
-    hosts: [...new Set(given.map((host) => (/:\d+$/.test(host) ? host : `${host}:${PORTS[kind]}`)))],
+    hosts: [...new Set(hosts.map((host) => (/:\d+$/.test(host) ? host : `${host}:${PORTS[kind]}`)))],
     name: decodeName(name),
     urlOf: (host) => `${scheme}://${login}${host}${database}${parameters}`,
     sentinelUrlsOf: (host) => logins.map((each) => `${scheme}://${each}${host}`),
@@ -87,17 +91,17 @@ function decodeName(name: string): string {
   }
 }
 
-function oneLogin(ofUrl: string | undefined, users: RedisUsers): string {
-  const ofOptions = loginOf(users, 'username', 'password');
-  if (ofUrl === undefined || ofOptions === '') return ofUrl ?? ofOptions;
+function resolveLogin(urlLogin: string | undefined, credentials: RedisCredentials): string {
+  const optionsLogin = loginOf(credentials, 'username', 'password');
+  if (urlLogin === undefined || optionsLogin === '') return urlLogin ?? optionsLogin;
   throw new InvalidOptionError('url', 'a url with a user', 'a url without a user when username or password is given');
 }
 
 /** Formats credentials as the `user:password@` part of a URL. Returns `''` if there are none. */
-function loginOf(users: RedisUsers, ...names: readonly (keyof RedisUsers)[]): string {
-  if (names.every((name) => users[name] === undefined)) return '';
+function loginOf(credentials: RedisCredentials, ...names: readonly (keyof RedisCredentials)[]): string {
+  if (names.every((name) => credentials[name] === undefined)) return '';
   const parts = names.map((name) => {
-    const { [name]: text = '' } = users;
+    const { [name]: text = '' } = credentials;
     if (typeof text !== 'string') throw new InvalidOptionError(name, typeof text, 'a string');
     return encodeURIComponent(text);
   });
@@ -108,8 +112,8 @@ function loginOf(users: RedisUsers, ...names: readonly (keyof RedisUsers)[]): st
  * Formats an address from a server's reply as `host:port`.
  * @param responder - the server that replied, whose host is used if `host` is empty
  */
-export function hostOf(host: string, port: string | number, asked = ''): string {
-  if (host === '') return asked.replace(/\d+$/, `${port}`);
+export function hostOf(host: string, port: string | number, responder = ''): string {
+  if (host === '') return responder.replace(/\d+$/, `${port}`);
   return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`;
 }
 

@@ -1,6 +1,6 @@
 import { hostOf, type RedisAddress } from './address.js';
-import { briefly, type Dial } from './connection.js';
-import { allFailed, redisError, wordsOf } from './errors.js';
+import { withScopedSignal, type Dial } from './connection.js';
+import { allFailedError, redisError, rawMessageOf } from './errors.js';
 
 /** A `MOVED` or `ASK` redirection from a cluster node. */
 export interface Redirect {
@@ -10,23 +10,23 @@ export interface Redirect {
 }
 
 /** Parses a redirection. Returns `null` for other errors. @param responder - the node that replied */
-export function redirectOf(error: unknown, asked: string): Redirect | null {
-  const [, kind, host, port] = /^(MOVED|ASK) \d+ (\S*):(\d+)/.exec(wordsOf(error)) ?? [];
-  return kind === undefined ? null : { host: hostOf(host!, port!, asked), isOnce: kind === 'ASK' };
+export function redirectOf(error: unknown, responder: string): Redirect | null {
+  const [, kind, host, port] = /^(MOVED|ASK) \d+ (\S*):(\d+)/.exec(rawMessageOf(error)) ?? [];
+  return kind === undefined ? null : { host: hostOf(host!, port!, responder), isOnce: kind === 'ASK' };
 }
 
 /** A row of `CLUSTER SLOTS`. */
 type SlotRange = readonly [first: number, last: number, ...nodes: (readonly [host: string | null, port: number])[]];
 
 /** How many discovered nodes are kept in addition to the nodes in the URL. All are queried when the primary is lost. */
-const MOST_LEARNT = 5;
+const MAX_DISCOVERED_HOSTS = 5;
 
 /** A Redis Cluster. All keys of a store are in one slot, so one node has them. */
 export class Cluster {
   readonly #address: RedisAddress;
   readonly #dial: Dial;
   readonly #key: string;
-  #learnt: readonly string[] = [];
+  #discoveredHosts: readonly string[] = [];
 
   /** @param key - any key of the store */
   constructor(address: RedisAddress, dial: Dial, key: string) {
@@ -39,18 +39,18 @@ export class Cluster {
    * Finds the slot's primary, according to the first node that answers. A stale answer is corrected by a redirection.
    */
   locate(signal: AbortSignal): Promise<string> {
-    const hosts = [...this.#address.hosts, ...this.#learnt];
-    return briefly(signal, (until) =>
-      Promise.any(hosts.map((host) => this.#ask(host, until))).catch(({ errors }: AggregateError) => {
-        throw allFailed('no node of the cluster names the primary', errors);
+    const hosts = [...this.#address.hosts, ...this.#discoveredHosts];
+    return withScopedSignal(signal, (scopedSignal) =>
+      Promise.any(hosts.map((host) => this.#queryPrimary(host, scopedSignal))).catch(({ errors }: AggregateError) => {
+        throw allFailedError('no node of the cluster names the primary', errors);
       }),
     );
   }
 
-  async #ask(host: string, signal: AbortSignal): Promise<string> {
+  async #queryPrimary(host: string, signal: AbortSignal): Promise<string> {
     const client = await this.#dial(this.#address.urlOf(host), signal);
     try {
-      this.#learn((await client.call('CLUSTER', 'SLOTS')) as readonly SlotRange[], host);
+      this.#recordHosts((await client.call('CLUSTER', 'SLOTS')) as readonly SlotRange[], host);
     } catch (error) {
       const failure = redisError(error, 'failed');
       if (failure.code !== 'unauthorized') throw failure; // without this permission, use only the nodes in the URL
@@ -65,8 +65,10 @@ export class Cluster {
     }
   }
 
-  #learn(ranges: readonly SlotRange[], asked: string): void {
-    const hosts = ranges.flatMap(([, , ...nodes]) => nodes.map(([host, port]) => hostOf(host ?? '', port, asked)));
-    this.#learnt = [...new Set(hosts)].filter((host) => !this.#address.hosts.includes(host)).slice(0, MOST_LEARNT);
+  #recordHosts(ranges: readonly SlotRange[], responder: string): void {
+    const hosts = ranges.flatMap(([, , ...nodes]) => nodes.map(([host, port]) => hostOf(host ?? '', port, responder)));
+    this.#discoveredHosts = [...new Set(hosts)]
+      .filter((host) => !this.#address.hosts.includes(host))
+      .slice(0, MAX_DISCOVERED_HOSTS);
   }
 }

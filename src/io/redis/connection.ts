@@ -1,7 +1,7 @@
 import type { Redis } from 'ioredis';
 import type { Clock } from '../../base/core/clock.js';
 import { isQuorateError } from '../../base/core/errors.js';
-import { notLoaded } from '../../base/core/optional-package.js';
+import { missingPackageError } from '../../base/core/optional-package.js';
 import type { Report } from '../../base/core/report.js';
 import { onAbort, unlessAborted } from '../../base/waiting/index.js';
 import { urlError } from '../client/url.js';
@@ -17,7 +17,7 @@ export async function loadRedis(purpose: string): Promise<RedisClient> {
   try {
     return (await import('ioredis')).default.default; // early versions of ioredis 5 lack the name Redis
   } catch (cause) {
-    throw notLoaded('ioredis', purpose, cause);
+    throw missingPackageError('ioredis', purpose, cause);
   }
 }
 
@@ -80,18 +80,18 @@ export function createDial(Client: RedisClient, { tls, report, lua, letsProcessE
 /** A single connection, from connecting until closed. It never reconnects. */
 export class Connection {
   readonly #client: Promise<Redis>;
-  readonly #over = new AbortController();
+  readonly #closing = new AbortController();
   #calls = 0;
   #isRetired = false;
 
   /** @param open - gets a signal that aborts when the connection is closed */
   constructor(open: (signal: AbortSignal) => Promise<Redis>) {
     const close = (): void => this.close();
-    this.#client = open(this.#over.signal);
+    this.#client = open(this.#closing.signal);
     this.#client.then((client) => (client.status === 'end' ? close() : client.once('end', close)), close);
   }
 
-  get takesCalls(): boolean {
+  get acceptsCalls(): boolean {
     return !this.#isRetired;
   }
 
@@ -104,7 +104,7 @@ export class Connection {
     const send = async (): Promise<Result> => {
       const client = await this.#client;
       signal?.throwIfAborted();
-      this.#over.signal.throwIfAborted();
+      this.#closing.signal.throwIfAborted();
       return action(client);
     };
     this.#calls++;
@@ -126,7 +126,7 @@ export class Connection {
 
   close(): void {
     this.#isRetired = true;
-    this.#over.abort(unavailableError('Redis', 'the connection was closed', { outcome: 'failed' }));
+    this.#closing.abort(unavailableError('Redis', 'the connection was closed', { outcome: 'failed' }));
   }
 }
 
@@ -135,7 +135,7 @@ export interface SubscriptionOptions {
   readonly clock: Clock;
   readonly open: (signal: AbortSignal) => Promise<Redis>;
   readonly channels: readonly string[];
-  readonly take: (message: string) => void;
+  readonly onMessage: (message: string) => void;
   /** Called when the subscription starts or ends, because messages may have been missed. */
   readonly onGap?: (() => void) | undefined;
   readonly report: Report;
@@ -148,28 +148,28 @@ const [AFTER_LOSS_MS, AFTER_REFUSAL_MS] = [1000, 60_000];
 export class Subscription {
   readonly #options: SubscriptionOptions;
   #connection: Connection | null = null;
-  #nextAt = -Infinity;
+  #nextAttemptAt = -Infinity;
 
   constructor(options: SubscriptionOptions) {
     this.#options = options;
   }
 
   /** Subscribes, unless already subscribed or the last attempt was too recent. */
-  keep(): void {
-    const { clock, open, channels, take, onGap = () => {}, report } = this.#options;
-    if (this.#connection?.takesCalls === true || clock.now() < this.#nextAt) return;
-    this.#nextAt = clock.now() + AFTER_LOSS_MS;
+  ensureSubscribed(): void {
+    const { clock, open, channels, onMessage, onGap = () => {}, report } = this.#options;
+    if (this.#connection?.acceptsCalls === true || clock.now() < this.#nextAttemptAt) return;
+    this.#nextAttemptAt = clock.now() + AFTER_LOSS_MS;
     const connection = (this.#connection = new Connection(open));
     connection
       .run(undefined, async (client) => {
-        await client.on('message', (_, message) => take(message)).subscribe(...channels);
+        await client.on('message', (_, message) => onMessage(message)).subscribe(...channels);
         client.once('end', onGap);
         onGap();
       })
       .catch((error: unknown) => {
         connection.close();
         if (isQuorateError(error, 'unavailable')) return; // regular calls already report an outage
-        this.#nextAt = clock.now() + AFTER_REFUSAL_MS;
+        this.#nextAttemptAt = clock.now() + AFTER_REFUSAL_MS;
         report(error);
       });
   }
@@ -177,21 +177,21 @@ export class Subscription {
   /** Closes the connection. `ensureSubscribed` opens a new connection. */
   end(): void {
     this.#connection?.close();
-    this.#nextAt = -Infinity;
+    this.#nextAttemptAt = -Infinity;
   }
 }
 
 /** Runs `action` with a signal that aborts when it finishes, which closes the connections that it opened. */
-export async function briefly<Result>(
+export async function withScopedSignal<Result>(
   signal: AbortSignal,
   action: (signal: AbortSignal) => Promise<Result>,
 ): Promise<Result> {
-  const over = new AbortController();
-  const unwatch = onAbort(signal, () => over.abort(signal.reason));
+  const scope = new AbortController();
+  const unwatch = onAbort(signal, () => scope.abort(signal.reason));
   try {
-    return await action(over.signal);
+    return await action(scope.signal);
   } finally {
     unwatch();
-    over.abort();
+    scope.abort();
   }
 }

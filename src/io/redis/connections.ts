@@ -6,7 +6,7 @@ import { unlessRefused } from '../client/errors.js';
 import type { RedisAddress } from './address.js';
 import { Cluster, redirectOf } from './cluster.js';
 import { Connection, createDial, Subscription, type Dial, type DialOptions, type RedisClient } from './connection.js';
-import { wordsOf } from './errors.js';
+import { rawMessageOf } from './errors.js';
 import { requirePrimary, Sentinels } from './sentinels.js';
 
 /** Options of {@link RedisConnections}. */
@@ -26,7 +26,7 @@ type WithScript = Record<
 type Send = (client: Redis) => Promise<unknown>;
 
 /** Transient errors which guarantee that the command was not executed. */
-const PASSING = /^(MOVED|ASK|TRYAGAIN|LOADING) /;
+const TRANSIENT = /^(MOVED|ASK|TRYAGAIN|LOADING) /;
 
 /** Errors from a server that is no longer the primary, or is partitioned from the other servers. */
 const DEMOTED = /^(READONLY|MASTERDOWN|CLUSTERDOWN) /;
@@ -55,11 +55,11 @@ export class RedisConnections {
     const dial = createDial(Client, options);
     this.#options = options;
     this.#dial = dial;
-    const onFailover = (host: string): void => this.#follow(host);
+    const onFailover = (host: string): void => this.#switchPrimary(host);
     this.#sentinels = address.kind === 'sentinel' ? new Sentinels({ address, dial, clock, report, onFailover }) : null;
     this.#cluster = address.kind === 'cluster' ? new Cluster(address, dial, keys[0]!) : null;
     const open = (signal: AbortSignal): Promise<Redis> => dial(address.urlOf(this.#host), signal);
-    this.#hints = new Subscription({ clock, report, open, channels: [keys[0]!], take: hint, onGap });
+    this.#hints = new Subscription({ clock, report, open, channels: [keys[0]!], onMessage: hint, onGap });
   }
 
   /**
@@ -77,22 +77,22 @@ export class RedisConnections {
   ): Promise<unknown> {
     const { address, keys, clock, callTimeoutMs, random } = this.#options;
     const values = args.map((arg) => (typeof arg === 'object' ? Buffer.from(arg) : arg));
-    const all = [keys.length + moreKeys.length, ...keys, ...moreKeys, ...values];
+    const scriptArgs = [keys.length + moreKeys.length, ...keys, ...moreKeys, ...values];
     const send: Send = (client) =>
-      (client as unknown as WithScript)[form === 'text' ? 'quorate' : 'quorateBuffer'](all);
+      (client as unknown as WithScript)[form === 'text' ? 'quorate' : 'quorateBuffer'](scriptArgs);
     const giveUpAt = clock.now() + callTimeoutMs / 2; // the server's error is more informative than a timeout
     const mayRetry = (error: unknown): boolean => {
-      const words = wordsOf(error);
-      return (PASSING.test(words) || (address.kind !== 'server' && DEMOTED.test(words))) && clock.now() < giveUpAt;
+      const reason = rawMessageOf(error);
+      return (TRANSIENT.test(reason) || (address.kind !== 'server' && DEMOTED.test(reason))) && clock.now() < giveUpAt;
     };
-    const pauses = { clock, signal, random, backoffMs: 10, maxBackoffMs: 500 };
-    return retryTemporary(pauses, () => this.#attempt(signal, send), mayRetry);
+    const retryOptions = { clock, signal, random, backoffMs: 10, maxBackoffMs: 500 };
+    return retryTemporary(retryOptions, () => this.#attempt(signal, send), mayRetry);
   }
 
   /** Returns a section of the primary's `INFO` output; `''` if the user lacks permission. */
   async info(section: string, signal: AbortSignal): Promise<string> {
-    const asking = this.#primary().run(signal, (client) => client.info(section));
-    return (await unlessRefused('unauthorized', unlessRefused('wrong-server', asking))) ?? '';
+    const request = this.#primary().run(signal, (client) => client.info(section));
+    return (await unlessRefused('unauthorized', unlessRefused('wrong-server', request))) ?? '';
   }
 
   /**
@@ -110,11 +110,11 @@ export class RedisConnections {
     try {
       return await connection.run(signal, send);
     } catch (error) {
-      if (DEMOTED.test(wordsOf(error))) connection.retire(); // even a single URL may point to a new primary by now
+      if (DEMOTED.test(rawMessageOf(error))) connection.retire(); // even a single URL may point to a new primary by now
       const redirect = redirectOf(error, this.#host);
       if (redirect === null || signal.aborted) throw error;
       if (this.#cluster === null) {
-        const message = `Redis: ${wordsOf(error)}; use redis+cluster:// for a cluster`;
+        const message = `Redis: ${rawMessageOf(error)}; use redis+cluster:// for a cluster`;
         throw new QuorateError('wrong-server', message);
       }
       if (redirect.isOnce) return this.#sendToImporting(redirect.host, signal, send);
@@ -124,9 +124,9 @@ export class RedisConnections {
   }
 
   #sendToImporting(host: string, signal: AbortSignal, send: Send): Promise<unknown> {
-    if (this.#importing?.host !== host || !this.#importing.connection.takesCalls) {
+    if (this.#importing?.host !== host || !this.#importing.connection.acceptsCalls) {
       this.#importing?.connection.close();
-      this.#importing = { host, connection: new Connection((until) => this.#open(host, until)) };
+      this.#importing = { host, connection: new Connection((closeSignal) => this.#open(host, closeSignal)) };
     }
     return this.#importing.connection.run(signal, async (client) => {
       const [asking, reply] = await Promise.allSettled([client.asking(), send(client)]);
@@ -136,17 +136,17 @@ export class RedisConnections {
   }
 
   #primary(): Connection {
-    return this.#operations?.takesCalls === true ? this.#operations : this.#connect();
+    return this.#operations?.acceptsCalls === true ? this.#operations : this.#connect();
   }
 
   /** @param knownHost - the primary's address, if a server has just reported it */
-  #connect(known?: string): Connection {
+  #connect(knownHost?: string): Connection {
     this.#retired?.close();
     this.#retired = this.#operations;
     this.#retired?.retire();
     this.#importing?.connection.retire();
     return (this.#operations = new Connection(async (signal) => {
-      const host = known ?? (await (this.#sentinels ?? this.#cluster)?.locate(signal)) ?? '';
+      const host = knownHost ?? (await (this.#sentinels ?? this.#cluster)?.locate(signal)) ?? '';
       if (host !== this.#host) this.#hints.end();
       this.#host = host;
       return this.#open(host, signal);
@@ -160,7 +160,7 @@ export class RedisConnections {
   }
 
   /** Disconnects from the old primary at once, because any write that it acknowledges from now on is lost. */
-  #follow(host: string): void {
+  #switchPrimary(host: string): void {
     if (host === this.#host || !this.#isOpen) return;
     this.#operations?.close();
     this.#connect(host);
@@ -168,7 +168,7 @@ export class RedisConnections {
 
   /** Subscribes to hints, unless already subscribed. */
   listen(): void {
-    if (this.#isOpen) this.#hints.keep();
+    if (this.#isOpen) this.#hints.ensureSubscribed();
   }
 
   close(): void {

@@ -42,7 +42,7 @@ export function redisError(error: unknown, outcome: Outcome): QuorateError {
 }
 
 /** The original server or client message of an error from {@link redisError}. */
-export function wordsOf(error: unknown): string {
+export function rawMessageOf(error: unknown): string {
   return isQuorateError(error) && error.cause !== undefined ? reasonOf(error.cause) : reasonOf(error);
 }
 
@@ -50,8 +50,8 @@ export function wordsOf(error: unknown): string {
  * Combines the errors of several servers. The result is permanent only if every error is.
  * @param summary - such as `no sentinel answers`
  */
-export function allFailed(what: string, errors: readonly unknown[]): unknown {
+export function allFailedError(summary: string, errors: readonly unknown[]): unknown {
   if (!errors.some(isTemporary)) return errors[0];
-  const reasons = [...new Set(errors.map(wordsOf))].join('; ');
-  return new QuorateError('unavailable', `Redis: ${what}: ${reasons}`, { cause: errors[0], outcome: 'failed' });
+  const reasons = [...new Set(errors.map(rawMessageOf))].join('; ');
+  return new QuorateError('unavailable', `Redis: ${summary}: ${reasons}`, { cause: errors[0], outcome: 'failed' });
 }

@@ -5,10 +5,10 @@ import { pauseInBackground } from '../../base/waiting/index.js';
 import { AdaptiveTimeout } from '../client/adaptive-timeout.js';
 import { EngineCalls } from '../client/engine-calls.js';
 import { checkServerOptions, type ServerSettings, type ServerOptions } from '../client/settings.js';
-import { ACCESS_KEYS, readAddress, withHashTag, type RedisAccess, type RedisAddress } from './address.js';
+import { ACCESS_KEYS, parseRedisAddress, withHashTag, type RedisAccess, type RedisAddress } from './address.js';
 import type { RedisClient } from './connection.js';
 import { RedisConnections } from './connections.js';
-import { wordsOf } from './errors.js';
+import { rawMessageOf } from './errors.js';
 
 /** The validated settings of a {@link ScriptClient}. */
 export interface ScriptSettings extends ServerSettings {
@@ -27,7 +27,7 @@ export function checkScriptOptions(
   const { url, prefix = 'quorate:' } = options;
   const settings = checkServerOptions(pickOptions(options, 'tls clock random onError log'));
   if (typeof prefix !== 'string') throw new InvalidOptionError('prefix', prefix, 'a string');
-  const address = readAddress(url, options);
+  const address = parseRedisAddress(url, options);
   return { ...settings, address, prefix: address.kind === 'cluster' ? withHashTag(prefix, 'prefix') : prefix };
 }
 
@@ -37,7 +37,7 @@ const NONE = '\0';
 export type ScriptArgument = string | number | null | undefined;
 
 /** How often to check that the subscription is still connected, in milliseconds. */
-const LISTEN_MS = 250;
+const SUBSCRIPTION_CHECK_MS = 250;
 
 /**
  * Runs the Lua script of the job or stream engine, and subscribes to its messages. Only calls keep the process alive.
@@ -54,7 +54,7 @@ export class ScriptClient {
   /** @param keys - the Redis keys that each call passes. The first key is also the name of the channel. */
   constructor(Redis: RedisClient, settings: ScriptSettings, lua: string, keys: readonly string[]) {
     const { clock, callTimeoutMs } = settings;
-    const tell = (message: string | null): void => this.#listeners.forEach((listener) => listener(message));
+    const notify = (message: string | null): void => this.#listeners.forEach((listener) => listener(message));
     this.#clock = clock;
     this.#timeout = new AdaptiveTimeout(clock, callTimeoutMs);
     this.#calls = new EngineCalls({ engine: 'Redis', clock, timeoutMs: callTimeoutMs });
@@ -63,8 +63,8 @@ export class ScriptClient {
       lua,
       keys,
       letsProcessEnd: true,
-      hint: tell,
-      onGap: () => tell(null),
+      hint: notify,
+      onGap: () => notify(null),
     });
   }
 
@@ -73,14 +73,15 @@ export class ScriptClient {
    *   `NORIGHT <command>;`
    */
   async run(args: readonly ScriptArgument[], signal?: AbortSignal, moreKeys?: readonly string[]): Promise<unknown> {
-    const sent = args.map((arg) => arg ?? NONE);
-    const send = (until: AbortSignal): Promise<unknown> => this.#connections.run(sent, 'text', until, moreKeys);
+    const values = args.map((arg) => arg ?? NONE);
+    const send = (callSignal: AbortSignal): Promise<unknown> =>
+      this.#connections.run(values, 'text', callSignal, moreKeys);
     try {
       return await this.#timeout.measure((timeoutMs) => this.#calls.run(signal, send, timeoutMs));
     } catch (error) {
-      const [, right] = /^NORIGHT (.*?);/.exec(wordsOf(error)) ?? [];
-      if (right === undefined) throw error;
-      throw new QuorateError('unauthorized', `Redis: the user may not run ${right}; give the user this permission`);
+      const [, command] = /^NORIGHT (.*?);/.exec(rawMessageOf(error)) ?? [];
+      if (command === undefined) throw error;
+      throw new QuorateError('unauthorized', `Redis: the user may not run ${command}; give the user this permission`);
     }
   }
 
@@ -120,7 +121,7 @@ export class ScriptClient {
     this.#isListening = true;
     while (this.#listeners.size > 0 && !signal.aborted) {
       this.#connections.listen();
-      await pauseInBackground(this.#clock, LISTEN_MS, signal);
+      await pauseInBackground(this.#clock, SUBSCRIPTION_CHECK_MS, signal);
     }
     this.#isListening = false;
   }

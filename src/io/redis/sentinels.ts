@@ -4,8 +4,8 @@ import { isQuorateError, QuorateError } from '../../base/core/errors.js';
 import type { Report } from '../../base/core/report.js';
 import { deferred, waitAtMost } from '../../base/waiting/index.js';
 import { hostOf, type RedisAddress } from './address.js';
-import { briefly, Subscription, type Dial } from './connection.js';
-import { allFailed, redisError } from './errors.js';
+import { withScopedSignal, Subscription, type Dial } from './connection.js';
+import { allFailedError, redisError } from './errors.js';
 
 /** Options of {@link Sentinels}. */
 export interface SentinelsOptions {
@@ -18,11 +18,11 @@ export interface SentinelsOptions {
 }
 
 /** How long to wait for the other sentinels after the first has answered, in milliseconds. */
-const OTHERS_WITHIN_MS = 200;
+const VOTE_TIMEOUT_MS = 200;
 
 /** The sentinel that leads a failover publishes `+promoted-slave`; all sentinels publish `+switch-master`. */
 const CHANNELS = ['+promoted-slave', '+switch-master'];
-const MESSAGES = [
+const MESSAGE_PATTERNS = [
   /^slave \S+ (?<host>\S+) (?<port>\d+) @ (?<name>\S+) /,
   /^(?<name>\S+) \S+ \d+ (?<host>\S+) (?<port>\d+)$/,
 ];
@@ -37,42 +37,48 @@ export class Sentinels {
     this.#options = options;
     this.#subscriptions = address.hosts.map((host) => {
       const open = (signal: AbortSignal): Promise<Redis> => this.#dial(host, signal);
-      return new Subscription({ clock, report, open, channels: CHANNELS, take: (message) => this.#take(message) });
+      return new Subscription({
+        clock,
+        report,
+        open,
+        channels: CHANNELS,
+        onMessage: (message) => this.#onMessage(message),
+      });
     });
   }
 
   /** Subscribes to failover events on every sentinel, reconnecting where necessary. */
   listen(): void {
-    for (const subscription of this.#subscriptions) subscription.keep();
+    for (const subscription of this.#subscriptions) subscription.ensureSubscribed();
   }
 
-  #take(message: string): void {
-    const { name, host, port } = MESSAGES.map((form) => form.exec(message)).find(Boolean)?.groups ?? {};
+  #onMessage(message: string): void {
+    const { name, host, port } = MESSAGE_PATTERNS.map((pattern) => pattern.exec(message)).find(Boolean)?.groups ?? {};
     if (name === this.#options.address.name) this.#options.onFailover(hostOf(host!, port!));
   }
 
   /** Returns the primary that most sentinels report, because a partitioned sentinel still reports the old primary. */
   locate(signal: AbortSignal): Promise<string> {
     const { address, clock } = this.#options;
-    return briefly(signal, async (until) => {
-      const named: string[] = [];
-      const votesOf = (primary: string): number => named.filter((each) => each === primary).length;
+    return withScopedSignal(signal, async (scopedSignal) => {
+      const votes: string[] = [];
+      const votesOf = (primary: string): number => votes.filter((each) => each === primary).length;
       const decided = deferred();
       const answers = address.hosts.map(async (host) => {
-        const primary = await this.#ask(host, until);
-        named.push(primary);
+        const primary = await this.#queryPrimary(host, scopedSignal);
+        votes.push(primary);
         if (2 * votesOf(primary) > address.hosts.length) decided.resolve();
       });
       void Promise.allSettled(answers).then(() => decided.resolve());
       await Promise.any(answers).catch(({ errors }: AggregateError) => {
-        throw allFailed('no sentinel names the primary', errors);
+        throw allFailedError('no sentinel names the primary', errors);
       });
-      await waitAtMost({ clock, timeoutMs: OTHERS_WITHIN_MS, signal }, decided.promise);
-      return named.toSorted((a, b) => votesOf(b) - votesOf(a))[0]!;
+      await waitAtMost({ clock, timeoutMs: VOTE_TIMEOUT_MS, signal }, decided.promise);
+      return votes.toSorted((a, b) => votesOf(b) - votesOf(a))[0]!;
     });
   }
 
-  async #ask(host: string, signal: AbortSignal): Promise<string> {
+  async #queryPrimary(host: string, signal: AbortSignal): Promise<string> {
     const { name } = this.#options.address;
     const client = await this.#dial(host, signal);
     const answer = await client.call('SENTINEL', 'get-master-addr-by-name', name).catch((error: unknown) => {
@@ -102,7 +108,7 @@ export async function requirePrimary(client: Redis): Promise<void> {
   const fields = await client.call('HELLO').catch((error: unknown) => {
     throw redisError(error, 'failed');
   }); // unlike ROLE, HELLO needs no permission
-  const all = Array.isArray(fields) ? fields : Object.entries(fields as object).flat();
-  if (all[all.indexOf('role') + 1] !== 'master')
+  const flatFields = Array.isArray(fields) ? fields : Object.entries(fields as object).flat();
+  if (flatFields[flatFields.indexOf('role') + 1] !== 'master')
     throw redisError(new Error('READONLY the sentinels name a server that is a replica'), 'failed');
 }

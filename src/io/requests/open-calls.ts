@@ -59,7 +59,7 @@ export class OpenCalls<Key, Call extends OpenCall<never>> {
   take(key: Key): Call | undefined {
     const call = this.#calls.get(key);
     if (call !== undefined) this.#calls.delete(key);
-    this.#tellIfEmpty();
+    this.#resolveIfDrained();
     return call;
   }
 
@@ -67,7 +67,7 @@ export class OpenCalls<Key, Call extends OpenCall<never>> {
   takeAll(): Call[] {
     const calls = [...this.#calls.values()];
     this.#calls.clear();
-    this.#tellIfEmpty();
+    this.#resolveIfDrained();
     return calls;
   }
 
@@ -78,7 +78,7 @@ export class OpenCalls<Key, Call extends OpenCall<never>> {
       this.#calls.delete(key);
       call.reject(reason);
     }
-    this.#tellIfEmpty();
+    this.#resolveIfDrained();
   }
 
   /** Resolves when no call is pending: each was answered or given up. */
@@ -86,7 +86,7 @@ export class OpenCalls<Key, Call extends OpenCall<never>> {
     if (this.#calls.size > 0) await (this.#drained ??= deferred()).promise;
   }
 
-  #tellIfEmpty(): void {
+  #resolveIfDrained(): void {
     if (this.#calls.size > 0) return;
     this.#drained?.resolve();
     this.#drained = null;

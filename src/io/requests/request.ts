@@ -107,9 +107,9 @@ export interface RequestsStatus {
 }
 
 /** Error codes that a handler may forward from a nested call which may already have taken effect. */
-const UNCERTAIN = /^(?:timeout|connection-lost|reply-dropped|invalid-output|dependency-failed|internal)$/;
+const UNCERTAIN_CODES = /^(?:timeout|connection-lost|reply-dropped|invalid-output|dependency-failed|internal)$/;
 
-function warnOfOutcome(code: string): void {
+function warnMissingOutcome(code: string): void {
   const problem = `a RequestError with the code ${code} names no outcome, so callers may repeat the call`;
   warnOnce(problem, 'invalid-option', () => `${problem}; pass outcome: 'unknown', or 'failed' if it had no effect`);
 }
@@ -140,7 +140,7 @@ export class RequestError extends QuorateError {
     if (new.target === RequestError || options.outcome !== undefined || isCustom) brand(this, 'RequestError');
     if (new.target !== RequestError && options.outcome === undefined)
       Object.defineProperty(this, UNSTATED_OUTCOME, { value: true });
-    if (options.outcome === undefined && UNCERTAIN.test(code)) warnOfOutcome(code);
+    if (options.outcome === undefined && UNCERTAIN_CODES.test(code)) warnMissingOutcome(code);
     this.details = options.details;
     this.retryAfterMs = options.retryAfterMs;
   }
@@ -198,7 +198,7 @@ export interface Waiter {
   reject(reason: unknown): void;
 }
 
-interface Pending {
+interface PendingRequest {
   readonly to: NodeId;
   readonly id: number;
   readonly timeoutMs: number;
@@ -224,11 +224,11 @@ export class ChannelRequests implements Requests {
   readonly #server: Server;
   readonly #stopListening: () => void;
   /** Outgoing requests that await an answer, by id. */
-  readonly #pending = new NumberMap<Pending>();
-  readonly #deadlines: Deadlines<Pending>;
+  readonly #pending = new NumberMap<PendingRequest>();
+  readonly #deadlines: Deadlines<PendingRequest>;
   readonly #warnOnce: WarnOnce;
   /** How many pending requests keep the process alive. */
-  #holding = 0;
+  #keepAliveCount = 0;
   #isInBackground = false;
   #releaseProcess: Cancel = () => {};
   #lastId = 0;
@@ -240,20 +240,20 @@ export class ChannelRequests implements Requests {
     checkOptions('options', options);
     const clock = checkClock(options.clock);
     const { handler = null, timeoutMs = 5000, maxPending = 4096, random = systemRandom } = options;
-    const least = checkNumber('maxServingPerPeer', options.maxServingPerPeer ?? 1, { min: 1 });
-    const maxServing = checkNumber('maxServing', options.maxServing ?? Math.max(4096, least), { min: 1 });
+    const minServing = checkNumber('maxServingPerPeer', options.maxServingPerPeer ?? 1, { min: 1 });
+    const maxServing = checkNumber('maxServing', options.maxServing ?? Math.max(4096, minServing), { min: 1 });
     const { maxServingPerPeer = Math.ceil(maxServing / 2) } = options;
     this.#channel = channel;
     this.#clock = clock;
     this.#timeoutMs = checkNumber('timeoutMs', timeoutMs, { min: 1, integer: false });
     this.#maxPending = checkNumber('maxPending', maxPending, { min: 1 });
     this.#run = Math.floor(random() * 2 ** 32) + Math.floor(random() * 2 ** 20) * 2 ** 32;
-    const about = ({ from }: RequestContext) => ({ channel: channel.name, from });
+    const logFields = ({ from }: RequestContext) => ({ channel: channel.name, from });
     this.#server = new Server(handler && checkHandler(handler), {
       channel: channel.name,
       maxServing,
       onOverloaded,
-      onError: reporter(options, 'a request handler failed', about),
+      onError: reporter(options, 'a request handler failed', logFields),
       maxServingPerPeer,
       send: (to, envelope) =>
         this.#closed ? 'closed' : trySend(channel, to, addClusterId(envelope, this.servedCluster?.told())),
@@ -267,7 +267,7 @@ export class ChannelRequests implements Requests {
     });
     this.#stopListening = channel.listen({
       message: (from, message) => this.#receive(from, message),
-      peer: (id, up) => this.#notice(id, up),
+      peer: (id, up) => this.#onPeerChange(id, up),
     });
   }
 
@@ -295,12 +295,12 @@ export class ChannelRequests implements Requests {
     if (this.#closed) throw new ClosedError('the channel for requests');
     if (this.#pending.size >= this.#maxPending) throw new OverloadedError('pending requests', this.#maxPending);
     const id = ++this.#lastId;
-    const plain = addClusterId({ type: 'request', run: this.#run, id, body }, this.calledCluster?.expected(to));
-    const reason = trySend(this.#channel, to, traceparent === undefined ? plain : { ...plain, traceparent });
-    if (reason !== null) throw notSent(this.#channel, to, reason);
+    const envelope = addClusterId({ type: 'request', run: this.#run, id, body }, this.calledCluster?.expected(to));
+    const reason = trySend(this.#channel, to, traceparent === undefined ? envelope : { ...envelope, traceparent });
+    if (reason !== null) throw notSentError(this.#channel, to, reason);
     const deadline = this.#clock.now() + timeoutMs;
-    const pending: Pending = { to, id, timeoutMs, deadline, waiter, holdsProcess: !this.#isInBackground };
-    this.#add(signal === undefined ? pending : this.#watch(pending, signal));
+    const pending: PendingRequest = { to, id, timeoutMs, deadline, waiter, holdsProcess: !this.#isInBackground };
+    this.#add(signal === undefined ? pending : this.#watchSignal(pending, signal));
   }
 
   /** Runs `ask`. Requests that it makes synchronously do not keep the process alive. */
@@ -344,17 +344,17 @@ export class ChannelRequests implements Requests {
   }
 
   /** Cancels the request when the signal aborts, and removes the abort listener when the request settles. */
-  #watch(pending: Pending, signal: AbortSignal): Pending {
+  #watchSignal(pending: PendingRequest, signal: AbortSignal): PendingRequest {
     const { waiter } = pending;
     const unwatch = onAbort(signal, () => {
-      this.#giveUp(pending);
+      this.#cancel(pending);
       waiter.reject(signal.reason);
     });
-    const unwatching = (end: keyof Waiter) => (outcome: unknown) => {
+    const settler = (end: keyof Waiter) => (outcome: unknown) => {
       unwatch();
       waiter[end](outcome);
     };
-    return { ...pending, waiter: { resolve: unwatching('resolve'), reject: unwatching('reject') } };
+    return { ...pending, waiter: { resolve: settler('resolve'), reject: settler('reject') } };
   }
 
   #receive(from: NodeId, message: unknown): void {
@@ -385,47 +385,47 @@ export class ChannelRequests implements Requests {
     return type === 'error' || clusterId === (this.calledCluster?.expected(from) ?? clusterId);
   }
 
-  #add(pending: Pending): void {
-    if (pending.holdsProcess && this.#holding++ === 0) this.#releaseProcess = holdProcess(this.#clock);
+  #add(pending: PendingRequest): void {
+    if (pending.holdsProcess && this.#keepAliveCount++ === 0) this.#releaseProcess = holdProcess(this.#clock);
     this.#pending.set(pending.id, pending);
     this.#deadlines.add(pending, pending.deadline);
   }
 
   /** Removes and returns the pending request that an answer belongs to. */
-  #take(from: NodeId, { run, id }: Envelope): Pending | undefined {
+  #take(from: NodeId, { run, id }: Envelope): PendingRequest | undefined {
     const pending = run === this.#run ? this.#remove(from, id) : undefined;
     if (pending === undefined) this.#lateReplies++;
     return pending;
   }
 
-  #remove(to: NodeId, id: number): Pending | undefined {
+  #remove(to: NodeId, id: number): PendingRequest | undefined {
     const pending = this.#pending.get(id);
     if (pending?.to !== to) return undefined;
     this.#pending.delete(id);
-    if (pending.holdsProcess && --this.#holding === 0) this.#releaseProcess();
+    if (pending.holdsProcess && --this.#keepAliveCount === 0) this.#releaseProcess();
     return pending;
   }
 
-  #notice(id: NodeId, up: boolean): void {
+  #onPeerChange(id: NodeId, up: boolean): void {
     if (up) return this.onPeerUp.forEach((listener) => listener(id));
-    this.#server.gone(id);
+    this.#server.abortPeer(id);
     this.#rejectAll(
       this.#pending.values().filter(({ to }) => to === id),
       () => new QuorateError('connection-lost', `${id} disconnected before it answered`, { outcome: 'unknown' }),
     );
   }
 
-  #rejectAll(all: readonly Pending[], toReason: () => Error): void {
-    for (const { to, id } of all) this.#remove(to, id)?.waiter.reject(toReason());
+  #rejectAll(requests: readonly PendingRequest[], toReason: () => Error): void {
+    for (const { to, id } of requests) this.#remove(to, id)?.waiter.reject(toReason());
   }
 
-  #expire(pending: Pending): void {
-    this.#giveUp(pending);
+  #expire(pending: PendingRequest): void {
+    this.#cancel(pending);
     pending.waiter.reject(new TimeoutError(`the request to ${pending.to}`, pending.timeoutMs));
   }
 
   /** Stops waiting for the request, and sends the peer a cancellation. */
-  #giveUp({ to, id }: Pending): void {
+  #cancel({ to, id }: PendingRequest): void {
     this.#remove(to, id);
     this.#channel.send(to, { type: 'cancel', run: this.#run, id });
   }
@@ -436,7 +436,7 @@ function checkHandler(handler: RequestHandler): RequestHandler {
 }
 
 /** The error for a request that the transport did not accept, and that therefore had no effect. */
-function notSent(channel: Channel, to: NodeId, reason: DropReason): QuorateError {
+function notSentError(channel: Channel, to: NodeId, reason: DropReason): QuorateError {
   switch (reason) {
     case 'too-large':
       return new QuorateError(

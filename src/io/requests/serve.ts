@@ -4,7 +4,7 @@ import type { NodeId } from '../../base/core/node-id.js';
 import { retryAfterOf } from '../../base/core/reason.js';
 import type { Report } from '../../base/core/report.js';
 import type { DropReason } from '../../base/core/transport.js';
-import { isPromise } from '../../base/core/returned.js';
+import { isPromise } from '../../base/core/callback-results.js';
 import type { Envelope, ErrorEnvelope, RequestEnvelope } from './request-envelope.js';
 import { ServedRequests, type Requester } from './served-requests.js';
 import { trace, traced, type TracedService } from './traced.js';
@@ -66,7 +66,7 @@ export class Server {
   /** `null` until a handler is set. */
   handler: RequestHandler | null;
   readonly #options: ServerOptions;
-  readonly #requests = new ServedRequests<Served>();
+  readonly #requests = new ServedRequests<IncomingRequest>();
 
   constructor(handler: RequestHandler | null, options: ServerOptions) {
     this.handler = handler;
@@ -78,7 +78,7 @@ export class Server {
   }
 
   request(from: NodeId, { run, id, body, traceparent }: RequestEnvelope): void {
-    const handler = this.handler && this.#traced(this.handler, traceparent);
+    const handler = this.handler && this.#withTracing(this.handler, traceparent);
     const { maxServing, maxServingPerPeer } = this.#options;
     const requester = this.#requests.requester(from);
     if (this.#requests.get(requester, run, id) !== undefined) {
@@ -93,18 +93,22 @@ export class Server {
       this.refuse(from, run, id, 'overloaded', message);
       this.#options.onOverloaded?.(body, from, message);
     } else {
-      this.#begin(handler, body, new Served(requester, run, id));
+      this.#begin(handler, body, new IncomingRequest(requester, run, id));
     }
   }
 
   /** Wraps the handler in a trace if the `quorate:serve` channel has subscribers. */
-  #traced(handler: RequestHandler, traceparent: string | undefined): RequestHandler {
+  #withTracing(handler: RequestHandler, traceparent: string | undefined): RequestHandler {
     const { service } = traced;
     if (service?.hasSubscribers !== true) return handler;
     const { channel } = this.#options;
     return (body, context) => {
-      const about: TracedService = { channel, from: context.from, ...(traceparent !== undefined && { traceparent }) };
-      return trace(service, about, async () => handler(body, context));
+      const traceContext: TracedService = {
+        channel,
+        from: context.from,
+        ...(traceparent !== undefined && { traceparent }),
+      };
+      return trace(service, traceContext, async () => handler(body, context));
     };
   }
 
@@ -120,25 +124,25 @@ export class Server {
    * @throws whatever the codec throws
    */
   tryReply(context: RequestContext, value: unknown): DropReason | 'cancelled' | null {
-    const served = context as Served;
-    const { from, run, id } = served;
-    if (served.aborted) return 'cancelled';
+    const request = context as IncomingRequest;
+    const { from, run, id } = request;
+    if (request.aborted) return 'cancelled';
     const reason = this.#options.send(from, { type: 'reply', run, id, body: value ?? null });
-    if (reason === null) this.#requests.delete(served);
+    if (reason === null) this.#requests.delete(request);
     return reason;
   }
 
   /** Aborts all requests of a peer that has disconnected. */
-  gone(peer: NodeId): void {
-    for (const served of this.#requests.all(peer)) served.abort();
+  abortPeer(peer: NodeId): void {
+    for (const request of this.#requests.all(peer)) request.abort();
   }
 
   /** Stops serving: aborts the signals of handlers that still run, and tells the requesters that no answer will come. */
   close(): void {
-    for (const served of this.#requests.all()) {
-      if (served.aborted) continue;
-      served.abort();
-      const { from, run, id } = served;
+    for (const request of this.#requests.all()) {
+      if (request.aborted) continue;
+      request.abort();
+      const { from, run, id } = request;
       const message = 'the node that served the request stopped before it answered';
       this.#send(from, { type: 'error', run, id, code: 'connection-lost', message, outcome: 'unknown' });
     }
@@ -148,46 +152,46 @@ export class Server {
    * Replies synchronously if the handler is synchronous, so that requests that arrive together are answered together.
    * Replies only once, even if the handler returns a thenable that settles twice.
    */
-  #begin(handler: RequestHandler, body: unknown, served: Served): void {
+  #begin(handler: RequestHandler, body: unknown, request: IncomingRequest): void {
     this.served++;
-    this.#requests.add(served);
+    this.#requests.add(request);
     try {
-      const result = handler(body, served);
-      if (!isPromise(result)) return this.#reply(served, result);
+      const result = handler(body, request);
+      if (!isPromise(result)) return this.#reply(request, result);
       result.then(
-        (value) => this.#reply(served, value),
-        (error: unknown) => this.#replyError(served, error),
+        (value) => this.#reply(request, value),
+        (error: unknown) => this.#replyError(request, error),
       );
     } catch (error) {
-      this.#replyError(served, error);
+      this.#replyError(request, error);
     }
   }
 
-  #reply(served: Served, value: unknown): void {
-    if (!this.#requests.delete(served) || served.aborted) return;
-    const { from, run, id } = served;
+  #reply(request: IncomingRequest, value: unknown): void {
+    if (!this.#requests.delete(request) || request.aborted) return;
+    const { from, run, id } = request;
     try {
       const reason = this.#options.send(from, { type: 'reply', run, id, body: value ?? null });
-      if (reason !== null) this.#send(from, unsent(reason, run, id));
+      if (reason !== null) this.#send(from, replyDroppedEnvelope(reason, run, id));
     } catch (cause) {
       const message = 'the handler returned a value that the codec cannot encode; it must return plain data';
-      this.#sendError(served, new QuorateError('internal', message, { cause, outcome: 'unknown' }));
+      this.#sendError(request, new QuorateError('internal', message, { cause, outcome: 'unknown' }));
     }
   }
 
-  #replyError(served: Served, error: unknown): void {
-    if (this.#requests.delete(served)) this.#sendError(served, error);
+  #replyError(request: IncomingRequest, error: unknown): void {
+    if (this.#requests.delete(request)) this.#sendError(request, error);
   }
 
-  #sendError(served: Served, error: unknown): void {
-    const { from, run, id } = served;
-    const envelope = describe(error, run, id);
-    const isGivenUp = served.aborted && meaningOf(error).kind === 'stopped'; // the handler honored its abort signal
-    if (envelope.code === 'internal' && !isGivenUp) this.#options.onError(error, served);
-    if (served.aborted) return;
+  #sendError(request: IncomingRequest, error: unknown): void {
+    const { from, run, id } = request;
+    const envelope = toErrorEnvelope(error, run, id);
+    const isCancelled = request.aborted && meaningOf(error).kind === 'stopped'; // the handler honored its abort signal
+    if (envelope.code === 'internal' && !isCancelled) this.#options.onError(error, request);
+    if (request.aborted) return;
     try {
       const reason = this.#options.send(from, envelope);
-      if (reason !== 'too-large') return this.#count(reason);
+      if (reason !== 'too-large') return this.#countDrop(reason);
     } catch {
       // the details cannot be encoded
     }
@@ -201,16 +205,16 @@ export class Server {
   }
 
   #send(to: NodeId, envelope: ErrorEnvelope): void {
-    this.#count(this.#options.send(to, envelope));
+    this.#countDrop(this.#options.send(to, envelope));
   }
 
-  #count(reason: DropReason | null): void {
+  #countDrop(reason: DropReason | null): void {
     if (reason !== null) this.repliesDropped++;
   }
 }
 
 /** An incoming request that is being served. Also acts as the handler's context. */
-class Served implements RequestContext {
+class IncomingRequest implements RequestContext {
   readonly requester: Requester;
   readonly from: NodeId;
   readonly run: number;
@@ -242,7 +246,7 @@ class Served implements RequestContext {
 }
 
 /** The error sent in place of a reply that was dropped. Clients use `reason` to decide whether to retry. */
-export function unsent(reason: DropReason, run: number, id: number): ErrorEnvelope {
+export function replyDroppedEnvelope(reason: DropReason, run: number, id: number): ErrorEnvelope {
   const why =
     reason === 'too-large'
       ? 'it is too large for a message (maxFrameBytes or maxMessageBytes of the transport)'
@@ -251,7 +255,7 @@ export function unsent(reason: DropReason, run: number, id: number): ErrorEnvelo
   return { type: 'error', run, id, code: 'reply-dropped', message, outcome: 'unknown', details: { reason } };
 }
 
-function describe(error: unknown, run: number, id: number): ErrorEnvelope {
+function toErrorEnvelope(error: unknown, run: number, id: number): ErrorEnvelope {
   if (!isQuorateError(error)) {
     const message =
       'the handler threw an error; its message is not sent, so see onError or the log of the serving node';
@@ -260,6 +264,6 @@ function describe(error: unknown, run: number, id: number): ErrorEnvelope {
   const { code, message, outcome } = error;
   const details = (error as QuorateError & { readonly details?: unknown }).details;
   const retryAfterMs = retryAfterOf(error);
-  const more = { ...(details !== undefined && { details }), ...(retryAfterMs !== undefined && { retryAfterMs }) };
-  return { type: 'error', run, id, code, message, outcome, ...more };
+  const extras = { ...(details !== undefined && { details }), ...(retryAfterMs !== undefined && { retryAfterMs }) };
+  return { type: 'error', run, id, code, message, outcome, ...extras };
 }

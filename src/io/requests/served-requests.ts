@@ -17,7 +17,7 @@ interface ServedRequest {
 }
 
 /** Idle requesters are first evicted when the number of requesters exceeds this. */
-const MANY = 256;
+const MIN_EVICTION_THRESHOLD = 256;
 
 /**
  * A hash table of the requests being served, keyed by requester, run and id. A `Map` with string keys would be too
@@ -27,7 +27,7 @@ export class ServedRequests<Request extends ServedRequest> {
   /** The head of each bucket's chain, keyed by `run + id`. */
   readonly #requests = new NumberMap<Request>();
   readonly #requesters = new Map<NodeId, Requester>();
-  #many = MANY;
+  #evictionThreshold = MIN_EVICTION_THRESHOLD;
   #size = 0;
 
   get size(): number {
@@ -40,11 +40,11 @@ export class ServedRequests<Request extends ServedRequest> {
   }
 
   requester(from: NodeId): Requester {
-    const known = this.#requesters.get(from);
-    if (known !== undefined) return known;
+    const existing = this.#requesters.get(from);
+    if (existing !== undefined) return existing;
     const requester = { from, serving: 0 };
     this.#requesters.set(from, requester);
-    if (this.#requesters.size > this.#many) this.#forget(requester);
+    if (this.#requesters.size > this.#evictionThreshold) this.#evictIdle(requester);
     return requester;
   }
 
@@ -69,10 +69,10 @@ export class ServedRequests<Request extends ServedRequest> {
     const key = request.run + request.id;
     const first = this.#requests.get(key);
     if (first !== request) {
-      let before = first;
-      while (before !== undefined && before.next !== request) before = before.next;
-      if (before === undefined) return false;
-      before.next = request.next;
+      let previous = first;
+      while (previous !== undefined && previous.next !== request) previous = previous.next;
+      if (previous === undefined) return false;
+      previous.next = request.next;
     } else if (request.next === undefined) {
       this.#requests.delete(key);
     } else {
@@ -96,10 +96,10 @@ export class ServedRequests<Request extends ServedRequest> {
   }
 
   /** @param newest - the requester just added, which is kept although it has no request yet */
-  #forget(newest: Requester): void {
+  #evictIdle(newest: Requester): void {
     for (const [from, requester] of this.#requesters) {
       if (requester.serving === 0 && requester !== newest) this.#requesters.delete(from);
     }
-    this.#many = 2 * this.#requesters.size + MANY;
+    this.#evictionThreshold = 2 * this.#requesters.size + MIN_EVICTION_THRESHOLD;
   }
 }

@@ -7,7 +7,7 @@ import type { Query } from './query.js';
 import { statement } from './statement.js';
 
 /** The table, index or column that one schema statement creates. */
-interface Part {
+interface SchemaPart {
   readonly kind: 'table' | 'index' | 'column';
   readonly table: string;
   /** The name of the index or the column. */
@@ -15,7 +15,7 @@ interface Part {
   readonly text: string;
 }
 
-const FORMS = {
+const DDL_PATTERNS = {
   table: /^CREATE TABLE IF NOT EXISTS (?<table>\S+)/,
   index: /^CREATE INDEX IF NOT EXISTS (?<name>\S+) ON (?<table>\S+)/,
   column: /^ALTER TABLE (?<table>\S+) ADD COLUMN (?<name>\S+)/,
@@ -50,7 +50,7 @@ const RESET_MYSQL = 'SET lock_wait_timeout = @quorate_table_wait, default_storag
  * The statements that wrap a schema change. The lock timeout is one second, because all other queries on the table
  * queue behind the change.
  */
-const AROUND: Readonly<Record<SqlDialect, { begin: readonly string[]; end: string; undo: string }>> = {
+const DDL_WRAPPERS: Readonly<Record<SqlDialect, { begin: readonly string[]; end: string; undo: string }>> = {
   postgres: { begin: ['BEGIN', 'SET LOCAL lock_timeout = 1000'], end: 'COMMIT', undo: 'ROLLBACK' },
   mysql: {
     begin: [
@@ -80,18 +80,18 @@ export async function createMissing(
   owner = database.ownerLogging,
 ): Promise<readonly string[]> {
   const { dialect, clock } = database;
-  const parts = schema.map(partOf);
+  const parts = schema.map(parseDdl);
   const attempt = async (query: Query): Promise<readonly string[]> => {
-    const missing: Part[] = [];
+    const missing: SchemaPart[] = [];
     const isNew = (table: string): boolean => missing.some((part) => part.kind === 'table' && part.table === table);
     for (const part of parts) {
-      if (isNew(part.table) ? part.kind === 'index' : !(await isThere(dialect, query, part))) missing.push(part);
+      if (isNew(part.table) ? part.kind === 'index' : !(await exists(dialect, query, part))) missing.push(part);
     }
     const optional = missing.filter(({ kind, table }) => kind === 'index' && !isNew(table));
     const needed = missing.filter((part) => !optional.includes(part));
-    if (needed.length > 0) await change(dialect, query, needed);
+    if (needed.length > 0) await runDdl(dialect, query, needed);
     for (const part of optional) {
-      await change(dialect, query, [part]).catch((error: unknown) => {
+      await runDdl(dialect, query, [part]).catch((error: unknown) => {
         if (faultOf(error) === 'duplicate') return;
         reporter(
           { clock, log: owner.log },
@@ -108,33 +108,33 @@ export async function createMissing(
 
 /** Whether a table exists. The check neither aborts a PostgreSQL transaction nor starts a MySQL snapshot. */
 export function hasTable(dialect: SqlDialect, query: Query, table: string): Promise<boolean> {
-  return isThere(dialect, query, { kind: dialect === 'postgres' ? 'table' : 'column', table, name: '1', text: '' });
+  return exists(dialect, query, { kind: dialect === 'postgres' ? 'table' : 'column', table, name: '1', text: '' });
 }
 
 /** The tables that the statements of a schema create. */
 export function tablesOf(schema: readonly string[]): readonly string[] {
-  return schema.map(partOf).flatMap(({ kind, table }) => (kind === 'table' ? [table] : []));
+  return schema.map(parseDdl).flatMap(({ kind, table }) => (kind === 'table' ? [table] : []));
 }
 
-function partOf(text: string): Part {
-  const kind = (['index', 'column'] as const).find((one) => FORMS[one].test(text)) ?? 'table';
-  return { ...(FORMS[kind].exec(text)!.groups as { table: string; name?: string }), kind, text };
+function parseDdl(text: string): SchemaPart {
+  const kind = (['index', 'column'] as const).find((candidate) => DDL_PATTERNS[candidate].test(text)) ?? 'table';
+  return { ...(DDL_PATTERNS[kind].exec(text)!.groups as { table: string; name?: string }), kind, text };
 }
 
-async function isThere(dialect: SqlDialect, query: Query, { kind, table, name }: Part): Promise<boolean> {
+async function exists(dialect: SqlDialect, query: Query, { kind, table, name }: SchemaPart): Promise<boolean> {
   if (kind === 'column') {
     return query(`SELECT ${name} FROM ${table} WHERE 1 = 0`).then(
       () => true,
       (error: unknown) => (faultOf(error) === 'missing' ? false : Promise.reject(error as Error)),
     );
   }
-  const [bare, schema = null] = table.replaceAll('`', '').split('.').reverse();
-  const values = kind === 'index' ? [schema, bare, name] : [schema, bare];
+  const [tableName, schema = null] = table.replaceAll('`', '').split('.').reverse();
+  const values = kind === 'index' ? [schema, tableName, name] : [schema, tableName];
   return (await statement(dialect, LOOKUPS[dialect][kind]!)(query, ...values)).length > 0;
 }
 
-async function change(dialect: SqlDialect, query: Query, parts: readonly Part[]): Promise<void> {
-  const { begin, end, undo } = AROUND[dialect];
+async function runDdl(dialect: SqlDialect, query: Query, parts: readonly SchemaPart[]): Promise<void> {
+  const { begin, end, undo } = DDL_WRAPPERS[dialect];
   try {
     for (const text of [...begin, ...parts.map((part) => part.text), end]) await query(text);
   } catch (error) {

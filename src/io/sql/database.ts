@@ -5,7 +5,7 @@ import { warner, type LogOptions, type WarnOnce } from '../../base/core/report.j
 import { checkClock, systemRandom } from '../../base/core/system.js';
 import { retryTemporary, waitAtMost } from '../../base/waiting/index.js';
 import { faultOf, preparedFaultOf } from './errors.js';
-import { LentConnection, unavailable } from './lent-connection.js';
+import { LeasedConnection, databaseUnavailable } from './leased-connection.js';
 import { hasCommitted, type DriverQuery, type Query } from './query.js';
 import { Statements } from './statements.js';
 import { tlsRemedyFor } from './url-tls.js';
@@ -86,7 +86,7 @@ export const localBounds = (begin: string): TransactionBounds => ({
   undo: (query) => query('ROLLBACK'),
 });
 
-const LOCAL: Readonly<Record<SqlDialect, TransactionBounds>> = {
+const LOCAL_BOUNDS: Readonly<Record<SqlDialect, TransactionBounds>> = {
   postgres: localBounds('BEGIN'),
   mysql: localBounds('START TRANSACTION'),
   sqlite: localBounds('BEGIN IMMEDIATE'), // a deferred transaction that reads first would fail at once if another connection is writing
@@ -155,22 +155,22 @@ export class Database {
    */
   async transaction<Result>(
     work: (query: Query) => Result | Promise<Result>,
-    bounds: TransactionBounds = LOCAL[this.dialect],
+    bounds: TransactionBounds = LOCAL_BOUNDS[this.dialect],
   ): Promise<Result> {
     let statements: Statements | undefined;
     const attempt = (): Promise<Result> =>
-      this.#lend(async (connection) => {
+      this.#withConnection(async (connection) => {
         try {
           await this.#begin(connection, bounds);
           statements = new Statements(connection, this.dialect, bounds, this.warnOnce);
           if (this.dialect === 'sqlite') this.#openTransaction = statements.run;
-          return await runToEnd(statements, connection.query, work, bounds);
+          return await completeTransaction(statements, connection.query, work, bounds);
         } finally {
           this.#openTransaction = undefined;
           if (bounds.closes === true) connection.isBroken = true;
         }
       });
-    return this.retryConflicts(attempt, () => statements?.isDivided !== true);
+    return this.retryConflicts(attempt, () => statements?.isSplit !== true);
   }
 
   /**
@@ -194,23 +194,23 @@ export class Database {
    * @throws QuorateError with code `database-unavailable` or `commit-unknown`, in the same cases as {@link transaction}
    */
   connection<Result>(work: (query: Query, discard: () => void) => Promise<Result>): Promise<Result> {
-    return this.#lend((connection) => {
-      let isOver = false;
-      const run = async (own: Query): Promise<Result> => {
-        const query: Query = (text, values) => (isOver ? this.#runLate(text, values) : own(text, values));
+    return this.#withConnection((connection) => {
+      let isReleased = false;
+      const run = async (rawQuery: Query): Promise<Result> => {
+        const query: Query = (text, values) => (isReleased ? this.#runLate(text, values) : rawQuery(text, values));
         try {
           return await work(query, () => void (connection.isBroken = true));
         } finally {
-          isOver = true;
+          isReleased = true;
         }
       };
-      return this.dialect === 'mysql' ? committing(connection, run) : run(connection.query);
+      return this.dialect === 'mysql' ? runAndCommit(connection, run) : run(connection.query);
     });
   }
 
   /** As {@link connection}, for statements that touch no table, and so need no COMMIT after them. @internal */
   borrow<Result>(work: (query: Query, discard: () => void) => Promise<Result>): Promise<Result> {
-    return this.#lend((connection) => work(connection.query, () => void (connection.isBroken = true)));
+    return this.#withConnection((connection) => work(connection.query, () => void (connection.isBroken = true)));
   }
 
   /** The same database and settings, with another source of connections. @internal */
@@ -225,14 +225,14 @@ export class Database {
    * Times out BEGIN, because an idle connection may hang after a failover. Unlike user statements, a plain BEGIN is
    * never slow.
    */
-  #begin(connection: LentConnection, bounds: TransactionBounds): Promise<unknown> {
+  #begin(connection: LeasedConnection, bounds: TransactionBounds): Promise<unknown> {
     const { clock, beginTimeoutMs: timeoutMs } = this;
     const beginning = bounds.begin(connection.query);
-    if (timeoutMs === undefined || bounds !== LOCAL[this.dialect]) return beginning;
+    if (timeoutMs === undefined || bounds !== LOCAL_BOUNDS[this.dialect]) return beginning;
     return waitAtMost({ clock, timeoutMs }, beginning).then((rows) => {
       if (rows !== undefined) return;
       connection.isBroken = true;
-      throw unavailable(new Error(`BEGIN had no answer in ${timeoutMs} ms`));
+      throw databaseUnavailable(new Error(`BEGIN had no answer in ${timeoutMs} ms`));
     });
   }
 
@@ -245,13 +245,13 @@ export class Database {
     return this.connection((query) => query(...statement));
   }
 
-  async #lend<Result>(work: (connection: LentConnection) => Promise<Result>): Promise<Result> {
+  async #withConnection<Result>(work: (connection: LeasedConnection) => Promise<Result>): Promise<Result> {
     const connection = await this.reserve();
-    const lent = new LentConnection(connection);
+    const leased = new LeasedConnection(connection);
     try {
-      return await work(lent);
+      return await work(leased);
     } finally {
-      await connection.release(lent.isBroken);
+      await connection.release(leased.isBroken);
     }
   }
 
@@ -260,13 +260,13 @@ export class Database {
     try {
       return await this.#connect();
     } catch (error) {
-      throw unavailable(error, this.dialect === 'postgres' ? tlsRemedyFor(error) : undefined);
+      throw databaseUnavailable(error, this.dialect === 'postgres' ? tlsRemedyFor(error) : undefined);
     }
   }
 }
 
 /** Runs `work` in an open transaction, then commits or rolls back. */
-async function runToEnd<Result>(
+async function completeTransaction<Result>(
   statements: Statements,
   query: Query,
   work: (query: Query) => Result | Promise<Result>,
@@ -276,7 +276,7 @@ async function runToEnd<Result>(
     const result = await work(statements.run);
     await statements.end();
     await end(query).catch((error: unknown) => {
-      throw lostAnswer(error);
+      throw toCommitError(error);
     });
     for (const listener of statements.listeners) listener();
     return result;
@@ -291,8 +291,8 @@ async function runToEnd<Result>(
  * With `autocommit` off, even a SELECT opens a transaction. So commit after `work`, unless the server reports no open
  * transaction.
  */
-async function committing<Result>(
-  connection: LentConnection,
+async function runAndCommit<Result>(
+  connection: LeasedConnection,
   work: (query: Query) => Promise<Result>,
 ): Promise<Result> {
   let [sent, committed, hasWritten] = [0, 0, false];
@@ -315,13 +315,13 @@ async function committing<Result>(
   await connection.query('COMMIT').catch((error: unknown) => {
     if (preparedFaultOf(error) === 'absent') return; // `work` left an XA branch attached to this connection
     connection.isBroken = true;
-    if (hasWritten) throw lostAnswer(error);
+    if (hasWritten) throw toCommitError(error);
   });
   return result;
 }
 
 /** Turns a lost connection during a commit into `commit-unknown`, because the commit may have succeeded. */
-export function lostAnswer(error: unknown): unknown {
+export function toCommitError(error: unknown): unknown {
   if (!isQuorateError(error, 'database-unavailable')) return error;
   const message = 'the connection ended before the answer to COMMIT; check whether the transaction committed';
   return new QuorateError('commit-unknown', message, { cause: error, outcome: 'unknown' });

@@ -3,14 +3,14 @@ import { checkOptionKeys, pickOptions } from '../../base/core/options.js';
 import type { WarnOnce } from '../../base/core/report.js';
 import { after, deferred } from '../../base/waiting/index.js';
 import { Database, SETTINGS, type DatabaseOptions, type SqlConnection, type SqlDialect } from './database.js';
-import { escaperOf, warnOfOldPostgres } from './old-drivers.js';
-import { closeConnectionOf, connectOnce, copyMysqlPool, copyPgPool, ofPool, sharedPool } from './pools.js';
+import { detectEscaper, warnIfOldPostgres } from './old-drivers.js';
+import { closeConnectionOf, connectOnce, copyMysqlPool, copyPgPool, registerPool, sharedPool } from './pools.js';
 import type { Connect, DriverPool } from './pools.js';
 import { Preparer, queryPg, type Unsafe } from './prepared.js';
 import { sqliteQuery, type SqliteHandle } from './sqlite-query.js';
 
 const BLOCKED_MS = 3000;
-const BLOCKED =
+const BLOCKED_WARNING =
   'calls wait for a transaction that has held the only connection of SQLite for seconds; ' +
   'if that transaction awaits one of them, it waits for itself: pass its query to the call';
 
@@ -70,26 +70,26 @@ export function postgresDatabase(pool: PgPool | PostgresPool, settings: Database
   const size = inner.options?.max;
   if (typeof inner.reserve === 'function') {
     const connect = postgresConnector(pool as PostgresPool);
-    const isOld = warnOfOldPostgres(pool);
-    return ofPool(pool, databaseOf('postgres', connect, settings), isOld ? undefined : sharedPool(size, connect));
+    const isOld = warnIfOldPostgres(pool);
+    return registerPool(pool, databaseOf('postgres', connect, settings), isOld ? undefined : sharedPool(size, connect));
   }
   checkMethod(pool, 'connect', 'a pool of pg, or what the package postgres returns');
   const connect = pgConnector(pool as PgPool);
   const connectExtra: Connect = async () => connectOnce(copyPgPool(inner), pgConnector);
-  return ofPool(pool, databaseOf('postgres', connect, settings), sharedPool(size, connect, connectExtra));
+  return registerPool(pool, databaseOf('postgres', connect, settings), sharedPool(size, connect, connectExtra));
 }
 
 function postgresConnector(pool: PostgresPool): Connect {
   const preparer = new Preparer();
   return async () => {
     const connection: { unsafe: Unsafe<unknown>; release(): void } = await pool.reserve();
-    let last: unknown;
-    const unsafe: Unsafe<unknown> = (...given) => (last = connection.unsafe(...given));
+    let lastQuery: unknown;
+    const unsafe: Unsafe<unknown> = (...args) => (lastQuery = connection.unsafe(...args));
     return {
       driver: connection,
       query: (text, values) => preparer.query(unsafe, text, values as never[]),
       release(isBroken) {
-        if (isBroken) closeConnectionOf(last);
+        if (isBroken) closeConnectionOf(lastQuery);
         connection.release();
       },
     };
@@ -139,19 +139,20 @@ const withPlainEnd = (text: string): string =>
  */
 export function mysqlDatabase(pool: MysqlPool, settings: DatabaseSettings = {}): Database {
   checkMethod(pool, 'getConnection', 'a pool of mysql2/promise or mariadb');
-  const connectorOf = (one: MysqlPool): Connect => mysqlConnector(one, (...warning) => database.warnOnce(...warning));
+  const connectorOf = (source: MysqlPool): Connect =>
+    mysqlConnector(source, (...warning) => database.warnOnce(...warning));
   const connect = connectorOf(pool);
   const database = databaseOf('mysql', connect, settings);
   const inner = (pool as { readonly pool?: Partial<DriverPool> }).pool;
   const connectExtra: Connect = async () => connectOnce(copyMysqlPool(inner as DriverPool), connectorOf);
-  const known = sharedPool(inner?.config?.connectionLimit, connect, connectExtra);
-  return ofPool(pool, database, known);
+  const shared = sharedPool(inner?.config?.connectionLimit, connect, connectExtra);
+  return registerPool(pool, database, shared);
 }
 
 function mysqlConnector(pool: MysqlPool, warnOnce: WarnOnce): Connect {
   return async () => {
     const connection = await pool.getConnection();
-    const escape = await escaperOf(connection, warnOnce).catch((error: unknown) => {
+    const escape = await detectEscaper(connection, warnOnce).catch((error: unknown) => {
       connection.destroy();
       throw error;
     });
@@ -182,13 +183,13 @@ export type { SqliteHandle };
 export function sqliteDatabase(handle: SqliteHandle, settings: DatabaseSettings = {}): Database {
   checkMethod(handle, 'prepare', 'a database of better-sqlite3, libsql or node:sqlite');
   const query = sqliteQuery(handle);
-  let last = Promise.resolve();
+  let queueTail = Promise.resolve();
   const connect = async (): Promise<SqlConnection> => {
-    const [before, released] = [last, deferred()];
-    last = released.promise;
-    await before;
+    const [previous, released] = [queueTail, deferred()];
+    queueTail = released.promise;
+    await previous;
     const cancel = after(database.clock, BLOCKED_MS, () => {
-      if (last !== released.promise) database.warnOnce(BLOCKED, 'sqlite-blocked', () => BLOCKED);
+      if (queueTail !== released.promise) database.warnOnce(BLOCKED_WARNING, 'sqlite-blocked', () => BLOCKED_WARNING);
     });
     const release = (): void => {
       cancel();

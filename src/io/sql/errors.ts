@@ -69,13 +69,13 @@ const MYSQL_NUMBERS: Readonly<Record<number, SqlFault>> = {
 };
 
 /** The error codes that drivers and Node.js use for a lost connection. */
-const LOST = /^(08|E?CONN|EPIPE|ETIMEDOUT|PROTOCOL_|ER_SOCKET|ER_CMD_CONNECTION_CLOSED|CONNECTION_)/;
+const LOST_CODES = /^(08|E?CONN|EPIPE|ETIMEDOUT|PROTOCOL_|ER_SOCKET|ER_CMD_CONNECTION_CLOSED|CONNECTION_)/;
 
 /**
  * Connection errors from `pg` and `mysql2` that have no code. Anchored, because user data may appear later in a
  * message. Includes `query_timeout` from `pg`: the statement keeps running, and ROLLBACK may never be sent.
  */
-const LOST_WORDS =
+const LOST_MESSAGES =
   /^(connection (terminated|ended|closed|is closed|lost)|client (has encountered|was closed)|query read timeout$|can't .* closed state$)/i;
 
 /** The MariaDB and MySQL error number for a statement that a server option forbids. */
@@ -88,24 +88,24 @@ export const LOCKED_BY_BRANCH = 'a distributed transaction has changed this row,
  * An error and its chain of causes, since ORMs wrap driver errors. The chain stops at the first `QuorateError`, which
  * has already classified its own cause.
  */
-function layersOf(error: unknown): readonly DriverError[] {
+function errorChainOf(error: unknown): readonly DriverError[] {
   const causes = causesOf(error);
-  const own = causes.findIndex((cause) => isQuorateError(cause));
-  const layers = causes.length === 0 ? [Object(error) as DriverError] : causes.slice(0, own + 1 || undefined);
-  return layers.flatMap((layer) => [layer, ...behindPrisma(layer)]);
+  const quorateIndex = causes.findIndex((cause) => isQuorateError(cause));
+  const layers = causes.length === 0 ? [Object(error) as DriverError] : causes.slice(0, quorateIndex + 1 || undefined);
+  return layers.flatMap((layer) => [layer, ...unwrapPrisma(layer)]);
 }
 
 /**
  * Rebuilds the driver's error from a Prisma error, which keeps only the code and message, in its adapter error's
  * `cause`.
  */
-function behindPrisma(error: object): DriverError[] {
+function unwrapPrisma(error: object): DriverError[] {
   const { meta } = error as { readonly meta?: { readonly driverAdapterError?: unknown } };
   const { cause } = Object(meta?.driverAdapterError ?? error) as { readonly cause?: unknown };
   const { originalCode: code, originalMessage } = Object(cause) as Readonly<Record<string, unknown>>;
   if (typeof code !== 'string') return [];
-  const marks = /^\d{4}$/.test(code) ? { errno: Number(code) } : { code };
-  return [Object.assign(new Error(String(originalMessage)), marks)];
+  const fields = /^\d{4}$/.test(code) ? { errno: Number(code) } : { code };
+  return [Object.assign(new Error(String(originalMessage)), fields)];
 }
 
 /** How many characters of a wrapping error are kept: an ORM quotes the whole statement. */
@@ -114,34 +114,36 @@ const MAX_WRAPPER_LENGTH = 300;
 /** An error's message, followed by the messages of its causes, such as the database's own error. */
 export function fullReasonOf(error: unknown): string {
   let text = reasonOf(error);
-  for (const cause of layersOf(error).slice(1)) {
-    const words = reasonOf(cause);
-    if (!text.includes(words)) text = `${text.slice(0, MAX_WRAPPER_LENGTH).trimEnd()}: ${words}`;
+  for (const cause of errorChainOf(error).slice(1)) {
+    const reason = reasonOf(cause);
+    if (!text.includes(reason)) text = `${text.slice(0, MAX_WRAPPER_LENGTH).trimEnd()}: ${reason}`;
   }
   return text;
 }
 
 /** Classifies a driver error. */
 export function faultOf(error: unknown): SqlFault {
-  const faults = layersOf(error).map(ownFaultOf);
+  const faults = errorChainOf(error).map(classifyDriverError);
   return faults.find((fault) => fault !== 'other') ?? 'other';
 }
 
-function ownFaultOf(error: DriverError): SqlFault {
+function classifyDriverError(error: DriverError): SqlFault {
   const { code, errno, fatal, message } = error;
   const text = typeof message === 'string' ? message : '';
-  if (isOfSqlite(error)) return sqliteFault(error, text);
-  if (isWrongCall(error)) return 'other';
+  if (isSqliteError(error)) return sqliteFault(error, text);
+  if (isParameterMismatch(error)) return 'other';
   const fault = SQL_STATES[String(code)] ?? MYSQL_NUMBERS[Number(errno)];
   if (fault !== undefined) return fault;
   if (errno === OPTION_PREVENTS) return /read-only/.test(text) ? 'lost' : 'other';
-  return fatal === true || (typeof code === 'string' ? LOST.test(code) : LOST_WORDS.test(text)) ? 'lost' : 'other';
+  return fatal === true || (typeof code === 'string' ? LOST_CODES.test(code) : LOST_MESSAGES.test(text))
+    ? 'lost'
+    : 'other';
 }
 
-const isOfSqlite = ({ code }: DriverError): boolean => /^(SQLITE_|ERR_SQLITE_ERROR$)/.test(String(code));
+const isSqliteError = ({ code }: DriverError): boolean => /^(SQLITE_|ERR_SQLITE_ERROR$)/.test(String(code));
 
 /** Detects a wrong number of parameters. PgBouncer uses the same code for its own transient errors. */
-const isWrongCall = ({ code, routine, severity }: DriverError): boolean =>
+const isParameterMismatch = ({ code, routine, severity }: DriverError): boolean =>
   code === '08P01' && routine !== undefined && severity !== 'FATAL';
 
 /**
@@ -171,27 +173,27 @@ const SQLITE_PERMANENT_NUMBERS: readonly number[] = [1, 3, 8, 18, 19, 20, 23, 25
 /** Whether the statement would keep failing until someone intervenes. */
 export function isPermanent(error: unknown): boolean {
   if (faultOf(error) === 'conflict') return false; // branch triggers signal conflicts with such codes too
-  return layersOf(error).some(failsAgain);
+  return errorChainOf(error).some(isPermanentDriverError);
 }
 
-function failsAgain(error: DriverError): boolean {
+function isPermanentDriverError(error: DriverError): boolean {
   const { code, errno, errcode, sqlState = code, routine } = error;
-  if (isOfSqlite(error)) {
-    if (isSqliteStateWrong(error)) return false; // an earlier statement caused this state
+  if (isSqliteError(error)) {
+    if (isSqliteStateError(error)) return false; // an earlier statement caused this state
     return SQLITE_PERMANENT.test(String(code)) || SQLITE_PERMANENT_NUMBERS.includes(Number(errcode) & 0xff);
   }
-  if ([code, errno, routine].some((mark) => TEMPORARY.includes(mark))) return false;
-  if (isWrongCall(error) || PERMANENT_CODES.includes(errno)) return true;
+  if ([code, errno, routine].some((field) => TEMPORARY.includes(field))) return false;
+  if (isParameterMismatch(error) || PERMANENT_CODES.includes(errno)) return true;
   return typeof sqlState === 'string' && (PERMANENT_STATES.test(sqlState) || PERMANENT_CODES.includes(code));
 }
 
 /** SQLite uses one code for all invalid statements, so the message has to be matched. */
-const isSqliteStateWrong = ({ message }: DriverError): boolean =>
+const isSqliteStateError = ({ message }: DriverError): boolean =>
   /cannot (start a transaction within a transaction|\w+ - no transaction is active)$/.test(String(message));
 
 /** Whether an error has one of these codes: an SQLSTATE of PostgreSQL, or a number of MariaDB and MySQL. */
 export function hasCode(error: unknown, ...codes: readonly unknown[]): boolean {
-  return layersOf(error).some(({ code, errno }) => codes.includes(code) || codes.includes(errno));
+  return errorChainOf(error).some(({ code, errno }) => codes.includes(code) || codes.includes(errno));
 }
 
 /**
@@ -201,14 +203,14 @@ export function hasCode(error: unknown, ...codes: readonly unknown[]): boolean {
 export function isRefusedLogin(error: unknown): boolean {
   if (isRefusedByPooler(error)) return true;
   // Without TLS, mysql2 may give up with the second code before MySQL has refused an unknown user or a wrong password.
-  return layersOf(error).some(({ code, sqlState }) =>
+  return errorChainOf(error).some(({ code, sqlState }) =>
     /^(28...|PUBLIC_KEY_RETRIEVAL_NOT_ALLOWED)$/.test(String(sqlState ?? code)),
   );
 }
 
 /** Whether the user of a database lacks a permission. */
 export function isForbidden(error: unknown): boolean {
-  return layersOf(error).some(({ code, errno, errcode }) => {
+  return errorChainOf(error).some(({ code, errno, errcode }) => {
     const isSqlite = code === 'SQLITE_READONLY' || (code === 'ERR_SQLITE_ERROR' && errcode === 8);
     return isSqlite || code === '42501' || errno === 1142 || errno === 1143;
   });
@@ -216,7 +218,7 @@ export function isForbidden(error: unknown): boolean {
 
 /** Whether a statement timed out waiting for a row lock in PostgreSQL, MariaDB or MySQL. */
 export function isLockTimeout(error: unknown): boolean {
-  return layersOf(error).some(({ code, errno }) => code === '55P03' || errno === 1205);
+  return errorChainOf(error).some(({ code, errno }) => code === '55P03' || errno === 1205);
 }
 
 /** Whether a trigger refused to change a row that a transaction branch may still roll back. */
@@ -246,7 +248,7 @@ const PREPARED_FAULTS: Readonly<Record<string, PreparedFault>> = {
 
 /** Classifies an error from a statement on a prepared transaction. Returns `undefined` for unrelated errors. */
 export function preparedFaultOf(error: unknown): PreparedFault | undefined {
-  const faults = layersOf(error).map(({ code, errno }) => PREPARED_FAULTS[String(errno ?? code)]);
+  const faults = errorChainOf(error).map(({ code, errno }) => PREPARED_FAULTS[String(errno ?? code)]);
   return faults.find((fault) => fault !== undefined);
 }
 

@@ -1,10 +1,10 @@
 import { isQuorateError, QuorateError } from '../../base/core/errors.js';
 import type { LogOptions } from '../../base/core/report.js';
-import { writeAlone } from './autocommit.js';
+import { autocommitWrite } from './autocommit.js';
 import { createMissing, hasTable, tablesOf } from './create.js';
 import type { Database, SqlDialect } from './database.js';
 import { isForbidden } from './errors.js';
-import { locate, qualified, type Location } from './locate.js';
+import { locate, qualifyTables, type TableLocation } from './locate.js';
 import { setsUpConnections } from './pools.js';
 import type { Query, Row } from './query.js';
 import { statement } from './statement.js';
@@ -14,7 +14,7 @@ import { textOf } from './template.js';
 const FORMAT = 1;
 
 /** Each database schema has its own table of formats. */
-const formatsBeside = (table: string): string => table.replace(/\w+$/, 'quorate_formats');
+const formatsTableFor = (table: string): string => table.replace(/\w+$/, 'quorate_formats');
 
 /** The key of a table's row, as an SQL literal. Table names contain nothing that needs escaping. */
 const keyOf = (table: string): string => `'${table.slice(table.indexOf('.') + 1).toLowerCase()}'`;
@@ -33,14 +33,16 @@ export async function prepareTables(database: Database, schema: readonly string[
 }
 
 /** As {@link prepareTables}, in the schema that {@link locate} finds for the first table. */
-export async function prepareLocated(
+export async function locateAndPrepare(
   database: Database,
   schema: readonly string[],
-  isChosen = setsUpConnections(database),
+  honorsSessionPath = setsUpConnections(database),
   owner?: LogOptions,
-): Promise<Location> {
-  const location = await database.connection((query) => locate(database, query, tablesOf(schema)[0]!, isChosen, owner));
-  await prepareTables(database, qualified(schema, location), owner);
+): Promise<TableLocation> {
+  const location = await database.connection((query) =>
+    locate(database, query, tablesOf(schema)[0]!, honorsSessionPath, owner),
+  );
+  await prepareTables(database, qualifyTables(schema, location), owner);
   return location;
 }
 
@@ -52,13 +54,13 @@ export function checkFormat(database: Database, schema: readonly string[]): Prom
 /** As {@link checkFormat}, on a given connection. It does not abort a transaction of PostgreSQL. */
 export async function checkFormatIn(dialect: SqlDialect, query: Query, schema: readonly string[]): Promise<void> {
   const tables = tablesOf(schema);
-  const formats = formatsBeside(tables[0]!);
+  const formats = formatsTableFor(tables[0]!);
   const select = `SELECT name, format FROM ${formats} WHERE name IN (${tables.map(keyOf).join(', ')}) AND format > ${FORMAT}`;
   const [newer] = await readIfAllowed(dialect, query, formats, select);
   if (newer === undefined) return;
-  const found = `the table ${textOf(newer['name'])} has format ${Number(newer['format'])}, but this version reads format ${FORMAT}`;
+  const problem = `the table ${textOf(newer['name'])} has format ${Number(newer['format'])}, but this version reads format ${FORMAT}`;
   const remedy = `install a newer version of quorate; if you have dropped the table, delete its row in ${formats}`;
-  throw new QuorateError('unknown-format', `${found}; ${remedy}`);
+  throw new QuorateError('unknown-format', `${problem}; ${remedy}`);
 }
 
 /** Returns no rows if the table is missing, or the user may not read it. */
@@ -80,10 +82,10 @@ async function readIfAllowed(
 }
 
 async function recordFormat(database: Database, tables: readonly string[]): Promise<void> {
-  const formats = formatsBeside(tables[0]!);
+  const formats = formatsTableFor(tables[0]!);
   const columns = 'name varchar(128) NOT NULL PRIMARY KEY, format integer NOT NULL';
   await createMissing(database, [`CREATE TABLE IF NOT EXISTS ${formats} (${columns})`]);
   const into = `INTO ${formats} (name, format) VALUES ${tables.map((table) => `(${keyOf(table)}, ${FORMAT})`).join(', ')}`;
   const insert = database.dialect === 'mysql' ? `INSERT IGNORE ${into}` : `INSERT ${into} ON CONFLICT DO NOTHING`;
-  await writeAlone(database, (query) => query(insert));
+  await autocommitWrite(database, (query) => query(insert));
 }

@@ -5,7 +5,7 @@ import { rowsOf, type DriverQuery } from './query.js';
 export const isPostgres3 = (sql: object): boolean => 'file' in sql && !('identifier' in sql);
 
 /** Warns if the client is from `postgres` version 3, which can throw uncatchable errors. Returns whether it is. */
-export function warnOfOldPostgres(sql: object): boolean {
+export function warnIfOldPostgres(sql: object): boolean {
   if (!isPostgres3(sql)) return false;
   const message = 'this version of the package postgres can end the process when the server closes a connection';
   warnProcessOnce(message, 'old-driver', () => `${message}; use postgres 4.3 or later, or pg`);
@@ -14,7 +14,7 @@ export function warnOfOldPostgres(sql: object): boolean {
 
 type Escaper = (values: unknown[]) => unknown[];
 
-const asTheyAre: Escaper = (values) => values;
+const identity: Escaper = (values) => values;
 
 /** The characters that `mysql2` would escape with a backslash. */
 const SPECIAL = /['"\\\p{Cc}]/u;
@@ -30,28 +30,28 @@ const withoutBackslashes: Escaper = (values) =>
  * Whether the server misreads backslash escapes. Keyed by the inner `mysql2` connection, which is stable across
  * checkouts.
  */
-const misread = new WeakMap<object, boolean>();
+const misreadsEscapes = new WeakMap<object, boolean>();
 
 /**
  * Returns the escaper for a MariaDB or MySQL connection. Older versions of `mysql2` escape with backslashes even under
  * `NO_BACKSLASH_ESCAPES`, where a quote in a value would be read as SQL. Each new connection is probed once.
  */
-export async function escaperOf(
+export async function detectEscaper(
   connection: { query: DriverQuery; connection?: object },
   warnOnce = warnProcessOnce,
 ): Promise<Escaper> {
   const inner = connection.connection;
-  if (inner === undefined) return asTheyAre;
-  if (!misread.has(inner)) {
+  if (inner === undefined) return identity;
+  if (!misreadsEscapes.has(inner)) {
     const [row] = rowsOf(await connection.query('SELECT LENGTH(?)', ['\\']));
     const [length] = Object.values(row ?? {});
-    misread.set(inner, Number(length) === 2);
+    misreadsEscapes.set(inner, Number(length) === 2);
     if (Array.isArray(row) || typeof length === 'object') {
       const message = 'quorate misreads its own tables through a pool with rowsAsArray, nestTables or typeCast: false';
       warnOnce(message, 'unreadable-rows', () => `${message}; give it a pool without these options`);
     }
   }
-  if (misread.get(inner) !== true) return asTheyAre;
+  if (misreadsEscapes.get(inner) !== true) return identity;
   const message =
     'this version of mysql2 ignores NO_BACKSLASH_ESCAPES, so only texts given to query() are escaped safely';
   warnOnce(message, 'old-driver', () => `${message}, not objects or the values of an ORM; use mysql2 3.27 or later`);

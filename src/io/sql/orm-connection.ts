@@ -1,9 +1,9 @@
 import { InvalidOptionError, QuorateError } from '../../base/core/errors.js';
-import { controlOf } from './ending.js';
+import { transactionControlOf } from './transaction-state.js';
 import type { DriverQuery } from './query.js';
 import { statementsOf, type Statements } from './statements.js';
 
-type Method = (...given: unknown[]) => unknown;
+type Method = (...args: unknown[]) => unknown;
 type Members = Record<string | symbol, unknown>;
 
 const guarded = new WeakMap<Statements, unknown>();
@@ -20,14 +20,15 @@ const guarded = new WeakMap<Statements, unknown>();
  */
 export function connectionOf<Connection = unknown>(query: DriverQuery): Connection {
   const statements = statementsOf(query);
-  const driver = statements?.lendDriver();
+  const driver = statements?.exposeDriver();
   if (statements === undefined || driver === undefined) {
     const allowed =
       'the query function that the transaction passed to your callback, not a wrapper; and the connections of the Database must have a driver';
     throw new InvalidOptionError('query', query, allowed);
   }
   if (!guarded.has(statements)) {
-    const guard = statements.dialect === 'sqlite' ? guardSqlite : typeof driver === 'function' ? guardTag : guardClient;
+    const guard =
+      statements.dialect === 'sqlite' ? guardSqlite : typeof driver === 'function' ? guardPostgres : guardClient;
     guarded.set(statements, guard(driver as Members, statements));
   }
   return guarded.get(statements) as Connection;
@@ -45,8 +46,8 @@ function overlay(
       const member = target[name];
       const isMethod = typeof member === 'function' && name !== 'constructor';
       // Private fields and native methods need the target itself.
-      const call: Method = (...given) => {
-        const result: unknown = Reflect.apply(member as Method, target, given);
+      const call: Method = (...args) => {
+        const result: unknown = Reflect.apply(member as Method, target, args);
         return result === target ? proxy : result;
       };
       const original = isMethod ? call : member;
@@ -60,10 +61,10 @@ function overlay(
 const doNothing = (): Method => () => {};
 
 /** Wraps a method that bypasses the statement queue, such as a stream. The transaction is checked only at the start. */
-const checking =
+const withOpenCheck =
   (statements: Statements) =>
   (original: Method): Method =>
-  (...given) => (statements.checkOpen(), original(...given));
+  (...args) => (statements.checkOpen(), original(...args));
 
 const SAVEPOINTS = {
   begin: 'SAVEPOINT quorate_orm',
@@ -74,10 +75,10 @@ const SAVEPOINTS = {
 type Send = (text: string, call: (text: string) => unknown) => Promise<unknown>;
 
 /** Sends an ORM's statements, and turns the ORM's own transaction into a savepoint. */
-function sender(statements: Statements): Send {
+function createSender(statements: Statements): Send {
   let isNested = false;
   return async (text, call) => {
-    const control = controlOf(text);
+    const control = transactionControlOf(text);
     if (control === undefined) return statements.sendByDriver(text, () => call(text));
     statements.checkOpen();
     if (isNested === (control === 'begin') || !/^\s*\w+(\s+(transaction|work))?[\s;]*$/i.test(text)) {
@@ -94,34 +95,39 @@ function sender(statements: Statements): Send {
 }
 
 /** Guards a `pg`, `mysql2` or `mariadb` connection, with either the promise or the callback API. */
-function guardClient(client: Members, statements: Statements, send = sender(statements), hasPromises = true): Members {
-  const inTurn =
+function guardClient(
+  client: Members,
+  statements: Statements,
+  send = createSender(statements),
+  hasPromises = true,
+): Members {
+  const queued =
     (original: Method): Method =>
     (first, ...rest) => {
       const { text, sql = text, submit } = Object(first) as Members;
-      const given = String(typeof first === 'string' ? first : sql);
+      const originalText = String(typeof first === 'string' ? first : sql);
       const callback = typeof rest.at(-1) === 'function' ? (rest.pop() as Method) : undefined;
       const isStream = submit !== undefined || (!hasPromises && callback === undefined);
-      if (isStream) return checking(statements)(original)(first, ...rest, ...(callback ? [callback] : []));
-      const call = (sent: string, ...more: unknown[]): unknown =>
-        sent === given ? original(first, ...rest, ...more) : original(sent, ...more);
-      if (callback === undefined) return send(given, call);
-      const byCallback = (sent: string): Promise<unknown[]> =>
+      if (isStream) return withOpenCheck(statements)(original)(first, ...rest, ...(callback ? [callback] : []));
+      const call = (sentText: string, ...more: unknown[]): unknown =>
+        sentText === originalText ? original(first, ...rest, ...more) : original(sentText, ...more);
+      if (callback === undefined) return send(originalText, call);
+      const byCallback = (sentText: string): Promise<unknown[]> =>
         new Promise((resolve, reject) => {
-          call(sent, (error: Error | null, ...results: unknown[]) => (error ? reject(error) : resolve(results)));
+          call(sentText, (error: Error | null, ...results: unknown[]) => (error ? reject(error) : resolve(results)));
         });
-      return void send(given, byCallback).then((results) => callback(null, ...(results as unknown[])), callback);
+      return void send(originalText, byCallback).then((results) => callback(null, ...(results as unknown[])), callback);
     };
-  const sending = (text: string) => () => (proxy['query'] as Method).bind(null, text);
+  const controlMethod = (text: string) => () => (proxy['query'] as Method).bind(null, text);
   const proxy = overlay(client, {
-    query: inTurn,
-    execute: inTurn,
-    batch: inTurn,
-    prepare: checking(statements),
-    queryStream: checking(statements),
-    beginTransaction: sending('BEGIN'),
-    commit: sending('COMMIT'),
-    rollback: sending('ROLLBACK'),
+    query: queued,
+    execute: queued,
+    batch: queued,
+    prepare: withOpenCheck(statements),
+    queryStream: withOpenCheck(statements),
+    beginTransaction: controlMethod('BEGIN'),
+    commit: controlMethod('COMMIT'),
+    rollback: controlMethod('ROLLBACK'),
     release: doNothing,
     // The inner, callback-based mysql2 connection, which Kysely and Knex use.
     connection: (inner) =>
@@ -133,33 +139,33 @@ function guardClient(client: Members, statements: Statements, send = sender(stat
 /**
  * Guards a `postgres` connection. Its queries run when first awaited, and never if they are fragments of another query.
  */
-function guardTag(sql: Members, statements: Statements): Members {
-  const inTurn =
+function guardPostgres(sql: Members, statements: Statements): Members {
+  const queued =
     (original: Method): Method =>
-    (...given) => {
-      const query = original(...given);
+    (...args) => {
+      const query = original(...args);
       if (!(query instanceof Promise)) return query;
       statements.checkOpen();
-      const [then, text] = [query.then.bind(query), [given[0]].flat().join(' ')];
+      const [then, text] = [query.then.bind(query), [args[0]].flat().join(' ')];
       let sent: Promise<unknown> | undefined;
       const start = (): Promise<unknown> => new Promise((resolve, reject) => void then(resolve, reject));
       query.then = (...handlers) => (sent ??= statements.sendByDriver(text, start)).then(...handlers);
       return query;
     };
-  const apply = (_: unknown, __: unknown, given: unknown[]): unknown => inTurn(sql as unknown as Method)(...given);
-  return overlay(sql, { unsafe: inTurn, file: checking(statements), release: doNothing }, { apply });
+  const apply = (_: unknown, __: unknown, args: unknown[]): unknown => queued(sql as unknown as Method)(...args);
+  return overlay(sql, { unsafe: queued, file: withOpenCheck(statements), release: doNothing }, { apply });
 }
 
 /** Guards a SQLite handle, whose statements run synchronously. */
 function guardSqlite(handle: Members, statements: Statements): Members {
   const hasEnded = (): boolean => (handle['inTransaction'] ?? handle['isTransaction']) === false;
-  const atOnce =
+  const checked =
     (original: Method): Method =>
-    (...given) => {
+    (...args) => {
       statements.checkOpen();
       let failure: unknown;
       try {
-        return original(...given);
+        return original(...args);
       } catch (error) {
         throw (failure = error);
       } finally {
@@ -167,10 +173,10 @@ function guardSqlite(handle: Members, statements: Statements): Members {
         if (hasEnded()) statements.fail(failure ?? new QuorateError('transaction-over', message));
       }
     };
-  const runs = { run: atOnce, all: atOnce, get: atOnce, iterate: atOnce };
+  const methods = { run: checked, all: checked, get: checked, iterate: checked };
   const prepare =
     (original: Method): Method =>
-    (...given) =>
-      overlay(original(...given) as Members, runs);
-  return overlay(handle, { prepare, exec: atOnce });
+    (...args) =>
+      overlay(original(...args) as Members, methods);
+  return overlay(handle, { prepare, exec: checked });
 }

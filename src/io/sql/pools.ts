@@ -15,13 +15,13 @@ export interface KnownPool {
 }
 
 /** Keyed by the driver's pool, which several databases may share. */
-const known = new WeakMap<object, KnownPool>();
+const knownPools = new WeakMap<object, KnownPool>();
 
 /** Records which pool a database was created from. */
-export function ofPool(pool: object, database: Database, facts: KnownPool | undefined): Database {
+export function registerPool(pool: object, database: Database, knownPool: KnownPool | undefined): Database {
   // Not enumerable, so that logging a database does not print the pool's password.
   Object.defineProperty(database, 'poolOrigin', { value: { pool, database }, configurable: true });
-  if (facts !== undefined && !known.has(pool)) known.set(pool, facts);
+  if (knownPool !== undefined && !knownPools.has(pool)) knownPools.set(pool, knownPool);
   return database;
 }
 
@@ -32,7 +32,7 @@ export function poolOf(database: Database): object {
 
 /** `undefined` for a user's wrapper of a database, since connecting through the pool would bypass its methods. */
 export function knownPoolOf(database: Database): KnownPool | undefined {
-  return database.poolOrigin?.database === database ? known.get(poolOf(database)) : undefined;
+  return database.poolOrigin?.database === database ? knownPools.get(poolOf(database)) : undefined;
 }
 
 /** How many connections of a pool the engines may hold. */

@@ -1,7 +1,7 @@
 import type postgres from 'postgres';
 import { isBytes } from '../../base/core/bytes.js';
 import { isQuorateError } from '../../base/core/errors.js';
-import { notLoaded } from '../../base/core/optional-package.js';
+import { missingPackageError } from '../../base/core/optional-package.js';
 import { backOffMs, onAbort } from '../../base/waiting/index.js';
 import type { ServerSettings } from '../client/settings.js';
 import type { SqlConnection } from './database.js';
@@ -19,7 +19,7 @@ import { parametersOf, readUrlTls, withoutParameters, type SecuredUrl } from './
 export type Postgres = typeof postgres;
 
 /** The driver's reconnect backoff. It is short, because sessions can expire during the wait. */
-const RECONNECTS = { backoffMs: 50, maxBackoffMs: 1000 };
+const RECONNECT_BACKOFF = { backoffMs: 50, maxBackoffMs: 1000 };
 
 /** PostgreSQL type OIDs. Without explicit types, each statement needs an extra Describe round trip. */
 const TEXT = 25;
@@ -41,7 +41,7 @@ export async function loadPostgres(call: string): Promise<Postgres> {
   try {
     return (await import('postgres')).default;
   } catch (cause) {
-    throw notLoaded('postgres', call, cause);
+    throw missingPackageError('postgres', call, cause);
   }
 }
 
@@ -65,7 +65,7 @@ export class PostgresClient {
   #arrayTypes: Promise<postgres.Sql['options']> | undefined;
   #replacements = 0;
   /** How many commits the server has acknowledged without confirmation from a standby. */
-  #unconfirmed = 0;
+  #unconfirmedCommits = 0;
   #isOpen = true;
 
   constructor(postgres: Postgres, options: PostgresClientOptions, max: number) {
@@ -85,18 +85,18 @@ export class PostgresClient {
   async query(text: string, values: readonly unknown[], signal: AbortSignal): Promise<readonly Row[]> {
     const sql = this.#sql;
     let query: postgres.PendingQuery<Row[]>;
-    const unsafe: Unsafe<readonly Row[]> = (...given) => {
+    const unsafe: Unsafe<readonly Row[]> = (...args) => {
       signal.throwIfAborted();
-      return (query = sql.unsafe(...given));
+      return (query = sql.unsafe(...args));
     };
-    const answer = this.#preparer.query(unsafe, text, typed(sql, values));
+    const answer = this.#preparer.query(unsafe, text, withTypes(sql, values));
     const unwatch = onAbort(signal, () => {
       const isQueued = (query as { readonly state?: unknown }).state === null; // the query has no connection yet
       if (isQueued) void query.cancel();
       if (isQuorateError(signal.reason, 'timeout')) this.#replace(sql); // the connection may have been dropped silently
     });
     try {
-      return await this.#answerTo(sql, answer);
+      return await this.#awaitRows(sql, answer);
     } finally {
       unwatch();
     }
@@ -111,20 +111,21 @@ export class PostgresClient {
     if (this.#pool3 !== undefined) return this.#reserveFrom(this.#pool3, infersTypes);
     const sql = this.#sql;
     const connection = await sql.reserve();
-    let last: PromiseLike<readonly Row[]> | undefined;
-    const unsafe: Unsafe<readonly Row[]> = (...given) => (last = connection.unsafe(...given));
+    let lastQuery: PromiseLike<readonly Row[]> | undefined;
+    const unsafe: Unsafe<readonly Row[]> = (...args) => (lastQuery = connection.unsafe(...args));
     return {
       driver: withoutPreparing(connection),
-      query: (text, values) => this.#answerTo(sql, this.#preparer.query(unsafe, text, typed(sql, values, infersTypes))),
+      query: (text, values) =>
+        this.#awaitRows(sql, this.#preparer.query(unsafe, text, withTypes(sql, values, infersTypes))),
       release: (isBroken) => {
-        if (isBroken && !closeConnectionOf(last)) this.#replace(sql);
+        if (isBroken && !closeConnectionOf(lastQuery)) this.#replace(sql);
         connection.release();
       },
     };
   }
 
   /** Listens on a separate connection, until the connections are replaced. */
-  readonly listen: Listen = (...given) => listenerOf(this.#sql)!(...given);
+  readonly listen: Listen = (...args) => listenerOf(this.#sql)!(...args);
 
   async close(): Promise<void> {
     this.#isOpen = false;
@@ -133,18 +134,18 @@ export class PostgresClient {
 
   async #reserveFrom(pool: Postgres3Pool, infersTypes: boolean): Promise<SqlConnection> {
     const types = infersTypes && (await this.#fetchArrayTypes());
-    const client = await pool.take();
+    const client = await pool.acquire();
     const { sql } = client;
     if (types) {
       Object.assign(sql.options.parsers, types.parsers);
       Object.assign(sql.options.serializers, types.serializers);
     }
-    const unsafe: Unsafe<readonly Row[]> = (...given) => sql.unsafe(...given);
+    const unsafe: Unsafe<readonly Row[]> = (...args) => sql.unsafe(...args);
     return {
       driver: withoutPreparing(sql),
       query: async (text, values) => {
         if (client.isLost) throw new Error('Connection closed');
-        return this.#answerTo(sql, this.#preparer.query(unsafe, text, typed(sql, values, infersTypes)));
+        return this.#awaitRows(sql, this.#preparer.query(unsafe, text, withTypes(sql, values, infersTypes)));
       },
       release: (isBroken) => pool.release(client, isBroken),
     };
@@ -169,12 +170,12 @@ export class PostgresClient {
     return (this.#arrayTypes ??= fetch(this.#connect({ max: 1, fetch_types: true, prepare: false })));
   }
 
-  async #answerTo(sql: postgres.Sql, query: PromiseLike<readonly Row[]>): Promise<readonly Row[]> {
-    const unconfirmed = this.#unconfirmed;
+  async #awaitRows(sql: postgres.Sql, query: PromiseLike<readonly Row[]>): Promise<readonly Row[]> {
+    const unconfirmed = this.#unconfirmedCommits;
     try {
       const rows = await query;
       if (sql === this.#sql) this.isConnected = true;
-      if (this.#unconfirmed === unconfirmed) return rows;
+      if (this.#unconfirmedCommits === unconfirmed) return rows;
       throw unconfirmedError();
     } catch (error) {
       if (isReadOnly(error)) this.#replace(sql); // the URL may point to a new primary by now
@@ -185,22 +186,22 @@ export class PostgresClient {
   #connect(overrides: object = {}): postgres.Sql {
     const { callTimeoutMs, random } = this.#options;
     const { url, ssl } = this.#target;
-    const isOld = this.#pool3 !== undefined;
-    const isRemoved = (name: string): boolean => isForeignParameter(name) || (isOld && SINCE_VERSION_4.test(name));
+    const isVersion3 = this.#pool3 !== undefined;
+    const isRemoved = (name: string): boolean => isForeignParameter(name) || (isVersion3 && SINCE_VERSION_4.test(name));
     const { before, hosts, after } = splitHosts(withoutParameters(url, isRemoved));
     hosts.push(...hosts.splice(0, this.#replacements % hosts.length)); // rotate, so that a dead host is not always first
-    const list = hosts.join() || (isOld && parametersOf(url).has('host') ? 'localhost' : '');
+    const list = hosts.join() || (isVersion3 && parametersOf(url).has('host') ? 'localhost' : '');
     return this.#postgres(`${before}${list}${after}`, {
       max: this.#max,
       onclose: () => void (this.isConnected = false),
-      onnotice: (notice) => void (isUnconfirmedNotice(notice) && this.#unconfirmed++),
+      onnotice: (notice) => void (isUnconfirmedNotice(notice) && this.#unconfirmedCommits++),
       connect_timeout: callTimeoutMs / hosts.length / 1000,
-      backoff: (retries) => backOffMs(RECONNECTS, retries + 1, random) / 1000,
+      backoff: (retries) => backOffMs(RECONNECT_BACKOFF, retries + 1, random) / 1000,
       prepare: this.#options.prepares === true, // `unsafe` still prepares only when it is asked to
       fetch_types: false,
       ...(hosts.length > 1 && { target_session_attrs: 'primary' }),
       ...(ssl !== undefined && { ssl }),
-      ...(isOld && optionsOfVersion3(this.#target)),
+      ...(isVersion3 && optionsOfVersion3(this.#target)),
       ...overrides,
     });
   }
@@ -235,7 +236,7 @@ function optionsOfVersion3({ url, ssl }: SecuredUrl): object {
 }
 
 /** Gives string and byte values explicit types. The server infers the types of other values, such as numbers. */
-function typed(sql: postgres.Sql, values: readonly unknown[], infersAll = false): never[] {
+function withTypes(sql: postgres.Sql, values: readonly unknown[], infersAll = false): never[] {
   return values.map((value) => {
     // Send these untyped, as `pg` does. Otherwise this driver would encode a JSON string twice.
     if (infersAll && ['string', 'number', 'bigint'].includes(typeof value)) return sql.typed(String(value), UNKNOWN);

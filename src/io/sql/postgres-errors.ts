@@ -4,7 +4,7 @@ import { causesOf, reasonOf } from '../../base/core/reason.js';
 import { UnconfirmedError } from '../client/errors.js';
 
 /** Maps errors from PostgreSQL, its driver or a pooler to an error code, an outcome and a remedy. */
-interface Kind {
+interface ErrorRule {
   /** Codes of PostgreSQL (SQLSTATE) or of its driver. */
   readonly codes: RegExp;
   /** A pattern that the message must match, if the code alone is ambiguous. */
@@ -14,7 +14,7 @@ interface Kind {
   readonly remedy: string;
 }
 
-const NO_IDENTITY: Kind = {
+const NO_REPLICA_IDENTITY: ErrorRule = {
   codes: /^55000/,
   words: /repli/i,
   code: 'not-supported',
@@ -25,7 +25,7 @@ const NO_IDENTITY: Kind = {
 /** Poolers use the same code for all of their errors. */
 const POOLER = /^08P01/;
 
-const POOLER_LOGIN: Kind = {
+const POOLER_LOGIN: ErrorRule = {
   codes: POOLER,
   words: /authentication failed|no such user|login rejected|SSL required/i,
   code: 'unauthorized',
@@ -33,8 +33,8 @@ const POOLER_LOGIN: Kind = {
   remedy: 'check user, password and tls',
 };
 
-const KINDS: readonly Kind[] = [
-  NO_IDENTITY,
+const RULES: readonly ErrorRule[] = [
+  NO_REPLICA_IDENTITY,
   POOLER_LOGIN,
   {
     codes: POOLER,
@@ -85,8 +85,12 @@ const KINDS: readonly Kind[] = [
   },
 ];
 
-const NOT_SENT: Omit<Kind, 'codes'> = { code: 'unavailable', outcome: 'failed', remedy: 'try again later' };
-const UNKNOWN: Omit<Kind, 'codes'> = { code: 'unavailable', outcome: 'unknown', remedy: 'read before you write again' };
+const NOT_SENT: Omit<ErrorRule, 'codes'> = { code: 'unavailable', outcome: 'failed', remedy: 'try again later' };
+const UNKNOWN: Omit<ErrorRule, 'codes'> = {
+  code: 'unavailable',
+  outcome: 'unknown',
+  remedy: 'read before you write again',
+};
 
 /** The code of a PostgreSQL or Node.js error, even if an ORM has wrapped it; `''` if there is none. */
 function codeOf(error: unknown): string {
@@ -110,10 +114,10 @@ export function isReadOnly(error: unknown): boolean {
 
 /** Whether the tables are missing or need a migration. */
 export function isUnprepared(error: unknown): boolean {
-  return /^(3F000|42P01|42883)$/.test(codeOf(error)) || isOfKind(error, NO_IDENTITY);
+  return /^(3F000|42P01|42883)$/.test(codeOf(error)) || matchesRule(error, NO_REPLICA_IDENTITY);
 }
 
-function isOfKind(error: unknown, { codes, words }: Kind): boolean {
+function matchesRule(error: unknown, { codes, words }: ErrorRule): boolean {
   return (
     codes.test(codeOf(error)) && (words === undefined || causesOf(error).some(({ message }) => words.test(message)))
   );
@@ -122,12 +126,12 @@ function isOfKind(error: unknown, { codes, words }: Kind): boolean {
 /** Gives an error of PostgreSQL, its driver or a pooler its code, outcome and remedy. */
 export function postgresError(cause: unknown): QuorateError {
   if (isQuorateError(cause)) return cause;
-  const kind = KINDS.find((each) => isOfKind(cause, each));
-  const { code, outcome, remedy } = kind ?? (wasNotSent(cause) ? NOT_SENT : UNKNOWN);
+  const rule = RULES.find((each) => matchesRule(cause, each));
+  const { code, outcome, remedy } = rule ?? (wasNotSent(cause) ? NOT_SENT : UNKNOWN);
   return new QuorateError(code, `PostgreSQL: ${reasonOf(cause)}; ${remedy}`, { cause, outcome });
 }
 
-export const isRefusedByPooler = (error: unknown): boolean => isOfKind(error, POOLER_LOGIN);
+export const isRefusedByPooler = (error: unknown): boolean => matchesRule(error, POOLER_LOGIN);
 
 /** Whether a notice reports that the server acknowledged a commit without confirmation from a standby. */
 export const isUnconfirmedNotice = ({ routine }: { readonly routine?: unknown }): boolean =>

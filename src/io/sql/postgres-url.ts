@@ -1,7 +1,7 @@
 import { InvalidOptionError } from '../../base/core/errors.js';
 
 /** Parameters that only Prisma knows. A driver would send them to the server, which refuses them. */
-const OF_PRISMA =
+const PRISMA_PARAMETERS =
   /^(schema|connection_limit|pool_timeout|socket_timeout|pgbouncer|statement_cache_size|max_(idle_)?connection_lifetime)=/;
 
 /**
@@ -9,13 +9,16 @@ const OF_PRISMA =
  *
  * @throws InvalidOptionError
  */
-export function readPostgresUrl(given: string): { readonly url: string; readonly schema: string | undefined } {
-  const [, address, query = ''] = /^([^?]*)(?:\?(.*))?$/s.exec(given)!;
+export function readPostgresUrl(rawUrl: string): { readonly url: string; readonly schema: string | undefined } {
+  const [, address, query = ''] = /^([^?]*)(?:\?(.*))?$/s.exec(rawUrl)!;
   const parameters = query.split('&');
-  const kept = parameters.filter((parameter) => !OF_PRISMA.test(parameter)).join('&');
+  const driverQuery = parameters.filter((parameter) => !PRISMA_PARAMETERS.test(parameter)).join('&');
   const schema = parameters.find((parameter) => parameter.startsWith('schema='))?.slice('schema='.length) ?? 'public';
   if (!/^[\w-]+$/.test(schema)) throw new InvalidOptionError('schema in the url', schema, 'letters, digits, _ and -');
-  return { url: kept === '' ? address! : `${address}?${kept}`, schema: schema === 'public' ? undefined : schema };
+  return {
+    url: driverQuery === '' ? address! : `${address}?${driverQuery}`,
+    schema: schema === 'public' ? undefined : schema,
+  };
 }
 
 /** The hosts of a URL with their ports, and the text around them. */
@@ -25,14 +28,14 @@ export function splitHosts(url: string): { before: string; hosts: string[]; afte
 }
 
 /** Client-side parameters of libpq and `pg` that the package `postgres` does not know. */
-const OF_OTHER_CLIENTS =
+const LIBPQ_PARAMETERS =
   /^(keepalives_\w+|fallback_application_name|load_balance_hosts|ssl(sni|compression)|ssl_m(in|ax)_protocol_version)$/;
 
 /**
  * The meaningful single-word parameters (no `_` or `.`). Any other single word is a hosting provider's tag, such as
  * `supa`.
  */
-const KNOWN_WORDS = [
+const KNOWN_PARAMETERS = [
   /^(options|database|replication|role|timezone|(date|interval)style|jit|geqo|seed|xml\w+)$/i, // server parameters
   /^(host|port|user|password|dbname|max|min|debug|infer|scheduler)$/, // driver parameters
   /ssl|tls|schema|^prefix$/i, // the server refuses these, which is safer than ignoring them
@@ -40,5 +43,7 @@ const KNOWN_WORDS = [
 
 /** Whether `pg` ignores a parameter that the package `postgres` would send to the server, which would refuse it. */
 export function isForeignParameter(name: string): boolean {
-  return OF_OTHER_CLIENTS.test(name) || (/^[a-z]+$/i.test(name) && !KNOWN_WORDS.some((words) => words.test(name)));
+  return (
+    LIBPQ_PARAMETERS.test(name) || (/^[a-z]+$/i.test(name) && !KNOWN_PARAMETERS.some((pattern) => pattern.test(name)))
+  );
 }

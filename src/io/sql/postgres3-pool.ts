@@ -2,7 +2,7 @@ import type postgres from 'postgres';
 import { Slots } from './slots.js';
 
 /** A `postgres` client that one caller uses at a time. */
-export interface HeldClient {
+export interface PooledClient {
   readonly sql: postgres.Sql;
   /** Set once its connection has closed. The client would reconnect, outside of the caller's transaction. */
   isLost: boolean;
@@ -15,8 +15,8 @@ export interface HeldClient {
 export class Postgres3Pool {
   readonly #open: (onclose: () => void) => postgres.Sql;
   readonly #slots: Slots;
-  readonly #all = new Set<HeldClient>();
-  readonly #idle = new Set<HeldClient>();
+  readonly #clients = new Set<PooledClient>();
+  readonly #idle = new Set<PooledClient>();
   #isClosed = false;
 
   constructor(size: number, open: (onclose: () => void) => postgres.Sql) {
@@ -24,8 +24,8 @@ export class Postgres3Pool {
     this.#open = open;
   }
 
-  async take(): Promise<HeldClient> {
-    await this.#slots.take(undefined, true);
+  async acquire(): Promise<PooledClient> {
+    await this.#slots.acquire(undefined, true);
     const [idle] = this.#idle;
     if (idle !== undefined) {
       this.#idle.delete(idle);
@@ -40,32 +40,32 @@ export class Postgres3Pool {
     }
   }
 
-  release(client: HeldClient, isBroken: boolean): void {
-    if (isBroken || client.isLost) void this.#end(client);
+  release(client: PooledClient, isBroken: boolean): void {
+    if (isBroken || client.isLost) void this.#destroy(client);
     else this.#idle.add(client);
     this.#slots.free();
   }
 
   async close(): Promise<void> {
     this.#isClosed = true;
-    await Promise.all([...this.#all].map((client) => this.#end(client)));
+    await Promise.all([...this.#clients].map((client) => this.#destroy(client)));
   }
 
-  async #connect(): Promise<HeldClient> {
-    const client: HeldClient = { sql: this.#open(() => void this.#end(client)), isLost: false };
-    this.#all.add(client);
+  async #connect(): Promise<PooledClient> {
+    const client: PooledClient = { sql: this.#open(() => void this.#destroy(client)), isLost: false };
+    this.#clients.add(client);
     try {
       await client.sql.unsafe('SELECT 1'); // the client connects on first use
       return client;
     } catch (error) {
-      await this.#end(client);
+      await this.#destroy(client);
       throw error;
     }
   }
 
-  async #end(client: HeldClient): Promise<void> {
+  async #destroy(client: PooledClient): Promise<void> {
     client.isLost = true;
     this.#idle.delete(client);
-    if (this.#all.delete(client)) await client.sql.end({ timeout: 0 });
+    if (this.#clients.delete(client)) await client.sql.end({ timeout: 0 });
   }
 }

@@ -2,7 +2,7 @@ import { crc32 } from '../../base/core/crc32.js';
 import { encoder } from '../../base/core/utf8.js';
 
 /** The SQLSTATEs for a prepared statement that is missing, or exists already. In both cases nothing was executed. */
-const OF_OTHER_SESSION: readonly unknown[] = ['26000', '42P05'];
+const SESSION_MISMATCH_CODES: readonly unknown[] = ['26000', '42P05'];
 
 const MARK = ' /* prepared */';
 
@@ -10,10 +10,10 @@ const MARK = ' /* prepared */';
 const MAX_PREPARED = 100;
 
 /** For each `pg` client, the names of its prepared statements, keyed by statement text. */
-const namesOfClients = /* @__PURE__ */ new WeakMap<PgClient, Map<string, string>>();
+const namesByClient = /* @__PURE__ */ new WeakMap<PgClient, Map<string, string>>();
 
 /** The `pg` pools whose connections do not stay on one server session, as behind PgBouncer. */
-const unprepared = /* @__PURE__ */ new WeakSet<object>();
+const poolsBehindPooler = /* @__PURE__ */ new WeakSet<object>();
 
 interface PgClient {
   query(statement: string | { readonly name: string; readonly text: string }, values: unknown[]): Promise<unknown>;
@@ -36,20 +36,20 @@ export const isMarked = (text: unknown): boolean => typeof text === 'string' && 
 
 /** Runs a statement on a client of `pg`, under a name if {@link prepared} has marked it. */
 export function queryPg(pool: object, client: PgClient, text: string, values: unknown[]): Promise<unknown> {
-  const takesNames = 'connectionParameters' in client; // a custom pool may accept only strings
-  const name = isMarked(text) && takesNames && !unprepared.has(pool) ? nameOf(client, text) : undefined;
+  const supportsNames = 'connectionParameters' in client; // a custom pool may accept only strings
+  const name = isMarked(text) && supportsNames && !poolsBehindPooler.has(pool) ? nameOf(client, text) : undefined;
   if (name === undefined) return client.query(text, values);
   return client.query({ name, text }, values).catch((error: unknown) => {
-    if (!OF_OTHER_SESSION.includes((error as { readonly code?: unknown }).code)) throw error;
-    unprepared.add(pool);
+    if (!SESSION_MISMATCH_CODES.includes((error as { readonly code?: unknown }).code)) throw error;
+    poolsBehindPooler.add(pool);
     return client.query(text, values);
   });
 }
 
 /** The name depends only on the text, so it means the same in all processes behind a pooler. */
 function nameOf(client: PgClient, text: string): string | undefined {
-  if (!namesOfClients.has(client)) namesOfClients.set(client, new Map());
-  const names = namesOfClients.get(client)!;
+  if (!namesByClient.has(client)) namesByClient.set(client, new Map());
+  const names = namesByClient.get(client)!;
   if (!names.has(text) && names.size < MAX_PREPARED)
     names.set(text, `quorate_${crc32(encoder.encode(text))}_${text.length}`);
   return names.get(text);
@@ -72,7 +72,7 @@ export class Preparer {
    * The statements prepared since the newest connection appeared. The driver does not expose which connection it will
    * use.
    */
-  readonly #texts = new Set<string>();
+  readonly #preparedTexts = new Set<string>();
   readonly #connections = new WeakSet<object>();
 
   query<Result>(unsafe: Unsafe<Result>, text: string, values: never[]): PromiseLike<Result> {
@@ -84,12 +84,12 @@ export class Preparer {
       const rows = (await unsafe('SELECT pg_backend_pid() AS pid', [])) as PostgresResult;
       this.#isDirect = Number(rows[0]?.pid) === rows.state?.pid;
     }
-    if (this.#isDirect && this.#texts.size < MAX_PREPARED) this.#texts.add(text);
-    const result = await unsafe(text, values, { prepare: this.#texts.has(text) });
+    if (this.#isDirect && this.#preparedTexts.size < MAX_PREPARED) this.#preparedTexts.add(text);
+    const result = await unsafe(text, values, { prepare: this.#preparedTexts.has(text) });
     const { state } = result as PostgresResult;
     if (state && !this.#connections.has(state)) {
       this.#connections.add(state);
-      this.#texts.clear();
+      this.#preparedTexts.clear();
     }
     return result;
   }
@@ -101,12 +101,12 @@ export class Preparer {
  */
 export function withoutPreparing<Connection extends object>(connection: Connection): Connection {
   return new Proxy(connection, {
-    apply(target, self, given) {
-      const query = Reflect.apply(target as () => unknown, self, given) as { options?: object };
+    apply(target, self, args) {
+      const query = Reflect.apply(target as () => unknown, self, args) as { options?: object };
       query.options &&= { ...query.options, prepare: false };
       return query;
     },
-    get(target, name, sql: (...given: unknown[]) => Promise<unknown>) {
+    get(target, name, sql: (...args: unknown[]) => Promise<unknown>) {
       if (name === 'notify')
         return async (channel: string, payload: unknown) => sql`SELECT pg_notify(${channel}, ${String(payload)})`;
       const member: unknown = Reflect.get(target, name);

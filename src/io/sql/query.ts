@@ -95,20 +95,20 @@ export async function changedRows(
   query: DriverQuery,
   rows: readonly Row[],
 ): Promise<number> {
-  const known = summaryOf(rows).changed;
-  if (known !== undefined) return known;
+  const reportedCount = summaryOf(rows).changed;
+  if (reportedCount !== undefined) return reportedCount;
   const [row] = rowsOf(await query(`SELECT ${dialect === 'sqlite' ? 'changes()' : 'ROW_COUNT()'} AS changed`, []));
   return Number(row!['changed']);
 }
 
 /** Restores snake_case column names, because some pools rename `message_id` to `messageId`. */
-export function withWrittenNames(rows: readonly Row[]): readonly Row[] {
+export function withSnakeCaseColumns(rows: readonly Row[]): readonly Row[] {
   const isRenamed = Object.keys(rows[0] ?? {}).some((name) => /[A-Z-]/.test(name));
   if (!isRenamed) return rows;
-  return rows.map((row) => Object.fromEntries(Object.entries(row).map(([name, value]) => [writtenName(name), value])));
+  return rows.map((row) => Object.fromEntries(Object.entries(row).map(([name, value]) => [toSnakeCase(name), value])));
 }
 
-function writtenName(name: string): string {
-  const divided = name.replace(/(?!^)[A-Z]/g, (letter) => `_${letter}`);
-  return divided.replaceAll('-', '_').toLowerCase();
+function toSnakeCase(name: string): string {
+  const separated = name.replace(/(?!^)[A-Z]/g, (letter) => `_${letter}`);
+  return separated.replaceAll('-', '_').toLowerCase();
 }

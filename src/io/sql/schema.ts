@@ -24,16 +24,20 @@ export interface TableShape {
 const VACUUM = ' WITH (autovacuum_vacuum_scale_factor = 0.02)';
 
 /** The statements that create a table with its indexes. */
-export function creationOf(dialect: SqlDialect, name: string, { columns, indexes = [], isBusy }: TableShape): string[] {
+export function createTableSql(
+  dialect: SqlDialect,
+  name: string,
+  { columns, indexes = [], isBusy }: TableShape,
+): string[] {
   const create = `CREATE TABLE IF NOT EXISTS ${name} (${columns.replace(/\s+/g, ' ')}`;
   if (dialect === 'mysql')
     return [`${create}${indexes.map(([index, list]) => `, INDEX by_${index} (${list})`).join('')})`];
-  const bare = name.slice(name.indexOf('.') + 1);
+  const unqualifiedName = name.slice(name.indexOf('.') + 1);
   return [
     `${create})${dialect === 'postgres' && isBusy === true ? VACUUM : ''}`,
     ...indexes.map(
       ([index, list, only]) =>
-        `CREATE INDEX IF NOT EXISTS ${bare}_${index} ON ${name} (${list})${only ? ` WHERE ${only}` : ''}`,
+        `CREATE INDEX IF NOT EXISTS ${unqualifiedName}_${index} ON ${name} (${list})${only ? ` WHERE ${only}` : ''}`,
     ),
   ];
 }

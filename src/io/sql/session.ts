@@ -1,6 +1,6 @@
 import type { SqlDialect } from './database.js';
 import type { DriverQuery, Row } from './query.js';
-import { inParts, joined, raw, sql, type Sql, type Value } from './template.js';
+import { toBatches, joinSql, raw, sql, type Sql, type Value } from './template.js';
 import { MICROS } from './time.js';
 
 /** Values keyed by column name. */
@@ -59,15 +59,15 @@ export class SqlSession<Table extends string> {
    *
    * @param hiddenLimit - for PostgreSQL, a subquery that returns a smaller limit
    */
-  first(limit: number, query: Sql, locking?: Locking, hidden = sql`(SELECT ${limit})`): Sql {
+  first(limit: number, query: Sql, locking?: Locking, hiddenLimit = sql`(SELECT ${limit})`): Sql {
     if (this.dialect !== 'postgres') return sql`${query} LIMIT ${limit} ${this.lock(locking)}`;
-    return sql`SELECT * FROM (${query} LIMIT ${hidden} ${this.lock(locking)}) found LIMIT ${limit}`;
+    return sql`SELECT * FROM (${query} LIMIT ${hiddenLimit} ${this.lock(locking)}) found LIMIT ${limit}`;
   }
 
   /** Splits a list into batches, runs a query for each batch, and concatenates the rows. */
-  async each<Item>(items: readonly Item[], queryOf: (part: readonly Item[]) => Sql): Promise<Row[]> {
+  async runBatched<Item>(items: readonly Item[], queryOf: (batch: readonly Item[]) => Sql): Promise<Row[]> {
     const rows: Row[] = [];
-    for (const part of inParts(items)) rows.push(...(await this.run`${queryOf(part)}`));
+    for (const batch of toBatches(items)) rows.push(...(await this.run`${queryOf(batch)}`));
     return rows;
   }
 
@@ -79,22 +79,22 @@ export class SqlSession<Table extends string> {
   }
 
   async insert(table: Table, rows: readonly Columns[]): Promise<void> {
-    await this.each(rows, (part) => this.insertion(table, part));
+    await this.runBatched(rows, (batch) => this.insertion(table, batch));
   }
 
   /** Inserts rows, or updates `columns` in rows that already exist. `key` and `columns` are comma-separated names. */
   async upsert(table: Table, key: string, columns: string, rows: readonly Columns[]): Promise<void> {
-    const otherwise =
+    const onConflict =
       this.dialect === 'mysql'
         ? `ON DUPLICATE KEY UPDATE ${columns.replace(/\w+/g, '$& = VALUES($&)')}`
         : `ON CONFLICT (${key}) DO UPDATE SET ${columns.replace(/\w+/g, '$& = excluded.$&')}`;
-    await this.each(rows, (part) => sql`${this.insertion(table, part)} ${raw(otherwise)}`);
+    await this.runBatched(rows, (batch) => sql`${this.insertion(table, batch)} ${raw(onConflict)}`);
   }
 
   /** Deletes rows by the first column of their primary key. */
   async delete(table: Table, column: string, keys: readonly Value[], condition = NOTHING): Promise<void> {
     const target = this.dialect === 'mysql' ? this.table(table) : NOTHING;
-    await this.each(keys, (part) => sql`DELETE ${target} ${this.from(table, column, part)} ${condition}`);
+    await this.runBatched(keys, (batch) => sql`DELETE ${target} ${this.from(table, column, batch)} ${condition}`);
   }
 
   /**
@@ -103,10 +103,10 @@ export class SqlSession<Table extends string> {
    */
   from(table: Table, column: string, keys: readonly Value[]): Sql {
     if (this.dialect !== 'mysql') return sql`FROM ${this.table(table)} WHERE ${raw(column)} IN (${keys})`;
-    const given = joined(
+    const keyRows = joinSql(
       keys.map((key) => sql`SELECT ${key} AS wanted`),
       ' UNION ALL ',
     );
-    return sql`FROM (${given}) given STRAIGHT_JOIN ${this.table(table, 'PRIMARY')} WHERE ${raw(column)} = wanted`;
+    return sql`FROM (${keyRows}) given STRAIGHT_JOIN ${this.table(table, 'PRIMARY')} WHERE ${raw(column)} = wanted`;
   }
 }

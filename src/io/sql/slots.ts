@@ -1,4 +1,4 @@
-import { systemLabel } from '../../base/core/system.js';
+import { systemRandomId } from '../../base/core/system.js';
 import { deferred, onAbort } from '../../base/waiting/index.js';
 
 /**
@@ -18,14 +18,14 @@ export class Slots {
   }
 
   /** Waits for a slot, and resolves with a tag that no other slot has, in any process. @throws the reason of the signal */
-  take(signal: AbortSignal | undefined, isRenewal: boolean): Promise<string> {
+  acquire(signal: AbortSignal | undefined, isRenewal: boolean): Promise<string> {
     signal?.throwIfAborted();
     const queue = isRenewal ? this.#renewals : this.#others;
     const { promise, resolve, reject } = deferred<string>();
     const admit = (): void => {
       unwatch?.();
       this.#used++;
-      resolve(this.#freeTags.pop() ?? `quorate ${systemLabel()}`);
+      resolve(this.#freeTags.pop() ?? `quorate ${systemRandomId()}`);
     };
     const leave = (): void => {
       queue.delete(admit);

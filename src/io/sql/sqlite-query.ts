@@ -1,4 +1,4 @@
-import { controlOf } from './ending.js';
+import { transactionControlOf } from './transaction-state.js';
 import { faultOf } from './errors.js';
 import type { DriverQuery, Row } from './query.js';
 
@@ -34,9 +34,9 @@ export function sqliteQuery(handle: SqliteHandle & { exec?(text: string): unknow
   const prepared = new Map<string, ReturnType<SqliteHandle['prepare']>>();
   let unfinished: (() => unknown) | undefined;
   return (text, values) => {
-    const control = /^\s*RELEASE\b/i.test(text) ? 'commit' : controlOf(text);
+    const control = /^\s*RELEASE\b/i.test(text) ? 'commit' : transactionControlOf(text);
     try {
-      if (unfinished) withoutWrites(handle, unfinished);
+      if (unfinished) runReadOnly(handle, unfinished);
       unfinished = undefined;
     } catch (error) {
       if (!staysActive(error)) unfinished = undefined;
@@ -44,9 +44,9 @@ export function sqliteQuery(handle: SqliteHandle & { exec?(text: string): unknow
     }
     if (control !== undefined && handle.exec) return void handle.exec(text);
     const statement = prepared.get(text) ?? handle.prepare(text);
-    const given = values.map((value) => (typeof value === 'boolean' ? Number(value) : value)) as never[];
+    const parameters = values.map((value) => (typeof value === 'boolean' ? Number(value) : value)) as never[];
     const hasRows = statement.reader !== false;
-    const run = (): unknown => (hasRows ? statement.all(...given) : statement.run(...given));
+    const run = (): unknown => (hasRows ? statement.all(...parameters) : statement.run(...parameters));
     prepared.delete(text); // LRU order: re-added at the end, and only on success
     try {
       const result = run();
@@ -63,7 +63,7 @@ export function sqliteQuery(handle: SqliteHandle & { exec?(text: string): unknow
 }
 
 /** Runs a statement so that it has no effect: a read reaches its end, and a write fails at once. */
-function withoutWrites(handle: SqliteHandle, run: () => unknown): void {
+function runReadOnly(handle: SqliteHandle, run: () => unknown): void {
   const [before] = handle.prepare('PRAGMA query_only').all() as Row[];
   handle.prepare('PRAGMA query_only = 1').run();
   try {

@@ -3,7 +3,7 @@ import { checkFunction } from '../../base/core/options.js';
 import { causesOf, reasonOf } from '../../base/core/reason.js';
 import type { SqlDialect } from './database.js';
 import { faultOf, fullReasonOf, isForbidden } from './errors.js';
-import { rowsOf, withWrittenNames, type DriverQuery, type Row } from './query.js';
+import { rowsOf, withSnakeCaseColumns, type DriverQuery, type Row } from './query.js';
 
 /** A function that runs one statement, with placeholders already converted for the dialect. */
 export type Statement = (query: DriverQuery, ...values: readonly unknown[]) => Promise<readonly Row[]>;
@@ -24,13 +24,13 @@ export function statement(dialect: SqlDialect, text: string): Statement {
     order.push(Number(number) - 1);
     return '?';
   };
-  const written = dialect === 'postgres' ? text : text.replace(PARAMETER_OR_QUOTED, toPlaceholder);
+  const dialectText = dialect === 'postgres' ? text : text.replace(PARAMETER_OR_QUOTED, toPlaceholder);
   return async (query, ...values) => {
     try {
-      const given = dialect === 'postgres' ? [...values] : order.map((at) => values[at]);
-      return withWrittenNames(rowsOf(await query(written, given)));
+      const parameters = dialect === 'postgres' ? [...values] : order.map((at) => values[at]);
+      return withSnakeCaseColumns(rowsOf(await query(dialectText, parameters)));
     } catch (error) {
-      throw explained(error);
+      throw withRemedy(error);
     }
   };
 }
@@ -50,11 +50,11 @@ export function templateQuery(run: (parts: TemplateStringsArray, ...values: neve
   return (text, values) => {
     const [parts, ordered] = [[] as string[], [] as unknown[]];
     let from = 0;
-    for (const { 0: found, 1: number, index } of text.matchAll(ANY_PARAMETER_OR_QUOTED)) {
-      if (number === undefined && found !== '?') continue;
+    for (const { 0: match, 1: number, index } of text.matchAll(ANY_PARAMETER_OR_QUOTED)) {
+      if (number === undefined && match !== '?') continue;
       ordered.push(values[number === undefined ? parts.length : Number(number) - 1]);
       parts.push(text.slice(from, index));
-      from = index + found.length;
+      from = index + match.length;
     }
     parts.push(text.slice(from));
     return run(Object.assign(parts, { raw: [...parts] }), ...(ordered as never[]));
@@ -62,20 +62,20 @@ export function templateQuery(run: (parts: TemplateStringsArray, ...values: neve
 }
 
 /** Adds a remedy to errors caused by a missing permission, table or column. */
-function explained(error: unknown): unknown {
+function withRemedy(error: unknown): unknown {
   const reason = fullReasonOf(error);
-  const words = reasonOf(causesOf(error).at(-1) ?? error); // without the statement, which an ORM quotes
+  const rootReason = reasonOf(causesOf(error).at(-1) ?? error); // without the statement, which an ORM quotes
   if (isForbidden(error)) {
     const remedy = 'grant the user of this database SELECT, INSERT, UPDATE and DELETE on the tables of quorate';
     return new QuorateError('no-permission', `a permission is missing: ${reason}; ${remedy}`, { cause: error });
   }
   if (faultOf(error) !== 'missing') return error;
-  if (/\btraceparent\b/.test(words)) {
+  if (/\btraceparent\b/.test(rootReason)) {
     const remedy = 'call createTable() once, or add the column traceparent of type text';
     const message = `the option traces needs a column: ${reason}; ${remedy}`;
     return new QuorateError('missing-table', message, { cause: error });
   }
-  const message = /column/i.test(words)
+  const message = /column/i.test(rootReason)
     ? `a table has unexpected columns: ${reason}; quorate did not create it, so choose another table name in the options`
     : `a table is missing: ${reason}; create it once with createTable() or createTables(), or run the statements in schema`;
   return new QuorateError('missing-table', message, { cause: error });

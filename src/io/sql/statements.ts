@@ -2,9 +2,17 @@ import { isQuorateError, QuorateError } from '../../base/core/errors.js';
 import { causesOf } from '../../base/core/reason.js';
 import type { WarnOnce } from '../../base/core/report.js';
 import type { SqlDialect, TransactionBounds } from './database.js';
-import { commitsFirst, controlOf, endsTransaction, isAboutRows, isOpen, locksTables, mayEnd } from './ending.js';
+import {
+  commitsImplicitly,
+  transactionControlOf,
+  endsTransaction,
+  isDataStatement,
+  isInTransaction,
+  locksTables,
+  mayEndTransaction,
+} from './transaction-state.js';
 import { fullReasonOf, hasCode } from './errors.js';
-import type { LentConnection } from './lent-connection.js';
+import type { LeasedConnection } from './leased-connection.js';
 import { unmarked } from './prepared.js';
 import type { DriverQuery, Query } from './query.js';
 
@@ -19,7 +27,7 @@ export function afterCommit(query: DriverQuery, listener: () => void): void {
 /** Returns the transaction that a query function belongs to. */
 export const statementsOf = (query: DriverQuery): Statements | undefined => transactions.get(query);
 
-const DIVIDED =
+const SPLIT_MESSAGE =
   'a statement of the work has ended its transaction; leave out BEGIN, COMMIT and ROLLBACK, and in MariaDB and MySQL ' +
   'run statements that commit, such as CREATE, TRUNCATE and LOCK TABLES, by database.connection()';
 
@@ -34,9 +42,9 @@ export class Statements {
   /** Listeners to call after the commit. */
   readonly listeners = new Set<() => void>();
   /** Whether a user statement has ended the transaction early, so that part of the work may already be committed. */
-  isDivided = false;
+  isSplit = false;
   readonly dialect: SqlDialect;
-  readonly #connection: LentConnection;
+  readonly #connection: LeasedConnection;
   readonly #bounds: TransactionBounds;
   readonly #warnOnce: WarnOnce;
   /** The running and queued statements, in execution order. */
@@ -46,11 +54,11 @@ export class Statements {
   #state: 'open' | 'closed' | 'locked' = 'open';
   /** The last error of a statement, and whether it has ended the transaction. */
   #failure: { readonly error: unknown; readonly isFinal: boolean } | null = null;
-  #isOver = false;
+  #isFinished = false;
   /** Whether the driver connection was exposed, as to an ORM, so that a statement may have failed unnoticed. */
-  #isLent = false;
+  #isDriverExposed = false;
 
-  constructor(connection: LentConnection, dialect: SqlDialect, bounds: TransactionBounds, warnOnce: WarnOnce) {
+  constructor(connection: LeasedConnection, dialect: SqlDialect, bounds: TransactionBounds, warnOnce: WarnOnce) {
     this.#connection = connection;
     this.dialect = dialect;
     this.#bounds = bounds;
@@ -59,8 +67,8 @@ export class Statements {
   }
 
   readonly run: Query = async (text, values = []) => {
-    const given = [...values];
-    return this.#send(text, () => this.#connection.query(unmarked(text), given));
+    const parameters = [...values];
+    return this.#send(text, () => this.#connection.query(unmarked(text), parameters));
   };
 
   /** Whether a statement has failed, even if the user's code caught the error. */
@@ -69,8 +77,8 @@ export class Statements {
   }
 
   /** The driver's own connection, if it is known. */
-  lendDriver(): unknown {
-    this.#isLent = true;
+  exposeDriver(): unknown {
+    this.#isDriverExposed = true;
     return this.#connection.driver;
   }
 
@@ -98,7 +106,7 @@ export class Statements {
 
   /** @throws QuorateError with code `transaction-over` */
   checkOpen(): void {
-    if (!this.#isOver) return this.#checkAlive();
+    if (!this.#isFinished) return this.#checkAlive();
     const message = 'the transaction of this query has ended; await each query inside the function that got it';
     throw new QuorateError('transaction-over', message);
   }
@@ -119,7 +127,7 @@ export class Statements {
     this.#checkAlive();
     let result: Result;
     try {
-      if (this.#state === 'closed' && isAboutRows(text)) {
+      if (this.#state === 'closed' && isDataStatement(text)) {
         await this.#bounds.begin(this.#connection.query);
         this.#state = 'open';
       }
@@ -128,7 +136,7 @@ export class Statements {
       await this.#afterFailure(text, error).catch(() => this.fail(error)); // if in doubt, assume that the transaction has ended
       throw error;
     }
-    if (this.#state !== 'open' || mayEnd(this.dialect, text)) {
+    if (this.#state !== 'open' || mayEndTransaction(this.dialect, text)) {
       await this.#afterSuccess(text).catch((error: unknown) => this.fail(error));
       this.#checkAlive();
     }
@@ -136,10 +144,10 @@ export class Statements {
   }
 
   async #afterSuccess(text: string): Promise<void> {
-    const control = controlOf(text);
-    const isStillOpen = await isOpen(this.dialect, this.#connection.query);
-    const isAnother = control !== undefined && (control !== 'begin' || this.dialect === 'mysql');
-    if (!isStillOpen || isAnother) this.#divide(text);
+    const control = transactionControlOf(text);
+    const isStillOpen = await isInTransaction(this.dialect, this.#connection.query);
+    const isNewTransaction = control !== undefined && (control !== 'begin' || this.dialect === 'mysql');
+    if (!isStillOpen || isNewTransaction) this.#markSplit(text);
     if (isStillOpen) this.#state = 'open';
   }
 
@@ -148,16 +156,16 @@ export class Statements {
     if (this.#state !== 'open' || hasCode(error, IN_FAILED_TRANSACTION)) return;
     const dialect = this.dialect;
     this.#failure = { error, isFinal: false };
-    const isEnded = controlOf(text) === 'commit' ? undefined : endsTransaction(dialect, error);
-    if (!(isEnded ?? !(await isOpen(dialect, this.#connection.query)))) return;
-    if (dialect === 'mysql' && commitsFirst(text)) this.#divide(text);
+    const isEnded = transactionControlOf(text) === 'commit' ? undefined : endsTransaction(dialect, error);
+    if (!(isEnded ?? !(await isInTransaction(dialect, this.#connection.query)))) return;
+    if (dialect === 'mysql' && commitsImplicitly(text)) this.#markSplit(text);
     else this.fail(error);
   }
 
-  #divide(text: string): void {
-    this.isDivided = true;
-    if (this.#bounds.indivisible === true) throw new QuorateError('transaction-over', DIVIDED);
-    this.#warnOnce(DIVIDED, 'transaction-divided', () => `a transaction is no longer atomic: ${DIVIDED}`);
+  #markSplit(text: string): void {
+    this.isSplit = true;
+    if (this.#bounds.indivisible === true) throw new QuorateError('transaction-over', SPLIT_MESSAGE);
+    this.#warnOnce(SPLIT_MESSAGE, 'transaction-divided', () => `a transaction is no longer atomic: ${SPLIT_MESSAGE}`);
     if (this.dialect === 'mysql' && locksTables(text)) this.#state = 'locked';
     else if (this.#state === 'open') this.#state = 'closed';
   }
@@ -169,11 +177,11 @@ export class Statements {
    *   succeed
    */
   async end(): Promise<void> {
-    this.#isOver = true;
+    this.#isFinished = true;
     await Promise.all(this.#running);
     const failure = this.#failure;
     if (failure?.isFinal === true) throw failure.error;
-    if (this.dialect !== 'postgres' || (failure === null && !this.#isLent)) return;
+    if (this.dialect !== 'postgres' || (failure === null && !this.#isDriverExposed)) return;
     await this.#connection.query('SELECT 1').catch((error: unknown) => {
       throw failure?.error ?? error;
     });
@@ -186,12 +194,12 @@ export class Statements {
    * @returns that error, or the earlier one that has caused it by ending the transaction
    */
   async abandon(error: unknown): Promise<unknown> {
-    this.#isOver = true;
+    this.#isFinished = true;
     await Promise.allSettled(this.#running);
     const failure = this.#failure;
     if (failure === null) return error;
-    const follows = (cause: unknown): boolean =>
+    const isConsequence = (cause: unknown): boolean =>
       isQuorateError(cause) && (cause === failure.error || (cause.code === 'transaction-over' && failure.isFinal));
-    return causesOf(error).some(follows) || hasCode(error, IN_FAILED_TRANSACTION) ? failure.error : error;
+    return causesOf(error).some(isConsequence) || hasCode(error, IN_FAILED_TRANSACTION) ? failure.error : error;
   }
 }

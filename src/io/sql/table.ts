@@ -1,8 +1,8 @@
 import { InvalidOptionError } from '../../base/core/errors.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
-import { writeAlone } from './autocommit.js';
+import { autocommitWrite } from './autocommit.js';
 import type { Database, SqlDialect } from './database.js';
-import { checkFormat, prepareLocated } from './format.js';
+import { checkFormat, locateAndPrepare } from './format.js';
 import { changedRows } from './query.js';
 import { statement } from './statement.js';
 
@@ -27,7 +27,7 @@ export const columnTypes: Readonly<Record<SqlDialect, ColumnTypes>> = {
 };
 
 /** The type of the `created` column. In PostgreSQL a plain `timestamp` would depend on the session's time zone. */
-const CREATED: Readonly<Record<SqlDialect, string>> = {
+const CREATED_TYPE: Readonly<Record<SqlDialect, string>> = {
   postgres: 'timestamptz',
   mysql: 'timestamp',
   sqlite: 'timestamp',
@@ -67,8 +67,8 @@ export function checkName(option: string, name: string): string {
 }
 
 /** The option `table` of a class that has no other option. @throws InvalidOptionError */
-export function tableOf(call: string, options: { readonly table?: string }, usual: string): string {
-  const { table = usual } = checkOptionKeys(call, checkOptions('options', options), 'table');
+export function tableOf(call: string, options: { readonly table?: string }, defaultName: string): string {
+  const { table = defaultName } = checkOptionKeys(call, checkOptions('options', options), 'table');
   return table;
 }
 
@@ -124,11 +124,11 @@ export class SqlTable {
     this.name = name;
     const { dialect } = database;
     const index = `${name.slice(name.indexOf('.') + 1)}_${indexed}`;
-    const all = [...columns(columnTypes[dialect])];
-    if (indexed === 'created') all.push(`created ${CREATED[dialect]} NOT NULL DEFAULT CURRENT_TIMESTAMP`);
-    if (indexed !== null && dialect === 'mysql') all.push(`INDEX ${index} (${indexed})`);
+    const definitions = [...columns(columnTypes[dialect])];
+    if (indexed === 'created') definitions.push(`created ${CREATED_TYPE[dialect]} NOT NULL DEFAULT CURRENT_TIMESTAMP`);
+    if (indexed !== null && dialect === 'mysql') definitions.push(`INDEX ${index} (${indexed})`);
     const isKey = (column: string): boolean => /^(PRIMARY KEY|UNIQUE|INDEX)\b/.test(column);
-    const inOrder = [...all.filter((column) => !isKey(column)), ...all.filter(isKey)];
+    const inOrder = [...definitions.filter((column) => !isKey(column)), ...definitions.filter(isKey)];
     this.schema = [`CREATE TABLE IF NOT EXISTS ${name} (${inOrder.join(', ')})`];
     if (indexed !== null && dialect !== 'mysql')
       this.schema = [...this.schema, `CREATE INDEX IF NOT EXISTS ${index} ON ${name} (${indexed})`];
@@ -140,7 +140,7 @@ export class SqlTable {
    * @param schema - the statements for this table and its related tables and indexes
    */
   async create(schema = this.schema): Promise<void> {
-    await prepareLocated(this.database, schema, true);
+    await locateAndPrepare(this.database, schema, true);
     this.#isChecked = true;
   }
 
@@ -150,11 +150,11 @@ export class SqlTable {
    *
    * @throws QuorateError with code `unknown-format`
    */
-  async checkFormat(through = this.database): Promise<void> {
+  async checkFormat(database = this.database): Promise<void> {
     if (this.#isChecked) return;
     const now = this.database.clock.now();
     if (this.#check === null || now >= this.#check.sharedUntil) {
-      const done = checkFormat(through, this.schema).finally(() => (this.#check = null));
+      const done = checkFormat(database, this.schema).finally(() => (this.#check = null));
       this.#check = { done, sharedUntil: now + SHARED_CHECK_MS };
     }
     await this.#check.done;
@@ -174,7 +174,7 @@ export class SqlTable {
     const { dialect } = this.database;
     const old = `${IS_OLD[dialect]} AND ${condition}`;
     if (dialect === 'mysql') {
-      return writeAlone(this.database, async (query) => {
+      return autocommitWrite(this.database, async (query) => {
         const remove = statement(dialect, `DELETE FROM ${this.name} WHERE ${old} LIMIT ${limit}`);
         return changedRows(dialect, query, await remove(query, olderThanMs));
       });

@@ -10,7 +10,7 @@ export type Value = string | number | null | Sql | readonly Value[];
  * Strings that are safe in MySQL under any connection character set and `sql_mode`. Other strings are sent as hex
  * literals.
  */
-const PLAIN = /^[ -~]+$/;
+const PRINTABLE_ASCII = /^[ -~]+$/;
 
 /** A SQL statement or fragment. */
 export class Sql {
@@ -27,11 +27,13 @@ export class Sql {
     const parameters: string[] = [];
     const write = (value: Value): string => {
       if (typeof value === 'string')
-        return dialect === 'mysql' && !PLAIN.test(value) ? `X'${hexOf(value)}'` : `$${parameters.push(value)}`;
+        return dialect === 'mysql' && !PRINTABLE_ASCII.test(value)
+          ? `X'${hexOf(value)}'`
+          : `$${parameters.push(value)}`;
       if (value === null) return 'NULL';
       if (typeof value === 'number') return value < 0 ? `(${value})` : `${value}`;
       if (!(value instanceof Sql)) return value.map(write).join();
-      return value.#parts.reduce((text, part, at) => text + write(value.#values[at - 1]!) + part);
+      return value.#parts.reduce((text, part, index) => text + write(value.#values[index - 1]!) + part);
     };
     return statement(dialect, write(this))(query, ...parameters);
   }
@@ -44,17 +46,19 @@ export const sql = (parts: readonly string[], ...values: readonly Value[]): Sql 
 export const raw = (text: string): Sql => new Sql([text], []);
 
 /** Joins fragments with a separator. */
-export function joined(parts: readonly Sql[], between: string): Sql {
-  return new Sql(['', ...parts.map((_, at) => (at === parts.length - 1 ? '' : between))], parts);
+export function joinSql(parts: readonly Sql[], separator: string): Sql {
+  return new Sql(['', ...parts.map((_, index) => (index === parts.length - 1 ? '' : separator))], parts);
 }
 
 /**
  * Splits items into batches: SQLite allows at most 500 queries in a UNION, and MariaDB plans a list of 1,000 values as
  * a join.
  */
-export function inParts<Item>(items: readonly Item[]): (readonly Item[])[] {
+export function toBatches<Item>(items: readonly Item[]): (readonly Item[])[] {
   const size = 400;
-  return Array.from({ length: Math.ceil(items.length / size) }, (_, at) => items.slice(at * size, (at + 1) * size));
+  return Array.from({ length: Math.ceil(items.length / size) }, (_, index) =>
+    items.slice(index * size, (index + 1) * size),
+  );
 }
 
 const decoder = /* @__PURE__ */ createDecoder({ ignoreBOM: true });
@@ -64,9 +68,9 @@ const DIGITS = encoder.encode('0123456789abcdef');
 function hexOf(text: string): string {
   const bytes = encoder.encode(text);
   const digits = new Uint8Array(2 * bytes.length);
-  for (let at = 0; at < bytes.length; at++) {
-    digits[2 * at] = DIGITS[bytes[at]! >> 4]!;
-    digits[2 * at + 1] = DIGITS[bytes[at]! & 15]!;
+  for (let index = 0; index < bytes.length; index++) {
+    digits[2 * index] = DIGITS[bytes[index]! >> 4]!;
+    digits[2 * index + 1] = DIGITS[bytes[index]! & 15]!;
   }
   return decoder.decode(digits);
 }

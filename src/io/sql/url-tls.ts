@@ -23,28 +23,29 @@ export interface SecuredUrl {
 type Parameters = Readonly<Record<string, string | undefined>>;
 
 /** The TLS parameters of libpq, MySQL, Prisma, JDBC and quorate, after {@link normalize}. */
-const OF_TLS = /^(ssl(mode|accept|rootcert|ca|cert|key)?|(use|require)ssl|uselibpqcompat|tls|(ca|cert|key)file)$/;
+const TLS_PARAMETERS =
+  /^(ssl(mode|accept|rootcert|ca|cert|key)?|(use|require)ssl|uselibpqcompat|tls|(ca|cert|key)file)$/;
 
 const OFF = /^(disabled?|false|0)$/;
 const OPTIONAL = /^(allow|prefer|preferred)$/;
 const ENCRYPTED = /^(required?|allow|prefer|preferred)$/;
 
 /** Makes `ssl-mode`, `ssl_mode` and `sslMode` the same word. */
-const plain = (word: string): string => word.toLowerCase().replace(/[-_]/g, '');
+const normalize = (word: string): string => word.toLowerCase().replace(/[-_]/g, '');
 
-const isOn = (value: string | undefined): boolean => Boolean(value) && !OFF.test(plain(value!));
+const isOn = (value: string | undefined): boolean => Boolean(value) && !OFF.test(normalize(value!));
 
 /** The parameters of a URL. `URL` cannot parse one with several hosts. */
 export const parametersOf = (url: string): URLSearchParams => new URLSearchParams(/\?.*/s.exec(url)?.[0]);
 
-const plainParametersOf = (url: string): Parameters =>
-  Object.fromEntries([...parametersOf(url)].map(([name, value]) => [plain(name), value]));
+const normalizedParametersOf = (url: string): Parameters =>
+  Object.fromEntries([...parametersOf(url)].map(([name, value]) => [normalize(name), value]));
 
 /** Removes parameters from a URL, and leaves the others as they were written. */
 export function withoutParameters(url: string, isRemoved: (name: string) => boolean): string {
   return url.replace(/\?(.*)/s, (_, query: string) => {
-    const kept = query.split('&').filter((pair) => pair !== '' && !isRemoved(pair.split('=')[0]!));
-    return kept.length === 0 ? '' : `?${kept.join('&')}`;
+    const pairs = query.split('&').filter((pair) => pair !== '' && !isRemoved(pair.split('=')[0]!));
+    return pairs.length === 0 ? '' : `?${pairs.join('&')}`;
   });
 }
 
@@ -55,43 +56,45 @@ export function withoutParameters(url: string, isRemoved: (name: string) => bool
  * @param tls - overrides the URL's mode: the certificate and its name are verified
  * @throws QuorateError with code `invalid-option` if a file cannot be read
  */
-export function readUrlTls(given: string, tls: EngineTls | null): SecuredUrl {
-  const all = plainParametersOf(given);
-  const url = withoutParameters(given, (name) => OF_TLS.test(plain(name)));
-  const isPostgres = given.startsWith('postgres');
-  const mode = tls !== null || forcesVerification(given) ? 'verifyfull' : modeOf(all, isPostgres);
+export function readUrlTls(rawUrl: string, tls: EngineTls | null): SecuredUrl {
+  const parameters = normalizedParametersOf(rawUrl);
+  const url = withoutParameters(rawUrl, (name) => TLS_PARAMETERS.test(normalize(name)));
+  const isPostgres = rawUrl.startsWith('postgres');
+  const mode = tls !== null || forcesVerification(rawUrl) ? 'verifyfull' : modeOf(parameters, isPostgres);
   if (mode === undefined) return { url, ssl: undefined };
   if (OFF.test(mode) || (!isPostgres && OPTIONAL.test(mode))) return { url, ssl: false };
-  const files = { ...filesOf(all), ...tls };
+  const files = { ...readTlsFiles(parameters), ...tls };
   if (OPTIONAL.test(mode) && Object.keys(files).length === 0) return { url, ssl: mode === 'allow' ? mode : 'prefer' };
   const hasCa = files.ca !== undefined;
   const rejectUnauthorized = ENCRYPTED.test(mode) ? hasCa : !/^(no|skip)verify$/.test(mode);
   // Anyone can get a certificate from a public CA, so the host name check is skipped only with a private CA.
   const verifyIdentity = rejectUnauthorized && !(hasCa && (mode === 'verifyca' || ENCRYPTED.test(mode)));
-  const anyName = { checkServerIdentity: () => undefined };
-  return { url, ssl: { ...files, rejectUnauthorized, verifyIdentity, ...(!verifyIdentity && anyName) } };
+  const skipNameCheck = { checkServerIdentity: () => undefined };
+  return { url, ssl: { ...files, rejectUnauthorized, verifyIdentity, ...(!verifyIdentity && skipNameCheck) } };
 }
 
 /** Whether a URL has a parameter that overrides its mode, so that the certificate and its name are verified. */
 export function forcesVerification(url: string): boolean {
-  const { sslmode, ssl, tls, sslaccept, sslrootcert, cafile, certfile, keyfile } = plainParametersOf(url);
+  const { sslmode, ssl, tls, sslaccept, sslrootcert, cafile, certfile, keyfile } = normalizedParametersOf(url);
   const isStrict = sslaccept === 'strict' && isOn([sslmode, ssl, tls, 'true'].find(Boolean));
   return isStrict || tls === 'true' || sslrootcert === 'system' || [cafile, certfile, keyfile].some(isOn);
 }
 
 /** An unknown mode gets the strictest checks. */
-function modeOf(all: Parameters, isPostgres: boolean): string | undefined {
-  const hasAny = (...names: string[]): boolean => names.some((name) => isOn(all[name]));
-  const mode = [all['sslmode'], all['ssl'], all['tls']].find(Boolean);
-  if (mode !== undefined) return isPostgres ? postgresMode(mode, all) : plain(mode);
-  if (all['sslaccept'] !== undefined) return isPostgres ? 'prefer' : 'noverify';
-  const isDirect = all['sslnegotiation'] === 'direct';
-  const isRequired = isDirect || all['channelbinding'] === 'require' || hasAny('usessl', 'requiressl');
+function modeOf(parameters: Parameters, isPostgres: boolean): string | undefined {
+  const hasAny = (...names: string[]): boolean => names.some((name) => isOn(parameters[name]));
+  const mode = [parameters['sslmode'], parameters['ssl'], parameters['tls']].find(Boolean);
+  if (mode !== undefined) return isPostgres ? postgresMode(mode, parameters) : normalize(mode);
+  if (parameters['sslaccept'] !== undefined) return isPostgres ? 'prefer' : 'noverify';
+  const isDirect = parameters['sslnegotiation'] === 'direct';
+  const isRequired = isDirect || parameters['channelbinding'] === 'require' || hasAny('usessl', 'requiressl');
   if (!isRequired && !hasAny('sslrootcert', 'sslca', 'sslcert', 'sslkey')) return undefined;
   const { PGSSLMODE, PGSSL } = globalThis.process.env;
   const inherited = isPostgres ? [PGSSLMODE, PGSSL].find(Boolean) : undefined;
   if (inherited === undefined) return isDirect ? 'verifyfull' : 'require';
-  return isRequired && /^(disable|false|allow|prefer)$/.test(inherited) ? 'require' : postgresMode(inherited, all);
+  return isRequired && /^(disable|false|allow|prefer)$/.test(inherited)
+    ? 'require'
+    : postgresMode(inherited, parameters);
 }
 
 /**
@@ -99,7 +102,7 @@ function modeOf(all: Parameters, isPostgres: boolean): string | undefined {
  * certificate is set.
  */
 function postgresMode(mode: string, { sslrootcert, sslcert }: Parameters): string {
-  if (/^(disable|false|allow|prefer|require|true|verify.?full)$/.test(mode)) return plain(mode);
+  if (/^(disable|false|allow|prefer|require|true|verify.?full)$/.test(mode)) return normalize(mode);
   return sslcert && !sslrootcert ? 'require' : 'verifyca';
 }
 
@@ -113,15 +116,24 @@ export function tlsRemedyFor(error: unknown): string | undefined {
   return `${replace} ${verified}, or with sslmode=require&uselibpqcompat=true to encrypt without verifying`;
 }
 
-function filesOf({ cafile, certfile, keyfile, sslrootcert, sslca, sslcert, sslkey, sslaccept }: Parameters): EngineTls {
-  const isOfPrisma = sslaccept !== undefined && sslkey === undefined; // in Prisma, sslcert is the certificate authority
+function readTlsFiles({
+  cafile,
+  certfile,
+  keyfile,
+  sslrootcert,
+  sslca,
+  sslcert,
+  sslkey,
+  sslaccept,
+}: Parameters): EngineTls {
+  const isPrismaStyle = sslaccept !== undefined && sslkey === undefined; // in Prisma, sslcert is the certificate authority
   const paths = {
-    ca: cafile ?? sslrootcert ?? sslca ?? (isOfPrisma ? sslcert : undefined),
-    cert: certfile ?? (isOfPrisma ? undefined : sslcert),
+    ca: cafile ?? sslrootcert ?? sslca ?? (isPrismaStyle ? sslcert : undefined),
+    cert: certfile ?? (isPrismaStyle ? undefined : sslcert),
     key: keyfile ?? sslkey,
   };
-  const named = Object.entries(paths).filter(([, path]) => path && path !== 'system');
-  return Object.fromEntries(named.map(([name, path]) => [name, readPem(path!)]));
+  const entries = Object.entries(paths).filter(([, path]) => path && path !== 'system');
+  return Object.fromEntries(entries.map(([name, path]) => [name, readPem(path!)]));
 }
 
 function readPem(path: string): string {

@@ -20,16 +20,16 @@ interface MemoryCheckpoint {
 }
 
 /** A record and its position in the journal's append order. */
-interface Stored {
+interface StoredRecord {
   readonly position: number;
   readonly record: JournalRecord;
 }
 
 interface MemoryGroup {
   /** The live log entries, with contiguous indexes. */
-  entries: Stored[];
+  entries: StoredRecord[];
   /** The live records with index 0. */
-  loose: Stored[];
+  loose: StoredRecord[];
   next: number;
   proposedNext: number;
   checkpoint: MemoryCheckpoint | undefined;
@@ -53,8 +53,8 @@ export class MemoryStore {
 
   /** @internal */
   group(name: string): MemoryGroup {
-    const known = this.groups.get(name);
-    if (known !== undefined) return known;
+    const existing = this.groups.get(name);
+    if (existing !== undefined) return existing;
     const group = { entries: [], loose: [], next: 1, proposedNext: 1, checkpoint: undefined, checkpointing: false };
     this.groups.set(name, group);
     return group;
@@ -85,37 +85,37 @@ export class MemoryJournal implements Journal {
   }
 
   async append(records: readonly JournalRecord[]): Promise<void> {
-    this.#refuse();
+    this.#checkOpen();
     checkRecords(records, (group) => this.#store.group(group));
     for (const { group, index, data } of records) this.#add({ group, index, data });
   }
 
   async read(group: string, from: number, to: number, options: ReadOptions = {}): Promise<JournalRecord[]> {
-    this.#refuse();
+    this.#checkOpen();
     const { maxBytes } = checkRead(group, from, to, options);
     const entries = this.#store.groups.get(group)?.entries ?? [];
     const first = entries[0]?.record.index ?? 1;
-    const found: JournalRecord[] = [];
+    const records: JournalRecord[] = [];
     let bytes = 0;
     for (const { record } of entries.slice(Math.max(0, from - first), Math.max(0, to - first + 1))) {
       bytes += record.data.length;
-      if (found.length > 0 && bytes > maxBytes) break;
-      found.push(record);
+      if (records.length > 0 && bytes > maxBytes) break;
+      records.push(record);
     }
-    return found;
+    return records;
   }
 
   async *replay(options: ReplayOptions = {}): AsyncGenerator<ReplayItem, void, void> {
-    this.#refuse();
+    this.#checkOpen();
     const { group, signal } = checkReplay(options);
-    const all = this.#store.groups;
-    const names = group === undefined ? [...this.#store.groups.keys()] : [group].filter((name) => all.has(name));
-    const groups = names.map((name) => ({ ...all.get(name)!, name }));
+    const allGroups = this.#store.groups;
+    const names = group === undefined ? [...this.#store.groups.keys()] : [group].filter((name) => allGroups.has(name));
+    const groups = names.map((name) => ({ ...allGroups.get(name)!, name }));
     const records = recordsOf(groups);
     for (const { name, checkpoint } of groups) {
       if (checkpoint === undefined) continue;
       checkSignal(signal);
-      yield { type: 'checkpoint', group: name, chunks: once(checkpoint.data) };
+      yield { type: 'checkpoint', group: name, chunks: singleChunk(checkpoint.data) };
       for (const record of checkpoint.carry) yield { type: 'record', record };
     }
     for (const record of records) {
@@ -125,7 +125,7 @@ export class MemoryJournal implements Journal {
   }
 
   async checkpoint(group: string, chunks: AsyncIterable<Uint8Array>, options: CheckpointOptions): Promise<void> {
-    this.#refuse();
+    this.#checkOpen();
     checkCheckpoint(group, chunks, options);
     const state = this.#store.group(group);
     if (state.checkpointing) {
@@ -138,7 +138,7 @@ export class MemoryJournal implements Journal {
     const next = Math.max(state.next, options.keepFrom);
     state.checkpointing = true;
     try {
-      const data = await collect(chunks, () => this.#refuse());
+      const data = await collect(chunks, () => this.#checkOpen());
       const { keepFrom, carry } = options;
       const sequence = (state.checkpoint?.sequence ?? 0) + 1;
       const newest = state.entries.at(-1);
@@ -152,7 +152,7 @@ export class MemoryJournal implements Journal {
   }
 
   async readCheckpoint(group: string, offset: number, maxBytes: number): Promise<CheckpointPiece | null> {
-    this.#refuse();
+    this.#checkOpen();
     checkCheckpointRead(group, offset, maxBytes);
     const checkpoint = this.#store.groups.get(group)?.checkpoint;
     if (checkpoint === undefined) return null;
@@ -183,7 +183,7 @@ export class MemoryJournal implements Journal {
     group.next = record.index + 1;
   }
 
-  #refuse(): void {
+  #checkOpen(): void {
     if (this.#closed) throw new ClosedError('The journal');
   }
 }
@@ -193,7 +193,7 @@ function recordsOf(groups: Iterable<Pick<MemoryGroup, 'entries' | 'loose'>>): Jo
   return stored.sort((a, b) => a.position - b.position).map(({ record }) => record);
 }
 
-async function* once(data: Uint8Array): AsyncIterable<Uint8Array> {
+async function* singleChunk(data: Uint8Array): AsyncIterable<Uint8Array> {
   if (data.length > 0) yield data;
 }
 

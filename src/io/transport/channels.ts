@@ -17,15 +17,15 @@ const MAX_IDLE = 255;
  * listen again.
  */
 export class Channels<Channel extends Port> {
-  readonly #make: (name: string) => Channel;
+  readonly #create: (name: string) => Channel;
   readonly #refused: Counters;
   readonly #listening = new Map<string, Channel>();
   readonly #idle = new LinkedMap<string, Channel>();
 
   /** @param refused - counts messages for channels without a listener */
-  constructor(refused: Counters, make: (name: string) => Channel) {
+  constructor(refused: Counters, create: (name: string) => Channel) {
     this.#refused = refused;
-    this.#make = make;
+    this.#create = create;
   }
 
   /**
@@ -35,14 +35,14 @@ export class Channels<Channel extends Port> {
    */
   open(name: string, options?: ChannelOptions): Channel {
     checkOptionKeys('channel', options, 'codec stream');
-    const known = this.#listening.get(name) ?? this.#idle.get(name);
-    if (known !== undefined) return known;
+    const existing = this.#listening.get(name) ?? this.#idle.get(name);
+    if (existing !== undefined) return existing;
     if (!isChannelName(name)) {
       const allowed = `1 to ${MAX_CHANNEL_NAME_LENGTH} printable ASCII characters without spaces`;
       throw new InvalidOptionError('name', name, allowed);
     }
-    const channel = this.#make(name);
-    this.#rest(channel);
+    const channel = this.#create(name);
+    this.#markIdle(channel);
     return channel;
   }
 
@@ -71,7 +71,7 @@ export class Channels<Channel extends Port> {
   /** Unregisters a channel whose listener has stopped. */
   detach(channel: Channel): void {
     this.#listening.delete(channel.name);
-    this.#rest(channel);
+    this.#markIdle(channel);
   }
 
   /** Returns the channel for an incoming message. If it has no listener, counts the reason and returns `null`. */
@@ -87,7 +87,7 @@ export class Channels<Channel extends Port> {
     for (const channel of this.#listening.values()) channel.notify(id, up);
   }
 
-  #rest(channel: Channel): void {
+  #markIdle(channel: Channel): void {
     this.#idle.set(channel.name, channel);
     if (this.#idle.size > MAX_IDLE) this.#idle.delete(this.#idle.first!.name);
   }

@@ -12,23 +12,23 @@ export interface Codecs {
 
 /** A channel with the codec of its messages. */
 export class CodecPort extends Port {
-  readonly #general: Codec;
-  #own: Codec | null;
+  readonly #defaultCodec: Codec;
+  #channelCodec: Codec | null;
   #hasWarned = false;
 
   constructor(name: string, supports: ChannelSupport, host: PortHost, { codec, codecs }: Codecs) {
     super(name, supports, host);
-    this.#general = codec;
-    this.#own = Object.hasOwn(codecs, name) ? codecs[name]! : null;
+    this.#defaultCodec = codec;
+    this.#channelCodec = Object.hasOwn(codecs, name) ? codecs[name]! : null;
   }
 
   get codec(): Codec {
-    return this.#own ?? this.#general;
+    return this.#channelCodec ?? this.#defaultCodec;
   }
 
   /** Sets this channel's codec, unless it already has its own. */
   suggest(codec: Codec | undefined): void {
-    this.#own ??= codec ?? null;
+    this.#channelCodec ??= codec ?? null;
   }
 
   /**
@@ -36,7 +36,7 @@ export class CodecPort extends Port {
    * could not decode its output.
    */
   decline(codec: Codec | undefined, options: LogOptions): void {
-    if (this.#hasWarned || this.#own !== null || (codec ?? this.#general) === this.#general) return;
+    if (this.#hasWarned || this.#channelCodec !== null || (codec ?? this.#defaultCodec) === this.#defaultCodec) return;
     if ((codec as { readonly onlySavesTime?: boolean }).onlySavesTime === true) return;
     this.#hasWarned = true;
     const remedy = 'name it in the option codecs of the transport, on all nodes';

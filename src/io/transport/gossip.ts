@@ -7,7 +7,7 @@ import { listen } from './tcp/address.js';
 import { bindSocket } from './udp/socket.js';
 
 /** How many ephemeral TCP ports to try when looking for one that is also free for UDP. */
-const TRIES = 20;
+const MAX_PORT_ATTEMPTS = 20;
 
 /**
  * Opens a transport for large groups. Resolves as soon as it listens.
@@ -28,12 +28,12 @@ export async function openGossipTransport(options: GossipTransportOptions): Prom
   for (let tries = 1; ; tries++) {
     const server = createServer({ allowHalfOpen: true });
     await listen(server, { host, port });
-    const both: HostPort = { host, port: (server.address() as { readonly port: number }).port };
+    const sharedAddress: HostPort = { host, port: (server.address() as { readonly port: number }).port };
     try {
-      return new GossipNode(checked, await bindSocket({ ...checked, listen: both }), server);
+      return new GossipNode(checked, await bindSocket({ ...checked, listen: sharedAddress }), server);
     } catch (error) {
       await new Promise((resolve) => server.close(resolve));
-      if (port !== 0 || tries === TRIES || !isQuorateError(error, 'address-in-use')) throw error;
+      if (port !== 0 || tries === MAX_PORT_ATTEMPTS || !isQuorateError(error, 'address-in-use')) throw error;
     }
   }
 }

@@ -61,7 +61,7 @@ export interface MemoryTransportOptions {
 export class MemoryNetwork {
   readonly #nodes = new Map<NodeId, MemoryNode>();
   /** The disconnected pairs, each as two sorted ids joined by a space. Ids contain no spaces. */
-  readonly #cut = new Set<string>();
+  readonly #disconnected = new Set<string>();
   readonly #core: MemoryNetworkCore;
 
   /** @throws InvalidOptionError */
@@ -77,7 +77,7 @@ export class MemoryNetwork {
       codec: options.codec ?? null,
       maxQueuedMessages: checkNumber('maxQueuedMessages', options.maxQueuedMessages ?? 65_536, { min: 1 }),
       nodes: this.#nodes,
-      linked: (a, b) => this.#nodes.has(a) && this.#nodes.has(b) && !this.#cut.has(pair(a, b)),
+      linked: (a, b) => this.#nodes.has(a) && this.#nodes.has(b) && !this.#disconnected.has(pair(a, b)),
     };
   }
 
@@ -100,23 +100,23 @@ export class MemoryNetwork {
     }
     const node = new MemoryNode(id, this.#core, maxMessageBytes ?? Number.POSITIVE_INFINITY, features);
     this.#nodes.set(id, node);
-    for (const other of this.#nodes.keys()) if (other !== id) this.#noticeBoth(id, other);
+    for (const other of this.#nodes.keys()) if (other !== id) this.#notifyBoth(id, other);
     return node;
   }
 
   /** Disconnects two nodes. Messages in flight between them are lost. The nodes need not be open. */
   disconnect(a: NodeId, b: NodeId): void {
-    this.#cut.add(pair(a, b));
-    this.#noticeBoth(a, b);
+    this.#disconnected.add(pair(a, b));
+    this.#notifyBoth(a, b);
   }
 
   /** Undoes {@link MemoryNetwork.disconnect}. */
   connect(a: NodeId, b: NodeId): void {
-    this.#cut.delete(pair(a, b));
-    this.#noticeBoth(a, b);
+    this.#disconnected.delete(pair(a, b));
+    this.#notifyBoth(a, b);
   }
 
-  #noticeBoth(a: NodeId, b: NodeId): void {
+  #notifyBoth(a: NodeId, b: NodeId): void {
     this.#nodes.get(a)?.linkChanged(b);
     this.#nodes.get(b)?.linkChanged(a);
   }

@@ -15,14 +15,14 @@ import type { Codecs } from './codec-port.js';
  * @throws InvalidOptionError
  */
 export function checkAddresses<Address>(
-  own: NodeId,
+  localId: NodeId,
   addresses: Readonly<Record<NodeId, string>> | undefined,
   checkAddress: (option: string, address: unknown) => Address,
 ): Map<NodeId, Address> {
   const checked = new Map<NodeId, Address>();
   for (const [id, address] of checkRecord('addresses', addresses ?? {}, 'a record of addresses by the ids of nodes')) {
     checkNodeId('addresses', id);
-    if (id !== own) checked.set(id, checkAddress(`addresses.${id}`, address));
+    if (id !== localId) checked.set(id, checkAddress(`addresses.${id}`, address));
   }
   return checked;
 }
@@ -76,8 +76,9 @@ export function checkReports<Problem>(
     return { report, reportProblem: (error) => tell(() => listener(error)) };
   }
   const log = logIn(options);
-  const note = (error: Problem): void => tell(() => log?.('debug', 'a connection failed', { reason: reasonOf(error) }));
-  return { report, reportProblem: (error, isExpected) => (isExpected ? note(error) : report(error)) };
+  const logDebug = (error: Problem): void =>
+    tell(() => log?.('debug', 'a connection failed', { reason: reasonOf(error) }));
+  return { report, reportProblem: (error, isExpected) => (isExpected ? logDebug(error) : report(error)) };
 }
 
 /** {@link checkReports} for the option `onConnectionProblem`, or its former name. */

@@ -41,7 +41,7 @@ export class Port implements Channel {
   /**
    * Whether the listener has received the initial peers. Peer events are suppressed until then, to avoid duplicates.
    */
-  #introduced = false;
+  #hasAnnouncedPeers = false;
 
   constructor(name: string, supports: ChannelSupport, host: PortHost) {
     this.name = name;
@@ -72,12 +72,12 @@ export class Port implements Channel {
   listen(listener: ChannelListener): () => void {
     this.#host.channels.attach(this);
     this.#listener = listener;
-    this.#introduced = false;
-    queueMicrotask(() => this.#introduce(listener));
-    let isOver = false;
+    this.#hasAnnouncedPeers = false;
+    queueMicrotask(() => this.#announcePeers(listener));
+    let isStopped = false;
     return () => {
-      if (isOver) return;
-      isOver = true;
+      if (isStopped) return;
+      isStopped = true;
       this.#listener = null;
       this.#host.channels.detach(this);
     };
@@ -92,12 +92,12 @@ export class Port implements Channel {
   /** Notifies the listener that a peer has connected or disconnected. */
   notify(id: NodeId, up: boolean): void {
     const listener = this.#listener;
-    if (this.#introduced && listener?.peer !== undefined) tell(() => listener.peer!(id, up));
+    if (this.#hasAnnouncedPeers && listener?.peer !== undefined) tell(() => listener.peer!(id, up));
   }
 
-  #introduce(listener: ChannelListener): void {
-    if (this.#listener !== listener || this.#introduced) return;
-    this.#introduced = true;
+  #announcePeers(listener: ChannelListener): void {
+    if (this.#listener !== listener || this.#hasAnnouncedPeers) return;
+    this.#hasAnnouncedPeers = true;
     for (const id of this.#host.connectedPeers()) {
       if (this.#listener === listener) tell(() => listener.peer?.(id, true));
     }

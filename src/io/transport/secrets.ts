@@ -7,15 +7,15 @@ import { encoder } from '../../base/core/utf8.js';
 /** The minimum secret length. 128 random bits cannot be brute-forced. */
 const MIN_BYTES = 16;
 
-const MARK = Uint8Array.of(0xef, 0xbb, 0xbf);
-const ENDS: readonly Uint8Array[] = [new Uint8Array(0), Uint8Array.of(0x0a), Uint8Array.of(0x0d, 0x0a)];
+const BOM = Uint8Array.of(0xef, 0xbb, 0xbf);
+const LINE_ENDINGS: readonly Uint8Array[] = [new Uint8Array(0), Uint8Array.of(0x0a), Uint8Array.of(0x0d, 0x0a)];
 
 /**
  * Strips a leading byte-order mark and trailing line breaks, which files and environment variables often add. Returns
  * the secret unchanged if fewer than 16 bytes would remain.
  */
-export function bareSecret(secret: Uint8Array): Uint8Array {
-  const from = MARK.every((byte, at) => secret[at] === byte) ? MARK.length : 0;
+export function trimSecret(secret: Uint8Array): Uint8Array {
+  const from = BOM.every((byte, at) => secret[at] === byte) ? BOM.length : 0;
   let to = secret.length;
   while (to > from && (secret[to - 1] === 0x0a || secret[to - 1] === 0x0d)) to--;
   return to - from < MIN_BYTES ? secret : secret.subarray(from, to);
@@ -25,9 +25,11 @@ export function bareSecret(secret: Uint8Array): Uint8Array {
  * The other forms that a peer may have read for the same secret: with or without a byte-order mark and a trailing line
  * break. All are at least 16 bytes long.
  */
-export function otherForms(secret: Uint8Array): Uint8Array<ArrayBuffer>[] {
-  const text = bareSecret(secret);
-  const forms = [new Uint8Array(0), MARK].flatMap((mark) => ENDS.map((end) => Uint8Array.of(...mark, ...text, ...end)));
+export function secretVariants(secret: Uint8Array): Uint8Array<ArrayBuffer>[] {
+  const text = trimSecret(secret);
+  const forms = [new Uint8Array(0), BOM].flatMap((mark) =>
+    LINE_ENDINGS.map((end) => Uint8Array.of(...mark, ...text, ...end)),
+  );
   return forms.filter((form) => form.length !== secret.length || form.some((byte, at) => byte !== secret[at]));
 }
 
@@ -43,23 +45,23 @@ export function checkSecrets(option: unknown, max = 4): [Uint8Array<ArrayBuffer>
 export function checkSecret(secret: unknown): Uint8Array<ArrayBuffer> {
   const bytes = typeof secret === 'string' ? encoder.encode(secret) : secret;
   if (isBytes(bytes) && bytes.length >= MIN_BYTES) return new Uint8Array(bytes);
-  const given = isBytes(bytes) ? `${bytes.length} bytes long` : `of type ${typeof secret}`;
+  const description = isBytes(bytes) ? `${bytes.length} bytes long` : `of type ${typeof secret}`;
   const allowed = `a string or bytes, at least ${MIN_BYTES} bytes long: use 32 random bytes`;
-  throw new InvalidOptionError('secret', given, allowed);
+  throw new InvalidOptionError('secret', description, allowed);
 }
 
-interface Protection extends LogOptions {
+interface SecurityOptions extends LogOptions {
   readonly secret?: unknown;
   readonly listen?: unknown;
   readonly tls?: unknown;
 }
 
 /** Warns of `secret: undefined`, as from an unset variable, if other machines can connect without a certificate. */
-export function warnOfUnsetSecret(options: Protection): void {
+export function warnOfUnsetSecret(options: SecurityOptions): void {
   if (!('secret' in options) || options.secret !== undefined) return;
   const { host } = Object(options.listen) as { readonly host?: unknown };
   const { ca, clientCertificates } = Object(options.tls) as Record<string, unknown>;
   if (typeof host !== 'string' || isLoopback(host) || (ca !== undefined && clientCertificates !== false)) return;
-  const found = `the option secret is undefined, so anyone who reaches ${host} can act as a node`;
-  warn(options, 'unsafe-setting', `${found}; set the secret, or leave the option out on a trusted network`);
+  const problem = `the option secret is undefined, so anyone who reaches ${host} can act as a node`;
+  warn(options, 'unsafe-setting', `${problem}; set the secret, or leave the option out on a trusted network`);
 }

@@ -1,4 +1,4 @@
-import { TcpEdge } from './tcp/edge.js';
+import { TcpConnector } from './tcp/connector.js';
 import { checkTcpOptions, type TcpTransportOptions } from './tcp/options.js';
 import { SecureNode, type SecureTransport } from './tcp/secure-node.js';
 import { withClientId } from './tcp/tls-options.js';
@@ -35,7 +35,7 @@ export async function openTcpTransportIn(
   options: TcpTransportOptions,
 ): Promise<TcpTransport> {
   const checked = checkTcpOptions(options);
-  const edge = new TcpEdge(checked);
-  if (checked.listen !== null) await edge.bind(checked.listen);
-  return new SecureNode({ ...checked, stream: { ...checked.stream, domain } }, edge);
+  const connector = new TcpConnector(checked);
+  if (checked.listen !== null) await connector.bind(checked.listen);
+  return new SecureNode({ ...checked, stream: { ...checked.stream, domain } }, connector);
 }

@@ -84,7 +84,7 @@ export class CausalBroadcast extends Emitter<CausalBroadcastEvents> {
       deliver: (output) => this.#deliver(output),
       dropped: (to, message, reason) => {
         if (reason === 'too-large' && message.type === 'value' && message.sender === transport.id)
-          this.#tooLarge(to, message.number);
+          this.#reportTooLarge(to, message.number);
       },
       ended: () => {},
       failed: () => this.#fail(onErrorIn(options)),
@@ -137,7 +137,7 @@ export class CausalBroadcast extends Emitter<CausalBroadcastEvents> {
     });
   }
 
-  #tooLarge(to: NodeId, number: number): void {
+  #reportTooLarge(to: NodeId, number: number): void {
     if (number <= this.#lastTooLarge) return;
     this.#lastTooLarge = number;
     const remedy = 'send smaller values, or raise maxFrameBytes or maxMessageBytes of the transport';

@@ -11,13 +11,13 @@ const MAX_RESENT = 100;
 /**
  * How many former members keep their last sequence number, so that their old values are not redelivered if they rejoin.
  */
-const MAX_FORMER = 1000;
+const MAX_FORMER_MEMBERS = 1000;
 
 /**
  * The highest run number: a time in the year 2112, in microseconds. It leaves enough safe integers for sequence
  * numbers.
  */
-const LAST_RUN = 2 ** 52;
+const MAX_RUN = 2 ** 52;
 
 /** Options of a {@link CausalBroadcastMachine}. */
 export interface BroadcastOptions {
@@ -73,35 +73,35 @@ export class CausalBroadcastMachine extends BaseMachine<
   protected override onCommand(command: BroadcastCommand, now: number): void {
     if (command.type === 'send') this.#broadcast(command.value);
     else this.#setMembers(command.members);
-    this.#arm(now);
+    this.#scheduleExchange(now);
   }
 
   protected override onMessage(from: NodeId, message: BroadcastMessage, now: number): void {
     if (this.state().peers[from] === undefined) return;
-    if (message.type === 'missing') return this.#sendAgain(from, message);
-    if (message.type === 'seen') this.#hear(from, message, now);
+    if (message.type === 'missing') return this.#resend(from, message);
+    if (message.type === 'seen') this.#onSeen(from, message, now);
     else this.#receive(message);
     this.#deliver();
-    this.#arm(now);
+    this.#scheduleExchange(now);
   }
 
   protected override onWake(now: number): void {
     const { peers, timers } = this.state();
     timers.exchange = Infinity;
     for (const peer in peers) {
-      if (this.#isBehind(peer)) this.#tellSeen(peer, true);
-      this.#beginWithout(peer, now);
+      if (this.#isBehind(peer)) this.#sendSeen(peer, true);
+      this.#expireHandshake(peer, now);
       this.#askForMissing(peer, now);
     }
     this.#deliver();
-    this.#arm(now);
+    this.#scheduleExchange(now);
   }
 
   /** Schedules the next exchange if any member is missing a value. */
-  #arm(now: number): void {
+  #scheduleExchange(now: number): void {
     const { peers, timers } = this.state();
     if (timers.exchange !== Infinity) return;
-    const isNeeded = Object.keys(peers).some((peer) => this.#isBehind(peer) || this.#missing(peer) > 0);
+    const isNeeded = Object.keys(peers).some((peer) => this.#isBehind(peer) || this.#missingCount(peer) > 0);
     timers.exchange = isNeeded ? now + this.#options.exchangeEveryMs : Infinity;
   }
 
@@ -119,46 +119,46 @@ export class CausalBroadcastMachine extends BaseMachine<
     for (const peer of members) {
       if (peer === id || peers[peer] !== undefined) continue;
       peers[peer] = { run: null, known: {}, first: seen[id]! + 1 };
-      this.#tellSeen(peer, true);
+      this.#sendSeen(peer, true);
     }
-    this.#forgetKept();
+    this.#pruneKept();
     this.#deliver(); // values that were waiting for the removed members
   }
 
   #remove(peer: NodeId): void {
     const { id, peers, seen, early, kept, gaps } = this.state();
-    const count = this.#missing(peer);
+    const count = this.#missingCount(peer);
     if (count > 0) this.output({ type: 'lost', sender: peer, count });
     for (const table of [peers, early, kept, gaps]) delete table[peer];
     const former = Object.keys(seen).filter((sender) => sender !== id && peers[sender] === undefined);
-    if (former.length > MAX_FORMER) delete seen[former[0]!];
+    if (former.length > MAX_FORMER_MEMBERS) delete seen[former[0]!];
   }
 
-  #tellSeen(to: NodeId, asks: boolean): void {
+  #sendSeen(to: NodeId, asks: boolean): void {
     const { run, peers, seen } = this.state();
     const { run: knows, first } = peers[to]!;
     this.send(to, { type: 'seen', seen: { ...seen }, run, knows, first, asks });
   }
 
-  #hear(from: NodeId, { seen, run, knows, first, asks }: BroadcastSeen, now: number): void {
+  #onSeen(from: NodeId, { seen, run, knows, first, asks }: BroadcastSeen, now: number): void {
     const state = this.state();
     const peer = state.peers[from]!;
     // Either the message predates the peer's restart, or the peer restarted with its clock set back, which this reply
     // reveals to it.
-    if (run < (peer.run ?? 0)) return this.#tellSeen(from, false);
+    if (run < (peer.run ?? 0)) return this.#sendSeen(from, false);
     const isRestarted = peer.run !== null && run > peer.run;
     if (isRestarted) Object.assign(peer, { known: {}, first: state.seen[state.id]! + 1 });
     if (isRestarted && state.seen[from] === undefined) peer.start ??= { after: peer.run!, since: now };
     peer.run = run;
     peer.known = pruneVector(mergeVectors(peer.known, seen), [state.id, ...Object.keys(state.peers)]);
-    if (this.#outrun(Math.max(knows ?? 0, seen[state.id] ?? 0))) return;
-    this.#forgetKept();
+    if (this.#advanceRunPast(Math.max(knows ?? 0, seen[state.id] ?? 0))) return;
+    this.#pruneKept();
     const isKnown = knows === state.run;
     if (isKnown) {
-      this.#takeOffer(from, first);
-      this.#noteStart(seen, now);
+      this.#acceptOffer(from, first);
+      this.#recordStart(seen, now);
     }
-    if (asks || !isKnown) this.#tellSeen(from, !isKnown);
+    if (asks || !isKnown) this.#sendSeen(from, !isKnown);
   }
 
   /**
@@ -166,15 +166,15 @@ export class CausalBroadcastMachine extends BaseMachine<
    * That happens after a restart with the clock set back; peers would ignore lower numbers. Returns whether the run
    * changed.
    */
-  #outrun(number: number): boolean {
+  #advanceRunPast(number: number): boolean {
     const state = this.state();
     const { id, peers, seen, kept } = state;
-    if (number <= seen[id]! || number >= LAST_RUN) return false;
+    if (number <= seen[id]! || number >= MAX_RUN) return false;
     state.run = seen[id] = number + 1;
     delete kept[id];
     for (const peer in peers) {
       peers[peer]!.first = seen[id] + 1;
-      this.#tellSeen(peer, true);
+      this.#sendSeen(peer, true);
     }
     return true;
   }
@@ -183,7 +183,7 @@ export class CausalBroadcastMachine extends BaseMachine<
    * What the first peer has seen is a consistent cut. No sender starts later than that, however late its own handshake
    * is: otherwise this member could get a reply, but not the value that it replies to.
    */
-  #noteStart(cut: VersionVector, now: number): void {
+  #recordStart(cut: VersionVector, now: number): void {
     const { peers, seen } = this.state();
     for (const sender in peers) {
       const after = cut[sender];
@@ -192,7 +192,7 @@ export class CausalBroadcastMachine extends BaseMachine<
   }
 
   /** Stops waiting for the handshake with a sender that is down, since the values of all others depend on its own. */
-  #beginWithout(sender: NodeId, now: number): void {
+  #expireHandshake(sender: NodeId, now: number): void {
     const { peers, seen } = this.state();
     const { start } = peers[sender]!;
     if (seen[sender] !== undefined || start === undefined || now - start.since < this.#options.giveUpAfterMs) return;
@@ -201,7 +201,7 @@ export class CausalBroadcastMachine extends BaseMachine<
   }
 
   /** Handles a sender's handshake: `first` is its first value that is meant for this member. */
-  #takeOffer(sender: NodeId, first: number): void {
+  #acceptOffer(sender: NodeId, first: number): void {
     const { peers, seen } = this.state();
     const peer = peers[sender]!;
     const { offered = 0, start, run } = peer;
@@ -269,7 +269,7 @@ export class CausalBroadcastMachine extends BaseMachine<
   }
 
   /** Drops the retained values that all members have received. */
-  #forgetKept(): void {
+  #pruneKept(): void {
     const { peers, kept } = this.state();
     for (const sender in kept) {
       let seenByAll = Infinity;
@@ -282,7 +282,7 @@ export class CausalBroadcastMachine extends BaseMachine<
     }
   }
 
-  #sendAgain(to: NodeId, { sender, first, last }: BroadcastMissing): void {
+  #resend(to: NodeId, { sender, first, last }: BroadcastMissing): void {
     const values = this.state().kept[sender] ?? [];
     const missing = values.filter(({ number }) => number >= first && number <= last);
     for (const message of missing.slice(0, MAX_RESENT)) this.send(to, message);
@@ -304,23 +304,23 @@ export class CausalBroadcastMachine extends BaseMachine<
    * How many values of a sender are missing: up to the next buffered value, or else up to the highest number that any
    * member reported.
    */
-  #missing(sender: NodeId): number {
+  #missingCount(sender: NodeId): number {
     const { peers, seen, early } = this.state();
     const last = seen[sender];
     if (last === undefined) return 0;
     const next = early[sender]?.[0];
     if (next !== undefined) return next.number - last - 1;
     let newest = last;
-    const look = (vector: VersionVector): void => void (newest = Math.max(newest, vector[sender] ?? 0));
-    for (const peer in peers) look(peers[peer]!.known);
-    for (const other in early) for (const { after } of early[other]!) look(after);
+    const include = (vector: VersionVector): void => void (newest = Math.max(newest, vector[sender] ?? 0));
+    for (const peer in peers) include(peers[peer]!.known);
+    for (const other in early) for (const { after } of early[other]!) include(after);
     return newest - last;
   }
 
   /** Requests a sender's missing values from each member in turn, and reports them as lost after `giveUpAfterMs`. */
   #askForMissing(sender: NodeId, now: number): void {
     const { peers, seen, gaps } = this.state();
-    const count = this.#missing(sender);
+    const count = this.#missingCount(sender);
     if (count === 0) return void delete gaps[sender];
     const last = seen[sender]!;
     if (gaps[sender]?.after !== last) gaps[sender] = { after: last, since: now, next: 0 };
@@ -330,9 +330,9 @@ export class CausalBroadcastMachine extends BaseMachine<
       delete gaps[sender];
       return this.output({ type: 'lost', sender, count });
     }
-    const asked = [sender, ...Object.keys(peers).filter((peer) => peer !== sender)];
-    this.send(asked[gap.next]!, { type: 'missing', sender, first: last + 1, last: last + count });
-    gap.next = (gap.next + 1) % asked.length;
+    const candidates = [sender, ...Object.keys(peers).filter((peer) => peer !== sender)];
+    this.send(candidates[gap.next]!, { type: 'missing', sender, first: last + 1, last: last + count });
+    gap.next = (gap.next + 1) % candidates.length;
   }
 }
 

@@ -48,20 +48,20 @@ export interface Identities {
 }
 
 /** The most journal identities that a member stores. Reached only if members keep joining under new ids. */
-export const MAX_ACQUAINTANCES = 1024;
+export const MAX_KNOWN_IDENTITIES = 1024;
 
 /** Returns the first journal identity that a member announced. Calls `persist` to make a new identity durable. */
-export function knownJournal(
+export function registerIdentity(
   { acquaintances }: Identities,
   member: NodeId,
   identity: string,
-  note: () => void,
+  persist: () => void,
 ): string {
   const known = acquaintances[member];
   if (known !== undefined) return known;
-  if (Object.keys(acquaintances).length >= MAX_ACQUAINTANCES) return identity;
+  if (Object.keys(acquaintances).length >= MAX_KNOWN_IDENTITIES) return identity;
   acquaintances[member] = identity;
-  note();
+  persist();
   return identity;
 }
 
@@ -69,7 +69,11 @@ export function knownJournal(
  * Records a reply to this member's introduction. Returns whether the sender knows this member by its current journal,
  * or `null` for a stale or duplicate reply.
  */
-export function noteAnswer(state: Identities, from: NodeId, answer: Omit<IntroductionReply, 'type'>): boolean | null {
-  if (answer.identity !== state.identity || state.introductions[from] !== undefined) return null;
-  return (state.introductions[from] = answer.known === answer.identity);
+export function recordIntroductionReply(
+  state: Identities,
+  from: NodeId,
+  reply: Omit<IntroductionReply, 'type'>,
+): boolean | null {
+  if (reply.identity !== state.identity || state.introductions[from] !== undefined) return null;
+  return (state.introductions[from] = reply.known === reply.identity);
 }

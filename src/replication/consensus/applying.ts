@@ -27,7 +27,7 @@ export class ApplyRules<Node extends { readonly state: LogMachineState }, Entry 
     const { isInstalling, entriesFrom, readFrom } = this.#protocol;
     if (state.applying !== state.lastApplied || state.readingForApply || isInstalling(node)) return;
     const entries = entriesFrom(node, state.applying + 1);
-    if (entries !== null) return this.#handOver(node, entries);
+    if (entries !== null) return this.#emitBatch(node, entries);
     state.readingForApply = true;
     readFrom(node, state.applying + 1);
   }
@@ -39,10 +39,10 @@ export class ApplyRules<Node extends { readonly state: LogMachineState }, Entry 
     state.readingForApply = false;
     if (isInstalling(node)) return;
     const next = entries.filter(({ index }) => index > state.applying && index <= committedIndex(node));
-    if (next[0]?.index === state.applying + 1) this.#handOver(node, next);
+    if (next[0]?.index === state.applying + 1) this.#emitBatch(node, next);
   }
 
-  #handOver(node: Node, entries: readonly Entry[]): void {
+  #emitBatch(node: Node, entries: readonly Entry[]): void {
     node.state.applying = entries[entries.length - 1]!.index;
     this.#protocol.output(node, { type: 'apply', entries });
   }

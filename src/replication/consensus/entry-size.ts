@@ -12,7 +12,7 @@ export function payloadBytes(data: Uint8Array): number {
  * @param bytesOf - the size of an entry, including {@link ENTRY_OVERHEAD_BYTES}
  * @param batchBytes - a lower limit, which the first entry alone may exceed
  */
-export function fittingOf<Entry>(
+export function entriesThatFit<Entry>(
   entries: readonly Entry[],
   maxBytes: number,
   bytesOf: (entry: Entry) => number,

@@ -6,51 +6,51 @@ import { isCount, isIdentity } from '../../base/core/parsing.js';
 export type Parse<Value> = (value: unknown) => Value | undefined;
 
 /** A parser for each field of `Value`, except `type`. */
-export type Fields<Value> = { readonly [Name in keyof Value as Exclude<Name, 'type'>]: Parse<Value[Name]> };
+export type FieldParsers<Value> = { readonly [Name in keyof Value as Exclude<Name, 'type'>]: Parse<Value[Name]> };
 
 /** The field parsers for each member of a union, keyed by `type`. */
-export type Kinds<Value extends { readonly type: string }> = {
-  readonly [Kind in Value as Kind['type']]: Fields<Kind>;
+export type ParsersByType<Value extends { readonly type: string }> = {
+  readonly [Kind in Value as Kind['type']]: FieldParsers<Kind>;
 };
 
 export const count: Parse<number> = (value) => (isCount(value) ? value : undefined);
-export const truth: Parse<boolean> = (value) => (typeof value === 'boolean' ? value : undefined);
+export const bool: Parse<boolean> = (value) => (typeof value === 'boolean' ? value : undefined);
 export const bytes: Parse<Uint8Array> = (value) => (isBytes(value) ? value : undefined);
 export const nodeId: Parse<NodeId> = (value) => (isNodeId(value) ? value : undefined);
 export const identity: Parse<string> = (value) => (isIdentity(value) ? value : undefined);
 
 /** Copies only the listed fields of an object. Returns `undefined` if a field is missing or invalid. */
-export function parseFields<Value>(value: unknown, fields: Fields<Value>): Value | undefined {
+export function parseFields<Value>(value: unknown, fields: FieldParsers<Value>): Value | undefined {
   return addFields({}, value, fields) as Value | undefined;
 }
 
 /** Like {@link parseFields}, but the value's `type` selects the fields. */
 export function parseKind<Value extends { readonly type: string }>(
   value: unknown,
-  kinds: Kinds<Value>,
+  kinds: ParsersByType<Value>,
 ): Value | undefined {
   const { type } = Object(value) as { readonly type: unknown };
   if (typeof type !== 'string' || !Object.hasOwn(kinds, type)) return undefined;
   return addFields({ type }, value, kinds[type as keyof typeof kinds]) as Value | undefined;
 }
 
-function addFields(made: Record<string, unknown>, value: unknown, fields: unknown): object | undefined {
-  const given = Object(value) as Readonly<Record<string, unknown>>;
+function addFields(result: Record<string, unknown>, value: unknown, fields: unknown): object | undefined {
+  const source = Object(value) as Readonly<Record<string, unknown>>;
   const parsers = fields as Readonly<Record<string, Parse<unknown>>>;
   for (const name in parsers) {
-    const field = parsers[name]!(given[name]);
+    const field = parsers[name]!(source[name]);
     if (field === undefined) return undefined;
-    made[name] = field;
+    result[name] = field;
   }
-  return made;
+  return result;
 }
 
 /** Parses an array of at most `maxItems` items. Returns `undefined` if the array or any item is invalid. */
-export function parseList<Item>(value: unknown, parse: Parse<Item>, most = Infinity): Item[] | undefined {
-  if (!Array.isArray(value) || value.length > most) return undefined;
+export function parseList<Item>(value: unknown, parse: Parse<Item>, maxItems = Infinity): Item[] | undefined {
+  if (!Array.isArray(value) || value.length > maxItems) return undefined;
   const items: Item[] = [];
-  for (const one of value as unknown[]) {
-    const item = parse(one);
+  for (const raw of value as unknown[]) {
+    const item = parse(raw);
     if (item === undefined) return undefined;
     items.push(item);
   }

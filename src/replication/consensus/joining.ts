@@ -1,5 +1,5 @@
 import type { NodeId } from '../../base/core/node-id.js';
-import { joiningNote, type Notes } from '../log/notes.js';
+import { joinMarker, type MarkerState } from '../log/markers.js';
 
 /*
  * A new member may join under the id of a removed member. While the new member catches up, its log lists that id as a
@@ -16,17 +16,17 @@ export interface Position {
 }
 
 /** The leader's term and commit index at the time when the leader began to fill this member's journal. */
-function joinedAt(state: Notes, id: NodeId): Position {
-  return joiningNote(id).read(state) ?? { term: 0, index: 0 };
+function joinedAt(state: MarkerState, id: NodeId): Position {
+  return joinMarker(id).read(state) ?? { term: 0, index: 0 };
 }
 
 /** Whether a log that ends at `a` is less up-to-date than a log that ends at `b`. */
-export function isBefore(one: Position, other: Position): boolean {
-  return one.term === other.term ? one.index < other.index : one.term < other.term;
+export function isBefore(a: Position, b: Position): boolean {
+  return a.term === b.term ? a.index < b.index : a.term < b.term;
 }
 
 /** Whether `position` is before the position at which this member joined. Always false for an initial member. */
-export function isBeforeJoining(state: Notes, id: NodeId, position: Position): boolean {
+export function isBeforeJoining(state: MarkerState, id: NodeId, position: Position): boolean {
   return isBefore(position, joinedAt(state, id));
 }
 
@@ -34,7 +34,7 @@ export function isBeforeJoining(state: Notes, id: NodeId, position: Position): b
  * Whether an entry was already in the log when this member joined. If such an entry removes this member's id, it refers
  * to a former member.
  */
-export function precedesJoining(state: Notes, id: NodeId, entry: Position): boolean {
+export function existedAtJoin(state: MarkerState, id: NodeId, entry: Position): boolean {
   return !isBefore(joinedAt(state, id), entry);
 }
 
@@ -42,7 +42,12 @@ export function precedesJoining(state: Notes, id: NodeId, entry: Position): bool
  * Records the position of a leader that contacts a member with an empty log, if that position is later than the
  * recorded position. `save` makes the position durable.
  */
-export function noteJoining(state: Notes, id: NodeId, leader: Position, save: (note: string) => void): void {
-  if (precedesJoining(state, id, leader)) return;
-  save(joiningNote(id).set(state, leader).identity);
+export function recordJoinPosition(
+  state: MarkerState,
+  id: NodeId,
+  leader: Position,
+  save: (encoded: string) => void,
+): void {
+  if (existedAtJoin(state, id, leader)) return;
+  save(joinMarker(id).set(state, leader).identity);
 }

@@ -1,4 +1,4 @@
-import type { Reading } from './reading.js';
+import type { ReadContext } from './reading.js';
 
 /*
  * Lease reads (Ongaro's thesis, section 6.4.1). After hearing from a leader, a member gives no other server a vote or a
@@ -9,27 +9,27 @@ import type { Reading } from './reading.js';
  */
 
 /** The most unanswered heartbeat rounds that a leader tracks. Further rounds do not extend the lease. */
-const MAX_NOTED_ROUNDS = 64;
+const MAX_TRACKED_ROUNDS = 64;
 
 /** Records when a heartbeat round is sent. Once a quorum has answered, the lease counts from that time. */
-export function noteRound({ state, options, now }: Reading): void {
-  if (!options.leaseReads || state.rounds.length >= MAX_NOTED_ROUNDS) return;
+export function trackRound({ state, options, now }: ReadContext): void {
+  if (!options.leaseReads || state.rounds.length >= MAX_TRACKED_ROUNDS) return;
   state.rounds.push({ round: state.round, at: now });
 }
 
 /** Extends the lease after a quorum has answered the rounds up to `confirmed`. */
-export function extendLease({ state, options }: Reading, confirmed: number): void {
+export function extendLease({ state, options }: ReadContext, confirmed: number): void {
   while (state.rounds.length > 0 && state.rounds[0]!.round <= confirmed) {
     state.leaseUntil = state.rounds.shift()!.at + options.electionTimeoutMs / (1 + options.maxClockDrift);
   }
 }
 
 /** Whether the lease is still valid, so that no other server can lead. */
-export function leaseHolds({ state, now }: Reading): boolean {
+export function leaseHolds({ state, now }: ReadContext): boolean {
   return now < state.leaseUntil;
 }
 
 /** A restarted node may have granted a lease, so it behaves as if it had just heard from a leader. */
-export function honourOldLease({ state, options, now }: Reading): void {
+export function honourOldLease({ state, options, now }: ReadContext): void {
   if (options.leaseReads) state.leaderContact = now;
 }

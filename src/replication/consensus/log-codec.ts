@@ -5,14 +5,14 @@ import type { Codec } from '../../base/core/codec.js';
 import { MalformedError } from '../../base/core/errors.js';
 import type { Stamped } from '../log/cluster-gate.js';
 
-const FIRST_OF_MESSAGE_PACK = 0x80;
+const MIN_MSGPACK_BYTE = 0x80;
 /**
  * Marks a binary message that is prefixed with the sender's cluster id (a float64). Versions up to 0.2.0 cannot read
  * the prefix.
  */
-const STAMPED = 0x7f;
+const WITH_CLUSTER_ID = 0x7f;
 
-const general = /* @__PURE__ */ messagePackCodec();
+const fallbackCodec = /* @__PURE__ */ messagePackCodec();
 const NO_BYTES = /* @__PURE__ */ new Uint8Array(0);
 
 /**
@@ -47,7 +47,7 @@ export class LogCodec<Message> implements Codec {
     if (typeof message === 'object' && message !== null && this.#writeBinary(message)) {
       return this.#writer.written();
     }
-    return general.encodeShared?.(message) ?? general.encode(message);
+    return fallbackCodec.encodeShared?.(message) ?? fallbackCodec.encode(message);
   }
 
   /**
@@ -58,17 +58,17 @@ export class LogCodec<Message> implements Codec {
     const { $clusterId, $compact } = message;
     if ($clusterId !== undefined) {
       if ($compact !== true) return false;
-      this.#writer.byte(STAMPED);
+      this.#writer.byte(WITH_CLUSTER_ID);
       this.#writer.number($clusterId);
     }
     return this.#write(this.#writer, message as Message);
   }
 
   decode(bytes: Uint8Array): unknown {
-    if ((bytes[0] ?? 0) >= FIRST_OF_MESSAGE_PACK) return general.decode(bytes);
+    if ((bytes[0] ?? 0) >= MIN_MSGPACK_BYTE) return fallbackCodec.decode(bytes);
     const reader = new ByteReader(bytes);
     const kind = reader.byte();
-    if (kind !== STAMPED) return this.#read(reader, kind);
+    if (kind !== WITH_CLUSTER_ID) return this.#read(reader, kind);
     const $clusterId = reader.number();
     const message = this.#read(reader, reader.byte()) as { $clusterId?: number };
     message.$clusterId = $clusterId;
@@ -100,7 +100,7 @@ export function typeOfEntry<Members extends string>(kind: number, members: Membe
 /** Encodes the data of an entry. A command's bytes are returned without a copy. */
 export function encodeEntryData({ type, data }: AnyEntry): Uint8Array {
   if (type === 'command') return data as Uint8Array;
-  return type === 'noop' ? NO_BYTES : general.encode(data);
+  return type === 'noop' ? NO_BYTES : fallbackCodec.encode(data);
 }
 
 /**
@@ -110,7 +110,7 @@ export function encodeEntryData({ type, data }: AnyEntry): Uint8Array {
  */
 export function decodeEntryData(kind: number, bytes: Uint8Array): unknown {
   if (kind === COMMAND) return bytes;
-  if (kind === MEMBERS) return general.decode(bytes);
+  if (kind === MEMBERS) return fallbackCodec.decode(bytes);
   if (kind !== NOOP) throw new MalformedError(`an entry has the unknown kind ${kind}`);
   if (bytes.length > 0) throw new MalformedError('a no-op entry must not have data');
   return null;

@@ -27,25 +27,25 @@ export async function recoverOwnLog<Header>(protocol: LogProtocol, options: Reco
     const found = await writerOf(journal, group).catch(() => undefined); // the original error is more useful
     throw found === undefined || found === protocol ? error : otherProtocolError(group, found, protocol);
   }
-  if (isBlank && group === protocol.toLowerCase()) await refuseNeighbours(journal, protocol);
+  if (isBlank && group === protocol.toLowerCase()) await rejectOtherProtocols(journal, protocol);
 }
 
 /** The error for a group of a journal that another protocol wrote. */
-export function otherProtocolError(group: string, found: LogProtocol, wanted: LogProtocol): QuorateError {
-  const message = `${writtenBy(group, found, wanted)}, or give this node an empty journal`;
-  return areRaftAndPaxos(found, wanted) ? new MalformedError(message) : new QuorateError('journal-mismatch', message);
+export function otherProtocolError(group: string, found: LogProtocol, expected: LogProtocol): QuorateError {
+  const message = `${writtenBy(group, found, expected)}, or give this node an empty journal`;
+  return areRaftAndPaxos(found, expected) ? new MalformedError(message) : new QuorateError('journal-mismatch', message);
 }
 
 /**
  * Throws if the journal has a log in another protocol's default group. Otherwise a program that changed its protocol
  * would start an empty log beside its data.
  */
-async function refuseNeighbours(journal: Journal, wanted: LogProtocol): Promise<void> {
+async function rejectOtherProtocols(journal: Journal, expected: LogProtocol): Promise<void> {
   for (const other of LOG_PROTOCOLS) {
     const group = other.toLowerCase();
-    if (other === wanted || areRaftAndPaxos(other, wanted) || (await writerOf(journal, group)) !== other) continue;
+    if (other === expected || areRaftAndPaxos(other, expected) || (await writerOf(journal, group)) !== other) continue;
     const remedy = 'give this node an empty journal, or choose another option group to keep a second log in this one';
-    throw new QuorateError('journal-mismatch', `${writtenBy(group, other, wanted)}, ${remedy}`);
+    throw new QuorateError('journal-mismatch', `${writtenBy(group, other, expected)}, ${remedy}`);
   }
 }
 
@@ -57,8 +57,8 @@ function areRaftAndPaxos(...protocols: readonly LogProtocol[]): boolean {
   return protocols.includes('Raft') && protocols.includes('Multi-Paxos');
 }
 
-function writtenBy(group: string, found: LogProtocol, wanted: LogProtocol): string {
-  return `the group ${group} of the journal was written by ${found}, not by ${wanted}; open it with a node of ${found}`;
+function writtenBy(group: string, found: LogProtocol, expected: LogProtocol): string {
+  return `the group ${group} of the journal was written by ${found}, not by ${expected}; open it with a node of ${found}`;
 }
 
 /**

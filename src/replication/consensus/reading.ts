@@ -55,7 +55,7 @@ export interface AskedRead {
 }
 
 /** The parts of a machine that the rules for reads use, and the current time. */
-export interface Reading {
+export interface ReadContext {
   readonly options: {
     readonly id: NodeId;
     readonly incarnation: number;

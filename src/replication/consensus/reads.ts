@@ -1,8 +1,8 @@
 import type { NodeId } from '../../base/core/node-id.js';
 import { extendLease } from './lease.js';
-import type { PendingRead, Reading } from './reading.js';
+import type { PendingRead, ReadContext } from './reading.js';
 
-interface Question {
+interface ReadIndexRequest {
   readonly incarnation: number;
   readonly ask: number;
 }
@@ -20,15 +20,15 @@ export interface ReadProtocol<Node> {
   readonly changed: (node: Node) => void;
   readonly refuse: (node: Node, id: number, reason?: 'overloaded') => void;
   readonly output: (node: Node, value: { type: 'readable'; id: number; index: number }) => void;
-  readonly ask: (node: Node, leader: NodeId, question: Question) => void;
-  readonly answer: (node: Node, to: NodeId, answer: Question & { readonly index: number }) => void;
+  readonly ask: (node: Node, leader: NodeId, request: ReadIndexRequest) => void;
+  readonly answer: (node: Node, to: NodeId, answer: ReadIndexRequest & { readonly index: number }) => void;
 }
 
 /**
  * Linearizable reads that bypass the log (Ongaro's thesis, section 6.4). On the leader, a read waits for a heartbeat
  * round. Other members ask the leader for a read index.
  */
-export class ReadRules<Node extends Reading> {
+export class ReadRules<Node extends ReadContext> {
   readonly #protocol: ReadProtocol<Node>;
 
   constructor(protocol: ReadProtocol<Node>) {
@@ -38,17 +38,17 @@ export class ReadRules<Node extends Reading> {
   /** Queues a read that the host requests. */
   read(node: Node, id: number): void {
     const { state, options } = node;
-    const leads = state.leader === options.id;
-    const { length } = leads ? state.reads : state.asked;
+    const isLeader = state.leader === options.id;
+    const { length } = isLeader ? state.reads : state.asked;
     if (length >= options.maxPendingReads) return this.#protocol.refuse(node, id, 'overloaded');
-    if (leads) state.reads.push({ id, from: null, incarnation: 0, index: 0, round: 0 });
+    if (isLeader) state.reads.push({ id, from: null, incarnation: 0, index: 0, round: 0 });
     else if (state.leader === null) return this.#protocol.refuse(node, id);
     else state.asked.push({ id, leader: state.leader, ask: 0 });
     this.#protocol.changed(node);
   }
 
   /** Queues another member's request for a read index. A full queue drops the request, and the member retries. */
-  handleQuestion(node: Node, from: NodeId, { incarnation, ask }: Question): void {
+  handleRequest(node: Node, from: NodeId, { incarnation, ask }: ReadIndexRequest): void {
     const { state, options } = node;
     if (state.leader !== options.id) return;
     const waiting = state.reads.findLast((pending) => pending.from === from && pending.round === 0);
@@ -71,16 +71,16 @@ export class ReadRules<Node extends Reading> {
     if (options.leaseReads) extendLease(node, confirmedRound(node));
     const index = state.reads.length > 0 ? committedIndex(node) : null;
     if (index === null) return;
-    const unasked = state.reads.filter(({ round }) => round === 0);
-    if (unasked.length > 0 && !leaseHolds(node)) startRound(node);
-    for (const pending of unasked) Object.assign(pending, { index, round: state.round });
+    const newReads = state.reads.filter(({ round }) => round === 0);
+    if (newReads.length > 0 && !leaseHolds(node)) startRound(node);
+    for (const pending of newReads) Object.assign(pending, { index, round: state.round });
     const confirmed = leaseHolds(node) ? Infinity : confirmedRound(node);
     const waiting = state.reads.findIndex(({ round }) => round > confirmed);
     const ready = state.reads.splice(0, waiting < 0 ? state.reads.length : waiting);
-    for (const pending of ready) this.#confirmed(node, pending);
+    for (const pending of ready) this.#complete(node, pending);
   }
 
-  #confirmed(node: Node, { id, from, incarnation, index }: PendingRead): void {
+  #complete(node: Node, { id, from, incarnation, index }: PendingRead): void {
     if (from === null) this.#protocol.output(node, { type: 'readable', id, index });
     else this.#protocol.answer(node, from, { incarnation, ask: id, index });
   }
@@ -112,7 +112,11 @@ export class ReadRules<Node extends Reading> {
   }
 
   /** Handles the leader's read index, which is valid for all reads that arrived before the request was sent. */
-  handleAnswer(node: Node, from: NodeId, { incarnation, ask, index }: Question & { readonly index: number }): void {
+  handleReply(
+    node: Node,
+    from: NodeId,
+    { incarnation, ask, index }: ReadIndexRequest & { readonly index: number },
+  ): void {
     const { state, options } = node;
     if (from !== state.leader || incarnation !== options.incarnation) return;
     // The reads are in request order. Reads at the end may have no request yet (`ask` is 0).

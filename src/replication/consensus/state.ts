@@ -1,6 +1,6 @@
 import type { RandomState } from '../../base/core/random.js';
 import type { Identities } from './admission.js';
-import type { History } from './history.js';
+import type { TermHistory } from './history.js';
 import type { ReadingState } from './reading.js';
 
 /**
@@ -28,7 +28,7 @@ export interface LogMachineState extends ReadingState, Identities {
   /** On leaders: the last entry that is committed, durable here, and applied here. */
   settledIndex: number;
   /** The terms of the committed log, at least up to the snapshot. Only the node uses it. @internal */
-  history?: History | undefined;
+  history?: TermHistory | undefined;
 
   random: RandomState;
   /** The number of the last write. Writes are numbered from 1 after each restart. */

@@ -12,7 +12,7 @@ export interface TurnRules<Node, Message, Command> {
 }
 
 /** Passes one input to its handler. */
-export function takeIn<Node extends { now: number }, Message, Command>(
+export function dispatchInput<Node extends { now: number }, Message, Command>(
   node: Node,
   rules: TurnRules<Node, Message, Command>,
   input: Input<Message, Command>,
@@ -34,7 +34,7 @@ export function takeIn<Node extends { now: number }, Message, Command>(
 }
 
 /** The effects collected so far in a turn. The lists start as the empty lists of `NOTHING`, and grow by `addEffect`. */
-export interface EffectsInTheMaking<Message, Output, Write> {
+export interface PendingEffects<Message, Output, Write> {
   writes: readonly Write[];
   messages: readonly Outgoing<Message>[];
   outputs: readonly Decision<Output>[];
@@ -42,7 +42,7 @@ export interface EffectsInTheMaking<Message, Output, Write> {
 
 /** Returns the effects of a turn, and resets the lists for the next turn. */
 export function takeEffects<Message, Output, Write>(
-  turn: EffectsInTheMaking<Message, Output, Write>,
+  turn: PendingEffects<Message, Output, Write>,
 ): Effects<Message, Output, Write> {
   const { writes, messages, outputs } = turn;
   if (writes.length + messages.length + outputs.length === 0) return NOTHING;

@@ -10,17 +10,17 @@ import type { LogMachineCommand } from './log-machine.js';
 import { PendingReads } from './pending-reads.js';
 import { PendingRequests, type ChangeCommand } from './pending-requests.js';
 import { Proposals } from './proposals.js';
-import { Serial } from './serial.js';
-import { applyTo, checkBy, requireResults, type CommittedCommand, type StateMachine } from './state-machine.js';
+import { SerialQueue } from './serial-queue.js';
+import { applyTo, runCheckCommand, requireResults, type CommittedCommand, type StateMachine } from './state-machine.js';
 
 /** The maximum number of entries per `apply` call. A committed batch of small entries may have ten thousand. */
-const MOST_ENTRIES = 1000;
+const MAX_BATCH_ENTRIES = 1000;
 
 /** A batch also ends at this size, since one entry may hold many commands. */
-const MOST_BYTES = 128 * 1024;
+const MAX_BATCH_BYTES = 128 * 1024;
 
 /** Applying yields to the event loop after this time. */
-const REST_AFTER_MS = 10;
+const YIELD_AFTER_MS = 10;
 
 /** Commands up to this size fit every member's limit, so the limits are not looked up. */
 const SMALL_BYTES = 1024;
@@ -81,7 +81,7 @@ export class AppliedLog<Command, Entry extends AnyEntry, Result> {
   /** The pending membership changes, and other pending requests to the protocol. */
   readonly requests: PendingRequests<Command>;
   readonly #options: AppliedLogOptions<Command, Entry, Result>;
-  readonly #stateMachine: Serial;
+  readonly #jobs: SerialQueue;
   readonly #maxCommandBytes: number;
   readonly #warnOnce: WarnOnce;
   #index: number;
@@ -97,15 +97,15 @@ export class AppliedLog<Command, Entry extends AnyEntry, Result> {
     this.#hasCommands = options.appliedIndex > 0; // a restored snapshot contains commands
     const { maxProposedBytes, submit, callTimeoutMs: timeoutMs } = options;
     const nextId = (): number => ++this.#lastRequest;
-    const asking = { ...options, timeoutMs, nextId };
+    const callOptions = { ...options, timeoutMs, nextId };
     this.#maxCommandBytes = Math.min(options.maxCommandBytes, maxProposedBytes);
-    this.#stateMachine = new Serial(options.failed);
+    this.#jobs = new SerialQueue(options.failed);
     this.proposals = new Proposals({
-      ...asking,
+      ...callOptions,
       maxBytes: maxProposedBytes,
       submit: (id, payloads) => submit({ type: 'propose', id, payloads }),
     });
-    this.reads = new PendingReads({ ...asking, submit: (id) => submit({ type: 'read', id }) });
+    this.reads = new PendingReads({ ...callOptions, submit: (id) => submit({ type: 'read', id }) });
     this.requests = new PendingRequests<Command>(nextId, submit);
   }
 
@@ -126,16 +126,16 @@ export class AppliedLog<Command, Entry extends AnyEntry, Result> {
    */
   checkCommand(command: Uint8Array): void {
     checkBytes('command', command);
-    let most = this.#maxCommandBytes;
-    if (command.length > SMALL_BYTES) most = Math.min(most, this.#options.takenByAll?.() ?? most);
-    if (command.length > most) throw tooLargeError(command.length, most, this.#placeOf(most));
-    checkBy(this.#options.stateMachine, command, this.#warnOnce);
+    let maxBytes = this.#maxCommandBytes;
+    if (command.length > SMALL_BYTES) maxBytes = Math.min(maxBytes, this.#options.takenByAll?.() ?? maxBytes);
+    if (command.length > maxBytes) throw tooLargeError(command.length, maxBytes, this.#describeLimit(maxBytes));
+    runCheckCommand(this.#options.stateMachine, command, this.#warnOnce);
   }
 
   /** Names the limit that has this size, for an error message. */
-  #placeOf(most: number): string {
+  #describeLimit(maxBytes: number): string {
     const { maxProposedBytes, smallestMessage } = this.#options;
-    if (most < maxProposedBytes) return smallestMessage?.() ?? 'a message';
+    if (maxBytes < maxProposedBytes) return smallestMessage?.() ?? 'a message';
     return 'the queue of proposals (maxUncommittedBytes, in Multi-Paxos maxOpenBytes)';
   }
 
@@ -172,43 +172,43 @@ export class AppliedLog<Command, Entry extends AnyEntry, Result> {
   /** Applies entries in order. It yields to the event loop, so that a leader with a long log keeps sending heartbeats. */
   apply(entries: readonly Entry[]): void {
     for (let at = 0, end = 0; at < entries.length; at = end) {
-      end = endOfStep(entries, at);
-      const step = at === 0 && end === entries.length ? entries : entries.slice(at, end);
-      this.run(() => this.#rest());
-      this.run(() => this.#apply(step));
+      end = endOfBatch(entries, at);
+      const batch = at === 0 && end === entries.length ? entries : entries.slice(at, end);
+      this.run(() => this.#yieldIfBusy());
+      this.run(() => this.#apply(batch));
     }
   }
 
   /** Yields to the event loop once the state machine has been busy for `YIELD_AFTER_MS`. */
-  #rest(): void | Promise<void> {
-    if (this.#busyMs < REST_AFTER_MS) return;
+  #yieldIfBusy(): void | Promise<void> {
+    if (this.#busyMs < YIELD_AFTER_MS) return;
     this.#busyMs = 0;
     return new Promise((resolve) => soon(this.#options.clock, resolve));
   }
 
   /** Whether jobs wait for the state machine. @internal */
   get hasBacklog(): boolean {
-    return this.#stateMachine.hasBacklog;
+    return this.#jobs.hasBacklog;
   }
 
   /** Runs a job once the state machine has finished all earlier jobs. */
   run(job: () => void | Promise<void>): void {
-    this.#stateMachine.run(job);
+    this.#jobs.run(job);
   }
 
   #apply(entries: readonly Entry[]): void | Promise<void> {
     const commands = entries
       .filter((entry): entry is Entry & CommittedCommand => entry.type === 'command')
       .map(compact);
-    const begunAt = this.#options.clock.now();
-    const results = commands.length === 0 ? [] : this.#resultsOf(commands);
-    this.#busyMs += this.#options.clock.now() - begunAt;
-    if (results instanceof Promise) return results.then((settled) => this.#applied(entries, commands, settled));
-    this.#applied(entries, commands, results);
+    const startedAt = this.#options.clock.now();
+    const results = commands.length === 0 ? [] : this.#applyCommands(commands);
+    this.#busyMs += this.#options.clock.now() - startedAt;
+    if (results instanceof Promise) return results.then((settled) => this.#finishBatch(entries, commands, settled));
+    this.#finishBatch(entries, commands, results);
   }
 
   /** Calls `apply`, and adds the indexes of the commands to its error. */
-  #resultsOf(commands: readonly CommittedCommand[]): readonly Result[] | Promise<readonly Result[]> {
+  #applyCommands(commands: readonly CommittedCommand[]): readonly Result[] | Promise<readonly Result[]> {
     const fail = (error: unknown): never => {
       throw applyError(error, commands);
     };
@@ -220,7 +220,7 @@ export class AppliedLog<Command, Entry extends AnyEntry, Result> {
     }
   }
 
-  #applied(entries: readonly Entry[], commands: readonly CommittedCommand[], results: readonly Result[]): void {
+  #finishBatch(entries: readonly Entry[], commands: readonly CommittedCommand[], results: readonly Result[]): void {
     requireResults(results, commands);
     const now = this.#options.clock.now();
     let next = 0;
@@ -246,7 +246,7 @@ export class AppliedLog<Command, Entry extends AnyEntry, Result> {
 
   /** Rejects all pending calls, when the node stops. */
   close(reason: Error): void {
-    this.#stateMachine.close();
+    this.#jobs.close();
     this.proposals.close(reason);
     this.reads.close(reason);
     this.requests.close(reason);
@@ -254,9 +254,9 @@ export class AppliedLog<Command, Entry extends AnyEntry, Result> {
 }
 
 /** The end of the next batch for the state machine. */
-function endOfStep(entries: readonly AnyEntry[], start: number): number {
+function endOfBatch(entries: readonly AnyEntry[], start: number): number {
   let end = start;
-  for (let bytes = 0; end < entries.length && end - start < MOST_ENTRIES && bytes < MOST_BYTES; end++) {
+  for (let bytes = 0; end < entries.length && end - start < MAX_BATCH_ENTRIES && bytes < MAX_BATCH_BYTES; end++) {
     const { type, data } = entries[end]!;
     if (type === 'command') bytes += (data as Uint8Array).length;
   }

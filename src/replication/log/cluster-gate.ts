@@ -2,21 +2,21 @@ import type { Clock } from '../../base/core/clock.js';
 import { QuorateError } from '../../base/core/errors.js';
 import type { NodeId } from '../../base/core/node-id.js';
 import type { Report } from '../../base/core/report.js';
-import { MemberListCheck, type NodeWithList, type OptionCheck } from '../../io/driver/member-list-check.js';
+import { MemberListCheck, type MemberListCheckOptions, type OptionCheck } from '../../io/driver/member-list-check.js';
 import { idsOf, type Member } from '../../io/driver/members.js';
-import { ClusterId, showClusterId, type ClusterIdOptions, type Stamp } from './cluster-id.js';
+import { ClusterId, formatClusterId, type ClusterIdOptions, type ClusterStamp } from './cluster-id.js';
 import { seePage } from './log-errors.js';
 import type { MemberProblem } from './problems.js';
 
 /** The fields that a {@link ClusterGate} adds to a message. Versions up to 0.2.0 ignore them. */
 export interface Stamped {
-  readonly $clusterId?: Stamp;
+  readonly $clusterId?: ClusterStamp;
   /** Whether the receiver is known to support the cluster id in the binary format of `LogCodec`. */
   readonly $compact?: boolean;
 }
 
 /** The protocol-specific predicates with which a {@link ClusterGate} classifies messages. */
-export interface Senders<Message> {
+export interface SenderChecks<Message> {
   /** Whether the message is from a leader that this member will follow. */
   readonly isLeader: (message: Message) => boolean;
   /** Whether the message is a follower's reply to this member as the current leader. */
@@ -30,13 +30,13 @@ export interface Senders<Message> {
   readonly optionCheck?: OptionCheck;
 }
 
-interface GatedNode<Message> extends NodeWithList {
+interface GatedNode<Message> extends MemberListCheckOptions {
   readonly clock: Clock;
   readonly identity: string;
   readonly electionTimeoutMs: number;
   readonly machine: { state(): ClusterIdOptions['state'] };
   readonly evidence: Pick<ClusterIdOptions, 'reign'>;
-  readonly senders: Senders<Message>;
+  readonly senders: SenderChecks<Message>;
   readonly currentMembers: () => readonly Member[];
 }
 
@@ -52,10 +52,10 @@ const FOREIGN_TIMEOUTS = 10;
 /** The maximum number of tracked senders, which is more than any cluster has members. */
 const MAX_SENDERS = 256;
 
-interface Heard {
+interface LastContact {
   readonly at: number;
   /** Absent if the sender runs a version without cluster ids. */
-  readonly stamp: Stamp | undefined;
+  readonly stamp: ClusterStamp | undefined;
 }
 
 /** Stamps outgoing messages with the cluster id, and drops incoming messages from other clusters. */
@@ -63,8 +63,8 @@ export class ClusterGate<Message> {
   readonly id: ClusterId;
   readonly #node: GatedNode<Message>;
   readonly #report: Report;
-  readonly #founders: MemberListCheck;
-  readonly #heard = new Map<NodeId, Heard>();
+  readonly #memberListCheck: MemberListCheck;
+  readonly #contacts = new Map<NodeId, LastContact>();
 
   constructor(node: GatedNode<Message>, report: Report, save: ClusterIdOptions['save']) {
     const { identity, machine, evidence, currentMembers, transport } = node;
@@ -72,22 +72,22 @@ export class ClusterGate<Message> {
     this.id = new ClusterId({ state: machine.state(), identity, reign: evidence.reign, others, save });
     this.#node = node;
     this.#report = report;
-    this.#founders = new MemberListCheck(node);
+    this.#memberListCheck = new MemberListCheck(node);
   }
 
   /** Adds the cluster id to a message, in a format that the receiver's version can read. */
-  stamp(to: NodeId, given: Message): Message {
-    const message = this.#node.senders.optionCheck?.mark(given) ?? given;
+  stamp(to: NodeId, original: Message): Message {
+    const message = this.#node.senders.optionCheck?.mark(original) ?? original;
     const $clusterId = this.id.stamp;
     // Omit `$compact`: only the MessagePack encoding preserves the field that the member list check adds.
     if ($clusterId === 0 && (message as { readonly type: string }).type === 'introduction')
-      return this.#founders.mark({ $clusterId, ...message });
-    const heard = this.#heardWithin(to, 1);
-    if (heard?.stamp !== undefined) return { $clusterId, $compact: true, ...message };
+      return this.#memberListCheck.mark({ $clusterId, ...message });
+    const contact = this.#contactWithin(to, 1);
+    if (contact?.stamp !== undefined) return { $clusterId, $compact: true, ...message };
     const { type, entries = [] } = message as { readonly type: string; readonly entries?: readonly unknown[] };
     const isAppend = (type === 'appendEntries' || type === 'accept') && entries.length > 0;
     if (!isAppend) return { $clusterId, ...message };
-    if (heard !== undefined) return message; // an older version gets its entries in the binary format
+    if (contact !== undefined) return message; // an older version gets its entries in the binary format
     return { $clusterId, ...message, entries: entries.slice(0, MAX_ENTRIES_TO_UNKNOWN) };
   }
 
@@ -102,55 +102,56 @@ export class ClusterGate<Message> {
       return false;
     }
     senders.optionCheck?.compare(received, from);
-    if (this.id.final === undefined) this.#founders.compare(received, from); // only during bootstrap: members may change later
+    if (this.id.final === undefined) this.#memberListCheck.compare(received, from); // only during bootstrap: members may change later
     // An introduction may lack the stamp in any version, so only replication shows that a version is older.
-    if (stamp !== undefined || senders.isFollower(message) || senders.isLeader(message)) this.#note(from, stamp);
+    if (stamp !== undefined || senders.isFollower(message) || senders.isLeader(message))
+      this.#recordContact(from, stamp);
     if (!stamp || this.id.final !== undefined) return true;
-    if (senders.isFollower(message)) this.id.answered(from, stamp);
+    if (senders.isFollower(message)) this.id.recordReply(from, stamp);
     else if (senders.isLeader(message) && !senders.provesLoss(message)) this.id.adopt(stamp);
     return true;
   }
 
   /** Forgets a peer that has connected or disconnected: it may run another version or journal now. */
   forget(id: NodeId): void {
-    this.#heard.delete(id);
+    this.#contacts.delete(id);
   }
 
   /** One problem for each node of another cluster that has recently sent a message. */
   get problems(): MemberProblem[] {
-    return [...this.#heard.keys()].flatMap((id) => {
-      const stamp = this.#heardWithin(id, FOREIGN_TIMEOUTS)?.stamp;
+    return [...this.#contacts.keys()].flatMap((id) => {
+      const stamp = this.#contactWithin(id, FOREIGN_TIMEOUTS)?.stamp;
       return this.#isForeign(stamp) ? [this.#problem(id, stamp!)] : [];
     });
   }
 
-  #isForeign(stamp: Stamp = 0): boolean {
+  #isForeign(stamp: ClusterStamp = 0): boolean {
     return stamp > 0 && stamp !== (this.id.final ?? stamp);
   }
 
-  #refuse(from: NodeId, stamp: Stamp): void {
-    const isReported = this.#heard.get(from)?.stamp === stamp;
-    this.#note(from, stamp);
+  #refuse(from: NodeId, stamp: ClusterStamp): void {
+    const isReported = this.#contacts.get(from)?.stamp === stamp;
+    this.#recordContact(from, stamp);
     if (isReported) return;
     const { message, remedy } = this.#problem(from, stamp);
     this.#report(new QuorateError('wrong-cluster', `${message}; ${remedy}`));
   }
 
-  #problem(member: NodeId, stamp: Stamp): MemberProblem {
-    const own = `${this.#node.transport.id} to the cluster ${showClusterId(this.id.stamp)}`;
-    const message = `${member} belongs to the cluster ${showClusterId(stamp)}, and ${own}, so they ignore each other`;
+  #problem(member: NodeId, stamp: ClusterStamp): MemberProblem {
+    const own = `${this.#node.transport.id} to the cluster ${formatClusterId(this.id.stamp)}`;
+    const message = `${member} belongs to the cluster ${formatClusterId(stamp)}, and ${own}, so they ignore each other`;
     const remedy = `check the directories and addresses of both ${seePage('other-cluster')}`;
     return { member, reason: 'other-cluster', message, remedy };
   }
 
-  #note(from: NodeId, stamp: Stamp | undefined): void {
-    if (this.#heard.size === MAX_SENDERS && !this.#heard.has(from)) this.#heard.clear();
-    this.#heard.set(from, { at: this.#node.clock.now(), stamp });
+  #recordContact(from: NodeId, stamp: ClusterStamp | undefined): void {
+    if (this.#contacts.size === MAX_SENDERS && !this.#contacts.has(from)) this.#contacts.clear();
+    this.#contacts.set(from, { at: this.#node.clock.now(), stamp });
   }
 
-  #heardWithin(id: NodeId, electionTimeouts: number): Heard | undefined {
+  #contactWithin(id: NodeId, electionTimeouts: number): LastContact | undefined {
     const { clock, electionTimeoutMs } = this.#node;
-    const heard = this.#heard.get(id);
-    return heard && clock.now() - heard.at < electionTimeouts * electionTimeoutMs ? heard : undefined;
+    const contact = this.#contacts.get(id);
+    return contact && clock.now() - contact.at < electionTimeouts * electionTimeoutMs ? contact : undefined;
   }
 }

@@ -1,5 +1,5 @@
 import type { NodeId } from '../../base/core/node-id.js';
-import { clusterNote, type Notes } from './notes.js';
+import { clusterIdMarker, type MarkerState } from './markers.js';
 
 /*
  * A cluster has a random id, because two clusters can have the same name and the same members. A leader proposes the id
@@ -11,20 +11,20 @@ import { clusterNote, type Notes } from './notes.js';
  * A member's view of the cluster id: the id once it is final, the negated id while it is only proposed, or 0 if
  * unknown.
  */
-export type Stamp = number;
+export type ClusterStamp = number;
 
 /** The key under which a machine stores the encoded stamp. */
-export const CLUSTER_NOTE = clusterNote.key;
+export const CLUSTER_ID_KEY = clusterIdMarker.key;
 
 /** The stamp in a machine's state. Its write may be pending. */
-export function stampOf(state: Notes): Stamp {
-  return clusterNote.read(state)?.stamp ?? 0;
+export function stampOf(state: MarkerState): ClusterStamp {
+  return clusterIdMarker.read(state)?.stamp ?? 0;
 }
 
 const HEX_DIGITS = 12;
 
 /** Formats a cluster id for error messages. */
-export function showClusterId(id: number): string {
+export function formatClusterId(id: number): string {
   return id.toString(16).padStart(HEX_DIGITS, '0');
 }
 
@@ -38,18 +38,18 @@ export interface ClusterIdOptions {
   /** The ids of the other members, including learners. */
   readonly others: () => readonly NodeId[];
   /** Asks the machine to store the encoded stamp in its state and in the journal. */
-  readonly save: (note: string) => void;
+  readonly save: (encoded: string) => void;
 }
 
 /** Runs one member's side of the agreement on the cluster id. */
 export class ClusterId {
   readonly #options: ClusterIdOptions;
-  readonly #ownProposal: Stamp;
-  #durable: Stamp;
+  readonly #ownProposal: ClusterStamp;
+  #durable: ClusterStamp;
   /** The newest stamp, whose write may be pending. */
-  #latest: Stamp;
+  #latest: ClusterStamp;
   /** Leaders: the last stamp of each follower. */
-  readonly #answers = new Map<NodeId, { readonly reign: number; readonly stamp: Stamp }>();
+  readonly #followerStamps = new Map<NodeId, { readonly reign: number; readonly stamp: ClusterStamp }>();
 
   constructor(options: ClusterIdOptions) {
     this.#options = options;
@@ -66,12 +66,12 @@ export class ClusterId {
    * The id to advertise to clients; `undefined` without a leader, because this member may itself be in the wrong
    * cluster.
    */
-  get told(): number | undefined {
+  get advertised(): number | undefined {
     return this.#options.state.leader === null ? undefined : this.final;
   }
 
   /** The stamp on this member's messages. */
-  get stamp(): Stamp {
+  get stamp(): ClusterStamp {
     return this.#durable === 0 && this.#options.reign() > 0 ? this.#ownProposal : this.#durable;
   }
 
@@ -81,27 +81,27 @@ export class ClusterId {
   }
 
   /** Stores a stamp, such as the leader's. A final id is never replaced. */
-  adopt(stamp: Stamp): void {
+  adopt(stamp: ClusterStamp): void {
     if (this.#latest > 0 || stamp === this.#latest) return;
     this.#latest = stamp;
-    this.#options.save(clusterNote.encode({ stamp }));
+    this.#options.save(clusterIdMarker.encode({ stamp }));
   }
 
   /** Leaders: records the stamp on a follower's answer. */
-  answered(from: NodeId, stamp: Stamp): void {
+  recordReply(from: NodeId, stamp: ClusterStamp): void {
     if (!this.#options.others().includes(from)) return;
     if (stamp > 0) return this.adopt(stamp);
-    this.#answers.set(from, { reign: this.#options.reign(), stamp });
-    this.review();
+    this.#followerStamps.set(from, { reign: this.#options.reign(), stamp });
+    this.tryFinalize();
   }
 
   /** Leaders: makes the proposal final if all other members have stored it. */
-  review(): void {
-    const reign = this.#options.reign();
-    if (this.#latest > 0 || reign === 0) return;
+  tryFinalize(): void {
+    const term = this.#options.reign();
+    if (this.#latest > 0 || term === 0) return;
     const { stamp } = this;
-    const answers = this.#options.others().map((id) => this.#answers.get(id));
-    if (answers.every((answer) => answer?.reign === reign && answer.stamp === stamp)) this.adopt(-stamp);
+    const answers = this.#options.others().map((id) => this.#followerStamps.get(id));
+    if (answers.every((answer) => answer?.reign === term && answer.stamp === stamp)) this.adopt(-stamp);
   }
 
   /** Watches an append of the machine's writes, to learn when a stamp is durable. Returns the same promise. */

@@ -4,7 +4,7 @@ import type { NodeId } from '../../base/core/node-id.js';
 import type { Report } from '../../base/core/report.js';
 import type { CalledCluster } from '../../io/requests/request-envelope.js';
 import { ChannelRequests, type Requests } from '../../io/requests/request.js';
-import { showClusterId } from './cluster-id.js';
+import { formatClusterId } from './cluster-id.js';
 import { seePage } from './log-errors.js';
 import { internalsOf } from './node-internals.js';
 
@@ -13,8 +13,8 @@ export function serveOwnCluster(requests: Requests, node: object): void {
   const id = internalsOf(node).clusterId;
   if (id === undefined || !(requests instanceof ChannelRequests)) return;
   requests.servedCluster = {
-    told: () => id.told,
-    refusal: (expected) => (id.matches(expected) ? null : mismatch('this member', id.final, expected)),
+    told: () => id.advertised,
+    refusal: (expected) => (id.matches(expected) ? null : mismatchMessage('this member', id.final, expected)),
   };
 }
 
@@ -30,7 +30,7 @@ export function keepInCluster(requests: Requests, node: object): void {
  * How long a client that knows only one member waits before accepting that member's new cluster id, in milliseconds.
  * The old cluster may have grown without the client's knowledge, in which case its next leader will stop that member.
  */
-const ONLY_MEMBER_MS = 3000;
+const SINGLE_MEMBER_DELAY_MS = 3000;
 
 /**
  * Pins a client to the first cluster id that it receives. Switches only when all known members report the same new id,
@@ -41,7 +41,7 @@ export class ClientCluster implements CalledCluster {
   readonly #members: ReadonlySet<NodeId>;
   readonly #clock: Clock;
   #expected: number | undefined;
-  #other: { readonly id: number; readonly since: number; readonly members: Set<NodeId> } | undefined;
+  #candidate: { readonly id: number; readonly since: number; readonly members: Set<NodeId> } | undefined;
 
   constructor(members: ReadonlySet<NodeId>, clock: Clock) {
     this.#members = members;
@@ -55,20 +55,20 @@ export class ClientCluster implements CalledCluster {
   told(from: NodeId, found: number): void {
     if (!this.#members.has(from)) return;
     this.#expected ??= found;
-    if (found === this.#expected) return void this.#other?.members.delete(from);
-    if (found !== this.#other?.id) {
-      this.#other = { id: found, since: this.#clock.now(), members: new Set() };
-      this.report?.(new QuorateError('wrong-cluster', mismatch(from, found, this.#expected)));
+    if (found === this.#expected) return void this.#candidate?.members.delete(from);
+    if (found !== this.#candidate?.id) {
+      this.#candidate = { id: found, since: this.#clock.now(), members: new Set() };
+      this.report?.(new QuorateError('wrong-cluster', mismatchMessage(from, found, this.#expected)));
     }
-    const { since, members } = this.#other;
+    const { since, members } = this.#candidate;
     members.add(from);
-    if (this.#members.size === 1 && this.#clock.now() - since < ONLY_MEMBER_MS) return;
+    if (this.#members.size === 1 && this.#clock.now() - since < SINGLE_MEMBER_DELAY_MS) return;
     if ([...this.#members].every((id) => members.has(id))) this.#expected = found;
   }
 }
 
-function mismatch(member: string, found: number | undefined, expected: number): string {
-  const has = found === undefined ? 'has no cluster id yet' : `belongs to the cluster ${showClusterId(found)}`;
+function mismatchMessage(member: string, found: number | undefined, expected: number): string {
+  const has = found === undefined ? 'has no cluster id yet' : `belongs to the cluster ${formatClusterId(found)}`;
   const remedy = 'check its directory and address; a client follows a new cluster only if all members belong to it';
-  return `${member} ${has}, but the caller uses the cluster ${showClusterId(expected)}; ${remedy} ${seePage('other-cluster')}`;
+  return `${member} ${has}, but the caller uses the cluster ${formatClusterId(expected)}; ${remedy} ${seePage('other-cluster')}`;
 }

@@ -3,7 +3,7 @@ import type { NodeId } from '../../base/core/node-id.js';
 import { soon } from '../../base/waiting/index.js';
 
 /** The maximum delay of a commit notice, in milliseconds. */
-const HOLD_MS = 2;
+const MAX_DELAY_MS = 2;
 
 /** Notices are delayed once this many in a row were followed by an append within `MAX_DELAY_MS`. */
 const BUSY_AFTER = 16;
@@ -37,12 +37,12 @@ export interface CommitNoticesOptions<Message> {
  */
 export class CommitNotices<Message> {
   readonly #options: CommitNoticesOptions<Message>;
-  readonly #held = new Map<NodeId, Message>();
+  readonly #delayed = new Map<NodeId, Message>();
   /** The time of the first notice since the last append; `null` if there is no such notice. */
   #noticeAt: number | null = null;
-  #needless = 0;
+  #supersededCount = 0;
   /** When the current delay began. */
-  #heldSince = 0;
+  #delayedSince = 0;
   #cancelTimer: Cancel | null = null;
 
   constructor(options: CommitNoticesOptions<Message>) {
@@ -50,10 +50,10 @@ export class CommitNotices<Message> {
   }
 
   /** Called before each message is sent. Returns whether the message is held back. */
-  holds(to: NodeId, message: Message): boolean {
+  tryDelay(to: NodeId, message: Message): boolean {
     const role = this.#options.roleOf(message);
-    if (role === 'notice') return this.#holdsNotice(to, message);
-    if (role === 'append') this.#overtake(to);
+    if (role === 'notice') return this.#delayNotice(to, message);
+    if (role === 'append') this.#supersede(to);
     else this.#release(to); // messages keep their order
     return false;
   }
@@ -62,55 +62,55 @@ export class CommitNotices<Message> {
   flush(): void {
     this.#cancelTimer?.();
     this.#cancelTimer = null;
-    for (const to of this.#held.keys()) this.#release(to);
+    for (const to of this.#delayed.keys()) this.#release(to);
   }
 
-  #holdsNotice(to: NodeId, message: Message): boolean {
+  #delayNotice(to: NodeId, message: Message): boolean {
     const { clock } = this.#options;
     const now = clock.now();
-    this.#forgetIfCalm(now);
+    this.#resetIfIdle(now);
     this.#noticeAt ??= now;
-    if (this.#needless < BUSY_AFTER) {
-      this.#held.delete(to);
+    if (this.#supersededCount < BUSY_AFTER) {
+      this.#delayed.delete(to);
       return false;
     }
-    if (this.#held.size === 0) {
-      this.#heldSince = now;
-      soon(clock, this.#flushIfTimeStands);
+    if (this.#delayed.size === 0) {
+      this.#delayedSince = now;
+      soon(clock, this.#flushIfClockPaused);
     }
-    this.#held.set(to, message);
-    this.#cancelTimer ??= clock.after(HOLD_MS, this.#onTime);
+    this.#delayed.set(to, message);
+    this.#cancelTimer ??= clock.after(MAX_DELAY_MS, this.#onTimer);
     return true;
   }
 
-  #overtake(to: NodeId): void {
-    this.#held.delete(to);
+  #supersede(to: NodeId): void {
+    this.#delayed.delete(to);
     if (this.#noticeAt === null) return;
-    this.#needless++;
-    this.#forgetIfCalm(this.#options.clock.now());
+    this.#supersededCount++;
+    this.#resetIfIdle(this.#options.clock.now());
     this.#noticeAt = null;
   }
 
-  #forgetIfCalm(now: number): void {
-    if (now - (this.#noticeAt ?? now) >= HOLD_MS) this.#needless = 0;
+  #resetIfIdle(now: number): void {
+    if (now - (this.#noticeAt ?? now) >= MAX_DELAY_MS) this.#supersededCount = 0;
   }
 
   #release(to: NodeId): void {
-    const notice = this.#held.get(to);
+    const notice = this.#delayed.get(to);
     if (notice === undefined) return;
-    this.#held.delete(to);
+    this.#delayed.delete(to);
     this.#options.send(to, notice);
   }
 
-  readonly #flushIfTimeStands = (): void => {
-    if (this.#options.clock.now() === this.#heldSince) this.flush();
+  readonly #flushIfClockPaused = (): void => {
+    if (this.#options.clock.now() === this.#delayedSince) this.flush();
   };
 
   /** The timer may belong to notices that an append has replaced. Later notices get their full delay. */
-  readonly #onTime = (): void => {
+  readonly #onTimer = (): void => {
     const { clock } = this.#options;
-    const leftMs = this.#heldSince + HOLD_MS - clock.now();
-    if (this.#held.size > 0 && leftMs > 0) this.#cancelTimer = clock.after(leftMs, this.#onTime);
+    const leftMs = this.#delayedSince + MAX_DELAY_MS - clock.now();
+    if (this.#delayed.size > 0 && leftMs > 0) this.#cancelTimer = clock.after(leftMs, this.#onTimer);
     else this.flush();
   };
 }

@@ -32,9 +32,9 @@ export class NotLeaderError extends QuorateError {
 }
 
 /** A command exceeds the size limit of `container`, which is a message or the proposal queue. Code `too-large`. */
-export function tooLargeError(bytes: number, limit: number, place: string): QuorateError {
-  const found = `the command has ${bytes} bytes; at most ${limit} fit into ${place}`;
-  return new QuorateError('too-large', `${found}; split it into several`);
+export function tooLargeError(bytes: number, limit: number, container: string): QuorateError {
+  const detail = `the command has ${bytes} bytes; at most ${limit} fit into ${container}`;
+  return new QuorateError('too-large', `${detail}; split it into several`);
 }
 
 /** An entry does not fit into a message to one member. Code `too-large`. */
@@ -58,23 +58,23 @@ export function replacedError(): QuorateError {
 
 /** Like {@link replacedError}, for a command whose size may have caused the leader change. */
 export function oversizedError(bytes: number): QuorateError {
-  const found = `a new leader replaced the proposal before it was committed; its ${bytes} bytes may be too large for what carries the packets`;
+  const detail = `a new leader replaced the proposal before it was committed; its ${bytes} bytes may be too large for what carries the packets`;
   const remedy = 'if so, split it, and set maxMessageBytes of createTransport below that limit; if not, retry';
-  return new QuorateError('replaced', `${found}: ${remedy}`);
+  return new QuorateError('replaced', `${detail}: ${remedy}`);
 }
 
 /** The node lost track of a proposal. Code `proposal-lost`, outcome `unknown`. */
 export function lostError(): QuorateError {
-  return lost('the proposal', 'read the state machine to find out');
+  return unknownOutcomeError('the proposal', 'read the state machine to find out');
 }
 
 /** The node can no longer tell whether a membership change succeeded. Code `proposal-lost`, outcome `unknown`. */
 export function lostChangeError(): QuorateError {
-  return lost('the change of members', 'look at the members in status()');
+  return unknownOutcomeError('the change of members', 'look at the members in status()');
 }
 
-function lost(what: string, advice: string): QuorateError {
-  const message = `it is unknown whether ${what} took effect; ${advice}`;
+function unknownOutcomeError(subject: string, advice: string): QuorateError {
+  const message = `it is unknown whether ${subject} took effect; ${advice}`;
   return new QuorateError('proposal-lost', message, { outcome: 'unknown' });
 }
 
@@ -85,7 +85,7 @@ export function changingError(): QuorateError {
 
 /** A membership change would leave no majority of voters that are known to be alive. Code `no-live-majority`. */
 export function noLiveMajorityError(silent: readonly NodeId[], moved: readonly NodeId[]): QuorateError {
-  const found = [
+  const detail = [
     ...(silent.length > 0 ? [`${silent.join(', ')} cannot be reached`] : []),
     ...(moved.length > 0 ? [`${moved.join(', ')} may not be reachable at the new address`] : []),
   ].join(', and ');
@@ -94,7 +94,10 @@ export function noLiveMajorityError(silent: readonly NodeId[], moved: readonly N
       ? `start or remove ${silent.join(', ')} first ("quorate cluster remove ID")`
       : 'move fewer voters at a time';
   const remedy = `${first}, or use force (--force) if you accept that the cluster may stop`;
-  return new QuorateError('no-live-majority', `the change would leave no live majority of voters: ${found}; ${remedy}`);
+  return new QuorateError(
+    'no-live-majority',
+    `the change would leave no live majority of voters: ${detail}; ${remedy}`,
+  );
 }
 
 /** The target of a leadership transfer does not respond. Code `no-successor`. */
@@ -137,29 +140,29 @@ export function refusedError(reason: Exclude<Refusal, 'overloaded'>, leader: Nod
 /** The state machine's `apply` threw or rejected. Code `state-machine`. */
 export function applyError(cause: unknown, commands: readonly CommittedCommand[]): QuorateError {
   const [first, last] = [commands[0]!.index, commands.at(-1)!.index];
-  const place = first === last ? `entry ${first}` : `one of the entries ${first} to ${last}`;
-  const found = `the state machine threw while applying ${place}: ${cause instanceof Error ? cause.message : String(cause)}`;
-  if (isQuorateError(cause)) return new QuorateError('state-machine', found, { cause }); // the cause already names a remedy
+  const location = first === last ? `entry ${first}` : `one of the entries ${first} to ${last}`;
+  const detail = `the state machine threw while applying ${location}: ${cause instanceof Error ? cause.message : String(cause)}`;
+  if (isQuorateError(cause)) return new QuorateError('state-machine', detail, { cause }); // the cause already names a remedy
   const remedy = 'every member will fail at that entry: fix the state machine, then restart the servers';
-  return new QuorateError('state-machine', `${found}; ${remedy}`, { cause });
+  return new QuorateError('state-machine', `${detail}; ${remedy}`, { cause });
 }
 
-const MEMORY_IS_LOST = '(a MemoryJournal does not outlast its process or page: see docs/guide/storage.md)';
+const MEMORY_JOURNAL_HINT = '(a MemoryJournal does not outlast its process or page: see docs/guide/storage.md)';
 
 /** Another member remembers a different journal for this member. Code `journal-lost`. */
 export function journalLostError(id: NodeId, by: NodeId, hasWrittenAlone = false): QuorateError {
-  const found = `${id} has a new journal, but ${by} remembers a different journal for it`;
+  const detail = `${id} has a new journal, but ${by} remembers a different journal for it`;
   const why = 'the old journal holds votes and acknowledgements that the member must not forget';
-  const remedy = `put that journal back ${MEMORY_IS_LOST}; if it is lost, ${rejoinRemedy(id, 'lost-disk')}`;
+  const remedy = `put that journal back ${MEMORY_JOURNAL_HINT}; if it is lost, ${rejoinRemedy(id, 'lost-disk')}`;
   const loss = `${id} has run alone on the new journal, and the cluster lacks the writes that it acknowledged there: keep a copy of it`;
-  return new QuorateError('journal-lost', `${found}: ${why}; ${hasWrittenAlone ? `${loss}, and ` : ''}${remedy}`);
+  return new QuorateError('journal-lost', `${detail}: ${why}; ${hasWrittenAlone ? `${loss}, and ` : ''}${remedy}`);
 }
 
 /** The recovery instructions for a member whose journal cannot be trusted. */
 export function rejoinRemedy(id: NodeId, page: 'lost-disk' | 'old-copy'): string {
-  const ofNode = 'remove it with changeMembers, open it with an empty journal and without members, and add it again';
+  const nodeSteps = 'remove it with changeMembers, open it with an empty journal and without members, and add it again';
   const start = 'start it with "quorate cluster start --rejoin" or the option rejoin: true of openMember';
-  return `stop ${id}, ${ofNode}; for a store or a state, just move its folder away, and ${start} ${seePage(page)}`;
+  return `stop ${id}, ${nodeSteps}; for a store or a state, just move its folder away, and ${start} ${seePage(page)}`;
 }
 
 /** A reference to a disaster recovery guide, for error messages. */
@@ -171,15 +174,15 @@ export function seePage(
 
 /** The leader's log conflicts with an entry that this member has committed. Code `journal-diverged`. */
 export function divergedError(id: NodeId, leader: NodeId, index: number): QuorateError {
-  const found = `${id} has committed entry ${index}, and the log of the leader ${leader} lacks it`;
+  const detail = `${id} has committed entry ${index}, and the log of the leader ${leader} lacks it`;
   const why =
     'a member has run on an old copy of its folder or was promoted with force, and acknowledged commands may be lost';
   const remedy = `keep a copy of the folder of ${id}, which may hold those commands; then ${rejoinRemedy(id, 'old-copy')}`;
-  return new QuorateError('journal-diverged', `${found}: ${why}; ${remedy}`);
+  return new QuorateError('journal-diverged', `${detail}: ${why}; ${remedy}`);
 }
 
 /** A new voter does not answer. Code `timeout`, outcome `unknown`. */
-export function silentError(id: NodeId, timeoutMs: number, problems: readonly MemberProblem[]): QuorateError {
+export function silentVoterError(id: NodeId, timeoutMs: number, problems: readonly MemberProblem[]): QuorateError {
   const problem = problems.find(({ member }) => member === id);
   const why = problem === undefined ? '' : ` (${problem.message})`;
   const remedy = 'it stays a learner: start it and make the change again, or remove it ("quorate cluster remove ID")';

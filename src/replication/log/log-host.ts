@@ -5,7 +5,7 @@ import type { NodeId } from '../../base/core/node-id.js';
 import { checkNumber, checkOptions } from '../../base/core/options.js';
 import { reporter, type Report } from '../../base/core/report.js';
 import { trySend } from '../../base/core/transport.js';
-import { checkSignal, linkAbort, pauseInBackground, watchLimit, whileHeld } from '../../base/waiting/index.js';
+import { checkSignal, linkAbort, pauseInBackground, watchLimit, holdProcessUntil } from '../../base/waiting/index.js';
 import { ChannelDriver, type ChannelDriverOptions } from '../../io/driver/channel-driver.js';
 import { maxPayloadBytes } from '../../io/driver/group.js';
 import { MemberAddresses } from '../../io/driver/member-addresses.js';
@@ -13,7 +13,7 @@ import { idsOf, type Member } from '../../io/driver/members.js';
 import { isRoutine, tell } from '../../io/driver/node-events.js';
 import { checkCallOptions } from '../../io/requests/call-options.js';
 import { AppliedLog, type AnyEntry, type AppliedLogOptions } from './applied-log.js';
-import { ClusterGate, type Senders } from './cluster-gate.js';
+import { ClusterGate, type SenderChecks } from './cluster-gate.js';
 import { CommitNotices, type CommitRole } from './commit-notices.js';
 import { watchIgnoredMembers } from './ignored-members.js';
 import { divergedError, journalLostError, lostChangeError, refusedError, tooLargeEntryError } from './log-errors.js';
@@ -22,11 +22,11 @@ import type { ResolvedLogNodeOptions } from './log-options.js';
 import { storeLastCommit, storeWrites, type LogWrites } from './log-writes.js';
 import { MemberChanges, type ProtocolMembers } from './member-changes.js';
 import { MessageLimits } from './message-limits.js';
-import { tellNodeFailure } from './node-failure.js';
+import { notifyNodeFailure } from './node-failure.js';
 import { internalsOf } from './node-internals.js';
-import { isOnlyVoter, openReturned } from './only-voter.js';
+import { isOnlyVoter, waitForOpenToReturn } from './only-voter.js';
 import { ProblemWatch } from './problem-watch.js';
-import { failureProblem, type Acquaintance, type MemberProblem } from './problems.js';
+import { failureProblem, type AdmissionState, type MemberProblem } from './problems.js';
 import { NotReadyError, READY_TIMEOUT_MS, type ReadyOptions } from './ready.js';
 import type {
   ChangeMembersOptions,
@@ -35,11 +35,11 @@ import type {
   LogNodeStatus,
   MembershipRequest,
 } from './replicated-log.js';
-import { RollCalls } from './roll-call.js';
-import { RoundTrips, type RoundsOf } from './round-trips.js';
+import { LivenessProbe } from './liveness-probe.js';
+import { RoundTrips, type RoundExtractors } from './round-trips.js';
 import { SnapshotTaking, type SnapshotTakingOptions, type StoredSnapshot } from './snapshot-taking.js';
-import type { Steward } from './steward.js';
-import { Witness, type Evidence } from './witness.js';
+import type { MembershipManager } from './membership-manager.js';
+import { DivergenceDetector, type DivergenceChecks } from './divergence-detector.js';
 
 /** The fields of the status that come from the host, not from the machine. */
 export type HostStatus = Pick<
@@ -64,7 +64,7 @@ interface Emitter {
 }
 
 /** The state fields that the host reads from the machine of any protocol. */
-interface LogState extends Acquaintance {
+interface LogState extends AdmissionState {
   readonly lastApplied: number;
   readonly round: number;
   readonly log: { readonly snapshotIndex: number };
@@ -90,12 +90,12 @@ export interface LogHostOptions<Message, Command, Output, Write, State, Entry, R
   readonly stalledWriteMs: number;
   readonly decodeEntry: (record: JournalRecord) => Entry;
   /** Extracts the round number from heartbeats and their replies. */
-  readonly roundsOf: RoundsOf<Message>;
+  readonly roundsOf: RoundExtractors<Message>;
   /** Identifies commit notices, and the appends that supersede them. */
   readonly commitRoleOf: (message: Message) => CommitRole;
   /** The checks that detect from messages that a journal has lost entries. */
-  readonly evidence: Evidence<Message>;
-  readonly senders: Senders<Message>;
+  readonly evidence: DivergenceChecks<Message>;
+  readonly senders: SenderChecks<Message>;
   /** Called with each message before the machine gets it. */
   readonly received?: (from: NodeId, message: Message) => void;
   /** Called when a peer connects or disconnects. */
@@ -123,18 +123,18 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
   readonly log: AppliedLog<Command, Entry, Result>;
   readonly snapshots: SnapshotTaking;
   readonly addresses: MemberAddresses;
-  readonly witness: Witness<Message>;
+  readonly witness: DivergenceDetector<Message>;
   readonly messageLimits: MessageLimits;
-  steward: Steward | null = null;
+  steward: MembershipManager | null = null;
   #leader: NodeId | null = null;
   #leaderChanges = 0;
   readonly #roundTrips: RoundTrips<Message>;
-  readonly #rollCalls: RollCalls<Message>;
+  readonly #livenessProbe: LivenessProbe<Message>;
   readonly #changes: MemberChanges;
   readonly #notices: CommitNotices<Message>;
   readonly #options: LogHostOptions<Message, Command, Output, Write, State, Entry, Result>;
   readonly #firstCommand: Uint8Array | null;
-  readonly #over = new AbortController();
+  readonly #closeController = new AbortController();
   readonly #limits: LogLimits;
   readonly #report: Report;
   readonly #watch: ProblemWatch;
@@ -151,7 +151,9 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
     this.#report = reporter(options, `a task of the log ${group} failed`);
     this.#watch = new ProblemWatch(options, this.#report);
     this.#checkMemberList = watchIgnoredMembers(options);
-    this.#gate = new ClusterGate(options, this.#report, (note) => this.driver.command({ type: 'noteCluster', note }));
+    this.#gate = new ClusterGate(options, this.#report, (encoded) =>
+      this.driver.command({ type: 'noteCluster', note: encoded }),
+    );
     internalsOf(events).clusterId = this.#gate.id;
     this.#limits = { reads: options.maxPendingReads, proposedBytes: options.maxProposedBytes };
     this.messageLimits = new MessageLimits(options, (limit) => this.driver.command(limit));
@@ -165,7 +167,7 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
       submit: (command) => this.driver.command(options.prepare?.(command) ?? command),
       applied: (entries, bytes) => {
         options.applied?.(entries);
-        this.#gate.id.review();
+        this.#gate.id.tryFinalize();
         this.snapshots.applied(bytes);
       },
       failed: (error) => this.driver.fail(error),
@@ -176,22 +178,22 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
     this.snapshots = this.#openSnapshots();
     const { clock, commitRoleOf: roleOf } = options;
     this.#roundTrips = new RoundTrips(clock, options.roundsOf);
-    const hurry = (signal: AbortSignal): void => void this.log.reads.read({ signal }).catch(() => undefined);
-    this.#rollCalls = new RollCalls({ ...options, hurry });
+    const triggerHeartbeat = (signal: AbortSignal): void => void this.log.reads.read({ signal }).catch(() => undefined);
+    this.#livenessProbe = new LivenessProbe({ ...options, triggerHeartbeat });
     this.#changes = this.#openChanges();
-    this.witness = this.#openWitness();
+    this.witness = this.#openDivergenceDetector();
     const send = (to: NodeId, notice: Message): void => void trySend(channel, to, this.#gate.stamp(to, notice));
     this.#notices = new CommitNotices({ clock, roleOf, send });
     this.driver = new ChannelDriver({
       ...options,
-      startsAfter: isOnlyVoter(transport.id, options.standing(0)) ? openReturned() : undefined,
+      startsAfter: isOnlyVoter(transport.id, options.standing(0)) ? waitForOpenToReturn() : undefined,
       gate: this.#gate,
-      holds: (to, message) => this.#notices.holds(to, message),
-      sent: (to, message) => this.#sent(to, message),
-      received: (from, message) => this.#received(from, message),
+      holds: (to, message) => this.#notices.tryDelay(to, message),
+      sent: (to, message) => this.#onSent(to, message),
+      received: (from, message) => this.#onReceived(from, message),
       store: (writes, stored) => this.#gate.id.watch(storeWrites(options, writes, stored)),
-      peerChanged: () => this.#peerChanged(),
-      ended: (reason) => this.#ended(reason),
+      peerChanged: () => this.#onPeerChanged(),
+      ended: (reason) => this.#onClosed(reason),
       failed: (error) => tell(() => events.emit('failed', error) || this.unheard(error)),
     });
     this.addresses = new MemberAddresses(transport);
@@ -226,14 +228,14 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
       ...this.#options,
       leader: () => this.#options.machine.state().leader,
       problems: () => this.#problems(),
-      rollCall: (isEnough, signal) => this.rollCall(isEnough, signal),
+      probeLiveness: (isEnough, signal) => this.rollCall(isEnough, signal),
       submit: (change, signal) => this.requireOpen().requests.change(change, { signal }),
     });
   }
 
-  #openWitness(): Witness<Message> {
+  #openDivergenceDetector(): DivergenceDetector<Message> {
     const { evidence, machine, currentMembers, transport } = this.#options;
-    return new Witness({
+    return new DivergenceDetector({
       evidence,
       state: machine.state(),
       isMember: (id) => idsOf(currentMembers()).includes(id),
@@ -242,21 +244,21 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
     });
   }
 
-  #peerChanged(): void {
+  #onPeerChanged(): void {
     this.#offerFirstCommand();
     this.#checkMemberList();
     this.#options.peerChanged?.();
   }
 
-  #sent(to: NodeId, message: Message): void {
+  #onSent(to: NodeId, message: Message): void {
     this.#roundTrips.sent(to, message);
-    this.#rollCalls.sent(message);
+    this.#livenessProbe.sent(message);
     this.witness.sent(message);
   }
 
-  #received(from: NodeId, message: Message): void {
+  #onReceived(from: NodeId, message: Message): void {
     this.#roundTrips.received(from, message);
-    this.#rollCalls.received(from, message);
+    this.#livenessProbe.received(from, message);
     this.witness.received(from, message);
     if (this.#options.roundsOf.answered(message) > 0) {
       this.#watch.heartbeatAnswered();
@@ -273,10 +275,10 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
     const { isNew, currentMembers, transport } = this.#options;
     if (this.#firstCommand === null || !isNew()) return;
     const members = idsOf(currentMembers());
-    const isOld = transport.status().peers.some(({ id, connected, features }) => {
+    const hasOldPeer = transport.status().peers.some(({ id, connected, features }) => {
       return connected && members.includes(id) && features?.includes('first-command') === false;
     });
-    this.driver.command({ type: 'firstCommand', data: isOld ? null : this.#firstCommand });
+    this.driver.command({ type: 'firstCommand', data: hasOldPeer ? null : this.#firstCommand });
   }
 
   /** Returns the applied log. @throws ClosedError once the node has closed or failed */
@@ -305,20 +307,20 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
       case 'readLog':
         return this.#readLog(output);
       case 'tooLarge':
-        return this.#tooLarge(output);
+        return this.#onTooLarge(output);
       case 'snapshotNeeded':
         return void this.snapshots.take().catch(() => this.#snapshotNotTaken());
       case 'denied':
-        return this.#denied(output.by);
+        return this.#onDenied(output.by);
     }
   }
 
-  #denied(by: NodeId): void {
+  #onDenied(by: NodeId): void {
     const { transport, currentMembers, isNew } = this.#options;
     this.driver.fail(journalLostError(transport.id, by, currentMembers().length === 1 && !isNew()));
   }
 
-  #tooLarge({ peer: member, index }: LogMachineOutput<Entry> & { type: 'tooLarge' }): void {
+  #onTooLarge({ peer: member, index }: LogMachineOutput<Entry> & { type: 'tooLarge' }): void {
     const error = tooLargeEntryError({ member, index });
     tell(() => this.#options.events.emit('tooLarge', { member, index }) || this.#report(error));
   }
@@ -341,7 +343,7 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
   async snapshot(): Promise<number> {
     this.driver.requireOpen();
     this.#snapshotCalls++;
-    return whileHeld(this.#options.clock, this.snapshots.take()).finally(() => this.#snapshotCalls--);
+    return holdProcessUntil(this.#options.clock, this.snapshots.take()).finally(() => this.#snapshotCalls--);
   }
 
   /** Handles a failure to receive or store another member's snapshot. The machine requests the snapshot again. */
@@ -372,7 +374,7 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
    * Resolves after one heartbeat interval, or as soon as the signal aborts. The default signal aborts when the node
    * closes.
    */
-  heartbeat(signal = this.#over.signal): Promise<void> {
+  heartbeat(signal = this.#closeController.signal): Promise<void> {
     return pauseInBackground(this.#options.clock, this.#options.heartbeatIntervalMs, signal);
   }
 
@@ -404,17 +406,17 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
     const { transport, clock, standing, electionTimeoutMs } = this.#options;
     // A successful read is not enough, because a removed member can still read for a while.
     const isMember = (): boolean => standing(electionTimeoutMs).isMember && this.steward?.hasRole() !== false;
-    const end = new AbortController();
-    const giveUp = (): void => end.abort();
+    const controller = new AbortController();
+    const giveUp = (): void => controller.abort();
     const unwatch = watchLimit({ clock, timeoutMs, signal }, giveUp, giveUp);
     try {
-      while (!end.signal.aborted) {
+      while (!controller.signal.aborted) {
         const isOpen = this.driver.over === null; // otherwise a read would wait until its timeout
-        if (isOpen && (await this.log.reads.read({ signal: end.signal }).then(isMember, () => false))) return;
+        if (isOpen && (await this.log.reads.read({ signal: controller.signal }).then(isMember, () => false))) return;
         const cause = this.driver.failed;
         if (cause !== null) throw new NotReadyError(`${transport.id} has failed`, this.#problems(), { cause });
         this.driver.requireOpen();
-        await this.heartbeat(end.signal);
+        await this.heartbeat(controller.signal);
       }
       signal?.throwIfAborted();
       throw new NotReadyError(`${transport.id} is not ready after ${timeoutMs} ms`, this.#problems());
@@ -436,9 +438,11 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
    */
   async rollCall(isEnough: (alive: readonly NodeId[]) => boolean, signal?: AbortSignal): Promise<NodeId[]> {
     const { id } = this.#options.transport;
-    const end = new AbortController();
-    const unlink = linkAbort(end, [signal, this.#over.signal]);
-    const others = await this.#rollCalls.take((alive) => isEnough([id, ...alive]), end.signal).finally(unlink);
+    const controller = new AbortController();
+    const unlink = linkAbort(controller, [signal, this.#closeController.signal]);
+    const others = await this.#livenessProbe
+      .run((alive) => isEnough([id, ...alive]), controller.signal)
+      .finally(unlink);
     signal?.throwIfAborted();
     this.driver.requireOpen();
     return [id, ...others];
@@ -448,8 +452,8 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
     const { id } = this.#options.transport;
     if (this.driver.failed !== null) return [failureProblem(id, this.driver.failed)];
     if (this.driver.over !== null) return [];
-    const found = this.#watch.find(this.driver.diskSilentMs);
-    const explained = this.steward?.explain(found) ?? found;
+    const problems = this.#watch.find(this.driver.diskSilentMs);
+    const explained = this.steward?.explain(problems) ?? problems;
     const added = internalsOf(this.#options.events).findProblems?.() ?? [];
     return [...this.#gate.problems, ...explained, ...this.witness.problems, ...added];
   }
@@ -490,14 +494,14 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
     };
   }
 
-  #ended(reason: Error): void {
+  #onClosed(reason: Error): void {
     void storeLastCommit(this.#options);
     this.#notices.flush();
-    this.#over.abort();
+    this.#closeController.abort();
     this.log.close(reason);
     this.snapshots.close(reason);
     this.addresses.close();
     this.#options.ended?.(reason);
-    if (this.driver.failed !== null) tellNodeFailure(this.#options.events);
+    if (this.driver.failed !== null) notifyNodeFailure(this.#options.events);
   }
 }

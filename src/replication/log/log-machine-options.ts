@@ -81,11 +81,11 @@ export interface LogMachineOptions {
 }
 
 /** The allowed range of each numeric option. An option without a range must be an integer of at least 1. */
-export type Limits<Options> = { readonly [Name in keyof Options]?: NumberRange };
+export type OptionRanges<Options> = { readonly [Name in keyof Options]?: NumberRange };
 
 /** The range of an option that is a fraction. */
 export const FRACTION: NumberRange = { min: 0, max: 1, integer: false };
-const ANY: NumberRange = { min: 0 };
+const NON_NEGATIVE: NumberRange = { min: 0 };
 const TRAILING_ENTRIES = 10_000;
 
 /**
@@ -96,12 +96,12 @@ const TRAILING_ENTRIES = 10_000;
  */
 export function resolveLogMachineOptions<Options extends LogMachineOptions>(
   options: Options,
-  own: Required<Omit<Options, keyof LogMachineOptions>>,
-  ownLimits: Limits<Options>,
+  protocolDefaults: Required<Omit<Options, keyof LogMachineOptions>>,
+  protocolLimits: OptionRanges<Options>,
 ): Required<Options> {
   const { electionTimeoutMs = ELECTION_TIMEOUT_MS } = options;
-  const usualTrailing = defaultUpTo(TRAILING_ENTRIES, options.maxTrailingEntries);
-  const { trailingEntries = usualTrailing } = options;
+  const defaultTrailing = defaultUpTo(TRAILING_ENTRIES, options.maxTrailingEntries);
+  const { trailingEntries = defaultTrailing } = options;
   // The type of each default determines how the option is validated.
   const values = {
     electionTimeoutMs: ELECTION_TIMEOUT_MS,
@@ -111,24 +111,24 @@ export function resolveLogMachineOptions<Options extends LogMachineOptions>(
     maxApplyBytes: 1024 * 1024,
     maxPendingReads: 10_000,
     logMemoryBytes: 64 * 1024 * 1024,
-    trailingEntries: usualTrailing,
+    trailingEntries: defaultTrailing,
     maxTrailingEntries: Math.max(10 * trailingEntries, 100_000),
     stalledWriteMs: electionTimeoutMs,
     seed: 0,
     incarnation: 0,
-    ...own,
+    ...protocolDefaults,
   } as unknown as Record<string, unknown>;
   const limits: Readonly<Record<string, NumberRange>> = {
     electionTimeoutMs: { min: 1, max: 3_600_000, integer: false },
     heartbeatIntervalMs: { min: 1e-3, max: electionTimeoutMs / 2, integer: false },
     maxClockDrift: FRACTION,
-    logMemoryBytes: ANY,
-    trailingEntries: ANY,
+    logMemoryBytes: NON_NEGATIVE,
+    trailingEntries: NON_NEGATIVE,
     maxTrailingEntries: { min: trailingEntries },
     stalledWriteMs: { min: 1, integer: false },
-    seed: ANY,
-    incarnation: ANY,
-    ...ownLimits,
+    seed: NON_NEGATIVE,
+    incarnation: NON_NEGATIVE,
+    ...protocolLimits,
   };
   for (const name of Object.keys(values)) {
     const value = (options as unknown as Record<string, unknown>)[name] ?? values[name];

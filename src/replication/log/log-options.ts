@@ -5,7 +5,7 @@ import { checkStateMachine } from '../../io/driver/check-methods.js';
 import { newIdentity } from '../../io/driver/group.js';
 import type { Member } from '../../io/driver/members.js';
 import { checkReporting, resolveNodeOptions, type NodeOptions } from '../../io/driver/node-options.js';
-import { adoptWrapper } from './snapshot-contract.js';
+import { routeWrapperWarnings } from './snapshot-contract.js';
 import type { AnyStateMachine, StateMachine } from './state-machine.js';
 
 /**
@@ -73,7 +73,7 @@ export interface ResolvedLogNodeOptions<Result> extends Required<NodeOptions>, R
 }
 
 /** The options needed to bootstrap a blank node as an initial member. */
-export type Founding = Pick<ResolvedLogNodeOptions<unknown>, 'members' | 'identity' | 'newCluster'>;
+export type BootstrapOptions = Pick<ResolvedLogNodeOptions<unknown>, 'members' | 'identity' | 'newCluster'>;
 
 /**
  * Checks options and fills in the defaults.
@@ -88,7 +88,7 @@ export function resolveLogNodeOptions<Result>(
   const node = resolveNodeOptions(options, protocol);
   const { stateMachine } = options;
   checkStateMachine(stateMachine);
-  adoptWrapper(stateMachine, options);
+  routeWrapperWarnings(stateMachine, options);
   const time = { min: 1, integer: false };
   const hour = { ...time, max: 3_600_000 };
   const electionTimeoutMs = checkNumber('electionTimeoutMs', options.electionTimeoutMs ?? ELECTION_TIMEOUT_MS, hour);

@@ -16,15 +16,15 @@ export function storeWrites<Write>(
   writes: readonly Write[],
   stored: (count: number) => void,
 ): Promise<void> {
-  const note = takeCommitNote?.();
-  return appendRecords(journal, encode(group, note ? [...writes, note] : writes), stored);
+  const marker = takeCommitNote?.();
+  return appendRecords(journal, encode(group, marker ? [...writes, marker] : writes), stored);
 }
 
 /** Appcloses the commit index when the node ends. Never rejects. */
 export async function storeLastCommit<Write>(log: LogWrites<Write>): Promise<void> {
   try {
-    const note = log.takeCommitNote?.();
-    if (note) await log.journal.append(log.encode(log.group, [note]));
+    const marker = log.takeCommitNote?.();
+    if (marker) await log.journal.append(log.encode(log.group, [marker]));
   } catch {
     // The journal is already closed or broken. It keeps the previous commit index.
   }

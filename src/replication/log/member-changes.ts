@@ -3,16 +3,16 @@ import { InvalidOptionError } from '../../base/core/errors.js';
 import type { NodeId } from '../../base/core/node-id.js';
 import type { LogOptions } from '../../base/core/report.js';
 import type { Transport } from '../../base/core/transport.js';
-import { checkSignal, linkAbort, onDeadline, whileHeld } from '../../base/waiting/index.js';
+import { checkSignal, linkAbort, onDeadline, holdProcessUntil } from '../../base/waiting/index.js';
 import { idsOf } from '../../io/driver/members.js';
 import { checkCallOptions } from '../../io/requests/call-options.js';
-import { changingError, noLiveMajorityError, NotLeaderError, silentError } from './log-errors.js';
+import { changingError, noLiveMajorityError, NotLeaderError, silentVoterError } from './log-errors.js';
 import { checkChange, isReachable, targetOf, type Membership } from './membership.js';
-import type { MemberProblem, ProtocolStanding } from './problems.js';
+import type { MemberProblem, ProtocolDiagnostics } from './problems.js';
 import type { ChangeMembersOptions, MembershipChange, MembershipRequest } from './replicated-log.js';
 
 /** How many times a new voter is checked for silence within its timeout. */
-const LOOKS = 10;
+const CHECKS_PER_TIMEOUT = 10;
 
 /** The protocol's view of the cluster membership. */
 export interface ProtocolMembers {
@@ -21,7 +21,7 @@ export interface ProtocolMembers {
   /** Whether the `alive` members form a quorum in every configuration on the way to `target`, including `target`. */
   readonly canReach: (target: Membership, alive: readonly NodeId[]) => boolean;
   /** The protocol's input for `problems`. A leader includes the members that were silent for this long. */
-  readonly standing: (silentMs: number) => ProtocolStanding;
+  readonly standing: (silentMs: number) => ProtocolDiagnostics;
 }
 
 /** Options of {@link MemberChanges}. */
@@ -33,7 +33,7 @@ export interface MemberChangesOptions extends ProtocolMembers, LogOptions {
   readonly leader: () => NodeId | null;
   readonly problems: () => readonly MemberProblem[];
   /** Returns the members that are alive now, including this node. */
-  readonly rollCall: (isEnough: (alive: readonly NodeId[]) => boolean, signal: AbortSignal) => Promise<NodeId[]>;
+  readonly probeLiveness: (isEnough: (alive: readonly NodeId[]) => boolean, signal: AbortSignal) => Promise<NodeId[]>;
   /** Submits the change to the machine. */
   readonly submit: (change: MembershipChange, signal: AbortSignal) => Promise<void>;
 }
@@ -45,7 +45,7 @@ export class MemberChanges {
    * The signal of the change in progress. A concurrent change is refused, since it would be checked against outdated
    * members.
    */
-  #open: AbortSignal | null = null;
+  #activeSignal: AbortSignal | null = null;
 
   constructor(options: MemberChangesOptions) {
     this.#options = options;
@@ -63,47 +63,48 @@ export class MemberChanges {
     const change = checkChange(request, transport);
     const signal = checkSignal(options.signal);
     signal?.throwIfAborted();
-    if (this.#open?.aborted === false) throw leader() === transport.id ? changingError() : new NotLeaderError(leader());
-    const end = new AbortController();
-    const unlink = linkAbort(end, [signal]);
-    this.#open = end.signal;
+    if (this.#activeSignal?.aborted === false)
+      throw leader() === transport.id ? changingError() : new NotLeaderError(leader());
+    const controller = new AbortController();
+    const unlink = linkAbort(controller, [signal]);
+    this.#activeSignal = controller.signal;
     try {
-      const isChecked = !force && leader() === transport.id && !this.#isSure(change, [transport.id]);
-      if (isChecked) await whileHeld(clock, this.#requireLiveMajority(change, end.signal));
-      await this.#make(change, end);
+      const needsProbe = !force && leader() === transport.id && !this.#isCertainlySafe(change, [transport.id]);
+      if (needsProbe) await holdProcessUntil(clock, this.#requireLiveMajority(change, controller.signal));
+      await this.#submit(change, controller);
     } finally {
-      if (this.#open === end.signal) this.#open = null;
+      if (this.#activeSignal === controller.signal) this.#activeSignal = null;
       unlink();
     }
   }
 
-  async #make(change: MembershipChange, end: AbortController): Promise<void> {
-    const { clock, callTimeoutMs: timeoutMs, standing, problems, submit } = this.#options;
-    const wanted = idsOf(targetOf({ voters: [], learners: [] }, change).voters);
-    const look = (): void => {
-      const { voters, silent } = standing(timeoutMs);
-      const absent = silent.find((id) => wanted.includes(id) && !voters.includes(id));
-      if (absent === undefined) cancel = onDeadline(clock, timeoutMs / LOOKS, look);
-      else end.abort(silentError(absent, timeoutMs, problems()));
+  async #submit(change: MembershipChange, controller: AbortController): Promise<void> {
+    const { clock, callTimeoutMs: timeoutMs, standing: diagnostics, problems, submit } = this.#options;
+    const targetVoters = idsOf(targetOf({ voters: [], learners: [] }, change).voters);
+    const check = (): void => {
+      const { voters, silent } = diagnostics(timeoutMs);
+      const absent = silent.find((id) => targetVoters.includes(id) && !voters.includes(id));
+      if (absent === undefined) cancel = onDeadline(clock, timeoutMs / CHECKS_PER_TIMEOUT, check);
+      else controller.abort(silentVoterError(absent, timeoutMs, problems()));
     };
-    let cancel = onDeadline(clock, timeoutMs, look);
+    let cancel = onDeadline(clock, timeoutMs, check);
     try {
-      await whileHeld(clock, submit(change, end.signal));
+      await holdProcessUntil(clock, submit(change, controller.signal));
     } finally {
       cancel();
     }
   }
 
   async #requireLiveMajority(change: MembershipChange, signal: AbortSignal): Promise<void> {
-    const { transport, leader, rollCall, membership, standing } = this.#options;
-    const call = (): Promise<NodeId[]> => rollCall((answered) => this.#isSure(change, answered), signal);
-    let alive = await call();
+    const { transport, leader, probeLiveness, membership, standing: diagnostics } = this.#options;
+    const probe = (): Promise<NodeId[]> => probeLiveness((answered) => this.#isCertainlySafe(change, answered), signal);
+    let alive = await probe();
     // A learner missed the probe, but was active too recently to count as silent. A second probe settles its status.
-    if (this.#isSafe(change, alive) && !this.#isSure(change, alive)) alive = await call();
+    if (this.#isSafe(change, alive) && !this.#isCertainlySafe(change, alive)) alive = await probe();
     if (this.#isSafe(change, alive)) return;
     if (leader() !== transport.id) throw new NotLeaderError(leader());
-    const silent = standing(0).voters.filter((id) => !alive.includes(id));
-    const moved = this.#moved(targetOf(membership(), change)).filter((id) => !silent.includes(id));
+    const silent = diagnostics(0).voters.filter((id) => !alive.includes(id));
+    const moved = this.#movedVoters(targetOf(membership(), change)).filter((id) => !silent.includes(id));
     throw noLiveMajorityError(silent, moved);
   }
 
@@ -111,32 +112,32 @@ export class MemberChanges {
    * Whether the change is safe even without the learners that may have just crashed. The machine treats such learners
    * as caught up until they have been silent for an election timeout.
    */
-  #isSure(change: MembershipChange, alive: readonly NodeId[]): boolean {
-    const { membership, standing, electionTimeoutMs } = this.#options;
-    const { silent } = standing(electionTimeoutMs);
-    const doubtful = idsOf(membership().learners).filter((id) => !alive.includes(id) && !silent.includes(id));
-    return this.#isSafe(change, alive, doubtful);
+  #isCertainlySafe(change: MembershipChange, alive: readonly NodeId[]): boolean {
+    const { membership, standing: diagnostics, electionTimeoutMs } = this.#options;
+    const { silent } = diagnostics(electionTimeoutMs);
+    const unconfirmed = idsOf(membership().learners).filter((id) => !alive.includes(id) && !silent.includes(id));
+    return this.#isSafe(change, alive, unconfirmed);
   }
 
   /**
    * Whether the change keeps a live majority. A new voter counts as alive, since it is promoted only after it has
    * caught up. Returns true for an invalid change, which the machine will refuse.
    */
-  #isSafe(change: MembershipChange, alive: readonly NodeId[], doubtful: readonly NodeId[] = []): boolean {
-    const { membership, canReach, standing } = this.#options;
+  #isSafe(change: MembershipChange, alive: readonly NodeId[], unconfirmed: readonly NodeId[] = []): boolean {
+    const { membership, canReach, standing: diagnostics } = this.#options;
     const current = membership();
     const target = targetOf(current, change);
     if (!isReachable(idsOf(current.voters, current.learners), target)) return true;
-    const [{ voters }, moved] = [standing(0), this.#moved(target)];
-    const added = idsOf(target.voters).filter((id) => !voters.includes(id) && !doubtful.includes(id));
+    const [{ voters }, moved] = [diagnostics(0), this.#movedVoters(target)];
+    const added = idsOf(target.voters).filter((id) => !voters.includes(id) && !unconfirmed.includes(id));
     return canReach(target, [...alive.filter((id) => !moved.includes(id) && !added.includes(id)), ...added]);
   }
 
   /** Other voters whose new address is untested. An answer at the old address proves nothing about it. */
-  #moved(target: Membership): NodeId[] {
+  #movedVoters(target: Membership): NodeId[] {
     const { transport, membership } = this.#options;
-    const { address: own, peers } = transport.status();
-    if (own === transport.id) return []; // the transport addresses members by id, like the in-memory transport
+    const { address: ownAddress, peers } = transport.status();
+    if (ownAddress === transport.id) return []; // the transport addresses members by id, like the in-memory transport
     const { voters } = membership();
     const isMoved = (id: NodeId, address: string | null): boolean =>
       voters.some((voter) => voter.id === id && voter.address !== address) &&

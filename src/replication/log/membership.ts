@@ -41,8 +41,8 @@ export function targetOf({ voters, learners }: Membership, change: MembershipCha
  */
 export function isReachable(present: readonly NodeId[], { voters, learners }: Membership): boolean {
   const named = idsOf(voters, learners);
-  const most = new Set([...present, ...named]).size;
-  return voters.length > 0 && named.length === voters.length + learners.length && most <= MAX_MEMBERS;
+  const peakSize = new Set([...present, ...named]).size;
+  return voters.length > 0 && named.length === voters.length + learners.length && peakSize <= MAX_MEMBERS;
 }
 
 /**
@@ -53,10 +53,10 @@ export function withStrangers(current: Membership, target: Membership): Membersh
   const voters = idsOf(current.voters);
   const isKnown = ({ id, address }: Member): boolean =>
     voters.includes(id) || current.learners.some((learner) => learner.id === id && learner.address === address);
-  const strangers = [...target.voters, ...target.learners].filter((member) => !isKnown(member));
-  if (strangers.length === 0) return null;
-  const others = current.learners.filter(({ id }) => !idsOf(strangers).includes(id));
-  return { voters: current.voters, learners: inOrder([...others, ...strangers]) };
+  const newMembers = [...target.voters, ...target.learners].filter((member) => !isKnown(member));
+  if (newMembers.length === 0) return null;
+  const others = current.learners.filter(({ id }) => !idsOf(newMembers).includes(id));
+  return { voters: current.voters, learners: inOrder([...others, ...newMembers]) };
 }
 
 /**
@@ -78,9 +78,9 @@ export function nextMembers(
 
 /** Parses an untrusted value. Returns `undefined` if it is not a valid membership. */
 export function parseMembership(value: unknown): Membership | undefined {
-  const given = Object(value) as Record<string, unknown>;
-  const voters = parseMembers(given.voters);
-  const learners = parseMembers(given.learners);
+  const raw = Object(value) as Record<string, unknown>;
+  const voters = parseMembers(raw.voters);
+  const learners = parseMembers(raw.learners);
   if (voters === undefined || learners === undefined) return undefined;
   return learners.some(({ id }) => voters.some((voter) => voter.id === id)) ? undefined : { voters, learners };
 }

@@ -3,14 +3,14 @@ import type { Clock } from '../../base/core/clock.js';
 import type { QuorateError } from '../../base/core/errors.js';
 import type { NodeId } from '../../base/core/node-id.js';
 import type { Channel } from '../../base/core/transport.js';
-import { advisedPayloadBytes, maxPayloadBytes, smallestMessage } from '../../io/driver/group.js';
+import { advisedPayloadBytes, maxPayloadBytes, describeSizeLimit } from '../../io/driver/group.js';
 import { idsOf, type Member } from '../../io/driver/members.js';
 import { oversizedError, replacedError } from './log-errors.js';
 import type { LogMachineCommand } from './log-machine.js';
-import type { ProtocolStanding } from './problems.js';
+import type { ProtocolDiagnostics } from './problems.js';
 
 /** After this time a refused size is tried again, in case the limit was raised. */
-const REFUSED_MS = 60_000;
+const REFUSAL_TTL_MS = 60_000;
 
 /**
  * The smallest command whose size is suspected when it is replaced. Almost no transport has a lower message size limit.
@@ -23,7 +23,7 @@ interface LimitedNode {
   readonly clock: Clock;
   readonly channel: Channel;
   readonly currentMembers: () => readonly Member[];
-  readonly standing: (silentMs: number) => ProtocolStanding;
+  readonly standing: (silentMs: number) => ProtocolDiagnostics;
 }
 
 /**
@@ -35,7 +35,7 @@ export class MessageLimits {
   readonly #node: LimitedNode;
   readonly #submit: (limit: Limit) => void;
   /** For each member, the size and time of the last refused message that held a single command. */
-  readonly #refused = new Map<NodeId, { readonly bytes: number; readonly at: number }>();
+  readonly #refusals = new Map<NodeId, { readonly bytes: number; readonly at: number }>();
 
   constructor(node: LimitedNode, submit: (limit: Limit) => void) {
     this.#node = node;
@@ -45,22 +45,22 @@ export class MessageLimits {
   /** Records that the transport dropped a message with these entries as too large. */
   refused(member: NodeId, entries: readonly { readonly data: unknown }[]): void {
     const data = entries.length === 1 && entries[0]!.data;
-    if (isBytes(data) && this.#isUndeclared(member))
-      this.#refused.set(member, { bytes: data.length, at: this.#node.clock.now() });
+    if (isBytes(data) && this.#hasUnknownLimit(member))
+      this.#refusals.set(member, { bytes: data.length, at: this.#node.clock.now() });
   }
 
   /** Submits a member's current size limits to the machine. */
   tell(peer: NodeId): void {
     const { channel } = this.#node;
-    const maxBytes = Math.min(maxPayloadBytes(channel, [peer]), this.#notRefusedBy(peer));
+    const maxBytes = Math.min(maxPayloadBytes(channel, [peer]), this.#maxUnrefusedBytes(peer));
     const batchBytes = advisedPayloadBytes(channel, peer);
     this.#submit({ type: 'limit', peer, maxBytes, ...(batchBytes < maxBytes && { batchBytes }) });
   }
 
   forgetOldRefusals(): void {
-    for (const [member, { at }] of this.#refused) {
-      if (this.#node.clock.now() - at < REFUSED_MS) continue;
-      this.#refused.delete(member);
+    for (const [member, { at }] of this.#refusals) {
+      if (this.#node.clock.now() - at < REFUSAL_TTL_MS) continue;
+      this.#refusals.delete(member);
       this.tell(member);
     }
   }
@@ -69,10 +69,10 @@ export class MessageLimits {
   largestCommand(): number {
     const members = idsOf(this.#node.currentMembers());
     const declared = maxPayloadBytes(this.#node.channel, members);
-    if (this.#refused.size === 0) return declared;
+    if (this.#refusals.size === 0) return declared;
     this.forgetOldRefusals();
     const { isQuorum } = this.#node.standing(0);
-    const sizes = members.map((member) => this.#notRefusedBy(member));
+    const sizes = members.map((member) => this.#maxUnrefusedBytes(member));
     const refusesMore = (size: number): boolean => isQuorum(members.filter((_, i) => sizes[i]! <= size));
     return Math.min(declared, ...sizes.filter(refusesMore));
   }
@@ -81,22 +81,22 @@ export class MessageLimits {
   describe(): string {
     const { channel, currentMembers } = this.#node;
     const members = idsOf(currentMembers());
-    if (this.largestCommand() === maxPayloadBytes(channel, members)) return smallestMessage(channel, members);
+    if (this.largestCommand() === maxPayloadBytes(channel, members)) return describeSizeLimit(channel, members);
     return 'a message, and perhaps fewer: other members have refused that size (set maxMessageBytes of the transport)';
   }
 
   /** The error for a command of this size that a new leader has replaced. */
   replaced(bytes: number): QuorateError {
-    const isSuspect = bytes >= SUSPECT_BYTES && this.#node.currentMembers().some(({ id }) => this.#isUndeclared(id));
+    const isSuspect = bytes >= SUSPECT_BYTES && this.#node.currentMembers().some(({ id }) => this.#hasUnknownLimit(id));
     return isSuspect ? oversizedError(bytes) : replacedError();
   }
 
   /** Whether the link to a member may have a lower size limit than the transport declares. */
-  #isUndeclared(member: NodeId): boolean {
+  #hasUnknownLimit(member: NodeId): boolean {
     return this.#node.channel.advisedBytesTo?.(member) !== undefined;
   }
 
-  #notRefusedBy(member: NodeId): number {
-    return (this.#refused.get(member)?.bytes ?? Infinity) - 1;
+  #maxUnrefusedBytes(member: NodeId): number {
+    return (this.#refusals.get(member)?.bytes ?? Infinity) - 1;
   }
 }

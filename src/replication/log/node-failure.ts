@@ -9,6 +9,6 @@ export function onNodeFailure(node: object, listener: () => void): void {
 }
 
 /** Calls the listeners that were registered with {@link onNodeFailure}. */
-export function tellNodeFailure(node: object): void {
+export function notifyNodeFailure(node: object): void {
   for (const listener of internalsOf(node).failureListeners) listener();
 }

@@ -1,5 +1,5 @@
 import type { NodeId } from '../../base/core/node-id.js';
-import type { ProtocolStanding } from './problems.js';
+import type { ProtocolDiagnostics } from './problems.js';
 
 /**
  * The number of microtasks to wait so that all nested async `open` calls have returned. `VirtualClock.run` waits twice
@@ -8,7 +8,7 @@ import type { ProtocolStanding } from './problems.js';
 const OPENING_MICROTASKS = 16;
 
 /** Whether this member is the cluster's only voter. */
-export function isOnlyVoter(id: NodeId, { voters }: ProtocolStanding): boolean {
+export function isOnlyVoter(id: NodeId, { voters }: ProtocolDiagnostics): boolean {
   return voters.length === 1 && voters[0] === id;
 }
 
@@ -17,6 +17,6 @@ export function isOnlyVoter(id: NodeId, { voters }: ProtocolStanding): boolean {
  * right after `open` must receive that event. `Clock.soon` fires too early where it is a microtask, as in browsers and
  * on a `VirtualClock`, and a timer would never fire on a paused clock.
  */
-export async function openReturned(): Promise<void> {
+export async function waitForOpenToReturn(): Promise<void> {
   for (let turn = 0; turn < OPENING_MICROTASKS; turn++) await Promise.resolve();
 }

@@ -22,29 +22,29 @@ export interface PendingReadsOptions {
 /** The pending reads of a node. The machine confirms each read, which then waits for the state machine to catch up. */
 export class PendingReads {
   readonly #options: PendingReadsOptions;
-  readonly #open: OpenCalls<number, OpenCall<void>>;
+  readonly #pending: OpenCalls<number, OpenCall<void>>;
   /** The ids of confirmed reads, ordered by the read index that the state machine has yet to apply. */
   readonly #unapplied = new EventQueue<number>();
 
   constructor(options: PendingReadsOptions) {
     this.#options = options;
-    this.#open = new OpenCalls(options.clock, 'the read', options.timeoutMs);
+    this.#pending = new OpenCalls(options.clock, 'the read', options.timeoutMs);
   }
 
   /** How many reads wait for an answer. */
   get size(): number {
-    return this.#open.size;
+    return this.#pending.size;
   }
 
   /** Resolves when a read of the state machine is linearizable. */
   read(options?: CallOptions): Promise<void> {
     const begin = (call: OpenCall<void>): void => {
-      if (this.#open.size >= this.#options.maxPendingReads) throw this.overloaded();
+      if (this.#pending.size >= this.#options.maxPendingReads) throw this.overloaded();
       const id = this.#options.nextId();
-      this.#open.add(id, call);
+      this.#pending.add(id, call);
       this.#options.submit(id);
     };
-    return openCall(this.#open.deadline(), options, begin, this.#options.clock);
+    return openCall(this.#pending.deadline(), options, begin, this.#options.clock);
   }
 
   /** Resolves when the state machine has applied everything up to `index`. */
@@ -52,27 +52,27 @@ export class PendingReads {
     const begin = (call: OpenCall<void>): void => {
       if (index <= appliedIndex) return call.resolve();
       const id = this.#options.nextId();
-      this.#open.add(id, call);
-      this.#holdBack(id, index);
+      this.#pending.add(id, call);
+      this.#waitForIndex(id, index);
     };
-    return openCall(this.#open.deadline(), options, begin, this.#options.clock);
+    return openCall(this.#pending.deadline(), options, begin, this.#options.clock);
   }
 
   /** Reports that the machine confirmed a read at an index. `appliedIndex` is the last applied index. */
   readable(id: number, index: number, appliedIndex: number): void {
-    if (index <= appliedIndex) this.#open.take(id)?.resolve();
-    else this.#holdBack(id, index);
+    if (index <= appliedIndex) this.#pending.take(id)?.resolve();
+    else this.#waitForIndex(id, index);
   }
 
   /** Reports that the machine cannot confirm a read. Ids of other requests are ignored. */
   refused(id: number, reason: () => QuorateError): void {
-    this.#open.take(id)?.reject(reason());
+    this.#pending.take(id)?.reject(reason());
   }
 
   /** Queues a read until `index` is applied. Prunes abandoned reads, so that the queue stays bounded. */
-  #holdBack(id: number, index: number): void {
+  #waitForIndex(id: number, index: number): void {
     if (this.#unapplied.size >= 2 * this.#options.maxPendingReads)
-      this.#unapplied.retain((read) => this.#open.has(read));
+      this.#unapplied.retain((read) => this.#pending.has(read));
     this.#unapplied.add(index, id);
   }
 
@@ -84,12 +84,12 @@ export class PendingReads {
 
   /** Reports that the state machine has applied everything up to `appliedIndex`. */
   applied(appliedIndex: number): void {
-    while (this.#unapplied.nextAt <= appliedIndex) this.#open.take(this.#unapplied.take()!)?.resolve();
+    while (this.#unapplied.nextAt <= appliedIndex) this.#pending.take(this.#unapplied.take()!)?.resolve();
   }
 
   /** Rejects all pending reads. */
   close(reason: unknown): void {
-    this.#open.rejectAll(reason);
-    this.#open.close();
+    this.#pending.rejectAll(reason);
+    this.#pending.close();
   }
 }

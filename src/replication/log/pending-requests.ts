@@ -17,7 +17,7 @@ export type ChangeCommand = Extract<LogMachineCommand<never>, { type: 'changeMem
 export class PendingRequests<Command> {
   readonly #submit: (command: Command | ChangeCommand) => void;
   readonly #nextId: () => number;
-  readonly #open = new Map<number, OpenCall<never>>();
+  readonly #pending = new Map<number, OpenCall<never>>();
 
   constructor(nextId: () => number, submit: (command: Command | ChangeCommand) => void) {
     this.#nextId = nextId;
@@ -30,7 +30,7 @@ export class PendingRequests<Command> {
     let id = 0;
     const unwatch = signal && onAbort(signal, () => this.#submit({ type: 'cancelChange', id }));
     try {
-      await this.ask<number>((asked) => ({ type: 'changeMembers', id: (id = asked), change }), options);
+      await this.ask<number>((requestId) => ({ type: 'changeMembers', id: (id = requestId), change }), options);
     } finally {
       unwatch?.();
     }
@@ -43,7 +43,7 @@ export class PendingRequests<Command> {
   ask<Result>(command: (id: number) => Command | ChangeCommand, options?: CallOptions): Promise<Result> {
     return openCall<Result>(Infinity, options, (call) => {
       const id = this.#nextId();
-      this.#open.set(id, call);
+      this.#pending.set(id, call);
       this.#submit(command(id));
     });
   }
@@ -59,14 +59,14 @@ export class PendingRequests<Command> {
   }
 
   #take(id: number): OpenCall<never> | undefined {
-    const call = this.#open.get(id);
-    this.#open.delete(id);
+    const call = this.#pending.get(id);
+    this.#pending.delete(id);
     return call;
   }
 
   /** Rejects all pending requests. */
   close(reason: unknown): void {
-    for (const call of this.#open.values()) call.reject(reason);
-    this.#open.clear();
+    for (const call of this.#pending.values()) call.reject(reason);
+    this.#pending.clear();
   }
 }

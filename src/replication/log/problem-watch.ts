@@ -7,10 +7,10 @@ import type { Member } from '../../io/driver/members.js';
 import {
   findProblems,
   stuckProblem,
-  type Acquaintance,
+  type AdmissionState,
   type MemberProblem,
-  type Position,
-  type ProtocolStanding,
+  type FollowerPosition,
+  type ProtocolDiagnostics,
 } from './problems.js';
 
 /** A follower counts as stuck after this many checks in which it responded but made no progress. */
@@ -20,20 +20,20 @@ const STUCK_CHECKS = 5;
  * The minimum interval between checks, which is otherwise an election timeout. A short timeout does not make disks
  * faster.
  */
-const LEAST_INTERVAL_MS = 1000;
+const MIN_INTERVAL_MS = 1000;
 
 interface WatchedNode {
   readonly clock: Clock;
   readonly transport: Transport;
-  readonly machine: { state(): Acquaintance };
+  readonly machine: { state(): AdmissionState };
   readonly electionTimeoutMs: number;
   readonly stalledWriteMs: number;
   readonly currentMembers: () => readonly Member[];
-  readonly standing: (silentMs: number) => ProtocolStanding;
+  readonly standing: (silentMs: number) => ProtocolDiagnostics;
 }
 
-function isSame(one: Position, other: Position): boolean {
-  return one.index === other.index && one.snapshotBytes === other.snapshotBytes;
+function isSame(a: FollowerPosition, b: FollowerPosition): boolean {
+  return a.index === b.index && a.snapshotBytes === b.snapshotBytes;
 }
 
 /** Finds the problems of a running node. On a leader, it also watches for followers that answer but do not advance. */
@@ -41,7 +41,7 @@ export class ProblemWatch {
   readonly #node: WatchedNode;
   readonly #report: Report;
   /** The position of each lagging follower, and the number of checks in which it responded but made no progress. */
-  #behind = new Map<NodeId, Position & { readonly checks: number }>();
+  #lagging = new Map<NodeId, FollowerPosition & { readonly checks: number }>();
   #checkedAt = -Infinity;
 
   constructor(node: WatchedNode, report: Report) {
@@ -51,19 +51,19 @@ export class ProblemWatch {
 
   /** Called for each heartbeat reply. Reports a stuck follower once. */
   heartbeatAnswered(): void {
-    const { clock, standing, electionTimeoutMs } = this.#node;
-    if (clock.now() - this.#checkedAt < Math.max(electionTimeoutMs, LEAST_INTERVAL_MS)) return;
+    const { clock, standing: diagnostics, electionTimeoutMs } = this.#node;
+    if (clock.now() - this.#checkedAt < Math.max(electionTimeoutMs, MIN_INTERVAL_MS)) return;
     this.#checkedAt = clock.now();
-    const { behind = [], silent } = standing(electionTimeoutMs);
-    const before = this.#behind;
-    this.#behind = new Map();
+    const { behind = [], silent } = diagnostics(electionTimeoutMs);
+    const before = this.#lagging;
+    this.#lagging = new Map();
     for (const position of behind) {
       const { id } = position;
-      const known = before.get(id);
-      const answers = !silent.includes(id);
-      const checks = known && isSame(known, position) ? known.checks + Number(answers) : 0;
-      this.#behind.set(id, { ...position, checks });
-      if (!answers || checks !== STUCK_CHECKS) continue;
+      const previous = before.get(id);
+      const isResponsive = !silent.includes(id);
+      const checks = previous && isSame(previous, position) ? previous.checks + Number(isResponsive) : 0;
+      this.#lagging.set(id, { ...position, checks });
+      if (!isResponsive || checks !== STUCK_CHECKS) continue;
       const { message, remedy } = stuckProblem(position);
       this.#report(new QuorateError('unavailable', `${message}; ${remedy}`));
     }
@@ -71,13 +71,13 @@ export class ProblemWatch {
 
   find(diskSilentMs: number): MemberProblem[] {
     const { transport, machine, currentMembers, stalledWriteMs, electionTimeoutMs } = this.#node;
-    const standing = this.#node.standing(electionTimeoutMs);
-    const stuck = (standing.behind ?? []).filter((position) => {
-      const known = this.#behind.get(position.id);
-      return known && isSame(known, position) && known.checks >= STUCK_CHECKS;
+    const diagnostics = this.#node.standing(electionTimeoutMs);
+    const stuck = (diagnostics.behind ?? []).filter((position) => {
+      const previous = this.#lagging.get(position.id);
+      return previous && isSame(previous, position) && previous.checks >= STUCK_CHECKS;
     });
     return findProblems({
-      ...standing,
+      ...diagnostics,
       stuck,
       id: transport.id,
       state: machine.state(),

@@ -63,7 +63,7 @@ export interface MemberProblem {
 }
 
 /** The fields of a machine's state that describe the leader and the admission of members. Common to all protocols. */
-export interface Acquaintance {
+export interface AdmissionState {
   readonly leader: NodeId | null;
   /** Whether this node takes part in the protocol. */
   readonly admitted: boolean;
@@ -76,7 +76,7 @@ export interface Acquaintance {
 }
 
 /** A follower, and the last index that it has confirmed. */
-export interface Position {
+export interface FollowerPosition {
   readonly id: NodeId;
   readonly index: number;
   /** The bytes that the follower has received of a snapshot in transfer. */
@@ -84,9 +84,9 @@ export interface Position {
 }
 
 /** The facts about a node and its peers from which {@link findProblems} diagnoses problems. */
-export interface Standing {
+export interface NodeDiagnostics {
   readonly id: NodeId;
-  readonly state: Acquaintance;
+  readonly state: AdmissionState;
   readonly members: readonly Member[];
   /** Whether this node is a member, as far as it knows. */
   readonly isMember: boolean;
@@ -102,9 +102,9 @@ export interface Standing {
    * On a leader: the followers that lack entries. Followers that have received a whole snapshot are left out, since
    * restoring it may take any time.
    */
-  readonly behind?: readonly Position[];
+  readonly behind?: readonly FollowerPosition[];
   /** The lagging followers that respond, but have made no progress for a long time. */
-  readonly stuck?: readonly Position[];
+  readonly stuck?: readonly FollowerPosition[];
   /**
    * The problems of the whole cluster, for protocols that do not work by majority. If set, they replace the result of
    * the majority check.
@@ -115,16 +115,16 @@ export interface Standing {
   readonly transport: TransportStatus;
 }
 
-/** The part of a {@link Standing} that the protocol provides. */
-export type ProtocolStanding = Pick<
-  Standing,
+/** The part of a {@link NodeDiagnostics} that the protocol provides. */
+export type ProtocolDiagnostics = Pick<
+  NodeDiagnostics,
   'isMember' | 'foundersNeeded' | 'isQuorum' | 'voters' | 'silent' | 'behind' | 'clusterProblems'
 >;
 
 /** The problems of this node and of the whole cluster, then those of other members. Empty when all is well. */
-export function findProblems(standing: Standing): MemberProblem[] {
-  const { id, members, isMember, diskSilentMs } = standing;
-  if (!isMember) return [notAMember(id, members), ...packetProblems(standing)];
+export function findProblems(diagnostics: NodeDiagnostics): MemberProblem[] {
+  const { id, members, isMember, diskSilentMs } = diagnostics;
+  if (!isMember) return [notAMember(id, members), ...packetProblems(diagnostics)];
   const problems: MemberProblem[] = [];
   if (diskSilentMs > 0) {
     const message = `the disk of ${id} has finished no write for ${Math.round(diskSilentMs)} ms`;
@@ -132,40 +132,41 @@ export function findProblems(standing: Standing): MemberProblem[] {
     problems.push({ member: id, reason: 'disk-stalled', message, remedy });
   }
   const others = members.filter((member) => member.id !== id);
-  const reached = others.filter((member) => peerOf(standing, member.id)?.connected === true);
+  const reachable = others.filter((member) => peerOf(diagnostics, member.id)?.connected === true);
   const cluster =
-    standing.clusterProblems ?? [clusterProblem(standing, [id, ...reached.map((member) => member.id)]) ?? []].flat();
+    diagnostics.clusterProblems ??
+    [clusterProblem(diagnostics, [id, ...reachable.map((member) => member.id)]) ?? []].flat();
   return [
     ...problems,
     ...cluster,
-    ...packetProblems(standing),
-    ...others.flatMap((member) => memberProblem(standing, member) ?? []),
+    ...packetProblems(diagnostics),
+    ...others.flatMap((member) => memberProblem(diagnostics, member) ?? []),
   ];
 }
 
 /** The reasons why this node drops packets. Packets from another cluster are reported only while there is no leader. */
-function packetProblems({ id, state, transport }: Standing): MemberProblem[] {
+function packetProblems({ id, state, transport }: NodeDiagnostics): MemberProblem[] {
   return (transport.problems ?? [])
     .filter(({ reason }) => reason !== 'other-cluster' || state.leader === null)
     .map((problem) => ({ member: id, ...problem, isRunning: true }));
 }
 
 function notAMember(id: NodeId, members: readonly Member[]): MemberProblem {
-  const found = members.length === 0 ? `${id} knows no members and waits to be added` : `${id} is not a member`;
+  const detail = members.length === 0 ? `${id} knows no members and waits to be added` : `${id} is not a member`;
   const add = `add it with changeMembers on the leader, or with "quorate cluster add ${id}=HOST:PORT"`;
   const remedy =
     members.length === 0
       ? `${add}; the members of a new cluster need the option members`
       : `if it is new, ${add}; if it was removed and should return, ${rejoinRemedy(id, 'lost-disk')}`;
-  return { member: id, reason: 'not-a-member', message: found, remedy };
+  return { member: id, reason: 'not-a-member', message: detail, remedy };
 }
 
-function clusterProblem(standing: Standing, reached: readonly NodeId[]): MemberProblem | null {
-  const { id, state, members, isQuorum } = standing;
+function clusterProblem(diagnostics: NodeDiagnostics, reachable: readonly NodeId[]): MemberProblem | null {
+  const { id, state, members, isQuorum } = diagnostics;
   if (!state.admitted) return null; // the member problems name the members that it waits for
-  if (isFollowing(standing)) return null;
-  if (!isQuorum(reached)) {
-    const message = `${id} reaches ${reached.length} of ${members.length} members, too few to decide anything`;
+  if (isFollowing(diagnostics)) return null;
+  if (!isQuorum(reachable)) {
+    const message = `${id} reaches ${reachable.length} of ${members.length} members, too few to decide anything`;
     const remedy = `start or repair the members that it cannot reach ${seePage('lost-majority')}`;
     return { member: id, reason: 'no-majority', message, remedy };
   }
@@ -178,30 +179,30 @@ function clusterProblem(standing: Standing, reached: readonly NodeId[]): MemberP
  * Whether another member is the known leader. A follower needs only the leader, and some transports list only peers
  * that send to it.
  */
-function isFollowing({ id, state }: Standing): boolean {
+function isFollowing({ id, state }: NodeDiagnostics): boolean {
   return state.leader !== null && state.leader !== id;
 }
 
-function memberProblem(standing: Standing, { id, address }: Member): MemberProblem | null {
-  const { introduced, introductions, acquaintances } = standing.state;
+function memberProblem(diagnostics: NodeDiagnostics, { id, address }: Member): MemberProblem | null {
+  const { introduced, introductions, acquaintances } = diagnostics.state;
   const hasAnswered = introductions[id] !== undefined;
-  const peer = peerOf(standing, id);
+  const peer = peerOf(diagnostics, id);
   if (peer?.connected === true) {
-    return connectedProblem(standing, peer, introduced ? standing.silent.includes(id) : !hasAnswered);
+    return connectedProblem(diagnostics, peer, introduced ? diagnostics.silent.includes(id) : !hasAnswered);
   }
-  if (peer?.problem === undefined && isFollowing(standing)) return null;
-  const cause = peer?.problem ?? addressProblem(standing, address, peer);
-  const isAway = cause === null || cause.reason === 'not-listening' || cause.reason === 'unreachable';
-  if (isAway && !introduced && !hasAnswered && acquaintances[id] === undefined) {
+  if (peer?.problem === undefined && isFollowing(diagnostics)) return null;
+  const cause = peer?.problem ?? addressProblem(diagnostics, address, peer);
+  const isDown = cause === null || cause.reason === 'not-listening' || cause.reason === 'unreachable';
+  if (isDown && !introduced && !hasAnswered && acquaintances[id] === undefined) {
     const message = `${id} has never been up${cause === null ? '' : ` (${cause.message})`}`;
-    return { member: id, reason: 'never-up', message, remedy: beginning(standing) };
+    return { member: id, reason: 'never-up', message, remedy: bootstrapRemedy(diagnostics) };
   }
   if (cause !== null) return { member: id, ...cause, message: `${id} cannot be reached: ${cause.message}` };
   return { member: id, reason: 'unreachable', message: `${id} is not connected`, remedy: 'check that it runs' };
 }
 
 function connectedProblem(
-  { stuck, transport }: Standing,
+  { stuck, transport }: NodeDiagnostics,
   { id: member, problem }: PeerStatus,
   isSilent: boolean,
 ): MemberProblem | null {
@@ -223,9 +224,9 @@ function connectedProblem(
 }
 
 /** The problem of a follower that responds but makes no progress. */
-export function stuckProblem({ id, index, snapshotBytes }: Position): MemberProblem {
-  const place = snapshotBytes > 0 ? `byte ${snapshotBytes} of a snapshot` : `entry ${index}`;
-  const message = `${id} answers heartbeats, but does not advance beyond ${place}`;
+export function stuckProblem({ id, index, snapshotBytes }: FollowerPosition): MemberProblem {
+  const position = snapshotBytes > 0 ? `byte ${snapshotBytes} of a snapshot` : `entry ${index}`;
+  const message = `${id} answers heartbeats, but does not advance beyond ${position}`;
   const remedy =
     'if large packets are lost on the way, set maxMessageBytes of the transport below their limit; else look at the status and the disk of that member';
   return { member: id, reason: 'not-answering', message, remedy, isRunning: true };
@@ -233,7 +234,7 @@ export function stuckProblem({ id, index, snapshotBytes }: Position): MemberProb
 
 /** The problem with a member's address, if the transport has no usable address to dial. */
 function addressProblem(
-  { id, transport }: Standing,
+  { id, transport }: NodeDiagnostics,
   address: string | null,
   peer: PeerStatus | undefined,
 ): Omit<MemberProblem, 'member'> | null {
@@ -248,14 +249,14 @@ function addressProblem(
   return { reason: 'no-address', message: 'no address is known for it here, and it has not connected', remedy };
 }
 
-function beginning({ state, members, foundersNeeded }: Standing): string {
+function bootstrapRemedy({ state, members, foundersNeeded }: NodeDiagnostics): string {
   if (state.admitted) return 'start it';
   const all =
     foundersNeeded === members.length ? 'all its members' : `${foundersNeeded} of its ${members.length} members`;
   return `a new cluster begins once ${all} were up once, or with newCluster: true`;
 }
 
-function peerOf({ transport }: Standing, id: NodeId): PeerStatus | undefined {
+function peerOf({ transport }: NodeDiagnostics, id: NodeId): PeerStatus | undefined {
   return transport.peers.find((peer) => peer.id === id);
 }
 
@@ -271,7 +272,7 @@ export function failureProblem(member: NodeId, { message, cause }: Error): Membe
   if (!isQuorateError(cause, 'journal-lost')) {
     return { member, reason: 'failed', message, remedy: 'fix the cause, then restart this server' };
   }
-  const found = `the other members remember a different journal for ${member}`;
+  const detail = `the other members remember a different journal for ${member}`;
   const remedy = `give it its own journal back, or ${rejoinRemedy(member, 'lost-disk')}; if two processes run as ${member}, stop one`;
-  return { member, reason: 'journal-lost', message: found, remedy };
+  return { member, reason: 'journal-lost', message: detail, remedy };
 }

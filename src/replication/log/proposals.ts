@@ -5,7 +5,7 @@ import { Histogram } from '../../base/core/histogram.js';
 import type { CallOptions } from '../../io/requests/call-options.js';
 import { openCall, OpenCalls, type OpenCall } from '../../io/requests/open-calls.js';
 import { lostError, replacedError } from './log-errors.js';
-import { LIMITS_SECONDS } from './round-trips.js';
+import { LATENCY_BUCKETS_SECONDS } from './round-trips.js';
 
 interface Proposal<Result> extends OpenCall<Result> {
   /**
@@ -17,7 +17,7 @@ interface Proposal<Result> extends OpenCall<Result> {
 }
 
 /** Proposals of one turn of the event loop. */
-interface Gathering<Result> {
+interface Batch<Result> {
   readonly payloads: Uint8Array[];
   readonly proposals: Proposal<Result>[];
   bytes: number;
@@ -51,10 +51,10 @@ export class Proposals<Result> {
   readonly #options: ProposalsOptions;
   readonly #waiting: OpenCalls<number, Proposal<Result>>;
   readonly #batches = new Map<number, readonly Proposal<Result>[]>();
-  #gathering: Gathering<Result> | null = null;
+  #openBatch: Batch<Result> | null = null;
   /** How long successful proposals took, in seconds. */
-  readonly seconds = new Histogram(LIMITS_SECONDS);
-  #begun = 0;
+  readonly seconds = new Histogram(LATENCY_BUCKETS_SECONDS);
+  #startedCount = 0;
 
   constructor(options: ProposalsOptions) {
     this.#options = options;
@@ -68,44 +68,44 @@ export class Proposals<Result> {
 
   /** How many proposals are unanswered, including those that the machine has not accepted yet. */
   get open(): number {
-    const asking = [...this.#batches.values(), this.#gathering?.proposals ?? []];
-    return asking.reduce((sum, { length }) => sum + length, this.size);
+    const unaccepted = [...this.#batches.values(), this.#openBatch?.proposals ?? []];
+    return unaccepted.reduce((sum, { length }) => sum + length, this.size);
   }
 
   /** How many proposals were rejected. */
   get failed(): number {
-    return this.#begun - this.open - this.seconds.status().count;
+    return this.#startedCount - this.open - this.seconds.status().count;
   }
 
   /** Proposes a payload. */
   propose(payload: Uint8Array, options?: CallOptions): Promise<Result> {
-    const gather = (call: OpenCall<Result>): void => this.#gather(payload, call as Proposal<Result>);
-    return openCall(this.#waiting.deadline(), options, gather, this.#options.clock);
+    const add = (call: OpenCall<Result>): void => this.#addToBatch(payload, call as Proposal<Result>);
+    return openCall(this.#waiting.deadline(), options, add, this.#options.clock);
   }
 
-  #gather(payload: Uint8Array, proposal: Proposal<Result>): void {
-    this.#begun++;
-    const gathering = this.#gathering ?? this.#startGathering();
-    const bytes = gathering.bytes + this.#options.bytesOf(payload);
-    if (bytes > this.#options.maxBytes && gathering.payloads.length > 0) throw this.overloaded();
-    gathering.bytes = bytes;
-    gathering.payloads.push(copyBytes(payload)); // copied, because the log keeps it for lagging followers
+  #addToBatch(payload: Uint8Array, proposal: Proposal<Result>): void {
+    this.#startedCount++;
+    const batch = this.#openBatch ?? this.#startBatch();
+    const bytes = batch.bytes + this.#options.bytesOf(payload);
+    if (bytes > this.#options.maxBytes && batch.payloads.length > 0) throw this.overloaded();
+    batch.bytes = bytes;
+    batch.payloads.push(copyBytes(payload)); // copied, because the log keeps it for lagging followers
     proposal.term = 0;
     proposal.bytes = payload.length;
-    gathering.proposals.push(proposal);
+    batch.proposals.push(proposal);
   }
 
-  #startGathering(): Gathering<Result> {
-    const gathering: Gathering<Result> = { payloads: [], proposals: [], bytes: 0 };
-    this.#gathering = gathering;
+  #startBatch(): Batch<Result> {
+    const batch: Batch<Result> = { payloads: [], proposals: [], bytes: 0 };
+    this.#openBatch = batch;
     queueMicrotask(() => {
-      if (this.#gathering !== gathering) return;
-      this.#gathering = null;
+      if (this.#openBatch !== batch) return;
+      this.#openBatch = null;
       const id = this.#options.nextId();
-      this.#batches.set(id, gathering.proposals);
-      this.#options.submit(id, gathering.payloads);
+      this.#batches.set(id, batch.proposals);
+      this.#options.submit(id, batch.payloads);
     });
-    return gathering;
+    return batch;
   }
 
   /** Reports that the machine has appended a batch to its log. */
@@ -155,9 +155,9 @@ export class Proposals<Result> {
 
   /** Rejects all pending proposals. `reason` must have the outcome `unknown`. */
   close(reason: unknown): void {
-    const gathered = this.#gathering?.proposals ?? [];
-    this.#gathering = null;
-    for (const batch of [gathered, ...this.#batches.values()]) for (const proposal of batch) proposal.reject(reason);
+    const unsubmitted = this.#openBatch?.proposals ?? [];
+    this.#openBatch = null;
+    for (const batch of [unsubmitted, ...this.#batches.values()]) for (const proposal of batch) proposal.reject(reason);
     this.#batches.clear();
     this.#waiting.rejectAll(reason);
     this.#waiting.close();

@@ -44,5 +44,5 @@ function explain(problems: readonly MemberProblem[]): string {
   if (problems.length === 0) return NO_CAUSE;
   const messages = new Map<string, string[]>();
   for (const { message, remedy } of problems) messages.set(remedy, [...(messages.get(remedy) ?? []), message]);
-  return Array.from(messages, ([remedy, wrong]) => `${wrong.join(', ')}; ${remedy}`).join('. ');
+  return Array.from(messages, ([remedy, causes]) => `${causes.join(', ')}; ${remedy}`).join('. ');
 }

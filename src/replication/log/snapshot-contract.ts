@@ -1,38 +1,38 @@
 import { copyBytes, isBytes } from '../../base/core/bytes.js';
 import { describeValue, QuorateError } from '../../base/core/errors.js';
 import { warner, type LogOptions, type WarnOnce } from '../../base/core/report.js';
-import { isGenerator, isPromise } from '../../base/core/returned.js';
-import { wrongReturn, type AnyStateMachine } from './state-machine.js';
-import { givesPlaceholder, ignoresArgument } from './stubs.js';
+import { isGenerator, isPromise } from '../../base/core/callback-results.js';
+import { invalidReturnError, type AnyStateMachine } from './state-machine.js';
+import { returnsPlaceholder, ignoresArgument } from './stubs.js';
 
 /* All calls of a user's `snapshot` and `restore` go through this file. */
 
 /** The data of a snapshot. */
 export type Chunks = Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
 
-interface Wrapping {
+interface WrapperInfo {
   readonly inner: AnyStateMachine;
   /** Builds the wrapper's snapshot from the inner state machine's snapshot. */
   readonly wrap: (chunks: Chunks) => Chunks;
   /** Sets the function through which the wrapper logs warnings. */
-  readonly warnThrough: (warnOnce: WarnOnce) => void;
+  readonly setWarner: (warnOnce: WarnOnce) => void;
 }
 
-const wrappers = /* @__PURE__ */ new WeakMap<AnyStateMachine, Wrapping>();
+const wrappers = /* @__PURE__ */ new WeakMap<AnyStateMachine, WrapperInfo>();
 
 /** Registers a wrapper, so that the checks here look at the methods of the state machine inside it. */
-export function noteWrapper(wrapper: AnyStateMachine, wrapping: Wrapping): void {
-  wrappers.set(wrapper, wrapping);
+export function registerWrapper(wrapper: AnyStateMachine, info: WrapperInfo): void {
+  wrappers.set(wrapper, info);
 }
 
 /** Sends the warnings of a wrapper to the `log` of the node that runs it. */
-export function adoptWrapper(machine: AnyStateMachine, node: LogOptions): void {
-  wrappers.get(machine)?.warnThrough(warner(node));
+export function routeWrapperWarnings(machine: AnyStateMachine, node: LogOptions): void {
+  wrappers.get(machine)?.setWarner(warner(node));
 }
 
 function innermost(machine: AnyStateMachine): AnyStateMachine {
-  const wrapping = wrappers.get(machine);
-  return wrapping === undefined ? machine : innermost(wrapping.inner);
+  const info = wrappers.get(machine);
+  return info === undefined ? machine : innermost(info.inner);
 }
 
 /** Whether a state machine has `snapshot` and `restore`. Without them, its log is kept. */
@@ -52,7 +52,7 @@ export function snapshotOf(machine: AnyStateMachine, warnOnce: WarnOnce): Chunks
   if (machine.snapshot === undefined)
     throw new QuorateError('state-machine', 'the state machine cannot take a snapshot; add snapshot and restore to it');
   const chunks = toChunks(machine.snapshot(), warnOnce);
-  return machine.snapshotIsFrozen === true ? started(chunks) : chunks;
+  return machine.snapshotIsFrozen === true ? prefetchFirst(chunks) : chunks;
 }
 
 /**
@@ -61,35 +61,38 @@ export function snapshotOf(machine: AnyStateMachine, warnOnce: WarnOnce): Chunks
  */
 export function snapshotToStore(machine: AnyStateMachine, warnOnce: WarnOnce): Chunks {
   const { snapshot, restore } = innermost(machine);
-  const hasStub = snapshot && restore && ignoresArgument(restore) && !givesPlaceholder(snapshot);
+  const hasStub = snapshot && restore && ignoresArgument(restore) && !returnsPlaceholder(snapshot);
   if (!hasStub) return snapshotOf(machine, warnOnce);
-  const wrapping = wrappers.get(machine);
-  return wrapping === undefined
+  const info = wrappers.get(machine);
+  return info === undefined
     ? requireEmpty(snapshotOf(machine, warnOnce))
-    : wrapping.wrap(snapshotToStore(wrapping.inner, warnOnce));
+    : info.wrap(snapshotToStore(info.inner, warnOnce));
 }
 
 async function* requireEmpty(chunks: Chunks): AsyncGenerator<Uint8Array> {
-  const found = "the state machine's restore does not read its chunks, so the snapshot is dropped and the log is kept";
+  const detail = "the state machine's restore does not read its chunks, so the snapshot is dropped and the log is kept";
   for await (const chunk of chunks) {
-    if (checkChunk(chunk).length > 0) throw new QuorateError('state-machine', `${found}; ${STUB_REMEDY}`);
+    if (checkChunk(chunk).length > 0) throw new QuorateError('state-machine', `${detail}; ${STUB_REMEDY}`);
     yield chunk;
   }
 }
 
 function toChunks(returned: unknown, warnOnce: WarnOnce): Chunks {
   if (isBytes(returned)) return [returned];
-  if (isGenerator(returned)) return yieldedChunks(returned as Chunks, warnOnce);
+  if (isGenerator(returned)) return requireYielded(returned as Chunks, warnOnce);
   const isObject = typeof returned === 'object' && returned !== null;
   if (isObject && (Symbol.asyncIterator in returned || Symbol.iterator in returned)) return returned as Chunks;
-  if (isPromise(returned)) return promisedChunks(awaitedLater(returned), warnOnce);
-  throw wrongReturn('snapshot must return a Uint8Array, or a list or generator of them', describeValue(returned));
+  if (isPromise(returned)) return promisedChunks(markHandled(returned), warnOnce);
+  throw invalidReturnError(
+    'snapshot must return a Uint8Array, or a list or generator of them',
+    describeValue(returned),
+  );
 }
 
 const MUST_YIELD = 'snapshot is a generator, so it must yield all its data: what it returns is not stored';
 
 /** Fails if a generator returns its data and yields none. An empty snapshot would replace the log. */
-function yieldedChunks(generator: Chunks, warnOnce: WarnOnce): Chunks {
+function requireYielded(generator: Chunks, warnOnce: WarnOnce): Chunks {
   const source = iteratorOf(generator);
   let hasYielded = false;
   function check(step: IteratorResult<Uint8Array, unknown>): IteratorResult<Uint8Array> {
@@ -121,16 +124,16 @@ async function* promisedChunks(promise: Promise<unknown>, warnOnce: WarnOnce): A
 }
 
 /** Keeps a rejection from counting as unhandled until the promise is awaited. */
-function awaitedLater<Value>(value: Value | PromiseLike<Value>): Promise<Value> {
+function markHandled<Value>(value: Value | PromiseLike<Value>): Promise<Value> {
   const promise = Promise.resolve(value);
   promise.catch(() => {});
   return promise;
 }
 
 /** Asks for the first chunk now. Otherwise a generator would make its frozen copy only when the journal reads it. */
-function started(chunks: Chunks): Chunks {
+function prefetchFirst(chunks: Chunks): Chunks {
   const iterator = iteratorOf(chunks);
-  const first = [awaitedLater(iterator.next())];
+  const first = [markHandled(iterator.next())];
   return {
     [Symbol.asyncIterator]: () => ({
       next: () => first.pop() ?? Promise.resolve(iterator.next()),
@@ -147,7 +150,7 @@ export function iteratorOf(chunks: Chunks): Iterator<Uint8Array> | AsyncIterator
 /** @throws QuorateError with code `state-machine` if a chunk is not bytes */
 export function checkChunk(chunk: unknown): Uint8Array {
   if (isBytes(chunk)) return chunk;
-  throw wrongReturn('each chunk of snapshot must be a Uint8Array', describeValue(chunk));
+  throw invalidReturnError('each chunk of snapshot must be a Uint8Array', describeValue(chunk));
 }
 
 /** Checks and copies each chunk, since the state machine may reuse its buffer. */
@@ -156,7 +159,7 @@ export async function* copiedChunks(chunks: Chunks): AsyncGenerator<Uint8Array> 
 }
 
 /** The errors that JavaScript throws for bugs. Other errors pass unchanged, since callers may test their class. */
-const MISTAKE = /^(Type|Syntax|Range|Reference)Error$/;
+const BUG_ERROR_NAME = /^(Type|Syntax|Range|Reference)Error$/;
 
 const RESTORE_REMEDY =
   'restore must read all chunks with `for await` before it resolves, even those that it does not need, and they may be split differently than snapshot wrote them';
@@ -170,9 +173,9 @@ export async function restoreFrom(
   try {
     await restoreWhole(machine, chunks, warnOnce);
   } catch (cause) {
-    if (!(cause instanceof Error && MISTAKE.test(cause.name))) throw cause;
-    const found = `the state machine threw in restore: ${cause.message}`;
-    throw new QuorateError('state-machine', `${found}; ${RESTORE_REMEDY}`, { cause });
+    if (!(cause instanceof Error && BUG_ERROR_NAME.test(cause.name))) throw cause;
+    const detail = `the state machine threw in restore: ${cause.message}`;
+    throw new QuorateError('state-machine', `${detail}; ${RESTORE_REMEDY}`, { cause });
   }
 }
 
@@ -189,22 +192,22 @@ export async function restoreWhole(
   warnOnce: WarnOnce,
 ): Promise<void> {
   if (machine.restore === undefined) {
-    const found = 'a snapshot has replaced the start of the log, but the state machine has no restore';
-    throw new QuorateError('state-machine', `${found}; give it snapshot and restore on all members`);
+    const detail = 'a snapshot has replaced the start of the log, but the state machine has no restore';
+    throw new QuorateError('state-machine', `${detail}; give it snapshot and restore on all members`);
   }
   const source = chunks[Symbol.asyncIterator]();
   let hasReturned = false;
   let isWaiting = false;
   // A read whose result `restore` has not received, because the read is pending or has failed.
-  let openRead: Promise<IteratorResult<Uint8Array>> | undefined;
+  let pendingRead: Promise<IteratorResult<Uint8Array>> | undefined;
   async function* read(): AsyncGenerator<Uint8Array> {
     for (;;) {
       isWaiting = true;
-      openRead ??= source.next();
-      const next = await openRead;
+      pendingRead ??= source.next();
+      const next = await pendingRead;
       if (next.done === true) return;
       if (hasReturned) await new Promise(() => {}); // an error here would be an unhandled rejection in the user's code
-      openRead = undefined;
+      pendingRead = undefined;
       isWaiting = false;
       yield next.value;
     }
@@ -218,8 +221,8 @@ export async function restoreWhole(
   watched.return = (value) => stop(value).finally(() => (isWaiting = false));
   await machine.restore(watched);
   hasReturned = true;
-  openRead ??= source.next();
-  for (let next = await openRead; next.done !== true; next = await source.next()) {
+  pendingRead ??= source.next();
+  for (let next = await pendingRead; next.done !== true; next = await source.next()) {
     if (next.value.length === 0) continue;
     const message = `the state machine left a part of the snapshot unread; ${RESTORE_REMEDY}`;
     if (isWaiting) throw new QuorateError('state-machine', message);

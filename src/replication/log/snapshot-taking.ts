@@ -3,7 +3,7 @@ import type { Journal, JournalRecord } from '../../base/core/journal.js';
 import { warner, type LogOptions, type WarnOnce } from '../../base/core/report.js';
 import { deferred, type Deferred } from '../../base/waiting/index.js';
 import { checkpoint, checkpointChunks, checkpointUnderWay } from '../../io/driver/checkpoint.js';
-import { OwnSnapshot } from './own-snapshot.js';
+import { LocalSnapshot } from './local-snapshot.js';
 import { hasSnapshots, restoreFrom, snapshotToStore } from './snapshot-contract.js';
 import { openSnapshot } from './snapshot-header.js';
 import type { StateMachine } from './state-machine.js';
@@ -85,18 +85,18 @@ export class SnapshotTaking {
   readonly #options: SnapshotTakingOptions;
   readonly #warnOnce: WarnOnce;
   /** The result of the snapshot in progress, from its request until it is durable. */
-  #taking: Deferred<number> | null = null;
+  #pending: Deferred<number> | null = null;
   /** The data of the snapshot in progress, once the state machine's `snapshot` was called. */
-  #snapshot: OwnSnapshot | null = null;
+  #snapshot: LocalSnapshot | null = null;
   #isInstalling = false;
   /** The bytes of commands applied since the last snapshot began. */
   #bytesSince = 0;
   /** The index of the last snapshot stored since the node started. The machine's `snapshotIndex` lags behind it. */
-  #durable = 0;
+  #durableIndex = 0;
   /** The index of the last attempt. A failed attempt does not make the next one due sooner. */
-  #begun = 0;
+  #lastAttemptIndex = 0;
   /** The average size of the entries before the last snapshot, in bytes. */
-  #bytesEach = 0;
+  #avgEntryBytes = 0;
   /** The `keepFrom` that the journal had requested when the last snapshot began; 0 for none. */
   #keepFrom = 0;
 
@@ -107,13 +107,13 @@ export class SnapshotTaking {
 
   /** Takes a snapshot, or joins the one that is being taken; resolves with its index. */
   take(): Promise<number> {
-    return (this.#taking ?? this.#take()).promise;
+    return (this.#pending ?? this.#schedule()).promise;
   }
 
   /** Reports the size of newly applied commands, in bytes, and takes a snapshot if one is due. */
   applied(bytes: number): void {
     this.#bytesSince += bytes;
-    if (this.#taking === null && this.#isDue()) this.#take();
+    if (this.#pending === null && this.#isDue()) this.#schedule();
   }
 
   /**
@@ -140,19 +140,19 @@ export class SnapshotTaking {
 
   /** How many entries were applied since a snapshot was begun. */
   #entriesSince(): number {
-    return this.#options.appliedIndex() - Math.max(this.#begun, this.#latest());
+    return this.#options.appliedIndex() - Math.max(this.#lastAttemptIndex, this.#latestIndex());
   }
 
-  #latest(): number {
-    return Math.max(this.#durable, this.#options.snapshotIndex());
+  #latestIndex(): number {
+    return Math.max(this.#durableIndex, this.#options.snapshotIndex());
   }
 
-  #take(): Deferred<number> {
-    const taking = deferred<number>();
-    taking.promise.catch(() => {}); // an automatic snapshot has no caller
-    this.#taking = taking;
-    this.#run(() => (this.#taking === taking && !this.#isInstalling ? this.#begin() : undefined));
-    return taking;
+  #schedule(): Deferred<number> {
+    const pending = deferred<number>();
+    pending.promise.catch(() => {}); // an automatic snapshot has no caller
+    this.#pending = pending;
+    this.#run(() => (this.#pending === pending && !this.#isInstalling ? this.#begin() : undefined));
+    return pending;
   }
 
   /** Runs a job that may be async, although the public type of `run` declares a `void` job. */
@@ -164,32 +164,32 @@ export class SnapshotTaking {
   #begin(): void | Promise<void> {
     const { stateMachine, clock, callTimeoutMs = 0 } = this.#options;
     const index = this.#options.appliedIndex();
-    if (index <= this.#latest()) return this.#settle(this.#latest());
+    if (index <= this.#latestIndex()) return this.#settle(this.#latestIndex());
     const entries = this.#entriesSince();
-    if (entries > 0) this.#bytesEach = this.#bytesSince / entries;
+    if (entries > 0) this.#avgEntryBytes = this.#bytesSince / entries;
     this.#keepFrom = this.#wantedKeepFrom();
-    this.#begun = index;
+    this.#lastAttemptIndex = index;
     this.#bytesSince = 0;
     try {
-      this.#snapshot = new OwnSnapshot(index, snapshotToStore(stateMachine, this.#warnOnce), {
+      this.#snapshot = new LocalSnapshot(index, snapshotToStore(stateMachine, this.#warnOnce), {
         clock,
         stalledMs: Math.max(MIN_STALLED_MS, callTimeoutMs / 2),
         hasBacklog: () => this.#options.hasBacklog?.() ?? true,
         warn: (message) => this.#warnOnce('slow snapshot', 'state-machine', () => message),
       });
     } catch (error) {
-      return this.#failed(error);
+      return this.#handleFailure(error);
     }
     const copied = stateMachine.snapshotIsFrozen === true ? undefined : this.#copy(this.#snapshot);
     this.#options.submit(index);
     return copied;
   }
 
-  async #copy(snapshot: OwnSnapshot): Promise<void> {
+  async #copy(snapshot: LocalSnapshot): Promise<void> {
     try {
       await snapshot.copy();
     } catch (error) {
-      if (this.#snapshot === snapshot) this.#failed(error);
+      if (this.#snapshot === snapshot) this.#handleFailure(error);
     }
   }
 
@@ -201,8 +201,8 @@ export class SnapshotTaking {
     if (this.#options.isDiskLow?.() === true) return index + 1;
     const { snapshotEveryBytes } = this.#options;
     const first = Math.max(firstIndex, Math.min(this.#keepFrom, index + 1));
-    if (snapshotEveryBytes === 0 || this.#bytesEach === 0) return first;
-    return Math.max(first, index + 1 - Math.ceil(snapshotEveryBytes / this.#bytesEach));
+    if (snapshotEveryBytes === 0 || this.#avgEntryBytes === 0) return first;
+    return Math.max(first, index + 1 - Math.ceil(snapshotEveryBytes / this.#avgEntryBytes));
   }
 
   /** Stores the snapshot that was taken, unless another was installed first. Calls `stored` once it is durable. */
@@ -214,7 +214,7 @@ export class SnapshotTaking {
     // Ask the machine again afterwards, since the records to carry may have changed by then.
     // The machine remembers one request only, so a dropped snapshot must not displace the next one.
     if (other !== undefined) return void other.then(() => this.#snapshot === snapshot && this.#options.submit(index));
-    checkpoint(journal, group, snapshot.behind(header), { keepFrom, carry }).then(
+    checkpoint(journal, group, snapshot.chunksWithHeader(header), { keepFrom, carry }).then(
       () => {
         if (this.#options.isOver()) return;
         this.last = { index, bytes: snapshot.bytes, at: clock.now() };
@@ -222,7 +222,7 @@ export class SnapshotTaking {
         stored(this.last);
       },
       (error: unknown) => {
-        if (this.#snapshot === snapshot) this.#failed(error);
+        if (this.#snapshot === snapshot) this.#handleFailure(error);
         this.checkJournal();
       },
     );
@@ -231,10 +231,10 @@ export class SnapshotTaking {
   /**
    * Handles a failed snapshot. The log is kept and the node keeps running. The next snapshot is due at the usual time.
    */
-  #failed(error: unknown): void {
+  #handleFailure(error: unknown): void {
     this.#drop();
-    this.#taking?.reject(error);
-    this.#taking = null;
+    this.#pending?.reject(error);
+    this.#pending = null;
     if (this.#options.isOver()) return;
     this.failure = { error, at: this.#options.clock.now() };
     this.#options.failed?.(error);
@@ -267,7 +267,7 @@ export class SnapshotTaking {
 
   /** Reports that another node's snapshot was not stored. @internal */
   installFailed(): void {
-    this.#snapshot?.noteBlockedInstall();
+    this.#snapshot?.markInstallBlocked();
     this.checkJournal();
   }
 
@@ -280,16 +280,16 @@ export class SnapshotTaking {
 
   #settle(index: number): void {
     this.#drop();
-    this.#durable = index;
+    this.#durableIndex = index;
     this.failure = null;
-    this.#taking?.resolve(index);
-    this.#taking = null;
+    this.#pending?.resolve(index);
+    this.#pending = null;
   }
 
   /** Abandons the snapshot in progress when the node stops, even while waiting for data from the state machine. */
   close(reason: unknown): void {
     this.#drop();
-    this.#taking?.reject(reason);
+    this.#pending?.reject(reason);
   }
 
   #drop(): void {

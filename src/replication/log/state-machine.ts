@@ -1,6 +1,6 @@
 import { describeValue, QuorateError } from '../../base/core/errors.js';
 import type { WarnOnce } from '../../base/core/report.js';
-import { isPromise } from '../../base/core/returned.js';
+import { isPromise } from '../../base/core/callback-results.js';
 
 /** A committed command, as a {@link StateMachine} gets it. */
 export interface CommittedCommand {
@@ -11,8 +11,8 @@ export interface CommittedCommand {
 }
 
 /** A method of a state machine returned an invalid value. Code `state-machine`. */
-export function wrongReturn(must: string, returned: string): QuorateError {
-  return new QuorateError('state-machine', `${must}; it returned ${returned}`);
+export function invalidReturnError(requirement: string, returned: string): QuorateError {
+  return new QuorateError('state-machine', `${requirement}; it returned ${returned}`);
 }
 
 const RETURNED_ERROR = 'checkCommand returned an error, which does not refuse the command; throw it';
@@ -35,7 +35,7 @@ export function requireResults(results: readonly unknown[], commands: readonly u
   const isList = typeof results === 'object' && typeof (results as typeof results | null)?.length === 'number';
   if (isList && results.length === commands.length) return;
   const returned = isList ? `${results.length} results for ${commands.length} commands` : describeValue(results);
-  throw wrongReturn('apply must return a list with one result for each command', returned);
+  throw invalidReturnError('apply must return a list with one result for each command', returned);
 }
 
 /**
@@ -43,12 +43,12 @@ export function requireResults(results: readonly unknown[], commands: readonly u
  *
  * @throws whatever it throws, and QuorateError with code `state-machine` if it returns `false` or a promise
  */
-export function checkBy(stateMachine: AnyStateMachine, command: Uint8Array, warnOnce: WarnOnce): void {
+export function runCheckCommand(stateMachine: AnyStateMachine, command: Uint8Array, warnOnce: WarnOnce): void {
   const returned: unknown = stateMachine.checkCommand?.(command);
   if (returned instanceof Error) warnOnce(RETURNED_ERROR, 'state-machine', () => RETURNED_ERROR);
   if (returned !== false && !isPromise(returned)) return;
   if (isPromise(returned)) returned.then(null, () => {}); // the caller gets the error below
-  throw wrongReturn('checkCommand must throw to refuse a command, and not be async', describeValue(returned));
+  throw invalidReturnError('checkCommand must throw to refuse a command, and not be async', describeValue(returned));
 }
 
 /**

@@ -8,8 +8,8 @@ type Method = (...parameters: never[]) => unknown;
 
 // These patterns match source text with all whitespace removed.
 const NO_PARAMETER = /^[\w$]*\(\)/;
-const HEAD = /^[\w$*]*(\([\w$]*\)(=>)?|=>)/;
-const NO_WORK = /^(|undefined|void0|null|Promise\.resolve\(\))$/;
+const SIGNATURE = /^[\w$*]*(\([\w$]*\)(=>)?|=>)/;
+const EMPTY_BODY = /^(|undefined|void0|null|Promise\.resolve\(\))$/;
 const LITERAL_BYTES =
   /^(yield|\[)?(newUint8Array|Uint8Array\.of|Buffer\.(from|alloc)|newTextEncoder\(\)\.encode)\((\d+|\[\d+\]|'[^']+'|"[^"]+")\)\]?$/;
 
@@ -20,17 +20,17 @@ function sourceOf(method: Method): string {
 /** A function's body, without comments, whitespace, braces and `return`. */
 function bodyOf(method: Method): string {
   const code = sourceOf(method).replace(/\/\*[^]*?\*\/|\/\/.*|\s/g, '');
-  return code.replace(HEAD, '').replace(/^\{(return)?|;?\}$/g, '');
+  return code.replace(SIGNATURE, '').replace(/^\{(return)?|;?\}$/g, '');
 }
 
 /** Whether a function certainly does not use its argument, like `restore() {}`. */
 export function ignoresArgument(method: Method): boolean {
   const source = sourceOf(method).replace(/\s/g, '');
   if (/arguments|\[nativecode\]|\[bytecode\]/.test(source)) return false;
-  return NO_PARAMETER.test(source) || NO_WORK.test(bodyOf(method));
+  return NO_PARAMETER.test(source) || EMPTY_BODY.test(bodyOf(method));
 }
 
 /** Whether a function returns a literal, like `snapshot: () => [Buffer.from('{}')]`. Such bytes hold no state. */
-export function givesPlaceholder(method: Method): boolean {
+export function returnsPlaceholder(method: Method): boolean {
   return LITERAL_BYTES.test(bodyOf(method));
 }

@@ -49,7 +49,7 @@ export interface QueryResult {
 export type QueryHandler = (value: unknown, from: NodeId) => unknown;
 
 /** A query that waits for answers. */
-interface Open {
+interface PendingQuery {
   readonly answers: Map<NodeId, unknown>;
   readonly missing: Set<NodeId>;
   /** The caller has stopped waiting for answers. */
@@ -69,8 +69,8 @@ export class Broadcasts {
   readonly #codec = messagePackCodec();
   readonly #handlers = new Map<string, QueryHandler>();
   /** Queries that have not been assigned a logical time yet, in order. */
-  readonly #asking: Open[] = [];
-  readonly #open = new Map<number, Open>();
+  readonly #unsentQueries: PendingQuery[] = [];
+  readonly #queriesByTime = new Map<number, PendingQuery>();
   /** The number of local events that have not reached the machine's queue yet. */
   #unqueued = 0;
 
@@ -115,15 +115,15 @@ export class Broadcasts {
     const others = Array.from(this.#machine.members()).filter(isLiving);
     const missing = new Set([this.#machine.self, ...others].map((member) => member.name));
     const answered = deferred();
-    const open: Open = { answers: new Map(), missing, isOver: false, done: answered.resolve };
-    this.#asking.push(open);
+    const pending: PendingQuery = { answers: new Map(), missing, isOver: false, done: answered.resolve };
+    this.#unsentQueries.push(pending);
     try {
       await waitAtMost({ clock: this.#clock, timeoutMs, signal }, answered.promise);
     } finally {
-      open.isOver = true;
-      for (const [time, other] of this.#open) if (other.isOver) this.#open.delete(time);
+      pending.isOver = true;
+      for (const [time, other] of this.#queriesByTime) if (other.isOver) this.#queriesByTime.delete(time);
     }
-    return { answers: open.answers, missing: [...missing] };
+    return { answers: pending.answers, missing: [...missing] };
   }
 
   /** Registers the handler for queries with this name. */
@@ -139,8 +139,8 @@ export class Broadcasts {
   async receive(event: GroupEvent, isOwn: boolean): Promise<Broadcast | null> {
     const { name, origin: from, relays, time } = event;
     if (isOwn) this.#unqueued--;
-    const open = isOwn && relays !== null ? this.#asking.shift() : undefined;
-    if (open?.isOver === false) this.#open.set(time, open);
+    const pending = isOwn && relays !== null ? this.#unsentQueries.shift() : undefined;
+    if (pending?.isOver === false) this.#queriesByTime.set(time, pending);
     if (relays === null) return { name, value: this.#codec.decode(event.body), from };
     const value = await this.#handlers.get(name)?.(this.#codec.decode(event.body), from);
     if (value === undefined) return null;
@@ -153,19 +153,19 @@ export class Broadcasts {
 
   /** Records an answer to a query. Ignores an answer that cannot be decoded. */
   receiveAnswer(time: number, by: NodeId, body: Uint8Array): void {
-    const open = this.#open.get(time);
-    if (open === undefined || open.answers.has(by)) return;
+    const pending = this.#queriesByTime.get(time);
+    if (pending === undefined || pending.answers.has(by)) return;
     try {
-      open.answers.set(by, this.#codec.decode(body));
+      pending.answers.set(by, this.#codec.decode(body));
     } catch {
       return;
     }
-    open.missing.delete(by);
-    if (open.missing.size === 0) open.done();
+    pending.missing.delete(by);
+    if (pending.missing.size === 0) pending.done();
   }
 
   /** Resolves all pending queries with the answers received so far. */
   close(): void {
-    for (const { done } of [...this.#asking, ...this.#open.values()]) done();
+    for (const { done } of [...this.#unsentQueries, ...this.#queriesByTime.values()]) done();
   }
 }

@@ -57,10 +57,10 @@ export class Dissemination {
    * Whether the queue has capacity for another event after `incoming` others. A burst evicts only events that were
    * already sent.
    */
-  takesEvent(coming: number): boolean {
+  takesEvent(incoming: number): boolean {
     const { size } = this.#events;
-    if (size + coming < MAX_EVENTS) return true;
-    return size < MAX_EVENTS && (this.#group.size === 1 || this.#events.unsent + coming < MAX_EVENTS);
+    if (size + incoming < MAX_EVENTS) return true;
+    return size < MAX_EVENTS && (this.#group.size === 1 || this.#events.unsent + incoming < MAX_EVENTS);
   }
 
   state(): Pick<MembershipState, 'updates' | 'events' | 'eventsFirst' | 'relayRounds'> {
@@ -73,15 +73,15 @@ export class Dissemination {
   }
 
   /** Queues an update, replacing any queued update about the same member. */
-  pass(update: MemberUpdate, now: number): void {
-    if (!this.#isPassed(update.member.name, update.member.state)) return;
+  enqueue(update: MemberUpdate, now: number): void {
+    if (!this.#shouldGossip(update.member.name, update.member.state)) return;
     this.#updates.add(update.member.name, update, updateBytes(update));
     this.#arm(now);
   }
 
   /** Queues the first update about a previously unknown member. */
-  passFirst(update: MemberUpdate, now: number): void {
-    if (!this.#isPassed(update.member.name, update.member.state)) return;
+  enqueueNew(update: MemberUpdate, now: number): void {
+    if (!this.#shouldGossip(update.member.name, update.member.state)) return;
     this.#updates.addNew(update.member.name, update, updateBytes(update));
     this.#arm(now);
   }
@@ -90,7 +90,7 @@ export class Dissemination {
    * Drops updates that were already sent. Called when a random peer has the same member list, so they have spread.
    * Keeps suspicions, which the peer may still lack.
    */
-  spread(): void {
+  dropSent(): void {
     this.#updates.retain(({ member }, sent) => sent === 0 || member.state === 'suspect');
   }
 
@@ -100,32 +100,32 @@ export class Dissemination {
   }
 
   /** Queues an event. If the queue is full, evicts the event that was sent most often. */
-  passEvent(event: GroupEvent, now: number): void {
-    if (!this.#isPassed(event.origin)) return;
-    if (this.#events.size >= MAX_EVENTS) this.#events.shed();
+  enqueueEvent(event: GroupEvent, now: number): void {
+    if (!this.#shouldGossip(event.origin)) return;
+    if (this.#events.size >= MAX_EVENTS) this.#events.evict();
     this.#events.add(eventKey(event), event, eventBytes(event));
     this.#arm(now);
   }
 
   /** Called when this member leaves: from now on it gossips only departures and its own updates and events. */
-  finish(now: number): void {
+  beginLeave(now: number): void {
     this.#relayRounds = 0;
-    this.#updates.retain(({ member }) => this.#isPassed(member.name, member.state));
-    this.#events.retain(({ origin }) => this.#isPassed(origin));
-    this.hurry(now);
+    this.#updates.retain(({ member }) => this.#shouldGossip(member.name, member.state));
+    this.#events.retain(({ origin }) => this.#shouldGossip(origin));
+    this.gossipNow(now);
   }
 
   /**
    * Whether to gossip an update about a member, or an event from it. A leaving member also relays departures: when most
    * members leave at once, their messages reach mostly each other.
    */
-  #isPassed(name: NodeId, state?: Member['state']): boolean {
+  #shouldGossip(name: NodeId, state?: Member['state']): boolean {
     if (this.#group.standing !== 'leaving' || name === this.#group.self.name) return true;
     return state === 'left' && this.#relayRounds < MAX_RELAY_ROUNDS;
   }
 
   /** Makes the next gossip round due immediately. */
-  hurry(now: number): void {
+  gossipNow(now: number): void {
     this.#gossipAt = now;
   }
 
@@ -133,13 +133,13 @@ export class Dissemination {
    * Takes the updates and events to piggyback on a message. An accusation against the receiver goes first, so that it
    * can refute it.
    */
-  for(to: NodeId): Piggyback {
-    const known = this.#group.members.accusation(to);
-    const isAccused = known !== undefined;
+  takePiggyback(to: NodeId): Piggyback {
+    const accusation = this.#group.members.accusation(to);
+    const isAccused = accusation !== undefined;
     if (!isAccused && this.#updates.size + this.#events.size === 0) return { updates: NONE, events: NONE };
-    const updates: MemberUpdate[] = isAccused ? [known] : [];
+    const updates: MemberUpdate[] = isAccused ? [accusation] : [];
     const events: GroupEvent[] = [];
-    const bytes = this.#group.options.maxPacketBytes - MESSAGE_BYTES - (isAccused ? updateBytes(known) : 0);
+    const bytes = this.#group.options.maxPacketBytes - MESSAGE_BYTES - (isAccused ? updateBytes(accusation) : 0);
     const limit = this.#retransmits();
     if (this.#events.size > 0) this.#eventsFirst = !this.#eventsFirst;
     if (this.#eventsFirst) this.#updates.take(updates, this.#events.take(events, bytes, limit), limit);
@@ -150,14 +150,14 @@ export class Dissemination {
   /** Gossips to random members. Returns `true` if no further round is needed. */
   gossip(now: number): boolean {
     const { members, random, options } = this.#group;
-    const receivers = members.some(options.gossipFanout, random);
+    const receivers = members.sample(options.gossipFanout, random);
     for (const { name } of receivers) {
       if (this.#isDone) break;
-      const { updates, events } = this.for(name);
+      const { updates, events } = this.takePiggyback(name);
       this.#group.send(name, { type: 'gossip', updates, events });
     }
     if (this.#group.standing === 'leaving' && this.#updates.size > 1 && ++this.#relayRounds === MAX_RELAY_ROUNDS)
-      this.#updates.retain(({ member }) => this.#isPassed(member.name));
+      this.#updates.retain(({ member }) => this.#shouldGossip(member.name));
     const isDone = this.#isDone || receivers.length === 0;
     this.#gossipAt = isDone ? Infinity : now + options.gossipIntervalMs;
     return isDone;

@@ -1,5 +1,5 @@
 import { checkFunction, checkOptionKeys, checkOptions } from '../../base/core/options.js';
-import { ignoreRejection } from '../../base/core/returned.js';
+import { ignoreRejection } from '../../base/core/callback-results.js';
 import { checkSignal, Feed, onAbort } from '../../base/waiting/index.js';
 import type { Endpoint } from '../../traffic/health/endpoint.js';
 import type { HealthSource } from '../../traffic/health/health-source.js';
@@ -20,10 +20,10 @@ export interface MemberEndpointsOptions {
 }
 
 /** The events that can change a member's health. */
-const VERDICTS = ['joined', 'recovered', 'failed', 'left', 'restarted'] as const;
+const HEALTH_EVENTS = ['joined', 'recovered', 'failed', 'left', 'restarted'] as const;
 
 /** The events that can change the set of live members or their metadata. */
-export const CHANGES = [...VERDICTS, 'updated', 'announced'] as const;
+export const MEMBER_CHANGE_EVENTS = [...HEALTH_EVENTS, 'updated', 'announced'] as const;
 
 /**
  * Yields the list of live members as endpoints: at once, and again after each change. A slow reader gets only the
@@ -49,15 +49,15 @@ export function memberEndpoints(
         .filter(isLiving)
         .map(toEndpoint)
         .map(readEndpoint)
-        .filter((one) => one !== null);
+        .filter((endpoint) => endpoint !== null);
     },
     stop() {
       unwatch();
-      for (const name of CHANGES) membership.off(name, changed);
+      for (const name of MEMBER_CHANGE_EVENTS) membership.off(name, changed);
     },
   });
   const changed = (): void => feed.changed();
-  for (const name of CHANGES) membership.on(name, changed);
+  for (const name of MEMBER_CHANGE_EVENTS) membership.on(name, changed);
   const unwatch = onAbort(membership.ended, () => feed.end());
   if (membership.ended.aborted) feed.end();
   // For `followEndpoints`: a member that names an invalid server must not hide the others.
@@ -83,16 +83,16 @@ export function memberHealth(membership: Membership): HealthSource {
   return {
     isHealthy,
     subscribe(listener) {
-      const hear = ({ name }: Member): void => listener(name, isHealthy(name));
-      for (const name of VERDICTS) membership.on(name, hear);
+      const notify = ({ name }: Member): void => listener(name, isHealthy(name));
+      for (const name of HEALTH_EVENTS) membership.on(name, notify);
       return () => {
-        for (const name of VERDICTS) membership.off(name, hear);
+        for (const name of HEALTH_EVENTS) membership.off(name, notify);
       };
     },
     onRecovery(listener) {
-      const hear = ({ name }: Member): void => listener(name);
-      membership.on('restarted', hear);
-      return () => void membership.off('restarted', hear);
+      const notify = ({ name }: Member): void => listener(name);
+      membership.on('restarted', notify);
+      return () => void membership.off('restarted', notify);
     },
   };
 }

@@ -1,6 +1,6 @@
 import type { NodeId } from '../../base/core/node-id.js';
 import { nextRandom } from '../../base/core/random.js';
-import { BYTES_A_PART, partsFor } from './digest.js';
+import { BYTES_PER_BUCKET, bucketCountFor } from './digest.js';
 import type { Group } from './group.js';
 import { isLiving, type Member } from './member.js';
 import { MESSAGE_BYTES, updateBytes, type Sync } from './messages.js';
@@ -11,9 +11,9 @@ const SYNC_BYTES = 65_536;
 /** Above this group size, full syncs become less frequent. */
 const SYNC_THRESHOLD = 32;
 /** The fraction of the sync interval to wait before the first sync, and after a sync that found a difference. */
-const SOON_SHARE = 0.2;
+const EARLY_SYNC_FRACTION = 0.2;
 /** About one second of gossip. With more updates queued, two members that agree may both be out of date. */
-const MUCH_NEWS = 128;
+const LARGE_BACKLOG = 128;
 
 /**
  * Anti-entropy: periodically syncs the member list with a random member, and retries failed members and missing seeds.
@@ -43,7 +43,7 @@ export class Exchange {
   }
 
   start(now: number): void {
-    this.#syncAt = this.#soon(now); // members that join at the same time get incomplete lists
+    this.#syncAt = this.#earlySync(now); // members that join at the same time get incomplete lists
     this.#healAt = this.#joining ? now : this.#nextHeal(now);
   }
 
@@ -69,36 +69,36 @@ export class Exchange {
   expire(now: number): void {
     if (this.#syncAt <= now) {
       this.#syncAt = this.#nextSync(now);
-      this.#askOne();
+      this.#syncWithRandomMember();
     }
     if (this.#healAt > now) return;
     const isDisplaced = this.#group.standing === 'displaced';
     this.#healAt = this.#joining && !isDisplaced ? now + this.#group.options.probeIntervalMs : this.#nextHeal(now);
     if (this.#joining) this.#trySeeds();
-    else if (isDisplaced) this.#askOne();
-    else this.#tryOne();
+    else if (isDisplaced) this.#syncWithRandomMember();
+    else this.#retryAbsentMember();
   }
 
   /** Requests a sync. Sends a digest of the local list, and this member's record, which has its address. */
-  ask(to: NodeId): void {
+  requestSync(to: NodeId): void {
     const { self, members, size } = this.#group;
-    const parts = partsFor(size, this.#room - updateBytes({ member: self, accuser: null }));
-    if (parts === 0) this.#send(to, true, [self, ...members.members()]);
-    else this.#send(to, true, [self], this.#digest(parts));
+    const buckets = bucketCountFor(size, this.#payloadBytes - updateBytes({ member: self, accuser: null }));
+    if (buckets === 0) this.#send(to, true, [self, ...members.members()]);
+    else this.#send(to, true, [self], this.#digest(buckets));
   }
 
   /** Answers a sync request with the members whose buckets differ, or with all members if it had no digest. */
   answer(to: NodeId, theirs: Uint8Array | undefined): void {
     const { members, size } = this.#group;
     if (theirs === undefined) return this.#send(to, false, [...this.#self, ...members.members()]);
-    const parts = partsFor(size, this.#room);
+    const buckets = bucketCountFor(size, this.#payloadBytes);
     const ours = this.#digestLike(theirs);
     const differing = members.differing(theirs, ours) ?? [];
     this.#send(
       to,
       false,
       this.#self.concat(differing),
-      parts * BYTES_A_PART === ours.length ? ours : this.#digest(parts),
+      buckets * BYTES_PER_BUCKET === ours.length ? ours : this.#digest(buckets),
     );
   }
 
@@ -107,13 +107,13 @@ export class Exchange {
    *
    * @param queuedUpdates - how many updates this member has yet to gossip
    */
-  answered(from: NodeId, { members, digest }: Sync, news: number, now: number): boolean {
+  onResponse(from: NodeId, { members, digest }: Sync, queuedUpdates: number, now: number): boolean {
     this.#joining = false;
     if (digest === undefined) return false;
     const differing = this.#group.members.differing(digest, this.#digestLike(digest));
     // If these two members differed, others probably do too.
-    if (differing !== null || members.length > 1 || news > MUCH_NEWS)
-      this.#syncAt = Math.min(this.#syncAt, this.#soon(now));
+    if (differing !== null || members.length > 1 || queuedUpdates > LARGE_BACKLOG)
+      this.#syncAt = Math.min(this.#syncAt, this.#earlySync(now));
     if (differing !== null && differing.length > 0) this.#send(from, false, differing);
     return differing === null;
   }
@@ -124,65 +124,66 @@ export class Exchange {
   }
 
   /** The bytes available in a message for members and the digest. */
-  get #room(): number {
+  get #payloadBytes(): number {
     return Math.min(SYNC_BYTES, this.#group.options.maxMessageBytes) - MESSAGE_BYTES;
   }
 
-  #digest(parts: number): Uint8Array {
-    return this.#group.members.digest(this.#self[0] ?? null, parts);
+  #digest(buckets: number): Uint8Array {
+    return this.#group.members.digest(this.#self[0] ?? null, buckets);
   }
 
   /** The local digest, with the same number of buckets as `theirs`. */
   #digestLike(theirs: Uint8Array): Uint8Array {
-    return this.#digest(theirs.length / BYTES_A_PART);
+    return this.#digest(theirs.length / BYTES_PER_BUCKET);
   }
 
   /** Sends member records, split over as many messages as needed. The last message has the digest. */
   #send(to: NodeId, ask: boolean, members: readonly Member[], digest?: Uint8Array): void {
     const { time } = this.#group;
-    const room = this.#room;
-    let part: Member[] = [];
+    const capacity = this.#payloadBytes;
+    let batch: Member[] = [];
     let bytes = 0;
     let asks = ask;
-    const end = (): void => {
-      this.#group.send(to, { type: 'sync', ask: asks, time, members: part });
-      [part, bytes, asks] = [[], 0, false];
+    const flush = (): void => {
+      this.#group.send(to, { type: 'sync', ask: asks, time, members: batch });
+      [batch, bytes, asks] = [[], 0, false];
     };
     for (const member of members) {
       const size = updateBytes({ member, accuser: null });
-      if (bytes + size > room) end();
-      part.push(member);
+      if (bytes + size > capacity) flush();
+      batch.push(member);
       bytes += size;
     }
-    if (digest === undefined) return end();
-    if (bytes + digest.length > room) end();
-    this.#group.send(to, { type: 'sync', ask: asks, time, members: part, digest });
+    if (digest === undefined) return flush();
+    if (bytes + digest.length > capacity) flush();
+    this.#group.send(to, { type: 'sync', ask: asks, time, members: batch, digest });
   }
 
-  #askOne(): void {
+  #syncWithRandomMember(): void {
     const { members, random } = this.#group;
-    for (const { name } of members.some(1, random)) this.ask(name);
+    for (const { name } of members.sample(1, random)) this.requestSync(name);
   }
 
   /** Requests a sync from up to `gossipFanout` seeds, starting at a random index. */
   #trySeeds(): void {
     const missing = this.#missingSeeds();
     const names = missing.length > 0 ? missing : this.#seeds;
-    const first = this.#draw(names.length);
-    const some = [...names.slice(first), ...names.slice(0, first)].slice(0, this.#group.options.gossipFanout);
-    for (const name of some) this.ask(name);
+    const first = this.#randomIndex(names.length);
+    const targets = [...names.slice(first), ...names.slice(0, first)].slice(0, this.#group.options.gossipFanout);
+    for (const name of targets) this.requestSync(name);
   }
 
   /**
    * May contact one failed member or missing seed. The probability keeps the group's total retry rate independent of
    * its size.
    */
-  #tryOne(): void {
+  #retryAbsentMember(): void {
     const { members, random } = this.#group;
     const failed = Array.from(members.goneMembers()).filter(({ state }) => state === 'failed');
     const candidates = [...new Set([...this.#missingSeeds(), ...failed.map(({ name }) => name)])];
-    const share = candidates.length / (candidates.length + members.living);
-    if (candidates.length > 0 && nextRandom(random) < share) this.ask(candidates[this.#draw(candidates.length)]!);
+    const probability = candidates.length / (candidates.length + members.living);
+    if (candidates.length > 0 && nextRandom(random) < probability)
+      this.requestSync(candidates[this.#randomIndex(candidates.length)]!);
   }
 
   #missingSeeds(): readonly NodeId[] {
@@ -192,12 +193,12 @@ export class Exchange {
     });
   }
 
-  #draw(count: number): number {
+  #randomIndex(count: number): number {
     return Math.floor(nextRandom(this.#group.random) * count);
   }
 
-  #soon(now: number): number {
-    return now + SOON_SHARE * this.#group.options.syncIntervalMs * (0.5 + nextRandom(this.#group.random));
+  #earlySync(now: number): number {
+    return now + EARLY_SYNC_FRACTION * this.#group.options.syncIntervalMs * (0.5 + nextRandom(this.#group.random));
   }
 
   #nextSync(now: number): number {

@@ -37,7 +37,7 @@ export class GossipQueue<Value> {
   #byKey: Map<string, Entry<Value>> | null = null;
 
   constructor(items: readonly GossipItem<Value>[] = []) {
-    for (const { key, value, bytes, sent } of items) this.#enter(key, value, bytes, sent);
+    for (const { key, value, bytes, sent } of items) this.#insert(key, value, bytes, sent);
   }
 
   get size(): number {
@@ -63,7 +63,7 @@ export class GossipQueue<Value> {
 
   /** As {@link add}, for a key that is not in the queue. */
   addNew(key: string, value: Value, bytes: number): void {
-    this.#enter(key, value, bytes, 0);
+    this.#insert(key, value, bytes, 0);
   }
 
   delete(key: string): void {
@@ -81,7 +81,7 @@ export class GossipQueue<Value> {
   }
 
   /** Evicts the oldest of the most-sent items. */
-  shed(): void {
+  evict(): void {
     for (let sent = this.#levels.length - 1; sent >= 0; sent--) {
       const { first } = this.#levels[sent]!;
       if (first !== null) return this.#remove(first);
@@ -107,7 +107,7 @@ export class GossipQueue<Value> {
         last = entry;
       }
       if (first === null || last === null) continue;
-      this.#cut(level, first, last);
+      this.#unlinkChain(level, first, last);
       if (last.sent < limit) chains.push({ first, last });
     }
     // Move the entries to their next level only now, so that none is taken twice.
@@ -134,7 +134,7 @@ export class GossipQueue<Value> {
     return this.#byKey.get(key);
   }
 
-  #enter(key: string, value: Value, bytes: number, sent: number): void {
+  #insert(key: string, value: Value, bytes: number, sent: number): void {
     const entry = { key, value, bytes, sent, before: null, after: null };
     this.#size++;
     this.#byKey?.set(key, entry);
@@ -163,11 +163,11 @@ export class GossipQueue<Value> {
   }
 
   #unlink(entry: Entry<Value>): void {
-    this.#cut(this.#levels[entry.sent]!, entry, entry);
+    this.#unlinkChain(this.#levels[entry.sent]!, entry, entry);
   }
 
   /** Unlinks a chain of entries from their level, given its first and last entry. */
-  #cut(level: Level<Value>, { before }: Entry<Value>, { after }: Entry<Value>): void {
+  #unlinkChain(level: Level<Value>, { before }: Entry<Value>, { after }: Entry<Value>): void {
     if (before === null) level.first = after;
     else before.after = after;
     if (after === null) level.last = before;

@@ -27,7 +27,7 @@ const MAX_RUNS = 1024;
 /** Delivers each broadcast or query once, and routes the answers to queries. */
 export class GroupEvents {
   readonly #group: Group;
-  readonly #news: Dissemination;
+  readonly #gossip: Dissemination;
   /** Delivered events by key, in order of arrival. */
   readonly #seen = new LinkedMap<string, SeenEvent>();
   /**
@@ -38,9 +38,9 @@ export class GroupEvents {
   /** The time of the last evicted event for runs that are not in `#forgotten`. */
   #forgottenTime: number;
 
-  constructor(group: Group, news: Dissemination, state: MembershipState) {
+  constructor(group: Group, gossip: Dissemination, state: MembershipState) {
     this.#group = group;
-    this.#news = news;
+    this.#gossip = gossip;
     this.#forgottenTime = state.forgottenTime;
     for (const events of state.forgottenRuns) this.#forgotten.set(events.run, events);
     for (const event of state.seen) this.#seen.set(event.key, event);
@@ -52,9 +52,9 @@ export class GroupEvents {
   }
 
   /** Sends an event to all members, including this member. */
-  tell(told: Pick<GroupEvent, 'name' | 'body' | 'relays'>, now: number): void {
+  broadcast(event: Pick<GroupEvent, 'name' | 'body' | 'relays'>, now: number): void {
     const { name: origin, run } = this.#group.self;
-    const { name, body, relays } = told;
+    const { name, body, relays } = event;
     this.learn({ name, body, relays, origin, run, time: this.#group.time + 1 }, now, true);
   }
 
@@ -65,8 +65,8 @@ export class GroupEvents {
     if (event.time <= forgotten || this.#seen.has(key)) return;
     this.#group.time = Math.max(this.#group.time, event.time);
     this.#seen.set(key, { key, run: event.run, time: event.time });
-    if (this.#seen.size > MAX_SEEN) this.#forgetOne();
-    this.#news.passEvent(event, now);
+    if (this.#seen.size > MAX_SEEN) this.#evictOldest();
+    this.#gossip.enqueueEvent(event, now);
     this.#group.output({ type: 'event', event, isOwn });
   }
 
@@ -76,7 +76,7 @@ export class GroupEvents {
     const answer: Answer = { type: 'answer', to, by: self.name, time, body, run };
     if (to === self.name) return this.receive(answer);
     this.#group.send(to, answer);
-    for (const { name } of members.some(relays ?? 0, random, to)) this.#group.send(name, answer);
+    for (const { name } of members.sample(relays ?? 0, random, to)) this.#group.send(name, answer);
   }
 
   /** Delivers an answer that is addressed to this member, or relays it to its addressee. */
@@ -90,7 +90,7 @@ export class GroupEvents {
     }
   }
 
-  #forgetOne(): void {
+  #evictOldest(): void {
     const { key, run, time } = this.#seen.first!;
     this.#seen.delete(key);
     const before = this.#forgotten.get(run)?.time ?? 0;

@@ -40,8 +40,8 @@ export class Group {
   }
 
   /** Updates this member's own record. The higher incarnation makes other members accept the update. */
-  renew(news: Partial<Member>): Member {
-    this.self = Object.freeze({ ...this.self, ...news, incarnation: this.self.incarnation + 1 });
+  renew(changes: Partial<Member>): Member {
+    this.self = Object.freeze({ ...this.self, ...changes, incarnation: this.self.incarnation + 1 });
     return this.self;
   }
 
@@ -58,9 +58,9 @@ export class Group {
     readonly messages: readonly Outgoing<MembershipMessage>[];
     readonly outputs: readonly Decision<MembershipOutput>[];
   } {
-    const taken = { messages: this.#messages, outputs: this.#outputs };
+    const effects = { messages: this.#messages, outputs: this.#outputs };
     this.#messages = NOTHING.messages;
     this.#outputs = NOTHING.outputs;
-    return taken;
+    return effects;
   }
 }

@@ -7,7 +7,7 @@ import { Dissemination } from './dissemination.js';
 import { Exchange } from './exchange.js';
 import { GroupEvents } from './group-events.js';
 import { Group } from './group.js';
-import { Beliefs } from './member-updates.js';
+import { MemberUpdates } from './member-updates.js';
 import { checkMetadata, contradicts, withState, type Member, type MemberMetadata } from './member.js';
 import type { MembershipMessage, MemberUpdate, Sync } from './messages.js';
 import { resolveOptions, type MembershipMachineOptions } from './options.js';
@@ -32,9 +32,9 @@ export class MembershipMachine implements Machine<
   MembershipState
 > {
   readonly #group: Group;
-  readonly #news: Dissemination;
-  readonly #beliefs: Beliefs;
-  readonly #own: OwnRecord;
+  readonly #gossip: Dissemination;
+  readonly #memberUpdates: MemberUpdates;
+  readonly #ownRecord: OwnRecord;
   readonly #probing: Probing;
   readonly #exchange: Exchange;
   readonly #events: GroupEvents;
@@ -45,15 +45,15 @@ export class MembershipMachine implements Machine<
   /** @throws InvalidOptionError */
   constructor(options: WithGpidOrText<MembershipMachineOptions>, state: MembershipState) {
     const group = (this.#group = new Group(resolveOptions(options), state));
-    const news = (this.#news = new Dissemination(group, state));
-    this.#beliefs = new Beliefs(group, news);
-    this.#probing = new Probing(group, news, state, (name, run, now) => this.#beliefs.accuse(name, run, now));
+    const gossip = (this.#gossip = new Dissemination(group, state));
+    this.#memberUpdates = new MemberUpdates(group, gossip);
+    this.#probing = new Probing(group, gossip, state, (name, run, now) => this.#memberUpdates.accuse(name, run, now));
     this.#exchange = new Exchange(group, state);
-    this.#events = new GroupEvents(group, news, state);
-    this.#own = new OwnRecord(group, news, {
+    this.#events = new GroupEvents(group, gossip, state);
+    this.#ownRecord = new OwnRecord(group, gossip, {
       start: (now) => this.#start(now),
       pause: (now) => this.#pause(now),
-      refuted: () => this.#probing.slow(1),
+      refuted: () => this.#probing.adjustSlowness(1),
     });
     this.#coordinate = state.coordinate;
     this.#isStarted = state.timers['probe'] !== -Infinity;
@@ -61,11 +61,11 @@ export class MembershipMachine implements Machine<
 
   get wakeAt(): number {
     const { sync, heal } = this.#exchange.timers;
-    return Math.min(this.#probing.wakeAt, this.#beliefs.wakeAt, this.#news.gossipAt, sync, heal);
+    return Math.min(this.#probing.wakeAt, this.#memberUpdates.wakeAt, this.#gossip.gossipAt, sync, heal);
   }
 
   step(input: Input<MembershipMessage, MembershipCommand>, now: number): void {
-    if (now !== this.#now) this.#begin(now);
+    if (now !== this.#now) this.#advanceTime(now);
     if (input.type === 'message') this.#receive(input.from, input.message, now);
     else if (input.type === 'command') this.#command(input.command, now);
   }
@@ -87,11 +87,11 @@ export class MembershipMachine implements Machine<
       time,
       ...known,
       ...this.#exchange.state(),
-      ...this.#news.state(),
+      ...this.#gossip.state(),
       ...this.#events.state(),
       probing: this.#probing.state(),
       coordinate: this.#coordinate,
-      timers: { ...this.#probing.timers, gossip: this.#news.gossipAt, ...this.#exchange.timers, ...timers },
+      timers: { ...this.#probing.timers, gossip: this.#gossip.gossipAt, ...this.#exchange.timers, ...timers },
       counters: { ...counters },
     };
   }
@@ -130,12 +130,12 @@ export class MembershipMachine implements Machine<
 
   /** How many updates and events wait to be gossiped. */
   get waiting(): { readonly updates: number; readonly events: number } {
-    return this.#news.waiting;
+    return this.#gossip.waiting;
   }
 
   /** Whether the queue has room for another event, after `coming` others. */
   takesEvent(coming: number): boolean {
-    return this.#news.takesEvent(coming);
+    return this.#gossip.takesEvent(coming);
   }
 
   /** The current counters. */
@@ -144,7 +144,7 @@ export class MembershipMachine implements Machine<
   }
 
   /** Advances the clock. Starts the machine on the first call, and detects process pauses. */
-  #begin(now: number): void {
+  #advanceTime(now: number): void {
     const late = now - this.wakeAt;
     this.#now = now;
     if (!this.#isStarted) {
@@ -155,9 +155,9 @@ export class MembershipMachine implements Machine<
     if (late <= options.probeIntervalMs || standing !== 'member') return;
     // This process was paused, so silence during that time is no evidence that other members failed.
     counters.pauses++;
-    this.#probing.slow(1);
+    this.#probing.adjustSlowness(1);
     this.#probing.start(now + options.probeIntervalMs);
-    members.excuse(late);
+    members.extendDeadlines(late);
   }
 
   /** Starts probing and syncing, with jitter so that members that start together do not run in lockstep. */
@@ -168,7 +168,7 @@ export class MembershipMachine implements Machine<
 
   #pause(now: number): void {
     this.#probing.start(Infinity);
-    this.#news.stop();
+    this.#gossip.stop();
     this.#exchange.wait(now);
   }
 
@@ -177,9 +177,9 @@ export class MembershipMachine implements Machine<
       case 'join':
         return this.#join(command.seeds, now);
       case 'describe':
-        return this.#describe(checkMetadata(command.metadata), now);
+        return this.#setMetadata(checkMetadata(command.metadata), now);
       case 'tell':
-        return this.#events.tell(command, now);
+        return this.#events.broadcast(command, now);
       case 'answer':
         return this.#events.answer(command.event, command.body);
       case 'locate':
@@ -194,15 +194,15 @@ export class MembershipMachine implements Machine<
     const { standing, self } = this.#group;
     if (standing === 'leaving' || standing === 'left') {
       this.#group.standing = 'member';
-      this.#own.say({ state: 'alive' }, now);
+      this.#ownRecord.publish({ state: 'alive' }, now);
       this.#start(now);
     }
     const others = seeds.filter((name) => name !== self.name);
     if (others.length > 0) this.#exchange.join(others, now);
   }
 
-  #describe(metadata: MemberMetadata, now: number): void {
-    if (this.#group.standing === 'member') this.#own.say({ metadata }, now);
+  #setMetadata(metadata: MemberMetadata, now: number): void {
+    if (this.#group.standing === 'member') this.#ownRecord.publish({ metadata }, now);
     else this.#group.self = Object.freeze({ ...this.#group.self, metadata });
   }
 
@@ -211,78 +211,79 @@ export class MembershipMachine implements Machine<
     this.#probing.start(Infinity);
     this.#exchange.stop();
     if (standing === 'leaving') return;
-    if (standing === 'member') this.#own.say({ state: 'left' }, now);
+    if (standing === 'member') this.#ownRecord.publish({ state: 'left' }, now);
     this.#group.standing = 'leaving';
-    if (standing === 'member' && members.living > 0) this.#news.finish(now);
+    if (standing === 'member' && members.living > 0) this.#gossip.beginLeave(now);
     else this.#depart();
   }
 
   #depart(): void {
     this.#group.standing = 'left';
-    this.#news.stop();
+    this.#gossip.stop();
     this.#group.output({ type: 'departed' });
   }
 
   #receive(from: NodeId, message: MembershipMessage, now: number): void {
-    if (message.type === 'sync') return this.#compare(from, message, now);
+    if (message.type === 'sync') return this.#onSync(from, message, now);
     if (message.type === 'nack') return this.#probing.nack(from, message.sequence);
     if (message.type === 'answer') return this.#events.receive(message);
-    for (const update of message.updates) this.#learn(update, from, now);
+    for (const update of message.updates) this.#applyUpdate(update, from, now);
     for (const event of message.events) this.#events.learn(event, now);
     if (this.#group.standing === 'displaced') return;
     switch (message.type) {
       case 'ping': {
         const { sequence, run } = message;
-        if (run !== this.#group.self.run) return this.#own.introduce(from);
-        const { updates, events } = this.#news.for(from);
+        if (run !== this.#group.self.run) return this.#ownRecord.introduce(from);
+        const { updates, events } = this.#gossip.takePiggyback(from);
         return this.#group.send(from, { type: 'ack', sequence, coordinate: this.#coordinate, updates, events });
       }
       case 'ack':
         return this.#probing.ack(from, message, now);
       case 'pingRequest':
-        return this.#probing.help(from, message, now);
+        return this.#probing.relayPing(from, message, now);
       case 'gossip':
         // The sender may not know that it was declared failed. Notify it, so that it can refute that.
-        if (this.member(from)?.state === 'failed') this.#group.send(from, { type: 'gossip', ...this.#news.for(from) });
+        if (this.member(from)?.state === 'failed')
+          this.#group.send(from, { type: 'gossip', ...this.#gossip.takePiggyback(from) });
     }
   }
 
   /** Applies an update about a known member, this member, or a new member. */
-  #learn(update: MemberUpdate, from: NodeId, now: number): void {
+  #applyUpdate(update: MemberUpdate, from: NodeId, now: number): void {
     const { member } = update;
     const known = this.member(member.name);
     // Digests do not cover metadata. Show the member its old record, so that it refutes it with a higher incarnation.
     if (known?.name === from && contradicts(member, known))
       this.#group.send(from, { type: 'gossip', updates: [{ member: known, accuser: null }], events: [] });
-    if (known !== undefined) this.#beliefs.revise(update, known, from, now);
-    else if (member.name === this.#group.self.name) this.#own.learn(member, from, now);
-    else this.#beliefs.meet(update, now);
+    if (known !== undefined) this.#memberUpdates.applyKnown(update, known, from, now);
+    else if (member.name === this.#group.self.name) this.#ownRecord.learn(member, from, now);
+    else this.#memberUpdates.applyNew(update, now);
   }
 
   /**
    * Merges a peer's member list. Its failed members are only suspected here: after a partition, each side considers the
    * other failed.
    */
-  #compare(from: NodeId, sync: Sync, now: number): void {
+  #onSync(from: NodeId, sync: Sync, now: number): void {
     const { members, time, ask, digest } = sync;
     this.#group.time = Math.max(this.#group.time, time);
     for (const member of members) {
       const isAccused = member.state === 'failed' || member.state === 'suspect';
-      if (!isAccused || member.name === this.#group.self.name) this.#learn({ member, accuser: null }, from, now);
-      else if (member.name !== from && (member.state === 'suspect' || this.#beliefs.lives(member.name)))
-        this.#learn({ member: withState(member, 'suspect'), accuser: from }, from, now);
+      if (!isAccused || member.name === this.#group.self.name) this.#applyUpdate({ member, accuser: null }, from, now);
+      else if (member.name !== from && (member.state === 'suspect' || this.#memberUpdates.isLiving(member.name)))
+        this.#applyUpdate({ member: withState(member, 'suspect'), accuser: from }, from, now);
     }
     if (ask) return this.#exchange.answer(from, digest);
-    if (this.#exchange.answered(from, sync, this.#news.waiting.updates, now)) this.#news.spread();
+    if (this.#exchange.onResponse(from, sync, this.#gossip.waiting.updates, now)) this.#gossip.dropSent();
     this.#group.output({ type: 'synced', peer: from });
   }
 
   /** Runs the timers that are due. */
   #expire(now: number): void {
     this.#probing.expire(now);
-    this.#beliefs.expire(now);
-    if (this.#news.gossipAt <= now) {
-      const isDone = this.#news.gossip(now);
+    this.#memberUpdates.expire(now);
+    if (this.#gossip.gossipAt <= now) {
+      const isDone = this.#gossip.gossip(now);
       if (isDone && this.#group.standing === 'leaving') this.#depart();
     }
     this.#exchange.expire(now);

@@ -27,7 +27,7 @@ interface Suspect {
 }
 
 /** A member that has failed or left. */
-interface Gone {
+interface GoneMember {
   update: MemberUpdate;
   readonly goneAt: number;
 }
@@ -47,10 +47,10 @@ const MAX_STALE = 64;
 export class MemberTable {
   readonly #living: Member[] = [];
   /** The index of each member in `#living`. Not a `Map`, which is slower to look up a freshly decoded string. */
-  readonly #places = Object.create(null) as Record<NodeId, number>;
+  readonly #indexes = Object.create(null) as Record<NodeId, number>;
   #cursor: number;
   readonly #suspects = new Map<NodeId, Suspect>();
-  readonly #gone = new LinkedMap<NodeId, Gone>();
+  readonly #gone = new LinkedMap<NodeId, GoneMember>();
   readonly #deadlines = new EventQueue<Suspect>();
   /** The digest of the live members. Built on first use, then updated incrementally. */
   #digest: Digest | null = null;
@@ -59,9 +59,10 @@ export class MemberTable {
   constructor(members: readonly KnownMember[], cursor: number, timers: Readonly<Record<string, number>>) {
     for (const { update, suspicion, goneAt } of members) {
       const { name } = update.member;
-      if (goneAt === Infinity) this.#enter(update.member);
+      if (goneAt === Infinity) this.#addLiving(update.member);
       else this.#gone.set(name, { update, goneAt });
-      if (suspicion !== null) this.#suspect({ update, suspicion, deadline: timers[`suspect ${name}`]!, isOver: false });
+      if (suspicion !== null)
+        this.#addSuspect({ update, suspicion, deadline: timers[`suspect ${name}`]!, isOver: false });
     }
     this.#cursor = cursor;
   }
@@ -81,8 +82,8 @@ export class MemberTable {
   }
 
   get(name: NodeId): Member | undefined {
-    const place = this.#places[name];
-    return place === undefined ? this.#gone.get(name)?.update.member : this.#living[place];
+    const index = this.#indexes[name];
+    return index === undefined ? this.#gone.get(name)?.update.member : this.#living[index];
   }
 
   update(name: NodeId): MemberUpdate | undefined {
@@ -111,11 +112,11 @@ export class MemberTable {
   }
 
   /** The digest of the live members and `self`. O(n) on the first call. */
-  digest(self: Member | null, parts: number): Uint8Array {
+  digest(self: Member | null, buckets: number): Uint8Array {
     const digest = (this.#digest ??= new Digest(this.#living));
-    if (self === null) return digest.bytes(parts);
+    if (self === null) return digest.bytes(buckets);
     digest.toggle(self);
-    const bytes = digest.bytes(parts);
+    const bytes = digest.bytes(buckets);
     digest.toggle(self);
     return bytes;
   }
@@ -126,13 +127,13 @@ export class MemberTable {
     if (differs === null) return null;
     const digest = (this.#digest ??= new Digest(this.#living));
     const gone = [...this.goneMembers()].filter((member) => differs(nameHashOf(member)));
-    return gone.concat(this.#living.filter((_, place) => differs(digest.partAt(place))));
+    return gone.concat(this.#living.filter((_, index) => differs(digest.bucketAt(index))));
   }
 
   /** Extends all suspicion deadlines by `ms`, the time for which this process was paused. */
-  excuse(ms: number): void {
+  extendDeadlines(ms: number): void {
     for (const { update, suspicion } of Array.from(this.#suspects.values())) {
-      this.#suspect(suspectOf(update, { ...suspicion, since: suspicion.since + ms }));
+      this.#addSuspect(suspectOf(update, { ...suspicion, since: suspicion.since + ms }));
     }
   }
 
@@ -144,12 +145,12 @@ export class MemberTable {
   }
 
   /** Clears the expired suspicions, and returns their members in deadline order. */
-  due(now: number): Member[] {
+  takeExpired(now: number): Member[] {
     const due: Suspect[] = [];
     while (this.nextDeadline <= now) {
       const suspect = this.#deadlines.take()!;
       due.push(suspect);
-      this.#clear(suspect.update.member.name);
+      this.#clearSuspicion(suspect.update.member.name);
     }
     // Break ties by name: a restored table may queue equal deadlines in another order.
     due.sort((a, b) => a.deadline - b.deadline || (a.update.member.name < b.update.member.name ? -1 : 1));
@@ -164,28 +165,28 @@ export class MemberTable {
 
   /** Adds a live member that is not in the table yet. */
   add(update: MemberUpdate, suspicion: Suspicion | null): void {
-    if (suspicion !== null) this.#suspect(suspectOf(update, suspicion));
-    this.#enter(update.member);
+    if (suspicion !== null) this.#addSuspect(suspectOf(update, suspicion));
+    this.#addLiving(update.member);
   }
 
   /** Replaces a member's record and suspicion. */
   set(update: MemberUpdate, suspicion: Suspicion | null, now: number): void {
     const { member } = update;
     const { name } = member;
-    if (suspicion !== null) this.#suspect(suspectOf(update, suspicion));
-    else this.#clear(name);
-    const place = this.#places[name];
+    if (suspicion !== null) this.#addSuspect(suspectOf(update, suspicion));
+    else this.#clearSuspicion(name);
+    const index = this.#indexes[name];
     if (!isLiving(member)) {
       const known = this.#gone.get(name);
       if (known === undefined) this.#gone.set(name, { update, goneAt: now });
       else known.update = update;
-      if (place !== undefined) this.#leave(name, place);
-    } else if (place === undefined) {
+      if (index !== undefined) this.#removeLiving(name, index);
+    } else if (index === undefined) {
       this.#gone.delete(name);
-      this.#enter(member);
+      this.#addLiving(member);
     } else {
-      const known = this.#living[place]!;
-      this.#living[place] = member;
+      const known = this.#living[index]!;
+      this.#living[index] = member;
       if (member.incarnation === known.incarnation && member.run === known.run) return;
       this.#digest?.toggle(known);
       this.#digest?.toggle(member);
@@ -193,9 +194,9 @@ export class MemberTable {
   }
 
   delete(name: NodeId): void {
-    const place = this.#places[name];
-    if (place !== undefined) this.#leave(name, place);
-    this.#clear(name);
+    const index = this.#indexes[name];
+    if (index !== undefined) this.#removeLiving(name, index);
+    this.#clearSuspicion(name);
     this.#gone.delete(name);
   }
 
@@ -210,16 +211,16 @@ export class MemberTable {
   }
 
   /** Picks up to `count` distinct live members at random, excluding `without`. */
-  some(count: number, random: RandomState, without: NodeId | null = null): Member[] {
+  sample(count: number, random: RandomState, without: NodeId | null = null): Member[] {
     const { length } = this.#living;
     const found: Member[] = [];
-    const left = without === null ? undefined : this.#places[without];
-    const most = Math.min(count, length - (left === undefined ? 0 : 1));
+    const excluded = without === null ? undefined : this.#indexes[without];
+    const limit = Math.min(count, length - (excluded === undefined ? 0 : 1));
     // Draw at random first. After too many duplicates, as in a small group, scan from the last index.
-    for (let place = 0, tries = 0; found.length < most; tries++) {
-      place = tries < 2 * count ? Math.floor(nextRandom(random) * length) : (place + 1) % length;
-      const member = this.#living[place]!;
-      if (place !== left && !found.includes(member)) found.push(member);
+    for (let index = 0, tries = 0; found.length < limit; tries++) {
+      index = tries < 2 * count ? Math.floor(nextRandom(random) * length) : (index + 1) % length;
+      const member = this.#living[index]!;
+      if (index !== excluded && !found.includes(member)) found.push(member);
     }
     return found;
   }
@@ -236,7 +237,7 @@ export class MemberTable {
     return { members: [...gone, ...living], cursor: this.#cursor, timers };
   }
 
-  #suspect(suspect: Suspect): void {
+  #addSuspect(suspect: Suspect): void {
     const { name } = suspect.update.member;
     const former = this.#suspects.get(name);
     if (former !== undefined) former.isOver = true;
@@ -246,27 +247,27 @@ export class MemberTable {
   }
 
   /** Ends the suspicion of a member. */
-  #clear(name: NodeId): void {
+  #clearSuspicion(name: NodeId): void {
     const suspect = this.#suspects.get(name);
     if (suspect === undefined) return;
     suspect.isOver = true;
     this.#suspects.delete(name);
   }
 
-  #enter(member: Member): void {
-    this.#places[member.name] = this.#living.length;
+  #addLiving(member: Member): void {
+    this.#indexes[member.name] = this.#living.length;
     this.#digest?.add(member, this.#living.length);
     this.#living.push(member);
   }
 
-  #leave(name: NodeId, place: number): void {
-    this.#digest?.toggle(this.#living[place]!);
+  #removeLiving(name: NodeId, index: number): void {
+    this.#digest?.toggle(this.#living[index]!);
     // Fill the slot with the last probed member, so that exactly the probed members stay before the cursor.
-    let last = place;
-    if (place < this.#cursor) this.#swap(place, (last = --this.#cursor));
+    let last = index;
+    if (index < this.#cursor) this.#swap(index, (last = --this.#cursor));
     this.#swap(last, this.#living.length - 1);
     this.#living.pop();
-    delete this.#places[name];
+    delete this.#indexes[name];
   }
 
   #swap(a: number, b: number): void {
@@ -275,8 +276,8 @@ export class MemberTable {
     const second = this.#living[b]!;
     this.#living[a] = second;
     this.#living[b] = first;
-    this.#places[second.name] = a;
-    this.#places[first.name] = b;
+    this.#indexes[second.name] = a;
+    this.#indexes[first.name] = b;
     this.#digest?.swap(a, b);
   }
 }

@@ -8,16 +8,16 @@ import type { MemberUpdate } from './messages.js';
 import { suspicionOf, suspicionTimes, type Suspicion } from './suspicion.js';
 
 /** About how many members notify the old address when a name moves to a new address. */
-const NOTICES = 8;
+const MOVE_NOTIFIERS = 8;
 
 /** Maintains the records of other members, from gossip, failed probes and timeouts. */
-export class Beliefs {
+export class MemberUpdates {
   readonly #group: Group;
-  readonly #news: Dissemination;
+  readonly #gossip: Dissemination;
 
-  constructor(group: Group, news: Dissemination) {
+  constructor(group: Group, gossip: Dissemination) {
     this.#group = group;
-    this.#news = news;
+    this.#gossip = gossip;
   }
 
   /** When the next suspicion expires, or the next departed member is forgotten. */
@@ -26,19 +26,19 @@ export class Beliefs {
     return Math.min(members.nextDeadline, (members.oldestGone?.goneAt ?? Infinity) + options.forgetAfterMs);
   }
 
-  lives(name: NodeId): boolean {
+  isLiving(name: NodeId): boolean {
     const member = this.#group.members.get(name);
     return member !== undefined && isLiving(member);
   }
 
   /** Applies an update about an unknown member. */
-  meet(update: MemberUpdate, now: number): void {
+  applyNew(update: MemberUpdate, now: number): void {
     // Ignore departed members. Otherwise peers that remember them for longer would keep adding them back.
-    if (isLiving(update.member)) this.#welcome(update, now);
+    if (isLiving(update.member)) this.#add(update, now);
   }
 
   /** Applies an update about a known member. */
-  revise(update: MemberUpdate, known: Member, from: NodeId, now: number): void {
+  applyKnown(update: MemberUpdate, known: Member, from: NodeId, now: number): void {
     const { member, accuser } = update;
     if (member.state === known.state && member.incarnation === known.incarnation && member.run === known.run) {
       // Fast path: most updates are duplicates.
@@ -76,7 +76,7 @@ export class Beliefs {
   expire(now: number): void {
     const { members, options } = this.#group;
     if (members.nextDeadline <= now) {
-      for (const member of members.due(now)) {
+      for (const member of members.takeExpired(now)) {
         const failed = withState(member, 'failed');
         this.#put({ member: failed, accuser: null }, now);
         this.#group.output({ type: 'failed', member: failed });
@@ -88,23 +88,23 @@ export class Beliefs {
     }
   }
 
-  #welcome(update: MemberUpdate, now: number): void {
+  #add(update: MemberUpdate, now: number): void {
     const { member } = update;
     const { counters, members, options } = this.#group;
     if (!hasStart(member.run)) return void counters.badRuns++;
-    if (!this.#makeRoom()) {
+    if (!this.#ensureCapacity()) {
       if (counters.refused++ === 0)
         this.#group.output({ type: 'refused', name: member.name, limit: options.maxMembers });
       return;
     }
-    members.add(update, this.#suspicionBy(update, now));
-    this.#news.passFirst(update, now);
+    members.add(update, this.#newSuspicion(update, now));
+    this.#gossip.enqueueNew(update, now);
     this.#group.output({ type: 'joined', member });
     if (member.state === 'suspect') this.#group.output({ type: 'suspected', member });
   }
 
   /** Evicts the oldest departed member if the table is full. Returns whether a slot is free. */
-  #makeRoom(): boolean {
+  #ensureCapacity(): boolean {
     const { members, options } = this.#group;
     if (members.size + 1 < options.maxMembers) return true;
     const { oldestGone } = members;
@@ -116,7 +116,7 @@ export class Beliefs {
     const { members } = this.#group;
     const member = members.get(name)!;
     members.delete(name);
-    this.#news.drop(name);
+    this.#gossip.drop(name);
     this.#group.output({ type: 'forgotten', member });
   }
 
@@ -125,7 +125,7 @@ export class Beliefs {
     const { members, random } = this.#group;
     // If the previous holder of the name is still running, notify it at its old address.
     const hasMoved = member.run !== known.run && known.state === 'alive' && member.address !== known.address;
-    if (hasMoved && nextRandom(random) * members.living < NOTICES)
+    if (hasMoved && nextRandom(random) * members.living < MOVE_NOTIFIERS)
       this.#group.send(known.name, { type: 'gossip', updates: [update], events: [] });
     this.#put(update, now);
     for (const type of changesOf(known, member)) this.#group.output({ type, member });
@@ -138,37 +138,37 @@ export class Beliefs {
     if (suspicion.accusers.includes(accuser)) return;
     const update = { member, accuser };
     this.#group.members.set(update, suspicionOf(suspicion, suspicion.since, [...suspicion.accusers, accuser]), now);
-    this.#news.pass(update, now);
+    this.#gossip.enqueue(update, now);
   }
 
   /** Stores an update and gossips it. */
   #put(update: MemberUpdate, now: number): void {
-    this.#group.members.set(update, this.#suspicionBy(update, now), now);
-    this.#news.pass(update, now);
+    this.#group.members.set(update, this.#newSuspicion(update, now), now);
+    this.#gossip.enqueue(update, now);
   }
 
   /** The new suspicion for a `suspect` update; `null` for other updates. */
-  #suspicionBy({ member, accuser }: MemberUpdate, now: number): Suspicion | null {
+  #newSuspicion({ member, accuser }: MemberUpdate, now: number): Suspicion | null {
     const { size, options } = this.#group;
     return member.state === 'suspect' ? suspicionOf(suspicionTimes(size, options), now, [accuser!]) : null;
   }
 }
 
 /** The events to emit when a member's record changes. */
-function changesOf(before: Member, now: Member): MemberChange['type'][] {
-  const change = changeOfState(before, now);
+function changesOf(before: Member, after: Member): MemberChange['type'][] {
+  const change = changeOfState(before, after);
   // One update can change both the state and the address or metadata.
-  const isSameRun = before.run === now.run && before.state !== 'left' && isLiving(now);
-  const isUpdated = isSameRun && !sameDetails(before, now);
+  const isSameRun = before.run === after.run && before.state !== 'left' && isLiving(after);
+  const isUpdated = isSameRun && !sameDetails(before, after);
   if (change === null) return isUpdated ? ['updated'] : [];
   return isUpdated ? [change, 'updated'] : [change];
 }
 
-function changeOfState(before: Member, now: Member): MemberChange['type'] | null {
-  if (now.state === 'left') return before.state === 'left' ? null : 'left';
-  if (now.state === 'failed') return isLiving(before) ? 'failed' : null;
+function changeOfState(before: Member, after: Member): MemberChange['type'] | null {
+  if (after.state === 'left') return before.state === 'left' ? null : 'left';
+  if (after.state === 'failed') return isLiving(before) ? 'failed' : null;
   if (before.state === 'left') return 'joined';
-  if (before.run !== now.run) return 'restarted';
-  if (now.state === 'suspect') return before.state === 'suspect' ? null : 'suspected';
+  if (before.run !== after.run) return 'restarted';
+  if (after.state === 'suspect') return before.state === 'suspect' ? null : 'suspected';
   return before.state === 'alive' ? null : 'recovered';
 }

@@ -46,10 +46,10 @@ export function isLiving(member: Pick<Member, 'state'>): boolean {
  * state. This is a total order, so members converge in whatever order updates arrive. Only the member itself raises its
  * incarnation, so a live member can always refute.
  */
-export function supersedes(said: Member, known: Member): boolean {
-  if (said.run !== known.run) return isNewerRun(said.run, known.run);
-  if (said.incarnation !== known.incarnation) return said.incarnation > known.incarnation;
-  return RANKS[said.state] > RANKS[known.state];
+export function supersedes(received: Member, known: Member): boolean {
+  if (received.run !== known.run) return isNewerRun(received.run, known.run);
+  if (received.incarnation !== known.incarnation) return received.incarnation > known.incarnation;
+  return RANKS[received.state] > RANKS[known.state];
 }
 
 /** Whether two records of one incarnation differ, as when a member reopens in its process with other metadata. */

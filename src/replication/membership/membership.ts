@@ -8,7 +8,7 @@ import { onErrorIn, reporter, warner, type Report, type ReportOptions, type Warn
 import { checkClock, systemSeed } from '../../base/core/system.js';
 import type { Channel, Transport } from '../../base/core/transport.js';
 import type { WithGpidOrText } from '../../base/id/gpid.js';
-import { checkSignal, deferred, soon, waitAtMost, whileHeld, type Deferred } from '../../base/waiting/index.js';
+import { checkSignal, deferred, soon, waitAtMost, holdProcessUntil, type Deferred } from '../../base/waiting/index.js';
 import { Driver } from '../../io/driver/driver.js';
 import { Emitter, type NodeEmitter } from '../../io/driver/emitter.js';
 import { MemberAddresses } from '../../io/driver/member-addresses.js';
@@ -135,11 +135,11 @@ export class Membership extends Emitter<MembershipEvents> {
   readonly #warnOnce: WarnOnce;
   readonly #hasOnError: boolean;
   /** The process that held this member's name in the last conflict. */
-  #holder: Member | null = null;
+  #nameHolder: Member | null = null;
   #metadata: OwnMetadata;
   #malformed = 0;
   #dropped = 0;
-  #over = false;
+  #isClosed = false;
   readonly #ended = new AbortController();
   #hasLeft = false;
   #failed: QuorateError | null = null;
@@ -182,7 +182,7 @@ export class Membership extends Emitter<MembershipEvents> {
       deliver: (output) => this.#deliver(output),
       failed: (error) => this.#fail(error),
     });
-    const command = (one: MembershipCommand): void => this.#command(one);
+    const command = (input: MembershipCommand): void => this.#command(input);
     const { gossipIntervalMs } = resolveOptions(complete);
     this.#broadcasts = new Broadcasts(this.#machine, command, this.#clock, gossipIntervalMs);
     this.#stopListening = this.#channel.listen({ message: (from, message) => this.#receive(from, message) });
@@ -203,11 +203,11 @@ export class Membership extends Emitter<MembershipEvents> {
     checkOptionKeys('join', checkOptions('options', options), 'signal timeoutMs', this.#warnOnce);
     const signal = checkSignal(options.signal);
     const timeoutMs = checkNumber('timeoutMs', options.timeoutMs ?? 10_000, { min: 1, integer: false });
-    const names = this.#tellSeeds(seeds).filter((name) => name !== this.#transport.id);
+    const names = this.#registerSeeds(seeds).filter((name) => name !== this.#transport.id);
     void this.#announce({ type: 'join', seeds: names });
     this.#hasLeft = false;
     if (names.length === 0) return;
-    await this.#answer(names, timeoutMs, signal);
+    await this.#waitForSeed(names, timeoutMs, signal);
   }
 
   /** Aborts with a {@link ClosedError} when the membership is closed or has failed. @internal */
@@ -245,7 +245,7 @@ export class Membership extends Emitter<MembershipEvents> {
    * @throws InvalidOptionError when the metadata is too large, {@link ClosedError} once closed
    */
   setMetadata(metadata: MemberMetadata): void {
-    void this.#describe(this.#metadata.with(metadata));
+    void this.#publishMetadata(this.#metadata.with(metadata));
   }
 
   /**
@@ -257,21 +257,21 @@ export class Membership extends Emitter<MembershipEvents> {
    * is closed. Both are thrown synchronously
    */
   setMetadataEntry(name: string, value: string | null): Promise<void> {
-    return this.#describe(this.#metadata.withEntry(name, value));
+    return this.#publishMetadata(this.#metadata.withEntry(name, value));
   }
 
-  #describe(metadata: OwnMetadata): Promise<void> {
-    const shown = this.#announce({ type: 'describe', metadata: metadata.all });
+  #publishMetadata(metadata: OwnMetadata): Promise<void> {
+    const announced = this.#announce({ type: 'describe', metadata: metadata.all });
     this.#metadata = metadata;
-    return shown;
+    return announced;
   }
 
   /** Submits a command that may change this member's record. Resolves once the machine has processed it. */
   #announce(command: MembershipCommand): Promise<void> {
     const before = this.#machine.self;
     this.#command(command);
-    const taken = new Promise<void>((resolve) => soon(this.#clock, resolve));
-    return taken.then(() => {
+    const processed = new Promise<void>((resolve) => soon(this.#clock, resolve));
+    return processed.then(() => {
       const { self } = this.#machine;
       if (self !== before) tell(() => this.emit('announced', self));
     });
@@ -323,10 +323,10 @@ export class Membership extends Emitter<MembershipEvents> {
    * enough members have been notified, or up to five if many leave at once. The member can `join` again.
    */
   async leave(): Promise<void> {
-    if (this.#over) return;
+    if (this.#isClosed) return;
     void this.#announce({ type: 'leave' });
     this.#hasLeft = true;
-    await whileHeld(this.#clock, (this.#leaving ??= deferred()).promise);
+    await holdProcessUntil(this.#clock, (this.#leaving ??= deferred()).promise);
   }
 
   /**
@@ -343,18 +343,18 @@ export class Membership extends Emitter<MembershipEvents> {
   }
 
   /** Waits until a seed answers. */
-  async #answer(names: readonly NodeId[], timeoutMs: number, signal: AbortSignal | undefined): Promise<void> {
+  async #waitForSeed(names: readonly NodeId[], timeoutMs: number, signal: AbortSignal | undefined): Promise<void> {
     const answer = deferred<true>();
     this.#joining.add(answer);
     try {
       if (await waitAtMost({ clock: this.#clock, timeoutMs, signal }, answer.promise)) return;
-      throw this.#machine.standing === 'displaced' ? nameTaken(this.#holder!) : noSeed(names, timeoutMs);
+      throw this.#machine.standing === 'displaced' ? nameTaken(this.#nameHolder!) : noSeed(names, timeoutMs);
     } finally {
       this.#joining.delete(answer);
     }
   }
 
-  #tellSeeds(seeds: Readonly<Record<NodeId, string>> | readonly NodeId[]): readonly NodeId[] {
+  #registerSeeds(seeds: Readonly<Record<NodeId, string>> | readonly NodeId[]): readonly NodeId[] {
     if (Array.isArray(seeds)) return (seeds as readonly NodeId[]).map((name) => checkNodeId('seeds', name));
     const entries = checkRecord('seeds', seeds as Readonly<Record<NodeId, string>>, 'a record of addresses by name');
     for (const [name, address] of entries) this.#transport.setAddress(checkNodeId('seeds', name), address);
@@ -362,13 +362,13 @@ export class Membership extends Emitter<MembershipEvents> {
   }
 
   #command(command: MembershipCommand): void {
-    if (this.#over) throw new ClosedError('this Membership');
+    if (this.#isClosed) throw new ClosedError('this Membership');
     this.#driver.input({ type: 'command', command });
   }
 
   #end(reason: Error): void {
-    if (this.#over) return;
-    this.#over = true;
+    if (this.#isClosed) return;
+    this.#isClosed = true;
     this.#stopListening();
     this.#driver.close();
     this.#addresses.close();
@@ -383,7 +383,7 @@ export class Membership extends Emitter<MembershipEvents> {
     const error = new QuorateError('membership-failed', message, { cause });
     this.#failed = error;
     this.#end(error);
-    this.#error(error);
+    this.#emitError(error);
   }
 
   #send(to: NodeId, message: MembershipMessage): void {
@@ -406,24 +406,24 @@ export class Membership extends Emitter<MembershipEvents> {
         this.#leaving = null;
         return;
       case 'refused':
-        return this.#error(new OverloadedError(`member ${output.name} is ignored: the group`, output.limit));
+        return this.#emitError(new OverloadedError(`member ${output.name} is ignored: the group`, output.limit));
       case 'event':
-        return void this.#hear(output.event, output.isOwn);
+        return void this.#onEvent(output.event, output.isOwn);
       case 'answer':
         return this.#broadcasts.receiveAnswer(output.time, output.by, output.body);
       case 'answered':
         return tell(() => this.emit('answered', output));
       case 'forgotten':
-        return this.#move(output.member);
+        return this.#updateAddress(output.member);
       case 'namesake':
         return sendAt(this.#transport, this.#channel, output.name, output.address, packMessage(output.message));
       case 'conflict':
-        return this.#conflict(output.member);
+        return this.#onConflict(output.member);
       case 'joined':
       case 'restarted':
       case 'updated':
       case 'left':
-        this.#move(output.member);
+        this.#updateAddress(output.member);
         break;
       case 'suspected':
       case 'recovered':
@@ -432,23 +432,23 @@ export class Membership extends Emitter<MembershipEvents> {
     tell(() => this.emit(output.type, output.member));
   }
 
-  async #hear(event: GroupEvent, isOwn: boolean): Promise<void> {
+  async #onEvent(event: GroupEvent, isOwn: boolean): Promise<void> {
     try {
       const broadcast = await this.#broadcasts.receive(event, isOwn);
       if (broadcast !== null) tell(() => this.emit('broadcast', broadcast));
     } catch (cause) {
       const message = `could not read or answer "${event.name}" from ${event.origin}: ${reasonOf(cause)}`;
-      if (!this.#over) this.#error(new QuorateError('query-failed', message, { cause }));
+      if (!this.#isClosed) this.#emitError(new QuorateError('query-failed', message, { cause }));
     }
   }
 
-  #conflict(holder: Member): void {
-    this.#holder = holder;
+  #onConflict(holder: Member): void {
+    this.#nameHolder = holder;
     for (const { reject } of this.#joining) reject(nameTaken(holder));
     tell(() => this.emit('conflict', holder) || this.#joining.size > 0 || this.#report(nameTaken(holder)));
   }
 
-  #error(error: QuorateError): void {
+  #emitError(error: QuorateError): void {
     tell(() => this.emit('error', error) || this.unheard(error));
   }
 
@@ -459,19 +459,19 @@ export class Membership extends Emitter<MembershipEvents> {
   }
 
   /** Updates a member's address in the transport. Batched per microtask, because each update scans all addresses. */
-  #move(member: Member): void {
+  #updateAddress(member: Member): void {
     if (this.#moved.push(member) > 1) return;
     queueMicrotask(() => {
       const moved = this.#moved.splice(0);
-      if (this.#over) return;
-      const isThere = ({ name }: Member): boolean => (this.member(name)?.state ?? 'left') !== 'left';
+      if (this.#isClosed) return;
+      const isPresent = ({ name }: Member): boolean => (this.member(name)?.state ?? 'left') !== 'left';
       this.#addresses.add(
-        moved.filter(isThere).map(({ name, address }) => ({ id: name, address, role: 'voter' as const })),
+        moved.filter(isPresent).map(({ name, address }) => ({ id: name, address, role: 'voter' as const })),
       );
-      if (!moved.every(isThere))
+      if (!moved.every(isPresent))
         this.#addresses.keep(
           this.members()
-            .filter(isThere)
+            .filter(isPresent)
             .map(({ name }) => name),
         );
     });

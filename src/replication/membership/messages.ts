@@ -190,11 +190,11 @@ export function parseMessage(value: unknown): MembershipMessage | undefined {
     case 'ack':
     case 'pingRequest':
     case 'gossip':
-      return parseNews(type, sequence, fields);
+      return parsePiggybacked(type, sequence, fields);
   }
 }
 
-function parseNews(
+function parsePiggybacked(
   type: 'ping' | 'ack' | 'pingRequest' | 'gossip',
   sequence: number,
   [first, second, detail, target]: readonly unknown[],

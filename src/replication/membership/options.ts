@@ -162,7 +162,7 @@ const DEFAULTS = {
 } as const;
 
 /** The smallest allowed size limit. A message must fit the largest event, or a member with full metadata. */
-const LEAST_MESSAGE_BYTES = 900;
+const MIN_MESSAGE_BYTES = 900;
 
 /**
  * Checks options and fills in the defaults.
@@ -186,7 +186,7 @@ export function resolveOptions(options: WithGpidOrText<MembershipMachineOptions>
     else throw new InvalidOptionError('probeTimeoutMs', numbers.probeTimeoutMs, allowed);
   }
   const { maxMessageBytes = Infinity, maxPacketBytes = 1000 } = options;
-  if (maxMessageBytes !== Infinity) checkNumber('maxMessageBytes', maxMessageBytes, { min: LEAST_MESSAGE_BYTES });
+  if (maxMessageBytes !== Infinity) checkNumber('maxMessageBytes', maxMessageBytes, { min: MIN_MESSAGE_BYTES });
   const suspicionConfirmations = options.suspicionConfirmations ?? Math.max(0, numbers.suspicionMultiplier - 2);
   return {
     ...numbers,
@@ -198,7 +198,7 @@ export function resolveOptions(options: WithGpidOrText<MembershipMachineOptions>
     stretchTimeout: checkBoolean('stretchTimeout', options.stretchTimeout ?? false),
     maxMessageBytes,
     maxPacketBytes: Math.min(
-      checkNumber('maxPacketBytes', maxPacketBytes, { min: LEAST_MESSAGE_BYTES }),
+      checkNumber('maxPacketBytes', maxPacketBytes, { min: MIN_MESSAGE_BYTES }),
       maxMessageBytes,
     ),
     seed: checkNumber('seed', options.seed, { min: 0 }),

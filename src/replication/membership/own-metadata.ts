@@ -5,12 +5,12 @@ import { checkMetadata, MAX_METADATA_BYTES, MAX_METADATA_ENTRIES, utf8Length, ty
 export class OwnMetadata {
   /** The merged metadata. Entries come last, in the order in which they were last set. */
   readonly all: MemberMetadata;
-  readonly #whole: MemberMetadata;
+  readonly #base: MemberMetadata;
   readonly #entries: MemberMetadata;
 
-  constructor(whole: MemberMetadata, entries: MemberMetadata = {}) {
-    this.all = checkMetadata({ ...whole, ...entries });
-    this.#whole = whole;
+  constructor(base: MemberMetadata, entries: MemberMetadata = {}) {
+    this.all = checkMetadata({ ...base, ...entries });
+    this.#base = base;
     this.#entries = entries;
   }
 
@@ -20,20 +20,20 @@ export class OwnMetadata {
    * @throws InvalidOptionError
    */
   with(metadata: MemberMetadata): OwnMetadata {
-    const given = Object.entries(checkMetadata(metadata));
-    const whole = Object.fromEntries(given.filter(([name, value]) => this.#entries[name] !== value));
+    const pairs = Object.entries(checkMetadata(metadata));
+    const base = Object.fromEntries(pairs.filter(([name, value]) => this.#entries[name] !== value));
     const rest = '; the rest is used by setMetadataEntry, which a MemberRegistry also calls';
-    requireRoom({ ...whole, ...this.#entries }, this.#entries, rest);
-    return new OwnMetadata(whole, this.#entries);
+    checkSize({ ...base, ...this.#entries }, this.#entries, rest);
+    return new OwnMetadata(base, this.#entries);
   }
 
   /** @throws InvalidOptionError */
   withEntry(name: string, value: string | null): OwnMetadata {
     const { [name]: _, ...entries } = this.#entries;
-    if (value === null) return new OwnMetadata(this.#whole, entries);
+    if (value === null) return new OwnMetadata(this.#base, entries);
     const { [name]: __, ...others } = this.all;
-    if (typeof value === 'string') requireRoom({ ...others, [name]: value }, others);
-    return new OwnMetadata(this.#whole, { ...entries, [name]: value });
+    if (typeof value === 'string') checkSize({ ...others, [name]: value }, others);
+    return new OwnMetadata(this.#base, { ...entries, [name]: value });
   }
 }
 
@@ -41,13 +41,13 @@ const bytesOf = (metadata: MemberMetadata): number => utf8Length(Object.entries(
 const entriesOf = (metadata: MemberMetadata): number => Object.keys(metadata).length;
 
 /** @param unchanged - the part of `all` that the call does not set @throws InvalidOptionError */
-function requireRoom(all: MemberMetadata, kept: MemberMetadata, remark = ''): void {
+function checkSize(all: MemberMetadata, unchanged: MemberMetadata, remark = ''): void {
   for (const [unit, sizeOf, limit] of [
     ['bytes', bytesOf, MAX_METADATA_BYTES],
     ['entries', entriesOf, MAX_METADATA_ENTRIES],
   ] as const) {
     if (sizeOf(all) <= limit) continue;
-    const figures = `it needs ${sizeOf(all) - sizeOf(kept)} ${unit}, and ${limit - sizeOf(kept)} of ${limit} are free`;
+    const figures = `it needs ${sizeOf(all) - sizeOf(unchanged)} ${unit}, and ${limit - sizeOf(unchanged)} of ${limit} are free`;
     throw new InvalidOptionError('metadata', all, `smaller: ${figures}${remark}`);
   }
 }

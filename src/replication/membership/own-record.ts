@@ -17,18 +17,18 @@ export interface OwnRecordHost {
 /** Publishes this member's record, and responds to gossip about this member. */
 export class OwnRecord {
   readonly #group: Group;
-  readonly #news: Dissemination;
+  readonly #gossip: Dissemination;
   readonly #host: OwnRecordHost;
 
-  constructor(group: Group, news: Dissemination, host: OwnRecordHost) {
+  constructor(group: Group, gossip: Dissemination, host: OwnRecordHost) {
     this.#group = group;
-    this.#news = news;
+    this.#gossip = gossip;
     this.#host = host;
   }
 
   /** Updates this member's record and gossips it. */
-  say(news: Partial<Member>, now: number): void {
-    this.#news.pass({ member: this.#group.renew(news), accuser: null }, now);
+  publish(changes: Partial<Member>, now: number): void {
+    this.#gossip.enqueue({ member: this.#group.renew(changes), accuser: null }, now);
   }
 
   /** Sends this member's current record to a peer that has an outdated record. */
@@ -37,44 +37,44 @@ export class OwnRecord {
   }
 
   /** Handles a received record with this member's name. */
-  learn(said: Member, from: NodeId, now: number): void {
+  learn(received: Member, from: NodeId, now: number): void {
     const { self, standing } = this.#group;
-    if (said.run === self.run) {
+    if (received.run === self.run) {
       if (standing !== 'member') return;
-      if (supersedes(said, self) || contradicts(said, self)) this.#refute(said, now);
-      else if (said.state !== 'alive') this.introduce(from); // the sender missed the refutation
-    } else if (!isNewerRun(said.run, self.run)) {
+      if (supersedes(received, self) || contradicts(received, self)) this.#refute(received, now);
+      else if (received.state !== 'alive') this.introduce(from); // the sender missed the refutation
+    } else if (!isNewerRun(received.run, self.run)) {
       if (standing === 'member') this.introduce(from);
-    } else if (!isLiving(said) || (said.address !== null && said.address === self.address)) {
-      this.#succeed(said, now); // two processes cannot have one address, so the other one is gone
+    } else if (!isLiving(received) || (received.address !== null && received.address === self.address)) {
+      this.#supersede(received, now); // two processes cannot have one address, so the other one is gone
     } else if (standing === 'member') {
       // A leaving member is not displaced: it has given up its name, and must keep running until it has departed.
       this.#group.standing = 'displaced';
       this.#host.pause(now);
-      this.#group.output({ type: 'conflict', member: said });
+      this.#group.output({ type: 'conflict', member: received });
     }
   }
 
-  #refute(said: Member, now: number): void {
-    const { incarnation } = said;
+  #refute(received: Member, now: number): void {
+    const { incarnation } = received;
     this.#group.counters.refuted++;
     this.#host.refuted();
-    if (incarnation >= MAX_INCARNATION) return this.#succeed(said, now); // peers reject higher incarnations
+    if (incarnation >= MAX_INCARNATION) return this.#supersede(received, now); // peers reject higher incarnations
     this.#group.self = { ...this.#group.self, incarnation };
-    this.say({ state: 'alive' }, now);
-    this.#news.hurry(now);
+    this.publish({ state: 'alive' }, now);
+    this.#gossip.gossipNow(now);
   }
 
   /**
    * Dates this run after another run of the same name, for example a predecessor that seems newer because the clock was
    * set back.
    */
-  #succeed({ run }: Member, now: number): void {
+  #supersede({ run }: Member, now: number): void {
     if (this.#group.standing === 'displaced') {
       this.#group.standing = 'member';
       this.#host.start(now);
     }
     const gpid = { ...parseGpidFields(this.#group.self.run), startTimeUs: startOf(run)! + 1 };
-    this.say({ run: formatGpid(gpid) }, now);
+    this.publish({ run: formatGpid(gpid) }, now);
   }
 }

@@ -42,12 +42,12 @@ export interface ProbingState {
 /** The maximum number of relayed pings in flight. */
 const MAX_RELAYED = 1024;
 /** A helper sends its nack after this fraction of the probe timeout, so that the nack arrives in time. */
-const NACK_SHARE = 0.8;
+const NACK_FRACTION = 0.8;
 
 /** The SWIM failure detector: pings each member in turn, and relays indirect pings for other members. */
 export class Probing {
   readonly #group: Group;
-  readonly #news: Dissemination;
+  readonly #gossip: Dissemination;
   readonly #accuse: (name: NodeId, run: string, now: number) => void;
   #sequence: number;
   #slowness: number;
@@ -62,12 +62,12 @@ export class Probing {
   /** @param accuse - called when a probed member did not answer */
   constructor(
     group: Group,
-    news: Dissemination,
+    gossip: Dissemination,
     state: MembershipState,
     accuse: (name: NodeId, run: string, now: number) => void,
   ) {
     this.#group = group;
-    this.#news = news;
+    this.#gossip = gossip;
     this.#accuse = accuse;
     const { sequence, slowness, probe, relayed } = state.probing;
     this.#sequence = sequence;
@@ -108,7 +108,7 @@ export class Probing {
   }
 
   /** Raises or lowers the slowness, within its limits. */
-  slow(by: number): void {
+  adjustSlowness(by: number): void {
     this.#slowness = Math.min(Math.max(0, this.#slowness + by), this.#group.options.maxStretch - 1);
   }
 
@@ -119,8 +119,8 @@ export class Probing {
       this.#group.send(ping.from, { type: 'nack', sequence: ping.theirs });
     }
     if (this.#nextAt <= now) {
-      this.#judge(now);
-      this.#next(now);
+      this.#finishProbe(now);
+      this.#startProbe(now);
     } else if (this.#helpAt <= now) {
       this.#askHelpers();
     }
@@ -132,7 +132,7 @@ export class Probing {
     if (relayed?.target === from) {
       this.#relayed.delete(sequence);
       const ack = { type: 'ack', sequence: relayed.theirs, coordinate: null } as const;
-      return this.#group.send(relayed.from, { ...ack, ...this.#news.for(relayed.from) });
+      return this.#group.send(relayed.from, { ...ack, ...this.#gossip.takePiggyback(relayed.from) });
     }
     const probe = this.#probe;
     if (probe?.sequence !== sequence || (from !== probe.target && !probe.helpers.includes(from))) return;
@@ -140,7 +140,7 @@ export class Probing {
       this.#group.output({ type: 'answered', peer: from, roundTripMs: now - probe.sentAt, coordinate });
     this.#probe = null;
     this.#helpAt = Infinity;
-    this.slow(-1);
+    this.adjustSlowness(-1);
   }
 
   /** Records that a helper got no answer from the target. */
@@ -151,30 +151,30 @@ export class Probing {
   }
 
   /** Pings a target on behalf of another member. */
-  help(from: NodeId, { sequence: theirs, target, run }: PingRequest, now: number): void {
+  relayPing(from: NodeId, { sequence: theirs, target, run }: PingRequest, now: number): void {
     if (this.#relayed.size >= MAX_RELAYED) return;
     const sequence = ++this.#sequence;
-    const nackAt = now + NACK_SHARE * this.#group.options.probeTimeoutMs;
+    const nackAt = now + NACK_FRACTION * this.#group.options.probeTimeoutMs;
     this.#relayed.set(sequence, { sequence, target, from, theirs, nackAt });
     this.#ping(target, run, sequence);
   }
 
   #ping(to: NodeId, run: string, sequence: number): void {
-    const { updates, events } = this.#news.for(to);
+    const { updates, events } = this.#gossip.takePiggyback(to);
     this.#group.send(to, { type: 'ping', sequence, run, updates, events });
   }
 
   /** Suspects the target if the current probe is still unanswered. */
-  #judge(now: number): void {
+  #finishProbe(now: number): void {
     const probe = this.#probe;
     if (probe === null) return;
     // Missing nacks suggest that the problem is at this member, not at the target.
-    this.slow(probe.helpers.length === 0 ? 1 : probe.helpers.length - probe.nacks);
+    this.adjustSlowness(probe.helpers.length === 0 ? 1 : probe.helpers.length - probe.nacks);
     this.#probe = null;
     this.#accuse(probe.target, probe.run, now);
   }
 
-  #next(now: number): void {
+  #startProbe(now: number): void {
     const { probeIntervalMs, probeTimeoutMs, stretchTimeout } = this.#group.options;
     const stretch = this.#slowness + 1;
     this.#nextAt = now + probeIntervalMs * stretch;
@@ -192,10 +192,10 @@ export class Probing {
     this.#helpAt = Infinity;
     const probe = this.#probe!;
     const { members, random } = this.#group;
-    const helpers = members.some(this.#group.options.indirectProbes, random, probe.target).map(({ name }) => name);
+    const helpers = members.sample(this.#group.options.indirectProbes, random, probe.target).map(({ name }) => name);
     this.#probe = { ...probe, helpers };
     const { sequence, target, run } = probe;
     for (const helper of helpers)
-      this.#group.send(helper, { type: 'pingRequest', sequence, target, run, ...this.#news.for(helper) });
+      this.#group.send(helper, { type: 'pingRequest', sequence, target, run, ...this.#gossip.takePiggyback(helper) });
   }
 }

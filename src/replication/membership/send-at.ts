@@ -8,7 +8,7 @@ import type { Channel, Transport } from '../../base/core/transport.js';
  */
 export function sendAt(transport: Transport, channel: Channel, id: NodeId, address: string, message: unknown): void {
   if (channel.supports.maxDatagramBytes === undefined) return;
-  const usual = transport.status().peers.find((peer) => peer.id === id)?.address ?? null;
+  const originalAddress = transport.status().peers.find((peer) => peer.id === id)?.address ?? null;
   try {
     transport.setAddress(id, address);
   } catch (error) {
@@ -16,5 +16,5 @@ export function sendAt(transport: Transport, channel: Channel, id: NodeId, addre
     throw error;
   }
   channel.send(id, message);
-  transport.setAddress(id, usual);
+  transport.setAddress(id, originalAddress);
 }

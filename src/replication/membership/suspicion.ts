@@ -28,11 +28,11 @@ export function suspicionTimes(
     readonly suspicionConfirmations: number;
   },
 ): SuspicionTimes {
-  const { probeIntervalMs, suspicionMultiplier, maxSuspicionFactor, suspicionConfirmations: wanted } = options;
+  const { probeIntervalMs, suspicionMultiplier, maxSuspicionFactor, suspicionConfirmations: required } = options;
   const scale = Math.floor(Math.max(1, Math.log10(Math.max(1, size))) * 1000) / 1000;
   const minMs = suspicionMultiplier * scale * probeIntervalMs;
   // If the group is too small to provide that many confirmations, expect none.
-  const confirmations = size - 2 < wanted ? 0 : wanted;
+  const confirmations = size - 2 < required ? 0 : required;
   return { minMs, maxMs: confirmations === 0 ? minMs : maxSuspicionFactor * minMs, confirmations };
 }
 
@@ -42,8 +42,8 @@ export function suspicionTimes(
  */
 export function suspicionMs({ minMs, maxMs, confirmations }: SuspicionTimes, confirmed: number): number {
   if (confirmations === 0) return minMs;
-  const share = Math.log(confirmed + 1) / Math.log(confirmations + 1);
-  return Math.max(minMs, Math.floor(maxMs - share * (maxMs - minMs)));
+  const fraction = Math.log(confirmed + 1) / Math.log(confirmations + 1);
+  return Math.max(minMs, Math.floor(maxMs - fraction * (maxMs - minMs)));
 }
 
 /** Creates a suspicion. Copying field by field is faster than a spread. */

@@ -42,22 +42,22 @@ export function encodeDelta({ context, entries }: Delta, mark?: string): Uint8Ar
     while (end < entries.length && entries[end]!.actor === actor) end++;
     writer.ascii(actor);
     writer.count(end - i);
-    let before: Pick<DeltaEntry, 'count' | 'path'> = { count: 0, path: [] };
+    let previous: Pick<DeltaEntry, 'count' | 'path'> = { count: 0, path: [] };
     for (; i < end; i++) {
-      writeEntry(entries[i]!, before);
-      before = entries[i]!;
+      writeEntry(entries[i]!, previous);
+      previous = entries[i]!;
     }
   }
   return copyBytes(writer.written());
 }
 
-function writeEntry({ count, path, value }: DeltaEntry, before: Pick<DeltaEntry, 'count' | 'path'>): void {
-  let same = 0;
-  while (same < path.length && path[same] === before.path[same]) same++;
-  writer.count(count - before.count);
-  writer.count(same);
-  writer.count(path.length - same);
-  for (let i = same; i < path.length; i++) writeKey(path[i]!);
+function writeEntry({ count, path, value }: DeltaEntry, previous: Pick<DeltaEntry, 'count' | 'path'>): void {
+  let sharedKeys = 0;
+  while (sharedKeys < path.length && path[sharedKeys] === previous.path[sharedKeys]) sharedKeys++;
+  writer.count(count - previous.count);
+  writer.count(sharedKeys);
+  writer.count(path.length - sharedKeys);
+  for (let i = sharedKeys; i < path.length; i++) writeKey(path[i]!);
   writer.piece(value);
 }
 
@@ -111,11 +111,11 @@ function readEntries(reader: ByteReader, actor: NodeId, context: CausalContext, 
     const distance = reader.count();
     count += distance;
     if (distance === 0 || !hasDot(context, actor, count)) throw malformed();
-    const same = reader.count();
-    const others = reader.count();
-    if (same > path.length || same + others > MAX_DEPTH) throw malformed();
-    const keys = path.slice(0, same);
-    for (let i = 0; i < others; i++) keys.push(readKey(reader));
+    const sharedKeys = reader.count();
+    const newKeys = reader.count();
+    if (sharedKeys > path.length || sharedKeys + newKeys > MAX_DEPTH) throw malformed();
+    const keys = path.slice(0, sharedKeys);
+    for (let i = 0; i < newKeys; i++) keys.push(readKey(reader));
     path = keys;
     entries.push({ actor, count, path, value: readBytes(reader) });
   }
@@ -135,8 +135,8 @@ const NO_BYTES = new Uint8Array(0);
 
 /** A copy, so that an entry does not keep the whole message in memory. */
 function readBytes(reader: ByteReader): Uint8Array {
-  const piece = reader.piece();
-  return piece.length === 0 ? NO_BYTES : copyBytes(piece);
+  const bytes = reader.piece();
+  return bytes.length === 0 ? NO_BYTES : copyBytes(bytes);
 }
 
 function malformed(): MalformedError {

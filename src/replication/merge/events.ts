@@ -2,13 +2,13 @@ import { addDots, emptyContext, type CausalContext } from '../../base/clock/cont
 import type { NodeId } from '../../base/core/node-id.js';
 
 /** One actor's events as inclusive ranges, ascending and flattened: `[first, last, first, last, ...]`. */
-type Runs = readonly number[];
+type EventRanges = readonly number[];
 
 /** Yields each range of consecutive events as `[actor, first, last]`. */
-export function* runsOf(context: CausalContext): Generator<[NodeId, number, number], void, undefined> {
+export function* eventRangesOf(context: CausalContext): Generator<[NodeId, number, number], void, undefined> {
   for (const actor of actorsOf(context)) {
-    const runs = runsOfActor(context, actor);
-    for (let i = 0; i < runs.length; i += 2) yield [actor, runs[i]!, runs[i + 1]!];
+    const ranges = rangesOfActor(context, actor);
+    for (let i = 0; i < ranges.length; i += 2) yield [actor, ranges[i]!, ranges[i + 1]!];
   }
 }
 
@@ -16,16 +16,16 @@ export function* runsOf(context: CausalContext): Generator<[NodeId, number, numb
 export function without(context: CausalContext, other: CausalContext): CausalContext {
   const rest = emptyContext();
   for (const actor of actorsOf(context)) {
-    const known = runsOfActor(other, actor);
-    const runs = runsOfActor(context, actor);
+    const excluded = rangesOfActor(other, actor);
+    const ranges = rangesOfActor(context, actor);
     let at = 0;
-    for (let i = 0; i < runs.length; i += 2) {
-      let first = runs[i]!;
-      const last = runs[i + 1]!;
-      while (at < known.length && known[at + 1]! < first) at += 2;
-      for (let next = at; next < known.length && known[next]! <= last; next += 2) {
-        if (known[next]! > first) addDots(rest, actor, first, known[next]! - 1);
-        first = known[next + 1]! + 1;
+    for (let i = 0; i < ranges.length; i += 2) {
+      let first = ranges[i]!;
+      const last = ranges[i + 1]!;
+      while (at < excluded.length && excluded[at + 1]! < first) at += 2;
+      for (let next = at; next < excluded.length && excluded[next]! <= last; next += 2) {
+        if (excluded[next]! > first) addDots(rest, actor, first, excluded[next]! - 1);
+        first = excluded[next + 1]! + 1;
       }
       if (first <= last) addDots(rest, actor, first, last);
     }
@@ -34,7 +34,7 @@ export function without(context: CausalContext, other: CausalContext): CausalCon
 }
 
 /** The events that two sets share. */
-export function common(context: CausalContext, other: CausalContext): CausalContext {
+export function intersection(context: CausalContext, other: CausalContext): CausalContext {
   return without(context, without(context, other));
 }
 
@@ -48,7 +48,7 @@ export function isEmpty({ vector, beyond }: CausalContext): boolean {
 /** How many events a set has. */
 export function sizeOf(context: CausalContext): number {
   let size = 0;
-  for (const [, first, last] of runsOf(context)) size += last - first + 1;
+  for (const [, first, last] of eventRangesOf(context)) size += last - first + 1;
   return size;
 }
 
@@ -58,7 +58,7 @@ function actorsOf({ vector, beyond }: CausalContext): Iterable<NodeId> {
   return actors;
 }
 
-function runsOfActor({ vector, beyond }: CausalContext, actor: NodeId): Runs {
+function rangesOfActor({ vector, beyond }: CausalContext, actor: NodeId): EventRanges {
   const first = vector[actor] ?? 0;
   const others = beyond[actor] ?? [];
   return first > 0 ? [1, first, ...others] : others;

@@ -134,8 +134,8 @@ export function replicaOf(actor: NodeId): NodeId {
 
 function newActor(id: NodeId, random: () => number): NodeId {
   checkNodeId('id', id);
-  const most = MAX_NODE_ID_LENGTH - RUN_LENGTH - 1;
-  if (id.length > most) throw new InvalidOptionError('id', id, `at most ${most} characters`);
+  const maxLength = MAX_NODE_ID_LENGTH - RUN_LENGTH - 1;
+  if (id.length > maxLength) throw new InvalidOptionError('id', id, `at most ${maxLength} characters`);
   const run = Math.floor(random() * 36 ** RUN_LENGTH);
   return checkNodeId('id with its random suffix', `${id}~${run.toString(36).padStart(RUN_LENGTH, '0')}`);
 }

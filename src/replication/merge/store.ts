@@ -11,7 +11,7 @@ import { compareBytes } from '../../base/core/bytes.js';
 import type { Key } from '../../base/core/key.js';
 import type { NodeId } from '../../base/core/node-id.js';
 import { warnOnce as warnProcessOnce, type WarnOnce } from '../../base/core/report.js';
-import { common, isEmpty, runsOf, without } from './events.js';
+import { intersection, isEmpty, eventRangesOf, without } from './events.js';
 import { retiredRuns, RETIREMENTS } from './retired.js';
 
 /** The keys that lead to a value, outermost first. */
@@ -23,15 +23,15 @@ export interface Entry {
   readonly count: number;
   readonly value: Uint8Array;
   /** The tree node that holds the entry. */
-  readonly place: Place;
+  readonly place: StoreNode;
 }
 
 /** A node in the tree of paths. A node with no entries and no children is removed. */
-export interface Place {
+export interface StoreNode {
   readonly key: Key;
-  readonly parent: Place | null;
+  readonly parent: StoreNode | null;
   /** `null` in a leaf, to save memory: most nodes have either children or a single entry. */
-  children: Map<Key, Place> | null;
+  children: Map<Key, StoreNode> | null;
   /** In order of arrival. Changed in place, so copy it to remove entries in a loop. */
   entries: readonly Entry[];
 }
@@ -59,7 +59,7 @@ export interface StoreListener {
 }
 
 /** A size-limited delta, and the events that did not fit. */
-export interface Piece {
+export interface DeltaChunk {
   readonly delta: Delta;
   readonly rest: CausalContext;
 }
@@ -70,7 +70,7 @@ const ENDED_RUNS: Path = [0, 'ended'];
 const NO_ENTRIES: readonly Entry[] = [];
 
 /** An upper bound on the encoded size of an event range, without its actor. */
-const RUN_BYTES = 16;
+const RANGE_BYTES = 16;
 
 /** How many names of forgotten runs are kept: less than a megabyte. */
 export const MAX_FORGOTTEN = 10_000;
@@ -84,10 +84,10 @@ export class MergeStore {
   #context: CausalContext = emptyContext();
   /** Seen events that are listed in retirements. They are not in the context. */
   #retired: CausalContext = emptyContext();
-  readonly #root: Place = { key: '', parent: null, children: null, entries: NO_ENTRIES };
+  readonly #root: StoreNode = { key: '', parent: null, children: null, entries: NO_ENTRIES };
   readonly #byActor = new Map<NodeId, Map<number, Entry>>();
   /** The local changes since the last {@link MergeStore.takeDelta}. */
-  #news = { context: emptyContext(), entries: new Set<Entry>() };
+  #pending = { context: emptyContext(), entries: new Set<Entry>() };
   /** Runs that were forgotten since this object was created: sessions may still name them. */
   readonly forgotten = new Set<NodeId>();
   /**
@@ -148,10 +148,10 @@ export class MergeStore {
   }
 
   /** The node at a path; `undefined` if there are no entries at or below it. */
-  find(path: Path): Place | undefined {
-    let place: Place | undefined = this.#root;
-    for (let i = 0; i < path.length && place !== undefined; i++) place = place.children?.get(path[i]!);
-    return place;
+  find(path: Path): StoreNode | undefined {
+    let node: StoreNode | undefined = this.#root;
+    for (let i = 0; i < path.length && node !== undefined; i++) node = node.children?.get(path[i]!);
+    return node;
   }
 
   /** The entry of a dot. */
@@ -164,8 +164,8 @@ export class MergeStore {
     const count = newestCount(this.#context, actor) + 1;
     for (const entry of replaced.slice()) this.#remove(entry);
     addDots(this.#context, actor, count);
-    this.#news.entries.add(this.#add(path, { actor, count, value }));
-    this.#note(actor, count);
+    this.#pending.entries.add(this.#add(path, { actor, count, value }));
+    this.#recordChange(actor, count);
     return count;
   }
 
@@ -194,7 +194,7 @@ export class MergeStore {
     const first = newestCount(this.#context, RETIREMENTS) + 1;
     if (first > count) return;
     addDots(this.#context, RETIREMENTS, first, count);
-    this.#note(RETIREMENTS, first, count);
+    this.#recordChange(RETIREMENTS, first, count);
   }
 
   /** Removes an entry. The next delta carries the removal to other replicas. */
@@ -207,26 +207,26 @@ export class MergeStore {
   addEvent(actor: NodeId): void {
     const count = newestCount(this.#context, actor) + 1;
     addDots(this.#context, actor, count);
-    this.#note(actor, count);
+    this.#recordChange(actor, count);
   }
 
   #remove(entry: Entry): void {
     this.#drop(entry);
-    this.#note(entry.actor, entry.count);
+    this.#recordChange(entry.actor, entry.count);
   }
 
-  #note(actor: NodeId, first: number, last = first): void {
-    const isFirst = isEmpty(this.#news.context);
-    addDots(this.#news.context, actor, first, last);
+  #recordChange(actor: NodeId, first: number, last = first): void {
+    const isFirst = isEmpty(this.#pending.context);
+    addDots(this.#pending.context, actor, first, last);
     if (isFirst) this.#listener?.written();
   }
 
   /** Returns the local changes since the last call; `null` if there are none. */
   takeDelta(): Delta | null {
-    const { context, entries } = this.#news;
+    const { context, entries } = this.#pending;
     if (isEmpty(context)) return null;
-    this.#news = { context: emptyContext(), entries: new Set() };
-    return { context, entries: inOrder(Array.from(entries, toDeltaEntry)) };
+    this.#pending = { context: emptyContext(), entries: new Set() };
+    return { context, entries: sortEntries(Array.from(entries, toDeltaEntry)) };
   }
 
   /** Merges a delta, and returns whether anything changed. O(delta entries + min(delta events, stored entries)). */
@@ -235,13 +235,13 @@ export class MergeStore {
     const kept = new Set<Entry>();
     const added: DeltaEntry[] = [];
     // Only seen events can have local entries. Check this first, because lookups in a large map are slow.
-    const seen = common(context, this.#context);
+    const seen = intersection(context, this.#context);
     let changes = 0;
     for (const entry of entries) {
       const known = hasDot(seen, entry.actor, entry.count) ? this.entryOf(entry.actor, entry.count) : undefined;
       if (known === undefined) {
         if (!this.#hasSeen(entry)) added.push(entry);
-      } else if (isStronger(entry, known, this.warnOnce)) {
+      } else if (winsConflict(entry, known, this.warnOnce)) {
         this.#drop(known);
         added.push(entry);
       } else {
@@ -254,12 +254,12 @@ export class MergeStore {
       changes++;
     }
     for (const entry of added) this.#add(entry.path, entry);
-    const news = this.lackingOf(context);
-    const isNews = !isEmpty(news);
-    if (isNews) mergeContext(this.#context, news);
+    const newEvents = this.lackingOf(context);
+    const hasNewEvents = !isEmpty(newEvents);
+    if (hasNewEvents) mergeContext(this.#context, newEvents);
     if (this.retirements.length !== before.length || this.retirements.some((entry, i) => entry !== before[i]))
       this.#updateRetired();
-    return isNews || changes + added.length > 0;
+    return hasNewEvents || changes + added.length > 0;
   }
 
   #hasSeen({ actor, count }: DeltaEntry): boolean {
@@ -283,16 +283,16 @@ export class MergeStore {
 
   /** The delta for a set of seen events: the events and their remaining entries. */
   deltaOf(context: CausalContext): Delta {
-    return { context, entries: inOrder(Array.from(this.#entriesOf(context), toDeltaEntry)) };
+    return { context, entries: sortEntries(Array.from(this.#entriesOf(context), toDeltaEntry)) };
   }
 
   /** Filters seen events down to those that have no entry. O(entries). */
   removedOf(context: CausalContext): CausalContext {
-    const there = emptyContext();
-    for (const [actor, first, last] of runsOf(context)) {
-      for (const { count } of this.#ascending(actor, first, last)) addDots(there, actor, count);
+    const present = emptyContext();
+    for (const [actor, first, last] of eventRangesOf(context)) {
+      for (const { count } of this.#ascending(actor, first, last)) addDots(present, actor, count);
     }
-    return without(context, there);
+    return without(context, present);
   }
 
   /**
@@ -300,7 +300,7 @@ export class MergeStore {
    */
   snapshotOf(context: CausalContext): MergeStore {
     const snapshot = new MergeStore();
-    snapshot.#context = common(context, this.#context);
+    snapshot.#context = intersection(context, this.#context);
     for (const entry of this.#entriesOf(snapshot.#context)) snapshot.#index(entry);
     return snapshot;
   }
@@ -309,14 +309,14 @@ export class MergeStore {
    * As much of {@link MergeStore.deltaOf} as fits into `maxBytes`, but at least one entry. Events that were not seen
    * here are left out.
    */
-  pieceOf(context: CausalContext, maxBytes: number): Piece {
-    const seen = common(context, this.#context);
-    const said = emptyContext();
+  pieceOf(context: CausalContext, maxBytes: number): DeltaChunk {
+    const seen = intersection(context, this.#context);
+    const included = emptyContext();
     const entries: DeltaEntry[] = [];
     let bytes = 0;
-    for (const [actor, first, last] of retirementsLast(runsOf(seen))) {
-      bytes += RUN_BYTES + (newestCount(said, actor) === 0 ? 2 * actor.length : 0);
-      if (bytes > maxBytes && !isEmpty(said)) break;
+    for (const [actor, first, last] of retirementsLast(eventRangesOf(seen))) {
+      bytes += RANGE_BYTES + (newestCount(included, actor) === 0 ? 2 * actor.length : 0);
+      if (bytes > maxBytes && !isEmpty(included)) break;
       let end = last;
       for (const entry of this.#ascending(actor, first, last)) {
         const next = toDeltaEntry(entry);
@@ -327,10 +327,10 @@ export class MergeStore {
         }
         entries.push(next);
       }
-      if (end >= first) addDots(said, actor, first, end);
+      if (end >= first) addDots(included, actor, first, end);
       if (end < last) break;
     }
-    return { delta: { context: said, entries: inOrder(entries) }, rest: without(seen, said) };
+    return { delta: { context: included, entries: sortEntries(entries) }, rest: without(seen, included) };
   }
 
   /**
@@ -341,8 +341,8 @@ export class MergeStore {
     const entries = this.#byActor.get(actor);
     if (entries === undefined) return;
     if (last - first > 64 * entries.size) {
-      const inRun = Array.from(entries.values()).filter(({ count }) => count >= first && count <= last);
-      yield* inRun.sort((a, b) => a.count - b.count);
+      const inRange = Array.from(entries.values()).filter(({ count }) => count >= first && count <= last);
+      yield* inRange.sort((a, b) => a.count - b.count);
       return;
     }
     for (let count = first; count <= last; count++) {
@@ -353,7 +353,7 @@ export class MergeStore {
 
   /** Yields the stored entries of the given events. */
   *#entriesOf(context: CausalContext): Generator<Entry, void, undefined> {
-    for (const [actor, first, last] of runsOf(context)) {
+    for (const [actor, first, last] of eventRangesOf(context)) {
       const entries = this.#byActor.get(actor);
       if (entries === undefined) continue;
       if (last - first < entries.size) {
@@ -368,19 +368,19 @@ export class MergeStore {
   }
 
   #add(path: Path, { actor, count, value }: Omit<DeltaEntry, 'path'>): Entry {
-    let place = this.#root;
+    let node = this.#root;
     for (const key of path) {
-      place.children ??= new Map();
-      let child = place.children.get(key);
+      node.children ??= new Map();
+      let child = node.children.get(key);
       if (child === undefined) {
-        child = { key, parent: place, children: null, entries: NO_ENTRIES };
-        place.children.set(key, child);
+        child = { key, parent: node, children: null, entries: NO_ENTRIES };
+        node.children.set(key, child);
       }
-      place = child;
+      node = child;
     }
-    const entry = { actor, count, value, place };
-    if (place.entries.length === 0) place.entries = [entry];
-    else (place.entries as Entry[]).push(entry);
+    const entry = { actor, count, value, place: node };
+    if (node.entries.length === 0) node.entries = [entry];
+    else (node.entries as Entry[]).push(entry);
     this.#index(entry);
     this.#size++;
     this.#listener?.added(entry);
@@ -397,16 +397,16 @@ export class MergeStore {
     const entries = this.#byActor.get(entry.actor)!;
     entries.delete(entry.count);
     if (entries.size === 0) this.#byActor.delete(entry.actor);
-    this.#news.entries.delete(entry);
+    this.#pending.entries.delete(entry);
     this.#size--;
-    let { place } = entry;
-    if (place.entries.length === 1) place.entries = NO_ENTRIES;
-    else (place.entries as Entry[]).splice(place.entries.lastIndexOf(entry), 1);
-    while (place.parent !== null && place.entries.length === 0 && place.children === null) {
-      const { children } = place.parent;
-      children!.delete(place.key);
-      if (children!.size === 0) place.parent.children = null;
-      place = place.parent;
+    let { place: node } = entry;
+    if (node.entries.length === 1) node.entries = NO_ENTRIES;
+    else (node.entries as Entry[]).splice(node.entries.lastIndexOf(entry), 1);
+    while (node.parent !== null && node.entries.length === 0 && node.children === null) {
+      const { children } = node.parent;
+      children!.delete(node.key);
+      if (children!.size === 0) node.parent.children = null;
+      node = node.parent;
     }
     this.#listener?.removed(entry);
   }
@@ -416,26 +416,28 @@ export class MergeStore {
  * Sorts the retirement counter last, so that a peer that has it also has all other events. See
  * {@link neededRetirements}.
  */
-function retirementsLast<Run extends readonly [NodeId, ...unknown[]]>(runs: Iterable<Run>): Run[] {
-  const isCount = ([actor]: Run): number => Number(actor === RETIREMENTS);
-  return Array.from(runs).sort((a, b) => isCount(a) - isCount(b));
+function retirementsLast<EventRange extends readonly [NodeId, ...unknown[]]>(
+  ranges: Iterable<EventRange>,
+): EventRange[] {
+  const isCount = ([actor]: EventRange): number => Number(actor === RETIREMENTS);
+  return Array.from(ranges).sort((a, b) => isCount(a) - isCount(b));
 }
 
 /** The keys that lead to a node. */
-export function pathOf(place: Place): Key[] {
+export function pathOf(node: StoreNode): Key[] {
   const path: Key[] = [];
-  for (let at = place; at.parent !== null; at = at.parent) path.push(at.key);
+  for (let at = node; at.parent !== null; at = at.parent) path.push(at.key);
   return path.reverse();
 }
 
 /** All entries in a node's subtree. */
-export function* entriesBelow(place: Place): Generator<Entry, void, undefined> {
-  yield* place.entries;
-  for (const child of place.children?.values() ?? []) yield* entriesBelow(child);
+export function* entriesBelow(node: StoreNode): Generator<Entry, void, undefined> {
+  yield* node.entries;
+  for (const child of node.children?.values() ?? []) yield* entriesBelow(child);
 }
 
-function toDeltaEntry({ actor, count, value, place }: Entry): DeltaEntry {
-  return { actor, count, value, path: pathOf(place) };
+function toDeltaEntry({ actor, count, value, place: node }: Entry): DeltaEntry {
+  return { actor, count, value, path: pathOf(node) };
 }
 
 /** An upper bound on the encoded size of an entry. */
@@ -446,7 +448,7 @@ function bytesOf({ path, value }: DeltaEntry): number {
 }
 
 /** Sorts by actor and sequence number, so that equal states encode to equal bytes. */
-function inOrder(entries: DeltaEntry[]): DeltaEntry[] {
+function sortEntries(entries: DeltaEntry[]): DeltaEntry[] {
   return entries.sort((a, b) => (a.actor === b.actor ? a.count - b.count : a.actor < b.actor ? -1 : 1));
 }
 
@@ -454,7 +456,7 @@ function inOrder(entries: DeltaEntry[]): DeltaEntry[] {
  * Two entries with the same dot differ if two replicas used the same actor, as clones of a process do. All replicas
  * pick the same winner: the greater value, then the greater path.
  */
-function isStronger(entry: DeltaEntry, known: Entry, warnOnce: WarnOnce): boolean {
+function winsConflict(entry: DeltaEntry, known: Entry, warnOnce: WarnOnce): boolean {
   const difference = compareBytes(entry.value, known.value);
   const path = pathOf(known.place);
   if (difference === 0 && path.length === entry.path.length && path.every((key, i) => key === entry.path[i]))

@@ -3,19 +3,19 @@ import { warn } from '../../base/core/report.js';
 import type { FlexibleSystem } from '../../base/quorum/pairs.js';
 import type { Part } from '../../base/quorum/system.js';
 import { checksumOf } from '../../io/driver/group.js';
-import type { NodeWithList, OptionCheck } from '../../io/driver/member-list-check.js';
+import type { MemberListCheckOptions, OptionCheck } from '../../io/driver/member-list-check.js';
 
 /** The checksums of the voters and of their quorums. */
 type Checksums = readonly [voters: string, quorums: string];
 
 /** Computes checksums that do not depend on the order of the voters or of the quorums' parts. */
 export function checksumsOf(voters: readonly NodeId[], { phase1, phase2 }: FlexibleSystem): Checksums {
-  return [checksumOf([...voters].sort().join()), checksumOf(textOf(phase1) + textOf(phase2))];
+  return [checksumOf([...voters].sort().join()), checksumOf(canonicalString(phase1) + canonicalString(phase2))];
 }
 
-function textOf(system: Part): string {
+function canonicalString(system: Part): string {
   if (typeof system === 'string') return system;
-  const parts = system.parts.map((part, at) => `${system.weights[at]} ${textOf(part)}`);
+  const parts = system.parts.map((part, at) => `${system.weights[at]} ${canonicalString(part)}`);
   return `${system.threshold}(${parts.sort().join()})`;
 }
 
@@ -25,21 +25,24 @@ function textOf(system: Part): string {
  *
  * @param localChecksums - returns this node's checksums, or `undefined` for a message that should not carry them
  */
-export function quorumsCheck(node: NodeWithList, own: (value: unknown) => Checksums | undefined): OptionCheck {
+export function quorumsCheck(
+  node: MemberListCheckOptions,
+  localChecksums: (value: unknown) => Checksums | undefined,
+): OptionCheck {
   let hasWarned = false;
   return {
     mark(value) {
-      const $quorums = own(value);
+      const $quorums = localChecksums(value);
       return $quorums === undefined ? value : { ...value, $quorums };
     },
     compare(value, source) {
       const { $quorums } = value as { readonly $quorums?: unknown };
       if (hasWarned || !Array.isArray($quorums)) return;
-      const [voters, quorums] = own(value) ?? [];
+      const [voters, quorums] = localChecksums(value) ?? [];
       if ($quorums[0] !== voters || $quorums[1] === quorums) return;
       hasWarned = true;
-      const found = `the option quorums of ${node.transport.id} differs from that of ${source}`;
-      warn(node, 'invalid-option', `${found}, so acknowledged writes can be lost; give all members the same quorums`);
+      const detail = `the option quorums of ${node.transport.id} differs from that of ${source}`;
+      warn(node, 'invalid-option', `${detail}, so acknowledged writes can be lost; give all members the same quorums`);
     },
   };
 }

@@ -2,7 +2,7 @@ import type { NodeId } from '../../base/core/node-id.js';
 import { tally, type VoteResult } from '../../base/quorum/decide.js';
 import {
   isEligible,
-  isOfThePast,
+  endsBeforeJoin,
   isUpToDate,
   lastEntry,
   leaderIsAlive,
@@ -11,13 +11,13 @@ import {
 } from '../consensus/leader-log/candidates.js';
 import { send, type Server } from '../consensus/leader-log/context.js';
 import { diskStalled } from '../consensus/leader-log/durability.js';
-import { tellRemoved } from '../consensus/leader-log/membership.js';
-import { becomeLeader } from '../consensus/leader-log/office.js';
+import { notifyRemoved } from '../consensus/leader-log/membership.js';
+import { becomeLeader } from '../consensus/leader-log/leader.js';
 import { majorityOf } from '../consensus/leader-log/progress.js';
 import type { Protocol } from '../consensus/leader-log/protocol.js';
 import {
   becomeFollower,
-  drawElectionTimeout,
+  randomizeElectionTimeout,
   memberIds,
   resetElectionTimer,
   voterIds,
@@ -35,9 +35,9 @@ export const RAFT: Protocol<Raft, VoteMessage> = { receive, electionTimeout, cam
 function receive(raft: Raft, from: NodeId, message: VoteMessage): void {
   const { type, term } = message;
   const { currentTerm } = raft.state;
-  if (type === 'preVote' || type === 'requestVote') tellRemoved(raft, from);
+  if (type === 'preVote' || type === 'requestVote') notifyRemoved(raft, from);
   if (type === 'preVote') return handlePreVote(raft, from, message);
-  if (term < currentTerm && type === 'requestVote') return answerCandidate(raft, from, false);
+  if (term < currentTerm && type === 'requestVote') return sendVoteReply(raft, from, false);
   if (term < currentTerm && type === 'requestVoteReply') return;
   if (term > currentTerm) {
     if (type === 'requestVote' && !message.transfer && leaderIsAlive(raft)) return; // thesis, section 4.2.3
@@ -62,15 +62,15 @@ function electionTimeout(raft: Raft): void {
     askVoters(raft, preVote(raft.state));
   }
   raft.state.leader = null; // presume the leader gone, so that reads do not wait for it
-  drawElectionTimeout(raft);
+  randomizeElectionTimeout(raft);
 }
 
 /** Starts an election. A leadership transfer skips the pre-vote (thesis, section 3.10). */
 function campaign(raft: Raft, transfer: boolean): void {
-  drawElectionTimeout(raft);
+  randomizeElectionTimeout(raft);
   // There is no next term; only forged messages can raise the term this far.
   if (raft.state.currentTerm >= Number.MAX_SAFE_INTEGER) return;
-  if (isOfThePast(raft, lastEntry(raft.state))) return;
+  if (endsBeforeJoin(raft, lastEntry(raft.state))) return;
   if (raft.options.preVote && !transfer) becomePreCandidate(raft);
   else becomeCandidate(raft, transfer);
 }
@@ -127,36 +127,36 @@ function handlePreVote(raft: Raft, from: NodeId, message: PreVote): void {
 function handlePreVoteReply(raft: Raft, from: NodeId, message: PreVoteReply): void {
   const { state } = raft;
   if (state.role === 'preCandidate' && message.campaignTerm === state.currentTerm + 1) {
-    noteVote(raft, from, message.granted);
+    recordVote(raft, from, message.granted);
   }
 }
 
 /** RequestVote RPC, receiver (figure 2): one vote per term, for the first candidate with an up-to-date log. */
 function handleRequestVote(raft: Raft, from: NodeId, message: RequestVote): void {
   const { state } = raft;
-  const free = state.votedFor === null || state.votedFor === from;
-  const wanted = message.transfer || !leaderIsAlive(raft);
-  const voteGranted = free && wanted && mayVote(raft) && isUpToDate(raft, message);
+  const canVote = state.votedFor === null || state.votedFor === from;
+  const needsLeader = message.transfer || !leaderIsAlive(raft);
+  const voteGranted = canVote && needsLeader && mayVote(raft) && isUpToDate(raft, message);
   if (voteGranted) {
     if (state.votedFor === null) raft.turn.hardStateChanged = true;
     state.votedFor = from;
     if (state.timers.election < Infinity) resetElectionTimer(raft); // a removed server's timer stays off
   }
-  answerCandidate(raft, from, voteGranted);
+  sendVoteReply(raft, from, voteGranted);
 }
 
 /** Tells a candidate of this or an older term whether it has this server's vote. */
-function answerCandidate(raft: Raft, to: NodeId, voteGranted: boolean): void {
+function sendVoteReply(raft: Raft, to: NodeId, voteGranted: boolean): void {
   send<VoteMessage>(raft, to, { type: 'requestVoteReply', term: raft.state.currentTerm, voteGranted });
 }
 
 /** Counts a vote of the current term. */
 function handleRequestVoteReply(raft: Raft, from: NodeId, message: RequestVoteReply): void {
-  if (raft.state.role === 'candidate') noteVote(raft, from, message.voteGranted);
+  if (raft.state.role === 'candidate') recordVote(raft, from, message.voteGranted);
 }
 
 /** Records a voter's answer. Other senders are ignored: they do not count, and `votes` could grow without limit. */
-function noteVote(raft: Raft, from: NodeId, granted: boolean): void {
+function recordVote(raft: Raft, from: NodeId, granted: boolean): void {
   if (!voterIds(raft).includes(from)) return;
   raft.state.votes[from] = granted;
   countVotes(raft);

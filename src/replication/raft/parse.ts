@@ -1,12 +1,12 @@
-import { count, truth, type Kinds } from '../consensus/fields.js';
+import { count, bool, type ParsersByType } from '../consensus/fields.js';
 import { parseLogMessage } from '../consensus/leader-log/parse.js';
 import type { RaftMessage, VoteMessage } from './messages.js';
 
-const KINDS: Kinds<VoteMessage> = {
+const PARSERS: ParsersByType<VoteMessage> = {
   preVote: { term: count, lastLogIndex: count, lastLogTerm: count },
-  preVoteReply: { term: count, campaignTerm: count, granted: truth },
-  requestVote: { term: count, lastLogIndex: count, lastLogTerm: count, transfer: truth },
-  requestVoteReply: { term: count, voteGranted: truth },
+  preVoteReply: { term: count, campaignTerm: count, granted: bool },
+  requestVote: { term: count, lastLogIndex: count, lastLogTerm: count, transfer: bool },
+  requestVoteReply: { term: count, voteGranted: bool },
 };
 
 /**
@@ -16,5 +16,5 @@ const KINDS: Kinds<VoteMessage> = {
  * @group Machine
  */
 export function parseMessage(value: unknown): RaftMessage | undefined {
-  return parseLogMessage<VoteMessage>(value, KINDS);
+  return parseLogMessage<VoteMessage>(value, PARSERS);
 }

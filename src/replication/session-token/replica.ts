@@ -6,7 +6,7 @@ import { checkClock } from '../../base/core/system.js';
 import { checkSignal, deferred, waitAtMost } from '../../base/waiting/index.js';
 import {
   comparePositions,
-  droppedIn,
+  droppedShardsOf,
   formatToken,
   MAX_SHARDS,
   parseToken,
@@ -93,9 +93,9 @@ const KEYS = 'positions onChange settle flush endOf isRetired maxTokenBytes time
  * allowed.
  */
 function checkKeys(options: SessionReplicaOptions): void {
-  const others = { data: undefined, _events: undefined, _eventsCount: undefined };
+  const replicaFields = { data: undefined, _events: undefined, _eventsCount: undefined };
   if (isPlain(options))
-    checkOptionKeys<SessionReplicaOptions, typeof KEYS>('SessionReplica', { ...options, ...others }, KEYS);
+    checkOptionKeys<SessionReplicaOptions, typeof KEYS>('SessionReplica', { ...options, ...replicaFields }, KEYS);
 }
 
 /** What {@link SessionReplica.run} resolves with. */
@@ -138,7 +138,7 @@ export class SessionReplica {
       maxWaiting: checkNumber('maxWaiting', maxWaiting ?? 1000, { min: 1 }),
       clock: checkClock(clock),
     };
-    this.#stopListening = checkFunction('onChange', onChange)(() => this.#changed());
+    this.#stopListening = checkFunction('onChange', onChange)(() => this.#scheduleCheck());
   }
 
   /** How many calls wait for this replica to catch up. */
@@ -163,7 +163,7 @@ export class SessionReplica {
   ): Promise<SessionAnswer<Value>> {
     const signal = checkSignal(checkOptionKeys('run', options, 'signal')?.signal);
     const seen = parseToken(token ?? '');
-    await this.#reached(seen, signal);
+    await this.#waitForCatchUp(seen, signal);
     this.#format(this.#options.positions([]), 'failed'); // fail before the call if the token would be too large
     const value = await this.#options.settle(call);
     const answer = { value, token: this.#tokenFor(seen, token ?? '') };
@@ -201,7 +201,7 @@ export class SessionReplica {
     const answer = this.#format(positions, 'unknown');
     if (omitted.length === 0) return answer;
     const retired = omitted.map(([shard]) => shard).filter((shard) => isRetired(shard));
-    const [known, dropped] = [this.#positionsFor(seen), droppedIn(text)];
+    const [known, dropped] = [this.#positionsFor(seen), droppedShardsOf(text)];
     const covered = omitted.filter(([shard]) => known[shard]?.isCovered && !dropped.has(shard));
     return withRetired(answer, retired, maxTokenBytes, Object.fromEntries(covered));
   }
@@ -220,17 +220,17 @@ export class SessionReplica {
     throw tokenTooLargeError(`would take ${text.length} bytes, and maxTokenBytes is ${maxTokenBytes}`, outcome);
   }
 
-  async #reached(token: SessionToken, signal: AbortSignal | undefined): Promise<void> {
+  async #waitForCatchUp(token: SessionToken, signal: AbortSignal | undefined): Promise<void> {
     if (this.#closed) throw new ClosedError('the replica');
     const { clock, timeoutMs, maxWaiting } = this.#options;
-    if (this.#missing(token) === null) return;
+    if (this.#laggingShard(token) === null) return;
     if (this.#waiting.size >= maxWaiting)
       throw new OverloadedError('the queue of calls waiting for this replica', maxWaiting);
     const reached = deferred<true>();
     const check = (): void => {
       try {
         if (this.#closed) throw new ClosedError('the replica');
-        if (this.#missing(token) === null) reached.resolve(true);
+        if (this.#laggingShard(token) === null) reached.resolve(true);
       } catch (error) {
         reached.reject(error);
       }
@@ -241,14 +241,14 @@ export class SessionReplica {
     } finally {
       this.#waiting.delete(check);
     }
-    const behind = this.#missing(token);
+    const behind = this.#laggingShard(token);
     if (behind !== null) throw new ReplicaBehindError(behind.shard, behind.position, token[behind.shard]!, timeoutMs);
   }
 
   /**
    * The first shard that is behind the token; `null` if none is. Shards that this replica does not have are ignored.
    */
-  #missing(token: SessionToken): { readonly shard: string; readonly position: Position } | null {
+  #laggingShard(token: SessionToken): { readonly shard: string; readonly position: Position } | null {
     const positions = this.#positionsFor(token);
     for (const [shard, needed] of Object.entries(token)) {
       const position = Object.hasOwn(positions, shard) ? positions[shard] : undefined;
@@ -266,7 +266,7 @@ export class SessionReplica {
    * Schedules one check for all changes of this tick. The check is deferred because a log notifies before it advances
    * its index.
    */
-  #changed(): void {
+  #scheduleCheck(): void {
     if (this.#scheduled || this.#waiting.size === 0) return;
     this.#scheduled = true;
     queueMicrotask(() => {

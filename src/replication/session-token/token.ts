@@ -123,14 +123,14 @@ export function withRetired(
   maxBytes: number,
   covered: SessionToken = {},
 ): string {
-  const marks = [
+  const markers = [
     ...retired.map((shard) => encodeURIComponent(shard) + RETIRED),
     ...Object.entries(covered).map(([shard, { index }]) => encodeURIComponent(shard) + COVERED + index),
   ];
-  if (marks.length === 0) return text;
+  if (markers.length === 0) return text;
   const parts = partsOf(text);
   let bytes = text.length;
-  for (const part of marks) {
+  for (const part of markers) {
     bytes += 1 + part.length;
     if (bytes > maxBytes || parts.length === MAX_SHARDS) break;
     parts.push(part);
@@ -139,7 +139,7 @@ export function withRetired(
 }
 
 /** The shards that a valid token string marks as retired (with index 0) or covered. */
-export function droppedIn(text: string): Map<string, Position> {
+export function droppedShardsOf(text: string): Map<string, Position> {
   return new Map(
     partsOf(text)
       .filter((part) => part.includes(COVERED))
@@ -205,7 +205,7 @@ export class Session {
    */
   receive(token: string): void {
     const seen = new Map(Object.entries(joinTokens(this.#seen, parseToken(token))));
-    for (const [shard, upTo] of droppedIn(token)) {
+    for (const [shard, upTo] of droppedShardsOf(token)) {
       if (upTo.index === 0 || comparePositions(seen.get(shard)!, upTo) <= 0) seen.delete(shard);
     }
     if (seen.size > MAX_SHARDS) throw new OverloadedError('the number of shards in the session', MAX_SHARDS);

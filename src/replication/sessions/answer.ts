@@ -85,7 +85,7 @@ export function refusalError(code: SessionRefusal, outcome: Outcome): QuorateErr
 }
 
 /** The error for an answer whose type does not match the command. */
-export function strange({ type }: SessionAnswer): QuorateError {
+export function unexpectedAnswerError({ type }: SessionAnswer): QuorateError {
   return new QuorateError('malformed', `the state machine gave an answer of the unexpected type ${type}`, {
     outcome: 'unknown',
   });

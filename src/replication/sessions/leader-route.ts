@@ -13,25 +13,25 @@ import { ClientCluster, serveOwnCluster } from '../log/cluster-requests.js';
 import { NotLeaderError } from '../log/log-errors.js';
 import type { ReplicatedLog } from '../log/replicated-log.js';
 import type { SessionAnswer } from './answer.js';
-import type { Proposer } from './attempts.js';
-import { isLeaderQuestion, LEADER_NEWS, LeaderNews } from './leader-news.js';
+import type { Proposer } from './retrying-call.js';
+import { isLeaderPoll, LEADER_POLL_FEATURE, LeaderNotifier } from './leader-notifier.js';
 import { LeaderSearch, MEMBERS_TIMEOUT_MS } from './leader-search.js';
 import { RouteAddresses } from './route-addresses.js';
 
 /** The maximum number of remembered members, including former members. Far more than any cluster has. */
-const MOST_MEMBERS = 256;
+const MAX_KNOWN_MEMBERS = 256;
 
 /** The maximum number of commands in a batch request. Clients of version 0.1 send fewer. */
-const MOST_COMMANDS = 2048;
+const MAX_BATCH_COMMANDS = 2048;
 
 /**
  * How many times in a row to try the leader that the local member reports. Limited, because a removed member never
  * learns of a new leader.
  */
-const MOST_OWN_TURNS = 3;
+const MAX_LOCAL_HINT_TRIES = 3;
 
 /** The maximum number of waiting leader polls: a quarter of the default limit on concurrent requests. */
-const MOST_QUESTIONS = 1024;
+const MAX_LEADER_POLLS = 1024;
 
 /** Options of a request to the leader. */
 export interface AskOptions extends RequestOptions {
@@ -75,13 +75,13 @@ export interface LeaderRouteOptions {
  * member.
  */
 export function serveClients(requests: Requests, log: ReplicatedLog): void {
-  const news = new LeaderNews(log, clockOf(requests), MOST_QUESTIONS);
+  const notifier = new LeaderNotifier(log, clockOf(requests), MAX_LEADER_POLLS);
   const { on } = log as { readonly on?: (event: 'leader', listener: () => void) => unknown };
-  on?.call(log, 'leader', () => news.leaderChanged());
+  on?.call(log, 'leader', () => notifier.leaderChanged());
   serveOwnCluster(requests, log);
   requests.serve((body, context) => {
     if (isBytes(body)) return log.propose(body);
-    if (isLeaderQuestion(body)) return news.answer(body, context.signal);
+    if (isLeaderPoll(body)) return notifier.answer(body, context.signal);
     if (body === 'members') return log.status().addresses;
     return Array.isArray(body) ? proposeEach(log, body) : log.propose(body as Uint8Array);
   });
@@ -96,7 +96,7 @@ function clockOf(requests: Requests): Clock {
  * command separately.
  */
 function proposeEach(log: ReplicatedLog, commands: readonly unknown[]): Promise<unknown[]> {
-  if (commands.length > MOST_COMMANDS) throw noBatches();
+  if (commands.length > MAX_BATCH_COMMANDS) throw noBatchesError();
   const answerTo = async (command: unknown): Promise<unknown> => {
     try {
       return await log.propose(command as Uint8Array);
@@ -109,7 +109,7 @@ function proposeEach(log: ReplicatedLog, commands: readonly unknown[]): Promise<
 }
 
 /** The error for a batch request that a member does not accept. Code `no-batches`, which never reaches a caller. */
-export function noBatches(): QuorateError {
+export function noBatchesError(): QuorateError {
   return new QuorateError('no-batches', 'this member takes one command in each request');
 }
 
@@ -144,18 +144,18 @@ export class LeaderRoute<Result = unknown> implements Proposer<Result> {
   /** Whether `#leader` has proved that it leads. A redirect is no proof, since it may name a former leader. */
   #isConfirmed = false;
   /** The first request to `#leader`, which checks that the member responds. Calls wait for it. */
-  #meeting: Promise<void> | null = null;
+  #handshake: Promise<void> | null = null;
   /** Whether the handshake was answered. */
-  #hasMet = false;
+  #isHandshakeDone = false;
   #sentToOthers = 0;
   /** How often the route has tried the local member's leader since a leader was last confirmed. */
-  #ownTurns = 0;
+  #localHintTries = 0;
   /** For each member, a controller that aborts its idempotent requests when another member turns out to lead. */
-  readonly #replaced = new Map<NodeId, AbortController>();
+  readonly #requestControllers = new Map<NodeId, AbortController>();
   readonly #addresses: RouteAddresses;
   /** `null` if the local member reports the leader, or with a custom `Requests` implementation. */
   readonly #search: LeaderSearch | null = null;
-  #news: AbortController | null = null;
+  #retryController: AbortController | null = null;
 
   /** @throws InvalidOptionError */
   constructor(options: LeaderRouteOptions) {
@@ -171,7 +171,7 @@ export class LeaderRoute<Result = unknown> implements Proposer<Result> {
     this.cluster = sibling?.cluster ?? new ClientCluster(this.#members, clockOf(requests));
     if (!(requests instanceof ChannelRequests)) return;
     requests.calledCluster = this.cluster;
-    requests.onPeerUp.add((id) => this.#members.has(id) && this.#connected(id));
+    requests.onPeerUp.add((id) => this.#members.has(id) && this.#onConnected(id));
     if (options.leader === undefined) this.#search = this.#openSearch(requests);
   }
 
@@ -179,12 +179,12 @@ export class LeaderRoute<Result = unknown> implements Proposer<Result> {
    * A member that reconnects may have restarted and may not be serving yet, so the handshake is repeated before the
    * next call.
    */
-  #connected(id: NodeId): void {
-    if (id === this.#leader && this.#hasMet) {
-      this.#meeting = null;
-      this.#hasMet = false;
+  #onConnected(id: NodeId): void {
+    if (id === this.#leader && this.#isHandshakeDone) {
+      this.#handshake = null;
+      this.#isHandshakeDone = false;
     }
-    this.#tellNews();
+    this.#signalRetry();
   }
 
   #openSearch(requests: ChannelRequests): LeaderSearch {
@@ -193,16 +193,20 @@ export class LeaderRoute<Result = unknown> implements Proposer<Result> {
     return new LeaderSearch(
       {
         members: () => this.members.filter((id) => id !== transport.id),
-        asked: () => this.#leader,
+        target: () => this.#leader,
         isConfirmed: (id) => id === this.#leader && this.#isConfirmed,
-        hasNews: (id) => featuresOf(id)?.includes(LEADER_NEWS) !== false,
-        news: this.news,
+        supportsPolls: (id) => featuresOf(id)?.includes(LEADER_POLL_FEATURE) !== false,
+        retrySignal: this.news,
         learn: (addresses) => this.#learn(addresses),
         // Switch only to a leader that has responded itself, because this process may be able to reach only a follower.
-        told: (by, leader) => (by === leader || leader === transport.id ? this.follow(leader) : this.#tellNews()),
-        missed: (id) => this.#addresses.missed(id),
-        silent: (id, cause) =>
-          this.#leave(id, new QuorateError('unavailable', `${id} does not answer`, { cause, outcome: 'unknown' })),
+        onLeader: (by, leader) =>
+          by === leader || leader === transport.id ? this.follow(leader) : this.#signalRetry(),
+        onFailure: (id) => this.#addresses.markUnreachable(id),
+        onSilence: (id, cause) =>
+          this.#abortRequests(
+            id,
+            new QuorateError('unavailable', `${id} does not answer`, { cause, outcome: 'unknown' }),
+          ),
       },
       requests,
     );
@@ -211,12 +215,12 @@ export class LeaderRoute<Result = unknown> implements Proposer<Result> {
   /**
    * Returns a signal that aborts when failed requests may now succeed: a leader was found, or a member has connected.
    */
-  readonly news = (): AbortSignal => (this.#news ??= new AbortController()).signal;
+  readonly news = (): AbortSignal => (this.#retryController ??= new AbortController()).signal;
 
-  #tellNews(): void {
-    const news = this.#news;
-    this.#news = null;
-    news?.abort();
+  #signalRetry(): void {
+    const controller = this.#retryController;
+    this.#retryController = null;
+    controller?.abort();
   }
 
   /** The member that is asked next. It may be a follower: see {@link LeaderRoute.knownLeader}. */
@@ -274,24 +278,24 @@ export class LeaderRoute<Result = unknown> implements Proposer<Result> {
    * Sends a request to the current target, and changes the target after a failure.
    * @param mayRedirect - whether to resend the request if a `not-leader` error names the leader
    */
-  #ask(body: unknown, options: RequestOptions, idempotent = false, follows = true): Promise<unknown> {
-    const asked = this.#leader;
-    const answer = this.#askMember(asked, body, options, idempotent);
+  #ask(body: unknown, options: RequestOptions, idempotent = false, mayRedirect = true): Promise<unknown> {
+    const target = this.#leader;
+    const answer = this.#askMember(target, body, options, idempotent);
     const search = this.#search;
-    const look = search?.began() ?? 0;
-    const answered = (value: unknown): unknown => {
-      search?.ended(look, 'answered');
-      if (asked === this.#leader && isBytes(body)) this.#confirm(); // followers answer other requests, too
+    const tick = search?.requestStarted() ?? 0;
+    const onAnswer = (value: unknown): unknown => {
+      search?.requestEnded(tick, 'answered');
+      if (target === this.#leader && isBytes(body)) this.#confirm(); // followers answer other requests, too
       return value;
     };
-    return answer.then(answered, async (error: unknown) => {
-      const isMissed = isQuorateError(error) && sendsElsewhere(error);
-      search?.ended(look, isMissed ? 'missed' : 'other');
+    return answer.then(onAnswer, async (error: unknown) => {
+      const isMissed = isQuorateError(error) && shouldFailOver(error);
+      search?.requestEnded(tick, isMissed ? 'missed' : 'other');
       if (!isMissed) throw error;
-      if (asked === this.#leader) await unlessAborted(this.#turnFrom(asked, error), options.signal);
+      if (target === this.#leader) await unlessAborted(this.#failOver(target, error), options.signal);
       const mayRepeat = error.outcome === 'failed' || (idempotent && !isBytes(body)); // a session must see an unknown outcome
-      const isSentOn = error.code === 'not-leader' && mayRepeat && leaderIn(error) === this.#leader;
-      if (!isSentOn || !follows) throw error;
+      const isRedirect = error.code === 'not-leader' && mayRepeat && leaderIn(error) === this.#leader;
+      if (!isRedirect || !mayRedirect) throw error;
       options.signal?.throwIfAborted();
       return this.#ask(body, options, idempotent, false);
     });
@@ -303,12 +307,12 @@ export class LeaderRoute<Result = unknown> implements Proposer<Result> {
       const answer = self(body, options.signal, options.timeoutMs);
       // Stop waiting when the leader changes: a deposed leader learns the outcome of its proposals only from a later
       // entry.
-      return isBytes(body) ? unlessAborted(answer, this.#untilReplaced(id)) : answer;
+      return isBytes(body) ? unlessAborted(answer, this.#signalFor(id)) : answer;
     }
     this.#sentToOthers++;
-    if (this.#hasMet) return this.#send(id, body, options, idempotent);
-    this.#meeting ??= this.#meet(id);
-    return unlessAborted(this.#meeting, options.signal).then(() => {
+    if (this.#isHandshakeDone) return this.#send(id, body, options, idempotent);
+    this.#handshake ??= this.#runHandshake(id);
+    return unlessAborted(this.#handshake, options.signal).then(() => {
       if (this.#isLeaderKnown && id !== this.#leader) throw new NotLeaderError(this.#leader);
       return this.#send(id, body, options, idempotent);
     });
@@ -317,7 +321,7 @@ export class LeaderRoute<Result = unknown> implements Proposer<Result> {
   #send(id: NodeId, body: unknown, options: RequestOptions, idempotent: boolean): Promise<unknown> {
     const { requests } = this.#options;
     if (!idempotent) return requests.request(id, body, options);
-    const signals = [options.signal, this.#untilReplaced(id)];
+    const signals = [options.signal, this.#signalFor(id)];
     return withAnySignal(signals, (signal) => requests.request(id, body, { ...options, signal }));
   }
 
@@ -325,34 +329,34 @@ export class LeaderRoute<Result = unknown> implements Proposer<Result> {
    * Resolves when the member responds, even with an error. If this rejects, the waiting calls have certainly not been
    * sent.
    */
-  async #meet(id: NodeId): Promise<void> {
+  async #runHandshake(id: NodeId): Promise<void> {
     try {
-      await this.#learnFrom(id, this.#untilReplaced(id));
+      await this.#learnFrom(id, this.#signalFor(id));
     } catch (error) {
       if (error instanceof NotLeaderError) throw new NotLeaderError(error.leader);
       const isSilent = meaningOf(error).kind === 'no-answer';
       if (isSilent) throw new QuorateError('unreachable', `${id} does not answer`, { cause: error });
       if (!(error instanceof RequestError)) throw error;
     }
-    if (id === this.#leader) this.#hasMet = true;
+    if (id === this.#leader) this.#isHandshakeDone = true;
   }
 
-  async #turnFrom(asked: NodeId, error: unknown): Promise<void> {
+  async #failOver(target: NodeId, error: unknown): Promise<void> {
     const leader = leaderIn(error);
-    const isKnown = (): boolean => typeof leader === 'string' && this.#members.has(leader) && leader !== asked;
+    const isKnown = (): boolean => typeof leader === 'string' && this.#members.has(leader) && leader !== target;
     const mayLearn = !isKnown() && error instanceof RequestError; // the member responds, so it can list the members
-    if (mayLearn) await this.#learnFrom(asked, this.#untilReplaced(asked)).catch(() => {});
-    if (asked !== this.#leader) return; // another call has changed the target meanwhile
-    this.#addresses.missed(asked);
-    this.#turnTo(isKnown() ? (leader as NodeId) : this.#after(asked));
-    if (leader === this.#leader && leader !== asked) this.#foundLeader();
+    if (mayLearn) await this.#learnFrom(target, this.#signalFor(target)).catch(() => {});
+    if (target !== this.#leader) return; // another call has changed the target meanwhile
+    this.#addresses.markUnreachable(target);
+    this.#switchTo(isKnown() ? (leader as NodeId) : this.#nextMember(target));
+    if (leader === this.#leader && leader !== target) this.#markLeaderKnown();
   }
 
-  #turnTo(id: NodeId): void {
+  #switchTo(id: NodeId): void {
     this.#leader = id;
     this.#isLeaderKnown = this.#isConfirmed = false;
-    this.#meeting = null;
-    this.#hasMet = false;
+    this.#handshake = null;
+    this.#isHandshakeDone = false;
   }
 
   /**
@@ -360,7 +364,7 @@ export class LeaderRoute<Result = unknown> implements Proposer<Result> {
    */
   follow(leader: NodeId): void {
     if (!this.#members.has(leader)) return;
-    if (leader !== this.#leader) this.#turnTo(leader);
+    if (leader !== this.#leader) this.#switchTo(leader);
     this.#isConfirmed = false; // notify again, even if the leader is unchanged
     this.#confirm();
   }
@@ -368,30 +372,30 @@ export class LeaderRoute<Result = unknown> implements Proposer<Result> {
   #confirm(): void {
     if (this.#isConfirmed) return;
     this.#isConfirmed = true;
-    this.#ownTurns = 0;
-    this.#foundLeader();
-    this.#tellNews();
+    this.#localHintTries = 0;
+    this.#markLeaderKnown();
+    this.#signalRetry();
     for (const route of this.#siblings) if (route.#leader !== this.#leader) route.follow(this.#leader);
   }
 
-  #untilReplaced(id: NodeId): AbortSignal {
-    if (!this.#replaced.has(id)) this.#replaced.set(id, new AbortController());
-    return this.#replaced.get(id)!.signal;
+  #signalFor(id: NodeId): AbortSignal {
+    if (!this.#requestControllers.has(id)) this.#requestControllers.set(id, new AbortController());
+    return this.#requestControllers.get(id)!.signal;
   }
 
-  #foundLeader(): void {
+  #markLeaderKnown(): void {
     if (this.#isLeaderKnown) return;
     this.#isLeaderKnown = true;
-    for (const id of [...this.#replaced.keys()]) {
-      if (id !== this.#leader) this.#leave(id, new NotLeaderError(this.#leader, { outcome: 'unknown' }));
+    for (const id of [...this.#requestControllers.keys()]) {
+      if (id !== this.#leader) this.#abortRequests(id, new NotLeaderError(this.#leader, { outcome: 'unknown' }));
     }
   }
 
   /** Aborts the pending idempotent requests to a member. */
-  #leave(id: NodeId, reason: QuorateError): void {
-    const replaced = this.#replaced.get(id);
-    this.#replaced.delete(id);
-    replaced?.abort(reason);
+  #abortRequests(id: NodeId, reason: QuorateError): void {
+    const controller = this.#requestControllers.get(id);
+    this.#requestControllers.delete(id);
+    controller?.abort(reason);
   }
 
   /**
@@ -404,7 +408,7 @@ export class LeaderRoute<Result = unknown> implements Proposer<Result> {
     const added = new Set(checkList('members', members, 'ids').map((id) => checkNodeId('members', id)));
     for (const id of added) this.#members.add(id);
     for (const id of this.#members) {
-      if (this.#members.size > MOST_MEMBERS && !added.has(id) && id !== this.#options.transport.id)
+      if (this.#members.size > MAX_KNOWN_MEMBERS && !added.has(id) && id !== this.#options.transport.id)
         this.#members.delete(id);
     }
   }
@@ -426,16 +430,17 @@ export class LeaderRoute<Result = unknown> implements Proposer<Result> {
   #learn(addresses: unknown): void {
     const { transport } = this.#options;
     for (const [member, address] of Object.entries(Object(addresses) as Record<NodeId, unknown>)) {
-      if (this.#members.size < MOST_MEMBERS) this.#members.add(member);
+      if (this.#members.size < MAX_KNOWN_MEMBERS) this.#members.add(member);
       if (typeof address === 'string' && member !== transport.id && this.#members.has(member))
         this.#addresses.learn(member, address);
     }
   }
 
   /** The member to try next, after the member `id` has failed without naming a leader. */
-  #after(id: NodeId): NodeId {
-    const own = this.#options.leader?.() ?? null;
-    if (own !== null && this.#members.has(own) && this.#ownTurns++ < MOST_OWN_TURNS) return own;
+  #nextMember(id: NodeId): NodeId {
+    const localHint = this.#options.leader?.() ?? null;
+    if (localHint !== null && this.#members.has(localHint) && this.#localHintTries++ < MAX_LOCAL_HINT_TRIES)
+      return localHint;
     const { members } = this;
     return members[(members.indexOf(id) + 1) % members.length]!;
   }
@@ -445,7 +450,7 @@ export class LeaderRoute<Result = unknown> implements Proposer<Result> {
  * Whether the error shows that the member is not the leader or does not respond, so that another member should be
  * tried.
  */
-function sendsElsewhere(error: QuorateError): boolean {
+function shouldFailOver(error: QuorateError): boolean {
   const { kind } = meaningOf(error);
   return kind === 'not-taken' || kind === 'no-answer' || error.code === 'not-leader' || error.code === 'closed';
 }

@@ -2,29 +2,29 @@ import type { Cancel, Clock } from '../../base/core/clock.js';
 import { isTemporary, meaningOf } from '../../base/core/error-meaning.js';
 import { isQuorateError } from '../../base/core/errors.js';
 import type { NodeId } from '../../base/core/node-id.js';
-import { doubled, pauseInBackground, pauseUntilNews } from '../../base/waiting/index.js';
+import { exponentialMs, pauseInBackground, backOffUntilWoken } from '../../base/waiting/index.js';
 import type { ChannelRequests } from '../../io/requests/request.js';
-import { QUESTION_MS, type LeaderAnswer, type LeaderQuestion } from './leader-news.js';
+import { LEADER_POLL_MS, type LeaderPollReply, type LeaderPoll } from './leader-notifier.js';
 
 /** The parts of the route that a {@link LeaderSearch} reads and notifies. */
 export interface SearchingRoute {
   readonly members: () => readonly NodeId[];
   /** The member to which the route currently sends requests. */
-  readonly asked: () => NodeId;
+  readonly target: () => NodeId;
   /** Whether this member has proved that it leads, and no request to it has failed since. */
   readonly isConfirmed: (id: NodeId) => boolean;
   /** `false` for a member whose version does not support leader polls. */
-  readonly hasNews: (id: NodeId) => boolean;
+  readonly supportsPolls: (id: NodeId) => boolean;
   /** A signal that aborts when a retry may succeed; see `LeaderRoute.news`. */
-  readonly news: () => AbortSignal;
+  readonly retrySignal: () => AbortSignal;
   /** Called with the member addresses that a member has reported. */
   readonly learn: (addresses: unknown) => void;
   /** Called when the member `by` has reported the leader. */
-  readonly told: (by: NodeId, leader: NodeId) => void;
+  readonly onLeader: (by: NodeId, leader: NodeId) => void;
   /** Called when a member refused a poll or did not respond. */
-  readonly missed: (id: NodeId) => void;
+  readonly onFailure: (id: NodeId) => void;
   /** Called when the current target has not answered a ping. */
-  readonly silent: (id: NodeId, error: unknown) => void;
+  readonly onSilence: (id: NodeId, error: unknown) => void;
 }
 
 /**
@@ -45,10 +45,10 @@ const AFTER_FAILURE_MS = 2000;
 
 /** The interval and the timeout of pings to a member that has late requests, in milliseconds. */
 const PING_MS = 1500;
-const SILENT_MS = 5000;
+const PING_TIMEOUT_MS = 5000;
 
 /** The backoff between failed polls. It needs no jitter, because the retry signal usually ends it early. */
-const PAUSES = { backoffMs: 50, maxBackoffMs: 1000, random: () => 1 };
+const BACKOFF = { backoffMs: 50, maxBackoffMs: 1000, random: () => 1 };
 
 /**
  * Finds a new leader as soon as it is elected, even if the old leader is frozen and no connection closes. While a
@@ -62,117 +62,122 @@ export class LeaderSearch {
   readonly #route: SearchingRoute;
   readonly #requests: ChannelRequests;
   readonly #clock: Clock;
-  readonly #over = new AbortController();
+  readonly #closeController = new AbortController();
   /** The members that are being polled. */
-  readonly #asking = new Set<NodeId>();
+  readonly #polling = new Set<NodeId>();
   /** Counts the checks for late requests. A request is late at the second check after its start. */
-  #look = 0;
-  #young = 0;
-  #old = 0;
-  #cancelLook: Cancel | null = null;
+  #tick = 0;
+  #recentCount = 0;
+  #lateCount = 0;
+  #cancelCheck: Cancel | null = null;
   /** When a request last failed. Reset by the next successful request. */
   #failedAt = -Infinity;
   /**
    * The last leader found, and how often it was found again since the last success. Used to back off from a leader that
    * refuses every request.
    */
-  #found: NodeId | null = null;
-  #foundAgain = 0;
+  #lastLeader: NodeId | null = null;
+  #repeatCount = 0;
   #isPinging = false;
-  #hasHeard = false;
+  #hasResponse = false;
 
   constructor(route: SearchingRoute, requests: ChannelRequests) {
     this.#route = route;
     this.#requests = requests;
     this.#clock = requests.clock;
-    requests.onPeerUp.add((id) => this.#asking.has(id) || (this.#isLate && void this.#keepAsking(id)));
+    requests.onPeerUp.add((id) => this.#polling.has(id) || (this.#isLate && void this.#pollLoop(id)));
     requests.onClose.add(() => {
-      this.#over.abort();
-      this.#cancelLook?.();
+      this.#closeController.abort();
+      this.#cancelCheck?.();
     });
   }
 
-  /** Records the start of a request. Returns the tick to pass to {@link LeaderSearch.ended}. */
-  began(): number {
-    this.#young++;
-    this.#lookSoon();
-    return this.#look;
+  /** Records the start of a request. Returns the tick to pass to {@link LeaderSearch.requestEnded}. */
+  requestStarted(): number {
+    this.#recentCount++;
+    this.#scheduleCheck();
+    return this.#tick;
   }
 
   /**
    * Records the end of a request. `missed`: it must go to another member. `other`: it was aborted, or failed for an
    * unrelated reason.
    */
-  ended(look: number, how: 'answered' | 'missed' | 'other'): void {
-    if (look === this.#look) this.#young--;
-    else this.#old--;
-    if (how === 'answered') {
+  requestEnded(tick: number, outcome: 'answered' | 'missed' | 'other'): void {
+    if (tick === this.#tick) this.#recentCount--;
+    else this.#lateCount--;
+    if (outcome === 'answered') {
       this.#failedAt = -Infinity;
-      this.#foundAgain = 0;
-      this.#hasHeard = true;
-    } else if (how === 'missed') {
+      this.#repeatCount = 0;
+      this.#hasResponse = true;
+    } else if (outcome === 'missed') {
       this.#failedAt = this.#clock.now();
-      this.#lookSoon();
+      this.#scheduleCheck();
     }
   }
 
-  #lookSoon(): void {
-    if (this.#cancelLook !== null || this.#over.signal.aborted) return;
-    this.#cancelLook = this.#clock.after(doubled(LATE_MS, this.#foundAgain, PAUSES.maxBackoffMs), () => {
-      this.#cancelLook = null;
-      if (this.#isLate) this.#askAll();
-      if (this.#old > 0 && !this.#isPinging) void this.#ping();
-      if (this.#young > 0) this.#lookSoon();
-      this.#old += this.#young;
-      this.#young = 0;
-      this.#look++;
+  #scheduleCheck(): void {
+    if (this.#cancelCheck !== null || this.#closeController.signal.aborted) return;
+    this.#cancelCheck = this.#clock.after(exponentialMs(LATE_MS, this.#repeatCount, BACKOFF.maxBackoffMs), () => {
+      this.#cancelCheck = null;
+      if (this.#isLate) this.#pollAll();
+      if (this.#lateCount > 0 && !this.#isPinging) void this.#ping();
+      if (this.#recentCount > 0) this.#scheduleCheck();
+      this.#lateCount += this.#recentCount;
+      this.#recentCount = 0;
+      this.#tick++;
     });
   }
 
   get #isLate(): boolean {
-    return this.#old > 0 || this.#clock.now() - this.#failedAt < AFTER_FAILURE_MS;
+    return this.#lateCount > 0 || this.#clock.now() - this.#failedAt < AFTER_FAILURE_MS;
   }
 
   get #isNeeded(): boolean {
-    return !this.#over.signal.aborted && (this.#young > 0 || this.#isLate);
+    return !this.#closeController.signal.aborted && (this.#recentCount > 0 || this.#isLate);
   }
 
-  #askAll(): void {
-    for (const id of this.#route.members()) if (!this.#asking.has(id)) void this.#keepAsking(id);
+  #pollAll(): void {
+    for (const id of this.#route.members()) if (!this.#polling.has(id)) void this.#pollLoop(id);
   }
 
-  async #keepAsking(id: NodeId): Promise<void> {
+  async #pollLoop(id: NodeId): Promise<void> {
     const route = this.#route;
-    const pauses = { ...PAUSES, clock: this.#clock, signal: this.#over.signal };
-    this.#asking.add(id);
+    const backoff = { ...BACKOFF, clock: this.#clock, signal: this.#closeController.signal };
+    this.#polling.add(id);
     let known: NodeId | null = null;
     for (let failures = 0; this.#isNeeded && !route.isConfirmed(id) && route.members().includes(id);) {
-      const news = route.news();
+      const retrySignal = route.retrySignal();
       try {
-        const leader = await this.#question(id, known);
+        const leader = await this.#poll(id, known);
         if (leader === null) {
-          failures = await pauseUntilNews(pauses, 1, news);
+          failures = await backOffUntilWoken(backoff, 1, retrySignal);
           continue;
         }
-        if (this.#tell(id, (known = leader))) break;
+        if (this.#reportLeader(id, (known = leader))) break;
       } catch (error) {
         known = null;
-        route.missed(id);
+        route.onFailure(id);
         if (isQuorateError(error, 'unreachable')) break; // until the member connects, or the next request is late
-        if (isTemporary(error)) failures = await pauseUntilNews(pauses, failures + 1, news);
-        else await pauseUntilNews({ ...pauses, backoffMs: QUESTION_MS, maxBackoffMs: QUESTION_MS }, 1, route.news());
+        if (isTemporary(error)) failures = await backOffUntilWoken(backoff, failures + 1, retrySignal);
+        else
+          await backOffUntilWoken(
+            { ...backoff, backoffMs: LEADER_POLL_MS, maxBackoffMs: LEADER_POLL_MS },
+            1,
+            route.retrySignal(),
+          );
       }
     }
-    this.#asking.delete(id);
+    this.#polling.delete(id);
   }
 
   /** Reports the leader to the route. Returns whether the responding member is the leader itself. */
-  #tell(by: NodeId, leader: NodeId): boolean {
+  #reportLeader(by: NodeId, leader: NodeId): boolean {
     if (by === leader) {
-      this.#foundAgain = leader === this.#found ? this.#foundAgain + 1 : 0;
-      this.#found = leader;
+      this.#repeatCount = leader === this.#lastLeader ? this.#repeatCount + 1 : 0;
+      this.#lastLeader = leader;
     }
-    this.#route.told(by, leader);
+    this.#route.onLeader(by, leader);
     return by === leader;
   }
 
@@ -182,12 +187,14 @@ export class LeaderSearch {
    *
    * @returns `null` if the member knows no new leader
    */
-  async #question(id: NodeId, known: NodeId | null): Promise<NodeId | null> {
+  async #poll(id: NodeId, known: NodeId | null): Promise<NodeId | null> {
     this.#route.learn(await this.#request(id, 'members', MEMBERS_TIMEOUT_MS));
-    this.#askAll(); // there may be new members
-    if (!this.#route.hasNews(id)) throw new Error(`${id} did not name a leader`);
-    const question: LeaderQuestion = { $leader: known };
-    const { leader } = Object(await this.#request(id, question, QUESTION_MS + SILENT_MS)) as Partial<LeaderAnswer>;
+    this.#pollAll(); // there may be new members
+    if (!this.#route.supportsPolls(id)) throw new Error(`${id} did not name a leader`);
+    const poll: LeaderPoll = { $leader: known };
+    const { leader } = Object(
+      await this.#request(id, poll, LEADER_POLL_MS + PING_TIMEOUT_MS),
+    ) as Partial<LeaderPollReply>;
     if (leader === null || (typeof leader === 'string' && leader !== known)) return leader;
     throw new Error(`${id} did not name a leader`);
   }
@@ -198,13 +205,13 @@ export class LeaderSearch {
    */
   async #ping(): Promise<void> {
     this.#isPinging = true;
-    while (this.#old > 0 && !this.#over.signal.aborted) {
-      this.#hasHeard = false;
-      await pauseInBackground(this.#clock, PING_MS, this.#over.signal);
-      if (this.#hasHeard || this.#old === 0) continue;
-      const id = this.#route.asked();
-      await this.#request(id, 'members', SILENT_MS).catch((error: unknown) => {
-        if (meaningOf(error).kind === 'no-answer') this.#route.silent(id, error);
+    while (this.#lateCount > 0 && !this.#closeController.signal.aborted) {
+      this.#hasResponse = false;
+      await pauseInBackground(this.#clock, PING_MS, this.#closeController.signal);
+      if (this.#hasResponse || this.#lateCount === 0) continue;
+      const id = this.#route.target();
+      await this.#request(id, 'members', PING_TIMEOUT_MS).catch((error: unknown) => {
+        if (meaningOf(error).kind === 'no-answer') this.#route.onSilence(id, error);
       });
     }
     this.#isPinging = false;

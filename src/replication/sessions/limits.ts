@@ -51,19 +51,19 @@ export const DEFAULT_LIMITS: SessionLimits = {
 };
 
 /** The largest values accepted from untrusted bytes. */
-export const MOST_SESSIONS = ranges.maxSessions.max;
-export const MOST_RESULTS = ranges.maxOutstanding.max;
-export const MOST_RESULT_BYTES = ranges.maxResultBytes.max;
+export const MAX_SESSIONS = ranges.maxSessions.max;
+export const MAX_RESULTS = ranges.maxOutstanding.max;
+export const MAX_RESULT_BYTES = ranges.maxResultBytes.max;
 
 /** Validates the limits and fills in the defaults. @throws InvalidOptionError */
 export function resolveLimits(limits: Partial<SessionLimits>): SessionLimits {
-  const chosen = (name: keyof SessionLimits): number =>
+  const resolve = (name: keyof SessionLimits): number =>
     checkNumber(name, limits[name] ?? DEFAULT_LIMITS[name], ranges[name]);
   return {
-    sessionTimeoutMs: chosen('sessionTimeoutMs'),
-    maxSessions: chosen('maxSessions'),
-    maxOutstanding: chosen('maxOutstanding'),
-    maxResultBytes: chosen('maxResultBytes'),
+    sessionTimeoutMs: resolve('sessionTimeoutMs'),
+    maxSessions: resolve('maxSessions'),
+    maxOutstanding: resolve('maxOutstanding'),
+    maxResultBytes: resolve('maxResultBytes'),
   };
 }
 

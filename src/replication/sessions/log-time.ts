@@ -1,9 +1,9 @@
 /** One timestamp may advance the log time by at most the session timeout divided by this. */
-const PARTS = 16;
+const STEPS_PER_TIMEOUT = 16;
 
 /** Timestamps are capped at this value, so that no client can make the log time overflow. */
-const LATEST_STAMP = 2 ** 51;
-const LATEST_TIME = 2 ** 52;
+const MAX_TIMESTAMP = 2 ** 51;
+const MAX_LOG_TIME = 2 ** 52;
 
 /** The log's estimate of a client's clock, which may be off by any amount and may be reset at any time. */
 export interface ClientClock {
@@ -29,29 +29,29 @@ export class LogTime {
   /** Milliseconds since the Unix epoch, according to the client clock that initialized the log time. */
   nowMs = 0;
   /** The log time at which an advance was last capped at the maximum step. */
-  cutAtMs = 0;
+  cappedAtMs = 0;
   /** One shared clock for all clients that are refused because the table is full. */
-  refused = unknownClock(0);
+  refusedClock = unknownClock(0);
 
   /**
    * Rules version 1: advances toward the highest timestamp. If `isCapped`, advances by at most one step, and later
    * timestamps make up the rest.
    */
-  reach(stampMs: number, timeoutMs: number, isNeeded: boolean): void {
-    const latest = isNeeded ? this.nowMs + longestStep(timeoutMs) : stampMs;
+  advanceTo(stampMs: number, timeoutMs: number, isCapped: boolean): void {
+    const latest = isCapped ? this.nowMs + maxStepMs(timeoutMs) : stampMs;
     this.nowMs = Math.max(this.nowMs, Math.min(stampMs, latest));
   }
 
   /** Restarts the log time from a timestamp. Used only when no session is open. */
-  begin(stampMs: number): void {
-    this.nowMs = Math.min(stampMs, LATEST_STAMP);
-    this.cutAtMs = 0;
-    this.refused = unknownClock(this.nowMs);
+  reset(stampMs: number): void {
+    this.nowMs = Math.min(stampMs, MAX_TIMESTAMP);
+    this.cappedAtMs = 0;
+    this.refusedClock = unknownClock(this.nowMs);
   }
 
   /** Creates the clock of a new client from its first timestamp. */
   clockOf(stampMs: number): ClientClock {
-    const aheadMs = Math.min(stampMs, LATEST_STAMP) - this.nowMs;
+    const aheadMs = Math.min(stampMs, MAX_TIMESTAMP) - this.nowMs;
     return { usedAtMs: this.nowMs, aheadMs, furthestMs: aheadMs };
   }
 
@@ -59,23 +59,23 @@ export class LogTime {
    * Rules version 2: advances by the time that has elapsed on a client's clock, whatever its offset. Time beyond the
    * maximum step is discarded for all clocks: each must send another timestamp before it can cause a full step again.
    */
-  hear(clock: ClientClock, stampMs: number, timeoutMs: number): void {
-    const longest = longestStep(timeoutMs);
-    const aheadMs = Math.min(stampMs, LATEST_STAMP) - this.nowMs;
-    let passed = aheadMs - clock.aheadMs;
-    const isOff = Math.abs(passed) > longest; // the log was idle, or the clock was reset
-    if (passed > longest) passed = aheadMs - clock.furthestMs; // ignore a clock that was set back and then forward again
-    const isCut = passed > longest && clock.usedAtMs >= this.cutAtMs;
-    if (passed > longest) passed = isCut ? longest : 0;
-    passed = Math.max(Math.min(passed, LATEST_TIME - this.nowMs), 0);
-    this.nowMs += passed;
-    if (isCut) this.cutAtMs = this.nowMs;
-    if (isOff) clock.aheadMs = aheadMs - passed;
+  observe(clock: ClientClock, stampMs: number, timeoutMs: number): void {
+    const maxStep = maxStepMs(timeoutMs);
+    const aheadMs = Math.min(stampMs, MAX_TIMESTAMP) - this.nowMs;
+    let elapsed = aheadMs - clock.aheadMs;
+    const hasJumped = Math.abs(elapsed) > maxStep; // the log was idle, or the clock was reset
+    if (elapsed > maxStep) elapsed = aheadMs - clock.furthestMs; // ignore a clock that was set back and then forward again
+    const isCapped = elapsed > maxStep && clock.usedAtMs >= this.cappedAtMs;
+    if (elapsed > maxStep) elapsed = isCapped ? maxStep : 0;
+    elapsed = Math.max(Math.min(elapsed, MAX_LOG_TIME - this.nowMs), 0);
+    this.nowMs += elapsed;
+    if (isCapped) this.cappedAtMs = this.nowMs;
+    if (hasJumped) clock.aheadMs = aheadMs - elapsed;
     clock.furthestMs = Math.max(clock.furthestMs, clock.aheadMs);
     clock.usedAtMs = this.nowMs;
   }
 }
 
-function longestStep(timeoutMs: number): number {
-  return Math.ceil(timeoutMs / PARTS);
+function maxStepMs(timeoutMs: number): number {
+  return Math.ceil(timeoutMs / STEPS_PER_TIMEOUT);
 }

@@ -4,10 +4,10 @@ import type { PeerProblem, PeerStatus, Transport } from '../../base/core/transpo
 
 interface Addresses {
   /** The address that the user gave; `null` for none. */
-  given: string | null;
+  configured: string | null;
   /** The address that the members report. */
   learned: string;
-  usesGiven: boolean;
+  usesConfigured: boolean;
   /** The transport's address at the last check. If the transport now has a different address, the user has set it. */
   inUse: string | null | undefined;
   since: number;
@@ -19,8 +19,8 @@ interface Addresses {
  * How long to try an address before switching, in milliseconds: the minimum if the transport reports a problem,
  * otherwise the maximum.
  */
-const LEAST_TURN_MS = 250;
-const LONGEST_TURN_MS = 5000;
+const MIN_TRY_MS = 250;
+const MAX_TRY_MS = 5000;
 
 /**
  * Passes the addresses that members report to the transport, but remembers the user's addresses, which may be forwarded
@@ -38,63 +38,63 @@ export class RouteAddresses {
 
   /** Records an address that a member has reported. @throws InvalidOptionError */
   learn(id: NodeId, learned: string): void {
-    const known = this.#members.get(id) ?? {
-      given: null,
+    const entry = this.#members.get(id) ?? {
+      configured: null,
       learned: '',
-      usesGiven: false,
+      usesConfigured: false,
       inUse: null,
       since: -Infinity,
     };
-    this.#members.set(id, known);
-    const peer = this.#look(id, known);
-    if (learned === known.learned && typeof peer?.address === 'string') return;
-    known.learned = learned;
-    if (known.usesGiven && typeof peer?.address === 'string') this.missed(id);
-    else this.#use(id, known, false);
+    this.#members.set(id, entry);
+    const peer = this.#refresh(id, entry);
+    if (learned === entry.learned && typeof peer?.address === 'string') return;
+    entry.learned = learned;
+    if (entry.usesConfigured && typeof peer?.address === 'string') this.markUnreachable(id);
+    else this.#use(id, entry, false);
   }
 
   /**
    * Handles a failure to reach a member. Switches to its other address if the current address was tried for long
    * enough.
    */
-  missed(id: NodeId): void {
-    const known = this.#members.get(id);
-    if (known === undefined) return;
-    const peer = this.#look(id, known);
-    if (peer?.connected !== false || known.given === null || known.given === known.learned) return;
-    if (this.#clock.now() - known.since < (peer.problem === undefined ? LONGEST_TURN_MS : LEAST_TURN_MS)) return;
-    if (known.usesGiven) known.problem = peer.problem;
-    this.#use(id, known, !known.usesGiven);
+  markUnreachable(id: NodeId): void {
+    const entry = this.#members.get(id);
+    if (entry === undefined) return;
+    const peer = this.#refresh(id, entry);
+    if (peer?.connected !== false || entry.configured === null || entry.configured === entry.learned) return;
+    if (this.#clock.now() - entry.since < (peer.problem === undefined ? MAX_TRY_MS : MIN_TRY_MS)) return;
+    if (entry.usesConfigured) entry.problem = peer.problem;
+    this.#use(id, entry, !entry.usesConfigured);
   }
 
   /** Why a member is unreachable, starting with the user's address. */
   problemsOf({ id, connected, problem }: PeerStatus): PeerProblem[] {
-    const known = connected ? undefined : this.#members.get(id);
-    const atGiven = known?.usesGiven === true && problem !== undefined ? undefined : known?.problem;
-    return [atGiven, problem].filter((one) => one !== undefined);
+    const entry = connected ? undefined : this.#members.get(id);
+    const userAddressProblem = entry?.usesConfigured === true && problem !== undefined ? undefined : entry?.problem;
+    return [userAddressProblem, problem].filter((item) => item !== undefined);
   }
 
   /** Returns the peer's status, and records any address that this class did not set as the user's address. */
-  #look(id: NodeId, known: Addresses): PeerStatus | undefined {
+  #refresh(id: NodeId, entry: Addresses): PeerStatus | undefined {
     const peer = this.#peer(id);
     const address = peer?.address;
-    if (typeof address === 'string' && address !== known.inUse) {
-      const since = known.learned === '' ? this.#clock.now() - LEAST_TURN_MS : this.#clock.now();
-      Object.assign(known, { given: address, inUse: address, usesGiven: true, since, problem: undefined });
+    if (typeof address === 'string' && address !== entry.inUse) {
+      const since = entry.learned === '' ? this.#clock.now() - MIN_TRY_MS : this.#clock.now();
+      Object.assign(entry, { given: address, inUse: address, usesGiven: true, since, problem: undefined });
     }
     return peer;
   }
 
-  #use(id: NodeId, known: Addresses, usesGiven: boolean): void {
-    known.since = this.#clock.now();
+  #use(id: NodeId, entry: Addresses, usesGiven: boolean): void {
+    entry.since = this.#clock.now();
     try {
-      this.#transport.setAddress(id, usesGiven ? known.given : known.learned);
+      this.#transport.setAddress(id, usesGiven ? entry.configured : entry.learned);
     } catch (error) {
-      if (known.given === null) throw error;
+      if (entry.configured === null) throw error;
       return; // the log has the addresses of another kind of transport
     }
-    known.usesGiven = usesGiven;
-    known.inUse = this.#peer(id)?.address;
+    entry.usesConfigured = usesGiven;
+    entry.inUse = this.#peer(id)?.address;
   }
 
   #peer(id: NodeId): PeerStatus | undefined {

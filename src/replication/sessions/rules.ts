@@ -24,7 +24,7 @@ export const NEWEST_RULES = 2;
  *
  * @throws QuorateError with code `unknown-rules`
  */
-export function requireKnown(rules: number): void {
+export function requireKnownRules(rules: number): void {
   if (rules <= NEWEST_RULES) return;
   const message = `this server knows the rules for sessions up to version ${NEWEST_RULES}, and the log needs ${rules}`;
   throw new QuorateError('unknown-rules', `${message}: install the version that the other servers have`);

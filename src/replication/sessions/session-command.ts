@@ -46,7 +46,7 @@ const LIMITS = 0xfd;
 const RULES = 0xfe;
 
 /** Marks a `rules` command. Unknown rules stop a member, so other bytes must not match by chance. */
-const RULES_MARK = Uint8Array.of(0x51, 0x53, 0x45, 0x53);
+const RULES_MAGIC = Uint8Array.of(0x51, 0x53, 0x45, 0x53);
 
 const SESSION_ID = /^[\x21-\x7e]{1,128}$/;
 
@@ -56,12 +56,12 @@ export function isSessionId(id: unknown): id is string {
 }
 
 /** Encodes a session id. */
-export function idBytes(id: string): Uint8Array {
+export function encodeSessionId(id: string): Uint8Array {
   return Uint8Array.from(id, (character) => character.charCodeAt(0));
 }
 
 /** Decodes untrusted bytes as a session id; `null` if they are invalid. */
-export function idOf(bytes: Uint8Array): string | null {
+export function decodeSessionId(bytes: Uint8Array): string | null {
   if (bytes.length > 128) return null;
   const id = String.fromCharCode(...bytes);
   return isSessionId(id) ? id : null;
@@ -73,7 +73,7 @@ export function encodeSessionCommand(command: SessionCommand): Uint8Array {
     case 'plain':
       return packCounts([], command.payload, PLAIN);
     case 'open':
-      return packCounts([command.stampMs], idBytes(command.id), OPEN);
+      return packCounts([command.stampMs], encodeSessionId(command.id), OPEN);
     case 'command': {
       const { stampMs, session, sequence, lowest, payload } = command;
       return packCounts([stampMs, session, sequence, sequence - lowest], payload, COMMAND);
@@ -87,7 +87,7 @@ export function encodeSessionCommand(command: SessionCommand): Uint8Array {
     case 'rules': {
       const { rules, payload } = command;
       const counts = packCounts([rules, payload === null ? 0 : 1], payload ?? undefined);
-      return joinBytes([Uint8Array.of(RULES), RULES_MARK, counts]);
+      return joinBytes([Uint8Array.of(RULES), RULES_MAGIC, counts]);
     }
   }
 }
@@ -107,16 +107,16 @@ export function parseSessionCommand(bytes: Uint8Array, start = 0): SessionComman
     case COMMAND:
       return parseOrdered(bytes, cursor);
     case KEEP_ALIVE: {
-      const counts = onlyCounts(bytes, cursor, 3);
+      const counts = readExactCounts(bytes, cursor, 3);
       if (counts === null || counts[2]! < 1) return null;
       return { type: 'keepAlive', stampMs: counts[0]!, session: counts[1]!, lowest: counts[2]! };
     }
     case CLOSE: {
-      const counts = onlyCounts(bytes, cursor, 2);
+      const counts = readExactCounts(bytes, cursor, 2);
       return counts && { type: 'close', stampMs: counts[0]!, session: counts[1]! };
     }
     case LIMITS: {
-      const limits = limitsOf(onlyCounts(bytes, cursor, 4) ?? []);
+      const limits = limitsOf(readExactCounts(bytes, cursor, 4) ?? []);
       return limits && { type: 'limits', limits };
     }
     case RULES:
@@ -128,7 +128,7 @@ export function parseSessionCommand(bytes: Uint8Array, start = 0): SessionComman
 
 function parseOpen(bytes: Uint8Array, cursor: Cursor): SessionCommand | null {
   const stampMs = readCount(bytes, cursor);
-  const id = stampMs < 0 ? null : idOf(bytes.subarray(cursor.at));
+  const id = stampMs < 0 ? null : decodeSessionId(bytes.subarray(cursor.at));
   return id === null ? null : { type: 'open', stampMs, id };
 }
 
@@ -147,7 +147,7 @@ function parseOrdered(bytes: Uint8Array, cursor: Cursor): OrderedCommand | null 
  * changed.
  */
 function parseRules(bytes: Uint8Array, cursor: Cursor): SessionCommand | null {
-  if (!RULES_MARK.every((byte) => bytes[cursor.at++] === byte)) return null;
+  if (!RULES_MAGIC.every((byte) => bytes[cursor.at++] === byte)) return null;
   const rules = readCount(bytes, cursor);
   if (rules > NEWEST_RULES) return { type: 'rules', rules, payload: null };
   const payloads = readCount(bytes, cursor);
@@ -157,7 +157,7 @@ function parseRules(bytes: Uint8Array, cursor: Cursor): SessionCommand | null {
 }
 
 /** Reads exactly this many counts, with no bytes after them. */
-function onlyCounts(bytes: Uint8Array, cursor: Cursor, howMany: number): number[] | null {
+function readExactCounts(bytes: Uint8Array, cursor: Cursor, howMany: number): number[] | null {
   const counts = Array.from({ length: howMany }, () => readCount(bytes, cursor));
   return counts.includes(-1) || cursor.at !== bytes.length ? null : counts;
 }
@@ -198,15 +198,15 @@ export function sessionRules(): Uint8Array {
 const NO_BYTES = new Uint8Array(0);
 
 /** The maximum number of counts per call. The largest user is the snapshot header, with 11. */
-const MOST_COUNTS = 16;
+const MAX_COUNTS = 16;
 
 /** A reusable buffer for encoding counts, whose total size is not known in advance. */
-const scratch = /* @__PURE__ */ new Uint8Array(1 + MOST_COUNTS * MAX_COUNT_BYTES);
+const scratch = /* @__PURE__ */ new Uint8Array(1 + MAX_COUNTS * MAX_COUNT_BYTES);
 
-/** Returns a new array with the optional `kind` byte, at most {@link MOST_COUNTS} counts, and then `tail`. */
-export function packCounts(counts: readonly number[], tail: Uint8Array = NO_BYTES, mark?: number): Uint8Array {
+/** Returns a new array with the optional `kind` byte, at most {@link MAX_COUNTS} counts, and then `tail`. */
+export function packCounts(counts: readonly number[], tail: Uint8Array = NO_BYTES, kind?: number): Uint8Array {
   let length = 0;
-  if (mark !== undefined) scratch[length++] = mark;
+  if (kind !== undefined) scratch[length++] = kind;
   for (let i = 0; i < counts.length; i++) length = writeCount(scratch, length, counts[i]!);
   const bytes = allocateBytes(length + tail.length);
   for (let i = 0; i < length; i++) bytes[i] = scratch[i]!;

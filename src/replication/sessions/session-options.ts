@@ -2,7 +2,7 @@ import { InvalidOptionError } from '../../base/core/errors.js';
 import { checkNumber, checkOptionKeys } from '../../base/core/options.js';
 import { reporter, warner, type Report, type ReportOptions } from '../../base/core/report.js';
 import { checkClock, systemRandom } from '../../base/core/system.js';
-import { isWorthRepeating, type RepeatOptions, type RepeatRules } from './attempts.js';
+import { isWorthRepeating, type RepeatOptions, type SessionRetryRules } from './retrying-call.js';
 import { isSessionId } from './session-command.js';
 
 /** Options of `openSession`. */
@@ -43,7 +43,7 @@ export interface SessionOptions extends RepeatOptions, ReportOptions {
 /** {@link SessionOptions} after validation, with the defaults filled in. */
 export interface ResolvedOptions {
   readonly id: string;
-  readonly rules: RepeatRules;
+  readonly rules: SessionRetryRules;
   readonly signal: AbortSignal | undefined;
   readonly maxOutstanding: number;
   readonly maxWaiting: number;

@@ -9,8 +9,14 @@ import { checkMethods } from '../../io/driver/check-methods.js';
 import { isRoutine } from '../../io/driver/node-events.js';
 import { checkCallOptions, type CallOptions } from '../../io/requests/call-options.js';
 import { openCall } from '../../io/requests/open-calls.js';
-import { parseAnswer, SessionExpiredError, strange, type SessionAnswer } from './answer.js';
-import { Attempts, OpenAttempts, type CallOwner, type Proposer, type RepeatRules } from './attempts.js';
+import { parseAnswer, SessionExpiredError, unexpectedAnswerError, type SessionAnswer } from './answer.js';
+import {
+  RetryingCall,
+  PendingCallTracker,
+  type CallOwner,
+  type Proposer,
+  type SessionRetryRules,
+} from './retrying-call.js';
 import { encodeSessionCommand, type SessionCommand } from './session-command.js';
 import { resolveOptions, type ResolvedOptions, type SessionOptions } from './session-options.js';
 
@@ -64,19 +70,19 @@ export interface Session<Result = unknown> extends AsyncDisposable {
  * The number of keep-alives per session timeout, so that many may be lost. They also advance the time of an idle log,
  * which counts at most a sixteenth of the timeout per command.
  */
-const KEEP_ALIVES = 20;
+const KEEP_ALIVES_PER_TIMEOUT = 20;
 
 /**
  * The range of a session's first sequence number. Sequence numbers still fit into four bytes after a hundred million
  * commands.
  */
-const OFFSETS = 2 ** 27;
+const SEQUENCE_OFFSET_RANGE = 2 ** 27;
 
 /** The limit on unanswered bytes per session. More would overflow the send queue, and cause repeated retries. */
 const WINDOW_BYTES = 6 * 1024 ** 2;
 
 /** How long closing waits for the log, in milliseconds. Without a majority there is no answer, and the session expires. */
-const CLOSE_WITHIN_MS = 1000;
+const CLOSE_TIMEOUT_MS = 1000;
 
 /**
  * Opens a session with a log whose state machine is wrapped by {@link withSessions}. Like a command, the request to
@@ -107,7 +113,7 @@ export async function openSession<Result>(
     return new ClientSession(proposer, resolved, await open(watched, resolved, resolved.signal));
   } catch (error) {
     const mayBeOpen = last !== undefined && !(isQuorateError(error) && error.outcome === 'failed');
-    if (mayBeOpen && options.id === undefined) closeUnused(proposer, resolved, last!).catch(itExpires);
+    if (mayBeOpen && options.id === undefined) closeUnused(proposer, resolved, last!).catch(ignoreCloseError);
     throw error;
   }
 }
@@ -124,17 +130,17 @@ async function closeUnused(
   await proposeOnce(proposer, { type: 'close', stampMs: stampMs(clock), session: answer.session });
 }
 
-type Opened = SessionAnswer & { readonly type: 'opened' };
+type OpenedAnswer = SessionAnswer & { readonly type: 'opened' };
 
 /** Proposes an `open` command, and retries until the log answers. */
 async function open(
   proposer: Proposer,
   { id, rules }: Pick<ResolvedOptions, 'id' | 'rules'>,
   signal: AbortSignal | undefined,
-): Promise<Opened> {
+): Promise<OpenedAnswer> {
   const command = (): Uint8Array => encodeSessionCommand({ type: 'open', stampMs: stampMs(rules.clock), id });
-  const answer = await untilAnswered(proposer, rules, command, signal);
-  if (answer.type !== 'opened') throw strange(answer);
+  const answer = await proposeWithRetries(proposer, rules, command, signal);
+  if (answer.type !== 'opened') throw unexpectedAnswerError(answer);
   if (answer.used) {
     const message = `commands of session ${id} were applied before; every session needs its own id`;
     throw new QuorateError('session-in-use', message);
@@ -146,15 +152,15 @@ function stampMs(clock: Clock): number {
   return Math.min(Math.max(Math.floor(clock.wall()), 0), Number.MAX_SAFE_INTEGER);
 }
 
-async function untilAnswered<Result>(
+async function proposeWithRetries<Result>(
   proposer: Proposer<Result>,
-  rules: RepeatRules,
+  rules: SessionRetryRules,
   command: () => Uint8Array,
   signal: AbortSignal | undefined,
 ): Promise<SessionAnswer<Result>> {
   const options = signal && { signal };
-  const open = new OpenAttempts(rules.clock);
-  let attempts: Attempts<null, Result> | undefined;
+  const open = new PendingCallTracker(rules.clock);
+  let attempts: RetryingCall<null, Result> | undefined;
   try {
     return await openCall<SessionAnswer<Result>>(Infinity, options, ({ resolve, reject }) => {
       const owner: CallOwner<null, Result> = {
@@ -165,7 +171,7 @@ async function untilAnswered<Result>(
         answered: (_, answer) => resolve(answer),
         failed: (_, error) => reject(error),
       };
-      attempts = new Attempts(owner, null, options);
+      attempts = new RetryingCall(owner, null, options);
       attempts.start();
     });
   } finally {
@@ -189,7 +195,7 @@ class Call<Result> {
   /** The sequence number; 0 while the call is queued. */
   sequence = 0;
   /** The retry loop, which starts when the call leaves the queue. */
-  readonly attempts: Attempts<Call<Result>, Result>;
+  readonly attempts: RetryingCall<Call<Result>, Result>;
 
   constructor(
     owner: CallOwner<Call<Result>, Result>,
@@ -202,7 +208,7 @@ class Call<Result> {
     this.length = payload.length;
     this.resolve = resolve;
     this.reject = reject;
-    this.attempts = new Attempts(owner, this, options);
+    this.attempts = new RetryingCall(owner, this, options);
   }
 }
 
@@ -226,7 +232,7 @@ class ClientSession<Result> implements Session<Result> {
    * other's results.
    */
   readonly #offset: number;
-  #opened!: Opened;
+  #opened!: OpenedAnswer;
   #nextSequence = 1;
   #outstandingBytes = 0;
   #idleSince = 0;
@@ -236,20 +242,20 @@ class ClientSession<Result> implements Session<Result> {
   #closing: Promise<void> | null = null;
   #cancelKeepAlive: Cancel | null = null;
 
-  constructor(proposer: Proposer<Result>, options: ResolvedOptions, opened: Opened) {
+  constructor(proposer: Proposer<Result>, options: ResolvedOptions, opened: OpenedAnswer) {
     this.#proposer = proposer;
     this.#options = options;
-    this.#offset = streamOf(options.id) % OFFSETS;
+    this.#offset = streamOf(options.id) % SEQUENCE_OFFSET_RANGE;
     const { rules } = options;
     this.#owner = {
       proposer,
       rules,
-      open: new OpenAttempts(rules.clock),
+      open: new PendingCallTracker(rules.clock),
       encode: (call) => this.#encode(call),
-      answered: (call, answer) => this.#answered(call, answer),
-      failed: (call, error) => this.#failed(call, error),
+      answered: (call, answer) => this.#handleAnswer(call, answer),
+      failed: (call, error) => this.#handleFailure(call, error),
     };
-    this.#use(opened);
+    this.#adopt(opened);
   }
 
   get id(): string {
@@ -265,10 +271,10 @@ class ClientSession<Result> implements Session<Result> {
       checkBytes('payload', payload);
       checkCallOptions('propose', options, 'signal', this.#options.rules.warnOnce);
       if (this.#closing !== null) throw new ClosedError('the session');
-      if (this.#expired && !this.#opensAnew) throw new SessionExpiredError('failed');
+      if (this.#expired && !this.#canReopen) throw new SessionExpiredError('failed');
       const signal = checkSignal(options?.signal);
       const { maxWaiting } = this.#options;
-      if (this.#waiting.size >= maxWaiting + this.#freePlaces) {
+      if (this.#waiting.size >= maxWaiting + this.#freeSlots) {
         throw new OverloadedError('the command queue of the session', maxWaiting);
       }
       const call = new Call(this.#owner, payload, options, resolve, reject);
@@ -276,7 +282,7 @@ class ClientSession<Result> implements Session<Result> {
       if (this.#mayBegin(call)) return this.#begin(call);
       call.payload = copyBytes(payload);
       this.#waiting.set(call, call);
-      this.#admit();
+      this.#sendQueued();
     });
   }
 
@@ -295,7 +301,7 @@ class ClientSession<Result> implements Session<Result> {
   }
 
   /** Adopts the session that the log has opened. */
-  #use(opened: Opened): void {
+  #adopt(opened: OpenedAnswer): void {
     this.#opened = opened;
     this.#expired = false;
     this.#idleSince = this.#options.rules.clock.now();
@@ -306,24 +312,24 @@ class ClientSession<Result> implements Session<Result> {
    * Whether an expired session is reopened. That is needed under rules version 1, which can evict a session that is in
    * use.
    */
-  get #opensAnew(): boolean {
+  get #canReopen(): boolean {
     return this.#opened.rules === undefined;
   }
 
   /** How many more commands may be outstanding. */
-  get #freePlaces(): number {
-    const most = Math.min(this.#options.maxOutstanding, this.#opened.limits.maxOutstanding);
-    return this.#expired ? 0 : Math.max(most - (this.#nextSequence - this.#lowest), 0);
+  get #freeSlots(): number {
+    const limit = Math.min(this.#options.maxOutstanding, this.#opened.limits.maxOutstanding);
+    return this.#expired ? 0 : Math.max(limit - (this.#nextSequence - this.#lowest), 0);
   }
 
   #mayBegin(call: Call<Result>): boolean {
     const isNext = (this.#waiting.first ?? call) === call;
-    return isNext && this.#freePlaces > 0 && this.#outstandingBytes < WINDOW_BYTES;
+    return isNext && this.#freeSlots > 0 && this.#outstandingBytes < WINDOW_BYTES;
   }
 
   /** Sends queued commands while the limits allow it. */
-  #admit(): void {
-    if (this.#expired) return this.#openAnew();
+  #sendQueued(): void {
+    if (this.#expired) return this.#reopenIfNeeded();
     for (let next = this.#waiting.first; next !== undefined && this.#mayBegin(next); next = this.#waiting.first) {
       this.#waiting.delete(next);
       this.#begin(next);
@@ -346,20 +352,20 @@ class ClientSession<Result> implements Session<Result> {
     return call.sent;
   }
 
-  #answered(call: Call<Result>, answer: SessionAnswer<Result>): void {
+  #handleAnswer(call: Call<Result>, answer: SessionAnswer<Result>): void {
     if (this.#options.keepAlive) this.#idleSince = this.#options.rules.clock.now();
-    if (answer.type !== 'result') return this.#reject(call, strange(answer));
+    if (answer.type !== 'result') return this.#reject(call, unexpectedAnswerError(answer));
     call.resolve(answer.result);
     this.#end(call);
   }
 
-  #failed(call: Call<Result>, error: unknown): void {
+  #handleFailure(call: Call<Result>, error: unknown): void {
     const isExpired = error instanceof SessionExpiredError;
     if (isExpired || isQuorateError(error, 'already-answered')) this.#expire(); // `already-answered`: another session has the same number
-    if (!isExpired || error.outcome === 'unknown' || !this.#opensAnew) return this.#reject(call, error);
-    this.#takeBack(call);
+    if (!isExpired || error.outcome === 'unknown' || !this.#canReopen) return this.#reject(call, error);
+    this.#removeOutstanding(call);
     this.#postponed.add(call);
-    this.#openAnew();
+    this.#reopenIfNeeded();
   }
 
   #reject(call: Call<Result>, reason: unknown): void {
@@ -373,19 +379,19 @@ class ClientSession<Result> implements Session<Result> {
   #end(call: Call<Result>): void {
     call.unwatch?.();
     call.attempts.cancel();
-    if (!this.#takeBack(call)) {
+    if (!this.#removeOutstanding(call)) {
       this.#waiting.delete(call);
       this.#postponed.delete(call);
     }
-    this.#admit();
+    this.#sendQueued();
   }
 
   /** Removes a call from the outstanding commands. Returns whether the call was in flight. */
-  #takeBack({ sequence, length }: Call<Result>): boolean {
-    const isUnderWay = this.#outstanding.delete(sequence);
-    if (isUnderWay) this.#outstandingBytes -= length;
+  #removeOutstanding({ sequence, length }: Call<Result>): boolean {
+    const wasInFlight = this.#outstanding.delete(sequence);
+    if (wasInFlight) this.#outstandingBytes -= length;
     while (this.#lowest < this.#nextSequence && this.#outstanding.get(this.#lowest) === undefined) this.#lowest++;
-    return isUnderWay;
+    return wasInFlight;
   }
 
   /**
@@ -394,11 +400,11 @@ class ClientSession<Result> implements Session<Result> {
   #expire(): void {
     this.#expired = true;
     this.#cancelKeepAlive?.();
-    if (!this.#opensAnew) this.#rejectWaiting(() => new SessionExpiredError('failed'));
+    if (!this.#canReopen) this.#rejectWaiting(() => new SessionExpiredError('failed'));
   }
 
   /** Reopens the session for commands that were certainly not applied, once no command is in flight. */
-  #openAnew(): void {
+  #reopenIfNeeded(): void {
     const isNeeded = this.#waiting.size + this.#postponed.size > 0 && this.#closing === null;
     if (!isNeeded) this.#opening?.abort();
     if (!isNeeded) this.#opening = null;
@@ -412,11 +418,11 @@ class ClientSession<Result> implements Session<Result> {
       const opened = await open(this.#proposer, { id, rules: { ...rules, callTimeoutMs: Infinity } }, opening.signal);
       if (this.#opening !== opening) return;
       this.#opening = null;
-      this.#use(opened);
+      this.#adopt(opened);
       const postponed = [...this.#postponed].sort((a, b) => a.sequence - b.sequence);
       this.#postponed.clear();
       for (const call of postponed) this.#begin(call);
-      this.#admit();
+      this.#sendQueued();
     } catch (error) {
       if (this.#opening !== opening) return;
       this.#opening = null;
@@ -440,12 +446,12 @@ class ClientSession<Result> implements Session<Result> {
     if (this.#expired) return;
     const { clock } = this.#options.rules;
     const command = { type: 'close', stampMs: stampMs(clock), session: this.number } as const;
-    const limit = { clock, timeoutMs: CLOSE_WITHIN_MS, what: 'closing the session' };
-    await withLimit(limit, (signal) => proposeOnce(this.#proposer, command, signal)).catch(itExpires);
+    const limit = { clock, timeoutMs: CLOSE_TIMEOUT_MS, what: 'closing the session' };
+    await withLimit(limit, (signal) => proposeOnce(this.#proposer, command, signal)).catch(ignoreCloseError);
   }
 
   get #keepAliveMs(): number {
-    return this.#opened.limits.sessionTimeoutMs / KEEP_ALIVES;
+    return this.#opened.limits.sessionTimeoutMs / KEEP_ALIVES_PER_TIMEOUT;
   }
 
   #armKeepAlive(): void {
@@ -468,8 +474,8 @@ class ClientSession<Result> implements Session<Result> {
     const answer = await proposeOnce(this.#proposer, command).catch((error: unknown) => {
       if (!isRoutine(error)) this.#options.report(error);
     });
-    const isOver = answer?.type === 'refused' && answer.code === 'session-expired';
-    if (isOver && this.#closing === null && session === this.number) this.#expire();
+    const isExpired = answer?.type === 'refused' && answer.code === 'session-expired';
+    if (isExpired && this.#closing === null && session === this.number) this.#expire();
   }
 }
 
@@ -478,4 +484,4 @@ async function proposeOnce(proposer: Proposer, command: SessionCommand, signal?:
 }
 
 /** Ignores a failure to close a session: the log expires the session after its timeout. */
-function itExpires(): void {}
+function ignoreCloseError(): void {}

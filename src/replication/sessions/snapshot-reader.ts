@@ -8,49 +8,49 @@ import { prepend } from '../log/snapshot-header.js';
  * read.
  */
 export class SnapshotReader {
-  readonly #pieces: AsyncIterator<Uint8Array>;
+  readonly #chunks: AsyncIterator<Uint8Array>;
   #bytes: Uint8Array = new Uint8Array(0);
   readonly #cursor: Cursor = { at: 0 };
 
-  constructor(pieces: AsyncIterable<Uint8Array>) {
-    this.#pieces = pieces[Symbol.asyncIterator]();
+  constructor(chunks: AsyncIterable<Uint8Array>) {
+    this.#chunks = chunks[Symbol.asyncIterator]();
   }
 
   /** Reads a count. @throws MalformedError if the count is missing or above `max` */
-  async count(what: string, most = Number.MAX_SAFE_INTEGER): Promise<number> {
+  async count(label: string, max = Number.MAX_SAFE_INTEGER): Promise<number> {
     await this.#fill(MAX_COUNT_BYTES);
     const count = readCount(this.#bytes, this.#cursor);
-    if (count < 0 || count > most) throw malformed(`${what} is ${count < 0 ? 'missing' : count}`);
+    if (count < 0 || count > max) throw malformed(`${label} is ${count < 0 ? 'missing' : count}`);
     return count;
   }
 
   /** Reads a copy of the next `length` bytes. Allocates only as data arrives, because `length` is untrusted. */
-  async bytes(what: string, length: number): Promise<Uint8Array> {
+  async bytes(label: string, length: number): Promise<Uint8Array> {
     await this.#fill(length);
     const { at } = this.#cursor;
     const bytes = this.#bytes.slice(at, at + length);
-    if (bytes.length < length) throw malformed(`${what} is cut off`);
+    if (bytes.length < length) throw malformed(`${label} is cut off`);
     this.#cursor.at = at + length;
     return bytes;
   }
 
   /** Yields all remaining bytes. */
   rest(): AsyncGenerator<Uint8Array> {
-    return prepend(this.#bytes.subarray(this.#cursor.at), this.#pieces);
+    return prepend(this.#bytes.subarray(this.#cursor.at), this.#chunks);
   }
 
   /** Buffers `length` bytes, or all that remain. */
   async #fill(length: number): Promise<void> {
     let missing = this.#cursor.at + length - this.#bytes.length;
     if (missing <= 0) return;
-    const pieces = [this.#bytes.subarray(this.#cursor.at)];
+    const chunks = [this.#bytes.subarray(this.#cursor.at)];
     while (missing > 0) {
-      const next = await this.#pieces.next();
+      const next = await this.#chunks.next();
       if (next.done === true) break;
-      pieces.push(next.value);
+      chunks.push(next.value);
       missing -= next.value.length;
     }
-    this.#bytes = joinBytes(pieces);
+    this.#bytes = joinBytes(chunks);
     this.#cursor.at = 0;
   }
 }

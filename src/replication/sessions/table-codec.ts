@@ -1,9 +1,9 @@
 import { joinBytes } from '../../base/core/bytes.js';
-import { limitCounts, limitsOf, MOST_RESULT_BYTES, MOST_RESULTS, MOST_SESSIONS } from './limits.js';
+import { limitCounts, limitsOf, MAX_RESULT_BYTES, MAX_RESULTS, MAX_SESSIONS } from './limits.js';
 import { unknownClock, type ClientClock } from './log-time.js';
-import { NO_RESULT, Remembered } from './remembered.js';
+import { NO_RESULT, CachedResult } from './cached-result.js';
 import { FIRST_RULES, NEWEST_RULES } from './rules.js';
-import { idBytes, idOf, packCounts } from './session-command.js';
+import { encodeSessionId, decodeSessionId, packCounts } from './session-command.js';
 import { malformed, type SnapshotReader } from './snapshot-reader.js';
 import { newSession, SessionTable, type SessionState } from './table.js';
 
@@ -23,30 +23,30 @@ import { newSession, SessionTable, type SessionState } from './table.js';
 const MAGIC = Uint8Array.of(0x51, 0x53, 0x45, 0x53);
 const NOT_KEPT = 0;
 const NOTHING_RETURNED = 1;
-const LENGTHS = 2;
-const MOST_ID_BYTES = 128;
+const LENGTH_OFFSET = 2;
+const MAX_ID_BYTES = 128;
 
 /** Encodes all sessions as of this call. Produces one chunk per session, lazily. */
 export function encodeTable(table: SessionTable): Iterable<Uint8Array> {
   const { rules, time, limits, size } = table;
   const counts = [rules, time.nowMs, ...limitCounts(limits), size];
-  if (rules > FIRST_RULES) counts.push(time.cutAtMs, time.refused.usedAtMs, ...clockCounts(time.refused));
-  return piecesOf(packCounts(counts), table.snapshot(), rules);
+  if (rules > FIRST_RULES) counts.push(time.cappedAtMs, time.refusedClock.usedAtMs, ...clockCounts(time.refusedClock));
+  return tableChunks(packCounts(counts), table.snapshot(), rules);
 }
 
-function* piecesOf(head: Uint8Array, sessions: readonly SessionState[], rules: number): Generator<Uint8Array> {
+function* tableChunks(head: Uint8Array, sessions: readonly SessionState[], rules: number): Generator<Uint8Array> {
   yield MAGIC;
   yield head;
   for (const session of sessions) yield encodeSession(session, rules);
 }
 
 function encodeSession(session: SessionState, rules: number): Uint8Array {
-  const { number, id, usedAtMs, lowest, results, isSpare } = session;
-  const pieces = [packCounts([number, usedAtMs, lowest, results.size, id.length], idBytes(id))];
-  if (rules > FIRST_RULES) pieces.push(packCounts([...clockCounts(session), Number(isSpare)]));
+  const { number, id, usedAtMs, lowest, results, isEvictable: isSpare } = session;
+  const chunks = [packCounts([number, usedAtMs, lowest, results.size, id.length], encodeSessionId(id))];
+  if (rules > FIRST_RULES) chunks.push(packCounts([...clockCounts(session), Number(isSpare)]));
   const inOrder = results.values().sort((a, b) => a.order - b.order);
-  for (const { sequence, bytes } of inOrder) pieces.push(encodeResult(sequence - lowest, bytes));
-  return joinBytes(pieces);
+  for (const { sequence, bytes } of inOrder) chunks.push(encodeResult(sequence - lowest, bytes));
+  return joinBytes(chunks);
 }
 
 function clockCounts({ usedAtMs, aheadMs, furthestMs }: ClientClock): number[] {
@@ -56,7 +56,7 @@ function clockCounts({ usedAtMs, aheadMs, furthestMs }: ClientClock): number[] {
 function encodeResult(ahead: number, bytes: Uint8Array | null): Uint8Array {
   if (bytes === NO_RESULT) return packCounts([ahead, NOTHING_RETURNED]);
   if (bytes === null) return packCounts([ahead, NOT_KEPT]);
-  return packCounts([ahead, bytes.length + LENGTHS], bytes);
+  return packCounts([ahead, bytes.length + LENGTH_OFFSET], bytes);
 }
 
 /**
@@ -78,10 +78,10 @@ export async function readTable(reader: SnapshotReader): Promise<SessionTable> {
   const counts: number[] = [];
   for (const _ of limitCounts(table.limits)) counts.push(await reader.count('a limit'));
   table.limits = limitsOf(counts) ?? fail('a limit is out of range');
-  const sessions = await reader.count('its number of sessions', MOST_SESSIONS);
+  const sessions = await reader.count('its number of sessions', MAX_SESSIONS);
   if (table.rules > FIRST_RULES) {
-    table.time.cutAtMs = await reader.count('the time of a cut');
-    table.time.refused = await readClock(reader, await reader.count('the time of a clock'));
+    table.time.cappedAtMs = await reader.count('the time of a cut');
+    table.time.refusedClock = await readClock(reader, await reader.count('the time of a clock'));
   }
   for (let i = 0; i < sessions; i++) table.add(await readSession(reader, table.rules));
   return table;
@@ -91,16 +91,16 @@ async function readSession(reader: SnapshotReader, rules: number): Promise<Sessi
   const number = await reader.count('the number of a session');
   const usedAtMs = await reader.count('the time of a session');
   const lowest = await reader.count('the lowest sequence of a session');
-  const remembered = await reader.count('the number of results', MOST_RESULTS);
-  const length = await reader.count('the length of an id', MOST_ID_BYTES);
-  const id = idOf(await reader.bytes('an id', length)) ?? fail('a session id is invalid');
+  const resultCount = await reader.count('the number of results', MAX_RESULTS);
+  const length = await reader.count('the length of an id', MAX_ID_BYTES);
+  const id = decodeSessionId(await reader.bytes('an id', length)) ?? fail('a session id is invalid');
   const clock = rules > FIRST_RULES ? await readClock(reader, usedAtMs) : unknownClock(usedAtMs);
   const session = newSession(number, id, clock);
   session.lowest = lowest;
-  session.isSpare = rules > FIRST_RULES && (await reader.count('whether a session is spare', 1)) === 1;
-  for (let i = 0; i < remembered; i++) {
-    const sequence = lowest + (await reader.count('a sequence', MOST_RESULTS));
-    session.results.set(sequence, Remembered.of(sequence, i, await readResult(reader)));
+  session.isEvictable = rules > FIRST_RULES && (await reader.count('whether a session is spare', 1)) === 1;
+  for (let i = 0; i < resultCount; i++) {
+    const sequence = lowest + (await reader.count('a sequence', MAX_RESULTS));
+    session.results.set(sequence, CachedResult.fromSnapshot(sequence, i, await readResult(reader)));
   }
   return session;
 }
@@ -111,10 +111,10 @@ async function readClock(reader: SnapshotReader, usedAtMs: number): Promise<Clie
 }
 
 async function readResult(reader: SnapshotReader): Promise<Uint8Array | null> {
-  const length = await reader.count('the length of a result', MOST_RESULT_BYTES + LENGTHS);
+  const length = await reader.count('the length of a result', MAX_RESULT_BYTES + LENGTH_OFFSET);
   if (length === NOT_KEPT) return null;
   if (length === NOTHING_RETURNED) return NO_RESULT;
-  return reader.bytes('a result', length - LENGTHS);
+  return reader.bytes('a result', length - LENGTH_OFFSET);
 }
 
 function fail(why: string): never {

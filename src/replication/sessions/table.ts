@@ -2,7 +2,7 @@ import { LinkedMap } from '../../base/collections/linked-map.js';
 import { NumberMap } from '../../base/collections/number-map.js';
 import { DEFAULT_LIMITS, type SessionLimits } from './limits.js';
 import { LogTime, unknownClock, type ClientClock } from './log-time.js';
-import type { Remembered } from './remembered.js';
+import type { CachedResult } from './cached-result.js';
 import { FIRST_RULES } from './rules.js';
 
 /** The state of one session: the data needed to deduplicate its commands and to expire it. */
@@ -14,9 +14,9 @@ export interface SessionState extends ClientClock {
   /** All commands with lower sequence numbers are answered, and will no longer be applied. */
   lowest: number;
   /** The cached results of the applied commands from `lowest` on. */
-  readonly results: NumberMap<Remembered>;
+  readonly results: NumberMap<CachedResult>;
   /** Whether a new session may evict this session, because `maxSessions` was lowered since its last use. */
-  isSpare: boolean;
+  isEvictable: boolean;
   /**
    * For copy-on-write: the number of snapshots taken before this object was created. Those snapshots do not reference
    * it.
@@ -60,7 +60,7 @@ export class SessionTable {
     const fork = new SessionTable();
     fork.rules = this.rules;
     fork.limits = this.limits;
-    Object.assign(fork.time, this.time, { refused: { ...this.time.refused } });
+    Object.assign(fork.time, this.time, { refused: { ...this.time.refusedClock } });
     for (const session of this.sessions()) fork.add(copyOf(session));
     return fork;
   }
@@ -75,11 +75,11 @@ export class SessionTable {
    * table is full.
    */
   open(stampMs: number, id: string, index: number): SessionState | null {
-    const known = this.#byId.get(id);
-    if (known === undefined && this.rules > FIRST_RULES) this.#hearNewClient(stampMs);
-    const session = this.touch(stampMs, known?.number ?? index);
+    const existing = this.#byId.get(id);
+    if (existing === undefined && this.rules > FIRST_RULES) this.#observeNewClient(stampMs);
+    const session = this.touch(stampMs, existing?.number ?? index);
     if (session !== undefined) return session;
-    if (this.rules > FIRST_RULES && !this.#hasRoom()) return null;
+    if (this.rules > FIRST_RULES && !this.#freeSlot()) return null;
     const clock = this.rules === FIRST_RULES ? unknownClock(this.time.nowMs) : this.time.clockOf(stampMs);
     const opened = newSession(index, id, clock);
     this.add(opened);
@@ -88,7 +88,7 @@ export class SessionTable {
   }
 
   /** Switches to a newer version of the rules. The table never returns to an older version. */
-  follow(rules: number): void {
+  upgradeRules(rules: number): void {
     this.rules = Math.max(this.rules, rules);
   }
 
@@ -105,19 +105,19 @@ export class SessionTable {
    */
   touch(stampMs: number, number: number): SessionState | undefined {
     const { time, limits } = this;
-    const session = this.#use(number);
-    if (this.rules === FIRST_RULES) time.reach(stampMs, limits.sessionTimeoutMs, this.size > 0);
-    else if (session !== undefined) time.hear(session, stampMs, limits.sessionTimeoutMs);
+    const session = this.#getWritable(number);
+    if (this.rules === FIRST_RULES) time.advanceTo(stampMs, limits.sessionTimeoutMs, this.size > 0);
+    else if (session !== undefined) time.observe(session, stampMs, limits.sessionTimeoutMs);
     if (session !== undefined) {
       session.usedAtMs = time.nowMs;
-      session.isSpare = false;
+      session.isEvictable = false;
     }
     this.#expire();
     return session;
   }
 
   /** Marks a session as most recently used, and returns it for writing. Copies it first if a snapshot references it. */
-  #use(number: number): SessionState | undefined {
+  #getWritable(number: number): SessionState | undefined {
     const session = this.#byNumber.use(number);
     if (session === undefined || session.epoch === this.#epoch) return session;
     const copy = copyOf(session);
@@ -128,33 +128,33 @@ export class SessionTable {
   /** Removes a session, if it exists. */
   close(stampMs: number, number: number): void {
     const session = this.touch(stampMs, number);
-    if (session !== undefined) this.#forget(session);
+    if (session !== undefined) this.#remove(session);
   }
 
   /** Sets the limits. */
-  limit(limits: SessionLimits): void {
+  setLimits(limits: SessionLimits): void {
     const isLower = limits.maxSessions < this.limits.maxSessions;
     this.limits = limits;
     this.#expire();
     if (this.rules === FIRST_RULES) this.#shrink();
-    else if (isLower) for (const { number } of [...this.sessions()]) this.#use(number)!.isSpare = true;
+    else if (isLower) for (const { number } of [...this.sessions()]) this.#getWritable(number)!.isEvictable = true;
   }
 
   #expire(): void {
     for (let oldest = this.#oldest; oldest !== undefined; oldest = this.#oldest) {
       if (oldest.usedAtMs + this.limits.sessionTimeoutMs >= this.time.nowMs) return;
-      this.#forget(oldest);
+      this.#remove(oldest);
     }
   }
 
   #shrink(): void {
-    while (this.size > this.limits.maxSessions) this.#forget(this.#oldest!);
+    while (this.size > this.limits.maxSessions) this.#remove(this.#oldest!);
   }
 
   /** Evicts evictable sessions as needed. Returns whether another session now fits. */
-  #hasRoom(): boolean {
+  #freeSlot(): boolean {
     const { maxSessions } = this.limits;
-    while (this.size >= maxSessions && this.#oldest!.isSpare) this.#forget(this.#oldest!);
+    while (this.size >= maxSessions && this.#oldest!.isEvictable) this.#remove(this.#oldest!);
     return this.size < maxSessions;
   }
 
@@ -162,17 +162,17 @@ export class SessionTable {
    * Takes the time from a new client if the table is empty or full. All other clients may be gone, and their sessions
    * would otherwise never expire.
    */
-  #hearNewClient(stampMs: number): void {
+  #observeNewClient(stampMs: number): void {
     const { time, limits } = this;
-    if (this.size === 0) time.begin(stampMs);
-    else if (this.size >= limits.maxSessions) time.hear(time.refused, stampMs, limits.sessionTimeoutMs);
+    if (this.size === 0) time.reset(stampMs);
+    else if (this.size >= limits.maxSessions) time.observe(time.refusedClock, stampMs, limits.sessionTimeoutMs);
   }
 
   get #oldest(): SessionState | undefined {
     return this.#byNumber.first;
   }
 
-  #forget(session: SessionState): void {
+  #remove(session: SessionState): void {
     this.#byNumber.delete(session.number);
     this.#byId.delete(session.id);
   }
@@ -180,12 +180,22 @@ export class SessionTable {
 
 /** Creates a session without results. */
 export function newSession(number: number, id: string, { usedAtMs, aheadMs, furthestMs }: ClientClock): SessionState {
-  return { number, id, usedAtMs, aheadMs, furthestMs, lowest: 1, results: new NumberMap(), isSpare: false, epoch: 0 };
+  return {
+    number,
+    id,
+    usedAtMs,
+    aheadMs,
+    furthestMs,
+    lowest: 1,
+    results: new NumberMap(),
+    isEvictable: false,
+    epoch: 0,
+  };
 }
 
 function copyOf(session: SessionState): SessionState {
-  const copy = { ...session, results: new NumberMap<Remembered>() };
-  for (const remembered of session.results.values()) copy.results.set(remembered.sequence, remembered);
+  const copy = { ...session, results: new NumberMap<CachedResult>() };
+  for (const cached of session.results.values()) copy.results.set(cached.sequence, cached);
   return copy;
 }
 

@@ -4,10 +4,10 @@ import type { Codec } from '../../base/core/codec.js';
 import { checkOptionKeys } from '../../base/core/options.js';
 import { warnOnce } from '../../base/core/report.js';
 import { checkStateMachine } from '../../io/driver/check-methods.js';
-import { iteratorOf, noteWrapper, restoreWhole, snapshotOf, type Chunks } from '../log/snapshot-contract.js';
+import { iteratorOf, registerWrapper, restoreWhole, snapshotOf, type Chunks } from '../log/snapshot-contract.js';
 import {
   applyTo,
-  checkBy,
+  runCheckCommand,
   requireResults,
   type AnyStateMachine,
   type CommittedCommand,
@@ -15,8 +15,8 @@ import {
 } from '../log/state-machine.js';
 import type { SessionAnswer, SessionRefusal } from './answer.js';
 import type { SessionLimits } from './limits.js';
-import { NO_RESULT, Remembered } from './remembered.js';
-import { FIRST_RULES, NEWEST_RULES, requireKnown } from './rules.js';
+import { NO_RESULT, CachedResult } from './cached-result.js';
+import { FIRST_RULES, NEWEST_RULES, requireKnownRules } from './rules.js';
 import {
   encodeSessionCommand,
   parseSessionCommand,
@@ -101,7 +101,7 @@ export interface SessionTraits<Result> {
    * Returns a cheap lower bound of a result's encoded size. If set, a result that is too large to cache is still
    * returned to the attempt that produced it.
    */
-  readonly leastBytes?: ((result: Result, mostBytes: number) => number) | undefined;
+  readonly leastBytes?: ((result: Result, maxBytes: number) => number) | undefined;
   /** Whether to warn of an entry that is skipped because it is not a command of a session. */
   readonly warnsOfMalformed?: boolean;
 }
@@ -120,7 +120,7 @@ interface Batch<Result> {
   readonly decisions: (SessionAnswer<Result> | number)[];
   readonly commands: CommittedCommand[];
   /** The cache entry for each of `commands`; `null` for a plain command. */
-  readonly remembered: (Remembered | null)[];
+  readonly cached: (CachedResult | null)[];
 }
 
 const NOT_APPLIED =
@@ -129,10 +129,10 @@ const NOT_APPLIED =
 const DONE: SessionAnswer<never> = { type: 'done' };
 
 /** The answer to commands that return nothing, as most do. */
-const NOTHING = { type: 'result', result: undefined as never } as const;
+const VOID_ANSWER = { type: 'result', result: undefined as never } as const;
 
 function answerOf<Result>(result: Result): SessionAnswer<Result> {
-  return result === undefined ? NOTHING : { type: 'result', result };
+  return result === undefined ? VOID_ANSWER : { type: 'result', result };
 }
 
 /** The state machine that {@link withSessions} returns. */
@@ -156,10 +156,10 @@ export class WrappedMachine<Result> implements SessionMachine<Result> {
     this.#leastBytes = traits.leastBytes;
     this.#warnsOfMalformed = traits.warnsOfMalformed ?? false;
     if (machine.restoredFromBackup !== undefined) this.restoredFromBackup = machine.restoredFromBackup.bind(machine);
-    noteWrapper(this, {
+    registerWrapper(this, {
       inner: machine,
       wrap: (chunks) => this.#withTable(chunks),
-      warnThrough: (ofNode) => (this.#warnOnce = ofNode),
+      setWarner: (nodeWarner) => (this.#warnOnce = nodeWarner),
     });
   }
 
@@ -171,7 +171,7 @@ export class WrappedMachine<Result> implements SessionMachine<Result> {
   apply(
     commands: readonly CommittedCommand[],
   ): readonly SessionAnswer<Result>[] | Promise<readonly SessionAnswer<Result>[]> {
-    const batch: Batch<Result> = { decisions: [], commands: [], remembered: [] };
+    const batch: Batch<Result> = { decisions: [], commands: [], cached: [] };
     for (const command of commands) batch.decisions.push(this.#decide(batch, command));
     if (batch.commands.length === 0) return this.#answers(batch, []);
     const results = applyTo(this.#machine, batch.commands);
@@ -192,15 +192,15 @@ export class WrappedMachine<Result> implements SessionMachine<Result> {
   /** The cached answer to a command that was already applied; otherwise `null`. Has no side effects. */
   recall(command: SessionCommand | null): SessionAnswer<Result> | null {
     if (command?.type !== 'command') return null;
-    const remembered = this.#table.find(command.session)?.results.get(command.sequence);
-    return remembered === undefined ? null : this.#recall(remembered.bytes);
+    const cached = this.#table.find(command.session)?.results.get(command.sequence);
+    return cached === undefined ? null : this.#decodeAnswer(cached.bytes);
   }
 
   checkCommand(data: Uint8Array): void {
     const command = parseSessionCommand(data, this.#startOf(data));
-    if (command?.type === 'rules') requireKnown(command.rules); // unknown rules would stop all members
+    if (command?.type === 'rules') requireKnownRules(command.rules); // unknown rules would stop all members
     const payload = command !== null && 'payload' in command ? command.payload : null;
-    if (payload !== null) checkBy(this.#machine, payload, this.#warnOnce);
+    if (payload !== null) runCheckCommand(this.#machine, payload, this.#warnOnce);
   }
 
   firstCommand(): Uint8Array {
@@ -237,11 +237,11 @@ export class WrappedMachine<Result> implements SessionMachine<Result> {
     const command = parseSessionCommand(data, this.#startOf(data));
     switch (command?.type) {
       case 'command':
-        return this.#decideOnce(batch, index, command);
+        return this.#deduplicate(batch, index, command);
       case 'plain':
         return add(batch, { index, data: command.payload }, null);
       case 'open':
-        return opened(table, table.open(command.stampMs, command.id, index));
+        return openedAnswer(table, table.open(command.stampMs, command.id, index));
       case 'keepAlive': {
         const session = table.touch(command.stampMs, command.session);
         if (session === undefined) return refused('session-expired');
@@ -252,12 +252,12 @@ export class WrappedMachine<Result> implements SessionMachine<Result> {
         table.close(command.stampMs, command.session);
         return DONE;
       case 'limits':
-        table.limit(command.limits);
+        table.setLimits(command.limits);
         return DONE;
       case 'rules':
         if (command.rules > table.rules + 1) return refused('malformed');
-        requireKnown(command.rules);
-        table.follow(command.rules);
+        requireKnownRules(command.rules);
+        table.upgradeRules(command.rules);
         return command.payload === null ? DONE : add(batch, { index, data: command.payload }, null);
       case undefined:
         if (this.#warnsOfMalformed) this.#warnOnce(NOT_APPLIED, 'malformed', () => NOT_APPLIED);
@@ -266,39 +266,39 @@ export class WrappedMachine<Result> implements SessionMachine<Result> {
   }
 
   /** Decides whether a command of a session is applied, answered from memory, or refused. */
-  #decideOnce(batch: Batch<Result>, index: number, command: OrderedCommand): SessionAnswer<Result> | number {
+  #deduplicate(batch: Batch<Result>, index: number, command: OrderedCommand): SessionAnswer<Result> | number {
     const { sequence } = command;
     const session = this.#table.touch(command.stampMs, command.session);
     if (session === undefined) return refused('session-expired');
     acknowledge(session, command.lowest);
     if (sequence < session.lowest) return refused('already-answered');
-    const remembered = session.results.get(sequence);
-    if (remembered !== undefined && remembered.place >= 0) return remembered.place; // a duplicate within this batch
-    if (remembered !== undefined) return this.#recall(remembered.bytes);
+    const cached = session.results.get(sequence);
+    if (cached !== undefined && cached.batchIndex >= 0) return cached.batchIndex; // a duplicate within this batch
+    if (cached !== undefined) return this.#decodeAnswer(cached.bytes);
     const { maxOutstanding, maxResultBytes } = this.#table.limits;
     if (sequence - session.lowest >= maxOutstanding) return refused('overloaded');
-    const applying = new Remembered(sequence, index, maxResultBytes, batch.commands.length);
+    const applying = new CachedResult(sequence, index, maxResultBytes, batch.commands.length);
     session.results.set(sequence, applying);
     return add(batch, { index, data: command.payload }, applying);
   }
 
-  #answers({ decisions, commands, remembered }: Batch<Result>, results: readonly Result[]): SessionAnswer<Result>[] {
+  #answers({ decisions, commands, cached }: Batch<Result>, results: readonly Result[]): SessionAnswer<Result>[] {
     requireResults(results, commands);
-    const answers = results.map((result, place) => this.#remember(remembered[place]!, result));
+    const answers = results.map((result, position) => this.#cacheResult(cached[position]!, result));
     return decisions.map((decision) => (typeof decision === 'number' ? answers[decision]! : decision));
   }
 
   /** Caches a result, and returns the answer. */
-  #remember(remembered: Remembered | null, result: Result): SessionAnswer<Result> {
-    if (remembered === null) return answerOf(result);
-    const { maxResultBytes } = remembered;
+  #cacheResult(cached: CachedResult | null, result: Result): SessionAnswer<Result> {
+    if (cached === null) return answerOf(result);
+    const { maxResultBytes } = cached;
     if (result !== undefined && maxResultBytes >= SMALL_BYTES && this.#isSmall(result)) {
-      remembered.keepValue(result);
+      cached.setValue(result);
       return answerOf(result);
     }
     const leastBytes = this.#leastBytes?.(result, maxResultBytes);
     const bytes = (leastBytes ?? 0) > maxResultBytes ? null : this.#encode(result, maxResultBytes);
-    remembered.keep(bytes);
+    cached.setBytes(bytes);
     return bytes === null && leastBytes === undefined ? refused('result-not-kept') : answerOf(result);
   }
 
@@ -317,9 +317,9 @@ export class WrappedMachine<Result> implements SessionMachine<Result> {
   }
 
   /** The answer to a command that was applied before. */
-  #recall(bytes: Uint8Array | null): SessionAnswer<Result> {
+  #decodeAnswer(bytes: Uint8Array | null): SessionAnswer<Result> {
     if (bytes === null) return refused('result-not-kept');
-    if (bytes === NO_RESULT) return NOTHING;
+    if (bytes === NO_RESULT) return VOID_ANSWER;
     try {
       return { type: 'result', result: this.#codec.decode(bytes.slice()) as Result };
     } catch {
@@ -328,12 +328,12 @@ export class WrappedMachine<Result> implements SessionMachine<Result> {
   }
 }
 
-function add<Result>(batch: Batch<Result>, command: CommittedCommand, remembered: Remembered | null): number {
-  batch.remembered.push(remembered);
+function add<Result>(batch: Batch<Result>, command: CommittedCommand, cached: CachedResult | null): number {
+  batch.cached.push(cached);
   return batch.commands.push(command) - 1;
 }
 
-function opened({ rules, limits }: SessionTable, session: SessionState | null): SessionAnswer<never> {
+function openedAnswer({ rules, limits }: SessionTable, session: SessionState | null): SessionAnswer<never> {
   // Clients of the first release know only `overloaded`, and retry until a slot is free.
   if (session === null) return { type: 'refused', code: 'overloaded', reason: 'too-many-sessions' };
   const { number, lowest, results } = session;

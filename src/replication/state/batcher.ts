@@ -2,10 +2,10 @@ import { isQuorateError } from '../../base/core/errors.js';
 import type { CallOptions } from '../../io/requests/call-options.js';
 
 /** Larger commands are not batched, since the overhead of an entry is small in comparison. */
-const LARGEST_BYTES = 4096;
+const MAX_BATCHED_COMMAND_BYTES = 4096;
 
 /** A batch is flushed at this size, so that it fits every member's message limit. */
-const FULL_BYTES = 16_384;
+const FLUSH_BYTES = 16_384;
 
 /** A command that waits for its batch to be flushed. */
 interface Call<Answer> {
@@ -37,7 +37,7 @@ export class Batcher<Answer> {
 
   /** Proposes a command, preserving order. A command with options is not batched. */
   propose(command: Uint8Array, options?: CallOptions): Promise<Answer> {
-    if (options !== undefined || command.length > LARGEST_BYTES) {
+    if (options !== undefined || command.length > MAX_BATCHED_COMMAND_BYTES) {
       this.#flush();
       return this.#options.propose(command, options);
     }
@@ -45,7 +45,7 @@ export class Batcher<Answer> {
       if (this.#calls.length === 0) queueMicrotask(this.#flush);
       this.#calls.push({ command, resolve });
       this.#bytes += command.length;
-      if (this.#bytes >= FULL_BYTES) this.#flush();
+      if (this.#bytes >= FLUSH_BYTES) this.#flush();
     });
   }
 
@@ -65,8 +65,8 @@ export class Batcher<Answer> {
       for (let i = 0; i < calls.length; i++) calls[i]!.resolve(answers[i]!);
     } catch (error) {
       // A single command may have caused the batch to fail, so retry each command separately.
-      const mayGoOn = isQuorateError(error) && error.outcome === 'failed';
-      for (const { command, resolve } of calls) resolve(mayGoOn ? propose(command) : Promise.reject(error));
+      const canRetry = isQuorateError(error) && error.outcome === 'failed';
+      for (const { command, resolve } of calls) resolve(canRetry ? propose(command) : Promise.reject(error));
     }
   }
 }

@@ -1,5 +1,5 @@
 import { isQuorateError, QuorateError, type Outcome } from '../../base/core/errors.js';
-import { unlessThrown } from '../../base/core/returned.js';
+import { tryOrUndefined } from '../../base/core/callback-results.js';
 import { RequestError } from '../../io/requests/request.js';
 import type { SessionAnswer } from '../sessions/answer.js';
 import { seal } from './seal.js';
@@ -26,17 +26,17 @@ export function refusalOf(thrown: unknown): Refusal {
     message: `${textOf(message)}${isFrozenError(thrown, textOf(message)) ? '; values of a state are frozen: set a changed copy' : ''}`,
   };
   // Details that are not plain data are left out.
-  return unlessThrown(() => (details === undefined ? refusal : { ...refusal, details: seal(details) })) ?? refusal;
+  return tryOrUndefined(() => (details === undefined ? refusal : { ...refusal, details: seal(details) })) ?? refusal;
 }
 
 /** A field of an error; `undefined` if its getter throws, which must not crash the member. */
 export function fieldOf(thrown: unknown, name: string): unknown {
-  return unlessThrown((): unknown => Reflect.get(Object(thrown) as object, name));
+  return tryOrUndefined((): unknown => Reflect.get(Object(thrown) as object, name));
 }
 
 /** `String` can throw: a function may throw one of its arguments, which may have a data field named `toString`. */
 function textOf(value: unknown): string {
-  return unlessThrown(() => String(value)) ?? 'an object without a text';
+  return tryOrUndefined(() => String(value)) ?? 'an object without a text';
 }
 
 /** Whether the error is a write to a frozen object, judged by V8's messages. */
@@ -74,7 +74,7 @@ export function isRefused(result: CallResult): result is { readonly error: Refus
 }
 
 /** The error for commands that never ran because a prerequisite failed. An `unknown` outcome becomes `failed`. */
-export function notRun(reason: unknown): unknown {
+export function notRunError(reason: unknown): unknown {
   const isUnsure = isQuorateError(reason) && reason.outcome === 'unknown';
   return isUnsure ? new QuorateError(reason.code, reason.message, { cause: reason }) : reason;
 }

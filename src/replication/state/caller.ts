@@ -6,7 +6,7 @@ import {
   checkSignal,
   Deadlines,
   deferred,
-  pauseUntilNews,
+  backOffUntilWoken,
   unlessAborted,
   waitAtMost,
   type Deferred,
@@ -14,7 +14,7 @@ import {
 import { checkCallOptions, type CallOptions } from '../../io/requests/call-options.js';
 import { openCall, type OpenCall } from '../../io/requests/open-calls.js';
 import { trace, tracingChannel, type TracedWork } from '../../io/requests/traced.js';
-import { isWorthRepeating } from '../sessions/attempts.js';
+import { isWorthRepeating } from '../sessions/retrying-call.js';
 import type { AskOptions, LeaderRoute } from '../sessions/leader-route.js';
 import { openSession, type Session } from '../sessions/session.js';
 import { valueOf, type CallResult } from './call-result.js';
@@ -54,14 +54,14 @@ export interface CallerOptions {
 }
 
 /** A query, or a read, that waits for its answer. */
-interface Question {
+interface PendingQuery {
   readonly name: string;
   readonly reject: (reason: unknown) => void;
   lastFailure?: QuorateError;
 }
 
 /** A session that is open or being opened. */
-interface Opening {
+interface PendingSession {
   readonly session: Promise<Session<CallResult>>;
   readonly end: AbortController;
   /** How many calls are waiting for the session to open. */
@@ -77,7 +77,7 @@ export interface TracedCall extends TracedWork {
 const callChannel = /* @__PURE__ */ tracingChannel<TracedCall>('call');
 
 /** The backoff between attempts of a query; the same as in a session. */
-const BACK_OFF = { backoffMs: 20, maxBackoffMs: 1000 };
+const BACKOFF = { backoffMs: 20, maxBackoffMs: 1000 };
 
 /**
  * Calls the functions of a state. Retries each call until it is answered, and uses a session to apply each command
@@ -85,25 +85,25 @@ const BACK_OFF = { backoffMs: 20, maxBackoffMs: 1000 };
  */
 export class Caller {
   readonly #options: CallerOptions;
-  readonly #over = new AbortController();
-  readonly #questions = new Set<Question>();
-  readonly #deadlines: Deadlines<Question>;
+  readonly #closed = new AbortController();
+  readonly #pendingQueries = new Set<PendingQuery>();
+  readonly #deadlines: Deadlines<PendingQuery>;
   readonly #parts: Caller[] = [];
   /** Opened by the first command. */
-  #opening: Opening | null = null;
+  #opening: PendingSession | null = null;
   /** The open session; `null` until it has opened, and after `close`. */
-  #current: Session<CallResult> | null = null;
+  #session: Session<CallResult> | null = null;
   /** How many commands are in flight. */
-  #commands = 0;
+  #commandsInFlight = 0;
   #idle: Deferred | undefined;
 
   constructor(options: CallerOptions) {
     this.#options = options;
     this.#deadlines = new Deadlines({
       clock: options.clock,
-      count: () => this.#questions.size,
-      isOpen: (question) => this.#questions.has(question),
-      expire: (question) => this.#timeOut(question),
+      count: () => this.#pendingQueries.size,
+      isOpen: (query) => this.#pendingQueries.has(query),
+      expire: (query) => this.#timeOut(query),
     });
   }
 
@@ -151,45 +151,45 @@ export class Caller {
     try {
       const payload = encodeCall(call);
       const options = signal && { signal };
-      const result = this.#current?.propose(payload, options) ?? this.#proposeFirst(payload, options);
-      this.#commands++;
-      return result.then(this.#answered, (error: unknown) => {
-        this.#ended();
-        return this.#failed(call.name, error, payload, options);
+      const result = this.#session?.propose(payload, options) ?? this.#proposeFirst(payload, options);
+      this.#commandsInFlight++;
+      return result.then(this.#onResult, (error: unknown) => {
+        this.#onSettled();
+        return this.#retryOrThrow(call.name, error, payload, options);
       });
     } catch (error) {
       return Promise.reject(error);
     }
   }
 
-  readonly #answered = (result: CallResult): unknown => {
-    this.#ended();
+  readonly #onResult = (result: CallResult): unknown => {
+    this.#onSettled();
     return valueOf(result);
   };
 
-  #ended(): void {
-    if (--this.#commands === 0) this.#idle?.resolve();
+  #onSettled(): void {
+    if (--this.#commandsInFlight === 0) this.#idle?.resolve();
   }
 
   /** Waits until no command is in flight, for at most `timeoutMs`. */
   async drain(timeoutMs: number): Promise<void> {
-    if (this.#commands === 0) return;
+    if (this.#commandsInFlight === 0) return;
     await waitAtMost({ clock: this.#options.clock, timeoutMs }, (this.#idle ??= deferred()).promise);
   }
 
   /** Opens the session, then proposes the command. */
   async #proposeFirst(payload: Uint8Array, options: CallOptions | undefined): Promise<CallResult> {
-    return (await this.#opened(options)).propose(payload, options);
+    return (await this.#waitForSession(options)).propose(payload, options);
   }
 
   /** Retries on a new session if the session expired and the command certainly did not run. Otherwise throws. */
-  #failed(name: string, error: unknown, payload: Uint8Array, options: CallOptions | undefined): Promise<unknown> {
-    if (isQuorateError(error, 'timeout')) throw this.#explained(name, error);
-    if (!isQuorateError(error, 'session-expired')) throw traced(error);
+  #retryOrThrow(name: string, error: unknown, payload: Uint8Array, options: CallOptions | undefined): Promise<unknown> {
+    if (isQuorateError(error, 'timeout')) throw this.#timeoutError(name, error);
+    if (!isQuorateError(error, 'session-expired')) throw withCallerStack(error);
     // The first command that finds the session expired opens a new session for all.
-    if (this.#current?.status().expired === true) {
+    if (this.#session?.status().expired === true) {
       this.#opening = null; // this client was silent for too long
-      this.#current = null;
+      this.#session = null;
     }
     if (error.outcome === 'unknown') throw error;
     return this.#proposeFirst(payload, options).then(valueOf);
@@ -197,34 +197,34 @@ export class Caller {
 
   /** Opens the session eagerly. If that fails, the first command tries again. */
   async open(): Promise<void> {
-    if (!this.#over.signal.aborted) await this.#opened(undefined);
+    if (!this.#closed.signal.aborted) await this.#waitForSession(undefined);
   }
 
   /** Waits for the session. Opening is aborted once no call waits for it, since it keeps the process alive. */
-  async #opened(options: CallOptions | undefined): Promise<Session<CallResult>> {
-    if (this.#over.signal.aborted) throw new ClosedError('the client of the state');
+  async #waitForSession(options: CallOptions | undefined): Promise<Session<CallResult>> {
+    if (this.#closed.signal.aborted) throw new ClosedError('the client of the state');
     const signal = checkSignal(options?.signal);
     const opening = (this.#opening ??= this.#open());
     opening.calls++;
     try {
       const session = await unlessAborted(opening.session, signal);
-      if (this.#opening === opening) this.#current = session;
+      if (this.#opening === opening) this.#session = session;
       return session;
     } finally {
-      if (--opening.calls === 0 && this.#current === null) void this.#giveUp(opening);
+      if (--opening.calls === 0 && this.#session === null) void this.#abandonSession(opening);
     }
   }
 
-  #open(): Opening {
+  #open(): PendingSession {
     const { clock, random, callTimeoutMs, route, keepAlive = false, reporting } = this.#options;
     const end = new AbortController();
     const options = { clock, random, callTimeoutMs, keepAlive, signal: end.signal, ...reporting };
     return { session: openSession(new CommandRequests(route, clock), options), end, calls: 0 };
   }
 
-  async #giveUp(opening: Opening): Promise<void> {
+  async #abandonSession(opening: PendingSession): Promise<void> {
     if (this.#opening === opening) this.#opening = null;
-    opening.end.abort(this.#over.signal.reason);
+    opening.end.abort(this.#closed.signal.reason);
     await (await opening.session.catch(() => null))?.close();
   }
 
@@ -233,12 +233,12 @@ export class Caller {
     const request = { query: encodeCall(call), local };
     // A query that blocks its member causes an election, and must not follow one new leader after another.
     const attempt = (last?: QuorateError): Promise<unknown> =>
-      ask?.(request, signal) ?? route.ask(request, signal, undefined, !hasLeftTwice(last));
+      ask?.(request, signal) ?? route.ask(request, signal, undefined, !leaderChangedTwice(last));
     let result: unknown;
     try {
-      result = await this.repeated(call.name, attempt, signal);
+      result = await this.withRetries(call.name, attempt, signal);
     } catch (error) {
-      throw error === signal?.reason ? error : traced(error);
+      throw error === signal?.reason ? error : withCallerStack(error);
     }
     return valueOf(result as CallResult | null);
   }
@@ -248,53 +248,53 @@ export class Caller {
    *
    * @param name - the name of the request in error messages
    */
-  repeated<Value>(name: string, ask: (last?: QuorateError) => Promise<Value>, signal?: AbortSignal): Promise<Value> {
+  withRetries<Value>(name: string, ask: (last?: QuorateError) => Promise<Value>, signal?: AbortSignal): Promise<Value> {
     const { clock, callTimeoutMs } = this.#options;
     const begin = ({ resolve, reject, deadline }: OpenCall<Value>): void => {
-      if (this.#over.signal.aborted) throw new ClosedError('the client of the state');
-      const question: Question = { name, reject };
-      this.#questions.add(question);
-      this.#deadlines.add(question, deadline);
-      this.#repeat(question, ask, signal).then(resolve, reject);
+      if (this.#closed.signal.aborted) throw new ClosedError('the client of the state');
+      const query: PendingQuery = { name, reject };
+      this.#pendingQueries.add(query);
+      this.#deadlines.add(query, deadline);
+      this.#retry(query, ask, signal).then(resolve, reject);
     };
     return openCall(clock.now() + callTimeoutMs, signal && { signal }, begin, clock);
   }
 
   /** Retries while the query is pending. A timeout rejects the call without waiting for the attempt in flight. */
-  async #repeat<Value>(
-    question: Question,
+  async #retry<Value>(
+    query: PendingQuery,
     ask: (last?: QuorateError) => Promise<Value>,
     signal: AbortSignal | undefined,
   ): Promise<Value> {
     const { clock, random, route } = this.#options;
     try {
       for (let failures = 1; ; failures++) {
-        const news = route.news();
+        const routeChanged = route.news();
         try {
-          return await ask(question.lastFailure);
+          return await ask(query.lastFailure);
         } catch (error) {
           if (!isQuorateError(error) || !isWorthRepeating(error)) throw error;
-          question.lastFailure = error;
+          query.lastFailure = error;
         }
-        const pauses = { ...BACK_OFF, clock, random, signal: signal ?? this.#over.signal };
-        failures = await pauseUntilNews(pauses, failures, news);
+        const backoff = { ...BACKOFF, clock, random, signal: signal ?? this.#closed.signal };
+        failures = await backOffUntilWoken(backoff, failures, routeChanged);
         signal?.throwIfAborted();
-        if (!this.#questions.has(question)) throw question.lastFailure;
+        if (!this.#pendingQueries.has(query)) throw query.lastFailure;
       }
     } finally {
-      this.#questions.delete(question);
+      this.#pendingQueries.delete(query);
     }
   }
 
-  #timeOut(question: Question): void {
-    const { name, reject, lastFailure } = question;
-    this.#questions.delete(question);
-    const silence = new TimeoutError('the request', this.#options.callTimeoutMs, { outcome: 'failed' });
-    reject(this.#explained(name, lastFailure ?? silence));
+  #timeOut(query: PendingQuery): void {
+    const { name, reject, lastFailure } = query;
+    this.#pendingQueries.delete(query);
+    const timeout = new TimeoutError('the request', this.#options.callTimeoutMs, { outcome: 'failed' });
+    reject(this.#timeoutError(name, lastFailure ?? timeout));
   }
 
   /** Builds a timeout error that explains why there was no answer. */
-  #explained(name: string, error: QuorateError): QuorateError {
+  #timeoutError(name: string, error: QuorateError): QuorateError {
     const { callTimeoutMs, route } = this.#options;
     const last = error.code === 'timeout' && error.cause instanceof Error ? error.cause : error;
     const { problems, leader } = route;
@@ -305,19 +305,19 @@ export class Caller {
 
   /** Closes the session, and rejects the calls in flight. */
   async close(): Promise<void> {
-    this.#current = null;
-    this.#over.abort(new ClosedError('the client of the state', { outcome: 'unknown' }));
-    for (const { reject } of this.#questions) reject(new ClosedError('the client of the state'));
-    this.#questions.clear();
+    this.#session = null;
+    this.#closed.abort(new ClosedError('the client of the state', { outcome: 'unknown' }));
+    for (const { reject } of this.#pendingQueries) reject(new ClosedError('the client of the state'));
+    this.#pendingQueries.clear();
     this.#deadlines.close();
     const closing = this.#parts.map((part) => part.close());
-    if (this.#opening !== null) await this.#giveUp(this.#opening);
+    if (this.#opening !== null) await this.#abandonSession(this.#opening);
     await Promise.all(closing);
   }
 }
 
 /** Whether the route followed one leader change with this request, and abandoned it at a second. */
-function hasLeftTwice(failure: QuorateError | undefined): boolean {
+function leaderChangedTwice(failure: QuorateError | undefined): boolean {
   return failure?.code === 'not-leader' && failure.outcome === 'unknown';
 }
 
@@ -325,7 +325,7 @@ function hasLeftTwice(failure: QuorateError | undefined): boolean {
  * An error received in a message has the transport's stack. Replaces it with the caller's stack, if the engine supports
  * that.
  */
-function traced(error: unknown): unknown {
+function withCallerStack(error: unknown): unknown {
   const { captureStackTrace } = Error as { readonly captureStackTrace?: (error: object) => void };
   if (isQuorateError(error)) captureStackTrace?.(error);
   return error;

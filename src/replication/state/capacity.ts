@@ -1,7 +1,7 @@
 import type { Clock } from '../../base/core/clock.js';
 import type { NodeId } from '../../base/core/node-id.js';
 import { warn, type LogOptions } from '../../base/core/report.js';
-import { unlessThrown } from '../../base/core/returned.js';
+import { tryOrUndefined } from '../../base/core/callback-results.js';
 import type { ReplicatedLogStatus } from '../log/replicated-log.js';
 
 /** How much of one limited resource a member uses. Plain data. */
@@ -64,7 +64,7 @@ export class CapacityAccount {
 
   read(): Capacity[] {
     return this.#gauges
-      .flatMap((gauge) => unlessThrown(gauge) ?? []) // a member that cannot use its data still has a status
+      .flatMap((gauge) => tryOrUndefined(gauge) ?? []) // a member that cannot use its data still has a status
       .map(({ resource, unit = 'bytes', used, limit, isNearlyFull = used >= NEARLY_FULL * limit, remedy }) => {
         return { member: this.#member, resource, unit, used, limit, isNearlyFull, remedy };
       });

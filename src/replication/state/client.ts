@@ -5,7 +5,7 @@ import { checkNumber, checkOptionKeys, checkOptions } from '../../base/core/opti
 import { reporter, type ReportOptions } from '../../base/core/report.js';
 import { checkClock, systemRandom } from '../../base/core/system.js';
 import type { Transport } from '../../base/core/transport.js';
-import { afterOtherWork } from '../../base/waiting/work.js';
+import { closeAfterDrain } from '../../base/waiting/work.js';
 import { checkGroup } from '../../io/driver/group.js';
 import { checkReporting } from '../../io/driver/node-options.js';
 import { LeaderRoute, type AskOptions } from '../sessions/leader-route.js';
@@ -15,7 +15,7 @@ import { clusterCalls, type ClusterCalls, type OperatorRoute } from './cluster/c
 import { prefixOfPart } from './combine.js';
 import type { AnyState, Calls } from './define.js';
 import { every } from './every.js';
-import { openStateRequests, roomOf } from './service.js';
+import { openStateRequests, payloadLimitOf } from './service.js';
 import { READ } from './watches/protocol.js';
 import { Watches, type WatchOptions, type WatchQuery } from './watches/watches.js';
 
@@ -88,13 +88,13 @@ export interface StateClient<State extends AnyState = AnyState> extends ClusterC
 }
 
 /** An internal extension of clients and members, for loops that retry `ask`. */
-export interface WithNews {
+export interface WithRouteSignal {
   /** Returns a signal that aborts when the route changes, so that a retry can skip its backoff. See `LeaderRoute`. */
   readonly news?: (() => AbortSignal) | undefined;
 }
 
 /** An internal extension of clients and members, for services that size their batches and pages. */
-export interface WithRoom {
+export interface WithPayloadLimit {
   /** How many bytes fit into a request or an answer. */
   readonly roomBytes?: number | undefined;
 }
@@ -109,7 +109,7 @@ export interface WithParts {
 }
 
 /** Creates {@link WithParts.partOf}. */
-export function partsOn(caller: Caller, watches: Watches): WithParts['partOf'] {
+export function createPartClients(caller: Caller, watches: Watches): WithParts['partOf'] {
   return <Part extends AnyState>(name: string): PartClient<Part> => {
     const part = caller.partOf(name);
     const watch = (query: string, args: readonly unknown[] = [], options?: WatchOptions): unknown =>
@@ -119,10 +119,10 @@ export function partsOn(caller: Caller, watches: Watches): WithParts['partOf'] {
 }
 
 /** How often a client refreshes its member list even if no request is refused, in milliseconds. */
-const LEARN_EVERY_MS = 60_000;
+const REFRESH_MEMBERS_MS = 60_000;
 
 /** A member serves 65,536 requests of one peer at a time, and commands need some of them. */
-const MOST_WATCHES = 60_000;
+const MAX_WATCHES = 60_000;
 
 /** Checks the settings and fills in the defaults. @throws InvalidOptionError */
 export function checkClientSettings(options: ClientSettings): CheckedSettings {
@@ -135,7 +135,7 @@ export function checkClientSettings(options: ClientSettings): CheckedSettings {
     state,
     group: checkGroup(group),
     callTimeoutMs: checkNumber('callTimeoutMs', callTimeoutMs, { min: 1, max: 2 ** 31 - 1, integer: false }),
-    maxWatches: checkNumber('maxWatches', maxWatches, { min: 1, max: MOST_WATCHES }),
+    maxWatches: checkNumber('maxWatches', maxWatches, { min: 1, max: MAX_WATCHES }),
     clock: checkClock(options.clock),
     random,
     reporting: checkReporting(options),
@@ -185,16 +185,16 @@ export function openClientWith<State extends AnyState, More extends object>(
       const ask = (): Promise<unknown> => route.ask(request, signal, timeoutMs, true);
       return request === READ ? requests.inBackground(ask) : ask();
     },
-    asked: () => route.leader,
-    news: route.news,
-    repeated: (name, ask, signal) => caller.repeated(name, ask, signal),
+    currentMember: () => route.leader,
+    routeChanged: route.news,
+    withRetries: (name, ask, signal) => caller.withRetries(name, ask, signal),
   });
-  const stopLearning = sibling
+  const stopRefreshing = sibling
     ? null
-    : every(clock, LEARN_EVERY_MS, () => requests.inBackground(() => route.learnMembers()));
+    : every(clock, REFRESH_MEMBERS_MS, () => requests.inBackground(() => route.learnMembers()));
   const close = (): Promise<void> =>
-    afterOtherWork(null, async () => {
-      stopLearning?.();
+    closeAfterDrain(null, async () => {
+      stopRefreshing?.();
       watches.close();
       await caller.close();
       await requests.close();
@@ -203,12 +203,13 @@ export function openClientWith<State extends AnyState, More extends object>(
     ...clusterCalls({ ...settings, route }),
     ...more({ ...settings, route }),
     state: caller.calls(),
-    with: (given) => caller.calls(given),
+    with: (callOptions) => caller.calls(callOptions),
     watch: watches.open.bind(watches) as WatchQuery<State>,
-    ask: (body, given) => caller.ask(body, given),
+    ask: (body, callOptions) => caller.ask(body, callOptions),
     status: () => ({ members: route.members, leader: route.leader, knownLeader: route.knownLeader }),
-    ...({ news: route.news, roomBytes: roomOf(transport, settings.group) } satisfies WithNews & WithRoom),
-    ...({ partOf: partsOn(caller, watches) } satisfies WithParts),
+    ...({ news: route.news, roomBytes: payloadLimitOf(transport, settings.group) } satisfies WithRouteSignal &
+      WithPayloadLimit),
+    ...({ partOf: createPartClients(caller, watches) } satisfies WithParts),
     close,
     [Symbol.asyncDispose]: close,
   };

@@ -20,16 +20,16 @@ export interface ClockCheckOptions {
 }
 
 /** The delay before the first clock comparison, and the interval between later comparisons, in milliseconds. */
-const FIRST_MS = 2000;
-const EVERY_MS = 30_000;
+const FIRST_COMPARE_MS = 2000;
+const COMPARE_EVERY_MS = 30_000;
 
 /** How often a member checks whether its clock has jumped, and how often it compares clocks after a jump. */
-const LOOK_EVERY_MS = 1000;
+const POLL_EVERY_MS = 1000;
 const DISAGREEING_EVERY_MS = 5000;
 
 /** The timeout per round and the number of rounds, while commands wait for other members to report their clocks. */
-const PATIENCE_MS = 250;
-const ROUNDS = 8;
+const ROUND_TIMEOUT_MS = 250;
+const MAX_ROUNDS = 8;
 
 /**
  * Compares the members' clocks. Passes the majority's time to the state clock, and reports members whose clock differs
@@ -47,10 +47,10 @@ export class ClockCheck {
 
   constructor(options: ClockCheckOptions) {
     const { clock, time } = (this.#options = options);
-    this.#comparedAt = clock.now() + FIRST_MS - EVERY_MS;
-    this.#cancel = every(clock, LOOK_EVERY_MS, async () => {
+    this.#comparedAt = clock.now() + FIRST_COMPARE_MS - COMPARE_EVERY_MS;
+    this.#cancel = every(clock, POLL_EVERY_MS, async () => {
       const { disagrees } = time;
-      const everyMs = !disagrees ? EVERY_MS : this.#disagreed ? DISAGREEING_EVERY_MS : 0;
+      const everyMs = !disagrees ? COMPARE_EVERY_MS : this.#disagreed ? DISAGREEING_EVERY_MS : 0;
       this.#disagreed = disagrees;
       if (clock.now() - this.#comparedAt >= everyMs) await this.#compare();
     });
@@ -74,22 +74,22 @@ export class ClockCheck {
 
   async #askUntilAgreed(): Promise<void> {
     const { clock, reachQuorum } = this.#options;
-    const ahead = new Map<NodeId, number>();
-    for (let round = 0; round < ROUNDS; round++) {
+    const offsets = new Map<NodeId, number>();
+    for (let round = 0; round < MAX_ROUNDS; round++) {
       const confirmed = deferred();
-      void this.#compare(ahead, confirmed.resolve).then(confirmed.resolve);
-      await waitAtMost({ clock, timeoutMs: PATIENCE_MS, letsProcessEnd: true }, confirmed.promise);
+      void this.#compare(offsets, confirmed.resolve).then(confirmed.resolve);
+      await waitAtMost({ clock, timeoutMs: ROUND_TIMEOUT_MS, letsProcessEnd: true }, confirmed.promise);
       if (this.#hasAgreed) return;
       await reachQuorum();
     }
     // The log reaches its quorum without the silent members, like a primary without its backup, so continue without
     // them.
-    this.#agree(ahead);
+    this.#agree(offsets);
   }
 
-  #agree(ahead: ReadonlyMap<NodeId, number>): void {
+  #agree(offsets: ReadonlyMap<NodeId, number>): void {
     const { time, others } = this.#options;
-    time.agree([...ahead.values()], Math.max(others().length, ahead.size) + 1);
+    time.agree([...offsets.values()], Math.max(others().length, offsets.size) + 1);
     this.#hasAgreed = true;
   }
 
@@ -97,21 +97,21 @@ export class ClockCheck {
    * @param offsets - collects how far each member's clock is ahead
    * @param agreed - called once a majority agrees with the local clock
    */
-  async #compare(ahead = new Map<NodeId, number>(), agreed = (): void => {}): Promise<void> {
+  async #compare(offsets = new Map<NodeId, number>(), agreed = (): void => {}): Promise<void> {
     const { id, clock } = this.#options;
     const others = this.#options.others();
     this.#comparedAt = clock.now();
     const isMajority = (count: number): boolean => 2 * (count + 1) > others.length + 1;
     const measure = async (member: NodeId): Promise<void> => {
       const aheadMs = await this.#aheadMs(member);
-      if (aheadMs !== null) ahead.set(member, aheadMs);
-      if (aheadMs === null || !isMajority(ahead.size)) return;
-      this.#agree(ahead);
-      if (isMajority([...ahead.values()].filter((ms) => Math.abs(ms) <= JUMP_MS).length)) agreed();
+      if (aheadMs !== null) offsets.set(member, aheadMs);
+      if (aheadMs === null || !isMajority(offsets.size)) return;
+      this.#agree(offsets);
+      if (isMajority([...offsets.values()].filter((ms) => Math.abs(ms) <= JUMP_MS).length)) agreed();
     };
-    if (others.length === 0) this.#agree(ahead);
+    if (others.length === 0) this.#agree(offsets);
     await Promise.all(others.map(measure));
-    this.#differences = others.flatMap((member) => difference(id, member, ahead.get(member) ?? 0));
+    this.#differences = others.flatMap((member) => difference(id, member, offsets.get(member) ?? 0));
   }
 
   /**
@@ -120,10 +120,10 @@ export class ClockCheck {
    */
   async #aheadMs(member: NodeId): Promise<number | null> {
     const { time, timeOf } = this.#options;
-    const askedAt = time.own();
+    const askedAt = time.localTime();
     const theirs = await timeOf(member).catch(() => null); // the member may be down, or run an older version
     if (typeof theirs !== 'number' || !Number.isFinite(theirs)) return null;
-    return theirs < askedAt ? theirs - askedAt : Math.max(theirs - time.own(), 0);
+    return theirs < askedAt ? theirs - askedAt : Math.max(theirs - time.localTime(), 0);
   }
 
   close(): void {

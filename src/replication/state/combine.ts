@@ -8,10 +8,10 @@ export const NO_STATE = 0;
  * and functions are stored and called as `PART.NAME`. The user's version does not apply to them.
  */
 export function combineStates<State extends AnyState>(
-  own: State | undefined,
+  userState: State | undefined,
   parts: Readonly<Record<string, AnyState>>,
 ): State {
-  return { ...(own ?? ({ collections: {}, commands: {}, queries: {}, version: NO_STATE } as State)), parts };
+  return { ...(userState ?? ({ collections: {}, commands: {}, queries: {}, version: NO_STATE } as State)), parts };
 }
 
 /** The prefix of a part's collection and function names. */
@@ -20,6 +20,6 @@ export function prefixOfPart(part: string): string {
 }
 
 /** Whether a function or a collection belongs to a part. User-defined names contain no dot. */
-export function isOfPart(name: string): boolean {
+export function belongsToPart(name: string): boolean {
   return name.includes('.');
 }

@@ -3,8 +3,8 @@ import { isQuorateError, QuorateError } from '../../base/core/errors.js';
 import type { CallOptions } from '../../io/requests/call-options.js';
 import { tracesRequests } from '../../io/requests/traced.js';
 import type { SessionAnswer } from '../sessions/answer.js';
-import type { Proposer } from '../sessions/attempts.js';
-import { noBatches } from '../sessions/leader-route.js';
+import type { Proposer } from '../sessions/retrying-call.js';
+import { noBatchesError } from '../sessions/leader-route.js';
 import { Batcher } from './batcher.js';
 import { encodeBatch } from './batch.js';
 import type { CallResult } from './call-result.js';
@@ -12,38 +12,38 @@ import type { CallResult } from './call-result.js';
 type Answer = SessionAnswer<CallResult>;
 
 /** How long batching stays off after a batch has failed, in milliseconds. */
-const SINGLY_MS = 10_000;
+const UNBATCHED_MS = 10_000;
 
 /** Batches concurrent commands into one request, which becomes one log entry. */
 export class CommandRequests implements Proposer<CallResult> {
   readonly news: Proposer['news'];
   readonly #clock: Clock;
   readonly #batcher: Batcher<Answer>;
-  #singlyUntil: number | null = null;
+  #unbatchedUntil: number | null = null;
 
   constructor(route: Proposer<CallResult>, clock: Clock) {
     this.news = route.news;
     this.#clock = clock;
-    const answered = (answers: unknown): Answer[] => {
+    const checkAnswers = (answers: unknown): Answer[] => {
       if (Array.isArray(answers)) return answers as Answer[];
-      return this.#failed(noBatches()); // an older member treats a batch as one unreadable command
+      return this.#onBatchError(noBatchesError()); // an older member treats a batch as one unreadable command
     };
     this.#batcher = new Batcher({
       propose: (command, options) => route.propose(command, options),
       proposeBatch: (commands) =>
-        route.propose(encodeBatch(commands)).then(answered, (error: unknown) => this.#failed(error)),
+        route.propose(encodeBatch(commands)).then(checkAnswers, (error: unknown) => this.#onBatchError(error)),
     });
   }
 
   propose(command: Uint8Array, options?: CallOptions): Promise<Answer> {
-    if (this.#singlyUntil !== null && this.#clock.now() >= this.#singlyUntil) this.#singlyUntil = null;
-    const goesAlone = this.#singlyUntil !== null || tracesRequests(); // a request belongs to one trace
-    return this.#batcher.propose(command, options ?? (goesAlone ? {} : undefined));
+    if (this.#unbatchedUntil !== null && this.#clock.now() >= this.#unbatchedUntil) this.#unbatchedUntil = null;
+    const isUnbatched = this.#unbatchedUntil !== null || tracesRequests(); // a request belongs to one trace
+    return this.#batcher.propose(command, options ?? (isUnbatched ? {} : undefined));
   }
 
-  #failed(error: unknown): never {
+  #onBatchError(error: unknown): never {
     if (!isQuorateError(error, 'no-batches') && !isQuorateError(error, 'reply-dropped')) throw error;
-    this.#singlyUntil = this.#clock.now() + SINGLY_MS;
+    this.#unbatchedUntil = this.#clock.now() + UNBATCHED_MS;
     // Drop the reason, so that the commands are retried: answers that were too large together may fit separately.
     throw new QuorateError(error.code, error.message, { outcome: error.outcome });
   }

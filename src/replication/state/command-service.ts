@@ -1,11 +1,11 @@
 import type { CallOptions } from '../../io/requests/call-options.js';
 import { trace, tracingChannel, type TracedProposal } from '../../io/requests/traced.js';
 import type { ReplicatedLog } from '../log/replicated-log.js';
-import { noBatches } from '../sessions/leader-route.js';
+import { noBatchesError } from '../sessions/leader-route.js';
 import { plainCommand } from '../sessions/session-command.js';
 import { commandsIn, encodeBatch, isBatch, stampedBatch } from './batch.js';
 import { Batcher } from './batcher.js';
-import { notRun, type Answer } from './call-result.js';
+import { notRunError, type Answer } from './call-result.js';
 import { stamped } from './calls/stamp.js';
 import { encodeCall } from './command.js';
 import type { CollectionMachine } from './machine.js';
@@ -32,10 +32,10 @@ export interface CommandServiceOptions {
 const batchChannel = /* @__PURE__ */ tracingChannel<TracedProposal>('batch');
 
 /** The size limit for a client's batch. Clients send at most a third of this. */
-const MOST_BATCH_BYTES = 65_536;
+const MAX_BATCH_BYTES = 65_536;
 
 /** Passing options bypasses the batcher, so that a client's batch is not nested in another batch. */
-const ALONE: CallOptions = {};
+const UNBATCHED: CallOptions = {};
 
 /** A function that checks a command or a batch before it enters the log. It calls `propose` to accept, or rejects. */
 export type Gate = (command: Uint8Array, propose: () => Promise<Answer>) => Promise<Answer>;
@@ -58,11 +58,13 @@ export class CommandService {
 
   /** Proposes a command, or a batch of them, which is answered with a list. */
   propose(command: Uint8Array, options?: CallOptions): Promise<Answer> {
-    if (isBatch(command) && command.length > MOST_BATCH_BYTES) return Promise.reject(noBatches());
-    return this.gate === null ? this.#take(command, options) : this.gate(command, () => this.#take(command, options));
+    if (isBatch(command) && command.length > MAX_BATCH_BYTES) return Promise.reject(noBatchesError());
+    return this.gate === null
+      ? this.#accept(command, options)
+      : this.gate(command, () => this.#accept(command, options));
   }
 
-  #take(command: Uint8Array, options: CallOptions | undefined): Promise<Answer> {
+  #accept(command: Uint8Array, options: CallOptions | undefined): Promise<Answer> {
     const { kind } = this.#options;
     // Commands wait for the changeover only in a new log. In an existing log it may have to wait for a member, so
     // housekeeping performs it.
@@ -73,7 +75,7 @@ export class CommandService {
   #proposeAfter(step: Promise<void>, command: Uint8Array, options: CallOptions | undefined): Promise<Answer> {
     return step.then(
       () => this.#propose(command, options),
-      (error: unknown) => Promise.reject(notRun(error)),
+      (error: unknown) => Promise.reject(notRunError(error)),
     );
   }
 
@@ -103,12 +105,14 @@ export class CommandService {
     const confirming = peers.leader === peers.id ? confirmTime() : null;
     if (confirming !== null) return this.#proposeAfter(confirming, command, options);
     const refusal = versions.refusalOfCall();
-    if (refusal !== null && commandsIn(command).some((one) => machine.callsFunction(one)))
+    if (refusal !== null && commandsIn(command).some((each) => machine.callsFunction(each)))
       return Promise.reject(refusal);
     const takesBatches = machine.programs.batches === true;
     const time = machine.time.read();
     if (isBatch(command)) {
-      return takesBatches ? this.#batcher.propose(stampedBatch(command, time), ALONE) : Promise.reject(noBatches());
+      return takesBatches
+        ? this.#batcher.propose(stampedBatch(command, time), UNBATCHED)
+        : Promise.reject(noBatchesError());
     }
     const entry = stamped(command, time);
     if (!takesBatches) return log.propose(entry, options);

@@ -15,14 +15,14 @@ export interface StateCall {
  * versions apply the same commands.
  */
 const FORMAT = 1;
-const MOST_ARGUMENTS = 255;
+const MAX_ARGUMENTS = 255;
 
 const writer = /* @__PURE__ */ new ByteWriter();
 
 /** @throws NotEncodableError when an argument is not plain data */
 export function encodeCall({ name, args }: StateCall): Uint8Array {
-  if (args.length > MOST_ARGUMENTS) {
-    throw new QuorateError('not-encodable', `${name} got ${args.length} arguments; the limit is ${MOST_ARGUMENTS}`);
+  if (args.length > MAX_ARGUMENTS) {
+    throw new QuorateError('not-encodable', `${name} got ${args.length} arguments; the limit is ${MAX_ARGUMENTS}`);
   }
   writer.begin();
   writer.byte(FORMAT);

@@ -8,7 +8,7 @@ import { Speculation } from './updates/speculation.js';
 import type { Chain } from './updates/update.js';
 
 /** A member's copy of a state, without the sessions. Restoring a snapshot replaces the whole object. */
-export class Contents {
+export class StateContents {
   readonly store: Store;
   readonly speculation: Speculation;
   programs = new Programs({}, false);
@@ -37,7 +37,7 @@ export class Contents {
       );
     }
     this.#chain = chain;
-    this.store.agenda.isAvailable = chain !== null;
+    this.store.scheduler.isAvailable = chain !== null;
   }
 
   /** Hides the primary's uncommitted changes. Does nothing inside a command, which may query its own member. */
@@ -45,7 +45,7 @@ export class Contents {
     if (this.store.changes.isOpen) return;
     if (only !== undefined) return this.speculation.hideOnly(only);
     this.speculation.hide();
-    this.store.agenda.hideExpired(this.time);
+    this.store.scheduler.hideExpired(this.time);
   }
 
   /** A snapshot of the committed state. */
@@ -58,8 +58,15 @@ export class Contents {
   }
 
   /** Loads a snapshot into empty contents. @param yieldToLoop - lets other tasks run */
-  async restore(chunks: AsyncIterable<Uint8Array>, rest: () => Promise<void>): Promise<void> {
-    const { time, programs, batches, facts, number = 0, chain = null } = await readSnapshot(chunks, this.store, rest);
+  async restore(chunks: AsyncIterable<Uint8Array>, yieldToLoop: () => Promise<void>): Promise<void> {
+    const {
+      time,
+      programs,
+      batches,
+      facts,
+      number = 0,
+      chain = null,
+    } = await readSnapshot(chunks, this.store, yieldToLoop);
     this.time = time;
     this.number = number;
     this.programs = new Programs(programs, batches, facts);

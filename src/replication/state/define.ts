@@ -91,13 +91,15 @@ export interface StateDefinition<
 export type AnyState = StateDefinition<any, any, any>;
 
 // eslint-disable-next-line @typescript-eslint/no-explicit-any -- arguments without types are any: plain JavaScript has none
-type Given<Args extends readonly unknown[]> = { [At in keyof Args]: [Args[At]] extends [never] ? any : Args[At] };
+type UntypedAsAny<Args extends readonly unknown[]> = {
+  [At in keyof Args]: [Args[At]] extends [never] ? any : Args[At];
+};
 
 /** The arguments of a function, as a call takes them: they cross the network, so each is {@link Plain}. */
 export type PlainArguments<Args extends readonly unknown[]> = { [At in keyof Args]: Plain<Args[At]> };
 
 type Call<Function> = Function extends (state: never, ...args: infer Args) => infer Result
-  ? (...args: PlainArguments<Given<Args>>) => Promise<Result>
+  ? (...args: PlainArguments<UntypedAsAny<Args>>) => Promise<Result>
   : never;
 
 /**
@@ -111,7 +113,7 @@ export type Calls<State extends AnyState> = {
 };
 
 type LocalCall<Function> = Function extends (state: never, ...args: infer Args) => infer Result
-  ? (...args: Given<Args>) => Result
+  ? (...args: UntypedAsAny<Args>) => Result
   : never;
 
 /** The queries of a state as synchronous functions, which read a member's own data. */
@@ -169,16 +171,16 @@ export function defineState(
 }
 
 function checkVersion(options: VersionOptions): VersionOptions {
-  const given = checkOptions('options', options);
+  const checked = checkOptions('options', options);
   // Throw rather than warn: with a misspelled `migrate`, the data would get the new version without being migrated.
-  const unknown = Object.keys(given).find((key) => !['version', 'migrate', 'revert'].includes(key));
+  const unknown = Object.keys(checked).find((key) => !['version', 'migrate', 'revert'].includes(key));
   if (unknown !== undefined) throw new InvalidOptionError('a key of options', unknown, 'version, migrate or revert');
-  const version = checkNumber('version', given.version ?? 1, { min: 1 });
-  const migrations = (['migrate', 'revert'] as const).filter((name) => given[name] !== undefined);
+  const version = checkNumber('version', checked.version ?? 1, { min: 1 });
+  const migrations = (['migrate', 'revert'] as const).filter((name) => checked[name] !== undefined);
   if (version === 1 && migrations.length > 0) {
-    throw new InvalidOptionError('version', given.version, `2 or more, for ${migrations[0]} to run`);
+    throw new InvalidOptionError('version', checked.version, `2 or more, for ${migrations[0]} to run`);
   }
-  return { version, ...Object.fromEntries(migrations.map((name) => [name, checkFunction(name, given[name]!)])) };
+  return { version, ...Object.fromEntries(migrations.map((name) => [name, checkFunction(name, checked[name]!)])) };
 }
 
 /** Names are short, because commands and snapshots store their length in one byte. */
@@ -192,8 +194,8 @@ export function isName(name: unknown): boolean {
   return typeof name === 'string' && NAME.test(name) && !RESERVED.includes(name);
 }
 
-function checkNames(option: string, record: object, such: string): void {
-  for (const name of Object.keys(checkOptions(option, record, `an object such as ${such}`))) {
+function checkNames(option: string, record: object, example: string): void {
+  for (const name of Object.keys(checkOptions(option, record, `an object such as ${example}`))) {
     if (isName(name)) continue;
     const allowed = `1 to 64 letters, digits and underscores, not ${RESERVED.join(' or ')}, and begin with a letter`;
     throw new InvalidOptionError(`a name in ${option}`, name, allowed);
@@ -202,5 +204,5 @@ function checkNames(option: string, record: object, such: string): void {
 
 function checkFunctions(option: string, functions: object): void {
   checkNames(option, functions, '{ put: ({ values }, key, value) => values.set(key, value) }');
-  for (const [name, given] of Object.entries(functions)) checkFunction(`${option}.${name}`, given as () => unknown);
+  for (const [name, value] of Object.entries(functions)) checkFunction(`${option}.${name}`, value as () => unknown);
 }

@@ -4,10 +4,10 @@ import type { Cancel, Clock } from '../../base/core/clock.js';
  * Runs `work` after `firstMs`, then every `everyMs`, even if the previous run has not finished. `work` must not reject.
  */
 export function every(clock: Clock, everyMs: number, work: () => Promise<void>, firstMs = everyMs): Cancel {
-  const due = (): void => {
-    cancel = clock.after(everyMs, due);
+  const tick = (): void => {
+    cancel = clock.after(everyMs, tick);
     void work();
   };
-  let cancel = clock.after(firstMs, due);
+  let cancel = clock.after(firstMs, tick);
   return () => cancel();
 }

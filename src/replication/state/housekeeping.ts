@@ -27,13 +27,13 @@ export interface HousekeepingOptions {
 }
 
 /** The delay after each proposal, in milliseconds. Calling `run` cuts it short. */
-const PAUSE_MS = 500;
+const RETRY_MS = 500;
 
 /**
  * The session of a crashed client expires after ten minutes. A client that was only idle opens a new session
  * automatically.
  */
-const LIMITS = { maxSessions: 4096, sessionTimeoutMs: 600_000 };
+const SESSION_LIMITS = { maxSessions: 4096, sessionTimeoutMs: 600_000 };
 
 /**
  * Announces this member's program in the log. On the leader it also sets the session limits, removes departed members,
@@ -41,7 +41,7 @@ const LIMITS = { maxSessions: 4096, sessionTimeoutMs: 600_000 };
  */
 export class Housekeeping {
   readonly #options: HousekeepingOptions;
-  readonly #over = new AbortController();
+  readonly #closed = new AbortController();
   readonly #pause: WakeablePause;
   #isRunning = false;
 
@@ -58,39 +58,42 @@ export class Housekeeping {
     if (this.#isRunning) return this.#pause.wake();
     this.#isRunning = true;
     const { done, report } = this.#options;
-    const failed = (error: unknown): void => void (isRoutine(error) || this.#over.signal.aborted || report(error));
-    for (let task = this.#due(); !this.#over.signal.aborted; task = this.#due()) {
-      if (task === null && this.#isLimited()) break;
+    const failed = (error: unknown): void => void (isRoutine(error) || this.#closed.signal.aborted || report(error));
+    for (let task = this.#nextTask(); !this.#closed.signal.aborted; task = this.#nextTask()) {
+      if (task === null && this.#hasSessionLimits()) break;
       await task?.().catch(failed);
-      await this.#pause.wait(PAUSE_MS, this.#over.signal); // until the proposal is applied here, or should be retried
+      await this.#pause.wait(RETRY_MS, this.#closed.signal); // until the proposal is applied here, or should be retried
     }
     this.#isRunning = false;
-    if (!this.#over.signal.aborted) await done().catch(failed);
+    if (!this.#closed.signal.aborted) await done().catch(failed);
   }
 
   /** Whether the log has the required session limits. */
-  #isLimited(): boolean {
+  #hasSessionLimits(): boolean {
     const { limits } = this.#options.machine.sessions();
-    return limits.maxSessions === LIMITS.maxSessions && limits.sessionTimeoutMs === LIMITS.sessionTimeoutMs;
+    return (
+      limits.maxSessions === SESSION_LIMITS.maxSessions && limits.sessionTimeoutMs === SESSION_LIMITS.sessionTimeoutMs
+    );
   }
 
   /** The next pending task; `null` if there is none. */
-  #due(): (() => Promise<unknown>) | null {
+  #nextTask(): (() => Promise<unknown>) | null {
     const { log, machine, versions, kind, commands, propose } = this.#options;
     const { id, leader, addresses, failed } = log.status();
     const { programs, chain } = machine.contents;
-    const say = (call: StateCall) => () => propose(plainCommand(encodeCall(call)));
+    const proposalOf = (call: StateCall) => () => propose(plainCommand(encodeCall(call)));
     if (failed !== null || !Object.hasOwn(addresses, id)) return null; // a failed or removed member proposes nothing
-    if (!versions.isAnnounced) return say(announcement(id, versions.commands, versions.facts));
-    if (chain === null && programs.areReadyForBatches(Object.keys(addresses))) return say({ name: BATCHES, args: [] });
+    if (!versions.isAnnounced) return proposalOf(announcement(id, versions.commands, versions.facts));
+    if (chain === null && programs.areReadyForBatches(Object.keys(addresses)))
+      return proposalOf({ name: BATCHES, args: [] });
     if (leader !== id) return null;
-    if (!this.#isLimited()) return () => propose(sessionLimits(LIMITS));
+    if (!this.#hasSessionLimits()) return () => propose(sessionLimits(SESSION_LIMITS));
     const gone = programs.members.find((member) => !Object.hasOwn(addresses, member));
-    if (gone !== undefined) return say(announcement(gone, null));
+    if (gone !== undefined) return proposalOf(announcement(gone, null));
     return kind.isChangeoverDue ? () => commands.changeOver() : null;
   }
 
   close(): void {
-    this.#over.abort();
+    this.#closed.abort();
   }
 }

@@ -2,18 +2,18 @@ import { isBytes } from '../../base/core/bytes.js';
 import { isQuorateError, QuorateError } from '../../base/core/errors.js';
 import type { Journal } from '../../base/core/journal.js';
 import type { Transport } from '../../base/core/transport.js';
-import { WakeablePause, whileHeld, withLimit } from '../../base/waiting/index.js';
-import { afterOtherWork } from '../../base/waiting/work.js';
-import { isPromise } from '../../base/core/returned.js';
+import { WakeablePause, holdProcessUntil, withLimit } from '../../base/waiting/index.js';
+import { closeAfterDrain } from '../../base/waiting/work.js';
+import { isPromise } from '../../base/core/callback-results.js';
 import type { ChannelRequests, Requests } from '../../io/requests/request.js';
 import { keepInCluster } from '../log/cluster-requests.js';
 import { NotReadyError, READY_TIMEOUT_MS, type ReadyOptions } from '../log/ready.js';
-import { LeaderNews } from '../sessions/leader-news.js';
+import { LeaderNotifier } from '../sessions/leader-notifier.js';
 import { LeaderRoute, type AskOptions } from '../sessions/leader-route.js';
 import { valueOf, type CallResult } from './call-result.js';
 import { Caller, type CallSettings } from './caller.js';
 import type { CapacityAccount } from './capacity.js';
-import { partsOn, type CheckedSettings, type WithParts } from './client.js';
+import { createPartClients, type CheckedSettings, type WithParts } from './client.js';
 import { clusterCalls, type ClusterCalls } from './cluster/calls.js';
 import { announceGroup } from './cluster/groups.js';
 import type { ServeBackup } from './cluster/service.js';
@@ -23,8 +23,8 @@ import type { AnyState, Calls, LocalQueries } from './define.js';
 import type { CollectionMachine } from './machine.js';
 import type { Peers } from './peers.js';
 import type { LogReplicaOptions, Replica, ReplicaNode, StateStatus } from './replica.js';
-import { openStateRequests, roomOf, StateService } from './service.js';
-import { Upkeep } from './upkeep.js';
+import { openStateRequests, payloadLimitOf, StateService } from './service.js';
+import { ReplicaMaintenance } from './maintenance.js';
 import { WatchHub } from './watches/hub.js';
 import { Watches, type WatchQuery } from './watches/watches.js';
 
@@ -48,13 +48,13 @@ export interface ReplicaParts<Node> extends Pick<Replica, 'transport' | 'journal
 }
 
 /** How often `ready` checks whether the member was closed, in milliseconds. */
-const READY_LOOK_MS = 100;
+const READY_POLL_MS = 100;
 
 /** How long `stop` waits for the member's own commands: long enough for an election. */
 const DRAIN_MS = 3000;
 
 /** How many clients may long-poll for a leader change: a quarter of the requests that a member serves at a time. */
-const MOST_QUESTIONS = 32_768;
+const MAX_LEADER_WAITERS = 32_768;
 
 /** A {@link Replica} on any log. */
 export class LogReplica<State extends AnyState, Node extends ReplicaNode> implements Replica<State, Node> {
@@ -75,14 +75,14 @@ export class LogReplica<State extends AnyState, Node extends ReplicaNode> implem
   readonly capacity: CapacityAccount;
   readonly #settings: CheckedSettings;
   readonly #parts: ReplicaParts<Node>;
-  readonly #upkeep: Upkeep;
+  readonly #maintenance: ReplicaMaintenance;
   readonly #hub: WatchHub;
   readonly #service: StateService;
   readonly #route: LeaderRoute<CallResult>;
   readonly #caller: Caller;
   readonly #watches: Watches;
   /** The request server of each transport on which clients are served. */
-  readonly #served: Requests[] = [];
+  readonly #servers: Requests[] = [];
 
   constructor(settings: CheckedSettings, parts: ReplicaParts<Node>, { onWarning: warn, onRequest }: LogReplicaOptions) {
     const { clock, state: definition } = (this.#settings = settings);
@@ -91,16 +91,16 @@ export class LogReplica<State extends AnyState, Node extends ReplicaNode> implem
     ({ node: this.node, transport: this.transport, journal: this.journal, capacity: this.capacity } = parts);
     const propose = (command: Uint8Array): Promise<unknown> => route.propose(command);
     // The member's own session advances the log's time, so that the sessions of dead clients expire.
-    const upkeep = (this.#upkeep = new Upkeep(settings, parts, {
+    const maintenance = (this.#maintenance = new ReplicaMaintenance(settings, parts, {
       warn,
       propose,
       done: (): Promise<void> => this.#caller.open(),
     }));
-    const { peers, versions, dispatcher, commands } = upkeep;
+    const { peers, versions, dispatcher, commands } = maintenance;
     const serves = (call: Uint8Array): boolean => versions.refusalOfQuery(call) === null;
     const hub = (this.#hub = new WatchHub({ ...settings, id, machine, serves }));
     machine.observer = hub;
-    const leaderNews = new LeaderNews(node, clock, MOST_QUESTIONS);
+    const leaderNotifier = new LeaderNotifier(node, clock, MAX_LEADER_WAITERS);
     const service = (this.#service = new StateService({
       log: node,
       clock,
@@ -112,7 +112,7 @@ export class LogReplica<State extends AnyState, Node extends ReplicaNode> implem
       peers,
       hub,
       cluster: { node, peers, status: () => this.status(), serveBackup: parts.serveBackup },
-      leaderNews,
+      leaderNotifier,
       onRequest,
     }));
     const self = async (body: unknown, signal?: AbortSignal, timeoutMs?: number): Promise<unknown> => {
@@ -127,7 +127,7 @@ export class LogReplica<State extends AnyState, Node extends ReplicaNode> implem
       leader: () => node.status().leader,
     }));
     this.news = route.news;
-    this.roomBytes = roomOf(transport, settings.group);
+    this.roomBytes = payloadLimitOf(transport, settings.group);
     const caller = (this.#caller = new Caller({
       ...settings,
       definition,
@@ -139,9 +139,9 @@ export class LogReplica<State extends AnyState, Node extends ReplicaNode> implem
       ...settings,
       definition,
       ask: (request, { signal }) => service.ask(request, signal),
-      asked: () => id,
-      news: route.news,
-      repeated: (name, ask, signal) => caller.repeated(name, ask, signal),
+      currentMember: () => id,
+      routeChanged: route.news,
+      withRetries: (name, ask, signal) => caller.withRetries(name, ask, signal),
     });
     this.state = caller.calls();
     this.local = this.#localQueries();
@@ -150,31 +150,31 @@ export class LogReplica<State extends AnyState, Node extends ReplicaNode> implem
     this.clusterStatus = operator.clusterStatus;
     this.changeMembers = operator.changeMembers;
     this.transferLeadership = operator.transferLeadership;
-    this.#begin(leaderNews);
+    this.#start(leaderNotifier);
   }
 
   get peers(): Peers {
-    return this.#upkeep.peers;
+    return this.#maintenance.peers;
   }
 
   /** Starts serving clients, and subscribes to the node's events. */
-  #begin(leaderNews: LeaderNews): void {
+  #start(leaderNotifier: LeaderNotifier): void {
     const { node, requests, listeners, isGuest = false } = this.#parts;
     const { group, state, clock } = this.#settings;
     this.#serve(requests, true);
     if (!isGuest) requests.onClose.add(announceGroup(this.transport, { group, part: state.part ?? 'state' }, clock));
-    listeners.add(() => this.#upkeep.applied()).add(() => this.capacity.checkSoon());
+    listeners.add(() => this.#maintenance.applied()).add(() => this.capacity.checkSoon());
     node.on('members', () => this.#clusterChanged());
-    node.on('leader', () => (this.#clusterChanged(), leaderNews.leaderChanged()));
+    node.on('leader', () => (this.#clusterChanged(), leaderNotifier.leaderChanged()));
     this.#clusterChanged();
-    this.#upkeep.applied();
+    this.#maintenance.applied();
   }
 
   #localQueries(): LocalQueries<State> {
     const query =
       (name: string) =>
       (...args: readonly unknown[]) => {
-        const refusal = this.#upkeep.versions.refusal();
+        const refusal = this.#maintenance.versions.refusal();
         if (refusal !== null) throw refusal;
         return valueOf(this.#parts.machine.query({ name, args }));
       };
@@ -186,18 +186,18 @@ export class LogReplica<State extends AnyState, Node extends ReplicaNode> implem
     const { addresses, leader } = this.node.status();
     this.#route.addMembers(Object.keys(addresses)); // a joining member has no peer yet from which to discover them
     if (leader !== null) this.#route.follow(leader);
-    this.#upkeep.clusterChanged();
+    this.#maintenance.clusterChanged();
   }
 
-  #serve(requests: Requests, isInside: boolean): void {
+  #serve(requests: Requests, isInternal: boolean): void {
     keepInCluster(requests, this.node);
-    requests.serve((body, context) => this.#service.answer(body, isInside, context));
-    this.#served.push(requests);
+    requests.serve((body, context) => this.#service.answer(body, isInternal, context));
+    this.#servers.push(requests);
   }
 
   /** Installs a gate that checks every command that this member proposes for callers. Not public. */
   guard(gate: Gate): void {
-    this.#upkeep.commands.gate = gate;
+    this.#maintenance.commands.gate = gate;
   }
 
   /** See `CollectionMachine.newCallsIn`. Used by gates. */
@@ -206,7 +206,7 @@ export class LogReplica<State extends AnyState, Node extends ReplicaNode> implem
   }
 
   get partOf(): WithParts['partOf'] {
-    return partsOn(this.#caller, this.#watches);
+    return createPartClients(this.#caller, this.#watches);
   }
 
   with(settings: CallSettings): Calls<State> {
@@ -223,18 +223,18 @@ export class LogReplica<State extends AnyState, Node extends ReplicaNode> implem
   }
 
   async applied<Value>(call: () => Value | Promise<Value>): Promise<Value> {
-    const sent = (): number => this.#route.sentToOthers + this.#upkeep.dispatcher.delegated;
+    const sent = (): number => this.#route.sentToOthers + this.#maintenance.dispatcher.delegated;
     const sentBefore = sent();
-    const made = call();
-    if (!isPromise(made)) return made;
-    const value = await made;
+    const result = call();
+    if (!isPromise(result)) return result;
+    const value = await result;
     if (sent() > sentBefore) await this.#catchUp();
     return value;
   }
 
   async #catchUp(): Promise<void> {
     try {
-      await this.#caller.repeated('the read after the call', () => this.node.read());
+      await this.#caller.withRetries('the read after the call', () => this.node.read());
     } catch (error) {
       const [code, why] = isQuorateError(error) ? [error.code, error.message] : ['timeout', String(error)];
       const message = `the call was made, but this member cannot confirm that it has applied the changes: ${why}`;
@@ -245,13 +245,13 @@ export class LogReplica<State extends AnyState, Node extends ReplicaNode> implem
   status(): ReturnType<Replica<State, Node>['status']> {
     const status = this.node.status() as ReturnType<Node['status']>;
     const { machine } = this.#parts;
-    const { problems, versions, replicates } = this.#upkeep;
+    const { problems, versions, replicates } = this.#maintenance;
     if (problems.length > 0 && 'problems' in status) {
       Object.defineProperty(status, 'problems', { value: [...(status.problems as unknown[]), ...problems] });
     }
     const state: StateStatus = {
       replicates,
-      programVersion: versions.own,
+      programVersion: versions.program,
       dataVersion: versions.data,
       watches: this.#hub.size,
     };
@@ -260,7 +260,7 @@ export class LogReplica<State extends AnyState, Node extends ReplicaNode> implem
 
   async ready(options: ReadyOptions = {}): Promise<void> {
     const { clock } = this.#settings;
-    const { versions } = this.#upkeep;
+    const { versions } = this.#maintenance;
     const begunAt = clock.now();
     await this.node.ready(options);
     const { signal, timeoutMs = READY_TIMEOUT_MS } = options;
@@ -270,14 +270,14 @@ export class LogReplica<State extends AnyState, Node extends ReplicaNode> implem
       while (versions.isSettling) {
         const leftMs = begunAt + timeoutMs - clock.now();
         if (leftMs <= 0) throw new NotReadyError(`${this.transport.id} is not ready`, [versions.difference]);
-        await whileHeld(clock, pause.wait(Math.min(leftMs, READY_LOOK_MS), signal));
+        await holdProcessUntil(clock, pause.wait(Math.min(leftMs, READY_POLL_MS), signal));
         await this.node.ready(options); // it throws when the member is closed, or the signal aborts
       }
     } finally {
       stop();
     }
     const refusal = versions.refusal();
-    if (refusal !== null && (versions.isStuck || versions.data === versions.own)) throw refusal;
+    if (refusal !== null && (versions.isStuck || versions.data === versions.program)) throw refusal;
   }
 
   serve(transport: Transport): void {
@@ -286,30 +286,30 @@ export class LogReplica<State extends AnyState, Node extends ReplicaNode> implem
   }
 
   stop(): Promise<void> {
-    return afterOtherWork(null, () => this.#stop());
+    return closeAfterDrain(null, () => this.#stop());
   }
 
   close(): Promise<void> {
-    return afterOtherWork(null, () => this.#close());
+    return closeAfterDrain(null, () => this.#close());
   }
 
   async #stop(): Promise<void> {
-    this.#upkeep.stop();
+    this.#maintenance.stop();
     this.#watches.close();
     await this.#caller.drain(DRAIN_MS);
     await this.#caller.close();
-    await whileHeld(this.#settings.clock, this.#upkeep.prepareRestart());
+    await holdProcessUntil(this.#settings.clock, this.#maintenance.prepareRestart());
     await this.node.stop?.();
     await this.close();
   }
 
   async #close(): Promise<void> {
-    this.#upkeep.close();
+    this.#maintenance.close();
     this.#watches.close();
     await this.node.close();
-    this.#upkeep.dispatcher.close();
+    this.#maintenance.dispatcher.close();
     await this.#caller.close();
-    await Promise.all(this.#served.map((requests) => requests.close()));
+    await Promise.all(this.#servers.map((requests) => requests.close()));
     this.#hub.close();
     await this.#parts.closeOthers();
   }

@@ -5,25 +5,25 @@ import { checkClock } from '../../base/core/system.js';
 import { soon } from '../../base/waiting/index.js';
 import { lostError } from '../log/log-errors.js';
 import type { CommittedCommand, StateMachine } from '../log/state-machine.js';
-import { requireKnown } from '../sessions/rules.js';
+import { requireKnownRules } from '../sessions/rules.js';
 import { parseSessionCommand } from '../sessions/session-command.js';
 import { isSmall, WrappedMachine, type SessionMachineStatus } from '../sessions/with-sessions.js';
 import { commandsIn, isBatch } from './batch.js';
 import type { Answer, CallResult } from './call-result.js';
 import { CallLog } from './calls/call-log.js';
-import type { Effects } from './calls/comparison.js';
+import type { CommandEffects } from './calls/comparison.js';
 import { stamped, startOfCommand } from './calls/stamp.js';
-import type { ChangeVisitor, Reads } from './change-log.js';
-import { isOfPart } from './combine.js';
+import type { ChangeVisitor, ReadTracker } from './change-log.js';
+import { belongsToPart } from './combine.js';
 import { nameOfCall, readCall, unknownFunction, type StateCall } from './command.js';
-import { Contents } from './contents.js';
+import { StateContents } from './contents.js';
 import type { AnyState } from './define.js';
 import { ANNOUNCEMENT, BATCHES, UPDATES, type Programs } from './programs.js';
 import { StateClock } from './state-clock.js';
 import { isEmpty, type Warn } from './store.js';
 import { beginChangeover, type Changeover } from './updates/changeover.js';
-import { UpdateLog, VOID } from './updates/update-log.js';
-import { isBeginning, isPart } from './updates/update.js';
+import { UpdateLog, NOT_APPLIED } from './updates/update-log.js';
+import { isEpochStart, isPart } from './updates/update.js';
 
 /** Options of a {@link CollectionMachine}. */
 export interface StateMachineOptions extends LogOptions {
@@ -36,7 +36,7 @@ export interface StateMachineOptions extends LogOptions {
 }
 
 /** Notified of committed changes. It must not read the state during a notification. */
-export interface Observer {
+export interface ChangeObserver {
   /** Whether to call `changed` for each change. */
   readonly isWatching: boolean;
   readonly changed: ChangeVisitor;
@@ -45,43 +45,43 @@ export interface Observer {
 }
 
 /** Records the reads of a query, including whether it reads the time. */
-export interface QueryReads extends Reads {
+export interface QueryReads extends ReadTracker {
   time(): void;
 }
 
 /** The parts of the machine that `CallLog` and `UpdateLog` use. */
 export interface MachineParts {
-  readonly contents: () => Contents;
-  readonly observer: () => Observer;
+  readonly contents: () => StateContents;
+  readonly observer: () => ChangeObserver;
   /** Passes commands through session deduplication. `run` receives the payload of each command that must be applied. */
-  readonly throughSessions: (commands: readonly CommittedCommand[], run: Run) => readonly Answer[];
+  readonly throughSessions: (commands: readonly CommittedCommand[], run: RunCommand) => readonly Answer[];
 }
 
-type Run = (command: CommittedCommand) => CallResult;
+type RunCommand = (command: CommittedCommand) => CallResult;
 
 /** The state machine of a replicated state. Its log starts with calls, and may later switch to updates. */
 export class CollectionMachine implements StateMachine<Answer> {
   readonly snapshotIsFrozen = true;
   readonly time: StateClock;
-  contents: Contents;
-  observer: Observer = { isWatching: false, changed() {}, changedAll() {} };
+  contents: StateContents;
+  observer: ChangeObserver = { isWatching: false, changed() {}, changedAll() {} };
   /** Set when the log has switched between calls and updates; describes the follow-up work for this member. */
   changeover: Changeover | null = null;
   readonly #definition: AnyState;
   readonly #clock: Clock;
-  readonly #newContents: () => Contents;
+  readonly #newContents: () => StateContents;
   readonly #onApplied: () => void;
   readonly #sessions: WrappedMachine<CallResult>;
   readonly #calls: CallLog;
   readonly #updates: UpdateLog;
-  #run: Run = () => undefined;
+  #run: RunCommand = () => undefined;
 
   constructor(definition: AnyState, { clock, log, onWarning, onApplied = () => {} }: StateMachineOptions) {
     this.#definition = definition;
     this.#clock = checkClock(clock);
     const warnOnce = warner({ log });
     this.#newContents = () => {
-      const contents = new Contents(definition, onWarning ?? null);
+      const contents = new StateContents(definition, onWarning ?? null);
       contents.store.changes.warnOnce = warnOnce;
       return contents;
     };
@@ -89,7 +89,7 @@ export class CollectionMachine implements StateMachine<Answer> {
     this.time = new StateClock(this.#clock);
     this.contents = this.#newContents();
     this.#sessions = new WrappedMachine(
-      this.#inside((command) => this.#run(command)),
+      this.#innerMachine((command) => this.#run(command)),
       messagePackCodec(),
       {
         startOf: (data) => (this.contents.chain === null ? startOfCommand(data) : 0),
@@ -114,7 +114,7 @@ export class CollectionMachine implements StateMachine<Answer> {
   }
 
   /** The inner state machine that the session layer wraps. */
-  #inside(run: Run): StateMachine<CallResult> {
+  #innerMachine(run: RunCommand): StateMachine<CallResult> {
     return {
       apply: (commands) => commands.map(run),
       snapshot: () => this.contents.snapshot(),
@@ -136,7 +136,7 @@ export class CollectionMachine implements StateMachine<Answer> {
     return this.#definition.parts !== undefined;
   }
 
-  get effects(): Effects {
+  get effects(): CommandEffects {
     return this.#calls.effects;
   }
 
@@ -153,8 +153,8 @@ export class CollectionMachine implements StateMachine<Answer> {
    * Forks the sessions, so that a primary can run commands before they commit. `run` receives the commands that must be
    * applied.
    */
-  forkSessions(run: Run): (commands: readonly CommittedCommand[]) => readonly Answer[] {
-    const fork = this.#sessions.fork(this.#inside(run));
+  forkSessions(run: RunCommand): (commands: readonly CommittedCommand[]) => readonly Answer[] {
+    const fork = this.#sessions.fork(this.#innerMachine(run));
     return (commands) => fork.apply(commands) as readonly Answer[];
   }
 
@@ -176,7 +176,7 @@ export class CollectionMachine implements StateMachine<Answer> {
   }
 
   #applyToChain(entry: CommittedCommand): Answer {
-    if (!isBeginning(entry.data) && !isPart(entry.data)) return this.#answerCalls(entry.data);
+    if (!isEpochStart(entry.data) && !isPart(entry.data)) return this.#answerCalls(entry.data);
     const answer = this.#updates.apply(entry);
     if (this.contents.chain === null) this.changeover = { needsSnapshot: true, work: [] };
     return answer;
@@ -185,7 +185,7 @@ export class CollectionMachine implements StateMachine<Answer> {
   /** A leader may propose calls before it learns that the log holds updates. They do not run, and their clients send them again. */
   #answerCalls(entry: Uint8Array): Answer {
     const answers = commandsIn(entry).map(
-      (command) => this.#sessions.recall(parseSessionCommand(command, startOfCommand(command))) ?? VOID,
+      (command) => this.#sessions.recall(parseSessionCommand(command, startOfCommand(command))) ?? NOT_APPLIED,
     );
     return isBatch(entry) ? (answers as unknown as Answer) : answers[0]!;
   }
@@ -196,7 +196,7 @@ export class CollectionMachine implements StateMachine<Answer> {
   }
 
   checkCommand(entry: Uint8Array): void {
-    if (isBeginning(entry) || isPart(entry)) return;
+    if (isEpochStart(entry) || isPart(entry)) return;
     for (const command of commandsIn(entry)) this.callsFunction(command, startOfCommand(command));
   }
 
@@ -207,11 +207,11 @@ export class CollectionMachine implements StateMachine<Answer> {
    */
   callsFunction(data: Uint8Array, start = 0): boolean {
     const command = parseSessionCommand(data, start);
-    if (command?.type === 'rules') requireKnown(command.rules); // unknown rules would stop all members
+    if (command?.type === 'rules') requireKnownRules(command.rules); // unknown rules would stop all members
     if (command === null || !('payload' in command) || command.payload === null) return false;
     const name = nameOfCall(command.payload);
     const { store } = this.contents;
-    if (store.hasCommand(name)) return !isOfPart(name);
+    if (store.hasCommand(name)) return !belongsToPart(name);
     if (name === ANNOUNCEMENT || name === BATCHES || (name === UPDATES && store.canRedo)) return false;
     throw unknownFunction(name);
   }
@@ -251,7 +251,7 @@ export class CollectionMachine implements StateMachine<Answer> {
     this.contents.showCommitted(store.readBy(call.name));
     const outer = store.changes.reads;
     store.changes.reads = reads ?? outer;
-    const result = store.query(call, new QueryTime(this, reads));
+    const result = store.query(call, new LazyQueryContext(this, reads));
     store.changes.reads = outer;
     return result;
   }
@@ -260,7 +260,7 @@ export class CollectionMachine implements StateMachine<Answer> {
 /**
  * The context of a query. The time is read lazily: few queries need it, and reading it costs more than most queries.
  */
-class QueryTime {
+class LazyQueryContext {
   readonly #machine: CollectionMachine;
   readonly #reads: QueryReads | null;
   #time: number | undefined;

@@ -30,7 +30,7 @@ export type PlainTest<V> = { readonly [Name in Flaws<V> & string]?: unknown };
 type Leaf = undefined | void | null | Boolean | Number | String | Uint8Array;
 
 /** Types that are always rejected. Other objects are rejected if they have methods. */
-type Special =
+type NeverPlain =
   | bigint
   | symbol
   | CallableFunction
@@ -68,7 +68,7 @@ type Flaws<V, Depth extends unknown[] = []> = V extends unknown
     ? never
     : V extends readonly unknown[]
       ? { [At in keyof V]: Flaws<V[At], [...Depth, 0]> }[number]
-      : V extends Special
+      : V extends NeverPlain
         ? 'flaw'
         : { [Name in keyof V]-?: Flaws<V[Name], [...Depth, 0]> }[Exclude<keyof V, symbol>]
   : never;
@@ -84,7 +84,7 @@ export type PlainParts<V, Depth extends unknown[] = []> = V extends unknown
     ? V
     : V extends readonly unknown[]
       ? { [At in keyof V]: PlainParts<V[At], [...Depth, 0]> }
-      : V extends Special
+      : V extends NeverPlain
         ? { 'must be plain data': never } | Extract<Uint8Array | string, V> | ArrayFor<V, Depth>
         : { [Name in keyof V]: Name extends symbol ? V[Name] : PlainParts<V[Name], [...Depth, 0]> }
   : never;

@@ -32,7 +32,7 @@ export interface ProgramFacts {
 }
 
 /** Far above any real cluster size. Needed because any client that can call commands can also send announcements. */
-const MOST_MEMBERS = 256;
+const MAX_MEMBERS = 256;
 
 /** Builds the call that announces a member's commands. `null` forgets a removed member. */
 export function announcement(member: NodeId, commands: readonly string[] | null, facts?: ProgramFacts): StateCall {
@@ -90,7 +90,7 @@ export class Programs {
     if (commands === null) this.#commands.delete(member);
     if (!Array.isArray(commands)) return;
     if (this.#batches === false && !commands.includes(BATCHES)) this.#batches = undefined;
-    if (this.#commands.size >= MOST_MEMBERS && !this.#commands.has(member)) return;
+    if (this.#commands.size >= MAX_MEMBERS && !this.#commands.has(member)) return;
     this.#commands.set(member, new Set(commands));
     if (isFacts(facts)) this.#facts.set(member, facts);
   }
@@ -141,6 +141,6 @@ export class Programs {
 
 function isFacts(value: unknown): value is ProgramFacts {
   const { version, wanted, reverts, failure, origin } = Object(value) as Partial<Record<keyof ProgramFacts, unknown>>;
-  const areTexts = [failure, origin].every((text) => text === null || typeof text === 'string');
-  return [version, wanted].every(Number.isSafeInteger) && typeof reverts === 'boolean' && areTexts;
+  const areStrings = [failure, origin].every((text) => text === null || typeof text === 'string');
+  return [version, wanted].every(Number.isSafeInteger) && typeof reverts === 'boolean' && areStrings;
 }

@@ -12,7 +12,7 @@ const LONGEST_EXACT_KEY = 50;
 /**
  * Sealed objects that contain byte arrays. `null` until the first such object, so that most programs skip the lookup.
  */
-let holdersOfBytes: WeakSet<object> | null = null;
+let objectsWithBytes: WeakSet<object> | null = null;
 let sealedBytes = 0;
 
 /**
@@ -25,13 +25,13 @@ let sealedBytes = 0;
 export function seal<V>(value: V): V {
   const before = sealedBytes;
   const sealed = sealPart(value, '', MAX_DEPTH) as V;
-  if (sealedBytes !== before && !isBytes(sealed)) (holdersOfBytes ??= new WeakSet()).add(sealed as object);
+  if (sealedBytes !== before && !isBytes(sealed)) (objectsWithBytes ??= new WeakSet()).add(sealed as object);
   return sealed;
 }
 
 /** Whether a sealed value has bytes, which cannot be frozen. */
 export function hasBytes(value: unknown): value is object {
-  return typeof value === 'object' && value !== null && (isBytes(value) || holdersOfBytes?.has(value) === true);
+  return typeof value === 'object' && value !== null && (isBytes(value) || objectsWithBytes?.has(value) === true);
 }
 
 /** Copies a sealed value, including its byte arrays. */

@@ -4,14 +4,14 @@ import { MalformedError, QuorateError } from '../../base/core/errors.js';
 import type { NodeId } from '../../base/core/node-id.js';
 import type { Transport } from '../../base/core/transport.js';
 import { maxPayloadBytes } from '../../io/driver/group.js';
-import { redirected } from '../../io/driver/member-addresses.js';
+import { applyRedirect } from '../../io/driver/member-addresses.js';
 import { ChannelRequests, type RequestsOptions } from '../../io/requests/request.js';
 import type { RequestContext } from '../../io/requests/serve.js';
 import type { ReplicatedLog } from '../log/replicated-log.js';
-import { isLeaderQuestion, type LeaderNews } from '../sessions/leader-news.js';
+import { isLeaderPoll, type LeaderNotifier } from '../sessions/leader-notifier.js';
 import type { Answer } from './call-result.js';
 import { answerOperator, isClusterRequest, notAnOperatorError, type ClusterParts } from './cluster/service.js';
-import { isOfPart } from './combine.js';
+import { belongsToPart } from './combine.js';
 import { decodeCall } from './command.js';
 import type { CommandService } from './command-service.js';
 import type { CollectionMachine } from './machine.js';
@@ -37,7 +37,7 @@ export const TIME_OF_DAY = '$time';
 export const EFFECTS = '$effects';
 
 /** The dependencies of a {@link StateService}. */
-export interface ServiceOptions {
+export interface StateServiceOptions {
   readonly log: ReplicatedLog<Answer>;
   readonly clock: Clock;
   readonly transport: Transport;
@@ -48,7 +48,7 @@ export interface ServiceOptions {
   readonly peers: Peers;
   readonly hub: WatchHub;
   readonly cluster: ClusterParts;
-  readonly leaderNews: LeaderNews;
+  readonly leaderNotifier: LeaderNotifier;
   /** Handles the application's own requests. Default: they are refused */
   readonly onRequest: OnRequest | undefined;
 }
@@ -57,29 +57,29 @@ export interface ServiceOptions {
 export type OnRequest = (body: unknown, signal?: AbortSignal) => unknown;
 
 /** The limit on concurrent requests. It is high because each client may have thousands of long polls. */
-const MOST_REQUESTS = 131_072;
+const MAX_REQUESTS = 131_072;
 
 /** Opens the request channel that the members and clients of a group use. */
 export function openStateRequests(transport: Transport, group: string, settings: RequestsOptions): ChannelRequests {
   const channel = transport.channel(`${group}/calls`);
-  return new ChannelRequests(channel, { ...settings, maxPending: MOST_REQUESTS, maxServing: MOST_REQUESTS });
+  return new ChannelRequests(channel, { ...settings, maxPending: MAX_REQUESTS, maxServing: MAX_REQUESTS });
 }
 
 /**
  * How many bytes fit into a request or answer on that channel: at least 1, and finite, so that any codec can send it.
  */
-export function roomOf(transport: Transport, group: string): number {
+export function payloadLimitOf(transport: Transport, group: string): number {
   return Math.max(1, Math.min(maxPayloadBytes(transport.channel(`${group}/calls`)), 2 ** 30));
 }
 
 /** Serves the requests of clients, of other members, and of this member itself. */
 export class StateService {
-  readonly #options: ServiceOptions;
+  readonly #options: StateServiceOptions;
   readonly #rounds = new HeldRounds();
   readonly #forwarders = new Map<NodeId, WatchForwarder>();
   #forwarded = 0;
 
-  constructor(options: ServiceOptions) {
+  constructor(options: StateServiceOptions) {
     this.#options = options;
   }
 
@@ -88,19 +88,19 @@ export class StateService {
    *
    * @param isInternal - whether the request arrived on the transport that connects the members
    */
-  answer(body: unknown, isInside: boolean, context: Pick<RequestContext, 'from' | 'signal'>): unknown {
+  answer(body: unknown, isInternal: boolean, context: Pick<RequestContext, 'from' | 'signal'>): unknown {
     const { commands, machine, dispatcher, peers } = this.#options;
-    if (!isInside && machine.hasParts) this.#refuseParts(body);
+    if (!isInternal && machine.hasParts) this.#refuseParts(body);
     if (isBytes(body)) return commands.propose(body); // no signal: it would cost a tenth of the leader's CPU time
-    if (body === 'members') return this.#members(isInside);
-    if (body === TIME_OF_DAY) return machine.time.own();
+    if (body === 'members') return this.#members(isInternal);
+    if (body === TIME_OF_DAY) return machine.time.localTime();
     if (body === EFFECTS) return machine.effects.all;
     if (body === 'effects') return []; // asked by version 0.1, whose checksums differ
-    const question = parseQuestion(body);
-    if (question !== null) return this.#answerQuestion(question, isInside, context);
-    if (!isInside && isClusterRequest(body)) throw notAnOperatorError();
-    if (isLeaderQuestion(body)) return this.#options.leaderNews.answer(body, context.signal);
-    const request = isInside ? parseMemberRequest(body) : null;
+    const read = parseReadRequest(body);
+    if (read !== null) return this.#answerRead(read, isInternal, context);
+    if (!isInternal && isClusterRequest(body)) throw notAnOperatorError();
+    if (isLeaderPoll(body)) return this.#options.leaderNotifier.answer(body, context.signal);
+    const request = isInternal ? parseMemberRequest(body) : null;
     if (request === null) return this.answerOther(body, context.signal);
     if (!peers.all.includes(context.from)) peers.refresh();
     if (peers.all.includes(context.from)) return dispatcher.answer(request);
@@ -109,25 +109,25 @@ export class StateService {
 
   /** Clients on extra transports, such as browsers, may use only the user-defined state. */
   #refuseParts(body: unknown): void {
-    const question = parseQuestion(body);
+    const read = parseReadRequest(body);
     const calls = isBytes(body) ? this.#options.machine.newCallsIn(body) : [];
-    if (question !== null && question !== READ) calls.push(decodeCall(callOf(question)));
-    const refused = calls.find(({ name }) => isOfPart(name));
+    if (read !== null && read !== READ) calls.push(decodeCall(callOf(read)));
+    const refused = calls.find(({ name }) => belongsToPart(name));
     if (refused === undefined) return;
     const remedy = 'connect to the addresses at which the members reach each other';
     throw new QuorateError('permission-denied', `clients on this transport cannot call ${refused.name}; ${remedy}`);
   }
 
-  #answerQuestion(
-    question: Question,
-    isInside: boolean,
+  #answerRead(
+    read: ReadRequest,
+    isInternal: boolean,
     { from, signal }: Pick<RequestContext, 'from' | 'signal'>,
   ): Promise<unknown> {
     const { peers, versions } = this.#options;
-    const answer = this.ask(question, signal, isInside && peers.all.includes(from));
-    if (question === READ)
+    const answer = this.ask(read, signal, isInternal && peers.all.includes(from));
+    if (read === READ)
       return answer.then((): ReadAnswer => ({ rounds: this.#rounds.of(from), wanted: versions.facts.wanted }));
-    return 'round' in question ? this.#rounds.during(from, question.round, answer) : answer;
+    return 'round' in read ? this.#rounds.during(from, read.round, answer) : answer;
   }
 
   /** Answers an administrative request, or passes the request to `onRequest`. */
@@ -145,46 +145,46 @@ export class StateService {
    *
    * @param isForwarded - whether another member sent the request, so that it must not be forwarded again
    */
-  async ask(question: Question, signal?: AbortSignal, isForwarded = false): Promise<unknown> {
+  async ask(read: ReadRequest, signal?: AbortSignal, isForwarded = false): Promise<unknown> {
     const { log, machine, versions, peers, hub } = this.#options;
-    const isLocal = question !== READ && 'query' in question && question.local;
+    const isLocal = read !== READ && 'query' in read && read.local;
     if (!isLocal) await log.read(signal && { signal });
-    if (question === READ) return null;
-    const refusal = versions.refusalOfQuery(callOf(question));
+    if (read === READ) return null;
+    const refusal = versions.refusalOfQuery(callOf(read));
     if (refusal === null) {
-      return 'query' in question ? machine.query(decodeCall(question.query)) : hub.answer(question, signal);
+      return 'query' in read ? machine.query(decodeCall(read.query)) : hub.answer(read, signal);
     }
-    const able = isForwarded || isClash(refusal) ? [] : peers.reachable(versions.serving);
-    if (able.length === 0) throw versions.refusalOfCall()!;
-    return this.#forward(able[this.#forwarded++ % able.length]!, question, signal);
+    const candidates = isForwarded || isClash(refusal) ? [] : peers.reachable(versions.serving);
+    if (candidates.length === 0) throw versions.refusalOfCall()!;
+    return this.#forward(candidates[this.#forwarded++ % candidates.length]!, read, signal);
   }
 
-  #forward(member: NodeId, question: QueryRequest | WatchRequest, signal?: AbortSignal): Promise<unknown> {
+  #forward(member: NodeId, read: QueryRequest | WatchRequest, signal?: AbortSignal): Promise<unknown> {
     const { clock, peers } = this.#options;
-    if ('query' in question) return peers.ask(member, question, { signal });
+    if ('query' in read) return peers.ask(member, read, { signal });
     if (!this.#forwarders.has(member))
       this.#forwarders.set(member, new WatchForwarder(clock, peers.ask.bind(peers, member)));
-    return this.#forwarders.get(member)!.forward(question, signal);
+    return this.#forwarders.get(member)!.forward(read, signal);
   }
 
   /** The member list in the format that clients of any log expect: see `serveClients`. */
-  #members(tellsAddresses: boolean): Readonly<Record<NodeId, string | null>> {
+  #members(withAddresses: boolean): Readonly<Record<NodeId, string | null>> {
     const { log, transport } = this.#options;
     const stored = Object.entries(log.status().addresses).map(([id, address]) => ({ id, address }));
     return Object.fromEntries(
-      redirected(transport, stored).map(({ id, address }) => [id, tellsAddresses ? address : null]),
+      applyRedirect(transport, stored).map(({ id, address }) => [id, withAddresses ? address : null]),
     );
   }
 }
 
 /** A read-only request, which followers can answer too. */
-type Question = QueryRequest | WatchRequest | typeof READ;
+type ReadRequest = QueryRequest | WatchRequest | typeof READ;
 
-function callOf(question: QueryRequest | WatchRequest): Uint8Array {
-  return 'query' in question ? question.query : question.$watch;
+function callOf(read: QueryRequest | WatchRequest): Uint8Array {
+  return 'query' in read ? read.query : read.$watch;
 }
 
-function parseQuestion(body: unknown): Question | null {
+function parseReadRequest(body: unknown): ReadRequest | null {
   if (body === READ) return READ;
   const { query, local, $watch, digest, round } = Object(body) as Record<string, unknown>;
   if (isBytes(query)) return { query, local: local === true };

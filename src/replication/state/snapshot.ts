@@ -1,6 +1,6 @@
 import { ByteReader, ByteWriter } from '../../base/codec/bytes.js';
 import { MalformedError } from '../../base/core/errors.js';
-import { blocksIn, encodeBlock } from '../../io/driver/blocks.js';
+import { decodeBlocks, encodeBlock } from '../../io/driver/blocks.js';
 import type { Collection } from './collections/collection.js';
 import type { ProgramFacts } from './programs.js';
 import type { Store } from './store.js';
@@ -55,9 +55,9 @@ export function encodeSnapshot(head: SnapshotHead, collections: readonly NamedCo
   return blocksOf(head, contents);
 }
 
-type Contents = Omit<NamedCollection, 'collection'> & { readonly records: Iterable<readonly unknown[]> };
+type CollectionRecords = Omit<NamedCollection, 'collection'> & { readonly records: Iterable<readonly unknown[]> };
 
-function* blocksOf(head: SnapshotHead, contents: readonly Contents[]): Generator<Uint8Array> {
+function* blocksOf(head: SnapshotHead, contents: readonly CollectionRecords[]): Generator<Uint8Array> {
   const writer = new ByteWriter();
   writer.byte(head.chain !== undefined ? FORMAT_WITH_UPDATES : head.batches === true ? FORMAT_WITH_BATCHES : FORMAT);
   writeValue(writer, head);
@@ -82,17 +82,17 @@ function* blocksOf(head: SnapshotHead, contents: readonly Contents[]): Generator
 /**
  * Fills empty collections from a snapshot, and returns its head.
  *
- * @param rest - lets other tasks run
+ * @param yieldToLoop - lets other tasks run
  * @throws MalformedError
  * @throws QuorateError with code `unknown-collection` when a log of calls has a collection that the program lacks
  */
 export async function readSnapshot(
   chunks: AsyncIterable<Uint8Array>,
   store: Pick<Store, 'collections' | 'collection' | 'declared'>,
-  rest: () => Promise<void>,
+  yieldToLoop: () => Promise<void>,
 ): Promise<SnapshotHead> {
   let head: SnapshotHead | undefined;
-  for await (const block of blocksIn(chunks, 'the snapshot of the state')) {
+  for await (const block of decodeBlocks(chunks, 'the snapshot of the state')) {
     const reader = new ByteReader(block);
     if (head === undefined) {
       head = readHead(reader);
@@ -102,11 +102,11 @@ export async function readSnapshot(
     await readRecords(
       reader,
       head.chain === undefined ? store.declared(name, kind) : store.collection(name, kind),
-      rest,
+      yieldToLoop,
     );
   }
   if (head === undefined) throw new MalformedError('the snapshot is empty');
-  for (const { collection } of store.collections) await collection.loaded?.(rest);
+  for (const { collection } of store.collections) await collection.loaded?.(yieldToLoop);
   return head;
 }
 
@@ -117,11 +117,15 @@ function readHead(reader: ByteReader): SnapshotHead {
   throw new MalformedError(`${found}; install the version that the other members have`);
 }
 
-async function readRecords(reader: ByteReader, collection: Collection, rest: () => Promise<void>): Promise<void> {
+async function readRecords(
+  reader: ByteReader,
+  collection: Collection,
+  yieldToLoop: () => Promise<void>,
+): Promise<void> {
   for (let count = 1; reader.left > 0; count++) {
     const record = new Array<unknown>(reader.byte()); // preallocated: a growing array would reserve 17 slots
     for (let at = 0; at < record.length; at++) record[at] = readValue(reader);
     collection.load(record);
-    if (count % STEP_RECORDS === 0) await rest();
+    if (count % STEP_RECORDS === 0) await yieldToLoop();
   }
 }

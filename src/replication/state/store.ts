@@ -1,6 +1,6 @@
 import { InvalidOptionError, QuorateError } from '../../base/core/errors.js';
 import type { WarnOnce } from '../../base/core/report.js';
-import { Agenda } from './agenda.js';
+import { StateScheduler } from './scheduler.js';
 import { fieldOf, isRefused, refusalOf, requireSync, type CallResult } from './call-result.js';
 import { ChangeLog } from './change-log.js';
 import type { Collection, CollectionKind } from './collections/collection.js';
@@ -10,7 +10,7 @@ import { orderedMap } from './collections/ordered-map.js';
 import { queue } from './collections/queue.js';
 import { schedule } from './collections/schedule.js';
 import { Timetable } from './collections/timetable.js';
-import { isOfPart, prefixOfPart } from './combine.js';
+import { belongsToPart, prefixOfPart } from './combine.js';
 import type { StateCall } from './command.js';
 import { StateContext, type QueryContext } from './context.js';
 import { isName, type AnyState, type CollectionOf, type Collections } from './define.js';
@@ -24,7 +24,7 @@ export type Warn = (warning: QuorateError) => void;
 type StateFunction = (state: object, ...args: readonly unknown[]) => unknown;
 
 /** A function, with the collections of its own definition as its first argument. */
-interface Bound {
+interface BoundFunction {
   /** The object that has the function, which gets it as `this`. */
   readonly functions: Readonly<Record<string, StateFunction>>;
   readonly key: string;
@@ -40,7 +40,7 @@ const KINDS: readonly (() => CollectionKind)[] = [map, orderedMap, queue, counte
 export class Store {
   readonly changes = new ChangeLog();
   readonly context = new StateContext();
-  readonly agenda: Agenda;
+  readonly scheduler: StateScheduler;
   /** Whether the changes of all its collections can be replicated. */
   readonly canRedo: boolean;
   readonly #definition: AnyState;
@@ -53,11 +53,11 @@ export class Store {
   readonly #foreign: NamedCollection[] = [];
   /** The first argument of commands, for the definition and for each of its parts. */
   readonly #states = new Map<AnyState, object>();
-  readonly #commands = new Map<string, Bound>();
-  readonly #queries = new Map<string, Bound>();
+  readonly #commands = new Map<string, BoundFunction>();
+  readonly #queries = new Map<string, BoundFunction>();
   readonly #warn: Warn | null;
   /** The functions for which a bug was already reported. */
-  readonly #mistakes = new Set<string>();
+  readonly #reportedBugs = new Set<string>();
   /** The write guard of each command; empty unless warnings are enabled. */
   readonly #guards: ReadonlyMap<string, WriteGuard>;
 
@@ -68,7 +68,7 @@ export class Store {
     this.#guards = new Map(guarded.map((name) => [name, new WriteGuard()]));
     const timetable = new Timetable(this.changes);
     this.#add('$agenda', { kind: 'orderedMap', create: () => timetable });
-    this.agenda = new Agenda({
+    this.scheduler = new StateScheduler({
       timetable,
       collection: (name, kind) => this.collection(name, kind),
       context: this.context,
@@ -82,7 +82,7 @@ export class Store {
   /** Adds the collections and functions of a definition under a prefix. Returns the collections by their plain names. */
   #declare(definition: AnyState, prefix: string): Record<string, Collection> {
     const { addJob, narrowQueries } = definition;
-    const { commands, queries } = definition as Record<'commands' | 'queries', Bound['functions']>;
+    const { commands, queries } = definition as Record<'commands' | 'queries', BoundFunction['functions']>;
     const kinds = Object.entries(definition.collections as Collections);
     const declared = Object.fromEntries(kinds.map(([name, kind]) => [name, this.#add(prefix + name, kind).collection]));
     const state = Object.freeze({ ...declared, context: this.context });
@@ -109,24 +109,24 @@ export class Store {
    * @throws QuorateError with code `unknown-collection`
    */
   collection(name: string, kind: string): Collection {
-    const known = this.#all.get(`${kind} ${name}`);
-    if (known !== undefined) return known.collection;
-    const made = KINDS.map((make) => make()).find((one) => one.kind === kind);
-    if (made === undefined) throw unknownCollection(name, kind);
-    const added = this.#add(name, made);
-    if (!name.startsWith('$') && !isOfPart(name)) this.#foreign.push(added);
+    const existing = this.#all.get(`${kind} ${name}`);
+    if (existing !== undefined) return existing.collection;
+    const builtIn = KINDS.map((make) => make()).find((candidate) => candidate.kind === kind);
+    if (builtIn === undefined) throw unknownCollection(name, kind);
+    const added = this.#add(name, builtIn);
+    if (!name.startsWith('$') && !belongsToPart(name)) this.#foreign.push(added);
     return added.collection;
   }
 
   /** Returns a collection that this program declares. @throws QuorateError with code `unknown-collection` */
   declared(name: string, kind: string): Collection {
-    const known = this.#all.get(`${kind} ${name}`);
-    if (known === undefined || this.#foreign.includes(known)) throw unknownCollection(name, kind);
-    return known.collection;
+    const existing = this.#all.get(`${kind} ${name}`);
+    if (existing === undefined || this.#foreign.includes(existing)) throw unknownCollection(name, kind);
+    return existing.collection;
   }
 
   #add(name: string, { kind, create }: CollectionKind): NamedCollection {
-    const expiries = name.startsWith('$') ? undefined : this.agenda.expiriesOf(name, kind);
+    const expiries = name.startsWith('$') ? undefined : this.scheduler.expiriesOf(name, kind);
     const named = { name, kind, collection: create(this.changes, expiries) };
     this.#all.set(`${kind} ${name}`, named);
     this.#names.set(named.collection, named);
@@ -191,19 +191,19 @@ export class Store {
    * @param other - the source version for `migrate`, or the target version for `revert`
    */
   migrate(name: 'migrate' | 'revert', other: number, index: number, time: number): CallResult {
-    const collectionOf = ((given: string, kind: CollectionKind) => {
+    const collectionOf = ((collectionName: string, kind: CollectionKind) => {
       if (typeof kind !== 'object') throw new InvalidOptionError('kind', kind, 'a collection, such as map()');
-      if (!isName(given)) throw new InvalidOptionError('name', given, 'the name of a collection');
-      return this.collection(given, kind.kind);
+      if (!isName(collectionName)) throw new InvalidOptionError('name', collectionName, 'the name of a collection');
+      return this.collection(collectionName, kind.kind);
     }) as CollectionOf;
     const migration = (state: object): void => {
       requireSync(name, this.#definition[name]?.(state as never, other, collectionOf));
       this.#requireMoved(name);
     };
-    this.agenda.keepsExpiries = true;
+    this.scheduler.keepsExpiries = true;
     const bound = { functions: { migration }, key: 'migration', state: this.#states.get(this.#definition)! };
     const result = this.#change(bound, { name, args: [] }, index, time);
-    this.agenda.keepsExpiries = false;
+    this.scheduler.keepsExpiries = false;
     return result;
   }
 
@@ -217,17 +217,17 @@ export class Store {
 
   /** Throws if a migration left data in a collection whose kind changes, since that would block all functions. */
   #requireMoved(name: 'migrate' | 'revert'): void {
-    for (const { name: twin, collection } of this.#foreign) {
-      if (!Object.hasOwn(this.#declared, twin) || isEmpty(collection)) continue;
-      const left = name === 'migrate' ? collection : this.#declared[twin]!;
+    for (const { name: sharedName, collection } of this.#foreign) {
+      if (!Object.hasOwn(this.#declared, sharedName) || isEmpty(collection)) continue;
+      const left = name === 'migrate' ? collection : this.#declared[sharedName]!;
       if (!isEmpty(left))
         throw new Error(
-          `it left data in the ${this.nameOf(left).kind} ${twin}, whose kind changes; move all entries out`,
+          `it left data in the ${this.nameOf(left).kind} ${sharedName}, whose kind changes; move all entries out`,
         );
     }
   }
 
-  #change(command: Bound, call: StateCall, index: number, time: number): CallResult {
+  #change(command: BoundFunction, call: StateCall, index: number, time: number): CallResult {
     this.context.begin(index, time);
     const result = this.changes.during(() => this.#resultOf(command, call), this.#guards.get(call.name));
     if (isRefused(result)) this.changes.takeBack();
@@ -239,7 +239,7 @@ export class Store {
   }
 
   /** Calls a function, and returns its value or error as a result. @param context - set only for a query */
-  #resultOf({ functions, key, state }: Bound, { name, args }: StateCall, context?: QueryContext): CallResult {
+  #resultOf({ functions, key, state }: BoundFunction, { name, args }: StateCall, context?: QueryContext): CallResult {
     try {
       const value = functions[key]!(context === undefined ? state : { ...state, context }, ...args);
       requireSync(name, value);
@@ -248,19 +248,19 @@ export class Store {
     } catch (error) {
       const refusal = refusalOf(error);
       if (error instanceof TypeError || error instanceof ReferenceError) {
-        this.#tellMistake(name, `threw ${(fieldOf(error, 'stack') as string | undefined) ?? refusal.message}`, error);
+        this.#reportBug(name, `threw ${(fieldOf(error, 'stack') as string | undefined) ?? refusal.message}`, error);
       } else if (refusal.details === undefined && fieldOf(error, 'details') !== undefined) {
-        this.#tellMistake(name, 'threw an error whose details are not plain data, so its caller gets none', error);
+        this.#reportBug(name, 'threw an error whose details are not plain data, so its caller gets none', error);
       }
       return { error: refusal };
     }
   }
 
   /** Warns once per function. Callers get only the message, but fixing the bug needs the stack trace. */
-  #tellMistake(name: string, what: string, cause: unknown): void {
-    if (this.#warn === null || this.#mistakes.has(name)) return;
-    this.#mistakes.add(name);
-    this.#warn(new QuorateError('function-failed', `${name} ${what}`, { cause }));
+  #reportBug(name: string, problem: string, cause: unknown): void {
+    if (this.#warn === null || this.#reportedBugs.has(name)) return;
+    this.#reportedBugs.add(name);
+    this.#warn(new QuorateError('function-failed', `${name} ${problem}`, { cause }));
   }
 }
 

@@ -2,14 +2,14 @@ import { QuorateError } from '../../base/core/errors.js';
 import { wellFormed } from '../../base/core/key.js';
 import type { NodeId } from '../../base/core/node-id.js';
 import type { MemberProblem } from '../log/problems.js';
-import { isOfPart, NO_STATE } from './combine.js';
+import { belongsToPart, NO_STATE } from './combine.js';
 import { nameOfCall } from './command.js';
 import type { AnyState } from './define.js';
 import type { CollectionMachine } from './machine.js';
 import type { Peers } from './peers.js';
 import { BATCHES, UPDATES, type ProgramFacts } from './programs.js';
-import type { Rollback } from './rollback.js';
-import { otherData, type LogKind } from './updates/log-kind.js';
+import type { RollbackGuard } from './rollback-guard.js';
+import { divergedProblem, type LogKind } from './updates/log-kind.js';
 
 /** The dependencies of {@link Versions}. */
 export interface VersionsOptions {
@@ -19,13 +19,13 @@ export interface VersionsOptions {
   readonly kind: LogKind;
   /** See `ReplicaOptions.revertTo`. */
   readonly revertTo: number | undefined;
-  readonly peers: Pick<Peers, 'voters' | 'all' | 'lack'>;
+  readonly peers: Pick<Peers, 'voters' | 'all' | 'anyLacks'>;
   /** Only for a program that has `revert`, and no `revertTo`. */
-  readonly rollback?: Pick<Rollback, 'isRefused' | 'confirmed'> | undefined;
+  readonly rollback?: Pick<RollbackGuard, 'isRefused' | 'confirmed'> | undefined;
 }
 
 /** The error of a failed migration is announced to all members, truncated to this length. */
-const MOST_FAILURE_CHARACTERS = 500;
+const MAX_FAILURE_LENGTH = 500;
 
 /**
  * Tracks the data version and the members' program versions. A member runs functions only on data of its own version.
@@ -35,12 +35,12 @@ const MOST_FAILURE_CHARACTERS = 500;
 export class Versions {
   readonly #options: VersionsOptions;
   /** The version of this program. */
-  readonly own: number;
+  readonly program: number;
   #failure: string | null = null;
 
   constructor(options: VersionsOptions) {
     this.#options = options;
-    this.own = options.definition.version ?? 1;
+    this.program = options.definition.version ?? 1;
   }
 
   /** The version of the data; 0 while no program has used it. */
@@ -56,30 +56,31 @@ export class Versions {
 
   /** The version information that this member announces. */
   get facts(): ProgramFacts {
-    const { definition, machine, rollback, revertTo: wanted = this.own } = this.#options;
+    const { definition, machine, rollback, revertTo: wanted = this.program } = this.#options;
     const origin = machine.contents.chain?.origin ?? null;
     const reverts = definition.revert !== undefined && rollback?.isRefused !== true;
-    return { version: this.own, wanted, reverts, failure: this.#failure, origin };
+    return { version: this.program, wanted, reverts, failure: this.#failure, origin };
   }
 
   /** Whether this member's current announcement is in the log. */
   get isAnnounced(): boolean {
     const { id, machine } = this.#options;
-    const [known, own] = [machine.programs.factsOf(id), this.facts];
-    const isSame = (name: string): boolean => known?.[name as keyof ProgramFacts] === own[name as keyof ProgramFacts];
+    const [announced, current] = [machine.programs.factsOf(id), this.facts];
+    const isSame = (name: string): boolean =>
+      announced?.[name as keyof ProgramFacts] === current[name as keyof ProgramFacts];
     // A member of version 0.1 drops the facts from its snapshots, and a log of calls needs none.
     return (
-      machine.programs.has(id, this.commands) && (machine.contents.chain === null || Object.keys(own).every(isSame))
+      machine.programs.has(id, this.commands) && (machine.contents.chain === null || Object.keys(current).every(isSame))
     );
   }
 
   /** Records that this member's migration threw. It is retried after a restart. */
-  failed(message: string): void {
-    this.#failure = wellFormed(message.slice(0, MOST_FAILURE_CHARACTERS)); // must equal the logged form
+  recordFailure(message: string): void {
+    this.#failure = wellFormed(message.slice(0, MAX_FAILURE_LENGTH)); // must equal the logged form
   }
 
   /** The version to which `member` should now migrate or revert the data; `null` if it should do neither. */
-  migrationOf(member: NodeId, data = this.data): number | null {
+  migrationTarget(member: NodeId, data = this.data): number | null {
     const { version, reverts, failure } = this.#factsOf(member, data);
     const agreed = failure !== null || data === 0 ? data : this.#agreed(data);
     if (agreed === data || this.#options.kind.isOutvoted(member)) return null;
@@ -104,7 +105,7 @@ export class Versions {
 
   /** The members that can migrate the data to the majority's version; empty if it already has that version. */
   get migrating(): NodeId[] {
-    return this.#options.peers.all.filter((member) => this.migrationOf(member) !== null);
+    return this.#options.peers.all.filter((member) => this.migrationTarget(member) !== null);
   }
 
   /**
@@ -118,15 +119,15 @@ export class Versions {
     const data = ahead?.version ?? this.data;
     if (ahead === undefined && contents.store.mayClash) contents.showCommitted();
     const isOutvoted = kind.isOutvoted(id);
-    if (!isOutvoted && (data === 0 || data === this.own)) return contents.store.clash;
-    const { message, remedy } = isOutvoted ? otherData(id, 'most members') : this.#difference(data);
+    if (!isOutvoted && (data === 0 || data === this.program)) return contents.store.clash;
+    const { message, remedy } = isOutvoted ? divergedProblem(id, 'most members') : this.#difference(data);
     return new QuorateError(isOutvoted ? 'not-deterministic' : this.differenceCode, `${message}; ${remedy}`);
   }
 
   /** Like {@link refusal}, for an encoded query. Queries of built-in parts run on data of any version. */
   refusalOfQuery(call: Uint8Array): QuorateError | null {
     const refusal = this.refusal();
-    return refusal === null || isOfPart(nameOfCall(call)) ? null : refusal;
+    return refusal === null || belongsToPart(nameOfCall(call)) ? null : refusal;
   }
 
   /** The error code for a version mismatch between the program and the data. */
@@ -145,7 +146,7 @@ export class Versions {
   }
 
   get #differs(): boolean {
-    return this.data !== 0 && this.own !== NO_STATE && this.data !== this.own;
+    return this.data !== 0 && this.program !== NO_STATE && this.data !== this.program;
   }
 
   get #isChanging(): boolean {
@@ -159,15 +160,15 @@ export class Versions {
   refusalOfCall(ahead?: { readonly version: number }): QuorateError | null {
     const refusal = this.refusal(ahead);
     if (refusal === null || isClash(refusal)) return refusal;
-    const mayPass = this.#isChanging || this.serving.some((member) => member !== this.#options.id);
-    return mayPass ? new QuorateError('transferring', refusal.message, { cause: refusal }) : refusal;
+    const isTemporary = this.#isChanging || this.serving.some((member) => member !== this.#options.id);
+    return isTemporary ? new QuorateError('transferring', refusal.message, { cause: refusal }) : refusal;
   }
 
   /** Whether the version mismatch can only be resolved by changing a program, not by restarting other members. */
   get isStuck(): boolean {
-    const { data, own } = this;
+    const { data, program: current } = this;
     if (!this.#differs) return false;
-    if (own > data) return this.#failure !== null;
+    if (current > data) return this.#failure !== null;
     return !this.serving.some((member) => {
       const { reverts, failure } = this.#factsOf(member, data);
       return reverts && failure === null;
@@ -182,23 +183,23 @@ export class Versions {
   #difference(data: number): Pick<MemberProblem, 'message' | 'remedy'> {
     const { id, machine } = this.#options;
     const failed = this.#failedMember();
-    if (this.own === NO_STATE)
+    if (this.program === NO_STATE)
       return {
         message: `${id} was opened without a state`,
         remedy: `start a member with version ${data} of the state`,
       };
-    const found = `the data has version ${data}, and the program of ${id} has version ${this.own}`;
+    const problem = `the data has version ${data}, and the program of ${id} has version ${this.program}`;
     if (failed !== undefined) {
-      const message = `${found}; on ${failed}, ${this.#factsOf(failed, data).failure}`;
+      const message = `${problem}; on ${failed}, ${this.#factsOf(failed, data).failure}`;
       return { message, remedy: `nothing was changed: correct the migration, or run version ${data}` };
     }
-    if (machine.contents.chain === null) return { message: found, remedy: 'first upgrade quorate on all members' };
+    if (machine.contents.chain === null) return { message: problem, remedy: 'first upgrade quorate on all members' };
     if (this.#options.revertTo === data)
-      return { message: found, remedy: `the data was reverted: now run version ${data}` };
-    if (this.own > data)
-      return { message: found, remedy: 'the data is migrated when most members have the new version' };
-    const remedy = `run version ${data}; to roll back, run that version once with a revert function and revertTo: ${this.own}`;
-    return { message: found, remedy };
+      return { message: problem, remedy: `the data was reverted: now run version ${data}` };
+    if (this.program > data)
+      return { message: problem, remedy: 'the data is migrated when most members have the new version' };
+    const remedy = `run version ${data}; to roll back, run that version once with a revert function and revertTo: ${this.program}`;
+    return { message: problem, remedy };
   }
 
   #failedMember(): NodeId | undefined {
@@ -218,8 +219,8 @@ export class Versions {
       const { wanted, failure } = this.#factsOf(member, data);
       // After a failed migration, each upgraded member tries the migration itself. Otherwise it would become ready, and
       // the rollout would continue.
-      const hasSay = failure === null || (wanted > data && !peers.lack('migration-turns'));
-      return hasSay && counted.includes(member) ? wanted : data;
+      const hasVote = failure === null || (wanted > data && !peers.anyLacks('migration-turns'));
+      return hasVote && counted.includes(member) ? wanted : data;
     });
     versions.sort((a, b) => a - b);
     const [lower = data, upper = data] = [versions[(versions.length - 1) >> 1], versions[versions.length >> 1]];

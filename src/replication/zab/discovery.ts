@@ -1,10 +1,10 @@
 import type { NodeId } from '../../base/core/node-id.js';
 import { tally } from '../../base/quorum/decide.js';
-import { isOfThePast, leaderIsAlive, mayVote } from '../consensus/leader-log/candidates.js';
+import { endsBeforeJoin, leaderIsAlive, mayVote } from '../consensus/leader-log/candidates.js';
 import { send } from '../consensus/leader-log/context.js';
-import { becomeLeader } from '../consensus/leader-log/office.js';
+import { becomeLeader } from '../consensus/leader-log/leader.js';
 import { majorityOf } from '../consensus/leader-log/progress.js';
-import { becomeFollower, drawElectionTimeout, voterIds } from '../consensus/leader-log/roles.js';
+import { becomeFollower, randomizeElectionTimeout, voterIds } from '../consensus/leader-log/roles.js';
 import type { AckEpoch, FollowerInfo, LeaderInfo, Vote } from './messages.js';
 import { isAhead, lastZxid, newElection, ownVote, type Zab } from './state.js';
 
@@ -22,7 +22,7 @@ export function join(zab: Zab, vote: Vote): void {
   state.leader = null;
   state.votes = {};
   state.election = { ...newElection(state.election.round), vote, passedOver: state.election.passedOver };
-  drawElectionTimeout(zab);
+  randomizeElectionTimeout(zab);
 }
 
 /** Step f.1.1: sends the elected server the last epoch that this server has promised. */
@@ -32,17 +32,17 @@ export function sendFollowerInfo(zab: Zab, to: NodeId): void {
 
 /** Starts discovery after this server has won the election. The winner counts as its own first follower. */
 export function becomeElected(zab: Zab): void {
-  begin(zab, 'elected');
-  noteEpoch(zab, zab.options.id, zab.state.currentTerm);
+  enterRole(zab, 'elected');
+  recordEpoch(zab, zab.options.id, zab.state.currentTerm);
 }
 
-function begin(zab: Zab, role: 'elected' | 'prospective'): void {
+function enterRole(zab: Zab, role: 'elected' | 'prospective'): void {
   const { state } = zab;
   state.role = role;
   state.leader = null;
   state.votes = {};
   state.election = { ...newElection(state.election.round), vote: ownVote(zab) };
-  drawElectionTimeout(zab);
+  randomizeElectionTimeout(zab);
 }
 
 /**
@@ -52,11 +52,11 @@ function begin(zab: Zab, role: 'elected' | 'prospective'): void {
 export function handleFollowerInfo(zab: Zab, from: NodeId, { acceptedEpoch }: FollowerInfo): void {
   const { role, currentTerm } = zab.state;
   if (!voterIds(zab).includes(from)) return;
-  if (role === 'elected') noteEpoch(zab, from, acceptedEpoch);
+  if (role === 'elected') recordEpoch(zab, from, acceptedEpoch);
   else if (role === 'prospective' && acceptedEpoch > currentTerm) proposeEpoch(zab, acceptedEpoch, false);
 }
 
-function noteEpoch(zab: Zab, from: NodeId, acceptedEpoch: number): void {
+function recordEpoch(zab: Zab, from: NodeId, acceptedEpoch: number): void {
   const { votes, election } = zab.state;
   votes[from] = true;
   election.greatestEpoch = Math.max(election.greatestEpoch, acceptedEpoch);
@@ -70,11 +70,11 @@ function noteEpoch(zab: Zab, from: NodeId, acceptedEpoch: number): void {
 export function proposeEpoch(zab: Zab, greatestEpoch: number, isHandover: boolean): void {
   // There is no next epoch; only forged messages can raise the epoch this far.
   if (greatestEpoch >= Number.MAX_SAFE_INTEGER) return;
-  begin(zab, 'prospective');
+  enterRole(zab, 'prospective');
   promise(zab, greatestEpoch + 1, zab.options.id);
   zab.state.election.isHandover = isHandover;
   sendLeaderInfo(zab);
-  noteAnswer(zab, zab.options.id, true);
+  recordAckEpoch(zab, zab.options.id, true);
 }
 
 function promise({ state, turn }: Zab, epoch: number, to: NodeId): void {
@@ -99,12 +99,12 @@ export function sendLeaderInfo(zab: Zab): void {
 export function handleLeaderInfo(zab: Zab, from: NodeId, message: LeaderInfo): void {
   const { state } = zab;
   const { newEpoch, isHandover, epoch, index } = message;
-  if (!mayVote(zab) || isOfThePast(zab, { lastLogTerm: epoch, lastLogIndex: index })) return;
+  if (!mayVote(zab) || endsBeforeJoin(zab, { lastLogTerm: epoch, lastLogIndex: index })) return;
   if (leaderIsAlive(zab) && !isHandover) return;
-  const isFree =
+  const canPromise =
     newEpoch > state.currentTerm ||
     (newEpoch === state.currentTerm && state.votedFor === null && state.leader === null);
-  if (isFree) {
+  if (canPromise) {
     becomeFollower(zab, newEpoch, null);
     promise(zab, newEpoch, from);
     // A removed server must not take part in elections again.
@@ -121,10 +121,10 @@ export function handleLeaderInfo(zab: Zab, from: NodeId, message: LeaderInfo): v
 export function handleAckEpoch(zab: Zab, from: NodeId, message: AckEpoch): void {
   const { role, currentTerm } = zab.state;
   if (role !== 'prospective' || message.newEpoch !== currentTerm || !voterIds(zab).includes(from)) return;
-  noteAnswer(zab, from, !isAhead(message, lastZxid(zab)));
+  recordAckEpoch(zab, from, !isAhead(message, lastZxid(zab)));
 }
 
-function noteAnswer(zab: Zab, from: NodeId, follows: boolean): void {
+function recordAckEpoch(zab: Zab, from: NodeId, follows: boolean): void {
   const { state } = zab;
   state.votes[from] = follows;
   const result = tally(majorityOf(zab), state.votes);

@@ -4,7 +4,7 @@ import { isEligible, leaderIsAlive, mayVote } from '../consensus/leader-log/cand
 import { send } from '../consensus/leader-log/context.js';
 import { diskStalled } from '../consensus/leader-log/durability.js';
 import { majorityOf } from '../consensus/leader-log/progress.js';
-import { drawElectionTimeout, voterIds } from '../consensus/leader-log/roles.js';
+import { randomizeElectionTimeout, voterIds } from '../consensus/leader-log/roles.js';
 import { becomeElected, join, sendFollowerInfo } from './discovery.js';
 import type { Notification, Vote } from './messages.js';
 import { isAhead, lastZxid, newElection, ownVote, type Zab } from './state.js';
@@ -15,12 +15,12 @@ import { isAhead, lastZxid, newElection, ownVote, type Zab } from './state.js';
  */
 
 /** Whether this server takes part in elections. A server that was notified of its removal has no election timer. */
-export function mayLook(zab: Zab): boolean {
+export function mayLookForLeader(zab: Zab): boolean {
   return isEligible(zab) && !diskStalled(zab) && zab.state.timers.election !== Infinity;
 }
 
 /** Starts an election round, by default the next: this server votes for itself and notifies all voters. */
-export function look(zab: Zab, round = Math.min(zab.state.election.round + 1, Number.MAX_SAFE_INTEGER)): void {
+export function lookForLeader(zab: Zab, round = Math.min(zab.state.election.round + 1, Number.MAX_SAFE_INTEGER)): void {
   const { state } = zab;
   // Pass over a winner that failed to lead. The server with the best history may be able to send but not receive, or
   // may reach no majority.
@@ -28,24 +28,24 @@ export function look(zab: Zab, round = Math.min(zab.state.election.round + 1, Nu
   const hasFailedTwice = passedOver !== null && state.election.passedOver !== null;
   state.election = { ...newElection(round), passedOver };
   // Two winners in a row failed to lead. This server hears from a majority, and may be the only server that does.
-  if (hasFailedTwice) return claim(zab);
+  if (hasFailedTwice) return claimVictory(zab);
   state.role = 'looking';
   state.leader = null;
-  drawElectionTimeout(zab);
-  adopt(zab, ownVote(zab));
+  randomizeElectionTimeout(zab);
+  adoptVote(zab, ownVote(zab));
   countVotes(zab);
 }
 
-function adopt(zab: Zab, vote: Vote): void {
+function adoptVote(zab: Zab, vote: Vote): void {
   const { state } = zab;
   state.election.vote = vote;
   state.election.decideAt = Infinity;
   state.votes = { [zab.options.id]: true };
-  spreadVote(zab);
+  broadcastVote(zab);
 }
 
 /** Sends this server's vote to the voters and to the candidate, which may be a new member not known here yet. */
-export function spreadVote(zab: Zab): void {
+export function broadcastVote(zab: Zab): void {
   const { state, options, now } = zab;
   state.election.resendAt = now + options.heartbeatIntervalMs;
   for (const id of new Set([...voterIds(zab), state.election.vote!.leader])) if (id !== options.id) notify(zab, id);
@@ -58,20 +58,20 @@ function notify(zab: Zab, to: NodeId): void {
 }
 
 /** The order of votes: by (currentEpoch, last zxid, id). */
-function isBetter(one: Vote, other: Vote): boolean {
-  return isAhead(one, other) || (!isAhead(other, one) && one.leader > other.leader);
+function isBetter(a: Vote, b: Vote): boolean {
+  return isAhead(a, b) || (!isAhead(b, a) && a.leader > b.leader);
 }
 
 /** Handles a vote. Votes are ignored while a leader is alive: the sender will hear from that leader too. */
 export function handleNotification(zab: Zab, from: NodeId, message: Notification): void {
   const { state } = zab;
   if (state.role === 'leader' || leaderIsAlive(zab) || !mayVote(zab)) return;
-  if (state.role === 'follower' && !mayLook(zab)) return second(zab, from, message);
+  if (state.role === 'follower' && !mayLookForLeader(zab)) return endorseVote(zab, from, message);
   if (message.state === 'leading') return handleElected(zab, from, message);
   if (message.state === 'looking' && (state.role === 'follower' || hasGivenUp(zab, from, message))) {
-    if (mayLook(zab)) look(zab, Math.max(message.round, state.election.round));
+    if (mayLookForLeader(zab)) lookForLeader(zab, Math.max(message.round, state.election.round));
   }
-  if (state.role === 'looking') weigh(zab, from, message);
+  if (state.role === 'looking') compareVote(zab, from, message);
   else if (state.role !== 'follower' && message.state === 'looking') notify(zab, from);
 }
 
@@ -85,7 +85,7 @@ function hasGivenUp({ state }: Zab, from: NodeId, { round, leader }: Notificatio
  * A server that may not lead proposes no candidate. It supports any candidate whose history is at least as recent as
  * its own, because it may have become a voter without knowing.
  */
-function second(zab: Zab, from: NodeId, message: Notification): void {
+function endorseVote(zab: Zab, from: NodeId, message: Notification): void {
   if (isAhead(lastZxid(zab), message)) return;
   if (message.state === 'leading') sendFollowerInfo(zab, from);
   if (message.state === 'looking') send<Notification>(zab, from, { ...message, state: 'following' });
@@ -106,15 +106,15 @@ function handleElected(zab: Zab, from: NodeId, { round, leader, epoch, index }: 
  * Compares a vote with this server's vote. A higher round clears the tally, a vote of a lower round does not count, and
  * a better vote is adopted and broadcast.
  */
-function weigh(zab: Zab, from: NodeId, { round, state: senderState, leader, epoch, index }: Notification): void {
+function compareVote(zab: Zab, from: NodeId, { round, state: senderState, leader, epoch, index }: Notification): void {
   const { state, options } = zab;
   if (round < state.election.round) return senderState === 'looking' ? notify(zab, from) : undefined;
-  if (round > state.election.round) look(zab, round);
+  if (round > state.election.round) lookForLeader(zab, round);
   if (state.role !== 'looking') return; // this server is the only voter, and has already won
   const vote = { leader, epoch, index };
   // Never adopt a vote for this server, which knows its own history better than the sender does.
   const isExcluded = leader === state.election.passedOver || leader === options.id;
-  if (!isExcluded && isBetter(vote, state.election.vote!)) adopt(zab, vote);
+  if (!isExcluded && isBetter(vote, state.election.vote!)) adoptVote(zab, vote);
   if (!voterIds(zab).includes(from)) return;
   state.votes[from] ||= leader === state.election.vote!.leader;
   countVotes(zab);
@@ -132,13 +132,13 @@ function countVotes(zab: Zab): void {
 /** The election is over for this server, and discovery begins. */
 export function decide(zab: Zab): void {
   const vote = zab.state.election.vote!;
-  if (vote.leader === zab.options.id) return claim(zab);
+  if (vote.leader === zab.options.id) return claimVictory(zab);
   join(zab, vote);
   sendFollowerInfo(zab, vote.leader);
 }
 
 /** Declares this server the winner, and notifies the voters. */
-function claim(zab: Zab): void {
+function claimVictory(zab: Zab): void {
   becomeElected(zab);
-  if (zab.state.role === 'elected') spreadVote(zab);
+  if (zab.state.role === 'elected') broadcastVote(zab);
 }

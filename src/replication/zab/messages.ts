@@ -1,5 +1,5 @@
 import type { NodeId } from '../../base/core/node-id.js';
-import { count, nodeId, truth, type Kinds } from '../consensus/fields.js';
+import { count, nodeId, bool, type ParsersByType } from '../consensus/fields.js';
 import type { LeaderLogMessage } from '../consensus/leader-log/messages.js';
 import { parseLogMessage } from '../consensus/leader-log/parse.js';
 
@@ -75,7 +75,7 @@ export interface ObserverInfo {
 
 const STATES = ['looking', 'following', 'leading'] as const;
 
-const KINDS: Kinds<ElectionMessage> = {
+const PARSERS: ParsersByType<ElectionMessage> = {
   notification: {
     round: count,
     state: (value) => STATES.find((state) => state === value),
@@ -84,7 +84,7 @@ const KINDS: Kinds<ElectionMessage> = {
     index: count,
   },
   followerInfo: { acceptedEpoch: count },
-  leaderInfo: { newEpoch: count, isHandover: truth, epoch: count, index: count },
+  leaderInfo: { newEpoch: count, isHandover: bool, epoch: count, index: count },
   ackEpoch: { newEpoch: count, epoch: count, index: count },
   observerInfo: {},
 };
@@ -96,5 +96,5 @@ const KINDS: Kinds<ElectionMessage> = {
  * @group Machine
  */
 export function parseMessage(value: unknown): ZabMessage | undefined {
-  return parseLogMessage<ElectionMessage>(value, KINDS);
+  return parseLogMessage<ElectionMessage>(value, PARSERS);
 }

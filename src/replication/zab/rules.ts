@@ -1,12 +1,12 @@
 import type { NodeId } from '../../base/core/node-id.js';
 import { isEligible, mayBeRemoved } from '../consensus/leader-log/candidates.js';
 import { send } from '../consensus/leader-log/context.js';
-import { tellRemoved } from '../consensus/leader-log/membership.js';
+import { notifyRemoved } from '../consensus/leader-log/membership.js';
 import { majorityOf } from '../consensus/leader-log/progress.js';
 import type { Protocol } from '../consensus/leader-log/protocol.js';
-import { becomeFollower, drawElectionTimeout, voterIds } from '../consensus/leader-log/roles.js';
+import { becomeFollower, randomizeElectionTimeout, voterIds } from '../consensus/leader-log/roles.js';
 import { handleAckEpoch, handleFollowerInfo, handleLeaderInfo, proposeEpoch, sendLeaderInfo } from './discovery.js';
-import { decide, handleNotification, look, mayLook, spreadVote } from './election.js';
+import { decide, handleNotification, lookForLeader, mayLookForLeader, broadcastVote } from './election.js';
 import type { ElectionMessage, ObserverInfo } from './messages.js';
 import { newElection, type Zab } from './state.js';
 
@@ -24,7 +24,7 @@ export const ZAB: Protocol<Zab, ElectionMessage> = {
 function receive(zab: Zab, from: NodeId, message: ElectionMessage): void {
   switch (message.type) {
     case 'notification':
-      if (message.state === 'looking') tellRemoved(zab, from);
+      if (message.state === 'looking') notifyRemoved(zab, from);
       return handleNotification(zab, from, message);
     case 'followerInfo':
       return handleFollowerInfo(zab, from, message);
@@ -33,15 +33,15 @@ function receive(zab: Zab, from: NodeId, message: ElectionMessage): void {
     case 'ackEpoch':
       return handleAckEpoch(zab, from, message);
     case 'observerInfo':
-      return tellRemoved(zab, from);
+      return notifyRemoved(zab, from);
   }
 }
 
 /** Starts the next election round, because the leader is silent or the last round produced no leader. */
 function electionTimeout(zab: Zab): void {
-  if (mayLook(zab)) return look(zab);
+  if (mayLookForLeader(zab)) return lookForLeader(zab);
   becomeFollower(zab, zab.state.currentTerm, null);
-  drawElectionTimeout(zab);
+  randomizeElectionTimeout(zab);
   if (isEligible(zab) || !mayBeRemoved(zab)) return;
   for (const id of voterIds(zab)) if (id !== zab.options.id) send<ObserverInfo>(zab, id, { type: 'observerInfo' });
 }
@@ -64,7 +64,7 @@ function wake(zab: Zab): void {
   if (isElecting(zab) && zab.now >= zab.state.election.decideAt) decide(zab);
   if (!isElecting(zab) || zab.now < zab.state.election.resendAt) return;
   if (zab.state.role === 'prospective') sendLeaderInfo(zab);
-  else spreadVote(zab);
+  else broadcastVote(zab);
 }
 
 /** Clears the state of a finished election. A message from an established leader can end an election at any step. */

@@ -81,8 +81,8 @@ export function lastZxid({ state: { log } }: Zab): Zxid {
 }
 
 /** Whether history `a` is more recent than history `b`. */
-export function isAhead(one: Zxid, other: Zxid): boolean {
-  return one.epoch === other.epoch ? one.index > other.index : one.epoch > other.epoch;
+export function isAhead(a: Zxid, b: Zxid): boolean {
+  return a.epoch === b.epoch ? a.index > b.index : a.epoch > b.epoch;
 }
 
 /** The vote of this server for itself. */

@@ -9,7 +9,7 @@ import { Holders } from '../coordination/recipes/holders.js';
 import { openCoordinator, type Coordinator } from '../transaction/coordinator/coordinator.js';
 import { COMMON_KEYS, type App, type AppEngine, type AppSettings } from './app.js';
 import { closeSagas, drainApp } from './drain.js';
-import { untilAnswer } from './ready.js';
+import { waitForEngine } from './ready.js';
 
 /** With the default backoff, this many attempts outlast a one-hour outage. */
 const JOB_ATTEMPTS = 25;
@@ -28,10 +28,10 @@ export interface AppParts {
   readonly limiters: Map<string, { readonly name: string; readonly limiter: SharedRateLimiter }>;
 }
 
-const opened = new WeakMap<object, AppParts>();
+const partsByApp = new WeakMap<object, AppParts>();
 
 /** The parts of an app, for inspection and metrics; `undefined` for any other object. */
-export const partsOf = (app: object): AppParts | undefined => opened.get(app);
+export const partsOf = (app: object): AppParts | undefined => partsByApp.get(app);
 
 /** Creates an app from the parts of an engine, and starts its sagas. @throws InvalidOptionError */
 export function createApp<State extends AnyState>(engine: AppEngine<State>, settings: AppSettings): App<State> {
@@ -40,7 +40,7 @@ export function createApp<State extends AnyState>(engine: AppEngine<State>, sett
   supervisors.set(engine.store, holders);
   let closing: Promise<void> | undefined;
   const startSagas = (): Coordinator => {
-    if (engine.transactions === undefined) throw noSagas();
+    if (engine.transactions === undefined) throw sagasUnsupportedError();
     if (parts.isDrained === true) throw new ClosedError('the app');
     const options = { ...pickOptions(settings, COMMON_KEYS), ...settings.coordinator };
     return openCoordinator({
@@ -59,19 +59,19 @@ export function createApp<State extends AnyState>(engine: AppEngine<State>, sett
       return (parts.coordinator ??= startSagas());
     },
     rateLimiter: (name, rule) => limiterOf(parts, settings, name, rule),
-    ready: (options) => engine.member?.ready(options) ?? untilAnswer(engine, settings, options),
+    ready: (options) => engine.member?.ready(options) ?? waitForEngine(engine, settings, options),
     close: () => {
       holders.exemptCaller();
       return (closing ??= close(parts, holders));
     },
     [Symbol.asyncDispose]: () => app.close(),
   };
-  opened.set(app, parts);
+  partsByApp.set(app, parts);
   // Copying an app that has no sagas must not start a coordinator.
   return Object.defineProperty(app, 'sagas', { enumerable: parts.coordinator !== undefined });
 }
 
-export function noSagas(): QuorateError {
+export function sagasUnsupportedError(): QuorateError {
   const remedy = 'use a URL of an SQL database or quorate://, or open a second app there for the sagas';
   return new QuorateError('not-supported', `Redis cannot keep sagas; ${remedy}`);
 }

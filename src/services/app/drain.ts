@@ -1,6 +1,6 @@
 import type { Clock } from '../../base/core/clock.js';
 import { waitAtMost } from '../../base/waiting/limit.js';
-import { afterOtherWork, CLOSE_MS, DRAIN_MS, drainTogether, workOf } from '../../base/waiting/work.js';
+import { closeAfterDrain, CLOSE_MS, DRAIN_MS, drainTogether, workOf } from '../../base/waiting/work.js';
 import type { Holders } from '../coordination/recipes/holders.js';
 import type { CoordinationStore } from '../coordination/store.js';
 import { flushDeadlines } from '../engine-client/link.js';
@@ -9,7 +9,7 @@ import type { Streams } from '../stream/streams.js';
 import type { Coordinator } from '../transaction/coordinator/coordinator.js';
 
 /** The parts of an app on which the user's code runs. */
-interface Working {
+interface DrainTargets {
   readonly store: CoordinationStore;
   readonly jobs: Jobs;
   readonly streams: Streams;
@@ -18,7 +18,7 @@ interface Working {
 }
 
 /** The first phase of closing an app: all its work drains together, and its coordinator closes. Engines stay usable. */
-export function drainApp({ store, jobs, streams, sagas, holders }: Working): Promise<void> {
+export function drainApp({ store, jobs, streams, sagas, holders }: DrainTargets): Promise<void> {
   const { clock } = store;
   const deadline = clock.now() + DRAIN_MS;
   for (const { engine } of [jobs, streams]) flushDeadlines.set(engine, deadline);
@@ -28,7 +28,7 @@ export function drainApp({ store, jobs, streams, sagas, holders }: Working): Pro
     await holders?.drain(clock, deadline); // last, since handlers and steps take locks
     await closeSagas(clock, sagas);
   };
-  return afterOtherWork(null, drain, workOf(owners));
+  return closeAfterDrain(null, drain, workOf(owners));
 }
 
 /** If the engine is unavailable, only closing it ends the coordinator's last request, so this waits briefly. */

@@ -37,7 +37,7 @@ class MemoryRateLimiter extends SharedRateLimiter {
       const fullAt = new KeyedNumbers(1, (rule.windowMs * rule.burst) / rule.limit, options.maxKeys ?? 1_000_000);
       const chargeKey = (charge: Charge, capacity: number): number => {
         const now = Math.floor(clock.now() * 1000);
-        const at = fullAt.placeOf(charge.key, clock.now());
+        const at = fullAt.offsetOf(charge.key, clock.now());
         const debt = fullAt.numbers[at]! > now ? fullAt.numbers[at]! - now : 0;
         fullAt.numbers[at] = now + Math.floor(debtAfter(debt, charge, capacity));
         return debt;

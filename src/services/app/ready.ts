@@ -9,12 +9,12 @@ import { BACK_OFF } from '../engine-client/link.js';
 import type { AppEngine, AppSettings } from './app.js';
 
 /** Implements `ready` for an app that is not a member: reads a key until the engine answers. */
-export async function untilAnswer(
+export async function waitForEngine(
   { store, connectionProblems }: Pick<AppEngine, 'store' | 'connectionProblems'>,
   settings: AppSettings,
   options: ReadyOptions = {},
 ): Promise<void> {
-  const { timeoutMs = READY_TIMEOUT_MS, signal: given } = checkOptionKeys(
+  const { timeoutMs = READY_TIMEOUT_MS, signal: callerSignal } = checkOptionKeys(
     'ready',
     options,
     'timeoutMs signal',
@@ -28,7 +28,7 @@ export async function untilAnswer(
     return isTemporary(error);
   };
   try {
-    await withLimit({ clock, timeoutMs, signal: checkSignal(given), what: 'the engine' }, (signal) =>
+    await withLimit({ clock, timeoutMs, signal: checkSignal(callerSignal), what: 'the engine' }, (signal) =>
       retryTemporary(
         { ...BACK_OFF, clock, signal, random: settings.random },
         () => store.get('ready', { signal }),
@@ -36,11 +36,11 @@ export async function untilAnswer(
       ),
     );
   } catch (error) {
-    if (given?.aborted === true || !isQuorateError(error, 'timeout')) throw error;
-    const found = `the app is not ready after ${timeoutMs} ms: ${reasonOf(cause ?? error)}`;
+    if (callerSignal?.aborted === true || !isQuorateError(error, 'timeout')) throw error;
+    const problem = `the app is not ready after ${timeoutMs} ms: ${reasonOf(cause ?? error)}`;
     const asClient = '. This process is only a client, because the option id is undefined; set it to start a member';
     const check = connectionProblems?.().join('. ') || 'check that the servers of its URL are running';
     const remedy = `${check}${store.engine === 'quorate' ? asClient : ''}`;
-    throw new QuorateError('not-ready', `${found}; ${remedy}`, { cause });
+    throw new QuorateError('not-ready', `${problem}; ${remedy}`, { cause });
   }
 }

@@ -10,18 +10,18 @@ export interface StoreOptions extends ReportOptions {
   readonly random?: (() => number) | undefined;
 }
 
-interface Background extends StoreOptions {
+interface BackgroundSettings extends StoreOptions {
   /** One reporter per event, shared so that a thousand locks do not print a thousand warnings. */
   readonly reporters: Map<string, Report<never>>;
   news?: (() => AbortSignal) | undefined;
 }
 
-const backgrounds = new WeakMap<CoordinationStore, Background>();
+const settingsByStore = new WeakMap<CoordinationStore, BackgroundSettings>();
 
 /** Remembers the options of a store for its sessions, watches and recipes. @throws InvalidOptionError */
-export function keepOptions(store: CoordinationStore, { onError, log, random }: StoreOptions): void {
+export function setStoreOptions(store: CoordinationStore, { onError, log, random }: StoreOptions): void {
   if (random !== undefined) checkFunction('random', random);
-  backgrounds.set(store, { onError, log, random, reporters: new Map() });
+  settingsByStore.set(store, { onError, log, random, reporters: new Map() });
   reporterOf(store, {}, SESSION_FAILED); // checks onError and log
 }
 
@@ -33,27 +33,27 @@ export const WATCH_FAILED = 'a watch of the store failed and is retried';
 
 /** Returns the store's `random` option. */
 export function randomOf(store: CoordinationStore): (() => number) | undefined {
-  return backgrounds.get(store)?.random;
+  return settingsByStore.get(store)?.random;
 }
 
 /** Returns the store's `log` option. */
 export function logOf(store: CoordinationStore): StoreOptions['log'] {
-  return backgrounds.get(store)?.log;
+  return settingsByStore.get(store)?.log;
 }
 
 /** Returns the log options for warnings: the recipe's if it has a `log`, otherwise the store's. */
 export function loggingOf(store: CoordinationStore, { log }: LogOptions = {}): LogOptions {
-  return log ? { log } : (backgrounds.get(store) ?? {});
+  return log ? { log } : (settingsByStore.get(store) ?? {});
 }
 
 /** Sets the source of signals that end the store's retry backoff early. See `RetryOptions.news`. */
-export function keepNews(store: CoordinationStore, news: (() => AbortSignal) | undefined): void {
-  backgrounds.get(store)!.news = news;
+export function setRouteSignal(store: CoordinationStore, news: (() => AbortSignal) | undefined): void {
+  settingsByStore.get(store)!.news = news;
 }
 
 /** Returns the function that was passed to {@link setRouteSignal}. */
-export function newsOf(store: CoordinationStore): (() => AbortSignal) | undefined {
-  return backgrounds.get(store)?.news;
+export function routeSignalOf(store: CoordinationStore): (() => AbortSignal) | undefined {
+  return settingsByStore.get(store)?.news;
 }
 
 /**
@@ -67,22 +67,22 @@ export function reporterOf<Details extends readonly unknown[] = []>(
   event: string,
   fieldsOf?: (...details: Details) => Readonly<Record<string, unknown>>,
 ): Report<Details> {
-  const make = (to: ReportOptions): Report<Details> =>
-    reporter<Details>({ onError: to.onError as never, log: to.log, clock: store.clock }, event, fieldsOf);
-  if (onErrorIn({ onError }) || log !== undefined) return make({ onError, log });
-  const background: Background = backgrounds.get(store) ?? { reporters: new Map<string, Report<never>>() };
+  const create = (target: ReportOptions): Report<Details> =>
+    reporter<Details>({ onError: target.onError as never, log: target.log, clock: store.clock }, event, fieldsOf);
+  if (onErrorIn({ onError }) || log !== undefined) return create({ onError, log });
+  const background: BackgroundSettings = settingsByStore.get(store) ?? { reporters: new Map<string, Report<never>>() };
   const { reporters } = background;
   if (!reporters.has(event)) {
-    backgrounds.set(store, background);
-    reporters.set(event, make(background));
+    settingsByStore.set(store, background);
+    reporters.set(event, create(background));
   }
   return reporters.get(event) as Report<Details>;
 }
 
 /** Returns an error handler for best-effort requests. It skips outages, which sessions and watches already report. */
-export function unlessAway(report: Report): (error: unknown) => undefined {
+export function reportUnlessOutage(report: Report): (error: unknown) => undefined {
   return (error) => {
-    const isOver = isQuorateError(error, 'closed') || isQuorateError(error, 'session-lost');
-    if (!isOver && !isTemporary(error)) report(error);
+    const isClosed = isQuorateError(error, 'closed') || isQuorateError(error, 'session-lost');
+    if (!isClosed && !isTemporary(error)) report(error);
   };
 }

@@ -89,7 +89,7 @@ export function checkName(name: string): string {
 }
 
 /** The credentials for logging in to an engine. */
-export interface User {
+export interface EngineCredentials {
   readonly name: string;
   readonly password: string;
 }
@@ -99,7 +99,10 @@ export interface User {
  *
  * @throws InvalidOptionError, which omits the password
  */
-export function checkUser(options: { readonly username?: string; readonly password?: string }): User | null {
+export function checkUser(options: {
+  readonly username?: string;
+  readonly password?: string;
+}): EngineCredentials | null {
   const { username, password } = options;
   if (username === undefined && password === undefined) return null;
   const isName = typeof username === 'string' && username !== '';

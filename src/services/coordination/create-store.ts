@@ -3,10 +3,10 @@ import { ClosedError, isQuorateError } from '../../base/core/errors.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
 import type { Report } from '../../base/core/report.js';
 import { checkSignal, holdProcess, linkAbort, onAbort, withAnySignal } from '../../base/waiting/index.js';
-import { afterOtherWork } from '../../base/waiting/work.js';
+import { closeAfterDrain } from '../../base/waiting/work.js';
 import type { CallOptions } from '../../io/requests/call-options.js';
 import {
-  keepOptions,
+  setStoreOptions,
   loggingOf,
   randomOf,
   reporterOf,
@@ -19,10 +19,10 @@ import type { StoreEngine } from './engine.js';
 import type { Entry } from './entry.js';
 import {
   checkTtl,
-  KeptSession,
-  LATE_SHARE,
+  RenewingSession,
+  SLOW_OPEN_FRACTION,
   loseSession,
-  renewedAt,
+  renewEarly,
   type Session,
   type SessionOptions,
 } from './session.js';
@@ -39,7 +39,7 @@ import type {
   WriteOptions,
 } from './store.js';
 import { retryWatch } from './waits.js';
-import { eventsOf } from './watches.js';
+import { watchEvents } from './watches.js';
 
 /**
  * Creates a store from an engine. The store validates arguments, renews sessions, and resumes watches after gaps.
@@ -49,7 +49,7 @@ import { eventsOf } from './watches.js';
  */
 export function createStore(engine: StoreEngine, options: StoreOptions = {}): CoordinationStore {
   const store = new EngineStore(engine);
-  keepOptions(store, checkOptionKeys('createStore', checkOptions('options', options), STORE_KEYS));
+  setStoreOptions(store, checkOptionKeys('createStore', checkOptions('options', options), STORE_KEYS));
   return store;
 }
 
@@ -69,7 +69,7 @@ export const STORE_KEYS = 'onError log random';
 class EngineStore implements CoordinationStore {
   readonly #engine: StoreEngine;
   readonly #sessions = new Set<Session>();
-  readonly #over = new AbortController();
+  readonly #shutdown = new AbortController();
   #closing: Promise<void> | null = null;
 
   constructor(engine: StoreEngine) {
@@ -77,7 +77,7 @@ class EngineStore implements CoordinationStore {
   }
 
   static count(store: EngineStore, prefix: string): Promise<number> | undefined {
-    return store.#engine.count?.(checkPrefix(store, prefix), store.#begin({}));
+    return store.#engine.count?.(checkPrefix(store, prefix), store.#checkCall({}));
   }
 
   static engineOf(store: EngineStore): StoreEngine {
@@ -106,23 +106,25 @@ class EngineStore implements CoordinationStore {
 
   async openSession(options: SessionOptions = {}): Promise<Session> {
     const { clock, minTtlMs } = this.#engine;
-    const signal = this.#begin(checkOptionKeys('openSession', options, 'ttlMs signal onError log', loggingOf(this)));
+    const signal = this.#checkCall(
+      checkOptionKeys('openSession', options, 'ttlMs signal onError log', loggingOf(this)),
+    );
     const ttlMs = checkTtl(options, minTtlMs);
     const report = reporterOf(this, options, SESSION_FAILED);
-    const askedAt = clock.now();
+    const requestedAt = clock.now();
     const opened = await this.#engine.openSession(ttlMs, signal);
-    const isLate = clock.now() - askedAt >= opened.ttlMs * LATE_SHARE;
-    const openedAt = (isLate ? await renewedAt(opened, clock) : null) ?? askedAt;
-    const session = new KeptSession({ clock, openedAt, session: opened, report, random: randomOf(this) });
+    const isLate = clock.now() - requestedAt >= opened.ttlMs * SLOW_OPEN_FRACTION;
+    const openedAt = (isLate ? await renewEarly(opened, clock) : null) ?? requestedAt;
+    const session = new RenewingSession({ clock, openedAt, session: opened, report, random: randomOf(this) });
     this.#sessions.add(session);
     onAbort(session.signal, () => this.#sessions.delete(session));
-    if (this.#over.signal.aborted) await session.close();
+    if (this.#shutdown.signal.aborted) await session.close();
     return session;
   }
 
   async get(key: string, options: CallOptions = {}): Promise<Entry | null> {
     checkKey(this, key);
-    return this.#engine.get(key, this.#begin(checkOptionKeys('get', options, 'signal', loggingOf(this))));
+    return this.#engine.get(key, this.#checkCall(checkOptionKeys('get', options, 'signal', loggingOf(this))));
   }
 
   /** Not `async`, to save a stack frame and a promise per put. */
@@ -130,12 +132,14 @@ class EngineStore implements CoordinationStore {
     try {
       checkKey(this, key);
       checkValue(this, value);
-      const signal = this.#begin(checkOptionKeys('put', options, 'ifRevision guard session signal', loggingOf(this)));
+      const signal = this.#checkCall(
+        checkOptionKeys('put', options, 'ifRevision guard session signal', loggingOf(this)),
+      );
       const { ifRevision, guard, session } = checkWriteOptions(this, options);
       const written = this.#engine.put(key, value, { ifRevision, guard, session: session?.id }, signal);
       return session === undefined
         ? written
-        : written.catch((error: unknown) => Promise.reject(heeded(error, session)));
+        : written.catch((error: unknown) => Promise.reject(handleWriteError(error, session)));
     } catch (error) {
       return Promise.reject(error);
     }
@@ -143,13 +147,13 @@ class EngineStore implements CoordinationStore {
 
   async delete(key: string, options: WriteOptions = {}): Promise<boolean> {
     checkKey(this, key);
-    const signal = this.#begin(checkOptionKeys('delete', options, 'ifRevision guard signal', loggingOf(this)));
+    const signal = this.#checkCall(checkOptionKeys('delete', options, 'ifRevision guard signal', loggingOf(this)));
     return this.#engine.delete(key, checkWriteOptions(this, options), signal);
   }
 
   async list(prefix: string, options: ListOptions = {}): Promise<Listing> {
     checkPrefix(this, prefix);
-    const signal = this.#begin(checkOptionKeys('list', options, 'limit signal', loggingOf(this)));
+    const signal = this.#checkCall(checkOptionKeys('list', options, 'limit signal', loggingOf(this)));
     const { limit } = options;
     if (limit === undefined) return this.#engine.list(prefix, signal);
     const { entries, revision } = await this.#engine.list(prefix, signal, checkNumber('limit', limit, { min: 1 }));
@@ -159,7 +163,7 @@ class EngineStore implements CoordinationStore {
   async previous(prefix: string, revision: bigint, options: CallOptions = {}): Promise<Entry | null> {
     checkPrefix(this, prefix);
     checkRevision('revision', revision);
-    const signal = this.#begin(checkOptionKeys('previous', options, 'signal', loggingOf(this)));
+    const signal = this.#checkCall(checkOptionKeys('previous', options, 'signal', loggingOf(this)));
     if (this.#engine.previous !== undefined) return this.#engine.previous(prefix, revision, signal);
     let last: Entry | null = null;
     for (const entry of (await this.#engine.list(prefix, signal)).entries) {
@@ -175,7 +179,7 @@ class EngineStore implements CoordinationStore {
     options: EnqueueOptions = {},
   ): Promise<Enqueued> {
     checkPrefix(this, prefix);
-    const signal = this.#begin(checkOptionKeys('enqueue', options, 'session signal', loggingOf(this)));
+    const signal = this.#checkCall(checkOptionKeys('enqueue', options, 'session signal', loggingOf(this)));
     const { session } = options;
     if (this.#engine.enqueue === undefined) {
       const revision = await this.put(prefix + name, value, { ...(session && { session }), signal, ifRevision: 0n });
@@ -187,13 +191,13 @@ class EngineStore implements CoordinationStore {
     try {
       return await this.#engine.enqueue(prefix, name, value, session?.id, signal);
     } catch (error) {
-      throw heeded(error, session);
+      throw handleWriteError(error, session);
     }
   }
 
   watch(prefix: string, options: WatchOptions = {}): AsyncIterable<WatchEvent> {
     checkPrefix(this, prefix);
-    const signal = this.#begin(checkOptionKeys('watch', options, 'signal onError log', loggingOf(this)));
+    const signal = this.#checkCall(checkOptionKeys('watch', options, 'signal onError log', loggingOf(this)));
     return this.#watchUntil(prefix, signal, reporterOf(this, options, WATCH_FAILED));
   }
 
@@ -202,12 +206,18 @@ class EngineStore implements CoordinationStore {
     signal: AbortSignal | undefined,
     report: Report,
   ): AsyncGenerator<WatchEvent, void, undefined> {
-    const over = new AbortController();
-    const unlink = linkAbort(over, [signal, this.#over.signal]);
+    const controller = new AbortController();
+    const unlink = linkAbort(controller, [signal, this.#shutdown.signal]);
     let release = this.#holdProcess();
     try {
-      over.signal.throwIfAborted();
-      for await (const event of eventsOf({ store: this, engine: this.#engine, prefix, signal: over.signal, report })) {
+      controller.signal.throwIfAborted();
+      for await (const event of watchEvents({
+        store: this,
+        engine: this.#engine,
+        prefix,
+        signal: controller.signal,
+        report,
+      })) {
         release(); // the consumer may never call next() again
         yield event;
         release = this.#holdProcess();
@@ -229,31 +239,31 @@ class EngineStore implements CoordinationStore {
   async untilGone(key: string, options: CallOptions = {}): Promise<void> {
     checkKey(this, key);
     const engine = this.#engine;
-    const given = this.#begin(checkOptionKeys('untilGone', options, 'signal', loggingOf(this)));
+    const callerSignal = this.#checkCall(checkOptionKeys('untilGone', options, 'signal', loggingOf(this)));
     if (engine.untilGone !== undefined) {
       const report = reporterOf(this, {}, WATCH_FAILED);
-      return withAnySignal([given, this.#over.signal], (signal) =>
+      return withAnySignal([callerSignal, this.#shutdown.signal], (signal) =>
         retryWatch(this, signal, report, () => engine.untilGone!(key, signal)),
       ).finally(this.#holdProcess());
     }
-    for await (const event of this.watch(key, { signal: given })) {
+    for await (const event of this.watch(key, { signal: callerSignal })) {
       if (event.type === 'delete' && event.key === key) return;
       if (event.type === 'resync' && !event.entries.some((entry) => entry.key === key)) return;
     }
   }
 
   /** Checks that a call may start, and returns its signal. @throws the signal's reason; ClosedError */
-  #begin(options: CallOptions): AbortSignal | undefined {
+  #checkCall(options: CallOptions): AbortSignal | undefined {
     if (this.#closing !== null) throw new ClosedError(`the store (${this.engine})`);
     return checkSignal(checkOptions('options', options).signal);
   }
 
   close(): Promise<void> {
-    return afterOtherWork(null, () => (this.#closing ??= this.#close()));
+    return closeAfterDrain(null, () => (this.#closing ??= this.#close()));
   }
 
   async #close(): Promise<void> {
-    this.#over.abort(new ClosedError(`the store (${this.engine})`));
+    this.#shutdown.abort(new ClosedError(`the store (${this.engine})`));
     await Promise.all(Array.from(this.#sessions, (session) => session.close()));
     await this.#engine.close();
   }
@@ -264,7 +274,7 @@ class EngineStore implements CoordinationStore {
 }
 
 /** Marks the session as lost if a write failed with `session-lost`. Returns the error. */
-function heeded(error: unknown, session: Session | undefined): unknown {
+function handleWriteError(error: unknown, session: Session | undefined): unknown {
   if (session !== undefined && isQuorateError(error, 'session-lost')) loseSession(session);
   return error;
 }

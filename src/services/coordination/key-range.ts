@@ -6,11 +6,11 @@ const END = '\u{10ffff}'.repeat(257);
 
 /** Returns the range of keys with a prefix, in code point order. */
 export function rangeOf(prefix: string): KeyRange {
-  const points = Array.from(prefix);
-  while (points.length > 0) {
-    const last = points.pop()!.codePointAt(0)!;
-    if (last === 0xd7ff) return [prefix, `${points.join('')}\ue000`]; // skip the surrogate range
-    if (last < 0x10ffff) return [prefix, points.join('') + String.fromCodePoint(last + 1)];
+  const codePoints = Array.from(prefix);
+  while (codePoints.length > 0) {
+    const last = codePoints.pop()!.codePointAt(0)!;
+    if (last === 0xd7ff) return [prefix, `${codePoints.join('')}\ue000`]; // skip the surrogate range
+    if (last < 0x10ffff) return [prefix, codePoints.join('') + String.fromCodePoint(last + 1)];
   }
   return [prefix, END];
 }

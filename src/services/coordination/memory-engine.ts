@@ -7,7 +7,7 @@ import { createStore, STORE_KEYS } from './create-store.js';
 import type { EngineSession, PutConditions, StoreEngine, WriteConditions } from './engine.js';
 import { StoredEntry, type Entry } from './entry.js';
 import { conflictError, notHeldError, SessionLostError } from './errors.js';
-import { USUAL_CAPS, type CoordinationStore, type Listing, type StoreCapabilities } from './store.js';
+import { DEFAULT_CAPS, type CoordinationStore, type Listing, type StoreCapabilities } from './store.js';
 import type { StoreChange } from './watches.js';
 
 /** Options of {@link memoryStore}. */
@@ -34,7 +34,7 @@ interface Row {
 export class MemoryEngine implements StoreEngine {
   readonly name = 'memory';
   readonly isInProcess = true;
-  readonly caps: StoreCapabilities = { ...USUAL_CAPS, watch: 'push' };
+  readonly caps: StoreCapabilities = { ...DEFAULT_CAPS, watch: 'push' };
   readonly clock: Clock;
   readonly #rows = new Map<string, Row>();
   /** When each session ends, unless it is renewed. */
@@ -61,10 +61,10 @@ export class MemoryEngine implements StoreEngine {
   }
 
   async #expireLater(id: string): Promise<void> {
-    for (let at = this.#sessions.get(id); at !== undefined; at = this.#sessions.get(id)) {
-      const left = at - this.clock.now();
-      if (left <= 0) return this.#end(id);
-      await pauseInBackground(this.clock, left);
+    for (let expiresAt = this.#sessions.get(id); expiresAt !== undefined; expiresAt = this.#sessions.get(id)) {
+      const remainingMs = expiresAt - this.clock.now();
+      if (remainingMs <= 0) return this.#end(id);
+      await pauseInBackground(this.clock, remainingMs);
     }
   }
 
@@ -79,33 +79,33 @@ export class MemoryEngine implements StoreEngine {
 
   async put(key: string, value: string | Uint8Array, conditions: PutConditions): Promise<bigint> {
     const { session } = conditions;
-    this.#require(key, conditions);
+    this.#checkConditions(key, conditions);
     if (session !== undefined && !this.#sessions.has(session)) throw new SessionLostError('the store has ended it');
     const entry = new StoredEntry(key, typeof value === 'string' ? value : new Uint8Array(value), ++this.#revision);
     this.#rows.set(key, { entry, session });
-    this.#tell({ type: 'put', entry });
+    this.#notify({ type: 'put', entry });
     return entry.revision;
   }
 
   async delete(key: string, conditions: WriteConditions): Promise<boolean> {
     if (!this.#rows.has(key)) return false;
-    this.#require(key, conditions);
+    this.#checkConditions(key, conditions);
     this.#remove(key);
     return true;
   }
 
-  #require(key: string, { ifRevision, guard }: WriteConditions): void {
-    const revisionOf = (of: string): bigint => this.#rows.get(of)?.entry.revision ?? 0n;
+  #checkConditions(key: string, { ifRevision, guard }: WriteConditions): void {
+    const revisionOf = (rowKey: string): bigint => this.#rows.get(rowKey)?.entry.revision ?? 0n;
     if (guard !== undefined && revisionOf(guard.key) !== guard.token) throw notHeldError(guard);
     if (ifRevision !== undefined && revisionOf(key) !== ifRevision) throw conflictError(key, ifRevision);
   }
 
   #remove(key: string): void {
     this.#rows.delete(key);
-    this.#tell({ type: 'delete', key, revision: ++this.#revision });
+    this.#notify({ type: 'delete', key, revision: ++this.#revision });
   }
 
-  #tell(change: StoreChange): void {
+  #notify(change: StoreChange): void {
     for (const push of this.#watchers) push(change);
   }
 

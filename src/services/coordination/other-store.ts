@@ -3,7 +3,7 @@ import { isForbidden } from '../../io/sql/errors.js';
 import type { Row } from '../../io/sql/query.js';
 
 /** Describes the PostgreSQL store that is being opened. */
-export interface Opening extends LogOptions {
+export interface StoreTarget extends LogOptions {
   readonly opener: 'connectPostgres' | 'sqlStore';
   /** The SQL name of a table that exists once the store has been created. */
   readonly table: string;
@@ -44,34 +44,34 @@ const KINDS = {
  *
  * @param create - creates the tables that are missing
  */
-export async function createUnlessOtherStore(opening: Opening, create: () => Promise<void>): Promise<void> {
-  const { opener, isNamed } = opening;
+export async function createAndWarnOfOtherStore(target: StoreTarget, create: () => Promise<void>): Promise<void> {
+  const { opener, isNamed } = target;
   const { other, option } = KINDS[opener];
-  const describe = (place: string): string =>
-    `the database has a store of ${other} in ${place}, and ${opener} shares no data with it, so a lock can have two owners and ids can repeat; ` +
+  const describe = (location: string): string =>
+    `the database has a store of ${other} in ${location}, and ${opener} shares no data with it, so a lock can have two owners and ids can repeat; ` +
     `use ${other} in all processes, or drop its tables once none uses it, or pass the option ${option} if you want two stores`;
-  const before = await findOther(opening);
+  const before = await findOther(target);
   await create();
   // Another process may have created the other store meanwhile.
-  const found = before ?? (await findOther(opening));
-  if (found !== undefined && (found.isOwnMissing || !isNamed)) warn(opening, 'unsafe-setting', describe(found.place));
+  const found = before ?? (await findOther(target));
+  if (found !== undefined && (found.isOwnMissing || !isNamed)) warn(target, 'unsafe-setting', describe(found.location));
 }
 
 interface OtherStore {
-  readonly place: string;
+  readonly location: string;
   /** Whether the store that is being opened does not exist yet. */
   readonly isOwnMissing: boolean;
 }
 
 /** Looks for a store of the other kind. Finds nothing if the role may not read the catalog. */
-async function findOther({ opener, table, query }: Opening): Promise<OtherStore | undefined> {
-  const { place, usual, where } = KINDS[KINDS[opener].other];
-  const [row] = await query(`SELECT ${place} AS place, ${usual} AS usual, to_regclass('${table}') IS NULL AS missing
+async function findOther({ opener, table, query }: StoreTarget): Promise<OtherStore | undefined> {
+  const { place: location, usual, where } = KINDS[KINDS[opener].other];
+  const [row] = await query(`SELECT ${location} AS place, ${usual} AS usual, to_regclass('${table}') IS NULL AS missing
     FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace JOIN pg_attribute ON attrelid = c.oid
     WHERE attname = 'revision' AND ${where} ORDER BY usual DESC, place LIMIT 1`).catch((error: unknown) => {
     if (isForbidden(error)) return [];
     throw error;
   });
   if (typeof row?.['place'] !== 'string') return undefined;
-  return { place: row['place'], isOwnMissing: row['missing'] === true };
+  return { location: row['place'], isOwnMissing: row['missing'] === true };
 }

@@ -3,11 +3,11 @@ import { ClosedError, isQuorateError } from '../../base/core/errors.js';
 import { checkNumber, checkOptions } from '../../base/core/options.js';
 import { reasonOf } from '../../base/core/reason.js';
 import type { Report, ReportOptions } from '../../base/core/report.js';
-import { backOffMs, onDeadline, waitAtMost, whileHeld, withLimit } from '../../base/waiting/index.js';
-import { asUpkeep } from '../../io/client/engine-calls.js';
-import { whenLasting } from '../../io/client/errors.js';
+import { backOffMs, onDeadline, waitAtMost, holdProcessUntil, withLimit } from '../../base/waiting/index.js';
+import { markAsMaintenance } from '../../io/client/engine-calls.js';
+import { throttleReports } from '../../io/client/errors.js';
 import type { CallOptions } from '../../io/requests/call-options.js';
-import { unlessAway } from './background.js';
+import { reportUnlessOutage } from './background.js';
 import type { EngineSession } from './engine.js';
 import { SessionLostError } from './errors.js';
 
@@ -54,7 +54,7 @@ export interface Session extends AsyncDisposable {
 }
 
 /** Options of {@link RenewingSession}. */
-interface Opened {
+interface RenewingSessionOptions {
   readonly session: EngineSession;
   readonly clock: Clock;
   /** When the request to open the session was sent, by `clock`. */
@@ -73,42 +73,42 @@ export function checkTtl(options: SessionOptions, minMs = 1000): number {
 const CLOCK_DRIFT = 0.01;
 
 /** The number of renewals per TTL, if none fails. */
-const RENEWALS = 3;
+const RENEWALS_PER_TTL = 3;
 
 /** How long closing a session waits for the engine, in milliseconds. */
-const END_WITHIN_MS = 5000;
+const END_TIMEOUT_MS = 5000;
 
 /** Marks a session as lost, after another request's response has shown that the engine ended it. */
 export function loseSession(session: Session): void {
-  if (session instanceof KeptSession) session.lose(ENDED);
+  if (session instanceof RenewingSession) session.lose(ENDED_BY_ENGINE);
 }
 
 /** The reason given when the engine reports that a session has ended. */
-const ENDED = 'the engine has ended it';
+const ENDED_BY_ENGINE = 'the engine has ended it';
 
 /**
  * If opening took this fraction of the TTL, as it can during an election, the session would expire before its first
  * renewal is answered.
  */
-export const LATE_SHARE = 0.9;
+export const SLOW_OPEN_FRACTION = 0.9;
 
 /**
  * Renews a session before it is returned to the caller. Resolves with the time from which its TTL counts, or `null` on
  * failure, in which case the session will be lost.
  */
-export async function renewedAt(session: EngineSession, clock: Clock): Promise<number | null> {
+export async function renewEarly(session: EngineSession, clock: Clock): Promise<number | null> {
   const sentAt = clock.now();
-  const limit = { clock, timeoutMs: session.ttlMs / RENEWALS, what: 'a renewal of the session' };
-  const isAlive = await withLimit(limit, (signal) => session.renew(asUpkeep(signal))).catch(() => false);
+  const limit = { clock, timeoutMs: session.ttlMs / RENEWALS_PER_TTL, what: 'a renewal of the session' };
+  const isAlive = await withLimit(limit, (signal) => session.renew(markAsMaintenance(signal))).catch(() => false);
   return isAlive ? (session.countedAt?.() ?? sentAt) : null;
 }
 
 /** A session that renews itself in the background. */
-export class KeptSession implements Session {
+export class RenewingSession implements Session {
   readonly id: string;
   readonly #session: EngineSession;
   readonly #clock: Clock;
-  readonly #over = new AbortController();
+  readonly #ended = new AbortController();
   readonly #report: Report;
   readonly #random: (() => number) | undefined;
   /** The latest error since the last successful renewal, and its throttled reporter. */
@@ -118,7 +118,7 @@ export class KeptSession implements Session {
   #cancelExpiry: Cancel = () => {};
   #ending: Promise<void> | null = null;
 
-  constructor({ session, clock, openedAt, report, random }: Opened) {
+  constructor({ session, clock, openedAt, report, random }: RenewingSessionOptions) {
     this.#report = report;
     this.#random = random;
     this.id = session.id;
@@ -126,7 +126,7 @@ export class KeptSession implements Session {
     this.#clock = clock;
     this.#extend(openedAt);
     // If opening used up much of the TTL, as it can during an election, renew immediately.
-    const dueIn = openedAt + session.ttlMs / RENEWALS - clock.now();
+    const dueIn = openedAt + session.ttlMs / RENEWALS_PER_TTL - clock.now();
     this.#cancelRenewal = clock.after(Math.max(dueIn, 0), () => void this.#renew());
   }
 
@@ -135,14 +135,14 @@ export class KeptSession implements Session {
   }
 
   get signal(): AbortSignal {
-    return this.#over.signal;
+    return this.#ended.signal;
   }
 
   requireValid(): void {
-    this.#over.signal.throwIfAborted();
+    this.#ended.signal.throwIfAborted();
     if (this.#clock.now() < this.#validUntil) return;
     this.#expire();
-    this.#over.signal.throwIfAborted();
+    this.#ended.signal.throwIfAborted();
   }
 
   /** Counts the TTL from the send time. That is safe, since the engine starts counting later. */
@@ -160,28 +160,28 @@ export class KeptSession implements Session {
    */
   async #renew(): Promise<void> {
     const clock = this.#clock;
-    const intervalMs = this.#session.ttlMs / RENEWALS;
+    const intervalMs = this.#session.ttlMs / RENEWALS_PER_TTL;
     const sentAt = clock.now();
-    let pauseMs = backOffMs({ backoffMs: intervalMs / 10, maxBackoffMs: Infinity }, 1, this.#random);
+    let delayMs = backOffMs({ backoffMs: intervalMs / 10, maxBackoffMs: Infinity }, 1, this.#random);
     const limit = { clock, timeoutMs: intervalMs, what: 'a renewal of the session', letsProcessEnd: true };
     try {
-      const isAlive = await withLimit(limit, (signal) => this.#session.renew(asUpkeep(signal)));
-      if (this.#over.signal.aborted) return;
-      if (!isAlive) return this.lose(ENDED);
+      const isAlive = await withLimit(limit, (signal) => this.#session.renew(markAsMaintenance(signal)));
+      if (this.#ended.signal.aborted) return;
+      if (!isAlive) return this.lose(ENDED_BY_ENGINE);
       const countedAt = this.#session.countedAt?.() ?? sentAt;
       this.#extend(countedAt);
       this.#outage = null;
       const leftMs = countedAt + this.#session.ttlMs - sentAt;
-      pauseMs = Math.max(sentAt + leftMs / RENEWALS - clock.now(), pauseMs);
+      delayMs = Math.max(sentAt + leftMs / RENEWALS_PER_TTL - clock.now(), delayMs);
     } catch (error) {
-      if (this.#over.signal.aborted) return;
-      if (isQuorateError(error, 'session-lost')) return this.lose(ENDED);
+      if (this.#ended.signal.aborted) return;
+      if (isQuorateError(error, 'session-lost')) return this.lose(ENDED_BY_ENGINE);
       // The session stays valid until its TTL runs out, so retry soon.
-      this.#outage = { error, report: this.#outage?.report ?? whenLasting(clock, this.#report) };
+      this.#outage = { error, report: this.#outage?.report ?? throttleReports(clock, this.#report) };
       this.#outage.report(error);
     }
-    if (this.#over.signal.aborted) return;
-    this.#cancelRenewal = clock.after(pauseMs, () => void this.#renew());
+    if (this.#ended.signal.aborted) return;
+    this.#cancelRenewal = clock.after(delayMs, () => void this.#renew());
   }
 
   #expire(): void {
@@ -192,7 +192,7 @@ export class KeptSession implements Session {
   }
 
   lose(why: string, cause?: unknown): void {
-    if (this.#over.signal.aborted) return;
+    if (this.#ended.signal.aborted) return;
     const error = new SessionLostError(why, { cause });
     this.#stop(error);
     this.#report(error);
@@ -202,19 +202,19 @@ export class KeptSession implements Session {
     this.#cancelRenewal();
     this.#cancelExpiry();
     this.#validUntil = Math.min(this.#validUntil, this.#clock.now());
-    this.#over.abort(reason);
+    this.#ended.abort(reason);
   }
 
   /** Ends the session, with a bounded wait: an unresponsive engine will expire it anyway. */
   #end(): Promise<void> {
-    const limit = { clock: this.#clock, timeoutMs: END_WITHIN_MS, letsProcessEnd: true };
-    return (this.#ending ??= waitAtMost(limit, this.#session.end().catch(unlessAway(this.#report))));
+    const limit = { clock: this.#clock, timeoutMs: END_TIMEOUT_MS, letsProcessEnd: true };
+    return (this.#ending ??= waitAtMost(limit, this.#session.end().catch(reportUnlessOutage(this.#report))));
   }
 
   async close(): Promise<void> {
-    const isLost = this.#over.signal.aborted;
+    const isLost = this.#ended.signal.aborted;
     this.#stop(new ClosedError('the session'));
-    if (!isLost || this.#ending !== null) await whileHeld(this.#clock, this.#end());
+    if (!isLost || this.#ending !== null) await holdProcessUntil(this.#clock, this.#end());
   }
 
   [Symbol.asyncDispose](): Promise<void> {

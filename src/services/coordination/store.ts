@@ -36,7 +36,7 @@ export interface StoreCapabilities {
 }
 
 /** The default capabilities. Each engine overrides the fields in which it differs. */
-export const USUAL_CAPS: StoreCapabilities = {
+export const DEFAULT_CAPS: StoreCapabilities = {
   expiry: 'server',
   keepsTtl: true,
   watch: 'poll',

@@ -5,15 +5,15 @@ import { type LogOptions, type Report } from '../../base/core/report.js';
 import {
   backOffMs,
   checkSignal,
-  noteError,
+  recordLastError,
   pause,
   retryTemporary,
   withLimit,
   type RetryOptions,
 } from '../../base/waiting/index.js';
-import { whenLasting } from '../../io/client/errors.js';
+import { throttleReports } from '../../io/client/errors.js';
 import type { CallOptions } from '../../io/requests/call-options.js';
-import { newsOf, randomOf } from './background.js';
+import { routeSignalOf, randomOf } from './background.js';
 import type { CoordinationStore } from './store.js';
 
 /** Options of calls that wait for other processes, such as `lock`. */
@@ -28,10 +28,10 @@ export interface LockOptions extends CallOptions {
 }
 
 /** The retry backoff of user calls, which resume at most a second after an outage. */
-const IN_CALLS = { backoffMs: 50, maxBackoffMs: 1000 };
+const CALL_BACKOFF = { backoffMs: 50, maxBackoffMs: 1000 };
 
 /** The retry backoff of background work, which reports each failure. */
-const IN_BACKGROUND = { backoffMs: 50, maxBackoffMs: 5000 };
+const BACKGROUND_BACKOFF = { backoffMs: 50, maxBackoffMs: 5000 };
 
 /** Validates options that consist only of `signal`, and returns it. @throws the signal's reason; InvalidOptionError */
 export function signalOf(call: string, options: CallOptions | undefined, owner?: LogOptions): AbortSignal | undefined {
@@ -53,21 +53,21 @@ export async function withLockOptions<Result>(
   { call, what, logging }: { readonly call: string; readonly what: string; readonly logging?: LogOptions },
   options: LockOptions,
   wait: (signal: AbortSignal | undefined) => Promise<Result>,
-  take?: (signal: AbortSignal | undefined) => Promise<Result | null>,
+  tryAcquire?: (signal: AbortSignal | undefined) => Promise<Result | null>,
 ): Promise<Result> {
   const { timeoutMs = Infinity } = checkOptionKeys(call, checkOptions('options', options), 'signal timeoutMs', logging);
   const signal = checkSignal(options.signal);
   if (timeoutMs === Infinity) return wait(signal);
   checkNumber('timeoutMs', timeoutMs, { min: 0, integer: false });
   const limit = { clock, timeoutMs, signal, what, outcome: 'failed', awaitsAction: true } as const;
-  if (take === undefined) return withLimit(limit, wait);
+  if (tryAcquire === undefined) return withLimit(limit, wait);
   if (timeoutMs > 0) return withLimit(limit, wait).catch((error: unknown) => throwAsBusy(what, error));
-  const taken = await take(signal).catch((cause: unknown) => {
-    const isAway = signal?.aborted !== true && (isTemporary(cause) || isQuorateError(cause, 'session-lost'));
-    throw isAway ? new TimeoutError(what, 0, { outcome: 'failed', cause }) : cause;
+  const acquired = await tryAcquire(signal).catch((cause: unknown) => {
+    const isUnavailable = signal?.aborted !== true && (isTemporary(cause) || isQuorateError(cause, 'session-lost'));
+    throw isUnavailable ? new TimeoutError(what, 0, { outcome: 'failed', cause }) : cause;
   });
-  if (taken === null) throwAsBusy(what, new TimeoutError(what, 0, { outcome: 'failed' }));
-  return taken;
+  if (acquired === null) throwAsBusy(what, new TimeoutError(what, 0, { outcome: 'failed' }));
+  return acquired;
 }
 
 /** Rewords the timeout of a lock: "no answer" sounds like an outage, although the store has given no error. */
@@ -87,8 +87,15 @@ export function retryCall<Result>(
   attempt: () => Promise<Result>,
   mayRetry?: (error: unknown) => boolean,
 ): Promise<Result> {
-  const { backoffMs, maxBackoffMs } = IN_CALLS;
-  const options = { backoffMs, maxBackoffMs, clock: store.clock, signal, random: randomOf(store), news: newsOf(store) };
+  const { backoffMs, maxBackoffMs } = CALL_BACKOFF;
+  const options = {
+    backoffMs,
+    maxBackoffMs,
+    clock: store.clock,
+    signal,
+    random: randomOf(store),
+    news: routeSignalOf(store),
+  };
   return retryTemporary(options, attempt, mayRetry);
 }
 
@@ -102,18 +109,22 @@ export function retryWatch<Result>(
   report: Report,
   attempt: () => Promise<Result>,
 ): Promise<Result> {
-  const failed = whenLasting(store.clock, report);
-  return retryCall(store, signal, attempt, (error) => isTemporary(error) && (failed(error), true));
+  const reportFailure = throttleReports(store.clock, report);
+  return retryCall(store, signal, attempt, (error) => isTemporary(error) && (reportFailure(error), true));
 }
 
 /** The options of `retryForever` for work on a store. */
-export function inBackground(store: CoordinationStore, signal: AbortSignal): RetryOptions {
-  return { ...IN_BACKGROUND, clock: store.clock, signal, random: randomOf(store) };
+export function backgroundRetryOptions(store: CoordinationStore, signal: AbortSignal): RetryOptions {
+  return { ...BACKGROUND_BACKOFF, clock: store.clock, signal, random: randomOf(store) };
 }
 
 /** Sleeps for the backoff that follows the given number of failures. @throws the reason of the signal */
-export function pauseAfter(store: CoordinationStore, failures: number, signal: AbortSignal | undefined): Promise<void> {
-  return pause(store.clock, backOffMs(IN_CALLS, failures, randomOf(store)), signal);
+export function backOffAfter(
+  store: CoordinationStore,
+  failures: number,
+  signal: AbortSignal | undefined,
+): Promise<void> {
+  return pause(store.clock, backOffMs(CALL_BACKOFF, failures, randomOf(store)), signal);
 }
 
 /** Retries an attempt whose session was lost. The first retry is immediate, since a new session usually helps. */
@@ -128,8 +139,8 @@ export async function retryWhenLost<Result>(
     } catch (error) {
       if (signal?.aborted === true || !isQuorateError(error, 'session-lost')) throw error;
       if (losses === 0) continue;
-      noteError(signal, error);
-      await pauseAfter(store, losses, signal);
+      recordLastError(signal, error);
+      await backOffAfter(store, losses, signal);
     }
   }
 }

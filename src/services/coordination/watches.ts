@@ -3,7 +3,7 @@ import type { Report } from '../../base/core/report.js';
 import { WakeablePause } from '../../base/waiting/index.js';
 import type { StoreEngine } from './engine.js';
 import type { CoordinationStore, Listing, WatchEvent } from './store.js';
-import { pauseAfter, retryWatch } from './waits.js';
+import { backOffAfter, retryWatch } from './waits.js';
 
 /** A single change, as an engine reports it. */
 export type StoreChange = Exclude<WatchEvent, { readonly type: 'resync' }>;
@@ -37,41 +37,41 @@ export function revisionOf(change: StoreChange): bigint {
   return change.type === 'put' ? change.entry.revision : change.revision;
 }
 
-const followed = /* @__PURE__ */ new WeakSet<WatchEvent>();
+const midBatchEvents = /* @__PURE__ */ new WeakSet<WatchEvent>();
 
 /** Whether more events of the same batch follow. A consumer that rebuilds a list can then wait for the last one. */
-export function isFollowed(event: WatchEvent): boolean {
-  return followed.has(event);
+export function hasMoreInBatch(event: WatchEvent): boolean {
+  return midBatchEvents.has(event);
 }
 
 /**
  * Marks all but the last change of a batch for {@link hasMoreInBatch}. Marks copies, since an engine may pass one
  * object to several watches.
  */
-function together(changes: readonly StoreChange[]): readonly StoreChange[] {
-  return changes.map((change, at) => {
-    if (at === changes.length - 1) return change;
+function markBatch(changes: readonly StoreChange[]): readonly StoreChange[] {
+  return changes.map((change, index) => {
+    if (index === changes.length - 1) return change;
     const copy = { ...change };
-    followed.add(copy);
+    midBatchEvents.add(copy);
     return copy;
   });
 }
 
 /** Watches a prefix with the best mechanism that the engine supports. */
-export function eventsOf(watch: Watch): Events {
-  if (watch.engine.changesAfter !== undefined) return replayed(watch);
-  return watch.engine.subscribe === undefined ? polled(watch) : pushed(watch);
+export function watchEvents(watch: Watch): Events {
+  if (watch.engine.changesAfter !== undefined) return watchByHistory(watch);
+  return watch.engine.subscribe === undefined ? watchByPolling(watch) : watchByPush(watch);
 }
 
 /** Watches an engine that keeps a change history, so that a lost response loses no changes. */
-async function* replayed({ store, engine, prefix, signal, report }: Watch): Events {
+async function* watchByHistory({ store, engine, prefix, signal, report }: Watch): Events {
   for (;;) {
     const listing = await retryWatch(store, signal, report, () => engine.list(prefix, signal));
     yield { type: 'resync', ...listing };
     for (let known = listing.revision; ;) {
       const answer = await retryWatch(store, signal, report, () => engine.changesAfter!(prefix, known, signal));
       if (answer.changes === null) break;
-      yield* together(answer.changes);
+      yield* markBatch(answer.changes);
       known = answer.revision;
     }
   }
@@ -80,7 +80,7 @@ async function* replayed({ store, engine, prefix, signal, report }: Watch): Even
 /**
  * Watches an engine that does not report changes, by comparing listings. Several changes of a key may arrive as one.
  */
-async function* polled({ store, engine, prefix, signal, report }: Watch): Events {
+async function* watchByPolling({ store, engine, prefix, signal, report }: Watch): Events {
   let known = await retryWatch(store, signal, report, () => engine.list(prefix, signal));
   let { cluster } = engine;
   yield { type: 'resync', ...known };
@@ -95,7 +95,7 @@ async function* polled({ store, engine, prefix, signal, report }: Watch): Events
     });
     const isReplaced = cluster !== undefined && cluster !== engine.cluster; // revisions of different clusters are not comparable
     cluster = engine.cluster;
-    yield* isReplaced ? [{ type: 'resync', ...listing } as const] : together(changesBetween(known, listing));
+    yield* isReplaced ? [{ type: 'resync', ...listing } as const] : markBatch(changesBetween(known, listing));
     known = listing;
   }
 }
@@ -116,29 +116,29 @@ function changesBetween(before: Listing, after: Listing): StoreChange[] {
 }
 
 /** Watches an engine that pushes changes. Yields a listing, then each change, and a new listing after each gap. */
-async function* pushed(watch: Watch): Events {
+async function* watchByPush(watch: Watch): Events {
   const { store, signal, report } = watch;
-  for (let cuts = 0; ;) {
+  for (let disconnects = 0; ;) {
     const { changes, listing, end } = await retryWatch(store, signal, report, () => subscribe(watch));
     try {
       yield { type: 'resync', ...listing };
       for (let next = await changes.next(signal); next !== null; next = await changes.next(signal)) {
-        cuts = 0;
-        for (const change of together(next.filter((one) => revisionOf(one) > listing.revision))) yield change;
+        disconnects = 0;
+        for (const change of markBatch(next.filter((item) => revisionOf(item) > listing.revision))) yield change;
       }
     } finally {
       end();
     }
-    if (changes.isCut) await pauseAfter(store, ++cuts, signal); // all clients may have been disconnected at once
+    if (changes.isDisconnected) await backOffAfter(store, ++disconnects, signal); // all clients may have been disconnected at once
   }
 }
 
 async function subscribe({ store, engine, prefix, signal, report }: Watch): Promise<Subscription> {
-  const changes = new Changes(store.clock);
+  const changes = new ChangeBuffer(store.clock);
   const end = await engine.subscribe!(
     prefix,
     (change) => changes.push(change),
-    () => changes.cut(),
+    () => changes.disconnect(),
     { signal, report },
   );
   try {
@@ -150,20 +150,20 @@ async function subscribe({ store, engine, prefix, signal, report }: Watch): Prom
 }
 
 interface Subscription {
-  readonly changes: Changes;
+  readonly changes: ChangeBuffer;
   readonly listing: Listing;
   readonly end: () => void;
 }
 
 /** How many changes are buffered for a slow consumer. On overflow, it gets a new listing instead. */
-const MOST_WAITING = 1024;
+const MAX_BUFFERED = 1024;
 
 /** Buffers pushed changes until the consumer reads them. */
-class Changes {
+class ChangeBuffer {
   /** Whether the engine has ended the subscription. */
-  isCut = false;
+  isDisconnected = false;
   /** The buffered changes, or `null` after a gap. */
-  #waiting: StoreChange[] | null = [];
+  #buffer: StoreChange[] | null = [];
   readonly #pause: WakeablePause;
 
   constructor(clock: Clock) {
@@ -171,20 +171,20 @@ class Changes {
   }
 
   push(change: StoreChange): void {
-    if (this.#waiting !== null && this.#waiting.push(change) > MOST_WAITING) this.#waiting = null;
+    if (this.#buffer !== null && this.#buffer.push(change) > MAX_BUFFERED) this.#buffer = null;
     this.#pause.wake();
   }
 
-  cut(): void {
-    this.isCut = true;
-    this.#waiting = null;
+  disconnect(): void {
+    this.isDisconnected = true;
+    this.#buffer = null;
     this.#pause.wake();
   }
 
   /** Waits for changes; `null` after a gap. @throws the reason of the signal */
   async next(signal: AbortSignal): Promise<readonly StoreChange[] | null> {
-    while (this.#waiting?.length === 0 && !signal.aborted) await this.#pause.wait(Infinity, signal);
+    while (this.#buffer?.length === 0 && !signal.aborted) await this.#pause.wait(Infinity, signal);
     signal.throwIfAborted();
-    return this.#waiting?.splice(0) ?? null;
+    return this.#buffer?.splice(0) ?? null;
   }
 }

@@ -3,18 +3,18 @@ import { isTemporary, meaningOf, withUnknownOutcome } from '../../base/core/erro
 import { ClosedError, isQuorateError } from '../../base/core/errors.js';
 import { checkFunction, checkNumber, pickOptions } from '../../base/core/options.js';
 import { onErrorIn, reporter, warner, type Report, type ReportOptions, type WarnOnce } from '../../base/core/report.js';
-import { checkClock, systemLabel, systemRandom } from '../../base/core/system.js';
+import { checkClock, systemRandomId, systemRandom } from '../../base/core/system.js';
 import {
   checkSignal,
-  doubled,
+  exponentialMs,
   retryTemporary,
   waitAtMost,
   withAnySignal,
   withLimit,
 } from '../../base/waiting/index.js';
-import { afterOtherWork, CLOSE_MS } from '../../base/waiting/work.js';
+import { closeAfterDrain, CLOSE_MS } from '../../base/waiting/work.js';
 import { AdaptiveTimeout } from '../../io/client/adaptive-timeout.js';
-import { UnconfirmedError, whenLasting } from '../../io/client/errors.js';
+import { UnconfirmedError, throttleReports } from '../../io/client/errors.js';
 
 /** What a {@link Link} needs of an engine. */
 interface LinkedEngine {
@@ -104,7 +104,7 @@ export class Link<Engine extends LinkedEngine> {
     this.pollMs = checkNumber('pollMs', pollMs, { min: 1, integer: false });
     this.#backgroundTimeout = new AdaptiveTimeout(this.clock, ATTEMPT_MS, Math.min(timeoutMs, MAX_ATTEMPT_MS));
     const seeded = (): string => Math.floor(this.random() * 2 ** 52).toString(36);
-    this.#idPrefix = random === undefined ? systemLabel().slice(0, 20) : seeded() + seeded();
+    this.#idPrefix = random === undefined ? systemRandomId().slice(0, 20) : seeded() + seeded();
   }
 
   /** Aborts when the engine is about to close. */
@@ -135,7 +135,7 @@ export class Link<Engine extends LinkedEngine> {
     const key = Object(log ?? this) as object;
     const reportOutage =
       this.#outageReports.get(key) ??
-      whenLasting(clock, reporter({ log, clock }, `${this.#owner} cannot reach ${engine.name}; retrying`), 0);
+      throttleReports(clock, reporter({ log, clock }, `${this.#owner} cannot reach ${engine.name}; retrying`), 0);
     this.#outageReports.set(key, reportOutage);
     return (error) => (OUTAGE_CODES.some((code) => isQuorateError(error, code)) ? reportOutage : report)(error);
   }
@@ -201,11 +201,11 @@ export class Link<Engine extends LinkedEngine> {
       return isTemporary(error) && !(error instanceof UnconfirmedError);
     };
     try {
-      return await withAnySignal([given, this.closed], (either) =>
-        withLimit({ clock, signal: either, what: engine.name, timeoutMs }, (signal) =>
+      return await withAnySignal([given, this.closed], (combinedSignal) =>
+        withLimit({ clock, signal: combinedSignal, what: engine.name, timeoutMs }, (signal) =>
           retryTemporary(
             { ...BACK_OFF, clock, random, signal },
-            () => this.attempt(signal, request, doubled(ATTEMPT_MS, timeouts)),
+            () => this.attempt(signal, request, exponentialMs(ATTEMPT_MS, timeouts)),
             mayRetry,
           ),
         ),
@@ -217,12 +217,12 @@ export class Link<Engine extends LinkedEngine> {
 
   /** Closes the parts, waits for `flush`, ends all calls, and closes the engine. */
   close(flush: () => Promise<void>): Promise<void> {
-    return (this.#closing ??= afterOtherWork(this.engine, () => this.#closeParts(flush)));
+    return (this.#closing ??= closeAfterDrain(this.engine, () => this.#closeParts(flush)));
   }
 
   async #closeParts(flush: () => Promise<void>): Promise<void> {
     await Promise.all(Array.from(this.#parts, (part) => part.close()));
-    await afterOtherWork(this.engine, () => this.#closeEngine(flush)); // the last handlers may have caused more work
+    await closeAfterDrain(this.engine, () => this.#closeEngine(flush)); // the last handlers may have caused more work
   }
 
   async #closeEngine(flush: () => Promise<void>): Promise<void> {

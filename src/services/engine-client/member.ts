@@ -1,10 +1,10 @@
 import { clusterCallsOf, type ClusterCalls } from '../../replication/state/cluster/calls.js';
 import type { Replica } from '../../replication/state/replica.js';
 
-type Operated = ClusterCalls & Pick<Replica, 'node' | 'transport' | 'journal' | 'status' | 'ready' | 'serve'>;
+type OperatorView = ClusterCalls & Pick<Replica, 'node' | 'transport' | 'journal' | 'status' | 'ready' | 'serve'>;
 
 /** The operator's view of an embedded engine's member. It exposes neither the state nor `close`. */
-export function operated(replica: Operated): Operated {
+export function operatorViewOf(replica: OperatorView): OperatorView {
   const { node, transport, journal } = replica;
   return {
     ...clusterCallsOf(replica),

@@ -1,27 +1,27 @@
 import { QuorateError } from '../../base/core/errors.js';
 
 /** How many counts run concurrently. Kept low, because workers and consumers need connections too. */
-const AT_ONCE = 4;
+const CONCURRENCY = 4;
 
 /** How many names an error lists. */
-const NAMED = 20;
+const MAX_LISTED_NAMES = 20;
 
 /** Calls `count` for each queue or group, a few at a time. */
-export async function inRounds<Item, Counts>(
+export async function countInBatches<Item, Counts>(
   items: readonly Item[],
   signal: AbortSignal,
   count: (item: Item) => Promise<Counts>,
 ): Promise<Counts[]> {
-  const all: Counts[] = [];
-  while (all.length < items.length) {
+  const results: Counts[] = [];
+  while (results.length < items.length) {
     signal.throwIfAborted();
-    all.push(...(await Promise.all(items.slice(all.length, all.length + AT_ONCE).map(count))));
+    results.push(...(await Promise.all(items.slice(results.length, results.length + CONCURRENCY).map(count))));
   }
-  return all;
+  return results;
 }
 
 /** The `not-found` error for a name that the engine does not know. Lists the known names. */
-export function notListed(what: string, names: readonly string[], remedy = 'check the name'): QuorateError {
-  const known = names.slice(0, NAMED).join(', ') + (names.length > NAMED ? ' and more' : '');
-  return new QuorateError('not-found', `${what}; known names: ${known || 'none'}; ${remedy}`);
+export function unknownNameError(problem: string, names: readonly string[], remedy = 'check the name'): QuorateError {
+  const nameList = names.slice(0, MAX_LISTED_NAMES).join(', ') + (names.length > MAX_LISTED_NAMES ? ' and more' : '');
+  return new QuorateError('not-found', `${problem}; known names: ${nameList || 'none'}; ${remedy}`);
 }

@@ -4,12 +4,12 @@ import { waitAtMost, withLimit } from '../../base/waiting/index.js';
 import { checkServerOptions } from '../../io/client/settings.js';
 import type { EngineTlsOptions } from '../../io/client/tls.js';
 import { checkUrl } from '../../io/client/url.js';
-import type { Connections } from '../../io/sql/access.js';
+import type { Connections } from '../../io/sql/table-access.js';
 import { Database } from '../../io/sql/database.js';
-import { connectOnce, ofPool, type Connect } from '../../io/sql/pools.js';
+import { connectOnce, registerPool, type Connect } from '../../io/sql/pools.js';
 import { loadPostgres, PostgresClient } from '../../io/sql/postgres-client.js';
 import { readPostgresUrl } from '../../io/sql/postgres-url.js';
-import { untilEnded } from '../../io/sql/share.js';
+import { drainStatements } from '../../io/sql/pool-share.js';
 import type { LinkOptions } from './link.js';
 
 /** How long `close` waits for aborted statements to stop on the server. */
@@ -26,23 +26,23 @@ interface PoolOptions extends LinkOptions {
  *
  * @param call - the name of the public function, for error messages
  */
-export async function onOwnPool<Made extends { createTables(): Promise<void> }>(
+export async function openWithPool<Engine extends { createTables(): Promise<void> }>(
   call: string,
   options: PoolOptions,
-  make: (connections: Connections) => Made,
-): Promise<Made> {
+  create: (connections: Connections) => Engine,
+): Promise<Engine> {
   const { url, schema } = readPostgresUrl(checkUrl(options.url, ['postgres', 'postgresql']));
   const max = checkNumber('maxConnections', options.maxConnections ?? 4, { min: 1 });
   const settings = checkServerOptions(pickOptions(options, 'clock tls onError log random'));
   const driver = await loadPostgres(call);
   const open = (size: number): PostgresClient => new PostgresClient(driver, { ...settings, url, prepares: true }, size);
-  const connections = { ...ownConnections(open, max, settings.clock), schema, log: options.log };
+  const connections = { ...openConnections(open, max, settings.clock), schema, log: options.log };
   try {
-    const made = make(connections);
+    const engine = create(connections);
     await withLimit({ clock: settings.clock, timeoutMs: options.timeoutMs ?? 30_000, what: 'postgres' }, () =>
-      made.createTables(),
+      engine.createTables(),
     );
-    return made;
+    return engine;
   } catch (error) {
     await connections.close();
     throw error;
@@ -52,7 +52,7 @@ export async function onOwnPool<Made extends { createTables(): Promise<void> }>(
 /**
  * Opens a pool of `max` connections, of which engines may hold `share`. Each LISTEN channel uses one extra connection.
  */
-export function ownConnections(
+export function openConnections(
   open: (size: number) => PostgresClient,
   max: number,
   clock: Clock,
@@ -66,21 +66,21 @@ export function ownConnections(
     return connectOnce({ end: () => extra.close() }, () => () => extra.reserve());
   };
   // An extra connection is needed only if the user shares the pool, and so can exhaust it.
-  const facts = { size: max, share, connect, connectExtra: share < max ? connectExtra : undefined };
-  const database = ofPool(client, new Database({ dialect: 'postgres', connect, clock }), facts);
+  const knownPool = { size: max, share, connect, connectExtra: share < max ? connectExtra : undefined };
+  const database = registerPool(client, new Database({ dialect: 'postgres', connect, clock }), knownPool);
   const listeners = new Map<string, PostgresClient>();
   return {
     database,
-    forUser: ofPool({ listen: client.listen }, database.through(forUser), { size: max, share, connect: forUser }),
-    async listen(channel, ...given) {
+    forUser: registerPool({ listen: client.listen }, database.through(forUser), { size: max, share, connect: forUser }),
+    async listen(channel, ...callbacks) {
       void listeners.get(channel)?.close(); // the old connection may be unresponsive
-      const own = open(1);
-      listeners.set(channel, own);
-      await own.listen(channel, ...given);
-      return () => own.close();
+      const listener = open(1);
+      listeners.set(channel, listener);
+      await listener.listen(channel, ...callbacks);
+      return () => listener.close();
     },
     async close() {
-      await waitAtMost({ clock, timeoutMs: CLOSE_MS }, untilEnded(database));
+      await waitAtMost({ clock, timeoutMs: CLOSE_MS }, drainStatements(database));
       await Promise.all([client, ...listeners.values()].map((each) => each.close()));
     },
   };

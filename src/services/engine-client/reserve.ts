@@ -5,6 +5,6 @@
  * @param total - the bytes of all users of the quota, including the new work
  * @param userBytes - the bytes of this user, including the new work
  */
-export function fitsReserve(maxBytes: number, total: number, own: number): boolean {
-  return own <= maxBytes / 16 && total <= maxBytes + maxBytes / 8;
+export function fitsReserve(maxBytes: number, total: number, userBytes: number): boolean {
+  return userBytes <= maxBytes / 16 && total <= maxBytes + maxBytes / 8;
 }

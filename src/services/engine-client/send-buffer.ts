@@ -15,7 +15,7 @@ export class SendBuffer {
   }
 
   /** Throws at once, so that a burst of calls does not keep refused items in memory. @throws OverloadedError */
-  checkRoom(): void {
+  checkCapacity(): void {
     if (this.#items < MAX_ITEMS && this.#bytes < this.#maxMib * 1024 ** 2) return;
     throw new OverloadedError(
       `the buffer of unsent ${this.#noun}`,
@@ -42,7 +42,7 @@ export class SendBuffer {
  *
  * @param waits - one promise per caller, which rejects when that caller gives up
  */
-export function whileAnyWaits<Result>(
+export function shareRequest<Result>(
   waits: readonly Promise<unknown>[],
   request: (signal: AbortSignal) => Promise<Result>,
 ): Promise<Result> {

@@ -1,7 +1,7 @@
 import { TimeoutError } from '../../base/core/errors.js';
 import { Batch, checkSignal, deferred, waitAtMost } from '../../base/waiting/index.js';
 import { SendBuffer } from '../engine-client/send-buffer.js';
-import { deliver, fail, keysOf, type Answers, type Request } from './delivery.js';
+import { deliver, fail, keysOf, type AddResults, type AddRequest } from './delivery.js';
 import type { NewJob } from './engine.js';
 import type { Link } from './link.js';
 import { maxBatchOf, weightOf } from './values.js';
@@ -24,40 +24,40 @@ function lengthOf(jobs: readonly NewJob[]): number {
 export class Adder {
   readonly #link: Link;
   readonly #buffer = new SendBuffer('jobs', MAX_WAITING_MIB);
-  readonly #fast: Batch<Request>;
-  readonly #slow: Batch<Request>;
+  readonly #fast: Batch<AddRequest>;
+  readonly #slow: Batch<AddRequest>;
   /** The last request of each key in the slow lane. */
-  readonly #slowKeys = new Map<string, Request>();
+  readonly #slowKeys = new Map<string, AddRequest>();
   #lastFast: Promise<void> = Promise.resolve();
   #lastSlow: Promise<void> = Promise.resolve();
 
   constructor(link: Link) {
     this.#link = link;
     const maxBatch = maxBatchOf(link.engine);
-    const joining = { clock: link.clock, weightOf: ({ weight }: Request) => weight };
-    this.#fast = new Batch(maxBatch, (requests) => this.#sendFast(requests), joining);
-    this.#slow = new Batch(maxBatch, (requests) => this.#sendSlow(requests), joining);
+    const batchOptions = { clock: link.clock, weightOf: ({ weight }: AddRequest) => weight };
+    this.#fast = new Batch(maxBatch, (requests) => this.#sendFast(requests), batchOptions);
+    this.#slow = new Batch(maxBatch, (requests) => this.#sendSlow(requests), batchOptions);
   }
 
   /** Throws if the send buffer is full. Call it before `add`. @throws OverloadedError */
-  checkRoom(): void {
-    this.#buffer.checkRoom();
+  checkCapacity(): void {
+    this.#buffer.checkCapacity();
   }
 
   /**
    * Adds the jobs atomically.
    *
-   * @param checked - their validation. Until it settles, they keep their position in the send order.
+   * @param validation - their validation. Until it settles, they keep their position in the send order.
    * @throws TimeoutError, ClosedError; the reason of the signal; QuorateError with code `queue-full`
    */
   async add(
     jobs: readonly NewJob[],
-    checked: Promise<unknown>,
+    validation: Promise<unknown>,
     signal?: AbortSignal,
-    ifWaiting?: Request['ifWaiting'],
-  ): Promise<Answers> {
+    ifWaiting?: AddRequest['ifWaiting'],
+  ): Promise<AddResults> {
     const { clock, timeoutMs, engine } = this.#link;
-    const request: Request = {
+    const request: AddRequest = {
       jobs,
       ifWaiting,
       weight: jobs.reduce((sum, job) => sum + weightOfJob(job), 0),
@@ -68,9 +68,9 @@ export class Adder {
       hasFailed: false,
     };
     request.result.promise.catch(() => {}); // the caller may abort before it awaits the result
-    checked.then(() => request.ready.resolve(), request.result.reject);
+    validation.then(() => request.ready.resolve(), request.result.reject);
     checkSignal(signal);
-    this.#lastFast = this.#enter(this.#fast, request);
+    this.#lastFast = this.#enqueue(this.#fast, request);
     try {
       // Wait slightly longer than the batch's own timeout, whose error is more useful: it names the last failure.
       const added = await waitAtMost({ clock, signal, timeoutMs: timeoutMs * 1.1 }, request.result.promise);
@@ -88,35 +88,35 @@ export class Adder {
     return this.#lastFast.then(() => this.#lastSlow);
   }
 
-  #enter(lane: Batch<Request>, request: Request): Promise<void> {
+  #enqueue(lane: Batch<AddRequest>, request: AddRequest): Promise<void> {
     return this.#buffer.hold(request.weight, lengthOf(request.jobs), lane.add(request));
   }
 
-  async #sendFast(requests: readonly Request[]): Promise<void> {
+  async #sendFast(requests: readonly AddRequest[]): Promise<void> {
     for (const request of requests) await request.ready.promise;
-    const slow = this.#followers(requests);
+    const slow = this.#blockedBySlowLane(requests);
     const fast = requests.filter((request) => !slow.has(request));
     for (const request of await deliver(this.#link, fast, true)) slow.add(request);
     for (const request of requests.filter((request) => slow.has(request))) {
       for (const key of keysOf(request)) this.#slowKeys.set(key, request);
-      this.#lastSlow = this.#enter(this.#slow, request);
+      this.#lastSlow = this.#enqueue(this.#slow, request);
     }
   }
 
   /** The requests that share a key with the slow lane, or with an earlier request that does. */
-  #followers(requests: readonly Request[]): Set<Request> {
-    const followers = new Set<Request>();
-    if (this.#slowKeys.size === 0) return followers;
+  #blockedBySlowLane(requests: readonly AddRequest[]): Set<AddRequest> {
+    const blocked = new Set<AddRequest>();
+    if (this.#slowKeys.size === 0) return blocked;
     for (const request of requests) {
       const keys = keysOf(request);
       if (!keys.some((key) => this.#slowKeys.has(key))) continue;
-      followers.add(request);
+      blocked.add(request);
       for (const key of keys) this.#slowKeys.set(key, request);
     }
-    return followers;
+    return blocked;
   }
 
-  async #sendSlow(requests: readonly Request[]): Promise<void> {
+  async #sendSlow(requests: readonly AddRequest[]): Promise<void> {
     await deliver(this.#link, requests, false);
     for (const request of requests)
       for (const key of keysOf(request)) if (this.#slowKeys.get(key) === request) this.#slowKeys.delete(key);

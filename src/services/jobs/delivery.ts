@@ -1,34 +1,34 @@
 import { withUnknownOutcome } from '../../base/core/error-meaning.js';
 import { isQuorateError } from '../../base/core/errors.js';
 import type { Deferred } from '../../base/waiting/index.js';
-import { whileAnyWaits } from '../engine-client/send-buffer.js';
+import { shareRequest } from '../engine-client/send-buffer.js';
 import type { NewJob, UpsertedJob } from './engine.js';
 import type { Link } from './link.js';
 
 /** For each job, whether it is new. With `ifWaiting`, the id of the job that was added, kept or replaced. */
-export type Answers = readonly (boolean | string)[];
+export type AddResults = readonly (boolean | string)[];
 
 /** The jobs of one call, all for one queue. All of them are added, or none. */
-export interface Request {
+export interface AddRequest {
   readonly jobs: readonly NewJob[];
   readonly ifWaiting: UpsertedJob['ifWaiting'] | undefined;
   readonly weight: number;
   /** Resolves when the jobs have passed validation, or the caller has stopped waiting. */
   readonly ready: Deferred;
-  readonly result: Deferred<Answers>;
+  readonly result: Deferred<AddResults>;
   isSent: boolean;
   mayHaveHappened: boolean;
   hasFailed: boolean;
 }
 
-export function fail(request: Request, error: unknown): void {
+export function fail(request: AddRequest, error: unknown): void {
   request.hasFailed = true;
   request.ready.resolve();
   request.result.reject(error);
 }
 
 /** The keys of the jobs and of their children, each prefixed with its queue. */
-export function keysOf({ jobs }: Pick<Request, 'jobs'>): string[] {
+export function keysOf({ jobs }: Pick<AddRequest, 'jobs'>): string[] {
   return jobs.flatMap(({ queue, key, children }) => [
     ...(key === null ? [] : [`${queue}/${key}`]),
     ...(children === null ? [] : keysOf(children)),
@@ -41,7 +41,7 @@ export function keysOf({ jobs }: Pick<Request, 'jobs'>): string[] {
  * @param givesWay - whether to stop, instead of waiting, at a job id that an open transaction has locked
  * @returns the requests that were not sent because of such a lock
  */
-export async function deliver(link: Link, requests: readonly Request[], givesWay: boolean): Promise<Request[]> {
+export async function deliver(link: Link, requests: readonly AddRequest[], givesWay: boolean): Promise<AddRequest[]> {
   const groups = groupByCall(requests);
   while (groups.length > 0) {
     const group = groups.shift()!.filter(({ hasFailed }) => !hasFailed);
@@ -50,23 +50,23 @@ export async function deliver(link: Link, requests: readonly Request[], givesWay
     } catch (error) {
       for (const request of group) request.mayHaveHappened ||= isQuorateError(error) && error.outcome === 'unknown';
       if (givesWay && isQuorateError(error, 'conflict')) return [group, ...groups].flat();
-      if (!isQuorateError(error, 'queue-full')) refuse(group, error);
+      if (!isQuorateError(error, 'queue-full')) failAll(group, error);
       // Bisect, so that one caller's full queue does not refuse the others.
       else if (group.length > 1) groups.unshift(group.splice(0, group.length >> 1), group);
-      else refuse([...group, ...(await alsoWithoutRoom(link, group[0]!, groups.flat()))], error);
+      else failAll([...group, ...(await findAlsoRejected(link, group[0]!, groups.flat()))], error);
     }
   }
   return [];
 }
 
-function refuse(requests: readonly Request[], error: unknown): void {
+function failAll(requests: readonly AddRequest[], error: unknown): void {
   for (const request of requests) fail(request, request.mayHaveHappened ? withUnknownOutcome(error) : error);
 }
 
 /** Groups requests into calls of `add`, and of `upsert` for each queue. The jobs of each key stay in order. */
-function groupByCall(requests: readonly Request[]): (readonly Request[])[] {
+function groupByCall(requests: readonly AddRequest[]): (readonly AddRequest[])[] {
   if (requests.every(({ ifWaiting }) => ifWaiting === undefined)) return [requests];
-  const groups: Request[][] = [];
+  const groups: AddRequest[][] = [];
   const lastOfCall = new Map<string | undefined, number>();
   const lastOfKey = new Map<string, number>();
   for (const request of requests) {
@@ -81,15 +81,15 @@ function groupByCall(requests: readonly Request[]): (readonly Request[])[] {
   return groups;
 }
 
-async function send(link: Link, group: readonly Request[], givesWay: boolean): Promise<void> {
+async function send(link: Link, group: readonly AddRequest[], givesWay: boolean): Promise<void> {
   const jobs = group.flatMap(({ jobs, ifWaiting }) => (ifWaiting ? jobs.map((job) => ({ ...job, ifWaiting })) : jobs));
-  const call = (signal: AbortSignal): Promise<Answers> =>
+  const call = (signal: AbortSignal): Promise<AddResults> =>
     group[0]!.ifWaiting === undefined
       ? link.engine.add(jobs, { signal, givesWay })
       : link.engine.upsert!(jobs[0]!.queue, jobs as UpsertedJob[], { signal });
   for (const request of group) request.isSent = true;
   const waits = group.map(({ result }) => result.promise);
-  const answers = await whileAnyWaits(waits, (signal) => link.call(signal, call));
+  const answers = await shareRequest(waits, (signal) => link.call(signal, call));
   let at = 0;
   for (const { jobs, result } of group) {
     result.resolve(answers.slice(at, at + jobs.length));
@@ -101,19 +101,19 @@ async function send(link: Link, group: readonly Request[], givesWay: boolean): P
  * The later requests that a full queue would also reject: new jobs at least as large as the rejected one. Sending each
  * of them separately would delay all queues.
  */
-async function alsoWithoutRoom(link: Link, refused: Request, later: readonly Request[]): Promise<Request[]> {
+async function findAlsoRejected(link: Link, refused: AddRequest, later: readonly AddRequest[]): Promise<AddRequest[]> {
   const { queue, maxJobs } = refused.jobs[0]!;
-  const isAlike = ({ jobs, weight, ifWaiting }: Request): boolean =>
+  const isSimilar = ({ jobs, weight, ifWaiting }: AddRequest): boolean =>
     jobs.length === 1 &&
     ifWaiting === undefined &&
     weight >= refused.weight &&
     jobs.every((job) => job.children === null && job.queue === queue && job.maxJobs === maxJobs);
-  const alike = isAlike(refused) ? later.filter(isAlike) : [];
-  if (alike.length === 0) return [];
-  const ids = [...new Set(alike.map(({ jobs }) => jobs[0]!.id))];
+  const similar = isSimilar(refused) ? later.filter(isSimilar) : [];
+  if (similar.length === 0) return [];
+  const ids = [...new Set(similar.map(({ jobs }) => jobs[0]!.id))];
   const states = await link
     .attempt(link.closed, (signal) => link.engine.states(queue, ids, { signal }))
     .catch(() => []); // on failure, each request is sent separately
-  const fresh = new Set(ids.filter((_, at) => states[at] === null));
-  return alike.filter(({ jobs }) => fresh.has(jobs[0]!.id));
+  const newIds = new Set(ids.filter((_, at) => states[at] === null));
+  return similar.filter(({ jobs }) => newIds.has(jobs[0]!.id));
 }

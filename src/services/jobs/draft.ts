@@ -3,12 +3,12 @@ import { InvalidOptionError, QuorateError } from '../../base/core/errors.js';
 import { checkList, checkNumber } from '../../base/core/options.js';
 import { warn } from '../../base/core/report.js';
 import type { StandardSchema } from '../../base/core/standard-schema.js';
-import { UNIX_TIME_MS } from '../../base/waiting/verdict.js';
+import { UNIX_TIME_MS } from '../../base/waiting/retry-decision.js';
 import { weightOfJob } from './adder.js';
 import { MAX_BATCH, MAX_TEXT_BYTES, type NewJob } from './engine.js';
 import type { Link } from './link.js';
 import { MAX_MS, type QueueRules } from './rules.js';
-import { checkLabel, encode } from '../engine-client/texts.js';
+import { checkLabel, encode } from '../engine-client/strings.js';
 import { parseInput, type Meta } from './values.js';
 
 /**
@@ -66,7 +66,7 @@ export type WithIsoTime<Options> = Omit<Options, 'runAt'> & {
 /**
  * The services needed to create a job. They come from the process, or from the replicated command that adds the job.
  */
-type Drafter = Pick<Link, 'newId' | 'clock' | 'reporting'>;
+type DraftContext = Pick<Link, 'newId' | 'clock' | 'reporting'>;
 
 export const JOB_KEYS = 'id key priority delayMs runAt children';
 
@@ -101,8 +101,8 @@ export function checkAll(drafts: readonly JobDraft[]): Promise<unknown> {
 }
 
 /** @throws QuorateError with code `not-encodable` or `too-large`; InvalidOptionError */
-export function draftOf(
-  link: Drafter,
+export function createDraft(
+  link: DraftContext,
   rules: QueueRules,
   input: unknown,
   options: WithIsoTime<JobOptions>,
@@ -122,7 +122,7 @@ export function draftOf(
     runAt: runAtOf(options, link.clock),
     maxJobs: rules.maxJobs,
     children:
-      children.length === 0 ? null : { group: link.newId(), jobs: children.map(({ job }) => renamed(link, job)) },
+      children.length === 0 ? null : { group: link.newId(), jobs: children.map(({ job }) => withNewIds(link, job)) },
   };
   if (job.delayMs >= UNIX_TIME_MS)
     warn(
@@ -150,7 +150,7 @@ const isInSeconds = (time: number): boolean => time >= 1e9 && time < 1e10;
 /**
  * Whether another library's delay option would delay the job. Its value is a duration or a time, possibly in the past.
  */
-function asksToWait(value: unknown, clock: Clock): boolean {
+function wouldDelay(value: unknown, clock: Clock): boolean {
   // eslint-disable-next-line no-restricted-globals -- parsing reads no clock
   if (typeof value === 'string' && ISO_TIME.test(value)) return Date.parse(value) > clock.wall();
   const amount = Number(value);
@@ -164,12 +164,12 @@ function runAtOf(options: WithIsoTime<JobOptions>, clock: Clock): number {
   const { runAt, delayMs } = options;
   if (runAt === undefined) {
     const name =
-      delayMs === undefined ? FOREIGN_DELAYS.find((name) => asksToWait(Reflect.get(options, name), clock)) : undefined;
+      delayMs === undefined ? FOREIGN_DELAYS.find((name) => wouldDelay(Reflect.get(options, name), clock)) : undefined;
     if (name === undefined) return 0;
     throw new InvalidOptionError(name, Reflect.get(options, name), 'given as delayMs (in milliseconds) or as runAt');
   }
-  const given = typeof runAt === 'string' ? parseTime(runAt) : runAt?.valueOf();
-  const ms = checkNumber('runAt', given, { min: 0, max: 2 * MAX_MS, integer: false });
+  const time = typeof runAt === 'string' ? parseTime(runAt) : runAt?.valueOf();
+  const ms = checkNumber('runAt', time, { min: 0, max: 2 * MAX_MS, integer: false });
   const nowSeconds = clock.wall() / 1000;
   if (isInSeconds(nowSeconds) && isInSeconds(ms) && ms > nowSeconds)
     throw new InvalidOptionError('runAt', ms, 'in milliseconds since the Unix epoch; multiply seconds by 1000');
@@ -185,18 +185,18 @@ function parseTime(text: string): number {
   throw new InvalidOptionError('runAt', text, 'an ISO 8601 time with its offset, such as 2027-07-01T09:00:00Z');
 }
 
-function checkChildren(given: Iterable<JobDraft>): readonly JobDraft[] {
-  const children = checkList('children', given, 'results of queue.child()');
+function checkChildren(value: Iterable<JobDraft>): readonly JobDraft[] {
+  const children = checkList('children', value, 'results of queue.child()');
   for (const child of children)
     if (!(child instanceof JobDraft)) throw new InvalidOptionError('a child', child, 'a result of queue.child()');
   return children;
 }
 
 /** Copies a job and its children with new ids, since one draft may be the child of several jobs. */
-function renamed(link: Drafter, job: NewJob): NewJob {
+function withNewIds(link: DraftContext, job: NewJob): NewJob {
   const children = job.children && {
     group: link.newId(),
-    jobs: job.children.jobs.map((child) => renamed(link, child)),
+    jobs: job.children.jobs.map((child) => withNewIds(link, child)),
   };
   return { ...job, id: link.newId(), children };
 }

@@ -4,7 +4,7 @@ import type { CancelMode, JobEngine, UpsertedJob } from './engine.js';
 type Methods = Required<Omit<JobEngine, 'name' | 'caps'>>;
 
 /** The return type of an engine method. */
-export type Answer<Name extends keyof Methods> = ReturnType<Methods[Name]>;
+export type EngineResult<Name extends keyof Methods> = ReturnType<Methods[Name]>;
 
 /** The paging argument of a listing method. */
 export type Page<Name extends 'list' | 'listKey' | 'listSchedules'> = Parameters<Methods[Name]>[1];
@@ -15,7 +15,7 @@ export function dueAtOf(job: Omit<UpsertedJob, 'ifWaiting'>, now: number, addedA
 }
 
 /** How long a started job is postponed when a lowered `keyConcurrency` leaves it no slot, in milliseconds. */
-export const CROWDED_MS = 500;
+export const KEY_FULL_DELAY_MS = 500;
 
 /** How `Meta.hasOwnId` appears in a job's `meta`. */
 export const OWN_ID = '"hasOwnId":true';
@@ -26,8 +26,8 @@ export function isDistinct(token: number, meta = ''): boolean {
 }
 
 /** The outcomes that mark a running job as cancelled. The rows of version 0.2 have no field for that. */
-export const MARKS = { dead: '{"cancelled":"dead"}', removed: '{"cancelled":"removed"}' } as const;
+export const CANCEL_MARKS = { dead: '{"cancelled":"dead"}', removed: '{"cancelled":"removed"}' } as const;
 
-export function markIn(outcome: string | null | undefined): CancelMode | undefined {
-  return outcome === MARKS.dead ? 'dead' : outcome === MARKS.removed ? 'removed' : undefined;
+export function cancelMarkOf(outcome: string | null | undefined): CancelMode | undefined {
+  return outcome === CANCEL_MARKS.dead ? 'dead' : outcome === CANCEL_MARKS.removed ? 'removed' : undefined;
 }

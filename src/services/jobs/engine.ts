@@ -476,7 +476,7 @@ export interface JobEngine {
 export const MAX_BATCH = 1000;
 export const MAX_TEXT_BYTES = 1024 ** 2;
 export const MAX_CALL_BYTES = 4 * MAX_TEXT_BYTES;
-export const MAX_ANSWER_BYTES = 2 * MAX_TEXT_BYTES;
+export const MAX_RESPONSE_BYTES = 2 * MAX_TEXT_BYTES;
 
 /** The outcome of a job that is dead because it was cancelled. */
 export const CANCELLED_OUTCOME =

@@ -1,5 +1,5 @@
 import { isQuorateError } from '../../base/core/errors.js';
-import { inRounds } from '../engine-client/operate.js';
+import { countInBatches } from '../engine-client/operate.js';
 import { MAX_BATCH, type JobCounts, type JobEngine, type NewJob } from './engine.js';
 import type { Link } from './link.js';
 import type { QueueRules } from './rules.js';
@@ -81,7 +81,7 @@ async function mostStarved(
   { now, maxPages, signal }: { readonly now: number; readonly maxPages: number; readonly signal: AbortSignal },
 ): Promise<QueueHealth['starved']> {
   let worst: QueueHealth['starved'];
-  const note = (id: string, reason: NonNullable<typeof worst>['reason'], since = now): void => {
+  const consider = (id: string, reason: NonNullable<typeof worst>['reason'], since = now): void => {
     if (now - since > (worst?.waitMs ?? 0)) worst = { id, reason, waitMs: now - since };
   };
   const delayedKeys = new Set<string | null>();
@@ -91,12 +91,12 @@ async function mostStarved(
     for (const { id, key, runAt, addedAt, attempts, meta, outcome } of jobs) {
       if (runAt === null) continue;
       const { putOffUntil } = outcomeOf({ outcome });
-      if (putOffUntil !== undefined) note(id, 'retry-later', putOffUntil ?? now);
+      if (putOffUntil !== undefined) consider(id, 'retry-later', putOffUntil ?? now);
       else if (key === null || attempts > 0) continue;
       else if (runAt > now) {
         delayedKeys.add(key);
-        note(id, 'debounce', addedAt + ((decode(meta) as Meta | undefined)?.debounceMs ?? Infinity));
-      } else if (delayedKeys.has(key)) note(id, 'key', runAt);
+        consider(id, 'debounce', addedAt + ((decode(meta) as Meta | undefined)?.debounceMs ?? Infinity));
+      } else if (delayedKeys.has(key)) consider(id, 'key', runAt);
     }
     if (next === null) break;
     page.after = next;
@@ -116,18 +116,18 @@ export async function reasonsOf(
   const { isPaused } = await engine.counts(name, { signal });
   const { now = clock.wall(), isRateLimited } = (await ifSupported(engine.stalls?.(name, { signal }))) ?? {};
   const keys = [...new Set(waiting.flatMap(({ key }) => key ?? []))];
-  const fronts = await inRounds(keys, signal, async (key) => {
-    const front = await ifSupported(engine.listKey?.(name, { key, after: null, limit: 1 }, { signal }));
-    if (front === undefined || front.started === 0 || front.next === null) return front;
+  const keyPages = await countInBatches(keys, signal, async (key) => {
+    const keyPage = await ifSupported(engine.listKey?.(name, { key, after: null, limit: 1 }, { signal }));
+    if (keyPage === undefined || keyPage.started === 0 || keyPage.next === null) return keyPage;
     return engine.listKey!(name, { key, after: null, limit: MAX_BATCH }, { signal });
   });
   const isBehind = ({ id, key, attempts, addedAt }: JobInfo): boolean => {
-    const front = key === null || attempts > 0 ? undefined : fronts[keys.indexOf(key)];
-    if (front === undefined) return false;
-    const place = front.jobs.findIndex((unstarted) => unstarted.id === id);
-    if (place >= 0) return place > 0 || front.started >= keyConcurrency;
+    const keyPage = key === null || attempts > 0 ? undefined : keyPages[keys.indexOf(key)];
+    if (keyPage === undefined) return false;
+    const position = keyPage.jobs.findIndex((unstarted) => unstarted.id === id);
+    if (position >= 0) return position > 0 || keyPage.started >= keyConcurrency;
     // The job is either beyond this page, or has started without using an attempt.
-    return front.next !== null && (front.started === 0 || front.jobs.every((other) => other.addedAt <= addedAt));
+    return keyPage.next !== null && (keyPage.started === 0 || keyPage.jobs.every((other) => other.addedAt <= addedAt));
   };
   return jobs.map((job) => {
     if (job.state !== 'waiting') return null;

@@ -1,6 +1,6 @@
 import { InvalidOptionError } from '../../base/core/errors.js';
 import { checkOptionKeys, checkOptions } from '../../base/core/options.js';
-import { warningTo } from '../../base/core/report.js';
+import { redirectWarnings } from '../../base/core/report.js';
 import type { SchemaInput, SchemaOutput, StandardSchema } from '../../base/core/standard-schema.js';
 import { checkCallOptions, type CallOptions } from '../../io/requests/call-options.js';
 import { Adder } from './adder.js';
@@ -9,7 +9,7 @@ import { LINK_KEYS } from '../engine-client/link.js';
 import { Link, type JobsOptions } from './link.js';
 import { OptionConflicts } from './option-conflicts.js';
 import { Queue } from './queue.js';
-import { rulesOf, type QueueOptions } from './rules.js';
+import { resolveQueueRules, type QueueOptions } from './rules.js';
 
 /**
  * A set of job queues that are stored in one engine. `openJobs` from `quorate/jobs/node`, `sqlJobs` from
@@ -46,8 +46,10 @@ export class Jobs implements AsyncDisposable {
   /** Returns a queue whose inputs are not validated at run time. */
   queue<Input = unknown, Result = unknown>(name: string, options?: QueueOptions): Queue<Input, Result>;
   queue(name: string, options: QueueOptions = {}): Queue {
-    const rules = warningTo(this.#link.warnOnce, () => rulesOf(name, options, this.#link.defaultAttempts));
-    this.#conflicts.noteQueue(rules, options);
+    const rules = redirectWarnings(this.#link.warnOnce, () =>
+      resolveQueueRules(name, options, this.#link.defaultAttempts),
+    );
+    this.#conflicts.recordQueue(rules, options);
     return new Queue(this.#link, this.#adder, rules, this.#conflicts);
   }
 

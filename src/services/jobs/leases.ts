@@ -1,7 +1,7 @@
 import { reasonOf } from '../../base/core/reason.js';
 import type { Report } from '../../base/core/report.js';
-import { Batch, Deadlines, doubled, pauseInBackground, retryForever } from '../../base/waiting/index.js';
-import { asUpkeep } from '../../io/client/engine-calls.js';
+import { Batch, Deadlines, exponentialMs, pauseInBackground, retryForever } from '../../base/waiting/index.js';
+import { markAsMaintenance } from '../../io/client/engine-calls.js';
 import type { Claim, Claimed, Exchanged, Settlement } from './engine.js';
 import { ATTEMPT_MS, BACK_OFF } from '../engine-client/link.js';
 import type { Link } from './link.js';
@@ -15,7 +15,7 @@ const MIN_ATTEMPT_MS = 1000;
  * After the event loop was blocked, an expired lease gets this grace period to be renewed. It is split into several
  * sleeps, so that it spans several event-loop turns.
  */
-const REPRIEVE = { pauses: 10, pauseMs: 50 };
+const EXPIRY_GRACE = { pauses: 10, pauseMs: 50 };
 
 interface Settings {
   readonly link: Link;
@@ -26,7 +26,7 @@ interface Settings {
   readonly signal: AbortSignal;
 }
 
-const TAKEN = 'the job was started again, or removed';
+const RECLAIMED_REASON = 'the job was started again, or removed';
 
 /** A pending write. Once it is sent, `holds` says whether the run still owned its job. */
 interface Write {
@@ -35,13 +35,13 @@ interface Write {
 }
 
 /** A claim that waits to be sent with the next writes. */
-interface JoinedClaim {
+interface PendingClaim {
   readonly make: () => Claim;
   readonly resolve: (claimed: Claimed | null) => void;
 }
 
 /** The engine's response, the time the request was sent, and the reason to report for runs that lost their job. */
-interface Settled extends Exchanged {
+interface SettleResult extends Exchanged {
   readonly sentAt: number;
   readonly whyNot: string;
 }
@@ -54,15 +54,15 @@ export class Leases {
   readonly #batch: Batch<Write>;
   readonly #deadlines: Deadlines<Run>;
   /** The engine's last error; cleared by its next response. */
-  #trouble: unknown;
+  #lastError: unknown;
   /** When the next renewal tick is due, and how late the last one was. */
-  #turn = { dueAt: Infinity, lateMs: 0 };
+  #tick = { dueAt: Infinity, lateMs: 0 };
   #isRenewing = false;
   /** Whether a renewal of all runs is waiting to be sent. */
   #isChecking = false;
   /** Whether a finished run's result is waiting to be sent. */
-  #hasEnding = false;
-  #joined: JoinedClaim | undefined;
+  #hasPendingResult = false;
+  #pendingClaim: PendingClaim | undefined;
 
   constructor(settings: Settings) {
     const { clock } = settings.link;
@@ -81,7 +81,7 @@ export class Leases {
   /** Keeps renewing a run's lease until its result is stored. */
   hold(run: Run): void {
     const { id } = run.stored;
-    this.#held.get(id)?.release(leaseLost(id, TAKEN));
+    this.#held.get(id)?.release(leaseLost(id, RECLAIMED_REASON));
     this.#held.set(id, run);
     this.#deadlines.add(run, run.validUntil);
   }
@@ -89,24 +89,24 @@ export class Leases {
   /** Sends a run's progress or result. Resolves with whether the run still owned its job. Never rejects. */
   async write(run: Run): Promise<boolean> {
     const write = { run, holds: false };
-    this.#hasEnding ||= run.ending !== undefined;
+    this.#hasPendingResult ||= run.ending !== undefined;
     await this.#batch.add(write);
     return write.holds;
   }
 
   /** Whether a claim can share a request with pending results. */
   get canExchange(): boolean {
-    return this.#hasEnding && this.#settings.link.engine.exchange !== undefined;
+    return this.#hasPendingResult && this.#settings.link.engine.exchange !== undefined;
   }
 
   /** Sends a claim with the next writes, once. Resolves with `null` if it got no answer. Call it only if {@link canExchange}. */
   exchange(make: () => Claim): Promise<Claimed | null> {
-    return new Promise((resolve) => (this.#joined = { make, resolve }));
+    return new Promise((resolve) => (this.#pendingClaim = { make, resolve }));
   }
 
   /** Renews expired leases. Await it before a claim, or the worker would reclaim its own running jobs. */
-  renewLapsed(): Promise<unknown> {
-    return Promise.all(this.#endingWithin(0).map((run) => this.write(run)));
+  renewExpired(): Promise<unknown> {
+    return Promise.all(this.#expiringWithin(0).map((run) => this.write(run)));
   }
 
   /** Renews all leases now, to learn which jobs were cancelled. */
@@ -116,7 +116,7 @@ export class Leases {
     for (const run of this.#held.values()) void this.write(run);
   }
 
-  #endingWithin(ms: number): Run[] {
+  #expiringWithin(ms: number): Run[] {
     const until = this.#settings.link.clock.now() + ms;
     return [...this.#held.values()].filter(({ validUntil }) => validUntil <= until);
   }
@@ -129,10 +129,10 @@ export class Leases {
     const { link, ttlMs, signal } = this.#settings;
     const { clock } = link;
     while (!signal.aborted) {
-      this.#turn = { dueAt: clock.now() + ttlMs / 6, lateMs: clock.now() - this.#turn.dueAt };
+      this.#tick = { dueAt: clock.now() + ttlMs / 6, lateMs: clock.now() - this.#tick.dueAt };
       await pauseInBackground(clock, ttlMs / 6, signal);
       if (this.#isRenewing) continue;
-      const due = this.#endingWithin((ttlMs * 2) / 3);
+      const due = this.#expiringWithin((ttlMs * 2) / 3);
       this.#isRenewing = true;
       void Promise.all(due.map((run) => this.write(run))).then(() => (this.#isRenewing = false));
     }
@@ -145,44 +145,44 @@ export class Leases {
    */
   async #expire(run: Run): Promise<void> {
     const { link, signal } = this.#settings;
-    const lapse = leaseLost(run.stored.id, this.#whyLate());
-    run.lapse = lapse;
-    const pauses = this.#blockedMs() > 0 ? REPRIEVE.pauses : 0;
-    for (let count = 0; count < pauses; count++) await pauseInBackground(link.clock, REPRIEVE.pauseMs, signal);
-    if (run.lapse !== lapse || run.isStored) return;
+    const expiry = leaseLost(run.stored.id, this.#expiryReason());
+    run.leaseError = expiry;
+    const pauses = this.#blockedMs() > 0 ? EXPIRY_GRACE.pauses : 0;
+    for (let count = 0; count < pauses; count++) await pauseInBackground(link.clock, EXPIRY_GRACE.pauseMs, signal);
+    if (run.leaseError !== expiry || run.isStored) return;
     run.isOverdue = true;
-    if (run.hasSignal) run.abort(lapse);
+    if (run.hasSignal) run.abort(expiry);
   }
 
   /** How long the event loop has just been blocked; 0 if that was too short to cost a lease. */
   #blockedMs(): number {
     const { link, ttlMs } = this.#settings;
-    const blockedMs = Math.max(this.#turn.lateMs, link.clock.now() - this.#turn.dueAt);
+    const blockedMs = Math.max(this.#tick.lateMs, link.clock.now() - this.#tick.dueAt);
     return blockedMs >= ttlMs / 3 ? blockedMs : 0;
   }
 
-  #whyLate(): string {
+  #expiryReason(): string {
     const { ttlMs } = this.#settings;
     const blockedMs = this.#blockedMs();
     if (blockedMs > 0) {
       const remedy = 'move long computations to a worker thread, or raise ttlMs';
       return `the event loop was blocked or the process frozen for ${Math.round(blockedMs)} ms; ${remedy}`;
     }
-    if (this.#trouble === undefined) return `the engine did not renew it within ${ttlMs} ms`;
-    return `it was not renewed within ${ttlMs} ms: ${reasonOf(this.#trouble)}`;
+    if (this.#lastError === undefined) return `the engine did not renew it within ${ttlMs} ms`;
+    return `it was not renewed within ${ttlMs} ms: ${reasonOf(this.#lastError)}`;
   }
 
   async #send(writes: readonly Write[]): Promise<void> {
     const { ttlMs } = this.#settings;
-    const joined = this.#joined;
-    this.#joined = undefined;
-    this.#hasEnding = false;
+    const pendingClaim = this.#pendingClaim;
+    this.#pendingClaim = undefined;
+    this.#hasPendingResult = false;
     this.#isChecking = false;
     const sent = writes.filter(({ run }) => this.#has(run));
     const runs = [...new Set(sent.map(({ run }) => run))];
-    if (runs.length === 0) return joined?.resolve(null);
+    if (runs.length === 0) return pendingClaim?.resolve(null);
     const settlements = runs.map((run) => run.takeSettlement(ttlMs));
-    const { answers, claimed, sentAt, whyNot } = await this.#settle(settlements, joined);
+    const { answers, claimed, sentAt, whyNot } = await this.#settle(settlements, pendingClaim);
     for (const [at, run] of runs.entries()) {
       const answer = answers[at] ?? false;
       run.wasExchanged = claimed !== null;
@@ -193,54 +193,66 @@ export class Leases {
       if (this.#has(run) && (run.isStored || answer === false)) this.#held.delete(run.stored.id);
     }
     for (const write of sent) write.holds = write.run.isStored || this.#has(write.run);
-    this.#trouble = undefined;
-    joined?.resolve(claimed);
+    this.#lastError = undefined;
+    pendingClaim?.resolve(claimed);
   }
 
   #extend(run: Run, validUntil: number): void {
     run.validUntil = validUntil;
-    run.lapse = undefined;
+    run.leaseError = undefined;
     run.isOverdue = false;
     this.#deadlines.add(run, validUntil);
   }
 
-  #lose(run: Run, whyNot: string): void {
+  #lose(run: Run, reason: string): void {
     const isLate = this.#settings.link.clock.now() >= run.validUntil;
-    run.release(run.lapse ?? leaseLost(run.stored.id, isLate ? this.#whyLate() : whyNot));
+    run.release(run.leaseError ?? leaseLost(run.stored.id, isLate ? this.#expiryReason() : reason));
   }
 
   /**
    * Retries a request until it succeeds or the worker aborts. The timeout is short enough to retry a hung request
    * before the leases expire.
    */
-  async #settle(settlements: readonly Settlement[], joined: JoinedClaim | undefined): Promise<Settled> {
+  async #settle(settlements: readonly Settlement[], pendingClaim: PendingClaim | undefined): Promise<SettleResult> {
     const { link, queue, ttlMs, report, signal } = this.#settings;
     const { clock, random, engine } = link;
     let failures = 0;
-    const ask = async () => {
+    const attempt = async () => {
       const sentAt = clock.now();
       // After a failure the worker retries its claim separately, so that a failing claim cannot block writes.
-      const mayClaim = joined !== undefined && failures === 0 && this.#endingWithin(0).length === 0;
-      if (!mayClaim) joined?.resolve(null);
-      const claim = mayClaim ? joined.make() : null;
-      const isUpkeep = claim === null || settlements.some(({ type }) => type === 'renew');
+      const mayClaim = pendingClaim !== undefined && failures === 0 && this.#expiringWithin(0).length === 0;
+      if (!mayClaim) pendingClaim?.resolve(null);
+      const claim = mayClaim ? pendingClaim.make() : null;
+      const isMaintenance = claim === null || settlements.some(({ type }) => type === 'renew');
       const request = (signal: AbortSignal): Promise<Exchanged> =>
         engine.exchange?.(queue, settlements, claim, { signal }) ??
         engine.settle(queue, settlements, { signal }).then((answers) => ({ answers, claimed: null }));
-      const shortMs = doubled(Math.max(MIN_ATTEMPT_MS, ttlMs / 4), failures++);
+      const shortMs = exponentialMs(Math.max(MIN_ATTEMPT_MS, ttlMs / 4), failures++);
       const timeoutMs = shortMs < ATTEMPT_MS ? shortMs : undefined; // `undefined` selects the link's timeout, which grows on a slow network
       return {
-        ...(await link.attempt(signal, (own) => request(isUpkeep ? asUpkeep(own) : own), timeoutMs)),
+        ...(await link.attempt(
+          signal,
+          (attemptSignal) => request(isMaintenance ? markAsMaintenance(attemptSignal) : attemptSignal),
+          timeoutMs,
+        )),
         sentAt,
-        whyNot: TAKEN,
+        whyNot: RECLAIMED_REASON,
       };
     };
-    const retrying = { ...BACK_OFF, maxBackoffMs: Math.min(BACK_OFF.maxBackoffMs, ttlMs / 6), clock, random, signal };
-    return retryForever(retrying, ask, (error) => report((this.#trouble = error))).catch((error: unknown) => ({
-      answers: [],
-      claimed: null,
-      sentAt: 0,
-      whyNot: reasonOf(error),
-    }));
+    const retryOptions = {
+      ...BACK_OFF,
+      maxBackoffMs: Math.min(BACK_OFF.maxBackoffMs, ttlMs / 6),
+      clock,
+      random,
+      signal,
+    };
+    return retryForever(retryOptions, attempt, (error) => report((this.#lastError = error))).catch(
+      (error: unknown) => ({
+        answers: [],
+        claimed: null,
+        sentAt: 0,
+        whyNot: reasonOf(error),
+      }),
+    );
   }
 }

@@ -70,7 +70,7 @@ async function scan(listing: Listing, key: string, after: string | null, limit: 
     }
     jobs.push(...found);
     next = page.next;
-    const wasCut = page.jobs.length < size && jobs.length > 0; // the engine truncated the page by size, so end this page too
-    if (next === null || jobs.length === limit || wasCut) return { jobs, next };
+    const wasTruncated = page.jobs.length < size && jobs.length > 0; // the engine truncated the page by size, so end this page too
+    if (next === null || jobs.length === limit || wasTruncated) return { jobs, next };
   }
 }

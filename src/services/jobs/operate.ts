@@ -1,6 +1,6 @@
 import { QuorateError } from '../../base/core/errors.js';
 import type { CallOptions } from '../../io/requests/call-options.js';
-import { notListed } from '../engine-client/operate.js';
+import { unknownNameError } from '../engine-client/operate.js';
 import { CANCELLED_OUTCOME, MAX_BATCH, type JobPage, type JobState } from './engine.js';
 import type { WaitReason } from './health.js';
 import type { Jobs } from './jobs.js';
@@ -23,7 +23,7 @@ const CHANGES = {
 export type JobChange = keyof typeof CHANGES;
 
 /** The batch size for `whyWaiting`. Each key costs a request, and the whole call has a timeout. */
-const EXPLAINED_AT_ONCE = 100;
+const EXPLAIN_BATCH_SIZE = 100;
 
 /** A job with its wait reason, if that is known. */
 export type ExplainedJob = JobInfo & { readonly waitsFor?: WaitReason };
@@ -33,7 +33,7 @@ export type ExplainedJob = JobInfo & { readonly waitsFor?: WaitReason };
  *
  * @throws QuorateError with code `not-found`
  */
-export async function knownQueue(
+export async function requireQueue(
   jobs: Jobs,
   name: string,
   { remedy, ...options }: CallOptions & { readonly remedy?: string } = {},
@@ -43,7 +43,7 @@ export async function knownQueue(
   if (names.includes(name)) return queue;
   // The list of names may be truncated.
   if (names.length === MAX_BATCH && Object.values(await queue.counts(options)).some(Boolean)) return queue;
-  throw notListed(`there is no queue ${name}`, names, remedy);
+  throw unknownNameError(`there is no queue ${name}`, names, remedy);
 }
 
 /**
@@ -75,12 +75,12 @@ export async function explainJobs(
   options?: CallOptions,
 ): Promise<ExplainedJob[]> {
   const reasons: (WaitReason | null)[] = [];
-  for (let at = 0; at < jobs.length; at += EXPLAINED_AT_ONCE)
-    reasons.push(...(await queue.whyWaiting(jobs.slice(at, at + EXPLAINED_AT_ONCE), options)));
+  for (let at = 0; at < jobs.length; at += EXPLAIN_BATCH_SIZE)
+    reasons.push(...(await queue.whyWaiting(jobs.slice(at, at + EXPLAIN_BATCH_SIZE), options)));
   return jobs.map((job, at) => (reasons[at] ? { ...job, waitsFor: reasons[at] } : job));
 }
 
-const WAITS: Readonly<Record<WaitReason, string>> = {
+const WAIT_DESCRIPTIONS: Readonly<Record<WaitReason, string>> = {
   children: 'its children',
   delay: 'its due time',
   retry: 'its next attempt',
@@ -91,23 +91,23 @@ const WAITS: Readonly<Record<WaitReason, string>> = {
 };
 
 /** A short description of a job's wait reason; empty if the job is not waiting. */
-export function waitText({ waitsFor, isCancelled }: ExplainedJob): string {
+export function describeWait({ waitsFor, isCancelled }: ExplainedJob): string {
   if (isCancelled === true) return 'its cancelled handler to stop';
-  return waitsFor === undefined ? '' : WAITS[waitsFor];
+  return waitsFor === undefined ? '' : WAIT_DESCRIPTIONS[waitsFor];
 }
 
 /** Removes a schedule. A misspelt name must not look like a success. @throws QuorateError with code `not-found` */
 export async function removeSchedule(queue: Queue, name: string, options?: CallOptions): Promise<void> {
   if (await queue.unschedule(name, options)) return;
   const known = await queue.schedules({ ...options, limit: MAX_BATCH });
-  throw notListed(
+  throw unknownNameError(
     `the queue ${queue.name} has no schedule ${name}`,
     known.map((schedule) => schedule.name),
   );
 }
 
 /** A short description of a schedule's timing, or of why its definition cannot be read. */
-export function whenText({ definition, problem }: ScheduleInfo): string {
+export function describeTiming({ definition, problem }: ScheduleInfo): string {
   if (definition === null) return problem ?? 'unknown';
   const { cron, zone, everyMs } = definition;
   return everyMs === undefined ? `${cron} (${zone})` : `every ${everyMs / 1000} s`;

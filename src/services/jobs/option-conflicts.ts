@@ -2,15 +2,23 @@ import { warn, type LogOptions } from '../../base/core/report.js';
 import type { QueueOptions, QueueRules } from './rules.js';
 
 /** The options of a queue that only its workers apply. */
-const OF_WORKERS = ['maxAttempts', 'backoffMs', 'maxBackoffMs', 'timeoutMs', 'maxStuckMs', 'limits', 'keep'] as const;
+const WORKER_OPTIONS = [
+  'maxAttempts',
+  'backoffMs',
+  'maxBackoffMs',
+  'timeoutMs',
+  'maxStuckMs',
+  'limits',
+  'keep',
+] as const;
 
 const MAX_QUEUES = 1000;
 
-const textOf = (value: unknown): string => (value === Infinity ? 'Infinity' : JSON.stringify(value));
+const stringify = (value: unknown): string => (value === Infinity ? 'Infinity' : JSON.stringify(value));
 
-interface Uses {
+interface QueueUsage {
   /** The last value that a call of `Jobs.queue` gave for each option, as JSON. */
-  readonly given: Map<(typeof OF_WORKERS)[number], string>;
+  readonly given: Map<(typeof WORKER_OPTIONS)[number], string>;
   worker?: QueueRules;
   hasWarned?: boolean;
 }
@@ -18,39 +26,39 @@ interface Uses {
 /** Warns once for each queue whose worker ignores an option that another `Queue` object of the same name was given. */
 export class OptionConflicts {
   readonly #reporting: LogOptions;
-  readonly #queues = new Map<string, Uses>();
+  readonly #queues = new Map<string, QueueUsage>();
 
   constructor(reporting: LogOptions) {
     this.#reporting = reporting;
   }
 
-  noteQueue(rules: QueueRules, options: QueueOptions): void {
-    const uses = this.#usesOf(rules.name);
-    for (const name of OF_WORKERS) if (options[name] !== undefined) uses.given.set(name, textOf(rules[name]));
-    this.#compare(uses);
+  recordQueue(rules: QueueRules, options: QueueOptions): void {
+    const usage = this.#usageOf(rules.name);
+    for (const name of WORKER_OPTIONS) if (options[name] !== undefined) usage.given.set(name, stringify(rules[name]));
+    this.#compare(usage);
   }
 
-  noteWorker(rules: QueueRules): void {
-    const uses = this.#usesOf(rules.name);
-    uses.worker = rules;
-    this.#compare(uses);
+  recordWorker(rules: QueueRules): void {
+    const usage = this.#usageOf(rules.name);
+    usage.worker = rules;
+    this.#compare(usage);
   }
 
-  #usesOf(queue: string): Uses {
-    const uses = this.#queues.get(queue) ?? { given: new Map() };
-    if (this.#queues.size < MAX_QUEUES) this.#queues.set(queue, uses);
-    return uses;
+  #usageOf(queue: string): QueueUsage {
+    const usage = this.#queues.get(queue) ?? { given: new Map() };
+    if (this.#queues.size < MAX_QUEUES) this.#queues.set(queue, usage);
+    return usage;
   }
 
-  #compare(uses: Uses): void {
-    const { given, worker, hasWarned } = uses;
+  #compare(usage: QueueUsage): void {
+    const { given, worker, hasWarned } = usage;
     if (worker === undefined || hasWarned === true) return;
     const conflicts = [...given]
-      .filter(([name, value]) => textOf(worker[name]) !== value)
-      .map(([name, value]) => `${name} ${textOf(worker[name])} instead of ${value}`);
+      .filter(([name, value]) => stringify(worker[name]) !== value)
+      .map(([name, value]) => `${name} ${stringify(worker[name])} instead of ${value}`);
     if (conflicts.length === 0) return;
-    uses.hasWarned = true;
-    const found = `the queue ${worker.name} is defined twice, and its worker uses ${conflicts.join(', ')}`;
-    warn(this.#reporting, 'invalid-option', `${found}; call jobs.queue once, and share its result`);
+    usage.hasWarned = true;
+    const problem = `the queue ${worker.name} is defined twice, and its worker uses ${conflicts.join(', ')}`;
+    warn(this.#reporting, 'invalid-option', `${problem}; call jobs.queue once, and share its result`);
   }
 }

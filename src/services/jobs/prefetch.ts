@@ -17,13 +17,13 @@ const SENDING_TURNS = 3;
  * The effective `prefetch`: 0 if the queue has limits. Engines apply limits at claim time, so jobs that start later
  * could exceed a rate, or keep slots from other workers.
  */
-export function prefetchUnder({ concurrency, rate, keyRate }: JobLimits, prefetch: number): number {
+export function effectivePrefetch({ concurrency, rate, keyRate }: JobLimits, prefetch: number): number {
   checkNumber('prefetch', prefetch, { min: 0, max: 10_000 });
   return (concurrency ?? rate ?? keyRate) === undefined ? prefetch : 0;
 }
 
 /** Holds a worker's prefetched jobs, and assigns them free slots in order. */
-export class Prefetched {
+export class PrefetchBuffer {
   readonly #clock: Clock;
   readonly #slots: number;
   readonly #waiting = new Map<Run, (hasSlot: boolean) => void>();
@@ -46,7 +46,7 @@ export class Prefetched {
     return new Promise((resolve) => {
       if (run.reason !== undefined) return resolve(false);
       this.#waiting.set(run, resolve);
-      run.onAbort = () => this.#answer(run, false);
+      run.onAbort = () => this.#resolve(run, false);
       if (!this.#isSending) this.#fillSlots();
     });
   }
@@ -60,14 +60,14 @@ export class Prefetched {
    * Call it before `enter` for the claim's jobs. They start once the next claim is sent, so that the engine and the
    * handlers work in parallel.
    */
-  noteClaim({ jobs, nextInMs }: Claimed): void {
+  onClaimed({ jobs, nextInMs }: Claimed): void {
     // The queue must be paused: otherwise `nextInMs` would be the lease expiry of the prefetched jobs.
     if (jobs.length === 0 && nextInMs === null) this.dismissAll();
     else if (!this.#isSending) void this.#startAfterSending();
   }
 
   dismissAll(): void {
-    for (const run of this.#waiting.keys()) this.#answer(run, false);
+    for (const run of this.#waiting.keys()) this.#resolve(run, false);
   }
 
   async #startAfterSending(): Promise<void> {
@@ -82,11 +82,11 @@ export class Prefetched {
     for (const run of this.#waiting.keys()) {
       if (this.#running.size >= this.#slots) return;
       this.#running.add(run);
-      this.#answer(run, true);
+      this.#resolve(run, true);
     }
   }
 
-  #answer(run: Run, hasSlot: boolean): void {
+  #resolve(run: Run, hasSlot: boolean): void {
     run.onAbort = undefined;
     this.#waiting.get(run)!(hasSlot);
     this.#waiting.delete(run);

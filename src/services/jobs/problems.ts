@@ -1,4 +1,4 @@
-import { inRounds } from '../engine-client/operate.js';
+import { countInBatches } from '../engine-client/operate.js';
 import type { JobCounts, JobEngine } from './engine.js';
 import { healthOf, ifSupported, type QueueHealth } from './health.js';
 import { scheduleInfoOf, type ScheduleInfo } from './schedules/record.js';
@@ -40,7 +40,7 @@ export interface QueueProblem {
 
 /** Examines all queues that an engine lists, without retries. */
 export async function examineQueues(engine: JobEngine, signal: AbortSignal): Promise<QueueReport[]> {
-  return inRounds(await engine.queues({ signal }), signal, async (name) => {
+  return countInBatches(await engine.queues({ signal }), signal, async (name) => {
     const counts = await engine.counts(name, { signal });
     const health = await healthOf(engine, name, counts, signal, 1); // one page, since this is polled
     return { name, ...counts, ...health, overdueSchedule: mostOverdue(await scanSchedules(engine, name, signal)) };
@@ -66,29 +66,29 @@ export function problemsOf(report: QueueReport): QueueProblem[] {
   const problems = report.isPaused ? [] : problemsOfJobs(report);
   if (report.overdueSchedule === null) return problems;
   const { name, overdueMs } = report.overdueSchedule;
-  const found = `the schedule ${name} of ${report.name} is overdue by ${durationText(overdueMs)}`;
+  const symptom = `the schedule ${name} of ${report.name} is overdue by ${durationText(overdueMs)}`;
   const remedy = "start a process that defines it (with runBy: 'workers', a worker), or unschedule it";
-  return [...problems, { reason: 'overdue-schedule', message: `${found}; ${remedy}` }];
+  return [...problems, { reason: 'overdue-schedule', message: `${symptom}; ${remedy}` }];
 }
 
 function problemsOfJobs({ name, unattendedMs, blockedKey, starved, oldestDueMs }: QueueReport): QueueProblem[] {
   const problems: QueueProblem[] = [];
   if (unattendedMs > MAX_UNATTENDED_MS) {
-    const found = `no worker has taken the due jobs of ${name} for ${durationText(unattendedMs)}`;
-    problems.push({ reason: 'no-worker', message: `${found}; start one` });
+    const symptom = `no worker has taken the due jobs of ${name} for ${durationText(unattendedMs)}`;
+    problems.push({ reason: 'no-worker', message: `${symptom}; start one` });
   }
   if (blockedKey !== null && blockedKey.waitMs > MAX_BLOCKED_MS) {
-    const found = `a job of ${name} has waited ${durationText(blockedKey.waitMs)} for the key ${blockedKey.key}`;
+    const symptom = `a job of ${name} has waited ${durationText(blockedKey.waitMs)} for the key ${blockedKey.key}`;
     const remedy = 'run or cancel the job that holds it, which quorate jobs list --key shows';
-    problems.push({ reason: 'blocked-key', message: `${found}; ${remedy}` });
+    problems.push({ reason: 'blocked-key', message: `${symptom}; ${remedy}` });
   }
   if (problems.length === 0 && oldestDueMs > MAX_DUE_MS) {
-    const found = `a job of ${name} has been due for ${durationText(oldestDueMs)}`;
-    problems.push({ reason: 'backlog', message: `${found}; add workers, or raise their concurrency or the limits` });
+    const symptom = `a job of ${name} has been due for ${durationText(oldestDueMs)}`;
+    problems.push({ reason: 'backlog', message: `${symptom}; add workers, or raise their concurrency or the limits` });
   }
   if (starved !== undefined && starved.waitMs > MAX_STARVED_MS) {
-    const found = `the job ${starved.id} of ${name} has been postponed for ${durationText(starved.waitMs)}`;
-    problems.push({ reason: 'starved', message: `${found} by ${STARVED_BY[starved.reason]}` });
+    const symptom = `the job ${starved.id} of ${name} has been postponed for ${durationText(starved.waitMs)}`;
+    problems.push({ reason: 'starved', message: `${symptom} by ${STARVED_BY[starved.reason]}` });
   }
   return problems;
 }

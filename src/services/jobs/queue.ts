@@ -1,28 +1,28 @@
 import { InvalidOptionError, isQuorateError, QuorateError } from '../../base/core/errors.js';
 import { checkFunction, checkList, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
 import { warn } from '../../base/core/report.js';
-import { checkHandler } from '../../base/core/returned.js';
+import { checkHandler } from '../../base/core/callback-results.js';
 import { checkSignal } from '../../base/waiting/index.js';
 import { checkCallOptions, type CallOptions } from '../../io/requests/call-options.js';
 import type { DriverQuery } from '../../io/sql/query.js';
 import { weightOfJob, type Adder } from './adder.js';
-import type { Answers } from './delivery.js';
-import { checkAll, draftOf, JOB_KEYS, type JobDraft, type JobOptions, type WithIsoTime } from './draft.js';
+import type { AddResults } from './delivery.js';
+import { checkAll, createDraft, JOB_KEYS, type JobDraft, type JobOptions, type WithIsoTime } from './draft.js';
 import { MAX_BATCH, type JobCounts, type JobEngine, type JobPage, type JobState, type NewJob } from './engine.js';
 import { asDebounce, healthOf, reasonsOf, type QueueHealth, type WaitReason } from './health.js';
 import type { Link } from './link.js';
 import { allIds, pageOf, pageOfKey } from './listing.js';
 import { OptionConflicts } from './option-conflicts.js';
 import { removeJobs, retryJobs } from './removal.js';
-import { resultsOf } from './results.js';
-import { duration, type QueueRules } from './rules.js';
+import { resultPollerOf } from './results.js';
+import { checkDuration, type QueueRules } from './rules.js';
 import type { Job, WorkerJob } from './run.js';
 import type { ScheduleDefinition } from './schedules/definition.js';
 import { QueueSchedules, type Schedule } from './schedules/in-queue.js';
 import type { ScheduleInfo } from './schedules/record.js';
 import { freeIds } from './sweeper.js';
 import { traceAdd } from './traced.js';
-import { checkLabel } from '../engine-client/texts.js';
+import { checkLabel } from '../engine-client/strings.js';
 import { infoOf, type JobInfo } from './values.js';
 import { Worker, type WorkerOptions } from './worker.js';
 
@@ -120,7 +120,7 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
       `${JOB_KEYS} signal query ifWaiting maxDelayMs`,
       this.#link.reporting,
     );
-    const drafts = [draftOf(this.#link, this.#rules, input, options)];
+    const drafts = [createDraft(this.#link, this.#rules, input, options)];
     this.#checkIfWaiting(drafts, options);
     // No `await`: a suspended call would keep the input in memory beside its serialized copy.
     return this.#send(drafts, options).then(([added]) => added!);
@@ -146,14 +146,14 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
         `${JOB_KEYS} input`,
         this.#link.reporting,
       );
-      return draftOf(this.#link, this.#rules, job.input, job);
+      return createDraft(this.#link, this.#rules, job.input, job);
     });
     this.#checkIfWaiting(drafts, options);
-    const steps = inSteps(drafts);
-    if (steps.length > 1) await checkAll(drafts);
+    const batches = splitByWeight(drafts);
+    if (batches.length > 1) await checkAll(drafts);
     const added: AddedJob[] = [];
     try {
-      for (const step of steps) added.push(...(await this.#send(step, options)));
+      for (const batch of batches) added.push(...(await this.#send(batch, options)));
       return added;
     } catch (error) {
       if (added.length === 0 || !isQuorateError(error)) throw error;
@@ -175,7 +175,7 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
       'key priority delayMs runAt children',
       this.#link.reporting,
     );
-    return draftOf(this.#link, this.#rules, input, options);
+    return createDraft(this.#link, this.#rules, input, options);
   }
 
   /**
@@ -185,7 +185,7 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
    * @throws InvalidOptionError, ClosedError
    */
   work(handler: (job: WorkerJob<Parsed>) => Result | PromiseLike<Result>, options: WorkerOptions = {}): Worker {
-    this.#conflicts.noteWorker(this.#rules);
+    this.#conflicts.recordWorker(this.#rules);
     return new Worker(this.#link, this.#rules, checkHandler('handler', handler) as (job: Job) => unknown, options);
   }
 
@@ -202,8 +202,8 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
       max: Infinity,
       integer: false,
     });
-    const results = resultsOf(this.#link, this.name);
-    return (await results.of(checkLabel('id', id), timeoutMs, checkSignal(options.signal))) as Result;
+    const results = resultPollerOf(this.#link, this.name);
+    return (await results.waitForResult(checkLabel('id', id), timeoutMs, checkSignal(options.signal))) as Result;
   }
 
   /** Returns the job with this id, or `null` if the queue has no such job. */
@@ -279,7 +279,7 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
    */
   async retry(ids: string | Iterable<string>, options?: CallOptions): Promise<number> {
     checkCallOptions('retry', options, 'signal', this.#link.reporting);
-    return countChanged(batchesOf(ids), (part) => retryJobs(this.#link, this.name, part, options?.signal));
+    return countChanged(batchesOf(ids), (batch) => retryJobs(this.#link, this.name, batch, options?.signal));
   }
 
   /**
@@ -290,8 +290,8 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
    */
   async runNow(ids: string | Iterable<string>, options?: CallOptions): Promise<number> {
     this.#require('runNow');
-    return countChanged(batchesOf(ids), (part) =>
-      this.#call('runNow', options, (engine, signal) => engine.runNow!(this.name, part, { signal })),
+    return countChanged(batchesOf(ids), (batch) =>
+      this.#call('runNow', options, (engine, signal) => engine.runNow!(this.name, batch, { signal })),
     );
   }
 
@@ -308,8 +308,8 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
   async cancel(ids: string | Iterable<string>, options?: CallOptions): Promise<number> {
     this.#require('cancel');
     // Cancel the batches in order, since dead jobs are retried in the order in which they died.
-    return countChanged(batchesOf(ids), (part) =>
-      this.#call('cancel', options, (engine, signal) => engine.cancel!(this.name, part, 'dead', { signal })),
+    return countChanged(batchesOf(ids), (batch) =>
+      this.#call('cancel', options, (engine, signal) => engine.cancel!(this.name, batch, 'dead', { signal })),
     );
   }
 
@@ -323,7 +323,7 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
    */
   async remove(ids: string | Iterable<string>, options?: CallOptions): Promise<number> {
     checkCallOptions('remove', options, 'signal', this.#link.reporting);
-    return countChanged(batchesOf(ids).reverse(), (part) => removeJobs(this.#link, this.name, part, options?.signal));
+    return countChanged(batchesOf(ids).reverse(), (batch) => removeJobs(this.#link, this.name, batch, options?.signal));
   }
 
   /**
@@ -334,9 +334,11 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
     checkCallOptions('clear', options, 'signal', this.#link.reporting);
     const ids = await allIds({ link: this.#link, queue: this.name, state: checkState(state), signal: options?.signal });
     // Remove the batches in reverse, so that a removal does not unblock a job that is about to be removed.
-    return countChanged(batchesOf(ids).reverse(), async (part) => {
-      const states = await this.#call('clear', options, (engine, signal) => engine.states(this.name, part, { signal }));
-      const unchanged = part.filter((_, at) => states[at] === state);
+    return countChanged(batchesOf(ids).reverse(), async (batch) => {
+      const states = await this.#call('clear', options, (engine, signal) =>
+        engine.states(this.name, batch, { signal }),
+      );
+      const unchanged = batch.filter((_, at) => states[at] === state);
       return unchanged.length === 0 ? [] : removeJobs(this.#link, this.name, unchanged, options?.signal);
     });
   }
@@ -403,18 +405,18 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
   }
 
   async #call<Value>(
-    what: string,
+    method: string,
     options: CallOptions | undefined,
     request: (engine: JobEngine, signal: AbortSignal) => Promise<Value>,
   ): Promise<Value> {
-    checkCallOptions(what, options, 'signal', this.#link.reporting);
+    checkCallOptions(method, options, 'signal', this.#link.reporting);
     return this.#link.call(options?.signal, (signal) => request(this.#link.engine, signal));
   }
 
   #send(drafts: readonly JobDraft[], options: SendOptions): Promise<AddedJob[]> {
-    if (options.query === undefined) this.#adder.checkRoom();
+    if (options.query === undefined) this.#adder.checkCapacity();
     const isCapped = options.ifWaiting === 'replace' && options.maxDelayMs !== undefined;
-    const cap = isCapped && { maxDelayMs: duration('maxDelayMs', options.maxDelayMs, 0) };
+    const cap = isCapped && { maxDelayMs: checkDuration('maxDelayMs', options.maxDelayMs, 0) };
     const isUncapped = options.ifWaiting === 'replace' && !isCapped;
     const jobs = drafts.map(({ job }) => (cap ? { ...job, ...cap } : isUncapped ? asDebounce(job) : job));
     return traceAdd(this.name, jobs, (traced) => this.#store(drafts, traced, options));
@@ -426,7 +428,7 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
     { signal, query, ifWaiting }: SendOptions,
   ): Promise<AddedJob[]> {
     const { engine } = this.#link;
-    let added: Answers;
+    let added: AddResults;
     if (query === undefined) {
       const ids = drafts.filter(({ hasOwnId }) => hasOwnId).map(({ job }) => job.id);
       const checked = checkAll(drafts).then(() => freeIds(this.#link, this.#rules, ids, signal));
@@ -442,7 +444,7 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
       await checkAll(drafts);
       added = await engine.add(jobs, { signal: checkSignal(signal), query });
     }
-    return drafts.map((draft, at) => addedOf(draft, added[at]!));
+    return drafts.map((draft, at) => toAddedJob(draft, added[at]!));
   }
 }
 
@@ -452,8 +454,8 @@ function checkState(state: JobState): JobState {
 }
 
 /** Validates and deduplicates ids, and splits them into batches of at most `MAX_BATCH`. */
-function batchesOf(given: string | Iterable<string>): string[][] {
-  const list = typeof given === 'string' ? [given] : checkList('ids', given, 'ids of jobs');
+function batchesOf(value: string | Iterable<string>): string[][] {
+  const list = typeof value === 'string' ? [value] : checkList('ids', value, 'ids of jobs');
   const ids = [...new Set(list.map((id) => checkLabel('id', id)))];
   const batches: string[][] = [];
   for (let at = 0; at < ids.length; at += MAX_BATCH) batches.push(ids.slice(at, at + MAX_BATCH));
@@ -470,7 +472,7 @@ async function countChanged(
   return count;
 }
 
-function addedOf({ job, hasOwnId }: JobDraft, answer: Answers[number]): AddedJob {
+function toAddedJob({ job, hasOwnId }: JobDraft, answer: AddResults[number]): AddedJob {
   if (typeof answer === 'string') return { id: answer, isNew: answer === job.id };
   const added = { id: job.id, isNew: answer || !hasOwnId };
   if (job.children === null || !added.isNew) return added;
@@ -482,17 +484,17 @@ function descendantsOf({ children }: NewJob): NonNullable<AddedJob['children']> 
   return children?.jobs.flatMap((child) => [{ queue: child.queue, id: child.id }, ...descendantsOf(child)]) ?? [];
 }
 
-function inSteps(drafts: readonly JobDraft[]): JobDraft[][] {
-  const steps: JobDraft[][] = [];
-  let room = 0;
+function splitByWeight(drafts: readonly JobDraft[]): JobDraft[][] {
+  const batches: JobDraft[][] = [];
+  let remaining = 0;
   for (const draft of drafts) {
     const weight = weightOfJob(draft.job);
-    if (weight > room) {
-      steps.push([]);
-      room = MAX_BATCH;
+    if (weight > remaining) {
+      batches.push([]);
+      remaining = MAX_BATCH;
     }
-    room -= weight;
-    steps.at(-1)!.push(draft);
+    remaining -= weight;
+    batches.at(-1)!.push(draft);
   }
-  return steps;
+  return batches;
 }

@@ -3,7 +3,7 @@ import { OverloadedError, QuorateError } from '../../base/core/errors.js';
 import {
   backOffMs,
   deferred,
-  noteError,
+  recordLastError,
   WakeablePause,
   withAnySignal,
   withLimit,
@@ -22,7 +22,7 @@ const MAX_WAITERS = 10_000;
 const MAX_READS = 16;
 
 /** Each poll asks for the jobs of all callers, so polls are 10 ms apart for each full hundred callers. */
-const restMs = (waiters: number): number => 10 * Math.floor(waiters / 100);
+const pollGapMs = (waiters: number): number => 10 * Math.floor(waiters / 100);
 
 /** A waiting caller. Its result is kept separately, or a poll would retain all results in memory until it ends. */
 interface Waiter {
@@ -31,15 +31,15 @@ interface Waiter {
 }
 
 /** The active pollers, by link and queue. */
-const looking = /* @__PURE__ */ new WeakMap<Link, Map<string, Results>>();
+const activePollers = /* @__PURE__ */ new WeakMap<Link, Map<string, ResultPoller>>();
 
 /** The poller that all `Queue` objects with this name share. */
-export function resultsOf(link: Link, queue: string): Results {
-  return looking.get(link)?.get(queue) ?? new Results(link, queue);
+export function resultPollerOf(link: Link, queue: string): ResultPoller {
+  return activePollers.get(link)?.get(queue) ?? new ResultPoller(link, queue);
 }
 
 /** Waits for jobs of one queue to finish, with one polling loop for all callers. */
-class Results {
+class ResultPoller {
   readonly #link: Link;
   readonly #queue: string;
   readonly #waiters = new Map<Waiter, Deferred<StoredJob | null>>();
@@ -52,8 +52,8 @@ class Results {
   }
 
   /** @throws QuorateError with code `job-failed` or `not-found`; TimeoutError, OverloadedError, ClosedError; the reason of the signal */
-  async of(id: string, timeoutMs: number, given: AbortSignal | undefined): Promise<unknown> {
-    const job = await this.ended(id, timeoutMs, given);
+  async waitForResult(id: string, timeoutMs: number, callerSignal: AbortSignal | undefined): Promise<unknown> {
+    const job = await this.waitForEnd(id, timeoutMs, callerSignal);
     if (job === null) {
       const message = `the queue ${this.#queue} has no job ${id}; it was never added, or has been removed`;
       throw new QuorateError('not-found', message);
@@ -64,54 +64,55 @@ class Results {
   }
 
   /** The job once it has finished; `null` once it is removed. @throws TimeoutError, OverloadedError, ClosedError; the reason of the signal */
-  ended(id: string, timeoutMs: number, given: AbortSignal | undefined): Promise<StoredJob | null> {
+  waitForEnd(id: string, timeoutMs: number, callerSignal: AbortSignal | undefined): Promise<StoredJob | null> {
     const { clock, closed } = this.#link;
     if (this.#waiters.size >= MAX_WAITERS)
       throw new OverloadedError('the number of callers that wait for results', MAX_WAITERS);
-    return withAnySignal([given, closed], (either) =>
-      withLimit({ clock, timeoutMs, signal: either, what: `the job ${id}` }, (signal) => this.#end(id, signal)),
+    return withAnySignal([callerSignal, closed], (combined) =>
+      withLimit({ clock, timeoutMs, signal: combined, what: `the job ${id}` }, (signal) => this.#addWaiter(id, signal)),
     );
   }
 
-  #end(id: string, signal: AbortSignal): Promise<StoredJob | null> {
+  #addWaiter(id: string, signal: AbortSignal): Promise<StoredJob | null> {
     const [waiter, answer] = [{ id, signal }, deferred<StoredJob | null>()];
     this.#waiters.set(waiter, answer);
     onAbort(signal, () => this.#waiters.delete(waiter));
-    if (looking.get(this.#link)?.get(this.#queue) === this) this.#pause.wake();
-    else void this.#look();
+    if (activePollers.get(this.#link)?.get(this.#queue) === this) this.#pause.wake();
+    else void this.#poll();
     return answer.promise;
   }
 
-  async #look(): Promise<void> {
+  async #poll(): Promise<void> {
     const { engine, clock, random, pollMs, closed } = this.#link;
-    const all = looking.get(this.#link) ?? new Map<string, Results>();
-    looking.set(this.#link, all.set(this.#queue, this));
+    const pollers = activePollers.get(this.#link) ?? new Map<string, ResultPoller>();
+    activePollers.set(this.#link, pollers.set(this.#queue, this));
     const unwatch = engine.watch(this.#queue, 'finished', () => this.#pause.wake());
     for (let failures = 0; this.#waiters.size > 0;) {
       const waiters = [...this.#waiters.keys()];
       try {
-        for (let at = 0; at < waiters.length; at += MAX_BATCH) await this.#answer(waiters.slice(at, at + MAX_BATCH));
+        for (let at = 0; at < waiters.length; at += MAX_BATCH)
+          await this.#resolveFinished(waiters.slice(at, at + MAX_BATCH));
         failures = 0;
       } catch (error) {
         failures++;
         for (const waiter of waiters) this.#fail(waiter, error);
       }
-      const ms = restMs(this.#waiters.size);
+      const ms = pollGapMs(this.#waiters.size);
       if (ms > 0) await pauseInBackground(clock, ms, closed);
       // Wait even if no caller remains, so that the next caller can reuse the watch.
       await this.#pause.wait(failures === 0 ? pollMs : backOffMs(BACK_OFF, failures, random), closed);
     }
     unwatch();
-    all.delete(this.#queue);
+    pollers.delete(this.#queue);
   }
 
-  async #answer(waiters: readonly Waiter[]): Promise<void> {
+  async #resolveFinished(waiters: readonly Waiter[]): Promise<void> {
     const [link, queue] = [this.#link, this.#queue];
     const byId = new Map(waiters.map(({ id }) => [id, [] as Waiter[]]));
     for (const waiter of waiters) byId.get(waiter.id)!.push(waiter);
     const ids = [...byId.keys()];
     const states = await link.attempt(link.closed, (signal) => link.engine.states(queue, ids, { signal }));
-    for (const { signal } of waiters) noteError(signal);
+    for (const { signal } of waiters) recordLastError(signal);
     const read = async (id: string): Promise<void> => {
       const job = await link.attempt(link.closed, (signal) => link.engine.get(queue, id, { signal }));
       if (hasEnded(job?.state)) for (const waiter of byId.get(id)!) this.#take(waiter)?.resolve(job);
@@ -122,7 +123,7 @@ class Results {
 
   /** Rejects a waiter on a permanent error. After a temporary error it keeps waiting until its own timeout. */
   #fail(waiter: Waiter, error: unknown): void {
-    if (isTemporary(error)) noteError(waiter.signal, error);
+    if (isTemporary(error)) recordLastError(waiter.signal, error);
     else this.#take(waiter)?.reject(error);
   }
 

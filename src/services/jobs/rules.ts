@@ -2,7 +2,7 @@ import { checkNumber, checkOptionKeys, checkOptions } from '../../base/core/opti
 import { checkSchema, type StandardSchema } from '../../base/core/standard-schema.js';
 import { checkMaxStuck } from '../../base/waiting/runner.js';
 import type { JobLimits, JobRate } from './engine.js';
-import { checkName } from '../engine-client/texts.js';
+import { checkName } from '../engine-client/strings.js';
 
 /** How long finished jobs are kept. A kept job can be read, and its id cannot be added again. */
 export interface Retention {
@@ -88,7 +88,7 @@ export const MAX_MS = 36_500 * DAY_MS;
 export const MAX_COUNT = 2 ** 31 - 1;
 
 /** @throws InvalidOptionError */
-export function rulesOf(name: string, options: QueueOptions, defaultAttempts = 5): QueueRules {
+export function resolveQueueRules(name: string, options: QueueOptions, defaultAttempts = 5): QueueRules {
   const keys = 'input maxAttempts backoffMs maxBackoffMs timeoutMs maxStuckMs limits maxJobs keep';
   checkOptionKeys('queue', checkOptions('options', options), keys);
   const {
@@ -103,14 +103,14 @@ export function rulesOf(name: string, options: QueueOptions, defaultAttempts = 5
   return {
     name: checkName('the name of the queue', name),
     input: input === undefined ? undefined : checkSchema('input', input),
-    maxAttempts: count('maxAttempts', maxAttempts, 1),
+    maxAttempts: checkCount('maxAttempts', maxAttempts, 1),
     maxCrashes: options.maxAttempts === undefined && maxAttempts > MAX_CRASHES ? MAX_CRASHES : Infinity,
-    backoffMs: duration('backoffMs', backoffMs, 0),
-    maxBackoffMs: duration('maxBackoffMs', options.maxBackoffMs ?? Math.max(600_000, backoffMs), 0),
-    timeoutMs: duration('timeoutMs', timeoutMs, 1),
+    backoffMs: checkDuration('backoffMs', backoffMs, 0),
+    maxBackoffMs: checkDuration('maxBackoffMs', options.maxBackoffMs ?? Math.max(600_000, backoffMs), 0),
+    timeoutMs: checkDuration('timeoutMs', timeoutMs, 1),
     maxStuckMs: checkMaxStuck(options.maxStuckMs, timeoutMs),
     limits: limitsOf(options.limits ?? {}),
-    maxJobs: count('maxJobs', maxJobs, 1),
+    maxJobs: checkCount('maxJobs', maxJobs, 1),
     keep: {
       done: retentionOf('keep.done', keep.done, DAY_MS, 10_000),
       dead: retentionOf('keep.dead', keep.dead, 30 * DAY_MS, Infinity),
@@ -120,39 +120,42 @@ export function rulesOf(name: string, options: QueueOptions, defaultAttempts = 5
   };
 }
 
-function count(name: string, value: number, min: number): number {
+function checkCount(name: string, value: number, min: number): number {
   return value === Infinity ? MAX_COUNT : checkNumber(name, value, { min, max: MAX_COUNT });
 }
 
 /** Checks a duration, and rounds it to whole milliseconds that every engine can store. */
-export function duration(name: string, value: number, min: number): number {
+export function checkDuration(name: string, value: number, min: number): number {
   return Math.min(Math.ceil(checkNumber(name, value, { min, max: Infinity, integer: false })), MAX_MS);
 }
 
 function retentionOf(
   name: string,
-  given: Retention = {},
+  options: Retention = {},
   defaultAgeMs: number,
   defaultCount: number,
 ): Required<Retention> {
-  checkOptionKeys(name, checkOptions(name, given), 'maxAgeMs maxCount');
-  const { maxAgeMs = defaultAgeMs, maxCount = defaultCount } = given;
-  return { maxAgeMs: duration(`${name}.maxAgeMs`, maxAgeMs, 0), maxCount: count(`${name}.maxCount`, maxCount, 0) };
+  checkOptionKeys(name, checkOptions(name, options), 'maxAgeMs maxCount');
+  const { maxAgeMs = defaultAgeMs, maxCount = defaultCount } = options;
+  return {
+    maxAgeMs: checkDuration(`${name}.maxAgeMs`, maxAgeMs, 0),
+    maxCount: checkCount(`${name}.maxCount`, maxCount, 0),
+  };
 }
 
-function limitsOf(given: JobLimits): JobLimits {
-  checkOptionKeys('limits', checkOptions('limits', given), 'concurrency rate keyConcurrency keyRate');
-  const { concurrency, rate, keyConcurrency, keyRate } = given;
+function limitsOf(options: JobLimits): JobLimits {
+  checkOptionKeys('limits', checkOptions('limits', options), 'concurrency rate keyConcurrency keyRate');
+  const { concurrency, rate, keyConcurrency, keyRate } = options;
   return {
-    ...(concurrency !== undefined && { concurrency: count('limits.concurrency', concurrency, 1) }),
+    ...(concurrency !== undefined && { concurrency: checkCount('limits.concurrency', concurrency, 1) }),
     ...(rate !== undefined && { rate: rateOf('limits.rate', rate) }),
-    ...(keyConcurrency !== undefined && { keyConcurrency: count('limits.keyConcurrency', keyConcurrency, 1) }),
+    ...(keyConcurrency !== undefined && { keyConcurrency: checkCount('limits.keyConcurrency', keyConcurrency, 1) }),
     ...(keyRate !== undefined && { keyRate: rateOf('limits.keyRate', keyRate) }),
   };
 }
 
-function rateOf(name: string, given: JobRate): JobRate {
-  checkOptionKeys(name, checkOptions(name, given, 'an object with limit and windowMs'), 'limit windowMs');
-  const limit = checkNumber(`${name}.limit`, given.limit, { min: 1, max: 1_000_000 });
-  return { limit, windowMs: checkNumber(`${name}.windowMs`, given.windowMs, { min: 1, max: 366 * DAY_MS }) };
+function rateOf(name: string, options: JobRate): JobRate {
+  checkOptionKeys(name, checkOptions(name, options, 'an object with limit and windowMs'), 'limit windowMs');
+  const limit = checkNumber(`${name}.limit`, options.limit, { min: 1, max: 1_000_000 });
+  return { limit, windowMs: checkNumber(`${name}.windowMs`, options.windowMs, { min: 1, max: 366 * DAY_MS }) };
 }

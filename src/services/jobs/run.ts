@@ -2,7 +2,7 @@ import { QuorateError } from '../../base/core/errors.js';
 import { Attempt } from '../../base/waiting/runner.js';
 import { MAX_TEXT_BYTES, type CancelMode, type ChildOutcome, type Settlement, type StoredJob } from './engine.js';
 import type { Link } from './link.js';
-import { encode } from '../engine-client/texts.js';
+import { encode } from '../engine-client/strings.js';
 import { decode, failedError, weightOf, type Meta, type Outcome } from './values.js';
 
 /** A {@link Job} as a worker passes it to its handler. */
@@ -82,7 +82,7 @@ export class Run extends Attempt {
   /** When the lease expires, by this process's clock. Until then no other worker can claim the job. */
   validUntil: number;
   /** The error for an expired lease; cleared if the engine renews it after all. */
-  lapse: QuorateError | undefined;
+  leaseError: QuorateError | undefined;
   /** Whether the lease expiry must abort the handler as soon as it reads its signal. */
   isOverdue = false;
   /** The cancellation mode, once the engine has reported that the job was cancelled. */
@@ -103,7 +103,7 @@ export class Run extends Attempt {
   }
 
   override get signal(): AbortSignal {
-    if (this.isOverdue) this.abort(this.lapse);
+    if (this.isOverdue) this.abort(this.leaseError);
     return super.signal;
   }
 
@@ -124,7 +124,7 @@ export class Run extends Attempt {
   }
 
   /** Sends an outcome with the next write, though the run continues. */
-  note(outcome: Outcome): void {
+  queueOutcome(outcome: Outcome): void {
     this.#unsent.outcome = JSON.stringify(outcome);
   }
 
@@ -136,7 +136,7 @@ export class Run extends Attempt {
   }
 
   /** Creates the `Job` object that the handler receives. */
-  jobWith(input: unknown, link: Link, write: Write): Job {
+  createJob(input: unknown, link: Link, write: Write): Job {
     const { queue, id, key, addedAt, attempts, token, meta, checkpoint } = this.stored;
     const job = {
       queue,
@@ -189,6 +189,6 @@ function settledOf(name: string, { state, outcome }: ChildOutcome): PromiseSettl
   return { status: 'rejected', reason: failedError(name, state === 'removed' ? undefined : error) };
 }
 
-export function leaseLost(id: string, why: string): QuorateError {
-  return new QuorateError('lease-lost', `the lease of the job ${id} is lost: ${why}`, { outcome: 'unknown' });
+export function leaseLost(id: string, reason: string): QuorateError {
+  return new QuorateError('lease-lost', `the lease of the job ${id} is lost: ${reason}`, { outcome: 'unknown' });
 }

@@ -17,12 +17,12 @@ export async function freeIds(
   link: Link,
   rules: QueueRules,
   ids: readonly string[],
-  given?: AbortSignal,
+  callerSignal?: AbortSignal,
 ): Promise<void> {
   const { name, keep } = rules;
   if (ids.length === 0 || (keep.done.maxCount > 0 && keep.done.maxAgeMs >= IDLE_MS)) return;
-  const states = await link.call(given, (signal) => link.engine.states(name, [...new Set(ids)], { signal }));
-  if (states.includes('done')) await link.call(given, (signal) => sweepAll(link, rules, 'done', signal));
+  const states = await link.call(callerSignal, (signal) => link.engine.states(name, [...new Set(ids)], { signal }));
+  if (states.includes('done')) await link.call(callerSignal, (signal) => sweepAll(link, rules, 'done', signal));
 }
 
 /** Removes the jobs that `keep` does not cover, and returns how many of them were not cancelled. */
@@ -30,16 +30,16 @@ async function sweepAll(
   link: Link,
   { name, keep }: QueueRules,
   state: 'done' | 'dead',
-  given: AbortSignal,
+  callerSignal: AbortSignal,
 ): Promise<number> {
   const { maxAgeMs, maxCount } = keep[state];
   const rule = { state, maxAgeMs, maxCount: maxAgeMs === 0 ? 0 : maxCount }; // an age of 0 includes the current millisecond
-  let all = 0;
-  const onCancelled = (count: number): void => void (all -= count);
+  let total = 0;
+  const onCancelled = (count: number): void => void (total -= count);
   for (;;) {
-    const count = await link.attempt(given, (signal) => link.engine.sweep(name, rule, { signal, onCancelled }));
-    all += count;
-    if (count < MAX_BATCH) return all;
+    const count = await link.attempt(callerSignal, (signal) => link.engine.sweep(name, rule, { signal, onCancelled }));
+    total += count;
+    if (count < MAX_BATCH) return total;
   }
 }
 
@@ -62,7 +62,7 @@ export class Sweeper {
   }
 
   /** Brings the next sweep forward. */
-  noteFinished(): void {
+  onJobFinished(): void {
     this.#idle.wake();
   }
 

@@ -98,12 +98,17 @@ export function maxBatchOf(engine: object): number {
 
 /** Serializes a thrown value as an attempt's outcome. Never throws. */
 export function failureOf(thrown: unknown): string {
-  const ifText = (value: unknown): string | undefined =>
+  const truncate = (value: unknown): string | undefined =>
     typeof value === 'string' ? value.slice(0, MAX_ERROR_LENGTH) : undefined;
   try {
     const { name, message, code, stack } = Object(thrown) as Readonly<Record<string, unknown>>;
-    const joined = (isError(thrown) ? undefined : ifText(message)) ?? reasonWithCauses(thrown);
-    const error = { name: ifText(name) ?? 'Error', message: ifText(joined), code: ifText(code), stack: ifText(stack) };
+    const joined = (isError(thrown) ? undefined : truncate(message)) ?? reasonWithCauses(thrown);
+    const error = {
+      name: truncate(name) ?? 'Error',
+      message: truncate(joined),
+      code: truncate(code),
+      stack: truncate(stack),
+    };
     return JSON.stringify({ error });
   } catch {
     return failureOf('the error cannot be read');

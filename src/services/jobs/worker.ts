@@ -11,20 +11,20 @@ import {
   WakeablePause,
 } from '../../base/waiting/index.js';
 import { drain, Runner } from '../../base/waiting/runner.js';
-import { verdictOf } from '../../base/waiting/verdict.js';
+import { decideRetry } from '../../base/waiting/retry-decision.js';
 import { addWork } from '../../base/waiting/work.js';
 import { CANCELLED_OUTCOME, MAX_BATCH, MAX_TEXT_BYTES, type Claim, type Claimed, type JobLimits } from './engine.js';
 import { Leases } from './leases.js';
 import { BACK_OFF } from '../engine-client/link.js';
 import type { Link } from './link.js';
-import { Prefetched, prefetchUnder } from './prefetch.js';
-import { asHandlerOf } from './removal.js';
+import { PrefetchBuffer, effectivePrefetch } from './prefetch.js';
+import { runInJobContext } from './removal.js';
 import type { QueueRules } from './rules.js';
 import { leaseLost, Run, type Ending, type Job } from './run.js';
 import { ScheduleDispatcher } from './schedules/dispatcher.js';
 import { Sweeper } from './sweeper.js';
 import { traceAttempt } from './traced.js';
-import { encode } from '../engine-client/texts.js';
+import { encode } from '../engine-client/strings.js';
 import { decode, failureOf, outcomeOf, parseInput } from './values.js';
 
 /** The job that a failure belongs to. */
@@ -103,7 +103,7 @@ export class Worker implements AsyncDisposable {
   readonly #concurrency: number;
   /** `concurrency` plus `prefetch`. */
   readonly #capacity: number;
-  readonly #prefetched: Prefetched | undefined;
+  readonly #prefetched: PrefetchBuffer | undefined;
   readonly #ttlMs: number;
   readonly #drainMs: number;
   readonly #reportEngine: Report;
@@ -146,8 +146,8 @@ export class Worker implements AsyncDisposable {
     this.#reporting = reporting;
     this.#handler = handler;
     this.#concurrency = checkNumber('concurrency', concurrency, { min: 1, max: 10_000 });
-    this.#capacity = concurrency + prefetchUnder(rules.limits, prefetch);
-    if (this.#capacity > concurrency) this.#prefetched = new Prefetched(clock, concurrency);
+    this.#capacity = concurrency + effectivePrefetch(rules.limits, prefetch);
+    if (this.#capacity > concurrency) this.#prefetched = new PrefetchBuffer(clock, concurrency);
     this.#ttlMs = checkNumber('ttlMs', ttlMs, { min: 100, max: 86_400_000 });
     this.#drainMs = checkNumber('drainMs', drainMs, { min: 0, max: Infinity, integer: false });
     this.#reportEngine = link.reporter(reporting, `a worker of the queue ${queue} has trouble with ${engine.name}`);
@@ -254,7 +254,7 @@ export class Worker implements AsyncDisposable {
       // that.
       if (!this.#leases.canExchange) await new Promise<void>((resolve) => soon(clock, resolve));
       if (signal.aborted) return;
-      const waitMs = this.#room() > 0 ? await this.#claim() : Infinity;
+      const waitMs = this.#freeSlots() > 0 ? await this.#claim() : Infinity;
       if (waitMs > 0) await this.#pause.wait(expectWork(clock, waitMs, pollMs), signal);
     }
   }
@@ -263,7 +263,7 @@ export class Worker implements AsyncDisposable {
    * How many jobs may be claimed now. Finished runs whose results are still being stored do not count, up to
    * `#capacity` of them.
    */
-  #room(): number {
+  #freeSlots(): number {
     const free = Math.min(this.#capacity - this.#counts.running, 2 * this.#capacity - this.#runs.size);
     // With prefetch, the engine serves one half while the handlers run the other.
     return Math.min(free + this.#stuck.size, Math.max(this.#concurrency, Math.ceil(this.#capacity / 2)), MAX_BATCH);
@@ -280,7 +280,7 @@ export class Worker implements AsyncDisposable {
   /**
    * Lets other keys use the slot of a stuck run: in this worker at once, and under the queue's limit after one lease.
    */
-  async #setAside(run: Run): Promise<void> {
+  async #markStuck(run: Run): Promise<void> {
     this.#stuck.add(run);
     this.#prefetched?.leave(run);
     this.#pause.wake();
@@ -301,23 +301,23 @@ export class Worker implements AsyncDisposable {
     let maxJobs = 0;
     let sentAt: number | undefined;
     let isRepeat = false;
-    const make = (): Claim => {
+    const createClaim = (): Claim => {
       isRepeat = sentAt !== undefined;
       sentAt = clock.now();
       if (!isRepeat) {
-        maxJobs = Math.max(1, this.#room());
+        maxJobs = Math.max(1, this.#freeSlots());
         this.#pause = new WakeablePause(clock); // this claim covers all earlier wake-ups
       }
       return { id, isRepeat, maxJobs, ttlMs, limits: this.#limits(), ...retention };
     };
-    const ask = async (): Promise<Claimed> => {
-      await this.#leases.renewLapsed();
-      return link.attempt(this.#ended.signal, (signal) => engine.claim(name, make(), { signal }));
+    const sendClaim = async (): Promise<Claimed> => {
+      await this.#leases.renewExpired();
+      return link.attempt(this.#ended.signal, (signal) => engine.claim(name, createClaim(), { signal }));
     };
-    const retrying = { ...BACK_OFF, clock, random, signal: this.#draining.signal };
-    const exchanged = this.#leases.canExchange ? await this.#leases.exchange(make) : null;
-    const { jobs, nextInMs } = exchanged ?? (await retryForever(retrying, ask, this.#reportEngine));
-    this.#prefetched?.noteClaim({ jobs, nextInMs });
+    const retryOptions = { ...BACK_OFF, clock, random, signal: this.#draining.signal };
+    const exchanged = this.#leases.canExchange ? await this.#leases.exchange(createClaim) : null;
+    const { jobs, nextInMs } = exchanged ?? (await retryForever(retryOptions, sendClaim, this.#reportEngine));
+    this.#prefetched?.onClaimed({ jobs, nextInMs });
     for (const job of jobs) {
       const run = new Run(job, id, sentAt! + ttlMs);
       // The response to a retried claim does not say whether the previous attempt lost its lease.
@@ -329,23 +329,23 @@ export class Worker implements AsyncDisposable {
 
   async #run(run: Run, wasLost: boolean): Promise<void> {
     const { key } = run.stored;
-    const former = this.#lastOfKey.get(key);
+    const previous = this.#lastOfKey.get(key);
     if (key !== null) this.#lastOfKey.set(key, run);
     this.#leases.hold(run);
     this.#counts.running++;
     // The engine has freed the key, but the handler that lost it may still be cleaning up.
-    if (former?.reason !== undefined && former.released.aborted) await this.#runs.get(former);
-    const attempted = await this.#attempt(run, wasLost);
-    run.ending = this.#endingOf(run, attempted.ending);
+    if (previous?.reason !== undefined && previous.released.aborted) await this.#runs.get(previous);
+    const result = await this.#attempt(run, wasLost);
+    run.ending = this.#endingOf(run, result.ending);
     this.#counts.running--;
     this.#stuck.delete(run);
     this.#prefetched?.leave(run);
     if (this.#lastOfKey.get(key) === run) this.#lastOfKey.delete(key);
     if (this.#hasMore || this.#link.engine.exchange !== undefined) this.#pause.wake();
     await this.#leases.write(run);
-    this.#record(run, attempted);
+    this.#record(run, result);
     this.#runs.delete(run);
-    this.#sweeper.noteFinished();
+    this.#sweeper.onJobFinished();
     if (this.#hasMore || !run.wasExchanged) this.#pause.wake();
   }
 
@@ -356,7 +356,7 @@ export class Worker implements AsyncDisposable {
   }
 
   /** Counts and reports how a run has ended. */
-  #record(run: Run, { ending, error }: Attempted): void {
+  #record(run: Run, { ending, error }: AttemptResult): void {
     const { queue, id, attempts } = run.stored;
     const holds = run.isStored && run.cancelled !== 'removed';
     const type = run.cancelled === 'dead' && ending.type === 'retry' ? 'dead' : ending.type;
@@ -370,12 +370,12 @@ export class Worker implements AsyncDisposable {
   }
 
   /** Runs the handler, unless the job must not start. Never rejects. */
-  #attempt(run: Run, wasLost: boolean): Attempted | Promise<Attempted> {
+  #attempt(run: Run, wasLost: boolean): AttemptResult | Promise<AttemptResult> {
     const { queue, id, attempts, cancelled } = run.stored;
     if (cancelled !== undefined) return CANCELLED_UNSTARTED;
     const { maxAttempts, maxCrashes } = this.#rules;
-    const former = outcomeOf(run.stored);
-    const crashes = (former.crashes ?? 0) + Number(wasLost);
+    const previous = outcomeOf(run.stored);
+    const crashes = (previous.crashes ?? 0) + Number(wasLost);
     if (wasLost) {
       const thrown = leaseLost(id, 'its worker died, froze or could not reach the engine');
       if (attempts > maxAttempts || crashes >= maxCrashes)
@@ -383,10 +383,10 @@ export class Worker implements AsyncDisposable {
       this.#reportJob(thrown, { queue, id, attempt: attempts - 1, isDead: false });
     }
     const countsCrash = wasLost && maxCrashes < Infinity;
-    if (countsCrash) run.note({ ...former, crashes });
-    if (crashes + 1 >= maxCrashes) return this.#tryApart(run, crashes);
-    if (this.#isSuspect(run, wasLost)) return this.#tryApart(run);
-    const start = (): Attempted | Promise<Attempted> => this.#runner.inTurn(() => this.#tryInSlot(run));
+    if (countsCrash) run.queueOutcome({ ...previous, crashes });
+    if (crashes + 1 >= maxCrashes) return this.#tryIsolated(run, crashes);
+    if (this.#isSuspect(run, wasLost)) return this.#tryIsolated(run);
+    const start = (): AttemptResult | Promise<AttemptResult> => this.#runner.schedule(() => this.#tryInSlot(run));
     return countsCrash ? this.#leases.write(run).then(start) : start(); // stores the count before the next crash
   }
 
@@ -402,13 +402,13 @@ export class Worker implements AsyncDisposable {
    * Runs one suspect job at a time. Jobs that crashed together restart together, so one bad job would otherwise use up
    * the attempts of all.
    */
-  async #tryApart(run: Run, crashes?: number): Promise<Attempted> {
+  async #tryIsolated(run: Run, crashes?: number): Promise<AttemptResult> {
     const link = this.#link;
     if (link.runsSuspect) {
       const outcome = failureOf(
         leaseLost(run.stored.id, 'its last attempt is postponed, so that a crash of another job cannot end it'),
       );
-      run.note({ ...outcomeOf({ outcome }), crashes });
+      run.queueOutcome({ ...outcomeOf({ outcome }), crashes });
       const delayMs = Math.ceil(link.random() * this.#ttlMs);
       return { ending: { type: 'retry', delayMs, isUncounted: true } };
     }
@@ -417,29 +417,29 @@ export class Worker implements AsyncDisposable {
     return this.#tryInSlot(run).finally(() => (link.runsSuspect = false));
   }
 
-  #tryInSlot(run: Run): Promise<Attempted> {
+  #tryInSlot(run: Run): Promise<AttemptResult> {
     if (this.#prefetched === undefined || this.#draining.signal.aborted) return this.#try(run);
     return this.#prefetched.enter(run).then((hasSlot) => {
-      if (hasSlot) return this.#runner.inTurn(() => this.#try(run));
-      return run.cancelled === 'dead' ? CANCELLED_UNSTARTED : HANDED_BACK;
+      if (hasSlot) return this.#runner.schedule(() => this.#try(run));
+      return run.cancelled === 'dead' ? CANCELLED_UNSTARTED : REQUEUED;
     });
   }
 
-  async #try(run: Run): Promise<Attempted> {
+  async #try(run: Run): Promise<AttemptResult> {
     const { id } = run.stored;
-    if (this.#draining.signal.aborted) return HANDED_BACK;
+    if (this.#draining.signal.aborted) return REQUEUED;
     const { clock } = this.#link;
-    const began = clock.now();
-    if (began >= run.validUntil)
-      return { ...HANDED_BACK, error: { thrown: leaseLost(id, 'it ran out before the job could start; raise ttlMs') } };
+    const startedAt = clock.now();
+    if (startedAt >= run.validUntil)
+      return { ...REQUEUED, error: { thrown: leaseLost(id, 'it ran out before the job could start; raise ttlMs') } };
     this.#waitSeconds.add(Math.max(0, clock.wall() - run.stored.runAt!) / 1000);
     try {
       return succeeded(await traceAttempt(run, () => this.#handle(run)));
     } catch (thrown) {
       if (run.cancelled === 'dead') return CANCELLED;
-      return isQuorateError(run.reason, 'closed') ? HANDED_BACK : this.#failed(run, thrown);
+      return isQuorateError(run.reason, 'closed') ? REQUEUED : this.#failed(run, thrown);
     } finally {
-      this.#runSeconds.add((clock.now() - began) / 1000);
+      this.#runSeconds.add((clock.now() - startedAt) / 1000);
     }
   }
 
@@ -448,21 +448,21 @@ export class Worker implements AsyncDisposable {
     const { input: schema, limits, maxStuckMs } = this.#rules;
     const call = (input: unknown): unknown => {
       run.throwIfAborted();
-      const job = run.jobWith(input, this.#link, (run) => this.#leases.write(run));
-      return asHandlerOf(run.stored, () => this.#handler(job));
+      const job = run.createJob(input, this.#link, (run) => this.#leases.write(run));
+      return runInJobContext(run.stored, () => this.#handler(job));
     };
     const start = (): unknown =>
       schema === undefined
         ? call(decode(text))
-        : parseInput(schema, text).then((input) => this.#runner.inTurn(() => call(input)));
-    const onStuck = (): void => void this.#setAside(run);
+        : parseInput(schema, text).then((input) => this.#runner.schedule(() => call(input)));
+    const onStuck = (): void => void this.#markStuck(run);
     // Without a key, only the queue's limit depends on the handler's end. A long wait would stop the whole queue.
     const holdMs = key !== null ? maxStuckMs : limits.concurrency === undefined ? 0 : this.#ttlMs;
     return this.#runner.run({ what: `the job ${id}`, holdMs, onStuck }, start, run);
   }
 
-  #failed({ stored }: Run, thrown: unknown): Attempted {
-    const { isDead, pauseMs, putOffMs } = verdictOf(thrown, stored.attempts, this.#rules, this.#link.random);
+  #failed({ stored }: Run, thrown: unknown): AttemptResult {
+    const { isDead, pauseMs, putOffMs } = decideRetry(thrown, stored.attempts, this.#rules, this.#link.random);
     if (putOffMs !== undefined) {
       // A job's time in a backlog before its first delay does not count, and only the engine knows when that delay ends.
       const { error, putOffUntil: before } = outcomeOf(stored);
@@ -479,17 +479,17 @@ export class Worker implements AsyncDisposable {
 }
 
 /** The result of an attempt. The error is wrapped because a handler may throw `undefined`. */
-interface Attempted {
+interface AttemptResult {
   readonly ending: Ending;
   readonly error?: { readonly thrown: unknown };
 }
 
-const HANDED_BACK: Attempted = { ending: { type: 'retry', delayMs: 0, isUncounted: true } };
-const CANCELLED: Attempted = { ending: { type: 'dead', outcome: CANCELLED_OUTCOME } };
-const CANCELLED_UNSTARTED: Attempted = { ending: { ...CANCELLED.ending, isUncounted: true } };
+const REQUEUED: AttemptResult = { ending: { type: 'retry', delayMs: 0, isUncounted: true } };
+const CANCELLED: AttemptResult = { ending: { type: 'dead', outcome: CANCELLED_OUTCOME } };
+const CANCELLED_UNSTARTED: AttemptResult = { ending: { ...CANCELLED.ending, isUncounted: true } };
 
 /** The work is done, so a result that cannot be stored must not make it run again. */
-function succeeded(result: unknown): Attempted {
+function succeeded(result: unknown): AttemptResult {
   try {
     const outcome = result === undefined ? '{}' : encode('the result', { result }, MAX_TEXT_BYTES);
     return { ending: { type: 'done', outcome } };

@@ -1,10 +1,10 @@
 import { QuorateError } from '../../base/core/errors.js';
-import { systemLabel } from '../../base/core/system.js';
+import { systemRandomId } from '../../base/core/system.js';
 import { heldSpec, isSameSecond, releasedSpec, type Lease } from './lease.js';
 import type { RemoteLease } from './remote-lease.js';
 
 /** A write that has acquired a Lease. */
-export interface Acquired {
+export interface Acquisition {
   readonly lease: Lease;
   /** When the write was sent. Rivals start counting the lease duration later than this. */
   readonly sentAt: number;
@@ -18,7 +18,7 @@ export class Claim {
   readonly #remote: RemoteLease;
   readonly #identity: string;
   /** The newest version that is known to name this identity. */
-  #written: Lease | null = null;
+  #lastWritten: Lease | null = null;
   /** Also `true` after a write whose outcome is unknown. */
   #mayHold = false;
   /** The wall clock minus the monotonic clock, when the Lease was acquired. */
@@ -27,7 +27,7 @@ export class Claim {
 
   constructor(remote: RemoteLease) {
     this.#remote = remote;
-    this.#identity = `${remote.settings.owner}_${systemLabel().slice(0, 16)}`; // not `random`: processes may share a seed
+    this.#identity = `${remote.settings.owner}_${systemRandomId().slice(0, 16)}`; // not `random`: processes may share a seed
   }
 
   /** Whether the Lease names this identity, or may do so after a write whose outcome is unknown. */
@@ -36,15 +36,15 @@ export class Claim {
   }
 
   /** Takes the Lease if it is missing, released or expired, or if an earlier attempt took it. Resolves with `null` otherwise. */
-  async acquire(signal: AbortSignal | undefined): Promise<Acquired | null> {
+  async acquire(signal: AbortSignal | undefined): Promise<Acquisition | null> {
     const { clock } = this.#remote.settings;
     const { lease: current, holder } = await this.#remote.read(signal);
     if (holder !== null && holder.identity !== this.#identity) return null;
     const [sentAt, mayHaveHeld] = [clock.now(), this.#mayHold];
     this.#wallOffset = clock.wall() - sentAt;
     this.#mayHold = true;
-    const lease = await this.#remote.write(current, this.#held(current), signal);
-    this.#written = lease;
+    const lease = await this.#remote.write(current, this.#nextSpec(current), signal);
+    this.#lastWritten = lease;
     if (lease !== null) return { lease, sentAt };
     this.#mayHold = mayHaveHeld;
     return null;
@@ -52,7 +52,7 @@ export class Claim {
 
   /** Resolves with false if the Lease was deleted, or names another holder. */
   renew(signal: AbortSignal): Promise<boolean> {
-    return this.#change((current) => this.#held(current), signal);
+    return this.#change((current) => this.#nextSpec(current), signal);
   }
 
   /** Lets others take the Lease at once, if it still names this identity. */
@@ -66,10 +66,10 @@ export class Claim {
   async #change(specOf: (current: Lease) => Lease['spec'], signal?: AbortSignal): Promise<boolean> {
     const write = async (current: Lease): Promise<boolean> => {
       const lease = await this.#remote.write(current, specOf(current), signal);
-      this.#written = lease ?? current;
+      this.#lastWritten = lease ?? current;
       return lease !== null;
     };
-    if (this.#written !== null && (await write(this.#written))) return true;
+    if (this.#lastWritten !== null && (await write(this.#lastWritten))) return true;
     // The version is old: the answer to a write was lost, a label was changed, or the Lease is no longer ours.
     const { lease } = await this.#remote.read(signal);
     this.#mayHold = lease !== null && this.#isOwn(lease);
@@ -81,12 +81,12 @@ export class Claim {
 
   /** A Lease that was deleted and restored has another uid. A rival may have held it in between. */
   #isOwn({ metadata, spec }: Lease): boolean {
-    const isSameObject = this.#written === null || this.#written.metadata.uid === metadata.uid;
+    const isSameObject = this.#lastWritten === null || this.#lastWritten.metadata.uid === metadata.uid;
     return isSameObject && spec.holderIdentity === this.#identity;
   }
 
   /** Each renewal must be in a later second than the one that it replaces, or client-go does not see it. */
-  #held(current: Lease | null): Lease['spec'] {
+  #nextSpec(current: Lease | null): Lease['spec'] {
     const { clock, ttlMs } = this.#remote.settings;
     let time = Math.max(clock.now() + this.#wallOffset, this.#renewTime);
     const isRenewal = current?.spec.holderIdentity === this.#identity;

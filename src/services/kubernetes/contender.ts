@@ -1,11 +1,11 @@
 import { isTemporary } from '../../base/core/error-meaning.js';
 import type { Report } from '../../base/core/report.js';
-import { noteError, WakeablePause, whileHeld } from '../../base/waiting/index.js';
-import { whenLasting } from '../../io/client/errors.js';
-import { LocalLine } from '../coordination/recipes/local-line.js';
+import { recordLastError, WakeablePause, holdProcessUntil } from '../../base/waiting/index.js';
+import { throttleReports } from '../../io/client/errors.js';
+import { LocalLockQueue } from '../coordination/recipes/local-queue.js';
 import { withLockOptions, type LockOptions } from '../coordination/waits.js';
 import { Claim } from './claim.js';
-import { giveBack, LeaseGrant } from './grant.js';
+import { releaseClaim, LeaseGrant } from './grant.js';
 import { pollMs } from './options.js';
 import type { RemoteLease } from './remote-lease.js';
 
@@ -16,7 +16,7 @@ export class Contender {
   /** The delay between attempts of the first queued call. A local release cuts it short. */
   readonly #pause: WakeablePause;
   /** A promise for each claim that has been neither granted nor released yet. */
-  readonly #open = new Set<Promise<void>>();
+  readonly #pendingClaims = new Set<Promise<void>>();
 
   constructor(remote: RemoteLease, { abortsOnRelease = false } = {}) {
     this.#remote = remote;
@@ -32,9 +32,11 @@ export class Contender {
   acquire(call: string, options: LockOptions): Promise<LeaseGrant> {
     const { key, settings } = this.#remote;
     const wait = (signal = new AbortController().signal): Promise<LeaseGrant> => {
-      const line = LocalLine.of(this, key);
-      const turn = line.enter(false, signal, () => this.#withClaim((claim) => this.#untilWon(claim, line, signal)));
-      return whileHeld(settings.clock, turn);
+      const queue = LocalLockQueue.of(this, key);
+      const turn = queue.enter(false, signal, () =>
+        this.#withClaim((claim) => this.#pollUntilAcquired(claim, queue, signal)),
+      );
+      return holdProcessUntil(settings.clock, turn);
     };
     const names = { call, what: `the Lease ${key}` };
     return withLockOptions(settings, { ...names, logging: settings }, options, wait, (signal) =>
@@ -44,18 +46,18 @@ export class Contender {
 
   /** Takes the Lease if it is free. Asks a second time only to learn the outcome of a write whose answer was lost. */
   tryAcquire(signal: AbortSignal | undefined): Promise<LeaseGrant | null> {
-    const taking = this.#withClaim((claim) =>
+    const acquiring = this.#withClaim((claim) =>
       this.#attempt(claim, signal).catch((error: unknown) => {
         if (signal?.aborted === true || !claim.mayHold || !isTemporary(error)) throw error;
         return this.#attempt(claim, signal);
       }),
     );
-    return whileHeld(this.#remote.settings.clock, taking);
+    return holdProcessUntil(this.#remote.settings.clock, acquiring);
   }
 
   /** Resolves when the calls in flight have ended, and have released any Lease that they did not return as a grant. */
   async settled(): Promise<void> {
-    await Promise.all(this.#open);
+    await Promise.all(this.#pendingClaims);
   }
 
   /**
@@ -64,31 +66,31 @@ export class Contender {
    */
   #withClaim<Result extends LeaseGrant | null>(take: (claim: Claim) => Promise<Result>): Promise<Result> {
     const claim = new Claim(this.#remote);
-    const taking = take(claim);
-    const open: Promise<void> = taking
+    const acquiring = take(claim);
+    const pending: Promise<void> = acquiring
       .catch(() => null)
-      .then((grant) => (grant === null ? giveBack(this.#remote, claim, -Infinity) : undefined))
-      .finally(() => this.#open.delete(open));
-    this.#open.add(open);
-    return taking;
+      .then((grant) => (grant === null ? releaseClaim(this.#remote, claim, -Infinity) : undefined))
+      .finally(() => this.#pendingClaims.delete(pending));
+    this.#pendingClaims.add(pending);
+    return acquiring;
   }
 
-  async #untilWon(claim: Claim, line: LocalLine, signal: AbortSignal): Promise<LeaseGrant> {
+  async #pollUntilAcquired(claim: Claim, queue: LocalLockQueue, signal: AbortSignal): Promise<LeaseGrant> {
     const { clock, report } = this.#remote.settings;
-    for (let lasting: Report | undefined; ;) {
+    for (let reportOutage: Report | undefined; ;) {
       let failure: unknown;
       try {
         const grant = await this.#attempt(claim, signal);
         if (grant !== null) return grant;
-        lasting = undefined;
+        reportOutage = undefined;
       } catch (error) {
         signal.throwIfAborted();
-        if (!this.#remote.mayPass(error)) throw error;
-        (lasting ??= whenLasting(clock, report))(error);
+        if (!this.#remote.isRetryable(error)) throw error;
+        (reportOutage ??= throttleReports(clock, report))(error);
         failure = error;
       }
-      noteError(signal, failure);
-      line.note(failure);
+      recordLastError(signal, failure);
+      queue.note(failure);
       await this.#pause.wait(pollMs(this.#remote.settings, failure), signal);
       signal.throwIfAborted();
     }

@@ -8,11 +8,11 @@ import {
   onAbort,
   pause,
   pauseInBackground,
-  whileHeld,
+  holdProcessUntil,
   withAnySignal,
   withLimit,
 } from '../../base/waiting/index.js';
-import { whenLasting } from '../../io/client/errors.js';
+import { throttleReports } from '../../io/client/errors.js';
 import type { CallOptions } from '../../io/requests/call-options.js';
 import type { KubernetesClient } from '../../traffic/kubernetes/client.js';
 import type { Grant } from '../coordination/recipes/grant.js';
@@ -69,16 +69,16 @@ export class LeaseElection implements AsyncDisposable {
     checkFunction('work', work);
     const { settings } = this.#remote;
     const { signal: closing } = this.#closing;
-    const given = signalOf('run', options, this.#remote.settings);
+    const callerSignal = signalOf('run', options, this.#remote.settings);
     closing.throwIfAborted();
-    const terms = withAnySignal([given, closing], async (signal) => {
+    const terms = withAnySignal([callerSignal, closing], async (signal) => {
       while (!signal.aborted) {
         await this.#serveTerm(work, signal);
         await pauseInBackground(settings.clock, longestPollMs(settings), signal);
       }
     });
-    await whileHeld(settings.clock, terms);
-    given?.throwIfAborted();
+    await holdProcessUntil(settings.clock, terms);
+    callerSignal?.throwIfAborted();
   }
 
   /**
@@ -107,7 +107,7 @@ export class LeaseElection implements AsyncDisposable {
   /** Returns the current leader, or `null` if there is no leader. The answer may already be out of date. */
   async leader(options?: CallOptions): Promise<LeaseHolder | null> {
     const reading = this.#remote.read(signalOf('leader', options, this.#remote.settings));
-    return (await whileHeld(this.#remote.settings.clock, reading)).holder;
+    return (await holdProcessUntil(this.#remote.settings.clock, reading)).holder;
   }
 
   /**
@@ -133,9 +133,9 @@ export class LeaseElection implements AsyncDisposable {
     return this.close();
   }
 
-  async #campaign({ signal: given, ...options }: LockOptions, stopped: Promise<void>): Promise<LeaseGrant> {
+  async #campaign({ signal: callerSignal, ...options }: LockOptions, stopped: Promise<void>): Promise<LeaseGrant> {
     const ends = [this.#closing.signal, this.#resignation.signal];
-    const grant = await withAnySignal([signalOf('campaign', { signal: given }), ...ends], (signal) =>
+    const grant = await withAnySignal([signalOf('campaign', { signal: callerSignal }), ...ends], (signal) =>
       this.#contender.acquire('campaign', { ...options, signal }),
     );
     this.#term = { grant, stopped };
@@ -156,7 +156,7 @@ export class LeaseElection implements AsyncDisposable {
       await withLimit({ clock, timeoutMs: ttlMs, what }, () => term.stopped);
       await term.grant.release();
     }
-    await whileHeld(clock, settled);
+    await holdProcessUntil(clock, settled);
   }
 
   /** Campaigns, does the work, and releases the Lease when that has stopped. */
@@ -200,14 +200,14 @@ export class LeaseElection implements AsyncDisposable {
   #reportOverrun(grant: LeaseGrant): () => void {
     const { clock, report, ttlMs, renewDeadlineMs } = this.#remote.settings;
     const marginMs = ttlMs - renewDeadlineMs;
-    const look = (): void => {
+    const check = (): void => {
       const leftMs = grant.validUntil + marginMs - clock.now();
-      if (leftMs > 0) return void (cancel = after(clock, leftMs, look));
+      if (leftMs > 0) return void (cancel = after(clock, leftMs, check));
       const what = `the work of the former leader of ${grant.key} still runs, and another process may lead by now`;
       const remedy = `make it stop within ${marginMs} ms after its signal aborts, or raise ttlMs`;
       report(new QuorateError('timeout', `${what}; ${remedy}`, { outcome: 'unknown' }));
     };
-    let cancel = after(clock, marginMs, look);
+    let cancel = after(clock, marginMs, check);
     return () => cancel();
   }
 
@@ -215,16 +215,16 @@ export class LeaseElection implements AsyncDisposable {
   async #nextLeader(last: LeaseHolder | null | undefined, signal: AbortSignal): Promise<LeaseHolder | null> {
     const { settings } = this.#remote;
     if (last !== undefined) await pause(settings.clock, pollMs(settings), signal);
-    for (let lasting: Report | undefined; ;) {
+    for (let reportOutage: Report | undefined; ;) {
       let failure: unknown;
       try {
         const leader = await this.leader({ signal });
         if (last === undefined || leader?.identity !== last?.identity) return leader;
-        lasting = undefined;
+        reportOutage = undefined;
       } catch (error) {
         signal.throwIfAborted();
-        if (!this.#remote.mayPass(error)) throw error;
-        (lasting ??= whenLasting(settings.clock, settings.report))(error);
+        if (!this.#remote.isRetryable(error)) throw error;
+        (reportOutage ??= throttleReports(settings.clock, settings.report))(error);
         failure = error;
       }
       await pause(settings.clock, pollMs(settings, failure), signal);

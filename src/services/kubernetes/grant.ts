@@ -3,18 +3,18 @@ import { isTemporary } from '../../base/core/error-meaning.js';
 import { ClosedError, isQuorateError } from '../../base/core/errors.js';
 import { reasonOf } from '../../base/core/reason.js';
 import type { Report } from '../../base/core/report.js';
-import { after, pauseInBackground, whileHeld } from '../../base/waiting/index.js';
-import { whenLasting } from '../../io/client/errors.js';
+import { after, pauseInBackground, holdProcessUntil } from '../../base/waiting/index.js';
+import { throttleReports } from '../../io/client/errors.js';
 import { SessionLostError } from '../coordination/errors.js';
 import type { Fenced } from '../coordination/recipes/fence.js';
 import type { Grant } from '../coordination/recipes/grant.js';
-import type { Acquired, Claim } from './claim.js';
+import type { Acquisition, Claim } from './claim.js';
 import { tokenOf } from './lease.js';
 import { retryMs } from './options.js';
 import type { RemoteLease } from './remote-lease.js';
 
 /** The inputs of a {@link LeaseGrant}. */
-interface Won extends Acquired {
+interface GrantOptions extends Acquisition {
   readonly remote: RemoteLease;
   readonly claim: Claim;
   /** Whether the signal aborts on a release, too. */
@@ -29,7 +29,7 @@ export class LeaseGrant implements Grant {
   readonly token: bigint;
   readonly engine = 'kubernetes';
   readonly isShared = false;
-  readonly #won: Won;
+  readonly #options: GrantOptions;
   /** Stops the holder's work. */
   readonly #work = new AbortController();
   /** Stops the renewals, and the request that is in flight. */
@@ -41,11 +41,11 @@ export class LeaseGrant implements Grant {
   #released: Promise<void> | null = null;
 
   /** @throws QuorateError with code `no-fencing` */
-  constructor(won: Won) {
-    this.key = won.remote.key;
-    this.token = tokenOf(this.key, won.lease);
-    this.#won = won;
-    this.#extend(won.sentAt);
+  constructor(options: GrantOptions) {
+    this.key = options.remote.key;
+    this.token = tokenOf(this.key, options.lease);
+    this.#options = options;
+    this.#extend(options.sentAt);
     void this.#keepRenewing();
   }
 
@@ -73,11 +73,13 @@ export class LeaseGrant implements Grant {
 
   release(): Promise<void> {
     if (this.#released !== null) return this.#released;
-    const { remote, claim, abortsOnRelease, onReleased } = this.#won;
+    const { remote, claim, abortsOnRelease, onReleased } = this.#options;
     const retryUntil = this.#validUntil;
     if (this.#isHeld()) this.#stop(new ClosedError(`the Lease ${this.key}`));
     // If the check above found the Lease lost, an abort listener may already have called `release`.
-    this.#released ??= whileHeld(remote.settings.clock, giveBack(remote, claim, retryUntil)).then(onReleased);
+    this.#released ??= holdProcessUntil(remote.settings.clock, releaseClaim(remote, claim, retryUntil)).then(
+      onReleased,
+    );
     if (abortsOnRelease) this.stopWork(this.#renewals.signal.reason);
     return this.#released;
   }
@@ -88,12 +90,12 @@ export class LeaseGrant implements Grant {
 
   /** Reads the clock, since timers fire late after a process pause. */
   #isHeld(): boolean {
-    if (this.#won.remote.settings.clock.now() >= this.#validUntil) this.#expire();
+    if (this.#options.remote.settings.clock.now() >= this.#validUntil) this.#expire();
     return !this.#renewals.signal.aborted;
   }
 
   #extend(sentAt: number): void {
-    const { clock, renewDeadlineMs } = this.#won.remote.settings;
+    const { clock, renewDeadlineMs } = this.#options.remote.settings;
     this.#validUntil = sentAt + renewDeadlineMs;
     this.#outage = null;
     this.#cancelExpiry();
@@ -101,10 +103,10 @@ export class LeaseGrant implements Grant {
   }
 
   async #keepRenewing(): Promise<void> {
-    const { remote, claim } = this.#won;
+    const { remote, claim } = this.#options;
     const { clock, renewEveryMs } = remote.settings;
     const { signal } = this.#renewals;
-    for (let dueAt = this.#won.sentAt + renewEveryMs, failures = 0; ;) {
+    for (let dueAt = this.#options.sentAt + renewEveryMs, failures = 0; ;) {
       await pauseInBackground(clock, dueAt - clock.now(), signal);
       if (!this.#isHeld()) return;
       const sentAt = clock.now();
@@ -118,24 +120,24 @@ export class LeaseGrant implements Grant {
         if (signal.aborted) return;
         // The server altered the stored renewal, so rivals might not wait until the deadline.
         if (isQuorateError(error, 'invalid-config')) return this.#lose(error.message, error);
-        this.#noteFailure(error);
+        this.#recordFailure(error);
         dueAt = clock.now() + retryMs(remote.settings, ++failures);
       }
     }
   }
 
   /** A short outage is not reported. A permanent error, such as a missing permission, is reported immediately. */
-  #noteFailure(error: unknown): void {
-    const { clock, report } = this.#won.remote.settings;
-    const lasting = this.#outage?.report ?? whenLasting(clock, report, isPassing(error) ? undefined : 0);
-    this.#outage = { error, report: lasting };
-    lasting(error);
+  #recordFailure(error: unknown): void {
+    const { clock, report } = this.#options.remote.settings;
+    const reportOutage = this.#outage?.report ?? throttleReports(clock, report, isTransient(error) ? undefined : 0);
+    this.#outage = { error, report: reportOutage };
+    reportOutage(error);
   }
 
   #expire(): void {
     const cause = this.#outage?.error;
     const detail = cause === undefined ? ', or this process was paused' : ` (${reasonOf(cause)})`;
-    this.#lose(`no renewal succeeded within ${this.#won.remote.settings.renewDeadlineMs} ms${detail}`, cause);
+    this.#lose(`no renewal succeeded within ${this.#options.remote.settings.renewDeadlineMs} ms${detail}`, cause);
   }
 
   #lose(why: string, cause?: unknown): void {
@@ -144,17 +146,17 @@ export class LeaseGrant implements Grant {
     const error = new SessionLostError(why, { cause, message });
     this.#stop(error);
     this.stopWork(error);
-    this.#won.remote.settings.report(error);
+    this.#options.remote.settings.report(error);
   }
 
   #stop(reason: unknown): void {
     this.#cancelExpiry();
-    this.#validUntil = Math.min(this.#validUntil, this.#won.remote.settings.clock.now());
+    this.#validUntil = Math.min(this.#validUntil, this.#options.remote.settings.clock.now());
     this.#renewals.abort(reason);
   }
 }
 
-function isPassing(error: unknown): boolean {
+function isTransient(error: unknown): boolean {
   return isTemporary(error) || isQuorateError(error, 'conflict');
 }
 
@@ -162,15 +164,15 @@ function isPassing(error: unknown): boolean {
  * Releases a claim, retrying until `retryUntil`. If that fails, reports the error and lets the Lease expire. Never
  * rejects, and does not keep the process alive.
  */
-export async function giveBack(remote: RemoteLease, claim: Claim, retryUntil: number): Promise<void> {
+export async function releaseClaim(remote: RemoteLease, claim: Claim, retryUntil: number): Promise<void> {
   const { clock, report } = remote.settings;
   for (let failures = 1; ; failures++) {
     try {
       return await claim.release();
     } catch (error) {
-      const pauseMs = retryMs(remote.settings, failures);
-      if (!isPassing(error) || clock.now() + pauseMs >= retryUntil) return report(error);
-      await pauseInBackground(clock, pauseMs);
+      const backoffMs = retryMs(remote.settings, failures);
+      if (!isTransient(error) || clock.now() + backoffMs >= retryUntil) return report(error);
+      await pauseInBackground(clock, backoffMs);
     }
   }
 }

@@ -1,7 +1,7 @@
-import { whileHeld } from '../../base/waiting/index.js';
+import { holdProcessUntil } from '../../base/waiting/index.js';
 import type { CallOptions } from '../../io/requests/call-options.js';
 import type { KubernetesClient } from '../../traffic/kubernetes/client.js';
-import { runUnder, type Grant } from '../coordination/recipes/grant.js';
+import { runWithGrant, type Grant } from '../coordination/recipes/grant.js';
 import { signalOf, type LockOptions } from '../coordination/waits.js';
 import { Contender } from './contender.js';
 import type { LeaseHolder } from './lease.js';
@@ -55,7 +55,7 @@ export class LeaseMutex {
    * signal.
    */
   async run<Result>(action: (grant: Grant) => Result | Promise<Result>, options?: LockOptions): Promise<Result> {
-    return runUnder(this.#remote.settings.clock, await this.lock(options), action);
+    return runWithGrant(this.#remote.settings.clock, await this.lock(options), action);
   }
 
   /**
@@ -63,6 +63,6 @@ export class LeaseMutex {
    */
   async holder(options?: CallOptions): Promise<LeaseHolder | null> {
     const reading = this.#remote.read(signalOf('holder', options, this.#remote.settings));
-    return (await whileHeld(this.#remote.settings.clock, reading)).holder;
+    return (await holdProcessUntil(this.#remote.settings.clock, reading)).holder;
   }
 }

@@ -120,8 +120,8 @@ function checkTimes(options: LeaseOptions): Pick<LeaseSettings, keyof LeaseSetti
  * The delay between two polls by a candidate or observer. A failure's `Retry-After` extends it by less than `ttlMs`.
  */
 export function pollMs({ retryPeriodMs, ttlMs, random }: LeaseSettings, failure?: unknown): number {
-  const askedMs = Math.min(retryAfterOf(failure) ?? 0, ttlMs);
-  return Math.max(askedMs - retryPeriodMs, 0) + retryPeriodMs * (1 + JITTER * random());
+  const retryAfterMs = Math.min(retryAfterOf(failure) ?? 0, ttlMs);
+  return Math.max(retryAfterMs - retryPeriodMs, 0) + retryPeriodMs * (1 + JITTER * random());
 }
 
 /** The longest result of {@link pollMs} without a failure. */

@@ -3,12 +3,12 @@ import { isQuorateError } from '../../base/core/errors.js';
 import type { ApiCall } from '../../traffic/kubernetes/calls.js';
 import type { KubernetesClient } from '../../traffic/kubernetes/client.js';
 import { KubernetesError } from '../../traffic/kubernetes/errors.js';
-import { Revisions } from '../coordination/revisions.js';
+import { RollbackDetector } from '../coordination/rollback-detector.js';
 import { checkStored, holderOf, parseLease, recordOf, TOKEN, type Lease, type LeaseHolder } from './lease.js';
 import type { LeaseSettings } from './options.js';
 
 /** The result of reading a Lease. */
-export interface Reading {
+export interface LeaseReadResult {
   /** `null` if there is no such object. */
   readonly lease: Lease | null;
   /** `null` if the Lease is missing, released or expired. */
@@ -23,7 +23,7 @@ const LEASES = { group: 'coordination.k8s.io', version: 'v1', plural: 'leases' }
  * The error reasons that are a normal part of the protocol. A proxy's 404 has no reason, so it is not mistaken for a
  * missing Lease. `NotFound` on `create` means that the namespace is missing, which is a real error.
  */
-const EXPECTED: Readonly<Record<Verb, readonly string[]>> = {
+const EXPECTED_REASONS: Readonly<Record<Verb, readonly string[]>> = {
   get: ['NotFound'],
   create: ['AlreadyExists', 'Conflict'],
   update: ['Conflict', 'NotFound'],
@@ -35,24 +35,24 @@ export class RemoteLease {
   readonly key: string;
   readonly settings: LeaseSettings;
   readonly #client: KubernetesClient;
-  readonly #revisions: Revisions;
+  readonly #revisions: RollbackDetector;
   /** The last record that was read, and when it was first read, by the local clock. */
   #seen = { record: '', at: 0 };
   readonly #verbsThatWorked = new Set<Verb>();
-  readonly #errorsOfWhatWorked = new WeakSet();
+  readonly #retryableErrors = new WeakSet();
 
   constructor(client: KubernetesClient, settings: LeaseSettings) {
     this.key = `${settings.namespace}/${settings.name}`;
     this.settings = settings;
     this.#client = client;
-    this.#revisions = new Revisions(`the Lease ${this.key}`, settings.report);
+    this.#revisions = new RollbackDetector(`the Lease ${this.key}`, settings.report);
   }
 
   /**
    * Reads the Lease. It has expired when its record has not changed for its own duration. The times in it come from
    * other clocks, and are never compared with ours.
    */
-  async read(signal: AbortSignal | undefined): Promise<Reading> {
+  async read(signal: AbortSignal | undefined): Promise<LeaseReadResult> {
     const { clock, name, ttlMs } = this.settings;
     const sentAt = clock.now();
     const lease = await this.#request({ verb: 'get', name }, signal);
@@ -85,8 +85,8 @@ export class RemoteLease {
    * misconfiguration. A verb that worked before may recover, and a standby that has run for weeks should not exit over
    * it. Authentication and connection errors are retried once any verb has worked.
    */
-  mayPass(error: unknown): boolean {
-    return isTemporary(error) || this.#errorsOfWhatWorked.has(error as object);
+  isRetryable(error: unknown): boolean {
+    return isTemporary(error) || this.#retryableErrors.has(error as object);
   }
 
   async #request(
@@ -96,20 +96,20 @@ export class RemoteLease {
     const { namespace, renewDeadlineMs } = this.settings;
     // Use at most half the deadline, so that a hung request leaves time for a retry.
     const limit = { signal, timeoutMs: Math.min(renewDeadlineMs / 2, this.#client.timeoutMs), letsProcessEnd: true };
-    const see = this.#revisions.expect();
+    const observeRevision = this.#revisions.expect();
     let lease: Lease | null = null;
     try {
       lease = parseLease(this.key, await this.#client.request({ ...call, resource: LEASES, namespace }, limit));
       const { resourceVersion } = lease.metadata;
-      if (TOKEN.test(resourceVersion)) see(BigInt(resourceVersion));
+      if (TOKEN.test(resourceVersion)) observeRevision(BigInt(resourceVersion));
     } catch (error) {
       signal?.throwIfAborted();
       if (!isQuorateError(error) || error.code === 'closed') throw error;
       const reason = error instanceof KubernetesError ? error.reason : '';
       const isAboutVerb = reason !== '' && reason !== 'Unauthorized';
       const hasWorked = isAboutVerb ? this.#verbsThatWorked.has(call.verb) : this.#verbsThatWorked.size > 0;
-      if (hasWorked) this.#errorsOfWhatWorked.add(error);
-      if (!EXPECTED[call.verb].includes(reason)) throw error;
+      if (hasWorked) this.#retryableErrors.add(error);
+      if (!EXPECTED_REASONS[call.verb].includes(reason)) throw error;
     }
     this.#verbsThatWorked.add(call.verb);
     return lease;

@@ -35,7 +35,7 @@ export interface AsyncPrimaryBackupEvents extends PrimaryBackupEvents {
 }
 
 /** The inner node's events that are re-emitted unchanged. */
-const EVENTS = [
+const FORWARDED_EVENTS = [
   'role',
   'leader',
   'members',
@@ -61,7 +61,7 @@ export class AsyncPrimaryBackupNode<Result = unknown>
   readonly #settings: Settings<Result>;
   readonly #position = new AppliedPosition();
   /** A snapshot of the state machine before the first command. */
-  readonly #blank: readonly Uint8Array[];
+  readonly #initialSnapshot: readonly Uint8Array[];
   #node!: PrimaryBackupNode<Result>;
   /** Set while the inner node is being restarted for a rollback. */
   #rewinding: Promise<void> | null = null;
@@ -78,8 +78,8 @@ export class AsyncPrimaryBackupNode<Result = unknown>
     options: AsyncPrimaryBackupNodeOptions<Result, AnyStateMachine<Result>>,
   ): Promise<AsyncPrimaryBackupNode<Result>> {
     checkOptionKeys('AsyncPrimaryBackupNode.open', checkOptions('options', options), KEYS);
-    const all = { ...options, acks: 0, forwardProposals: false };
-    const settings = resolveNodeOptions(all);
+    const nodeOptions = { ...options, acks: 0, forwardProposals: false };
+    const settings = resolveNodeOptions(nodeOptions);
     const { stateMachine } = settings;
     if (!hasSnapshots(stateMachine))
       throw new InvalidOptionError(
@@ -87,9 +87,9 @@ export class AsyncPrimaryBackupNode<Result = unknown>
         stateMachine,
         'an object with snapshot and restore, which roll back lost commands',
       );
-    const blank: Uint8Array[] = [];
-    for await (const chunk of copiedChunks(snapshotOf(stateMachine, warner(settings)))) blank.push(chunk);
-    const node = new AsyncPrimaryBackupNode(all, settings, blank);
+    const initialSnapshot: Uint8Array[] = [];
+    for await (const chunk of copiedChunks(snapshotOf(stateMachine, warner(settings)))) initialSnapshot.push(chunk);
+    const node = new AsyncPrimaryBackupNode(nodeOptions, settings, initialSnapshot);
     await node.#start(settings);
     return node;
   }
@@ -97,12 +97,12 @@ export class AsyncPrimaryBackupNode<Result = unknown>
   private constructor(
     options: PrimaryBackupNodeOptions<Result, AnyStateMachine<Result>>,
     settings: Settings<Result>,
-    blank: readonly Uint8Array[],
+    initialSnapshot: readonly Uint8Array[],
   ) {
     super();
     this.#options = options;
     this.#settings = settings;
-    this.#blank = blank;
+    this.#initialSnapshot = initialSnapshot;
   }
 
   async #start(settings: Settings<Result>): Promise<void> {
@@ -112,7 +112,7 @@ export class AsyncPrimaryBackupNode<Result = unknown>
       lost: (range) => tell(() => this.emit('lost', range) || report(writesLostError(range))),
       rewind: () => void (this.#rewinding = this.#rewind(settings).finally(() => (this.#rewinding = null))),
     });
-    for (const event of EVENTS) node.on(event, (...values: unknown[]) => this.emit(event, ...(values as [])));
+    for (const event of FORWARDED_EVENTS) node.on(event, (...values: unknown[]) => this.emit(event, ...(values as [])));
     node.on('failed', (error) => this.emit('failed', error) || node.unheard(error));
     node.on('snapshotFailed', (error) => this.emit('snapshotFailed', error) || node.unheard(error));
     node.on('tooLarge', (entry) => this.emit('tooLarge', entry) || report(tooLargeEntryError(entry)));
@@ -132,7 +132,7 @@ export class AsyncPrimaryBackupNode<Result = unknown>
       await checkpointUnderWay(journal, group);
       await journal.append([]); // wait for the closed node's pending writes
       if ((await journal.readCheckpoint(group, 0, 1)) === null)
-        await restoreFrom(stateMachine, copiedChunks(this.#blank), warner(this.#settings));
+        await restoreFrom(stateMachine, copiedChunks(this.#initialSnapshot), warner(this.#settings));
       if (!this.#isClosed) await this.#start(resolveNodeOptions(this.#options));
     } catch (error) {
       if (this.#isClosed) return;
@@ -148,7 +148,7 @@ export class AsyncPrimaryBackupNode<Result = unknown>
   async #call<Value>(
     options: CallOptions | undefined,
     call: (node: PrimaryBackupNode<Result>) => Promise<Value>,
-    cutOff = (): Promise<Value> => this.#call(options, call),
+    onInterrupted = (): Promise<Value> => this.#call(options, call),
   ): Promise<Value> {
     if (this.#rewinding !== null) await unlessAborted(this.#rewinding, checkSignal(options?.signal));
     if (this.#failed !== null) throw this.#failed;
@@ -157,7 +157,7 @@ export class AsyncPrimaryBackupNode<Result = unknown>
       return await call(this.#node);
     } catch (error) {
       if (this.#rewinds === rewinds || this.#isClosed || !isQuorateError(error, 'closed')) throw error;
-      return cutOff();
+      return onInterrupted();
     }
   }
 
@@ -285,6 +285,6 @@ function rewindingError(member: NodeId, timeoutMs: number): NotReadyError {
 }
 
 function writesLostError({ epoch, from, to }: LostRange): QuorateError {
-  const found = `a failover lost the entries ${from} to ${to} of epoch ${epoch}, which may have been acknowledged`;
-  return new QuorateError('writes-lost', `${found}; to prevent such losses, use PrimaryBackupNode`);
+  const detail = `a failover lost the entries ${from} to ${to} of epoch ${epoch}, which may have been acknowledged`;
+  return new QuorateError('writes-lost', `${detail}; to prevent such losses, use PrimaryBackupNode`);
 }

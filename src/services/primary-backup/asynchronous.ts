@@ -1,7 +1,7 @@
 import type { NodeId } from '../../base/core/node-id.js';
 import { output, write } from '../../replication/consensus/leader-log/context.js';
 import { lastIndexOfTerm, lastTerm, termAt } from '../../replication/consensus/leader-log/log.js';
-import { acknowledgedNote } from '../../replication/log/notes.js';
+import { acknowledgedMarker } from '../../replication/log/markers.js';
 import type { FailoverOutput } from './messages.js';
 import type { Member, PrimaryBackupState } from './state.js';
 
@@ -28,35 +28,35 @@ export function appliableIndex({ state }: Member): number {
  * have acknowledged its whole log. The same holds if the marker is from an earlier epoch: version 0.2.0, which ignores
  * markers, has run since.
  */
-export function recallAcknowledged(state: PrimaryBackupState, id: NodeId): void {
+export function restoreAcknowledged(state: PrimaryBackupState, id: NodeId): void {
   const { log, votedFor, currentTerm } = state;
-  const noted = acknowledgedNote.read(state);
-  if (votedFor === id && lastTerm(log) === currentTerm && (noted?.notedIn ?? 0) < currentTerm) {
+  const marker = acknowledgedMarker.read(state);
+  if (votedFor === id && lastTerm(log) === currentTerm && (marker?.notedIn ?? 0) < currentTerm) {
     state.acknowledged = { term: currentTerm, index: log.lastIndex };
-  } else if (noted !== null) state.acknowledged = { term: noted.term, index: noted.index };
+  } else if (marker !== null) state.acknowledged = { term: marker.term, index: marker.index };
 }
 
 /** Writes the marker. Called each time just before a later epoch is written to the journal. */
-export function noteAcknowledged(member: Member): void {
+export function saveAcknowledged(member: Member): void {
   const { acknowledged, currentTerm } = member.state;
   if (acknowledged === null || acknowledged.term === currentTerm) return;
-  writeNote(member, { ...acknowledged, notedIn: currentTerm });
+  writeMarker(member, { ...acknowledged, notedIn: currentTerm });
 }
 
-function hasNote(state: PrimaryBackupState): boolean {
-  return acknowledgedNote.read(state) !== null;
+function hasMarker(state: PrimaryBackupState): boolean {
+  return acknowledgedMarker.read(state) !== null;
 }
 
-function writeNote(member: Member, note: ReturnType<typeof acknowledgedNote.read>): void {
-  member.state.hardStateWrite = write(member, { type: 'introduced', ...acknowledgedNote.set(member.state, note) });
+function writeMarker(member: Member, marker: ReturnType<typeof acknowledgedMarker.read>): void {
+  member.state.hardStateWrite = write(member, { type: 'introduced', ...acknowledgedMarker.set(member.state, marker) });
 }
 
 /**
  * Clears the marker one turn after the loss is reported, so that a crash in between repeats the report instead of
  * losing it.
  */
-function dropNote(member: Member): void {
-  writeNote(member, null);
+function clearMarker(member: Member): void {
+  writeMarker(member, null);
   if (member.state.mustRewind) output<FailoverOutput>(member, { type: 'rewind' }, member.state.writeCount);
 }
 
@@ -66,14 +66,14 @@ function dropNote(member: Member): void {
  */
 export function trackAcknowledged(member: Member): void {
   const { state, options } = member;
-  if (state.acknowledged === null && hasNote(state)) dropNote(member);
+  if (state.acknowledged === null && hasMarker(state)) clearMarker(member);
   if (state.acknowledged !== null && state.acknowledged.term < termAt(state.log, state.commitIndex)!)
-    settle(member, state.acknowledged);
+    reportLoss(member, state.acknowledged);
   if (state.mustRewind) return void (state.snapshotTaken = 0);
   if (options.acks !== 0 || state.role !== 'leader' || state.commitIndex < state.termStartIndex) return;
   if (state.acknowledged?.term === state.currentTerm) state.acknowledged.index = state.storedIndex;
   // Wait until the old marker is durably cleared. After a crash, it would hide this epoch's acknowledgements.
-  else if (!hasNote(state) && state.hardStateWrite === 0)
+  else if (!hasMarker(state) && state.hardStateWrite === 0)
     state.acknowledged = { term: state.currentTerm, index: state.storedIndex };
 }
 
@@ -81,11 +81,11 @@ export function trackAcknowledged(member: Member): void {
  * Reports any acknowledged entries that were lost. Called once an entry of a later epoch is committed, so that the end
  * of epoch `term` is final.
  */
-function settle(member: Member, { term, index }: NonNullable<PrimaryBackupState['acknowledged']>): void {
+function reportLoss(member: Member, { term, index }: NonNullable<PrimaryBackupState['acknowledged']>): void {
   const { state } = member;
-  const end = endOf(state, term);
-  if (end === undefined && !knowsEnds(state)) return;
-  noteAcknowledged(member); // rewrite the marker: the write's completion starts the turn that clears it
+  const end = endOfEpoch(state, term);
+  if (end === undefined && !knowsEpochEnds(state)) return;
+  saveAcknowledged(member); // rewrite the marker: the write's completion starts the turn that clears it
   state.acknowledged = null;
   if (end === undefined || end >= index) return;
   output<FailoverOutput>(member, { type: 'lostRange', range: { epoch: term, from: end + 1, to: index } });
@@ -94,7 +94,7 @@ function settle(member: Member, { term, index }: NonNullable<PrimaryBackupState[
 }
 
 /** The last index of a finished epoch; `undefined` if neither the log nor the epoch record has it. */
-export function endOf({ log, store }: PrimaryBackupState, epoch: number): number | undefined {
+export function endOfEpoch({ log, store }: PrimaryBackupState, epoch: number): number | undefined {
   return lastIndexOfTerm(log, epoch) ?? store.record?.ends.find(({ term }) => term === epoch)?.index;
 }
 
@@ -102,7 +102,7 @@ export function endOf({ log, store }: PrimaryBackupState, epoch: number): number
  * Whether the known epoch record is at least as recent as the snapshot's epoch, and so lists the ends of all compacted
  * epochs.
  */
-export function knowsEnds({ log, store }: PrimaryBackupState): boolean {
+export function knowsEpochEnds({ log, store }: PrimaryBackupState): boolean {
   return (store.record?.start.term ?? 0) >= log.snapshotTerm;
 }
 

@@ -1,5 +1,5 @@
 import { isQuorateError, QuorateError } from '../../base/core/errors.js';
-import { redirected } from '../../io/driver/member-addresses.js';
+import { applyRedirect } from '../../io/driver/member-addresses.js';
 import type { Member } from '../../io/driver/members.js';
 import { membersIn } from '../../replication/consensus/leader-log/configuration.js';
 import { currentConfiguration } from '../../replication/consensus/leader-log/state.js';
@@ -46,7 +46,7 @@ export class CloneCheck {
   }
 
   /** Disables the check permanently once this member knows a primary. */
-  notePrimary(): void {
+  disableIfJoined(): void {
     if (this.#state.leader === null) return;
     this.#hasJoined = true;
     this.refusal = null;
@@ -56,20 +56,20 @@ export class CloneCheck {
   async write(record: EpochRecord, ifRevision: bigint): Promise<bigint> {
     const calls = this.#calls;
     const before = this.#state.store.record;
-    const isUnchecked = this.#hasJoined || before === null || record.forced === record.epoch;
-    const move = isUnchecked ? null : this.#describeMove();
-    if (isUnchecked || move === null) return calls.write(record, ifRevision);
+    const skipsCheck = this.#hasJoined || before === null || record.forced === record.epoch;
+    const move = skipsCheck ? null : this.#describeMove();
+    if (skipsCheck || move === null) return calls.write(record, ifRevision);
     if (this.refusal !== null) throw this.refusal;
     // Members that moved together share one mark. A second write would look like the primary's answer.
-    const revision = isMarked(before) ? ifRevision : await calls.write(marked(before), ifRevision);
+    const revision = isMarked(before) ? ifRevision : await calls.write(withMark(before), ifRevision);
     await calls.pause(WAIT_TIMEOUTS * this.#settings.tuning.electionTimeoutMs);
     try {
       return await calls.write(record, revision);
     } catch (error) {
       if (!isQuorateError(error, 'conflict') || (await calls.read()).record?.epoch !== before.epoch) throw error;
-      const found = `the primary ${before.primary} of ${this.#settings.key} was found running out of reach, and ${move}`;
+      const detail = `the primary ${before.primary} of ${this.#settings.key} was found running out of reach, and ${move}`;
       const remedy = 'if this is a copy, give it its own key; if it has moved, stop the old members and restart it';
-      this.refusal = new QuorateError('wrong-cluster', `${found}; ${remedy} ${seePage('new-addresses')}`);
+      this.refusal = new QuorateError('wrong-cluster', `${detail}; ${remedy} ${seePage('new-addresses')}`);
       throw this.refusal;
     }
   }
@@ -81,8 +81,10 @@ export class CloneCheck {
     const stored = membersIn(currentConfiguration(this.#state));
     const logged = addressIn(stored);
     // With `join` or `rejoin` the node gets no members, so only the redirect has the new address.
-    const given = [members, redirected(transport, stored)].map(addressIn).find((at) => at !== null && at !== logged);
-    return given === undefined ? null : `${transport.id} is at ${given}, but its log has it at ${logged}`;
+    const configured = [members, applyRedirect(transport, stored)]
+      .map(addressIn)
+      .find((at) => at !== null && at !== logged);
+    return configured === undefined ? null : `${transport.id} is at ${configured}, but its log has it at ${logged}`;
   }
 }
 
@@ -90,7 +92,7 @@ export class CloneCheck {
  * Marks a record by duplicating the last item of `ends`. That keeps the meaning, and version 0.2.0 detects the change,
  * whereas it would ignore a new field.
  */
-function marked(record: EpochRecord): EpochRecord {
+function withMark(record: EpochRecord): EpochRecord {
   return { ...record, ends: [...record.ends, ...record.ends.slice(-1)].slice(-MAX_ENDS) };
 }
 

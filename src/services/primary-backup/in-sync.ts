@@ -7,9 +7,9 @@ import { nextConfiguration } from '../../replication/consensus/leader-log/member
 import { peerOf, reachedByQuorum } from '../../replication/consensus/leader-log/progress.js';
 import { becomeFollower, isVoter, voterIds } from '../../replication/consensus/leader-log/roles.js';
 import { currentConfiguration } from '../../replication/consensus/leader-log/state.js';
-import { isByCount, leastCopies } from './options.js';
-import { ownerAfter } from './owner.js';
-import { isSame, MAX_ENDS, type EpochRecord } from './record.js';
+import { usesAckCount, minCopies } from './options.js';
+import { nextRecordClusterId } from './cluster-id.js';
+import { isSameRecord, MAX_ENDS, type EpochRecord } from './record.js';
 import type { Lag, Member, Office } from './state.js';
 import { writeRecord } from './store-requests.js';
 
@@ -24,7 +24,7 @@ const quorums = new WeakMap<EpochRecord, QuorumSystem>();
 const jointQuorums = new WeakMap<EpochRecord, QuorumSystem>();
 
 /** The commit quorum that a record defines. */
-export function quorumBy(record: EpochRecord): QuorumSystem {
+export function quorumOfRecord(record: EpochRecord): QuorumSystem {
   if (!quorums.has(record)) quorums.set(record, choose(record.copies, ...record.inSync));
   return quorums.get(record)!;
 }
@@ -32,21 +32,21 @@ export function quorumBy(record: EpochRecord): QuorumSystem {
 /** The current commit quorum. While the record is changing, it requires the quorums of both records. */
 export function quorum({ state }: Member): QuorumSystem {
   const { record, next } = state.office!;
-  if (next === null) return quorumBy(record);
-  if (!jointQuorums.has(next)) jointQuorums.set(next, and(quorumBy(record), quorumBy(next)));
+  if (next === null) return quorumOfRecord(record);
+  if (!jointQuorums.has(next)) jointQuorums.set(next, and(quorumOfRecord(record), quorumOfRecord(next)));
   return jointQuorums.get(next)!;
 }
 
 /** The initial state of a primary that has just claimed its epoch. */
-export function newOffice({ now }: Member, record: EpochRecord): Office {
+export function newPrimaryState({ now }: Member, record: EpochRecord): Office {
   return { record, next: null, isUnsure: false, repairRound: 0, lags: {}, reviewAt: now };
 }
 
 /** Marks a backup as gone, so that the primary removes it without waiting for `maxLagMs`. */
-export function noteGone(member: Member, office: Office, id: NodeId): void {
+export function markGone(member: Member, primary: Office, id: NodeId): void {
   if (peerOf(member, id) === undefined) return;
-  lagOf(member, office, id).goneUntil = member.now + member.options.maxLagMs;
-  office.reviewAt = Math.min(office.reviewAt, member.now);
+  lagOf(member, primary, id).goneUntil = member.now + member.options.maxLagMs;
+  primary.reviewAt = Math.min(primary.reviewAt, member.now);
 }
 
 function lagOf({ state, now }: Member, { lags }: Office, id: NodeId): Lag {
@@ -67,44 +67,44 @@ export function pauseSince({ now, options }: Member, dueAt: number): number {
  * Runs once per heartbeat interval: measures the backups' lag, and chooses the next record unless a write may be in
  * flight.
  */
-export function review(member: Member, office: Office): void {
+export function updateInSync(member: Member, primary: Office): void {
   const { state, options, now } = member;
-  const pausedMs = pauseSince(member, office.reviewAt);
-  office.reviewAt = now + options.heartbeatIntervalMs;
-  for (const id of Object.keys(office.lags)) if (peerOf(member, id) === undefined) delete office.lags[id];
+  const pausedMs = pauseSince(member, primary.reviewAt);
+  primary.reviewAt = now + options.heartbeatIntervalMs;
+  for (const id of Object.keys(primary.lags)) if (peerOf(member, id) === undefined) delete primary.lags[id];
   for (const { id, matchIndex, heardAt } of state.peers) {
-    const lag = lagOf(member, office, id);
+    const lag = lagOf(member, primary, id);
     const isLagging = now < lag.goneUntil || matchIndex < lag.index || heardAt < lag.since;
     lag.since = Math.min(now, lag.since + pausedMs);
     if (isLagging) continue;
     Object.assign(lag, { index: state.log.lastIndex, since: now, isClose: now - lag.since <= options.maxLagMs / 2 });
   }
-  if (office.isUnsure || office.repairRound > 0 || state.store.request?.isWrite === true) return;
-  const wanted = state.store.hasFailed ? office.record : wantedRecord(member, office);
-  if (!isSame(wanted, office.next ?? office.record))
-    setNext(member, office, isSame(wanted, office.record) ? null : wanted);
+  if (primary.isUnsure || primary.repairRound > 0 || state.store.request?.isWrite === true) return;
+  const desired = state.store.hasFailed ? primary.record : desiredRecord(member, primary);
+  if (!isSameRecord(desired, primary.next ?? primary.record))
+    setNext(member, primary, isSameRecord(desired, primary.record) ? null : desired);
 }
 
-function setNext({ turn }: Member, office: Office, next: EpochRecord | null): void {
-  office.next = next;
+function setNext({ turn }: Member, primary: Office, next: EpochRecord | null): void {
+  primary.next = next;
   turn.matchChanged = true; // a smaller quorum may allow a commit
 }
 
-function wantedRecord(member: Member, office: Office): EpochRecord {
+function desiredRecord(member: Member, primary: Office): EpochRecord {
   const { options } = member;
-  const { record } = office;
-  const backups = stayingVoters(member).filter((id) => id !== options.id);
-  const inSync = [options.id, ...backups.filter((id) => counts(member, office, id))].sort();
-  const copies = isByCount(options) ? Math.min(leastCopies(options), inSync.length) : inSync.length;
+  const { record } = primary;
+  const backups = remainingVoters(member).filter((id) => id !== options.id);
+  const inSync = [options.id, ...backups.filter((id) => belongsInSync(member, primary, id))].sort();
+  const copies = usesAckCount(options) ? Math.min(minCopies(options), inSync.length) : inSync.length;
   const hasSuccessor = isVoter(member) || copies > 1;
-  const isEnough = hasSuccessor && copies >= Math.min(leastCopies(options), record.copies, backups.length + 1);
-  const wanted = { ...record, ...(isEnough && { inSync, copies }) };
-  if (!isSame(wanted, record)) wanted.changes = (record.changes ?? 0) + 1;
-  return { ...wanted, ...history(member, record), cluster: ownerAfter(record, member.state) };
+  const isEnough = hasSuccessor && copies >= Math.min(minCopies(options), record.copies, backups.length + 1);
+  const desired = { ...record, ...(isEnough && { inSync, copies }) };
+  if (!isSameRecord(desired, record)) desired.changes = (record.changes ?? 0) + 1;
+  return { ...desired, ...epochBoundaries(member, record), cluster: nextRecordClusterId(record, member.state) };
 }
 
 /** The voters that remain after the next step of a membership change. */
-function stayingVoters(member: Member): NodeId[] {
+function remainingVoters(member: Member): NodeId[] {
   const current = currentConfiguration(member.state);
   const next = nextConfiguration(current, member.state.change, () => true) ?? current;
   return voterIds(member).filter((id) => voterIdsIn(next).includes(id));
@@ -116,28 +116,30 @@ function stayingVoters(member: Member): NodeId[] {
  */
 export function mayChangeTo(member: Member, configuration: Configuration): boolean {
   const { record, next } = member.state.office!;
-  const { id: own } = member.options;
+  const { id: selfId } = member.options;
   const stays = (id: NodeId): boolean => voterIdsIn(configuration).includes(id);
   if (voterIds(member).every(stays)) return true;
-  return next === null && record.inSync.every((id) => id === own || stays(id)) && (stays(own) || record.copies > 1);
+  return (
+    next === null && record.inSync.every((id) => id === selfId || stays(id)) && (stays(selfId) || record.copies > 1)
+  );
 }
 
 /**
  * Whether a voter belongs in the in-sync set. A member stays while it keeps up, or always if `acks` is a positive
  * number. A voter joins once its lag is at most half of `maxLagMs`.
  */
-function counts(member: Member, office: Office, id: NodeId): boolean {
+function belongsInSync(member: Member, primary: Office, id: NodeId): boolean {
   const { options, now } = member;
-  const { since, isClose, goneUntil } = lagOf(member, office, id);
+  const { since, isClose, goneUntil } = lagOf(member, primary, id);
   const keepsUp = now >= goneUntil && now - since < options.maxLagMs;
-  return office.record.inSync.includes(id) ? keepsUp || isByCount(options) : keepsUp && isClose;
+  return primary.record.inSync.includes(id) ? keepsUp || usesAckCount(options) : keepsUp && isClose;
 }
 
 /**
  * Computes the record's `start` and `ends`. The ends of earlier epochs are final once this epoch's first entry is
  * committed.
  */
-function history({ state }: Member, { start, ends }: EpochRecord): Pick<EpochRecord, 'start' | 'ends'> {
+function epochBoundaries({ state }: Member, { start, ends }: EpochRecord): Pick<EpochRecord, 'start' | 'ends'> {
   const { log, currentTerm, termStartIndex, commitIndex } = state;
   if (commitIndex < termStartIndex || start.term === currentTerm) return { start, ends };
   const starts = [
@@ -154,13 +156,14 @@ function history({ state }: Member, { start, ends }: EpochRecord): Pick<EpochRec
 }
 
 /** Writes the next record, once its in-sync set has all committed entries and all entries of earlier epochs. */
-export function publish(member: Member, office: Office): void {
+export function publishRecord(member: Member, primary: Office): void {
   const { state, options } = member;
-  const { next, repairRound } = office;
+  const { next, repairRound } = primary;
   if (next === null || state.store.request !== null || state.store.hasFailed) return;
   const needed = Math.max(state.commitIndex, state.termStartIndex);
-  const has = (id: NodeId): number => (id === options.id ? state.storedIndex : (peerOf(member, id)?.matchIndex ?? 0));
-  if (!office.isUnsure && next.inSync.filter((id) => has(id) >= needed).length < next.copies) return;
+  const storedIndexOf = (id: NodeId): number =>
+    id === options.id ? state.storedIndex : (peerOf(member, id)?.matchIndex ?? 0);
+  if (!primary.isUnsure && next.inSync.filter((id) => storedIndexOf(id) >= needed).length < next.copies) return;
   if (repairRound > 0 && reachedByQuorum(member, Infinity, (peer) => peer.round) < repairRound) return;
   writeRecord(member, next);
 }
@@ -168,20 +171,20 @@ export function publish(member: Member, office: Office): void {
 /**
  * Handles a new revision of the record on the primary. Conditional writes on earlier revisions can no longer succeed.
  */
-export function recordChanged(member: Member, office: Office, record: EpochRecord | null): void {
+export function handleRecordChange(member: Member, primary: Office, record: EpochRecord | null): void {
   const { state, options } = member;
-  office.isUnsure = false;
+  primary.isUnsure = false;
   if (record !== null && record.epoch >= state.currentTerm) {
     const isOwn = record.epoch === state.currentTerm && record.primary === options.id;
     if (!isOwn) return becomeFollower(member, record.epoch, null);
   }
-  if (isSame(record, office.record) || (record !== null && isSame(record, office.next))) {
-    office.record = record!;
-    office.repairRound = 0;
-    return setNext(member, office, null);
+  if (isSameRecord(record, primary.record) || (record !== null && isSameRecord(record, primary.next))) {
+    primary.record = record!;
+    primary.repairRound = 0;
+    return setNext(member, primary, null);
   }
   // The store has lost data, possibly including a successor's claim. A successor would have fenced part of this
   // server's quorum, so confirm leadership with a heartbeat round before rewriting the record.
-  office.next ??= { ...office.record };
-  office.repairRound = state.round + 1;
+  primary.next ??= { ...primary.record };
+  primary.repairRound = state.round + 1;
 }

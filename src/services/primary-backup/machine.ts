@@ -1,5 +1,5 @@
 import { LeaderLogMachine } from '../../replication/consensus/leader-log/machine.js';
-import { recallAcknowledged } from './asynchronous.js';
+import { restoreAcknowledged } from './asynchronous.js';
 import type { PrimaryBackupCommand, PrimaryBackupMessage, PrimaryBackupOutput } from './messages.js';
 import { resolveOptions, type PrimaryBackupOptions } from './options.js';
 import { PRIMARY_BACKUP } from './rules.js';
@@ -20,7 +20,7 @@ export class PrimaryBackupMachine extends LeaderLogMachine<
   /** Use {@link create}. */
   constructor(options: PrimaryBackupOptions, state: PrimaryBackupState) {
     super(PRIMARY_BACKUP, resolveOptions(options), state);
-    if (options.acks === 0 && state.store.requests === 0) recallAcknowledged(state, options.id);
+    if (options.acks === 0 && state.store.requests === 0) restoreAcknowledged(state, options.id);
   }
 }
 

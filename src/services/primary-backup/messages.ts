@@ -1,9 +1,9 @@
-import { count, parseFields, truth, type Kinds } from '../../replication/consensus/fields.js';
+import { count, parseFields, bool, type ParsersByType } from '../../replication/consensus/fields.js';
 import type { Position } from '../../replication/consensus/joining.js';
 import type { LeaderLogCommand, LeaderLogOutput } from '../../replication/consensus/leader-log/commands.js';
 import type { LeaderLogMessage } from '../../replication/consensus/leader-log/messages.js';
 import { parseLogMessage } from '../../replication/consensus/leader-log/parse.js';
-import { position, type EpochRecord } from './record.js';
+import { parsePosition, type EpochRecord } from './record.js';
 import type { PrimaryBackupRole } from './state.js';
 
 /** A message between a primary and its backups. `term` is the epoch. @group Machine */
@@ -110,11 +110,11 @@ export type Obstacle =
 
 type RequiredFields<Message> = Message extends unknown ? Omit<Message, 'committed'> : never;
 
-const KINDS: Kinds<RequiredFields<FailoverMessage>> = {
+const PARSERS: ParsersByType<RequiredFields<FailoverMessage>> = {
   poll: { id: count, lastLogTerm: count, lastLogIndex: count },
-  pollReply: { id: count, granted: truth, hearsPrimary: truth, isPrimary: truth },
+  pollReply: { id: count, granted: bool, hearsPrimary: bool, isPrimary: bool },
   fence: { term: count, lastLogTerm: count, lastLogIndex: count },
-  fenceReply: { term: count, granted: truth },
+  fenceReply: { term: count, granted: bool },
   leaving: {},
 };
 
@@ -125,7 +125,7 @@ const KINDS: Kinds<RequiredFields<FailoverMessage>> = {
  * @group Machine
  */
 export function parseMessage(value: unknown): PrimaryBackupMessage | undefined {
-  const message = parseLogMessage<RequiredFields<FailoverMessage>>(value, KINDS);
+  const message = parseLogMessage<RequiredFields<FailoverMessage>>(value, PARSERS);
   if (message?.type !== 'pollReply') return message;
-  return { ...message, ...parseFields<{ committed: Position }>(value, { committed: position }) };
+  return { ...message, ...parseFields<{ committed: Position }>(value, { committed: parsePosition }) };
 }

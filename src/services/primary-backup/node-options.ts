@@ -12,8 +12,8 @@ import type { AnyStateMachine, StateMachine } from '../../replication/log/state-
 import { checkKey } from '../coordination/checks.js';
 import type { CoordinationStore } from '../coordination/store.js';
 import {
-  isByCount,
-  leastCopies,
+  usesAckCount,
+  minCopies,
   resolveOptions,
   type PrimaryBackupOptions,
   type ResolvedPrimaryBackupOptions,
@@ -63,7 +63,7 @@ export function resolveNodeOptions<Result>(
   const { store, storeTimeoutMs = 2 * node.tuning.electionTimeoutMs } = options;
   checkMethods('store', store, ['get', 'put'], STORE);
   checkOptions('store.caps', store.caps, `that of ${STORE}`);
-  requireSafe(store);
+  requireSafeStore(store);
   if (typeof options.key !== 'string' || options.key === '')
     throw new InvalidOptionError('key', options.key, "a key for the record in the store, such as 'orders/primary'");
   checkEnoughMembers(node);
@@ -76,13 +76,13 @@ export function resolveNodeOptions<Result>(
 }
 
 /** Requires a linearizable store with fencing tokens. @throws QuorateError with code `no-fencing` */
-export function requireSafe({ engine, caps }: CoordinationStore): void {
+export function requireSafeStore({ engine, caps }: CoordinationStore): void {
   if (caps.fencing !== 'none' && caps.linearizable) return;
-  const found = caps.fencing === 'none' ? 'may lose writes, and gives no fencing tokens' : 'is not linearizable';
+  const detail = caps.fencing === 'none' ? 'may lose writes, and gives no fencing tokens' : 'is not linearizable';
   const why = 'two members could become the primary, or the new primary could lack acknowledged commands';
   throw new QuorateError(
     'no-fencing',
-    `the store ${engine} ${found}: ${why}; use another engine, such as etcd or PostgreSQL`,
+    `the store ${engine} ${detail}: ${why}; use another engine, such as etcd or PostgreSQL`,
   );
 }
 
@@ -90,8 +90,8 @@ function checkEnoughMembers({
   members: { length },
   tuning,
 }: ResolvedNodeOptions<unknown, ResolvedPrimaryBackupOptions>): void {
-  if (length === 0 || leastCopies(tuning) <= length) return;
-  if (isByCount(tuning))
+  if (length === 0 || minCopies(tuning) <= length) return;
+  if (usesAckCount(tuning))
     throw new InvalidOptionError('acks', tuning.acks, `at most ${length - 1}, the number of backups among the members`);
   throw new InvalidOptionError('minInSync', tuning.minInSync, `at most ${length}, the number of members`);
 }

@@ -2,7 +2,7 @@ import { QuorateError } from '../../base/core/errors.js';
 import { tell } from '../../io/driver/node-events.js';
 import type { Position } from '../../replication/consensus/joining.js';
 import type { SessionReplicaOptions } from '../../replication/session-token/replica.js';
-import { endOf, knowsEnds } from './asynchronous.js';
+import { endOfEpoch, knowsEpochEnds } from './asynchronous.js';
 import type { PrimaryBackupState } from './state.js';
 
 /** A member's log positions, for a `SessionReplica` from `quorate/session-token`. */
@@ -35,9 +35,9 @@ export class AppliedPosition {
     return {
       positions: () => ({ [shard]: { epoch: this.#epoch, index: this.#index } }),
       onChange: (listener) => {
-        const own = (): void => listener();
-        this.#listeners.add(own);
-        return () => void this.#listeners.delete(own);
+        const wrapper = (): void => listener();
+        this.#listeners.add(wrapper);
+        return () => void this.#listeners.delete(wrapper);
       },
       endOf: (_, epoch) => this.#endOf(this.#state!, epoch),
     };
@@ -48,8 +48,8 @@ export class AppliedPosition {
    * too old to be listed.
    */
   #endOf(state: PrimaryBackupState, epoch: number): number {
-    const end = endOf(state, epoch);
-    if (end !== undefined || knowsEnds(state)) return end ?? 0;
+    const end = endOfEpoch(state, epoch);
+    if (end !== undefined || knowsEpochEnds(state)) return end ?? 0;
     throw new QuorateError(
       'replica-behind',
       `this member does not know yet where epoch ${epoch} ended; ask the primary, or try again soon`,

@@ -6,12 +6,12 @@ import { currentConfiguration } from '../../replication/consensus/leader-log/sta
 import type { MemberProblem } from '../../replication/log/problems.js';
 import type { Obstacle } from './messages.js';
 import type { Settings } from './node-options.js';
-import { leastCopies } from './options.js';
-import { isRecordOutdated, lacksReported, obstacleIn } from './promotion.js';
+import { minCopies } from './options.js';
+import { isRecordOutdated, lacksReportedCommit, promotionObstacle } from './promotion.js';
 import type { PrimaryBackupState } from './state.js';
 
 /** The inputs from which problem and error messages are built. */
-export interface Situation {
+export interface ProblemContext {
   readonly settings: Settings<unknown>;
   readonly state: PrimaryBackupState;
   /** Why the store did not answer. */
@@ -20,11 +20,11 @@ export interface Situation {
 
 type Explanation = Pick<MemberProblem, 'message' | 'remedy'>;
 
-const FORCE =
+const FORCE_REMEDY =
   'call promote({ force: true }) on the member with the most recent log, which loses the commands that this log lacks (see docs/guide/primary-backup.md)';
-const OR_FORCE = `if that cannot be done, ${FORCE}`;
+const OR_FORCE = `if that cannot be done, ${FORCE_REMEDY}`;
 
-function explain(obstacle: Obstacle, { settings, state, failure }: Situation): Explanation {
+function explain(obstacle: Obstacle, { settings, state, failure }: ProblemContext): Explanation {
   const { key, store, tuning } = settings;
   const { id } = tuning;
   const { inSync = [] } = state.store.record ?? {};
@@ -39,7 +39,7 @@ function explain(obstacle: Obstacle, { settings, state, failure }: Situation): E
       if (isRecordOutdated(state)) return outdatedRecord(key, id, state);
       return {
         message: `the store has no record under ${key}, though this cluster has run`,
-        remedy: `check the options store and key; if the record is lost, stop the former primary and ${FORCE}`,
+        remedy: `check the options store and key; if the record is lost, stop the former primary and ${FORCE_REMEDY}`,
       };
     case 'notInSync':
       return {
@@ -52,7 +52,7 @@ function explain(obstacle: Obstacle, { settings, state, failure }: Situation): E
         remedy: `start a member that has its own journal, and check that no other cluster uses the key; ${OR_FORCE}`,
       };
     case 'behind':
-      if (lacksReported(state)) return missingCommit(id, state);
+      if (lacksReportedCommit(state)) return missingCommit(id, state);
       return {
         message: `other members have a more recent log than ${id}`,
         remedy: `let ${oneOf(inSync, id)} take over; ${OR_FORCE}`,
@@ -106,58 +106,60 @@ function oneOf(members: readonly NodeId[], without: NodeId): string {
 
 /** The backups respond, but cannot take over because they are not in sync. Code `no-successor`. */
 export function notInSyncError(backups: readonly NodeId[]): QuorateError {
-  const found = `${backups.join(', ')} ${backups.length === 1 ? 'is' : 'are'} not in sync`;
-  return new QuorateError('no-successor', `${found}; wait for the event inSync, or see status().problems`);
+  const detail = `${backups.join(', ')} ${backups.length === 1 ? 'is' : 'are'} not in sync`;
+  return new QuorateError('no-successor', `${detail}; wait for the event inSync, or see status().problems`);
 }
 
 /** How many voters must answer after a change of members. */
-export function votersNeeded({ settings, state }: Pick<Situation, 'settings' | 'state'>): number {
-  return Math.min(leastCopies(settings.tuning), state.store.record?.copies ?? 1);
+export function votersNeeded({ settings, state }: Pick<ProblemContext, 'settings' | 'state'>): number {
+  return Math.min(minCopies(settings.tuning), state.store.record?.copies ?? 1);
 }
 
 /**
  * A membership change would leave too few voters to commit. Code `no-live-majority`, as in the majority-based
  * protocols.
  */
-export function tooFewVotersError(situation: Situation): QuorateError {
-  const found = `the change would leave fewer than ${votersNeeded(situation)} voters that answer, too few to commit`;
+export function tooFewVotersError(context: ProblemContext): QuorateError {
+  const detail = `the change would leave fewer than ${votersNeeded(context)} voters that answer, too few to commit`;
   const remedy = 'start or add a member first, or use force (--force) if you accept fewer copies or an outage';
-  return new QuorateError('no-live-majority', `${found}; ${remedy}`);
+  return new QuorateError('no-live-majority', `${detail}; ${remedy}`);
 }
 
 /**
  * The error of a failed `promote`. After a store failure the outcome is unknown: the claim may have ended the former
  * primary's epoch.
  */
-export function notPromotedError(obstacle: Obstacle, situation: Situation): QuorateError {
-  const { message, remedy } = explain(obstacle, situation);
-  const ofStore = { cause: situation.failure, outcome: 'unknown' } as const;
-  return new QuorateError('not-promoted', `${message}; ${remedy}`, obstacle === 'store' ? ofStore : {});
+export function notPromotedError(obstacle: Obstacle, context: ProblemContext): QuorateError {
+  const { message, remedy } = explain(obstacle, context);
+  const storeDetails = { cause: context.failure, outcome: 'unknown' } as const;
+  return new QuorateError('not-promoted', `${message}; ${remedy}`, obstacle === 'store' ? storeDetails : {});
 }
 
 /** The cluster-wide problems, as this member sees them. */
-export function clusterProblems(situation: Situation): MemberProblem[] {
-  const { settings, state, failure } = situation;
+export function clusterProblems(context: ProblemContext): MemberProblem[] {
+  const { settings, state, failure } = context;
   const member = settings.tuning.id;
   if (!state.admitted) return [];
-  const isCut = failure !== null || (state.store.revision === null && state.leader === null);
-  if (isCut)
-    return [{ member, reason: state.leader === null ? 'no-leader' : 'unreachable', ...explain('store', situation) }];
-  if (state.leader === null) return [{ member, reason: 'no-leader', ...whyNoPrimary(situation) }];
+  const isStoreUnavailable = failure !== null || (state.store.revision === null && state.leader === null);
+  if (isStoreUnavailable)
+    return [{ member, reason: state.leader === null ? 'no-leader' : 'unreachable', ...explain('store', context) }];
+  if (state.leader === null) return [{ member, reason: 'no-leader', ...whyNoPrimary(context) }];
   if (state.leader !== member) return [];
   const copies = state.store.record?.copies ?? Infinity;
-  if (copies >= leastCopies(settings.tuning)) return slowBackups(situation);
-  const message = `commands are kept in ${copies} copies, and the options ask for ${leastCopies(settings.tuning)}`;
+  if (copies >= minCopies(settings.tuning)) return slowBackups(context);
+  const message = `commands are kept in ${copies} copies, and the options ask for ${minCopies(settings.tuning)}`;
   return [{ member, reason: 'no-majority', message, remedy: 'start or add backups' }];
 }
 
 /** The problems for voters that respond but are not in sync. The general checks report only silent voters. */
-function slowBackups({ settings: { clock, tuning }, state }: Situation): MemberProblem[] {
+function slowBackups({ settings: { clock, tuning }, state }: ProblemContext): MemberProblem[] {
   const voters = voterIdsIn(currentConfiguration(state));
-  const isOut = (id: NodeId): boolean => voters.includes(id) && state.store.record?.inSync.includes(id) === false;
+  const isOutOfSync = (id: NodeId): boolean => voters.includes(id) && state.store.record?.inSync.includes(id) === false;
   const remedy = `if it lasts, give it a faster disk or link, or raise maxLagMs: it must confirm a command within ${tuning.maxLagMs / 2} ms`;
   return state.peers
-    .filter(({ id, round, heardAt }) => isOut(id) && round > 0 && clock.now() - heardAt < tuning.electionTimeoutMs)
+    .filter(
+      ({ id, round, heardAt }) => isOutOfSync(id) && round > 0 && clock.now() - heardAt < tuning.electionTimeoutMs,
+    )
     .map(({ id }) => ({
       member: tuning.id,
       reason: 'no-majority',
@@ -166,11 +168,11 @@ function slowBackups({ settings: { clock, tuning }, state }: Situation): MemberP
     }));
 }
 
-function whyNoPrimary(situation: Situation): Explanation {
-  const { settings, state } = situation;
-  const obstacle = obstacleIn({ state, options: settings.tuning });
-  if (obstacle !== null) return explain(obstacle, situation);
-  if (isRecordOutdated(state)) return explain('noRecord', situation);
+function whyNoPrimary(context: ProblemContext): Explanation {
+  const { settings, state } = context;
+  const obstacle = promotionObstacle({ state, options: settings.tuning });
+  if (obstacle !== null) return explain(obstacle, context);
+  if (isRecordOutdated(state)) return explain('noRecord', context);
   const { record } = state.store;
   if (settings.tuning.failover === 'manual' && record !== null && record.primary !== settings.tuning.id) {
     return {
@@ -180,6 +182,6 @@ function whyNoPrimary(situation: Situation): Explanation {
   }
   return {
     message: 'no member is the primary',
-    remedy: `a failover takes a few seconds; if it lasts, ${explain('tooFew', situation).remedy}`,
+    remedy: `a failover takes a few seconds; if it lasts, ${explain('tooFew', context).remedy}`,
   };
 }

@@ -4,14 +4,14 @@ import { reporter, type Report } from '../../base/core/report.js';
 import { pauseInBackground, withLimit } from '../../base/waiting/index.js';
 import { CloneCheck } from './clone-check.js';
 import type { FailoverCommand, FailoverOutput } from './messages.js';
-import { requireSafe, type Settings } from './node-options.js';
-import { clusterOf } from './owner.js';
+import { requireSafeStore, type Settings } from './node-options.js';
+import { clusterIdOf } from './cluster-id.js';
 import { formatRecord, parseRecord, type EpochRecord } from './record.js';
 import type { PrimaryBackupState } from './state.js';
 
 type Request = FailoverOutput & { readonly type: 'readRecord' | 'writeRecord' };
 
-interface Stored {
+interface StoredRecord {
   readonly record: EpochRecord | null;
   readonly revision: bigint;
 }
@@ -41,7 +41,7 @@ export class RecordAccess {
   /** Resolves with the answer for the machine. Never rejects. */
   async run(request: Request): Promise<FailoverCommand> {
     const { id } = request;
-    this.#cloneCheck.notePrimary();
+    this.#cloneCheck.disableIfJoined();
     try {
       const { record, revision } = await (request.type === 'readRecord' ? this.#read() : this.#write(request));
       this.failure = this.#cloneCheck.refusal;
@@ -56,30 +56,30 @@ export class RecordAccess {
 
   #call<Result>(send: (signal: AbortSignal) => Promise<Result>): Promise<Result> {
     const { clock, store, storeTimeoutMs: timeoutMs } = this.#settings;
-    requireSafe(store); // some engines learn their capabilities only from the server
+    requireSafeStore(store); // some engines learn their capabilities only from the server
     const what = `the store ${store.engine}`;
     return withLimit({ clock, timeoutMs, signal: this.#closed.signal, what, letsProcessEnd: true }, send);
   }
 
-  async #write({ record, ifRevision }: Request & { readonly type: 'writeRecord' }): Promise<Stored> {
+  async #write({ record, ifRevision }: Request & { readonly type: 'writeRecord' }): Promise<StoredRecord> {
     return { record, revision: await this.#cloneCheck.write(record, BigInt(ifRevision)) };
   }
 
-  async #read(): Promise<Stored> {
+  async #read(): Promise<StoredRecord> {
     const { store, key } = this.#settings;
     const entry = await this.#call((signal) => store.get(key, { signal }));
     if (entry === null) return { record: null, revision: 0n };
     const record = parseRecord(entry.text);
-    if (record !== undefined) return { record: this.#requireOwn(record), revision: entry.revision };
+    if (record !== undefined) return { record: this.#requireOwnCluster(record), revision: entry.revision };
     throw new MalformedError(`the value of ${key} is not a primary-backup record that this version can read`);
   }
 
-  #requireOwn(record: EpochRecord): EpochRecord {
-    const own = clusterOf(this.#state);
-    if (own === undefined || record.cluster === undefined || record.cluster === own) return record;
+  #requireOwnCluster(record: EpochRecord): EpochRecord {
+    const clusterId = clusterIdOf(this.#state);
+    if (clusterId === undefined || record.cluster === undefined || record.cluster === clusterId) return record;
     const { key, tuning } = this.#settings;
-    const found = `the record ${key} belongs to the cluster ${record.cluster}, and ${tuning.id} to the cluster ${own}`;
-    throw new QuorateError('wrong-cluster', `${found}; check the key and the directory of ${tuning.id}`);
+    const detail = `the record ${key} belongs to the cluster ${record.cluster}, and ${tuning.id} to the cluster ${clusterId}`;
+    throw new QuorateError('wrong-cluster', `${detail}; check the key and the directory of ${tuning.id}`);
   }
 
   /** Aborts the requests in flight. */

@@ -2,7 +2,7 @@ import { InvalidOptionError, isQuorateError, TimeoutError } from '../../base/cor
 import type { NodeId } from '../../base/core/node-id.js';
 import { checkBoolean, checkOptionKeys } from '../../base/core/options.js';
 import { isQuorum } from '../../base/quorum/decide.js';
-import { whileHeld } from '../../base/waiting/index.js';
+import { holdProcessUntil } from '../../base/waiting/index.js';
 import { idsOf } from '../../io/driver/members.js';
 import { tell } from '../../io/driver/node-events.js';
 import { checkCallOptions, type CallOptions } from '../../io/requests/call-options.js';
@@ -15,11 +15,11 @@ import { recover } from '../../replication/consensus/leader-log/recovery.js';
 import { READY_TIMEOUT_MS, type ReadyOptions } from '../../replication/log/ready.js';
 import type { ChangeMembersOptions, MembershipRequest } from '../../replication/log/replicated-log.js';
 import type { AnyStateMachine } from '../../replication/log/state-machine.js';
-import { awaitsRecord } from './forced.js';
-import { quorumBy } from './in-sync.js';
+import { awaitsRecord } from './forced-promotion.js';
+import { quorumOfRecord } from './in-sync.js';
 import { PrimaryBackupMachine } from './machine.js';
 import { parseMessage, type FailoverCommand, type FailoverOutput, type LostRange } from './messages.js';
-import { evidenceOfEpochs } from './node-evidence.js';
+import { epochDivergenceChecks } from './divergence-checks.js';
 import { KEYS, resolveNodeOptions, type PrimaryBackupNodeOptions, type Settings } from './node-options.js';
 import { AppliedPosition, noTokenError, type SessionPositions } from './node-positions.js';
 import {
@@ -28,10 +28,10 @@ import {
   notPromotedError,
   tooFewVotersError,
   votersNeeded,
-  type Situation,
+  type ProblemContext,
 } from './node-problems.js';
 import { RecordAccess } from './node-store.js';
-import { leastCopies } from './options.js';
+import { minCopies } from './options.js';
 import { initialState, type PrimaryBackupRole, type PrimaryBackupState } from './state.js';
 
 /** The events of a {@link PrimaryBackupNode}, with the arguments of their listeners. */
@@ -67,7 +67,7 @@ export interface PromoteOptions extends CallOptions {
 }
 
 /** The hooks through which the inner node notifies an `AsyncPrimaryBackupNode`. */
-export interface Owner {
+export interface AsyncNodeHooks {
   readonly position: AppliedPosition;
   lost(range: LostRange): void;
   /** Called when the state machine is idle and must be rolled back, because it has applied lost entries. */
@@ -85,7 +85,7 @@ export class PrimaryBackupNode<Result = unknown> extends LeaderLogNode<Result, P
   readonly #state: PrimaryBackupState;
   readonly #record: RecordAccess;
   readonly #position: AppliedPosition;
-  readonly #owner: Owner | undefined;
+  readonly #hooks: AsyncNodeHooks | undefined;
   #proposalsAsBackup = 0;
 
   /**
@@ -107,20 +107,25 @@ export class PrimaryBackupNode<Result = unknown> extends LeaderLogNode<Result, P
   }
 
   /** @internal */
-  static async start<Result>(settings: Settings<Result>, owner?: Owner): Promise<PrimaryBackupNode<Result>> {
+  static async start<Result>(settings: Settings<Result>, owner?: AsyncNodeHooks): Promise<PrimaryBackupNode<Result>> {
     const state = await recover(initialState(settings.tuning), settings);
     return new PrimaryBackupNode(settings, state, new RecordAccess(settings, state), owner);
   }
 
-  private constructor(settings: Settings<Result>, state: PrimaryBackupState, record: RecordAccess, owner?: Owner) {
+  private constructor(
+    settings: Settings<Result>,
+    state: PrimaryBackupState,
+    record: RecordAccess,
+    owner?: AsyncNodeHooks,
+  ) {
     super(settings, {
       machine: new PrimaryBackupMachine(settings.tuning, state),
       parse: parseMessage,
-      evidence: evidenceOfEpochs(state),
+      evidence: epochDivergenceChecks(state),
       ignores: (from, message) => awaitsRecord(state, message, from),
       ended: () => record.close(),
       standing: () => ({
-        isQuorum: (ids) => state.store.record !== null && isQuorum(quorumBy(state.store.record), ids),
+        isQuorum: (ids) => state.store.record !== null && isQuorum(quorumOfRecord(state.store.record), ids),
         clusterProblems: clusterProblems({ settings, state, failure: record.failure }),
       }),
       canReach: ({ voters }, alive) =>
@@ -129,7 +134,7 @@ export class PrimaryBackupNode<Result = unknown> extends LeaderLogNode<Result, P
     this.#settings = settings;
     this.#state = state;
     this.#record = record;
-    this.#owner = owner;
+    this.#hooks = owner;
     this.#position = owner?.position ?? new AppliedPosition();
     this.#position.restored(state);
   }
@@ -148,7 +153,7 @@ export class PrimaryBackupNode<Result = unknown> extends LeaderLogNode<Result, P
     const { timeoutMs = READY_TIMEOUT_MS, signal } = options;
     const until = Math.min(startedAt + timeoutMs, clock.now() + 2 * (tuning.maxLagMs + tuning.electionTimeoutMs));
     while (this.#isOutOfSync() && clock.now() < until && signal?.aborted !== true) {
-      await whileHeld(clock, this.host.heartbeat(signal));
+      await holdProcessUntil(clock, this.host.heartbeat(signal));
       this.host.requireOpen();
     }
   }
@@ -170,17 +175,17 @@ export class PrimaryBackupNode<Result = unknown> extends LeaderLogNode<Result, P
     checkCallOptions('promote', options, 'signal force', this.#settings);
     const force = checkBoolean('force', options.force ?? false);
     const { signal } = options;
-    await whileHeld(
+    await holdProcessUntil(
       this.#settings.clock,
       this.#ask((id) => ({ type: 'promote', id, force }), { signal }),
     );
     await this.read({ signal });
-    if (this.#state.role !== 'leader') throw notPromotedError('overtaken', this.#situation());
+    if (this.#state.role !== 'leader') throw notPromotedError('overtaken', this.#problemContext());
     return this.#state.currentTerm;
   }
 
   #ask(command: (id: number) => FailoverCommand, options?: CallOptions): Promise<void> {
-    return this.host.requireOpen().requests.ask((id) => passed(command(id)), options);
+    return this.host.requireOpen().requests.ask((id) => asLogCommand(command(id)), options);
   }
 
   /** Proposes a command, as `propose` of a `RaftNode` does. */
@@ -199,7 +204,7 @@ export class PrimaryBackupNode<Result = unknown> extends LeaderLogNode<Result, P
   override async changeMembers(change: MembershipRequest, options?: ChangeMembersOptions): Promise<void> {
     const before = this.status().members;
     await super.changeMembers(change, options).catch((error: unknown) => {
-      throw isQuorateError(error, 'no-live-majority') ? tooFewVotersError(this.#situation()) : error;
+      throw isQuorateError(error, 'no-live-majority') ? tooFewVotersError(this.#problemContext()) : error;
     });
     const isBehind = ({ members, inSync }: PrimaryBackupStatus): boolean =>
       members.some((id) => !before.includes(id) && !inSync.includes(id)) || inSync.some((id) => !members.includes(id));
@@ -218,8 +223,8 @@ export class PrimaryBackupNode<Result = unknown> extends LeaderLogNode<Result, P
    */
   override async transferLeadership(to: NodeId | null = null, options?: CallOptions): Promise<NodeId> {
     checkCallOptions('transferLeadership', options, 'signal', this.#settings);
-    const late = this.#lateSuccessors(this.status(), to);
-    if (late.length > 0 && !(await this.#awaitSuccessor(to, options?.signal))) throw notInSyncError(late);
+    const lagging = this.#laggingSuccessors(this.status(), to);
+    if (lagging.length > 0 && !(await this.#awaitSuccessor(to, options?.signal))) throw notInSyncError(lagging);
     return super.transferLeadership(to, options);
   }
 
@@ -229,25 +234,25 @@ export class PrimaryBackupNode<Result = unknown> extends LeaderLogNode<Result, P
    * takes commands meanwhile.
    */
   override async stop(): Promise<void> {
-    if (this.#lateSuccessors(this.status(), null).length > 0) await this.#awaitSuccessor(null);
+    if (this.#laggingSuccessors(this.status(), null).length > 0) await this.#awaitSuccessor(null);
     return super.stop();
   }
 
   /**
    * The responsive backups that could be the successor but are not in sync. Empty if any possible successor is in sync.
    */
-  #lateSuccessors({ peers, inSync }: PrimaryBackupStatus, to: NodeId | null): NodeId[] {
+  #laggingSuccessors({ peers, inSync }: PrimaryBackupStatus, to: NodeId | null): NodeId[] {
     const { electionTimeoutMs } = this.#settings.tuning;
-    const wanted = peers.filter(
+    const candidates = peers.filter(
       ({ id, voter, silentMs }) => voter && silentMs < electionTimeoutMs && id === (to ?? id),
     );
-    return wanted.some(({ id }) => inSync.includes(id)) ? [] : wanted.map(({ id }) => id);
+    return candidates.some(({ id }) => inSync.includes(id)) ? [] : candidates.map(({ id }) => id);
   }
 
   #awaitSuccessor(to: NodeId | null, signal?: AbortSignal): Promise<boolean> {
     const { maxLagMs, electionTimeoutMs } = this.#settings.tuning;
     return this.#waitWhile(
-      (status) => this.#lateSuccessors(status, to).length > 0,
+      (status) => this.#laggingSuccessors(status, to).length > 0,
       maxLagMs + electionTimeoutMs,
       signal,
     );
@@ -255,14 +260,14 @@ export class PrimaryBackupNode<Result = unknown> extends LeaderLogNode<Result, P
 
   /** Waits while this member is the primary and `condition` is true. Resolves with `false` on timeout. */
   async #waitWhile(
-    holds: (status: PrimaryBackupStatus) => boolean,
+    condition: (status: PrimaryBackupStatus) => boolean,
     timeoutMs: number,
     signal: AbortSignal | undefined,
   ): Promise<boolean> {
     const { clock } = this.#settings;
-    for (const until = clock.now() + timeoutMs; ; await whileHeld(clock, this.host.heartbeat(signal))) {
+    for (const until = clock.now() + timeoutMs; ; await holdProcessUntil(clock, this.host.heartbeat(signal))) {
       const status = this.status();
-      if (status.role !== 'leader' || !holds(status)) return true;
+      if (status.role !== 'leader' || !condition(status)) return true;
       signal?.throwIfAborted();
       if (clock.now() >= until) return false;
     }
@@ -294,8 +299,8 @@ export class PrimaryBackupNode<Result = unknown> extends LeaderLogNode<Result, P
   /** Returns this member's current status. */
   override status(): PrimaryBackupStatus {
     const { inSync = [], copies = 0 } = this.#state.store.record ?? {};
-    const toGoOn = Math.min(leastCopies(this.#settings.tuning), copies);
-    const mayFail = Math.max(0, Math.min(copies - 1, inSync.length - toGoOn));
+    const neededCopies = Math.min(minCopies(this.#settings.tuning), copies);
+    const mayFail = Math.max(0, Math.min(copies - 1, inSync.length - neededCopies));
     return Object.assign(super.status(), { inSync: [...inSync], copies, mayFail });
   }
 
@@ -306,7 +311,7 @@ export class PrimaryBackupNode<Result = unknown> extends LeaderLogNode<Result, P
     switch (output.type) {
       case 'readRecord':
       case 'writeRecord':
-        void this.#record.run(output).then((answer) => driver.command(passed(answer)));
+        void this.#record.run(output).then((answer) => driver.command(asLogCommand(answer)));
         return true;
       case 'inSync':
         tell(() => this.emit('inSync', [...output.members]));
@@ -316,20 +321,20 @@ export class PrimaryBackupNode<Result = unknown> extends LeaderLogNode<Result, P
         log.requests.resolve(output.id, undefined);
         return true;
       case 'notPromoted':
-        log.requests.reject(output.id, () => notPromotedError(output.obstacle, this.#situation()));
+        log.requests.reject(output.id, () => notPromotedError(output.obstacle, this.#problemContext()));
         return true;
       case 'lostRange':
-        this.#owner!.lost(output.range);
+        this.#hooks!.lost(output.range);
         return true;
       case 'rewind':
-        log.run(() => this.#owner!.rewind());
+        log.run(() => this.#hooks!.rewind());
         return true;
       default:
         return false;
     }
   }
 
-  #situation(): Situation {
+  #problemContext(): ProblemContext {
     return { settings: this.#settings, state: this.#state, failure: this.#record.failure };
   }
 
@@ -350,6 +355,6 @@ export class PrimaryBackupNode<Result = unknown> extends LeaderLogNode<Result, P
 }
 
 /** Casts a command for the log's host, which passes unknown commands to the machine unchanged. */
-function passed(command: FailoverCommand): LeaderLogCommand {
+function asLogCommand(command: FailoverCommand): LeaderLogCommand {
   return command as unknown as LeaderLogCommand;
 }

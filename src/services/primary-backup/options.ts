@@ -43,17 +43,17 @@ export type ResolvedPrimaryBackupOptions = Required<PrimaryBackupOptions & Leade
 /** @throws InvalidOptionError */
 export function resolveOptions(options: PrimaryBackupOptions): ResolvedPrimaryBackupOptions {
   const { electionTimeoutMs = ELECTION_TIMEOUT_MS, heartbeatIntervalMs = electionTimeoutMs / 10 } = options;
-  const leastLagMs = 4 * heartbeatIntervalMs;
+  const minLagMs = 4 * heartbeatIntervalMs;
   const resolved = resolveLeaderLogOptions<PrimaryBackupOptions & LeaderLogOptions>(
     { ...options, checkQuorum: true, leaseReads: false },
-    { acks: 'all', minInSync: 1, maxLagMs: Math.max(electionTimeoutMs, leastLagMs), failover: 'automatic' },
-    { minInSync: { min: 1, max: MAX_MEMBERS }, maxLagMs: { min: leastLagMs, max: 7_200_000, integer: false } },
+    { acks: 'all', minInSync: 1, maxLagMs: Math.max(electionTimeoutMs, minLagMs), failover: 'automatic' },
+    { minInSync: { min: 1, max: MAX_MEMBERS }, maxLagMs: { min: minLagMs, max: 7_200_000, integer: false } },
   );
   const { acks, minInSync, failover } = resolved;
   if (acks !== 'all' && !(Number.isInteger(acks) && acks >= 0 && acks < MAX_MEMBERS)) {
     throw new InvalidOptionError('acks', acks, "'all', or a number of backups");
   }
-  if (isByCount(resolved) && minInSync !== 1)
+  if (usesAckCount(resolved) && minInSync !== 1)
     throw new InvalidOptionError('minInSync', minInSync, 'left out when acks is a number');
   if (failover !== 'automatic' && failover !== 'manual')
     throw new InvalidOptionError('failover', failover, "'automatic' or 'manual'");
@@ -61,11 +61,11 @@ export function resolveOptions(options: PrimaryBackupOptions): ResolvedPrimaryBa
 }
 
 /** Whether a commit needs any `acks` backups. Otherwise it needs the whole in-sync set, even in asynchronous mode. */
-export function isByCount({ acks }: ResolvedPrimaryBackupOptions): boolean {
+export function usesAckCount({ acks }: ResolvedPrimaryBackupOptions): boolean {
   return acks !== 'all' && acks > 0;
 }
 
 /** The minimum number of copies that the options require. */
-export function leastCopies(options: ResolvedPrimaryBackupOptions): number {
-  return isByCount(options) ? Number(options.acks) + 1 : options.minInSync;
+export function minCopies(options: ResolvedPrimaryBackupOptions): number {
+  return usesAckCount(options) ? Number(options.acks) + 1 : options.minInSync;
 }

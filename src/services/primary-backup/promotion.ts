@@ -9,22 +9,22 @@ import {
   leaderIsAlive,
   mayVote,
 } from '../../replication/consensus/leader-log/candidates.js';
-import { knownCommit } from '../../replication/consensus/leader-log/commit-note.js';
+import { highestKnownCommit } from '../../replication/consensus/leader-log/commit-marker.js';
 import { output, send } from '../../replication/consensus/leader-log/context.js';
 import { diskStalled } from '../../replication/consensus/leader-log/durability.js';
 import { lastTerm, termAt } from '../../replication/consensus/leader-log/log.js';
-import { becomeLeader } from '../../replication/consensus/leader-log/office.js';
+import { becomeLeader } from '../../replication/consensus/leader-log/leader.js';
 import {
   becomeFollower,
-  drawElectionTimeout,
+  randomizeElectionTimeout,
   memberIds,
   resetElectionTimer,
   voterIds,
 } from '../../replication/consensus/leader-log/roles.js';
-import { newOffice, noteGone, pauseSince } from './in-sync.js';
+import { newPrimaryState, markGone, pauseSince } from './in-sync.js';
 import type { FailoverMessage, FailoverOutput, Obstacle } from './messages.js';
-import { isByCount, leastCopies } from './options.js';
-import { ownerAfter } from './owner.js';
+import { usesAckCount, minCopies } from './options.js';
+import { nextRecordClusterId } from './cluster-id.js';
 import type { EpochRecord } from './record.js';
 import type { Member, PrimaryBackupState, Promotion } from './state.js';
 import { readRecord, writeRecord } from './store-requests.js';
@@ -40,9 +40,9 @@ import { readRecord, writeRecord } from './store-requests.js';
  *    log. If commits need the whole set, fencing itself is enough.
  */
 
-type Of<Type> = FailoverMessage & { readonly type: Type };
+type MessageOf<Type> = FailoverMessage & { readonly type: Type };
 
-const NOWHERE = { term: 0, index: 0 };
+const ZERO_POSITION = { term: 0, index: 0 };
 
 /**
  * Starts a promotion attempt. An explicit call replaces an automatic attempt, or joins it if that attempt may already
@@ -50,17 +50,17 @@ const NOWHERE = { term: 0, index: 0 };
  */
 export function promote(member: Member, cause: Promotion['cause'], callId = 0): void {
   const { state } = member;
-  const open = state.promotion;
-  if (state.role === 'leader') return answer(member, callId, null);
-  if (open !== null && (open.callId > 0 || (cause === open.cause && callId === 0)))
-    return answer(member, callId, 'busy');
-  if (open?.step === 'claim' || open?.step === 'fence') return void (open.callId = callId);
-  if (open !== null && cause === 'timeout') return;
+  const current = state.promotion;
+  if (state.role === 'leader') return settleCall(member, callId, null);
+  if (current !== null && (current.callId > 0 || (cause === current.cause && callId === 0)))
+    return settleCall(member, callId, 'busy');
+  if (current?.step === 'claim' || current?.step === 'fence') return void (current.callId = callId);
+  if (current !== null && cause === 'timeout') return;
   state.promotion = { cause, callId, step: 'read', answers: {}, resendAt: Infinity, endAt: Infinity };
   readRecord(member);
 }
 
-function answer(member: Member, id: number, obstacle: Obstacle | null): void {
+function settleCall(member: Member, id: number, obstacle: Obstacle | null): void {
   if (id > 0)
     output<FailoverOutput>(
       member,
@@ -71,23 +71,23 @@ function answer(member: Member, id: number, obstacle: Obstacle | null): void {
 /** Ends the promotion attempt. `obstacle` is `null` on success. */
 export function endPromotion(member: Member, obstacle: Obstacle | null): void {
   const { state } = member;
-  answer(member, state.promotion!.callId, obstacle);
+  settleCall(member, state.promotion!.callId, obstacle);
   state.promotion = null;
   if (state.role === 'candidate') becomeFollower(member, state.currentTerm, null);
 }
 
 /** The reason, if any, why the epoch record or this server's log rules out a promotion. */
-export function obstacleIn({ state, options }: Pick<Member, 'state' | 'options'>): Obstacle | null {
+export function promotionObstacle({ state, options }: Pick<Member, 'state' | 'options'>): Obstacle | null {
   const { log, currentTerm, store } = state;
   if (store.record === null) return currentTerm > 1 ? 'noRecord' : null;
   const { inSync, start, copies } = store.record;
   if (!inSync.includes(options.id)) return 'notInSync';
-  if (lastTerm(log) >= start.term) return lacksReported(state) ? 'behind' : null;
+  if (lastTerm(log) >= start.term) return lacksReportedCommit(state) ? 'behind' : null;
   return copies === inSync.length ? 'oldCopy' : 'behind';
 }
 
 /** Whether the log lacks an entry that another member knows to be committed. */
-export function lacksReported({ log, reported }: PrimaryBackupState): boolean {
+export function lacksReportedCommit({ log, reported }: PrimaryBackupState): boolean {
   return reported !== undefined && isBefore({ term: lastTerm(log), index: log.lastIndex }, reported);
 }
 
@@ -98,46 +98,46 @@ export function isRecordOutdated(state: PrimaryBackupState): boolean {
 }
 
 function lastCommitted(state: PrimaryBackupState): Position {
-  const index = knownCommit(state);
+  const index = highestKnownCommit(state);
   return { term: termAt(state.log, index)!, index };
 }
 
 /** Continues the promotion after the record has been read. */
-export function recordRead(member: Member, promotion: Promotion): void {
+export function handleRecordRead(member: Member, promotion: Promotion): void {
   const { state, options } = member;
   const { record } = state.store;
   const { cause } = promotion;
   if (!isEligible(member)) return endPromotion(member, 'notVoter');
-  if (cause === 'force') return claim(member, promotion);
-  const obstacle = obstacleIn(member);
+  if (cause === 'force') return claimEpoch(member, promotion);
+  const obstacle = promotionObstacle(member);
   if (obstacle !== null) return endPromotion(member, obstacle);
-  if (cause === 'handover') return claim(member, promotion);
-  const isHeldBack = options.failover === 'manual' && record !== null && record.primary !== options.id;
-  if (cause === 'timeout' && isHeldBack) return endPromotion(member, 'primaryAlive');
-  beginAsking(member, promotion, 'poll');
+  if (cause === 'handover') return claimEpoch(member, promotion);
+  const needsManualFailover = options.failover === 'manual' && record !== null && record.primary !== options.id;
+  if (cause === 'timeout' && needsManualFailover) return endPromotion(member, 'primaryAlive');
+  startStep(member, promotion, 'poll');
   countAnswers(member, promotion, false);
 }
 
-function beginAsking(member: Member, promotion: Promotion, step: 'poll' | 'fence'): void {
+function startStep(member: Member, promotion: Promotion, step: 'poll' | 'fence'): void {
   promotion.step = step;
   promotion.endAt = member.now + member.options.electionTimeoutMs;
-  ask(member, promotion);
+  sendRequests(member, promotion);
 }
 
 /**
  * Sends the poll or fence request to the members that have not replied. A poll uses the id of the preceding store read,
  * which identifies stale replies.
  */
-function ask(member: Member, promotion: Promotion): void {
+function sendRequests(member: Member, promotion: Promotion): void {
   const { state, options, now } = member;
   const isPoll = promotion.step === 'poll';
   promotion.resendAt = now + options.heartbeatIntervalMs;
-  const question = isPoll
+  const request = isPoll
     ? ({ type: 'poll', id: state.store.requests } as const)
     : ({ type: 'fence', term: state.currentTerm } as const);
   for (const id of othersOf(member)) {
     if (!Object.hasOwn(isPoll ? promotion.answers : state.votes, id))
-      send<FailoverMessage>(member, id, { ...question, ...lastEntry(state) });
+      send<FailoverMessage>(member, id, { ...request, ...lastEntry(state) });
   }
 }
 
@@ -150,11 +150,11 @@ function othersOf(member: Member): NodeId[] {
 export function wakePromotion(member: Member, promotion: Promotion): void {
   if (promotion.step === 'poll' && promotion.isExtended !== true && pauseSince(member, promotion.resendAt) > 0) {
     promotion.isExtended = true;
-    return beginAsking(member, promotion, 'poll');
+    return startStep(member, promotion, 'poll');
   }
   if (member.now >= promotion.endAt) return endPromotion(member, whyTimedOut(member, promotion));
   if (member.now < promotion.resendAt) return;
-  ask(member, promotion);
+  sendRequests(member, promotion);
   if (promotion.step === 'poll') countAnswers(member, promotion, true);
 }
 
@@ -164,7 +164,7 @@ function whyTimedOut({ state }: Member, { answers }: Promotion): Obstacle {
 }
 
 /** Answers a poll. A server that knows no members has lost its journal, and cannot say what was committed. */
-export function handlePoll(member: Member, from: NodeId, message: Of<'poll'>): void {
+export function handlePoll(member: Member, from: NodeId, message: MessageOf<'poll'>): void {
   if (!mayVote(member)) return;
   const { state } = member;
   const granted = isUpToDate(member, message);
@@ -180,10 +180,10 @@ export function handlePoll(member: Member, from: NodeId, message: Of<'poll'>): v
  * Counts a poll reply. Only the primary itself can veto an explicit `promote`, because the caller may know before the
  * backups that the primary is gone.
  */
-export function handlePollReply(member: Member, from: NodeId, message: Of<'pollReply'>): void {
+export function handlePollReply(member: Member, from: NodeId, message: MessageOf<'pollReply'>): void {
   const { state } = member;
-  const { promotion, store, reported = NOWHERE } = state;
-  const { committed = NOWHERE } = message;
+  const { promotion, store, reported = ZERO_POSITION } = state;
+  const { committed = ZERO_POSITION } = message;
   if (!othersOf(member).includes(from)) return;
   if (isBefore(reported, committed)) state.reported = { ...committed, by: from }; // valid even if the reply is stale
   if (promotion?.step !== 'poll' || message.id !== store.requests) return;
@@ -198,12 +198,12 @@ function countAnswers(member: Member, promotion: Promotion, hasWaited: boolean):
   const { state, options } = member;
   const { answers } = promotion;
   if (!mayVote(member)) return endPromotion(member, 'notVoter');
-  const record = state.store.record ?? foundingRecord(member);
+  const record = state.store.record ?? initialRecord(member);
   const result = fenceResult(record, { ...answers, [options.id]: true });
   const isBehind = record.inSync.some((id) => answers[id] === false);
   if (result === 'lost') return endPromotion(member, 'behind');
   if (isBehind && state.store.record === null) return endPromotion(member, 'noRecord');
-  if (lacksReported(state)) return endPromotion(member, 'behind');
+  if (lacksReportedCommit(state)) return endPromotion(member, 'behind');
   // An outdated record does not show which members have the committed entries, so every voter must agree.
   if (isRecordOutdated(state) && voterIds(member).some((id) => id !== options.id && answers[id] !== true)) return;
   // Another member's extra entries may have been acknowledged: in asynchronous mode, or if this journal is a stale
@@ -214,8 +214,8 @@ function countAnswers(member: Member, promotion: Promotion, hasWaited: boolean):
     return endPromotion(member, 'behind');
   }
   const alive = Object.keys(answers).length + 1;
-  if (result !== 'won' || alive < Math.min(leastCopies(options), record.copies, voterIds(member).length)) return;
-  if (hasWaited || alive > othersOf(member).length) claim(member, promotion);
+  if (result !== 'won' || alive < Math.min(minCopies(options), record.copies, voterIds(member).length)) return;
+  if (hasWaited || alive > othersOf(member).length) claimEpoch(member, promotion);
 }
 
 /** Tallies the answers against a quorum that intersects every commit quorum. */
@@ -224,16 +224,16 @@ function fenceResult({ inSync, copies }: EpochRecord, answers: Readonly<Record<N
 }
 
 /** The record of a new cluster. Nothing is committed yet, so all initial members are in sync. */
-function foundingRecord(member: Member): EpochRecord {
+function initialRecord(member: Member): EpochRecord {
   const { options } = member;
   const inSync = [...voterIds(member)].sort();
-  const copies = isByCount(options) ? Math.min(leastCopies(options), inSync.length) : inSync.length;
-  return { epoch: 0, primary: options.id, inSync, copies, start: NOWHERE, ends: [] };
+  const copies = usesAckCount(options) ? Math.min(minCopies(options), inSync.length) : inSync.length;
+  return { epoch: 0, primary: options.id, inSync, copies, start: ZERO_POSITION, ends: [] };
 }
 
-function claim(member: Member, promotion: Promotion): void {
+function claimEpoch(member: Member, promotion: Promotion): void {
   const { state, options } = member;
-  const before = state.store.record ?? foundingRecord(member);
+  const before = state.store.record ?? initialRecord(member);
   const seen = Math.max(state.currentTerm, state.store.lost?.epoch ?? 0, state.reported?.term ?? 0);
   const epoch = Math.max(before.epoch, seen) + 1;
   if (isBusy(member) || !Number.isSafeInteger(epoch)) return endPromotion(member, 'busy');
@@ -242,17 +242,17 @@ function claim(member: Member, promotion: Promotion): void {
     ...before,
     epoch,
     primary: options.id,
-    cluster: ownerAfter(before, state),
-    ...(promotion.cause === 'force' && { ...alone(member, before), forced: epoch }),
+    cluster: nextRecordClusterId(before, state),
+    ...(promotion.cause === 'force' && { ...forcedFields(member, before), forced: epoch }),
   });
 }
 
 /**
  * The record fields of a forced promotion: this server is the only in-sync member, and its log becomes authoritative.
  */
-function alone({ state, options }: Member, { ends }: EpochRecord): Partial<EpochRecord> {
-  const kept = ends.filter(({ term }) => term < lastTerm(state.log));
-  return { inSync: [options.id], copies: 1, start: NOWHERE, ends: kept };
+function forcedFields({ state, options }: Member, { ends }: EpochRecord): Partial<EpochRecord> {
+  const earlierEnds = ends.filter(({ term }) => term < lastTerm(state.log));
+  return { inSync: [options.id], copies: 1, start: ZERO_POSITION, ends: earlierEnds };
 }
 
 function isBusy(member: Member): boolean {
@@ -262,23 +262,23 @@ function isBusy(member: Member): boolean {
 /**
  * Starts fencing after the store has accepted the claim. From now on this server rejects the former primary's messages.
  */
-export function recordClaimed(member: Member, promotion: Promotion, record: EpochRecord | null): void {
+export function handleRecordClaimed(member: Member, promotion: Promotion, record: EpochRecord | null): void {
   const { state, options } = member;
   if (record?.primary !== options.id || record.epoch <= state.currentTerm) return endPromotion(member, 'overtaken');
   becomeFollower(member, record.epoch, null);
-  if (promotion.cause !== 'force' && lacksReported(state)) return endPromotion(member, 'behind');
+  if (promotion.cause !== 'force' && lacksReportedCommit(state)) return endPromotion(member, 'behind');
   if (isBusy(member)) return endPromotion(member, 'busy');
   state.role = 'candidate';
   state.votedFor = options.id;
   member.turn.hardStateChanged = true;
   state.votes = { [options.id]: true };
-  drawElectionTimeout(member);
-  beginAsking(member, promotion, 'fence');
+  randomizeElectionTimeout(member);
+  startStep(member, promotion, 'fence');
   countFenced(member, promotion);
 }
 
 /** Adopts the sender's epoch, so that messages of earlier epochs are rejected. Replies once the epoch is durable. */
-export function handleFence(member: Member, from: NodeId, message: Of<'fence'>): void {
+export function handleFence(member: Member, from: NodeId, message: MessageOf<'fence'>): void {
   const { state } = member;
   if (message.term > state.currentTerm) {
     becomeFollower(member, message.term, null);
@@ -289,7 +289,7 @@ export function handleFence(member: Member, from: NodeId, message: Of<'fence'>):
 }
 
 /** Counts a member that is fenced. */
-export function handleFenceReply(member: Member, from: NodeId, { term, granted }: Of<'fenceReply'>): void {
+export function handleFenceReply(member: Member, from: NodeId, { term, granted }: MessageOf<'fenceReply'>): void {
   const { state } = member;
   if (term > state.currentTerm && memberIds(member).includes(from)) return becomeFollower(member, term, null);
   if (state.role !== 'candidate' || term !== state.currentTerm || !othersOf(member).includes(from)) return;
@@ -303,10 +303,10 @@ function countFenced(member: Member, promotion: Promotion): void {
   const result = fenceResult(record, state.votes);
   if (result === 'lost') endPromotion(member, 'behind');
   if (result !== 'won') return;
-  state.office = newOffice(member, record);
+  state.office = newPrimaryState(member, record);
   becomeLeader(member);
   const hasPolled = promotion.cause === 'timeout' || promotion.cause === 'call';
   const silent = hasPolled ? record.inSync.filter((id) => !Object.hasOwn(promotion.answers, id)) : [];
-  for (const id of silent) noteGone(member, state.office, id);
+  for (const id of silent) markGone(member, state.office, id);
   endPromotion(member, null);
 }

@@ -1,7 +1,14 @@
 import { tryParseJson } from '../../base/core/json.js';
 import type { NodeId } from '../../base/core/node-id.js';
 import { MAX_MEMBERS } from '../../io/driver/members.js';
-import { count, identity, nodeId, parseFields, parseList, type Fields } from '../../replication/consensus/fields.js';
+import {
+  count,
+  identity,
+  nodeId,
+  parseFields,
+  parseList,
+  type FieldParsers,
+} from '../../replication/consensus/fields.js';
 import type { Position } from '../../replication/consensus/joining.js';
 
 /** The maximum number of epochs whose ends the record lists. */
@@ -49,26 +56,26 @@ export function formatRecord(record: EpochRecord): string {
 }
 
 /** Whether `a` was written before `b`. Revisions cannot be used, because a restored store may renumber them. */
-export function isOlder(one: EpochRecord, other: EpochRecord): boolean {
-  return one.epoch === other.epoch ? (one.changes ?? 0) < (other.changes ?? 0) : one.epoch < other.epoch;
+export function isOlderRecord(a: EpochRecord, b: EpochRecord): boolean {
+  return a.epoch === b.epoch ? (a.changes ?? 0) < (b.changes ?? 0) : a.epoch < b.epoch;
 }
 
 /** Whether two records are equal. */
-export function isSame(one: EpochRecord | null, other: EpochRecord | null): boolean {
-  return one === other || (one !== null && other !== null && formatRecord(one) === formatRecord(other));
+export function isSameRecord(a: EpochRecord | null, b: EpochRecord | null): boolean {
+  return a === b || (a !== null && b !== null && formatRecord(a) === formatRecord(b));
 }
 
 /** Parses an untrusted log position. */
-export const position = (value: unknown): Position | undefined =>
+export const parsePosition = (value: unknown): Position | undefined =>
   parseFields<Position>(value, { term: count, index: count });
 
-const FIELDS: Fields<Omit<EpochRecord, 'changes' | 'forced' | 'cluster'>> = {
+const FIELDS: FieldParsers<Omit<EpochRecord, 'changes' | 'forced' | 'cluster'>> = {
   epoch: count,
   primary: nodeId,
   inSync: (value) => parseList(value, nodeId, MAX_MEMBERS + 1),
   copies: count,
-  start: position,
-  ends: (value) => parseList(value, position, MAX_ENDS),
+  start: parsePosition,
+  ends: (value) => parseList(value, parsePosition, MAX_ENDS),
 };
 
 /** Parses a string from the store. Returns `undefined` if it is not a valid record in this format. */

@@ -1,14 +1,14 @@
 import type { NodeId } from '../../base/core/node-id.js';
 import { isEligible, lastEntry, mayBeRemoved } from '../../replication/consensus/leader-log/candidates.js';
 import { output, send } from '../../replication/consensus/leader-log/context.js';
-import { tellRemoved } from '../../replication/consensus/leader-log/membership.js';
+import { notifyRemoved } from '../../replication/consensus/leader-log/membership.js';
 import type { Protocol } from '../../replication/consensus/leader-log/protocol.js';
-import { drawElectionTimeout, voterIds } from '../../replication/consensus/leader-log/roles.js';
-import { appliableIndex, mayCompact, noteAcknowledged, trackAcknowledged } from './asynchronous.js';
-import { obeyForce } from './forced.js';
-import { mayChangeTo, noteGone, publish, quorum, recordChanged, review } from './in-sync.js';
+import { randomizeElectionTimeout, voterIds } from '../../replication/consensus/leader-log/roles.js';
+import { appliableIndex, mayCompact, saveAcknowledged, trackAcknowledged } from './asynchronous.js';
+import { applyForcedPromotion } from './forced-promotion.js';
+import { mayChangeTo, markGone, publishRecord, quorum, handleRecordChange, updateInSync } from './in-sync.js';
 import type { FailoverCommand, FailoverMessage, FailoverOutput } from './messages.js';
-import { isByCount } from './options.js';
+import { usesAckCount } from './options.js';
 import {
   endPromotion,
   handleFence,
@@ -16,12 +16,12 @@ import {
   handlePoll,
   handlePollReply,
   promote,
-  recordClaimed,
-  recordRead,
+  handleRecordClaimed,
+  handleRecordRead,
   wakePromotion,
 } from './promotion.js';
 import type { Member, Office } from './state.js';
-import { noteAnswer, readRecord } from './store-requests.js';
+import { updateStoreView, readRecord } from './store-requests.js';
 
 /**
  * In primary-backup, the store determines the primary, and the members that must store an entry before it is committed.
@@ -34,10 +34,10 @@ export const PRIMARY_BACKUP: Protocol<Member, FailoverMessage, FailoverCommand> 
   mayChangeTo,
   // Allows enough time to detect a silent backup, and to remove it from the in-sync set in the store.
   maxSilenceMs: ({ options }) =>
-    options.electionTimeoutMs + (isByCount(options) ? 0 : options.maxLagMs + options.electionTimeoutMs),
+    options.electionTimeoutMs + (usesAckCount(options) ? 0 : options.maxLagMs + options.electionTimeoutMs),
   appliableIndex,
   mayCompact,
-  beforeHardState: noteAcknowledged,
+  beforeHardState: saveAcknowledged,
   runCommand,
   wakeAt,
   wake,
@@ -48,14 +48,14 @@ export const PRIMARY_BACKUP: Protocol<Member, FailoverMessage, FailoverCommand> 
  * The primary's state, or `null` on a backup. Checks the role, because the shared log rules can step down without
  * clearing `state.office`.
  */
-function officeOf({ state }: Member): Office | null {
+function primaryStateOf({ state }: Member): Office | null {
   return state.role === 'leader' ? state.office : null;
 }
 
 function receive(member: Member, from: NodeId, message: FailoverMessage): void {
   switch (message.type) {
     case 'poll':
-      tellRemoved(member, from);
+      notifyRemoved(member, from);
       return handlePoll(member, from, message);
     case 'pollReply':
       return handlePollReply(member, from, message);
@@ -64,8 +64,8 @@ function receive(member: Member, from: NodeId, message: FailoverMessage): void {
     case 'fenceReply':
       return handleFenceReply(member, from, message);
     case 'leaving': {
-      const office = officeOf(member);
-      if (office !== null) noteGone(member, office, from);
+      const primary = primaryStateOf(member);
+      if (primary !== null) markGone(member, primary, from);
     }
   }
 }
@@ -77,10 +77,10 @@ function receive(member: Member, from: NodeId, message: FailoverMessage): void {
 function electionTimeout(member: Member): void {
   const { state, options } = member;
   state.leader = null;
-  drawElectionTimeout(member);
+  randomizeElectionTimeout(member);
   if (isEligible(member)) promote(member, 'timeout');
-  const isOut = !isEligible(member) || state.store.record?.inSync.includes(options.id) === false;
-  if (!isOut || !mayBeRemoved(member)) return;
+  const cannotTakeOver = !isEligible(member) || state.store.record?.inSync.includes(options.id) === false;
+  if (!cannotTakeOver || !mayBeRemoved(member)) return;
   const poll = { type: 'poll', id: 0, ...lastEntry(state) } as const;
   for (const id of voterIds(member)) if (id !== options.id) send<FailoverMessage>(member, id, poll);
 }
@@ -97,23 +97,23 @@ function runCommand(member: Member, command: FailoverCommand): void {
       return output<FailoverOutput>(member, { type: 'left', id: command.id }, state.hardStateWrite);
     case 'record':
     case 'recordFailed':
-      if (command.id === state.store.request?.id) storeAnswered(member, command);
+      if (command.id === state.store.request?.id) handleStoreResponse(member, command);
   }
 }
 
-function storeAnswered(member: Member, answer: FailoverCommand & { type: 'record' | 'recordFailed' }): void {
+function handleStoreResponse(member: Member, answer: FailoverCommand & { type: 'record' | 'recordFailed' }): void {
   const { store, promotion } = member.state;
   const { revision, request } = store;
-  const office = officeOf(member);
-  noteAnswer(member, answer);
+  const primary = primaryStateOf(member);
+  updateStoreView(member, answer);
   if (answer.type === 'record') {
-    obeyForce(member.state);
-    if (office !== null && answer.revision !== revision) recordChanged(member, office, answer.record);
-    if (promotion?.step === 'read') recordRead(member, promotion);
-    else if (promotion?.step === 'claim') recordClaimed(member, promotion, answer.record);
+    applyForcedPromotion(member.state);
+    if (primary !== null && answer.revision !== revision) handleRecordChange(member, primary, answer.record);
+    if (promotion?.step === 'read') handleRecordRead(member, promotion);
+    else if (promotion?.step === 'claim') handleRecordClaimed(member, promotion, answer.record);
     return;
   }
-  if (office !== null && request!.isWrite && answer.outcome !== 'failed') office.isUnsure = true;
+  if (primary !== null && request!.isWrite && answer.outcome !== 'failed') primary.isUnsure = true;
   if (promotion === null) return;
   // After a conflict, a requested promotion retries: the conflicting write may be the primary's last update rather than
   // a rival's claim.
@@ -132,23 +132,23 @@ function readAt({ state }: Member): number {
 
 function wakeAt(member: Member): number {
   const { resendAt = Infinity, endAt = Infinity } = member.state.promotion ?? {};
-  return Math.min(readAt(member), resendAt, endAt, officeOf(member)?.reviewAt ?? Infinity);
+  return Math.min(readAt(member), resendAt, endAt, primaryStateOf(member)?.reviewAt ?? Infinity);
 }
 
 function wake(member: Member): void {
   const { state, now } = member;
-  dropOvertaken(member);
+  abortIfOvertaken(member);
   if (state.promotion !== null) wakePromotion(member, state.promotion);
   if (now >= readAt(member)) readRecord(member);
-  const office = officeOf(member);
-  if (office !== null && now >= office.reviewAt) review(member, office);
+  const primary = primaryStateOf(member);
+  if (primary !== null && now >= primary.reviewAt) updateInSync(member, primary);
 }
 
 /**
  * Ends a promotion attempt if a later epoch has begun, or the silent primary is back. An attempt with a claim in flight
  * always continues.
  */
-function dropOvertaken(member: Member): void {
+function abortIfOvertaken(member: Member): void {
   const { promotion, role, leader } = member.state;
   if (promotion === null || promotion.step === 'claim') return;
   if (promotion.step === 'fence' ? role !== 'candidate' : promotion.cause === 'timeout' && leader !== null)
@@ -158,7 +158,7 @@ function dropOvertaken(member: Member): void {
 /**
  * Stores the primary of the epoch as this server's vote, so that the node can detect a second primary after a restart.
  */
-function notePrimary({ state, turn }: Member): void {
+function persistPrimary({ state, turn }: Member): void {
   if (state.leader === null || state.votedFor === state.leader) return;
   state.votedFor = state.leader;
   turn.hardStateChanged = true;
@@ -166,10 +166,10 @@ function notePrimary({ state, turn }: Member): void {
 
 function finishTurn(member: Member): void {
   const { state } = member;
-  dropOvertaken(member);
+  abortIfOvertaken(member);
   if (state.leader !== null) state.hasDeferred = false;
-  notePrimary(member);
-  state.office = officeOf(member);
-  if (state.office !== null) publish(member, state.office);
+  persistPrimary(member);
+  state.office = primaryStateOf(member);
+  if (state.office !== null) publishRecord(member, state.office);
   trackAcknowledged(member);
 }

@@ -120,6 +120,13 @@ export type Member = Server<PrimaryBackupState, ResolvedPrimaryBackupOptions>;
  */
 export function initialState(options: PrimaryBackupOptions): PrimaryBackupState {
   const store = { record: null, revision: null, hasFailed: false, request: null, requests: 0, readAt: -Infinity };
-  const own = { store, promotion: null, hasDeferred: false, office: null, acknowledged: null, mustRewind: false };
-  return Object.assign(blankState(resolveOptions(options)), own);
+  const failoverState = {
+    store,
+    promotion: null,
+    hasDeferred: false,
+    office: null,
+    acknowledged: null,
+    mustRewind: false,
+  };
+  return Object.assign(blankState(resolveOptions(options)), failoverState);
 }

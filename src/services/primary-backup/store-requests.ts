@@ -1,20 +1,20 @@
 import { output } from '../../replication/consensus/leader-log/context.js';
 import type { FailoverCommand, FailoverOutput } from './messages.js';
-import { isOlder, type EpochRecord } from './record.js';
+import { isOlderRecord, type EpochRecord } from './record.js';
 import type { Member } from './state.js';
 
 /** Asks the host to read the record. Responses to earlier requests are ignored from now on. */
 export function readRecord(member: Member): void {
-  output<FailoverOutput>(member, { type: 'readRecord', id: begin(member, false) });
+  output<FailoverOutput>(member, { type: 'readRecord', id: startRequest(member, false) });
 }
 
 /** Asks the host to write the record, on condition that the store still has the last seen revision. */
 export function writeRecord(member: Member, record: EpochRecord): void {
   const ifRevision = member.state.store.revision!;
-  output<FailoverOutput>(member, { type: 'writeRecord', id: begin(member, true), record, ifRevision });
+  output<FailoverOutput>(member, { type: 'writeRecord', id: startRequest(member, true), record, ifRevision });
 }
 
-function begin({ state: { store } }: Member, isWrite: boolean): number {
+function startRequest({ state: { store } }: Member, isWrite: boolean): number {
   store.request = { id: ++store.requests, isWrite };
   store.readAt = Infinity;
   return store.requests;
@@ -24,7 +24,7 @@ function begin({ state: { store } }: Member, isWrite: boolean): number {
  * Updates the view of the store from a response. Schedules the next read after an election timeout, or sooner after a
  * failure.
  */
-export function noteAnswer(member: Member, answer: FailoverCommand & { type: 'record' | 'recordFailed' }): void {
+export function updateStoreView(member: Member, answer: FailoverCommand & { type: 'record' | 'recordFailed' }): void {
   const { state, options, now } = member;
   const { store } = state;
   store.request = null;
@@ -35,7 +35,7 @@ export function noteAnswer(member: Member, answer: FailoverCommand & { type: 're
   if (members.join() !== (store.record?.inSync ?? []).join())
     output<FailoverOutput>(member, { type: 'inSync', members });
   const newest = store.lost ?? store.record;
-  if (newest !== null && (answer.record === null || isOlder(answer.record, newest))) store.lost = newest;
+  if (newest !== null && (answer.record === null || isOlderRecord(answer.record, newest))) store.lost = newest;
   else delete store.lost;
   store.record = answer.record;
   store.revision = answer.revision;

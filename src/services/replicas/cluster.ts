@@ -1,31 +1,31 @@
 import { ClosedError, isQuorateError, OverloadedError } from '../../base/core/errors.js';
 import { reporter, warn, type Report, type ReportOptions } from '../../base/core/report.js';
-import { WaitingCalls, whileHeld } from '../../base/waiting/index.js';
+import { WaitingCalls, holdProcessUntil } from '../../base/waiting/index.js';
 import type { Sample } from './observation.js';
-import type { Settings } from './options.js';
+import type { RouterSettings } from './options.js';
 import { Poller } from './poller.js';
 import { isSlow } from './primary.js';
 import { mysqlProbe } from './probes/mysql.js';
 import { postgresProbe, type Timelines } from './probes/postgres.js';
-import { Routing, type Need, type Route } from './routing.js';
-import { NOTHING_SEEN } from './session-entries.js';
-import { Topology, type Problem } from './topology.js';
+import { Routing, type RouteRequest, type Route } from './routing.js';
+import { EMPTY_HISTORY } from './session-entries.js';
+import { Topology, type ServerProblem } from './topology.js';
 
-const FILTERED = 'so reads there can miss writes; remove the filter, or read only tables that it replicates';
+const FILTER_ADVICE = 'so reads there can miss writes; remove the filter, or read only tables that it replicates';
 
 /** Polls the servers, and queues calls until a server can be chosen for them. */
 export class Cluster {
   readonly topology: Topology;
   readonly routing: Routing;
   readonly waiting = new WaitingCalls();
-  readonly #settings: Settings;
+  readonly #settings: RouterSettings;
   readonly #pollers = new Map<string, Poller>();
   readonly #report: Report<[server: string]>;
   /** The problem that was last reported for each server that still has one; `undefined` until started. */
-  #reported: Map<string, Problem['kind'] | 'disputed'> | undefined;
+  #reported: Map<string, ServerProblem['kind'] | 'disputed'> | undefined;
   readonly #closing = new AbortController();
 
-  constructor(settings: Settings, { onError, log }: ReportOptions) {
+  constructor(settings: RouterSettings, { onError, log }: ReportOptions) {
     const { servers, monitors, replicaOnly, clock, pollMs, waitMs } = settings;
     this.#settings = settings;
     this.#report = reporter<[server: string]>({ onError, log, clock }, 'a database server has a problem', (server) => ({
@@ -36,12 +36,12 @@ export class Cluster {
     const timelines: Timelines = new Map();
     for (const [name, database] of servers) {
       const onFilter = (rules: string): void =>
-        warn({ log }, 'unsafe-setting', `${name} has a replication filter (${rules}), ${FILTERED}`);
+        warn({ log }, 'unsafe-setting', `${name} has a replication filter (${rules}), ${FILTER_ADVICE}`);
       const poller = new Poller({
         ...{ name, clock, pollMs, timeoutMs: settings.pollTimeoutMs },
         database: monitors.get(name) ?? database,
         probe: database.dialect === 'postgres' ? postgresProbe(timelines) : mysqlProbe(onFilter),
-        isHurried: () => this.waiting.size > 0,
+        hasWaiters: () => this.waiting.size > 0,
         onSample: (sample) => (this.topology.observe(name, sample), this.#changed()),
         onFailure: (error) => this.fail(name, error),
       });
@@ -53,13 +53,13 @@ export class Cluster {
   async start(): Promise<void> {
     const { clock, timeoutMs } = this.#settings;
     const pollers = [...this.#pollers.values()];
-    await whileHeld(clock, Promise.all(pollers.map((poller) => poller.poll())));
+    await holdProcessUntil(clock, Promise.all(pollers.map((poller) => poller.poll())));
     // Poll the primary again, so that a replica that is still ahead of it is known to have a different history.
     if (this.topology.primary !== undefined) await this.sample(this.topology.primary.name);
     for (const poller of pollers) void poller.run(this.#closing.signal);
     const servers = [...this.topology.servers.values()];
     if (servers.some(isSlow))
-      await this.route({ startedAt: clock.now(), seen: NOTHING_SEEN, maxAgeMs: undefined }, timeoutMs);
+      await this.route({ startedAt: clock.now(), seen: EMPTY_HISTORY, maxAgeMs: undefined }, timeoutMs);
     for (const server of servers) {
       const problem = this.topology.problemOf(server);
       if (problem?.isWrong === true || isQuorateError(server.failure, 'wrong-server')) throw problem!.error;
@@ -70,15 +70,15 @@ export class Cluster {
   }
 
   /** Chooses the server for a call; synchronously if a server is available. */
-  route(need: Need, timeoutMs: number, signal?: AbortSignal): Route | Promise<Route> {
+  route(request: RouteRequest, timeoutMs: number, signal?: AbortSignal): Route | Promise<Route> {
     signal?.throwIfAborted();
     const { waitMs, maxWaiting } = this.#settings;
     const isFull = this.waiting.size >= maxWaiting;
-    const patientMs = isFull ? 0 : Math.min(waitMs, timeoutMs);
-    const route = this.#choose(need, patientMs > 0);
+    const replicaWaitMs = isFull ? 0 : Math.min(waitMs, timeoutMs);
+    const route = this.#choose(request, replicaWaitMs > 0);
     if (route !== undefined) return route;
     if (isFull) throw new OverloadedError('the queue of calls waiting for a database server', maxWaiting);
-    return this.#wait(need, patientMs, timeoutMs, signal);
+    return this.#wait(request, replicaWaitMs, timeoutMs, signal);
   }
 
   /** Releases a route when its call has ended. */
@@ -93,7 +93,7 @@ export class Cluster {
     const now = clock.now();
     const server = this.topology.servers.get(name)!;
     const before = server.sample;
-    await whileHeld(clock, this.#pollers.get(name)!.poll());
+    await holdProcessUntil(clock, this.#pollers.get(name)!.poll());
     return server.sample !== before && server.sample!.sentAt >= now ? server.sample : undefined;
   }
 
@@ -109,19 +109,24 @@ export class Cluster {
     this.waiting.check();
   }
 
-  #choose(need: Need, isPatient: boolean): Route | undefined {
+  #choose(request: RouteRequest, waitsForReplica: boolean): Route | undefined {
     if (this.#closing.signal.aborted) throw new ClosedError('the replica router');
-    return this.routing.choose(need, isPatient);
+    return this.routing.choose(request, waitsForReplica);
   }
 
-  async #wait(need: Need, patientMs: number, timeoutMs: number, signal: AbortSignal | undefined): Promise<Route> {
+  async #wait(
+    request: RouteRequest,
+    replicaWaitMs: number,
+    timeoutMs: number,
+    signal: AbortSignal | undefined,
+  ): Promise<Route> {
     const { clock } = this.#settings;
-    const wait = (ms: number, isPatient: boolean): Promise<Route | undefined> =>
-      this.waiting.until({ clock, signal, timeoutMs: ms }, () => this.#choose(need, isPatient));
-    if (this.waiting.size === 0) for (const poller of this.#pollers.values()) poller.hurry();
-    let route = patientMs > 0 ? ((await wait(patientMs, true)) ?? this.#choose(need, false)) : undefined;
-    if (timeoutMs > patientMs) route ??= await wait(timeoutMs - patientMs, false);
-    if (route === undefined) throw this.routing.timeoutOf(need, timeoutMs);
+    const wait = (ms: number, waitsForReplica: boolean): Promise<Route | undefined> =>
+      this.waiting.until({ clock, signal, timeoutMs: ms }, () => this.#choose(request, waitsForReplica));
+    if (this.waiting.size === 0) for (const poller of this.#pollers.values()) poller.pollSoon();
+    let route = replicaWaitMs > 0 ? ((await wait(replicaWaitMs, true)) ?? this.#choose(request, false)) : undefined;
+    if (timeoutMs > replicaWaitMs) route ??= await wait(timeoutMs - replicaWaitMs, false);
+    if (route === undefined) throw this.routing.timeoutOf(request, timeoutMs);
     return route;
   }
 

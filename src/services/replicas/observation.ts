@@ -9,7 +9,7 @@ import type { Query } from '../../io/sql/query.js';
  * | MariaDB    | GTID domain       | server id         | sequence number    |
  * | MySQL      | server UUID       | hash of the UUID  | transaction number |
  */
-export interface Mark {
+export interface LogMark {
   readonly log: string;
   readonly writer: string;
   readonly index: number;
@@ -23,9 +23,9 @@ export interface Observation {
   /** PostgreSQL only. A standby may be on a later timeline than it reports. */
   readonly timeline?: number;
   /** One mark per log. A replica has at least these changes; a primary has no later changes. */
-  readonly position: readonly Mark[];
+  readonly position: readonly LogMark[];
   /** For a writable server: its last known mark from each writer. */
-  readonly history: readonly Mark[];
+  readonly history: readonly LogMark[];
   /** The server's own clock, read before the position. */
   readonly serverTimeMs: number;
 }
@@ -42,36 +42,36 @@ export interface Sample extends Observation {
 export type Probe = (query: Query) => Promise<Observation>;
 
 /** The primary's last mark with the same log and writer as `mark`. */
-export function endOf(primary: Observation, mark: Mark): Mark | undefined {
+export function endOf(primary: Observation, mark: LogMark): LogMark | undefined {
   return primary.history.find(({ log, writer }) => log === mark.log && writer === mark.writer);
 }
 
 /** Whether a primary had this change when it was polled. */
-export function includes(primary: Observation, mark: Mark): boolean {
+export function includes(primary: Observation, mark: LogMark): boolean {
   return mark.index <= (endOf(primary, mark)?.index ?? -1);
 }
 
 /** Whether a primary has this change, or may have written it since it was polled. */
-export function mayInclude(primary: Observation, mark: Mark): boolean {
+export function mayInclude(primary: Observation, mark: LogMark): boolean {
   return mark.writer === primary.writer || includes(primary, mark);
 }
 
 /** Whether a replica has applied these changes. The replica and the marks must share one history. */
-export function hasReached(replica: Observation, marks: readonly Mark[]): boolean {
+export function hasReached(replica: Observation, marks: readonly LogMark[]): boolean {
   return marks.every((mark) => replica.position.some(({ log, index }) => log === mark.log && index >= mark.index));
 }
 
 /** Whether marks are from another cluster: the primary knows none of their logs. */
-export function areForeign(primary: Observation, marks: readonly Mark[]): boolean {
+export function areForeign(primary: Observation, marks: readonly LogMark[]): boolean {
   return marks.length > 0 && !marks.some((mark) => primary.history.some(({ log }) => log === mark.log));
 }
 
 /** The marks of a server that `writer` wrote. */
-export function marksBy(writer: string, server: Observation): Mark[] {
+export function marksBy(writer: string, server: Observation): LogMark[] {
   return server.position.filter((mark) => mark.writer === writer);
 }
 
 /** Formats a mark for error messages. */
-export function describeMark({ log, writer, index }: Mark): string {
+export function describeMark({ log, writer, index }: LogMark): string {
   return `position ${index} (log ${log}, timeline or server ${writer})`;
 }

@@ -128,7 +128,7 @@ const KEYS =
   'servers replicaOnly monitors prefix balancer pollMs pollTimeoutMs maxLagMs waitMs maxFallbacks maxWaiting timeoutMs clock random onError log';
 
 /** The options with their defaults. */
-export type Settings = Required<Omit<ReplicaRouterOptions, 'servers' | 'monitors' | 'random' | 'onError'>> & {
+export type RouterSettings = Required<Omit<ReplicaRouterOptions, 'servers' | 'monitors' | 'random' | 'onError'>> & {
   readonly servers: ReadonlyMap<string, Database>;
   readonly monitors: ReadonlyMap<string, Database>;
 };
@@ -138,7 +138,7 @@ export const checkMs = (name: string, value: number): number =>
   checkNumber(name, value, { min: 0, max: Infinity, integer: false });
 
 /** @throws InvalidOptionError */
-export function settingsOf(options: ReplicaRouterOptions): Settings {
+export function settingsOf(options: ReplicaRouterOptions): RouterSettings {
   checkOptionKeys('openReplicaRouter', checkOptions('options', options), KEYS);
   const { prefix = 'db', pollMs = 100, pollTimeoutMs = 2000, maxLagMs = 5000, waitMs = 20 } = options;
   const { maxFallbacks = 5, maxWaiting = 1000, timeoutMs = 5000, random = systemRandom } = options;
@@ -172,9 +172,9 @@ export function settingsOf(options: ReplicaRouterOptions): Settings {
   };
 }
 
-function databasesOf(option: string, given: Readonly<Record<string, Database | undefined>>): Map<string, Database> {
+function databasesOf(option: string, byName: Readonly<Record<string, Database | undefined>>): Map<string, Database> {
   const databases = new Map<string, Database>();
-  for (const [name, database] of checkRecord(option, given, 'an object with a Database for each name')) {
+  for (const [name, database] of checkRecord(option, byName, 'an object with a Database for each name')) {
     if (!NAME.test(name))
       throw new InvalidOptionError(`a name in ${option}`, name, '1 to 64 letters, digits or any of _.:-');
     if (typeof database?.borrow !== 'function')

@@ -1,14 +1,14 @@
 import type { Clock } from '../../base/core/clock.js';
 import { isQuorateError } from '../../base/core/errors.js';
-import { Batch, WakeablePause, withLimit, type Limit } from '../../base/waiting/index.js';
+import { Batch, WakeablePause, withLimit, type WaitLimit } from '../../base/waiting/index.js';
 import type { Database } from '../../io/sql/database.js';
 import type { Probe, Sample } from './observation.js';
 
 /** The poll interval while calls are waiting, in milliseconds. */
-const HURRIED_MS = 4;
+const FAST_POLL_MS = 4;
 
 /** After this many consecutive failures, fast polling stops, since each poll would be a new connection attempt. */
-const MAX_HURRIED_FAILURES = 2;
+const MAX_FAST_POLL_FAILURES = 2;
 
 interface PollerOptions {
   readonly name: string;
@@ -17,7 +17,7 @@ interface PollerOptions {
   readonly clock: Clock;
   readonly pollMs: number;
   readonly timeoutMs: number;
-  readonly isHurried: () => boolean;
+  readonly hasWaiters: () => boolean;
   readonly onSample: (sample: Sample) => void;
   readonly onFailure: (error: unknown) => void;
 }
@@ -25,13 +25,13 @@ interface PollerOptions {
 /** Polls one server for all callers. It has, or waits for, at most one connection of the pool at a time. */
 export class Poller {
   readonly #options: PollerOptions;
-  readonly #limit: Limit & { readonly what: string };
+  readonly #limit: WaitLimit & { readonly what: string };
   readonly #pause: WakeablePause;
   readonly #polls = new Batch<undefined>(Infinity, () => this.#poll());
   /**
    * Whether a poll is in flight. It may still wait for a connection after its timeout, since pools cannot cancel that.
    */
-  #isAsking = false;
+  #isInFlight = false;
   #failures = 0;
 
   constructor(options: PollerOptions) {
@@ -43,18 +43,18 @@ export class Poller {
 
   /** Polls periodically until the signal aborts. */
   async run(signal: AbortSignal): Promise<void> {
-    const { pollMs, isHurried } = this.#options;
+    const { pollMs, hasWaiters } = this.#options;
     for (;;) {
-      const isQuick = this.#failures < MAX_HURRIED_FAILURES && isHurried();
-      await this.#pause.wait(isQuick ? Math.min(HURRIED_MS, pollMs) : pollMs, signal);
+      const isQuick = this.#failures < MAX_FAST_POLL_FAILURES && hasWaiters();
+      await this.#pause.wait(isQuick ? Math.min(FAST_POLL_MS, pollMs) : pollMs, signal);
       if (signal.aborted) return;
       await this.poll();
     }
   }
 
   /** Starts the next poll immediately, unless the server keeps failing. */
-  hurry(): void {
-    if (this.#failures < MAX_HURRIED_FAILURES) this.#pause.wake();
+  pollSoon(): void {
+    if (this.#failures < MAX_FAST_POLL_FAILURES) this.#pause.wake();
   }
 
   /** Resolves when a poll that started after this call has succeeded or failed. Concurrent callers share a poll. */
@@ -63,16 +63,16 @@ export class Poller {
   }
 
   async #poll(): Promise<void> {
-    if (this.#isAsking) return;
-    await withLimit(this.#limit, () => this.#ask()).catch(this.#options.onFailure);
+    if (this.#isInFlight) return;
+    await withLimit(this.#limit, () => this.#query()).catch(this.#options.onFailure);
   }
 
   /** Queries the server. The answer is used even if the connection arrived after the poll timed out. */
-  async #ask(): Promise<void> {
+  async #query(): Promise<void> {
     const { database, probe, clock, onSample, onFailure } = this.#options;
-    this.#isAsking = true;
+    this.#isInFlight = true;
     this.#failures++; // reset when the server answers
-    const asked = database.borrow(async (query, discard) => {
+    const sampling = database.borrow(async (query, discard) => {
       const sentAt = clock.now();
       try {
         return { ...(await withLimit(this.#limit, () => probe(query))), sentAt, answeredAt: clock.now() };
@@ -81,8 +81,8 @@ export class Poller {
         throw error;
       }
     });
-    await asked
-      .finally(() => (this.#isAsking = false))
+    await sampling
+      .finally(() => (this.#isInFlight = false))
       .then((sample) => ((this.#failures = 0), onSample(sample)), onFailure);
   }
 }

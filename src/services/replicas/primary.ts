@@ -43,13 +43,13 @@ export function findPrimary(servers: readonly KnownServer[]): KnownServer | stri
     if (former === undefined) return 'no reachable server takes writes; start the primary, or promote a replica';
     return `${former.name} takes writes, but timeline ${timeline} is newer than its timeline; start the newer primary, or add it to servers`;
   }
-  const successor = newest.find((other) => hasSucceeded(other, found));
+  const successor = newest.find((other) => hasTakenOver(other, found));
   if (successor === undefined) return found;
   return `${found.name} takes writes, but ${successor.name} took over from it and now fails (${fullReasonOf(successor.failure)}); restart ${successor.name}`;
 }
 
 /** Whether a server became writable after `earlier`, and has writes that `earlier` lacks. */
-function hasSucceeded({ sample, writableSince }: KnownServer, earlier: KnownServer): boolean {
+function hasTakenOver({ sample, writableSince }: KnownServer, earlier: KnownServer): boolean {
   if (writableSince <= earlier.writableSince) return false;
   return marksBy(sample.writer, sample).some((mark) => !includes(earlier.sample, mark));
 }

@@ -9,9 +9,9 @@ import { Cluster } from './cluster.js';
 import { Nesting } from './nesting.js';
 import { marksBy } from './observation.js';
 import { checkMs, settingsOf } from './options.js';
-import type { ReadRouteOptions, ReplicaRouterOptions, RouteOptions, Settings } from './options.js';
+import type { ReadRouteOptions, ReplicaRouterOptions, RouteOptions, RouterSettings } from './options.js';
 import type { Route } from './routing.js';
-import { NOTHING_SEEN, SessionEntries, sessionOf, type Seen } from './session-entries.js';
+import { EMPTY_HISTORY, SessionEntries, sessionOf, type SessionHistory } from './session-entries.js';
 import { describeServers, type ReplicaRouterStatus } from './status.js';
 
 /** How many times `read` and `write` run their work if servers fail during it. */
@@ -103,13 +103,13 @@ export async function openReplicaRouter<Name extends string>(
 type Work<Result> = (route: Route) => Result | PromiseLike<Result>;
 
 class Router<Name extends string> implements ReplicaRouter<Name> {
-  readonly #settings: Settings;
+  readonly #settings: RouterSettings;
   readonly #cluster: Cluster;
   readonly #entries: SessionEntries;
   readonly #nesting = new Nesting();
   readonly #reads = { replica: 0, primary: 0, fallback: 0 };
 
-  constructor(settings: Settings, cluster: Cluster) {
+  constructor(settings: RouterSettings, cluster: Cluster) {
     this.#settings = settings;
     this.#cluster = cluster;
     this.#entries = new SessionEntries(settings.prefix);
@@ -145,7 +145,7 @@ class Router<Name extends string> implements ReplicaRouter<Name> {
         this.#checkStillPrimary(route);
         return result;
       });
-    return this.#call('write', run, options, () => statements?.isDivided !== true);
+    return this.#call('write', run, options, () => statements?.isSplit !== true);
   }
 
   async readOn<Result>(
@@ -176,7 +176,7 @@ class Router<Name extends string> implements ReplicaRouter<Name> {
 
   async noteWrite(session: Session): Promise<void> {
     const { primary, latest } = this.#cluster.topology;
-    await this.#noteWrite(checkSession(session), primary?.name, latest!.writer);
+    await this.#recordWrite(checkSession(session), primary?.name, latest!.writer);
   }
 
   status(): ReplicaRouterStatus<Name> {
@@ -207,7 +207,7 @@ class Router<Name extends string> implements ReplicaRouter<Name> {
     attempt = 1,
   ): Promise<Result> {
     const { session, signal, timeoutMs = this.#settings.timeoutMs } = options;
-    const seen = session === undefined ? NOTHING_SEEN : this.#entries.seenBy(session);
+    const seen = session === undefined ? EMPTY_HISTORY : this.#entries.seenBy(session);
     const maxAgeMs = kind === 'write' ? undefined : (options.maxAgeMs ?? (session && Infinity));
     const route = await this.#cluster.route(
       { startedAt: this.#settings.clock.now(), seen, maxAgeMs, outer: this.#nesting.outer },
@@ -220,15 +220,15 @@ class Router<Name extends string> implements ReplicaRouter<Name> {
       result = await (route.fallback ? this.#nesting.run(route.fallback, () => work(route)) : work(route));
     } catch (error) {
       const isRepeated = attempt < MAX_ATTEMPTS && isWorthRepeating(route, error) && mayRepeat();
-      if (session !== undefined && !isRepeated) this.#noteRead(session, route, seen); // an error can also reveal data, or occur after a commit
-      this.#failed(route, error);
+      if (session !== undefined && !isRepeated) this.#recordRead(session, route, seen); // an error can also reveal data, or occur after a commit
+      this.#onFailure(route, error);
       if (!isRepeated) throw error;
       return this.#call(kind, work, options, mayRepeat, attempt + 1);
     }
     this.#cluster.release(route, false);
     if (session === undefined) return result;
-    if (kind === 'read') this.#noteRead(session, route, seen);
-    else await this.#noteWrite(session, route.node, route.sample.writer);
+    if (kind === 'read') this.#recordRead(session, route, seen);
+    else await this.#recordWrite(session, route.node, route.sample.writer);
     return result;
   }
 
@@ -245,7 +245,7 @@ class Router<Name extends string> implements ReplicaRouter<Name> {
   }
 
   /** Ends a call whose work has thrown. */
-  #failed(route: Route, error: unknown): void {
+  #onFailure(route: Route, error: unknown): void {
     const isUnavailable = isQuorateError(error, 'database-unavailable');
     const cause = isUnavailable ? error.cause : error;
     const isWrite = route.kind === 'replica' && hasCode(cause, '25006', 1290, 1792, 1836);
@@ -258,14 +258,14 @@ class Router<Name extends string> implements ReplicaRouter<Name> {
     }
   }
 
-  #noteRead(session: Session, { node, kind, sample }: Route, covered: Seen): void {
+  #recordRead(session: Session, { node, kind, sample }: Route, covered: SessionHistory): void {
     const { topology } = this.#cluster;
     const timeMs = topology.primaryTimeAt(this.#settings.clock.now());
     this.#entries.addRead(session, { by: node, timeMs }, covered, kind === 'replica');
     this.#entries.addMarks(session, marksBy(topology.latest!.writer, sample), topology.latest!);
   }
 
-  async #noteWrite(session: Session, server: string | undefined, writer: string): Promise<void> {
+  async #recordWrite(session: Session, server: string | undefined, writer: string): Promise<void> {
     const { topology } = this.#cluster;
     const timeMs = topology.primaryTimeAt(this.#settings.clock.now());
     const before = session.seen;
@@ -275,7 +275,7 @@ class Router<Name extends string> implements ReplicaRouter<Name> {
     else if (marks.length > 0) {
       this.#entries.addMarks(session, marks, topology.latest!);
       this.#entries.dropWrite(session, writer, before);
-    } else this.#entries.addRead(session, { by: server!, timeMs }, NOTHING_SEEN, false); // the server has never written anything
+    } else this.#entries.addRead(session, { by: server!, timeMs }, EMPTY_HISTORY, false); // the server has never written anything
   }
 }
 

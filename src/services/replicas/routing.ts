@@ -3,13 +3,13 @@ import { fullReasonOf } from '../../io/sql/errors.js';
 import type { Balancer, Lease } from '../../traffic/balancer/balancer.js';
 import { areForeign, describeMark, endOf, hasReached, includes, mayInclude, type Sample } from './observation.js';
 import { isSlow, type KnownServer } from './primary.js';
-import type { Seen } from './session-entries.js';
+import type { SessionHistory } from './session-entries.js';
 import type { Follower, Topology } from './topology.js';
 
 /** The requirements that a call places on its server. */
-export interface Need {
+export interface RouteRequest {
   readonly startedAt: number;
-  readonly seen: Seen;
+  readonly seen: SessionHistory;
   /** How old the data of a replica may be when the call starts; `undefined` if it needs the primary. */
   readonly maxAgeMs: number | undefined;
   /** The fallback read in which this call is nested. */
@@ -58,35 +58,37 @@ export class Routing {
   }
 
   /**
-   * @param isPatient - whether a read should wait for a nearly caught-up replica instead of using the primary
+   * @param waitsForReplica - whether a read should wait for a nearly caught-up replica instead of using the primary
    * @returns `undefined` if the call must wait for a poll, or for a slot on the primary
    * @throws QuorateError with code `session-lost`, `wrong-cluster` or `no-primary` for a session that the primary
    *   cannot serve
    */
-  choose(need: Need, isPatient: boolean): Route | undefined {
+  choose(request: RouteRequest, waitsForReplica: boolean): Route | undefined {
     const { primary, latest, followers, servers } = this.#topology;
-    const { marks, writes } = need.seen;
+    const { marks, writes } = request.seen;
     if (latest === undefined) return undefined;
     const isPlausible =
       marks.every((mark) => mayInclude(latest, mark)) && writes.every(({ by }) => by === latest.writer);
-    const route = isPlausible && need.maxAgeMs !== undefined ? this.#toReplica(need, need.maxAgeMs) : undefined;
+    const route =
+      isPlausible && request.maxAgeMs !== undefined ? this.#toReplica(request, request.maxAgeMs) : undefined;
     if (route !== undefined || primary === undefined) return route;
     // Another process may know of later writes or of a failover. A primary that is too busy for polls gets the benefit of the doubt.
     if (!isPlausible || !(isSlow(primary) || marks.every((mark) => includes(latest, mark)))) {
-      if (primary.failure === undefined && this.#wereAllPolledSince(need.startedAt)) throw this.#refusal(need, primary);
+      if (primary.failure === undefined && this.#wereAllPolledSince(request.startedAt))
+        throw this.#refusal(request, primary);
       return undefined;
     }
-    if (need.maxAgeMs === undefined || servers.size === 1) return routeTo(primary, 'primary', () => {});
-    if (isPatient && followers.some(({ lagMs }) => lagMs <= this.#options.nearMs)) return undefined;
-    return this.#fallBack(primary, need.outer);
+    if (request.maxAgeMs === undefined || servers.size === 1) return routeTo(primary, 'primary', () => {});
+    if (waitsForReplica && followers.some(({ lagMs }) => lagMs <= this.#options.nearMs)) return undefined;
+    return this.#fallBack(primary, request.outer);
   }
 
   /** The error of a call that has found no server in time. */
-  timeoutOf(need: Need, timeoutMs: number): QuorateError {
+  timeoutOf(request: RouteRequest, timeoutMs: number): QuorateError {
     const { primary } = this.#topology;
     const { maxFallbacks } = this.#options;
     if (primary === undefined) return this.noPrimary();
-    if (need.maxAgeMs === undefined || this.#fallbacksOn(primary) < maxFallbacks)
+    if (request.maxAgeMs === undefined || this.#fallbacksOn(primary) < maxFallbacks)
       return this.noPrimary(
         `the session is ahead of ${primary.name}, and not all servers answered within ${timeoutMs} ms`,
       );
@@ -122,11 +124,11 @@ export class Routing {
     return this.#fallbacks.get(name) ?? 0;
   }
 
-  #toReplica(need: Need, maxAgeMs: number): Route | undefined {
+  #toReplica(request: RouteRequest, maxAgeMs: number): Route | undefined {
     const { balancer } = this.#options;
-    const fit = this.#topology.followers.filter((follower) => this.#canServe(follower, need, maxAgeMs));
-    if (fit.length === 0) return undefined;
-    const find = (name: string): Follower | undefined => fit.find(({ server }) => server.name === name);
+    const eligible = this.#topology.followers.filter((follower) => this.#canServe(follower, request, maxAgeMs));
+    if (eligible.length === 0) return undefined;
+    const find = (name: string): Follower | undefined => eligible.find(({ server }) => server.name === name);
     for (const name of this.#topology.servers.keys()) balancer.setAvailable(name, find(name) !== undefined);
     try {
       const { node, done } = balancer.pick();
@@ -137,7 +139,7 @@ export class Routing {
     }
   }
 
-  #canServe({ server, reached, lagMs }: Follower, { seen, startedAt }: Need, maxAgeMs: number): boolean {
+  #canServe({ server, reached, lagMs }: Follower, { seen, startedAt }: RouteRequest, maxAgeMs: number): boolean {
     if (maxAgeMs === Infinity ? lagMs > this.#options.maxLagMs : reached.sentAt < startedAt - maxAgeMs) return false;
     if (!hasReached(server.sample, seen.marks)) return false;
     if (reached.sentAt > startedAt) return true; // the replica has everything from before the call, whatever times the token claims
@@ -155,35 +157,35 @@ export class Routing {
     return servers.every(({ sample, failure }) => failure !== undefined || (sample?.sentAt ?? -Infinity) > time);
   }
 
-  #refusal({ seen }: Need, { name, sample }: KnownServer): QuorateError {
+  #refusal({ seen }: RouteRequest, { name, sample }: KnownServer): QuorateError {
     const lost = (problem: string): QuorateError =>
       new QuorateError(
         'session-lost',
         `${problem}; tell the user that recent changes may be gone, and begin a new session`,
       );
-    const mark = seen.marks.find((one) => !includes(sample, one));
+    const mark = seen.marks.find((each) => !includes(sample, each));
     if (mark === undefined) return lost("the primary failed before it reported the position of this session's write");
-    const has = `the session has seen ${describeMark(mark)}`;
+    const seenText = `the session has seen ${describeMark(mark)}`;
     const down = [...this.#topology.servers.values()].filter(({ failure }) => failure !== undefined);
     // With GTIDs a mark names its server. A server that was a replica when it last answered may have been promoted
     // since.
-    const author = down.find((one) => one.sample?.isWritable === false && one.sample.writer === mark.writer);
+    const author = down.find((each) => each.sample?.isWritable === false && each.sample.writer === mark.writer);
     if (author !== undefined && sample.timeline === undefined)
       return this.noPrimary(
-        `${has}, so ${author.name} may have taken over from ${name}; make ${author.name} reachable`,
+        `${seenText}, so ${author.name} may have taken over from ${name}; make ${author.name} reachable`,
       );
     if (areForeign(sample, seen.marks)) {
       const remedy = 'begin a new session, and give each cluster its own prefix';
       return new QuorateError(
         'wrong-cluster',
-        `${has}, but ${name} has no such log: the token is from another cluster; ${remedy}`,
+        `${seenText}, but ${name} has no such log: the token is from another cluster; ${remedy}`,
       );
     }
     if (down.length > 0 && Number(mark.writer) > (sample.timeline ?? Infinity))
-      return this.noPrimary(`${has}, which is on a later timeline than ${name}; start the newer primary`);
+      return this.noPrimary(`${seenText}, which is on a later timeline than ${name}; start the newer primary`);
     const end = endOf(sample, mark);
     return lost(
-      `${has}, but the primary ${name} ${end ? `has that log only up to ${end.index}` : 'cannot confirm that position'}`,
+      `${seenText}, but the primary ${name} ${end ? `has that log only up to ${end.index}` : 'cannot confirm that position'}`,
     );
   }
 }

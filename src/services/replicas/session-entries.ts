@@ -1,6 +1,6 @@
 import { MalformedError } from '../../base/core/errors.js';
 import { Session, type Position, type SessionToken } from '../../replication/session-token/token.js';
-import { includes, type Mark, type Observation } from './observation.js';
+import { includes, type LogMark, type Observation } from './observation.js';
 
 /** The size limit of a cookie. */
 const MAX_TOKEN_LENGTH = 4096;
@@ -9,24 +9,24 @@ const MAX_TOKEN_LENGTH = 4096;
 export const MAX_ENTRIES = 64;
 
 /** A read or write on a server, no later than `timeMs` by the primary's clock. */
-interface Visit {
+interface Access {
   /** The server name for a read, or the writer id for a write. */
   readonly by: string;
   readonly timeMs: number;
 }
 
 /** The positions, reads and writes that a session has recorded for one cluster. */
-export interface Seen {
+export interface SessionHistory {
   /** The token from which these entries were parsed. */
   readonly token: SessionToken;
-  readonly marks: readonly Mark[];
+  readonly marks: readonly LogMark[];
   /** A read may see more than the last poll of its server did, so only its time bounds what it saw. */
-  readonly reads: readonly Visit[];
+  readonly reads: readonly Access[];
   /** Writes whose position could not be read. */
-  readonly writes: readonly Visit[];
+  readonly writes: readonly Access[];
 }
 
-export const NOTHING_SEEN: Seen = { token: {}, marks: [], reads: [], writes: [] };
+export const EMPTY_HISTORY: SessionHistory = { token: {}, marks: [], reads: [], writes: [] };
 
 const MARK = /^([\w-]{1,80})\.([\da-f]{1,10})$/;
 
@@ -48,9 +48,9 @@ export class SessionEntries {
   }
 
   /** @throws MalformedError */
-  seenBy(session: Session): Seen {
+  seenBy(session: Session): SessionHistory {
     const token = session.seen;
-    const [marks, reads, writes] = [[] as Mark[], [] as Visit[], [] as Visit[]];
+    const [marks, reads, writes] = [[] as LogMark[], [] as Access[], [] as Access[]];
     for (const shard of Object.keys(token)) {
       if (!shard.startsWith(this.#prefix)) continue;
       const { index } = token[shard]!;
@@ -70,11 +70,11 @@ export class SessionEntries {
    * Adds marks. Each replaces earlier marks of the same log that the primary has. A mark lost in a failover stays, so
    * that the loss is reported.
    */
-  addMarks(session: Session, marks: readonly Mark[], primary: Observation): void {
+  addMarks(session: Session, marks: readonly LogMark[], primary: Observation): void {
     for (const mark of marks) {
       const isRaised = raise(session, this.#shardOf(mark), mark.index);
       if (!isRaised || mark.writer !== primary.writer || primary.history.length === 1) continue;
-      const isReplaced = (old: Mark): boolean =>
+      const isReplaced = (old: LogMark): boolean =>
         old.log === mark.log && old.writer !== mark.writer && old.index <= mark.index && includes(primary, old);
       const replaced = this.seenBy(session).marks.filter(isReplaced);
       drop(session, (shard) => replaced.some((old) => this.#shardOf(old) === shard));
@@ -85,7 +85,7 @@ export class SessionEntries {
    * Records a finished read. It replaces the reads in `covered`, which its server had caught up with. On a replica it
    * replaces the writes in `covered` too.
    */
-  addRead(session: Session, { by, timeMs }: Visit, covered: Seen, isOnReplica: boolean): void {
+  addRead(session: Session, { by, timeMs }: Access, covered: SessionHistory, isOnReplica: boolean): void {
     const [reads, writes] = [`${this.#prefix}r.`, `${this.#prefix}w.`];
     drop(
       session,
@@ -96,7 +96,7 @@ export class SessionEntries {
   }
 
   /** Adds a write whose position is not known. */
-  addWrite(session: Session, { by, timeMs }: Visit): void {
+  addWrite(session: Session, { by, timeMs }: Access): void {
     raise(session, `${this.#prefix}w.${by}`, timeMs);
   }
 
@@ -106,10 +106,10 @@ export class SessionEntries {
    */
   dropWrite(session: Session, writer: string, covered: SessionToken): void {
     const shard = `${this.#prefix}w.${writer}`;
-    if (shard in covered) drop(session, (one, position) => one === shard && position === covered[shard]);
+    if (shard in covered) drop(session, (name, position) => name === shard && position === covered[shard]);
   }
 
-  #shardOf({ log, writer }: Mark): string {
+  #shardOf({ log, writer }: LogMark): string {
     return `${this.#prefix}p.${log}.${writer}`;
   }
 }

@@ -43,13 +43,13 @@ export interface ReplicaRouterStatus<Name extends string = string> {
 export function describeServers(topology: Topology): RoutedServerStatus[] {
   return [...topology.servers.values()].map((server) => {
     const { name, sample } = server;
-    const follower = topology.followers.find((one) => one.server === server);
+    const follower = topology.followers.find((each) => each.server === server);
     if (follower !== undefined) return { name, role: 'replica', lagMs: follower.lagMs, problem: null };
     const found = topology.problemOf(server);
     const problem = found === undefined ? null : fullReasonOf(found.error);
     if (server === topology.primary) return { name, role: 'primary', lagMs: null, problem };
-    const otherwise = sample?.isWritable === false ? BEHIND : topology.whyNoPrimary;
-    return { name, role: 'unused', lagMs: null, problem: problem ?? otherwise };
+    const defaultProblem = sample?.isWritable === false ? BEHIND : topology.whyNoPrimary;
+    return { name, role: 'unused', lagMs: null, problem: problem ?? defaultProblem };
   });
 }
 

@@ -1,5 +1,13 @@
 import { QuorateError } from '../../base/core/errors.js';
-import { areForeign, describeMark, hasReached, includes, mayInclude, type Mark, type Sample } from './observation.js';
+import {
+  areForeign,
+  describeMark,
+  hasReached,
+  includes,
+  mayInclude,
+  type LogMark,
+  type Sample,
+} from './observation.js';
 import { findPrimary, type KnownServer, type Server } from './primary.js';
 
 /** How many samples of the primary are kept. Older ones are thinned out, which can only overstate a lag. */
@@ -15,7 +23,7 @@ export interface Follower {
 }
 
 /** Why a server is not used. `isWrong` marks a misconfiguration, which waiting will not fix. */
-export interface Problem {
+export interface ServerProblem {
   readonly kind: 'unreachable' | 'writable' | 'foreign' | 'former-primary' | 'diverged' | 'other-timeline';
   readonly error: unknown;
   readonly isWrong?: boolean;
@@ -74,12 +82,12 @@ export class Topology {
   }
 
   /** Why a server is neither the primary nor fit to be a replica. */
-  problemOf(server: Server): Problem | undefined {
+  problemOf(server: Server): ServerProblem | undefined {
     const { latest } = this;
     const { name, sample, failure } = server;
     if (failure !== undefined) return { kind: 'unreachable', error: failure };
     if (sample === undefined || server === this.primary) return undefined;
-    const problem = (kind: Problem['kind'], text: string): Problem => ({
+    const problem = (kind: ServerProblem['kind'], text: string): ServerProblem => ({
       kind,
       error: new QuorateError('wrong-server', `${name} ${text}`),
       isWrong: kind === 'writable' || kind === 'foreign',
@@ -121,7 +129,7 @@ export class Topology {
     const found = findPrimary(ours.length > 0 ? ours : known); // if all servers are foreign, the whole cluster was replaced
     this.primary = typeof found === 'string' ? undefined : found;
     if (typeof found === 'string') this.whyNoPrimary = found;
-    else if (found.sample !== this.latest) this.#keep(found.sample);
+    else if (found.sample !== this.latest) this.#addSample(found.sample);
     for (const server of known) this.#confirm(server);
     this.followers = known.flatMap((server) => this.#asFollower(server) ?? []);
   }
@@ -138,14 +146,14 @@ export class Topology {
    * Finds a change that a replica has and the primary lacks. Being ahead of an older poll of the primary is normal, and
    * does not count.
    */
-  #strayMarkOf(server: Server, latest: Sample): Mark | undefined {
+  #strayMarkOf(server: Server, latest: Sample): LogMark | undefined {
     const early = this.#unconfirmed.get(server);
     if (early !== undefined && early.answeredAt < latest.sentAt)
       return early.position.find((mark) => !includes(latest, mark));
     return server.sample?.position.find((mark) => !mayInclude(latest, mark));
   }
 
-  #keep(sample: Sample): void {
+  #addSample(sample: Sample): void {
     const { latest } = this;
     if (latest !== undefined && latest.writer !== sample.writer) {
       this.failovers++;

@@ -7,11 +7,11 @@ import { MemberAddresses } from '../../io/driver/member-addresses.js';
 import { decodeOutput, decodeValue, encodeOutput, encodeValue } from '../../traffic/rpc/codecs.js';
 import type { CheckedOutputOf, InputOf, Methods, ServiceDefinition } from '../../traffic/rpc/contract.js';
 import { Endpoint } from '../../traffic/rpc/endpoint.js';
-import { afterEffect, noteCallError } from '../../traffic/rpc/errors.js';
+import { withUnknownOutcome, markCallError } from '../../traffic/rpc/errors.js';
 import type { Middleware } from '../../traffic/rpc/middleware.js';
 import type { CallOptions, OutgoingCall } from '../../traffic/rpc/outgoing-call.js';
 import { serviceClient, type ClientSettings } from '../../traffic/rpc/service-client.js';
-import { checkTexts, messagePack } from '../../traffic/rpc/whole-texts.js';
+import { checkSurrogates, messagePack } from '../../traffic/rpc/lone-surrogates.js';
 import type { CallBody } from '../../traffic/rpc/wire.js';
 import { checkShards, checkUnary, KEY_FIELD } from './service.js';
 import type { ShardOwner, Shards } from './shards.js';
@@ -44,7 +44,7 @@ export type KeyedClient<M extends Methods> = {
 };
 
 /** The backoff between attempts at the same owner. A new owner is tried immediately. */
-const PAUSES = { backoffMs: 10, maxBackoffMs: 500 };
+const BACKOFF = { backoffMs: 10, maxBackoffMs: 500 };
 
 /** How often an idempotent call may reach a handler. */
 const MAX_ATTEMPTS = 3;
@@ -109,7 +109,9 @@ export class ShardClient implements AsyncDisposable {
   async #dialMembers(addresses: MemberAddresses): Promise<void> {
     for await (const { members, owners } of this.#statuses) {
       // Include the owners, since a leaving member still owns shards.
-      const all = new Map([...owners, ...members].flatMap((one) => (one === null ? [] : [[one.id, one.address]])));
+      const all = new Map(
+        [...owners, ...members].flatMap((member) => (member === null ? [] : [[member.id, member.address]])),
+      );
       addresses.add(Array.from(all, ([id, address]) => ({ id, address, role: 'voter' })));
       addresses.keep([...all.keys()]);
     }
@@ -122,12 +124,12 @@ export class ShardClient implements AsyncDisposable {
     call.metadata[KEY_FIELD] = encodeURIComponent(call.key!);
     const deadline = shards.clock.now() + call.timeoutMs;
     const leftMs = (): number => deadline - shards.clock.now();
-    const wait = <Found>(look: () => Found | undefined, ms: number): Promise<Found | undefined> =>
+    const wait = <Found>(check: () => Found | undefined, ms: number): Promise<Found | undefined> =>
       withAnySignal([call.signal, this.#closing.signal], (signal) =>
-        shards.waiters.until(look, { timeoutMs: Math.max(0, Math.min(ms, leftMs())), signal }),
+        shards.waiters.until(check, { timeoutMs: Math.max(0, Math.min(ms, leftMs())), signal }),
       );
     /** How many attempts may have had an effect. */
-    let doubtful = 0;
+    let uncertainAttempts = 0;
     try {
       for (let failures = 1; ; failures++) {
         this.#closing.signal.throwIfAborted();
@@ -137,17 +139,17 @@ export class ShardClient implements AsyncDisposable {
           return await this.#request(owner, input ?? null, call, leftMs());
         } catch (cause) {
           if (!isQuorateError(cause) || cause === call.signal?.reason) throw cause;
-          if (cause.outcome === 'unknown') doubtful++;
-          if (!mayRepeat(cause, call.idempotent && doubtful < MAX_ATTEMPTS)) throw cause;
+          if (cause.outcome === 'unknown') uncertainAttempts++;
+          if (!mayRepeat(cause, call.idempotent && uncertainAttempts < MAX_ATTEMPTS)) throw cause;
           const hasMoved = (): true | undefined => shards.ownerNow(shard)?.token !== owner.token || undefined;
-          await wait(hasMoved, backOffMs(PAUSES, failures, shards.random));
+          await wait(hasMoved, backOffMs(BACKOFF, failures, shards.random));
           if (leftMs() <= 0)
             throw new TimeoutError(`the owner of shard ${shard}`, call.timeoutMs, { outcome: 'failed', cause });
         }
       }
     } catch (error) {
-      noteCallError(error);
-      throw doubtful > 0 && error !== call.signal?.reason ? afterEffect(error) : error;
+      markCallError(error);
+      throw uncertainAttempts > 0 && error !== call.signal?.reason ? withUnknownOutcome(error) : error;
     }
   }
 
@@ -160,14 +162,14 @@ export class ShardClient implements AsyncDisposable {
     const timeoutMs = Math.min(Math.max(1, Math.ceil(leftMs)), Number.MAX_SAFE_INTEGER);
     const head = call.head.with(metadata);
     if (owner.id !== this.#id) {
-      const body: CallBody = [head, checkTexts(input), timeoutMs];
+      const body: CallBody = [head, checkSurrogates(input), timeoutMs];
       return this.#endpoint.requests.request(owner.id, body, { timeoutMs, signal });
     }
     const path = `${call.service}/${call.method}`;
     const copy = decodeValue(messagePack, encodeValue(messagePack, input));
-    const output = await withLimit({ clock: this.#shards.clock, timeoutMs, signal, what: path }, (over) => {
-      const arrived = { from: this.#id, metadata: { ...metadata }, timeoutMs, caller: { signal: over } };
-      return this.#endpoint.server.answerBy((value) => encodeOutput(messagePack, value), path, copy, arrived);
+    const output = await withLimit({ clock: this.#shards.clock, timeoutMs, signal, what: path }, (callSignal) => {
+      const incoming = { from: this.#id, metadata: { ...metadata }, timeoutMs, caller: { signal: callSignal } };
+      return this.#endpoint.server.answerBy((value) => encodeOutput(messagePack, value), path, copy, incoming);
     });
     return decodeOutput(messagePack, output);
   }

@@ -1,5 +1,5 @@
 import type { Clock } from '../../base/core/clock.js';
-import { doubled } from '../../base/waiting/index.js';
+import { exponentialMs } from '../../base/waiting/index.js';
 
 /** A shard is declined after this many failures in a row, if they span this many milliseconds. */
 const MIN_FAILURES = 3;
@@ -9,8 +9,8 @@ const MIN_FAILING_MS = 5000;
 const MAX_GAP_MS = 60_000;
 
 /** How long a shard is declined. The time doubles while the process keeps failing. */
-const FIRST_PAUSE_MS = 60_000;
-const MAX_PAUSE_MS = 480_000;
+const INITIAL_BACKOFF_MS = 60_000;
+const MAX_BACKOFF_MS = 480_000;
 
 interface Streak {
   readonly firstAt: number;
@@ -23,7 +23,7 @@ interface Streak {
 }
 
 /** Counts the failures of one process, and decides which shards it leaves to others for a while. */
-export class Failures {
+export class ShardFailures {
   readonly #clock: Clock;
   readonly #streaks = new Map<number, Streak>();
 
@@ -59,10 +59,10 @@ export class Failures {
 
   /** The backoff is shared across shards, since the process may get different shards once it has ended. */
   #newStreak(now: number): Streak {
-    let pauseMs = FIRST_PAUSE_MS;
+    let pauseMs = INITIAL_BACKOFF_MS;
     for (const earlier of this.#streaks.values())
       if (earlier.declinedUntil <= now && now < earlier.declinedUntil + MAX_GAP_MS)
-        pauseMs = Math.max(pauseMs, doubled(earlier.pauseMs, 1, MAX_PAUSE_MS));
+        pauseMs = Math.max(pauseMs, exponentialMs(earlier.pauseMs, 1, MAX_BACKOFF_MS));
     const since = Math.floor(this.#clock.wall());
     return { firstAt: now, since, pauseMs, count: 0, lastAt: now, declinedUntil: -Infinity };
   }

@@ -17,7 +17,7 @@ export interface ShardMember {
  * The value stored in a member's key and in the keys of its shards. `term` is unique per session, so two processes may
  * share an id.
  */
-export interface Tenure extends ShardMember {
+export interface ShardMemberRecord extends ShardMember {
   readonly term: string;
   /** Present only in a member's key. Release 0.2.0 does not write it. */
   readonly prefers?: Preferences | undefined;
@@ -72,9 +72,9 @@ export async function agreeOnLayout(store: CoordinationStore, layout: Layout, op
 /** A local copy of a shard set's keys in the store. */
 export class ShardView {
   /** The members, by term. */
-  readonly members = new Map<string, Tenure & { readonly revision: bigint }>();
+  readonly members = new Map<string, ShardMemberRecord & { readonly revision: bigint }>();
   /** The owner of each shard. */
-  readonly owners = new Map<number, Tenure & { readonly token: bigint }>();
+  readonly owners = new Map<number, ShardMemberRecord & { readonly token: bigint }>();
   layout: string | undefined;
   readonly #prefix: string;
 
@@ -102,12 +102,12 @@ export class ShardView {
     const [kind, name = ''] = key.slice(this.#prefix.length).split('/');
     if (kind === 'layout') this.layout = entry?.text;
     else if (kind === 'members') {
-      const tenure = entry && { ...tenureOf(entry), revision: entry.revision };
-      if (tenure?.term === name) this.members.set(name, tenure);
+      const record = entry && { ...parseRecord(entry), revision: entry.revision };
+      if (record?.term === name) this.members.set(name, record);
       else this.members.delete(name);
     } else if (kind === 'owners') {
       if (entry === undefined) this.owners.delete(Number(name));
-      else this.owners.set(Number(name), { ...tenureOf(entry), token: entry.revision });
+      else this.owners.set(Number(name), { ...parseRecord(entry), token: entry.revision });
     }
   }
 }
@@ -121,9 +121,9 @@ function preferencesOf(stored: unknown): Preferences | undefined {
  * Parses a stored record. A foreign value matches no term: it is not a member, and blocks its shard until it is
  * deleted.
  */
-function tenureOf({ text }: Entry): Tenure {
+function parseRecord({ text }: Entry): ShardMemberRecord {
   try {
-    const { id, address, term, prefers } = JSON.parse(text) as Partial<Record<keyof Tenure, unknown>>;
+    const { id, address, term, prefers } = JSON.parse(text) as Partial<Record<keyof ShardMemberRecord, unknown>>;
     return {
       id: String(id),
       address: typeof address === 'string' ? address : null,

@@ -24,21 +24,21 @@ type Owners = (string | undefined)[];
 export function plan(owners: Owners, members: readonly string[], spreads = false): Owners {
   const counts = new Map(members.map((member) => [member, 0]));
   for (const owner of owners) if (owner !== undefined && counts.has(owner)) counts.set(owner, counts.get(owner)! + 1);
-  const [share, larger] = [Math.floor(owners.length / members.length), owners.length % members.length];
+  const [share, remainder] = [Math.floor(owners.length / members.length), owners.length % members.length];
   const byName = [...members].sort();
   // Members that already have a larger share keep it.
   const ranked = spreads
     ? byName
     : [...byName].sort((a, b) => Number(counts.get(b)! > share) - Number(counts.get(a)! > share));
-  const room = new Map(ranked.map((member, rank) => [member, share + Number(rank < larger)]));
+  const quotas = new Map(ranked.map((member, rank) => [member, share + Number(rank < remainder)]));
   const take = (member: string | undefined): string | undefined => {
-    if (member === undefined || (room.get(member) ?? 0) === 0) return undefined;
-    room.set(member, room.get(member)! - 1);
+    if (member === undefined || (quotas.get(member) ?? 0) === 0) return undefined;
+    quotas.set(member, quotas.get(member)! - 1);
     return member;
   };
-  const kept = owners.map(take);
-  const places = byName.flatMap((member) => Array<string>(room.get(member)!).fill(member));
-  return kept.map((owner) => owner ?? places.pop());
+  const keptOwners = owners.map(take);
+  const freeSlots = byName.flatMap((member) => Array<string>(quotas.get(member)!).fill(member));
+  return keptOwners.map((owner) => owner ?? freeSlots.pop());
 }
 
 /**
@@ -49,7 +49,7 @@ export function planPreferred(
   owners: Owners,
   members: readonly { readonly term: string; readonly prefers?: Preferences | undefined }[],
 ): Owners {
-  const termsOf = (some: typeof members): string[] => some.map(({ term }) => term).sort();
+  const termsOf = (subset: typeof members): string[] => subset.map(({ term }) => term).sort();
   const all = members.flatMap(({ term, prefers }) => (prefers === undefined ? [] : [{ ...prefers, term }]));
   const terms = termsOf(members);
   if (all.length < members.length) return plan(owners, terms);

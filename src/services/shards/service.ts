@@ -3,8 +3,8 @@ import { RequestError } from '../../io/requests/request.js';
 import type { CallContext } from '../../traffic/rpc/call-context.js';
 import type { CheckedInputOf, Methods, OutputOf, ServiceDefinition } from '../../traffic/rpc/contract.js';
 import { implement, type Handlers, type Implementation } from '../../traffic/rpc/routes.js';
-import { checkLabel } from '../engine-client/texts.js';
-import type { OwnedShard } from './holding.js';
+import { checkLabel } from '../engine-client/strings.js';
+import type { OwnedShard } from './ownership.js';
 import { Shards } from './shards.js';
 
 /** The shard and context of a call to a sharded service. */

@@ -1,10 +1,17 @@
 import type { Clock } from '../../base/core/clock.js';
 import { ClosedError, InvalidOptionError, isQuorateError, TimeoutError } from '../../base/core/errors.js';
 import { checkBoolean, checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
-import { checkHandler } from '../../base/core/returned.js';
+import { checkHandler } from '../../base/core/callback-results.js';
 import type { ReportOptions } from '../../base/core/report.js';
-import { systemLabel } from '../../base/core/system.js';
-import { checkSignal, Feed, pauseInBackground, retryForever, whileHeld, withLimit } from '../../base/waiting/index.js';
+import { systemRandomId } from '../../base/core/system.js';
+import {
+  checkSignal,
+  Feed,
+  pauseInBackground,
+  retryForever,
+  holdProcessUntil,
+  withLimit,
+} from '../../base/waiting/index.js';
 import { addWork } from '../../base/waiting/work.js';
 import type { CallOptions } from '../../io/requests/call-options.js';
 import { RequestError } from '../../io/requests/request.js';
@@ -12,11 +19,11 @@ import { loggingOf, randomOf, reporterOf } from '../coordination/background.js';
 import { checkName, requireFencing } from '../coordination/checks.js';
 import { checkTtl } from '../coordination/session.js';
 import type { CoordinationStore } from '../coordination/store.js';
-import { inBackground, retryCall, signalOf } from '../coordination/waits.js';
-import { checkLabel } from '../engine-client/texts.js';
-import type { Holding, OwnedShard } from './holding.js';
+import { backgroundRetryOptions, retryCall, signalOf } from '../coordination/waits.js';
+import { checkLabel } from '../engine-client/strings.js';
+import type { ShardOwnership, OwnedShard } from './ownership.js';
 import { agreeOnLayout, shardOf, ShardView, type ShardMember } from './layout.js';
-import { followStore, Term, type TermRules } from './term.js';
+import { followStore, Term, type TermSettings } from './term.js';
 import { Waiters } from './waiters.js';
 
 /** Options of {@link openShards}. */
@@ -89,7 +96,7 @@ const MAX_SHARDS = 1024;
 const OPEN_WITHIN_MS = 30_000;
 
 /** The delay between two sessions, in milliseconds. */
-const REST_MS = 100;
+const REJOIN_DELAY_MS = 100;
 
 /**
  * Spreads a fixed number of shards evenly over the processes that are alive. A shard has at most one owner, and the old
@@ -112,9 +119,9 @@ export async function joinShards(store: CoordinationStore, options: ShardsOption
   checkOptionKeys('openShards', checkOptions('options', options, 'an object with name and count'), keys);
   const owns = checkBoolean('owns', options.owns ?? true);
   if (owns) requireFencing(store, options.unsafe === true);
-  const { name, run = () => {}, drainMs = 8000, id = labelOf(store), address } = options;
+  const { name, run = () => {}, drainMs = 8000, id = randomLabel(store), address } = options;
   const { clock } = store;
-  const rules = {
+  const settings = {
     store,
     clock,
     name,
@@ -130,14 +137,14 @@ export async function joinShards(store: CoordinationStore, options: ShardsOption
   const member = { id: checkLabel('id', id), address: address === undefined ? null : checkLabel('address', address) };
   const ttlMs = checkTtl(options);
   const limit = { clock, signal: checkSignal(options.signal), timeoutMs: OPEN_WITHIN_MS, what: store.engine };
-  await withLimit(limit, (signal) => retryCall(store, signal, () => agreeOnLayout(store, rules, { signal })));
-  return new Shards(rules, member, owns ? ttlMs : null);
+  await withLimit(limit, (signal) => retryCall(store, signal, () => agreeOnLayout(store, settings, { signal })));
+  return new Shards(settings, member, owns ? ttlMs : null);
 }
 
 /** Generates a random, unique id. */
-export function labelOf(store: CoordinationStore): string {
+export function randomLabel(store: CoordinationStore): string {
   const random = randomOf(store);
-  return random === undefined ? systemLabel().slice(0, 20) : Math.floor(random() * 2 ** 52).toString(36);
+  return random === undefined ? systemRandomId().slice(0, 20) : Math.floor(random() * 2 ** 52).toString(36);
 }
 
 /**
@@ -155,7 +162,7 @@ export class Shards implements AsyncDisposable {
   readonly random: (() => number) | undefined;
   /** @internal */
   readonly waiters: Waiters;
-  readonly #rules: TermRules;
+  readonly #settings: TermSettings;
   readonly #address: string | null;
   readonly #feeds = new Set<Feed<ShardsStatus>>();
   readonly #closing = new AbortController();
@@ -163,30 +170,30 @@ export class Shards implements AsyncDisposable {
   #term: Term | undefined;
 
   /** @param ttlMs - `null` for a process that takes no shards @internal */
-  constructor(rules: Omit<TermRules, 'changed'>, { id, address }: ShardMember, ttlMs: number | null) {
+  constructor(settings: Omit<TermSettings, 'changed'>, { id, address }: ShardMember, ttlMs: number | null) {
     this.id = id;
     this.owns = ttlMs !== null;
-    this.clock = rules.clock;
-    this.random = randomOf(rules.store);
-    this.waiters = new Waiters(rules.clock, `the shards ${rules.name}`);
+    this.clock = settings.clock;
+    this.random = randomOf(settings.store);
+    this.waiters = new Waiters(settings.clock, `the shards ${settings.name}`);
     this.#address = address;
-    this.#rules = { ...rules, changed: () => this.#changed() };
+    this.#settings = { ...settings, changed: () => this.#changed() };
     const drain = async (handlersEnded?: Promise<unknown>): Promise<void> => {
       await handlersEnded;
       await this.#term?.drain();
     };
-    const release = addWork({ kind: 'background', owner: rules.store, drain });
-    this.#running = whileHeld(rules.clock, this.#run(ttlMs)).finally(release);
+    const release = addWork({ kind: 'background', owner: settings.store, drain });
+    this.#running = holdProcessUntil(settings.clock, this.#run(ttlMs)).finally(release);
   }
 
   /** The shard of a key. @throws InvalidOptionError */
   shardOf(key: string): number {
-    return shardOf(checkLabel('key', key), this.#rules.count);
+    return shardOf(checkLabel('key', key), this.#settings.count);
   }
 
   /** Returns a shard if this process owns it and is not handing it over. */
   owned(shard: number): OwnedShard | undefined {
-    return this.#holding(shard)?.owned;
+    return this.#openOwnership(shard)?.owned;
   }
 
   /**
@@ -198,7 +205,7 @@ export class Shards implements AsyncDisposable {
    * calls are already waiting; ClosedError; InvalidOptionError
    */
   async ownerOf(key: string, options: OwnerOptions = {}): Promise<ShardOwner> {
-    checkOptionKeys('ownerOf', checkOptions('options', options), 'signal timeoutMs', this.#rules.logging);
+    checkOptionKeys('ownerOf', checkOptions('options', options), 'signal timeoutMs', this.#settings.logging);
     const timeoutMs = checkNumber('timeoutMs', options.timeoutMs ?? 30_000, { min: 0, max: Infinity, integer: false });
     const [shard, signal] = [this.shardOf(key), checkSignal(options.signal)];
     const owner = await this.waiters.until(() => this.ownerNow(shard), { timeoutMs, signal });
@@ -217,15 +224,15 @@ export class Shards implements AsyncDisposable {
   async runOwned<Result>(key: string, work: (shard: OwnedShard) => Result | PromiseLike<Result>): Promise<Result> {
     checkFunction('work', work);
     const shard = this.shardOf(key);
-    const holding = this.#holding(shard);
-    if (holding !== undefined) return holding.call(work);
-    const message = `${this.id} does not own shard ${shard} of ${this.#rules.name}; look up its owner again`;
+    const ownership = this.#openOwnership(shard);
+    if (ownership !== undefined) return ownership.call(work);
+    const message = `${this.id} does not own shard ${shard} of ${this.#settings.name}; look up its owner again`;
     throw new RequestError('not-owner', message);
   }
 
   /** Returns the members and owners, according to the last update from the store. */
   status(): ShardsStatus {
-    const { view, count } = this.#rules;
+    const { view, count } = this.#settings;
     const memberOf = ({ id, address }: ShardMember): ShardMember => ({ id, address });
     const shards = Array.from({ length: count }, (_, shard) => shard);
     return {
@@ -246,7 +253,7 @@ export class Shards implements AsyncDisposable {
     const feed: Feed<ShardsStatus> = new Feed({
       newest: () => this.status(),
       stop,
-      signal: signalOf('watch', options, this.#rules.logging),
+      signal: signalOf('watch', options, this.#settings.logging),
     });
     this.#feeds.add(feed);
     if (this.waiters.isClosed) feed.end();
@@ -258,7 +265,7 @@ export class Shards implements AsyncDisposable {
    * `drainMs`. Closing twice is harmless.
    */
   async close(): Promise<void> {
-    this.#closing.abort(new ClosedError(`the shard set ${this.#rules.name}`));
+    this.#closing.abort(new ClosedError(`the shard set ${this.#settings.name}`));
     await this.#term?.leave();
     await this.#running;
   }
@@ -275,11 +282,11 @@ export class Shards implements AsyncDisposable {
    * @internal
    */
   ownerNow(shard: number): ShardOwner | undefined {
-    const owner = this.#rules.view.owners.get(shard);
+    const owner = this.#settings.view.owners.get(shard);
     if (owner === undefined || owner.term === '') return undefined;
     const { id, address, token, term } = owner;
     const isLocal = this.owned(shard)?.token === token;
-    const leadsHere = term === this.#term?.tenure.term || (address !== null && address === this.#address);
+    const leadsHere = term === this.#term?.record.term || (address !== null && address === this.#address);
     return leadsHere && !isLocal ? undefined : { id, address, shard, token, isLocal };
   }
 
@@ -290,14 +297,14 @@ export class Shards implements AsyncDisposable {
 
   /** @internal */
   noOwnerError(shard: number, timeoutMs: number): TimeoutError {
-    const { name, view } = this.#rules;
+    const { name, view } = this.#settings;
     const why = view.members.size === 0 ? ', which no process takes,' : ', which has no owner,';
     return new TimeoutError(`shard ${shard} of ${name}${why}`, timeoutMs, { outcome: 'failed' });
   }
 
-  #holding(shard: number): Holding | undefined {
-    const holding = this.#term?.holdings.get(shard);
-    return holding?.isOpen === true ? holding : undefined;
+  #openOwnership(shard: number): ShardOwnership | undefined {
+    const ownership = this.#term?.ownerships.get(shard);
+    return ownership?.isOpen === true ? ownership : undefined;
   }
 
   #changed(): void {
@@ -306,14 +313,14 @@ export class Shards implements AsyncDisposable {
   }
 
   async #run(ttlMs: number | null): Promise<void> {
-    const { store, clock, report, changed } = this.#rules;
+    const { store, clock, report, changed } = this.#settings;
     const { signal } = this.#closing;
     const serve = (): Promise<void> =>
-      ttlMs === null ? followStore(this.#rules, signal, changed) : this.#serve(ttlMs);
+      ttlMs === null ? followStore(this.#settings, signal, changed) : this.#serve(ttlMs);
     try {
       while (!signal.aborted) {
-        await retryForever(inBackground(store, signal), serve, report);
-        await pauseInBackground(clock, REST_MS, signal);
+        await retryForever(backgroundRetryOptions(store, signal), serve, report);
+        await pauseInBackground(clock, REJOIN_DELAY_MS, signal);
       }
     } catch (error) {
       if (!signal.aborted && !isQuorateError(error, 'closed')) report(error);
@@ -324,13 +331,13 @@ export class Shards implements AsyncDisposable {
 
   /** Runs as a member for the lifetime of one session. */
   async #serve(ttlMs: number): Promise<void> {
-    const { store, report } = this.#rules;
+    const { store, report } = this.#settings;
     const { signal } = this.#closing;
-    await agreeOnLayout(store, this.#rules, { signal }); // the store may have lost its data
+    await agreeOnLayout(store, this.#settings, { signal }); // the store may have lost its data
     const session = await store.openSession({ ttlMs, signal, onError: report });
     if (signal.aborted) return session.close();
-    const term = `${labelOf(store)}.${checkName(session.id)}`; // processes may have the same `random`
-    this.#term = new Term(this.#rules, session, { id: this.id, address: this.#address, term });
+    const term = `${randomLabel(store)}.${checkName(session.id)}`; // processes may have the same `random`
+    this.#term = new Term(this.#settings, session, { id: this.id, address: this.#address, term });
     await this.#term.run();
   }
 }

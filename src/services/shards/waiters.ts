@@ -1,6 +1,6 @@
 import type { Clock } from '../../base/core/clock.js';
 import { ClosedError, OverloadedError } from '../../base/core/errors.js';
-import { WaitingCalls, type Limit } from '../../base/waiting/index.js';
+import { WaitingCalls, type WaitLimit } from '../../base/waiting/index.js';
 
 const MAX_WAITING = 10_000;
 
@@ -17,10 +17,10 @@ export class Waiters {
   }
 
   /** Waits until `look` returns a value. Resolves with `undefined` on timeout. @throws OverloadedError; ClosedError */
-  async until<Found>(look: () => Found | undefined, limit: Omit<Limit, 'clock'>): Promise<Found | undefined> {
+  async until<Found>(look: () => Found | undefined, limit: Omit<WaitLimit, 'clock'>): Promise<Found | undefined> {
     if (this.isClosed) throw new ClosedError(this.#what);
-    const now = look();
-    if (now !== undefined) return now;
+    const immediate = look();
+    if (immediate !== undefined) return immediate;
     if (this.#calls.size >= MAX_WAITING)
       throw new OverloadedError(`the queue of calls waiting for ${this.#what}`, MAX_WAITING);
     return this.#calls.until({ ...limit, clock: this.#clock }, look);

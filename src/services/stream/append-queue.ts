@@ -3,7 +3,7 @@ import { soon, waitAtMost } from '../../base/waiting/index.js';
 import { MAX_RECORDS, type NewRecord } from './engine.js';
 
 /** A call of `append` in an {@link AppendQueue}. */
-export interface Queued {
+export interface QueuedAppend {
   readonly records: readonly NewRecord[];
   /** The call's share of a request, where a full request weighs `MAX_RECORDS`. */
   readonly weight: number;
@@ -21,12 +21,12 @@ export const SLOW_MS = 1000;
  * calls of a slow request are parked together with all later calls for their partitions. A slow call without
  * `mayBePassed` blocks all later calls.
  */
-export class AppendQueue<Call extends Queued> {
+export class AppendQueue<Call extends QueuedAppend> {
   readonly #clock: Clock;
   readonly #send: (calls: readonly Call[]) => Promise<void>;
   readonly #partitionOf: (record: NewRecord) => number;
   #waiting: Call[] = [];
-  readonly #aside = new Set<Call>();
+  readonly #parked = new Set<Call>();
   /** The partitions that are blocked by parked calls. */
   readonly #blocked = new Set<number>();
   #isAllBlocked = false;
@@ -48,15 +48,15 @@ export class AppendQueue<Call extends Queued> {
     if (!this.#isRunning) void this.#run();
   }
 
-  move(call: Call, state: Queued['state']): void {
+  setState(call: Call, state: QueuedAppend['state']): void {
     call.state = state;
-    if (this.#aside.has(call)) this.requeue();
+    if (this.#parked.has(call)) this.requeue();
   }
 
   /** Moves `calls` and the parked calls to the front of the queue, so that the next request reconsiders them. */
   requeue(calls: readonly Call[] = []): void {
-    this.#waiting = [...calls, ...this.#aside, ...this.#waiting];
-    this.#aside.clear();
+    this.#waiting = [...calls, ...this.#parked, ...this.#waiting];
+    this.#parked.clear();
     this.#blocked.clear();
     this.#isAllBlocked = false;
     if (!this.#isRunning) void this.#run();
@@ -67,7 +67,7 @@ export class AppendQueue<Call extends Queued> {
     this.#isRunning = true;
     while (this.#waiting.length > 0) {
       await new Promise<void>((resolve) => soon(clock, resolve));
-      const calls = this.#take();
+      const calls = this.#takeBatch();
       if (calls.length === 0) continue;
       await waitAtMost({ clock, timeoutMs: SLOW_MS, letsProcessEnd: true }, this.#send(calls));
       if (calls.some(({ state }) => state !== 'done')) this.requeue(calls);
@@ -76,12 +76,12 @@ export class AppendQueue<Call extends Queued> {
   }
 
   /** Dequeues the calls for the next request. The first call is exempt from the weight limit. */
-  #take(): Call[] {
+  #takeBatch(): Call[] {
     const calls: Call[] = [];
     let weight = 0;
     let seen = 0;
     for (const call of this.#waiting) {
-      if (call.state !== 'done' && !this.#stepsAside(call)) {
+      if (call.state !== 'done' && !this.#parkIfBlocked(call)) {
         weight += call.weight;
         if (weight > MAX_RECORDS && calls.length > 0) break;
         call.state = 'sent';
@@ -93,7 +93,7 @@ export class AppendQueue<Call extends Queued> {
     return calls;
   }
 
-  #stepsAside(call: Call): boolean {
+  #parkIfBlocked(call: Call): boolean {
     const { state, records } = call;
     const blocked = this.#blocked;
     if (state === 'ready' && blocked.size === 0) return false;
@@ -102,7 +102,7 @@ export class AppendQueue<Call extends Queued> {
     if (state === 'ready' && !isBlocked) return false;
     for (const partition of partitions) blocked.add(partition);
     this.#isAllBlocked ||= state !== 'held' && call.mayBePassed !== true;
-    this.#aside.add(call);
+    this.#parked.add(call);
     return true;
   }
 }

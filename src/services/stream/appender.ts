@@ -2,9 +2,9 @@ import { meaningOf, withUnknownOutcome } from '../../base/core/error-meaning.js'
 import { ClosedError, InvalidOptionError, QuorateError } from '../../base/core/errors.js';
 import { deferred, unlessAborted, withLimit, type Deferred } from '../../base/waiting/index.js';
 import type { DriverQuery } from '../../io/sql/query.js';
-import type { WithRoom } from '../../replication/state/client.js';
-import { SendBuffer, whileAnyWaits } from '../engine-client/send-buffer.js';
-import { AppendQueue, SLOW_MS, type Queued } from './append-queue.js';
+import type { WithPayloadLimit } from '../../replication/state/client.js';
+import { SendBuffer, shareRequest } from '../engine-client/send-buffer.js';
+import { AppendQueue, SLOW_MS, type QueuedAppend } from './append-queue.js';
 import {
   MAX_APPEND_BYTES,
   MAX_CALL_BYTES,
@@ -15,9 +15,9 @@ import {
   type NewRecord,
   type StreamInfo,
 } from './engine.js';
-import { notVersioned, requireVersioned, type Log, type Opened, type StreamLink } from './log.js';
+import { notVersioned, requireVersioned, type Log, type OpenedStream, type StreamLink } from './log.js';
 import { toPosition, type Position } from './position.js';
-import { SharedIds } from './shared-ids.js';
+import { IdCollisionResolver } from './id-collision-resolver.js';
 
 /** What `append` resolves with. */
 export interface AppendResult<Known = Position> {
@@ -33,7 +33,7 @@ export interface AppendResult<Known = Position> {
 }
 
 /** The arguments of one `append` call. */
-export interface Request {
+export interface AppendRequest {
   readonly records: readonly NewRecord[];
   readonly expected: number | null;
   /** Whether later calls for other partitions may overtake this call. See {@link Append}. */
@@ -43,7 +43,7 @@ export interface Request {
   readonly signal?: AbortSignal | undefined;
 }
 
-interface Waiting extends Request, Queued {
+interface PendingAppend extends AppendRequest, QueuedAppend {
   readonly bytes: number;
   readonly since: number;
   readonly result: Deferred<AppendResult>;
@@ -55,14 +55,14 @@ interface Waiting extends Request, Queued {
 }
 
 /** A call, split into per-partition appends for one attempt. */
-interface Divided {
-  readonly call: Waiting;
+interface SplitCall {
+  readonly call: PendingAppend;
   readonly appends: readonly Append[];
   readonly isRepeat: boolean;
 }
 
 /** How long a call waits for a transaction that holds its key. */
-const HELD_MS = 1000;
+const LOCK_WAIT_MS = 1000;
 
 /**
  * The links on which the user has appended events with custom ids in a transaction. After a rollback, such an id may be
@@ -79,7 +79,7 @@ const CALL_BYTES = 1024;
 /** Sends the records of all callers in call order, batching many calls into one request. */
 export class Appender {
   readonly log: Log;
-  readonly #queue: AppendQueue<Waiting>;
+  readonly #queue: AppendQueue<PendingAppend>;
   readonly #unsent: Set<Promise<unknown>>;
   readonly #buffer = new SendBuffer('records', MAX_WAITING_MIB);
   readonly #requestBytes: number;
@@ -90,17 +90,17 @@ export class Appender {
   constructor(log: Log, unsent: Set<Promise<unknown>>) {
     this.log = log;
     this.#unsent = unsent;
-    this.#requestBytes = Math.min(MAX_CALL_BYTES, ((log.link.engine as WithRoom).roomBytes ?? Infinity) / 2);
+    this.#requestBytes = Math.min(MAX_CALL_BYTES, ((log.link.engine as WithPayloadLimit).roomBytes ?? Infinity) / 2);
     const partitionOf = (record: NewRecord): number => (this.#info ? this.#partitionOf(this.#info, record) : 0);
     this.#queue = new AppendQueue(log.link.clock, (calls) => this.#send(calls), partitionOf);
   }
 
   /** @throws OverloadedError, TimeoutError, ClosedError; the signal's abort reason; the engine's refusal */
-  append(request: Request): Promise<AppendResult> {
+  append(request: AppendRequest): Promise<AppendResult> {
     const { records, expected, checked, signal } = request;
     const bytes = checkSize(request);
     if (this.log.link.closed.aborted) throw new ClosedError('Streams');
-    this.#buffer.checkRoom();
+    this.#buffer.checkCapacity();
     const result = deferred<AppendResult>();
     checked?.catch(result.reject);
     const awaited = unlessAborted(result.promise, signal);
@@ -125,7 +125,7 @@ export class Appender {
   }
 
   /** Appends inside the user's transaction, without queueing or retries. */
-  async appendIn(query: DriverQuery, request: Request): Promise<AppendResult<null>> {
+  async appendIn(query: DriverQuery, request: AppendRequest): Promise<AppendResult<null>> {
     const { log } = this;
     const { engine, closed } = log.link;
     if (!engine.caps.transactions)
@@ -134,21 +134,21 @@ export class Appender {
     await request.checked;
     if (closed.aborted) throw new ClosedError('Streams');
     return log.useIn(query, async (info) => {
-      const appends = this.#divide(info, request);
+      const appends = this.#split(info, request);
       if (info.versioned && !request.records.every(({ id }) => log.link.hasMade(id))) mayReuseIds.add(log.link);
-      const answers = await new SharedIds(engine, info, { query }).append(appends);
+      const answers = await new IdCollisionResolver(engine, info, { query }).append(appends);
       return { ...resultOf(info, appends, answers), position: null };
     });
   }
 
-  async #send(all: readonly Waiting[]): Promise<void> {
+  async #send(all: readonly PendingAppend[]): Promise<void> {
     const { link } = this.log;
-    const calls = await this.#checked(all);
+    const calls = await this.#dropInvalid(all);
     if (calls.length === 0) return;
     const unanswered = new Set(calls);
     const start = link.clock.now();
     // The timeout runs from the newest call, so that batches queued during an outage do not each wait a full timeout.
-    const leftMs = Math.max(1, link.timeoutMs - (start - Math.max(...calls.map(({ since }) => since))));
+    const remainingMs = Math.max(1, link.timeoutMs - (start - Math.max(...calls.map(({ since }) => since))));
     const attempt = async (signal: AbortSignal): Promise<void> => {
       // A call that will be refused must not create an unversioned stream as a side effect.
       if (
@@ -161,11 +161,11 @@ export class Appender {
         this.#attempt(opened, unanswered, link.clock.now() - start >= SLOW_MS, signal),
       );
     };
-    const request = (left?: AbortSignal): Promise<void> => link.call(left, attempt, leftMs);
+    const request = (abandoned?: AbortSignal): Promise<void> => link.call(abandoned, attempt, remainingMs);
     try {
       if (calls.some(({ signal }) => signal === undefined)) await request();
       else
-        await whileAnyWaits(
+        await shareRequest(
           calls.map(({ awaited }) => awaited),
           request,
         );
@@ -176,84 +176,84 @@ export class Appender {
   }
 
   /** Fails the calls whose check fails, and returns the others. */
-  async #checked(calls: readonly Waiting[]): Promise<readonly Waiting[]> {
+  async #dropInvalid(calls: readonly PendingAppend[]): Promise<readonly PendingAppend[]> {
     for (const call of calls) if (call.checked) await call.checked.catch((error: unknown) => this.#fail(call, error));
     return calls.filter(({ state }) => state !== 'done');
   }
 
   /** @param isSlow - if so, each partition gets a request of its own, since only one of them may be in trouble */
   async #attempt(
-    { info, tail, sweeper }: Opened,
-    unanswered: Set<Waiting>,
+    { info, tail, sweeper }: OpenedStream,
+    unanswered: Set<PendingAppend>,
     isSlow: boolean,
     signal: AbortSignal,
   ): Promise<void> {
-    const divided: Divided[] = [];
+    const splitCalls: SplitCall[] = [];
     for (const call of unanswered)
       try {
         call.signal?.throwIfAborted();
-        divided.push({ call, appends: this.#divide(info, call), isRepeat: call.wasSent });
+        splitCalls.push({ call, appends: this.#split(info, call), isRepeat: call.wasSent });
         call.wasSent = true;
       } catch (error) {
         unanswered.delete(call);
         this.#fail(call, error);
       }
-    if (divided.length === 0) return;
-    const write = async (some: readonly Divided[]): Promise<void> => {
+    if (splitCalls.length === 0) return;
+    const write = async (batch: readonly SplitCall[]): Promise<void> => {
       const all: Append[] = [];
-      for (const { appends } of some) all.push(...appends);
-      const answers = await new SharedIds(this.log.link.engine, info, { signal }).append(all);
+      for (const { appends } of batch) all.push(...appends);
+      const answers = await new IdCollisionResolver(this.log.link.engine, info, { signal }).append(all);
       let at = 0;
       let bytes = 0;
-      for (const one of some) {
-        const own = answers.slice(at, (at += one.appends.length));
-        if (unanswered.delete(one.call)) this.#answer(info, one, own);
-        bytes += one.call.bytes;
+      for (const splitCall of batch) {
+        const callAnswers = answers.slice(at, (at += splitCall.appends.length));
+        if (unanswered.delete(splitCall.call)) this.#settle(info, splitCall, callAnswers);
+        bytes += splitCall.call.bytes;
       }
       sweeper.appended(bytes);
       for (const partition of new Set(all.map((append) => append.partition))) tail.appended(partition);
     };
     if (this.#info !== info) this.#queue.requeue();
     this.#info = info;
-    const ends = await Promise.allSettled((isSlow ? byPartition(divided) : [divided]).map(write));
-    const errors = ends.flatMap((end): unknown[] => (end.status === 'rejected' ? [end.reason] : []));
+    const results = await Promise.allSettled((isSlow ? byPartition(splitCalls) : [splitCalls]).map(write));
+    const errors = results.flatMap((result): unknown[] => (result.status === 'rejected' ? [result.reason] : []));
     if (errors.length > 0) throw errors.find((error) => meaningOf(error).outcome === 'unknown') ?? errors[0];
   }
 
-  #answer(info: StreamInfo, { call, appends, isRepeat }: Divided, answers: readonly Appended[]): void {
+  #settle(info: StreamInfo, { call, appends, isRepeat }: SplitCall, answers: readonly Appended[]): void {
     try {
       call.result.resolve(resultOf(info, appends, answers));
       this.#finish(call);
     } catch (error) {
-      void this.#afterRefusal(call, answers[0]!, isRepeat && appends.length > 1 ? withUnknownOutcome(error) : error);
+      void this.#retryOrFail(call, answers[0]!, isRepeat && appends.length > 1 ? withUnknownOutcome(error) : error);
     }
   }
 
   /**
    * Resends a call whose key was locked by a transaction, if that transaction ends in time. Otherwise fails the call.
    */
-  async #afterRefusal(call: Waiting, answer: Appended, refusal: unknown): Promise<void> {
+  async #retryOrFail(call: PendingAppend, answer: Appended, refusal: unknown): Promise<void> {
     const { clock } = this.log.link;
     const untilFree = 'refused' in answer ? answer.untilFree : undefined;
-    const timeoutMs = (call.heldSince ??= clock.now()) + HELD_MS - clock.now();
+    const timeoutMs = (call.heldSince ??= clock.now()) + LOCK_WAIT_MS - clock.now();
     if (timeoutMs <= 0 || untilFree === undefined) return this.#fail(call, refusal);
-    this.#queue.move(call, 'held');
+    this.#queue.setState(call, 'held');
     const limit = { clock, timeoutMs, signal: call.signal, what: 'a held key' };
     await withLimit(limit, untilFree).then(
-      () => this.#queue.move(call, 'ready'),
+      () => this.#queue.setState(call, 'ready'),
       () => this.#fail(call, refusal),
     );
   }
 
-  #fail(call: Waiting, error: unknown): void {
+  #fail(call: PendingAppend, error: unknown): void {
     call.result.reject(error);
     this.#finish(call);
   }
 
-  #finish(call: Waiting): void {
+  #finish(call: PendingAppend): void {
     this.#unsent.delete(call.result.promise);
     this.#buffer.count(-call.records.length, -call.bytes - CALL_BYTES);
-    this.#queue.move(call, 'done');
+    this.#queue.setState(call, 'done');
   }
 
   #partitionOf(info: StreamInfo, { key, id, headers }: NewRecord): number {
@@ -264,7 +264,7 @@ export class Appender {
    * Splits a call into one append per partition, or several if one would be too large. The append that contains the
    * last record comes last.
    */
-  #divide(info: StreamInfo, { records, expected, mayBePassed }: Request): Append[] {
+  #split(info: StreamInfo, { records, expected, mayBePassed }: AppendRequest): Append[] {
     if (expected !== null) requireVersioned(info, 'expected');
     if (info.versioned && records.some(({ key }) => key === null))
       throw new InvalidOptionError('key', undefined, `given, since the stream ${info.name} is versioned`);
@@ -291,7 +291,7 @@ export class Appender {
  * Groups calls by partition, provided that all have `mayBePassed` and therefore a single append. Otherwise returns one
  * group.
  */
-function byPartition(all: readonly Divided[]): (readonly Divided[])[] {
+function byPartition(all: readonly SplitCall[]): (readonly SplitCall[])[] {
   if (all.some(({ call }) => call.mayBePassed !== true)) return [all];
   const partitions = new Set(all.map(({ appends }) => appends[0]!.partition));
   return Array.from(partitions, (partition) => all.filter(({ appends }) => appends[0]!.partition === partition));
@@ -301,7 +301,7 @@ function byPartition(all: readonly Divided[]): (readonly Divided[])[] {
  * @returns the size of the request in bytes
  * @throws QuorateError with code `too-large`
  */
-function checkSize({ records, expected }: Request): number {
+function checkSize({ records, expected }: AppendRequest): number {
   const bytes = records.reduce((sum, record) => sum + recordBytes(record), 0);
   const maxBytes = expected === null ? MAX_CALL_BYTES : MAX_APPEND_BYTES;
   if (records.length <= MAX_RECORDS && bytes <= maxBytes) return bytes;

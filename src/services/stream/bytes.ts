@@ -1,7 +1,7 @@
 /** Encodes arbitrary bytes in the string fields of a `NewRecord`. See decision 38. */
 import { fromBase64, toBase64 } from '../../base/core/binary-text.js';
 import { equalBytes } from '../../base/core/bytes.js';
-import { unlessThrown } from '../../base/core/returned.js';
+import { tryOrUndefined } from '../../base/core/callback-results.js';
 import { byteLength, createDecoder, encoder } from '../../base/core/utf8.js';
 import { hashKey128 } from '../../base/hashing/key.js';
 import type { NewRecord } from './engine.js';
@@ -25,8 +25,8 @@ export function lossyText(value: Value): string {
 /** A value as text, if that loses nothing and every engine can store it. */
 export function plainText(value: Value): string | undefined {
   const text = lossyText(value);
-  const isWhole = typeof value === 'string' || !text.includes('\ufffd') || equalBytes(encoder.encode(text), value);
-  return isWhole && !text.includes('\0') ? text : undefined;
+  const isLossless = typeof value === 'string' || !text.includes('\ufffd') || equalBytes(encoder.encode(text), value);
+  return isLossless && !text.includes('\0') ? text : undefined;
 }
 
 /**
@@ -41,7 +41,7 @@ export function escapeValues(values: readonly Value[]): string {
 /** Reverses {@link escapeValues}. A string that is not validly escaped is taken literally. */
 export function unescapeValues(text: string): readonly Value[] {
   if (!text.startsWith(PREFIX)) return [text];
-  return unlessThrown(() => text.slice(PREFIX.length).split(',').map(fromBase64)) ?? [text];
+  return tryOrUndefined(() => text.slice(PREFIX.length).split(',').map(fromBase64)) ?? [text];
 }
 
 /** The same as {@link unescapeValues} for a key or data, which is never a list. */

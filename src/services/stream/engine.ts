@@ -424,7 +424,7 @@ export const MAX_APPEND_BYTES = 768 * 1024;
 export const MAX_CALL_BYTES = 4 * 1024 ** 2;
 export const MAX_PAGE_BYTES = 1024 ** 2;
 /** The minimum time for which a deduplicating engine remembers an id, in milliseconds. */
-export const KNOWN_MS = 120_000;
+export const DEDUPE_WINDOW_MS = 120_000;
 
 /**
  * Returns the size of a record in bytes, as size limits count it: the bytes of its strings, plus a small overhead.

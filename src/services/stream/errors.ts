@@ -22,11 +22,11 @@ export function streamDeleted({ name }: StreamInfo): QuorateError {
  * @group Inner
  */
 export function trimmed({ name }: StreamInfo, partition: number, from: number, start: number): QuorateError {
-  const what = `partition ${partition} of the stream ${name} begins at offset ${start}`;
+  const problem = `partition ${partition} of the stream ${name} begins at offset ${start}`;
   const remedy = "continue from 'start', and raise maxBytes or maxAgeMs";
   return new QuorateError(
     'trimmed',
-    `${what}, so the records from offset ${from} were removed before they were read; ${remedy}`,
+    `${problem}, so the records from offset ${from} were removed before they were read; ${remedy}`,
   );
 }
 
@@ -36,8 +36,8 @@ export function trimmed({ name }: StreamInfo, partition: number, from: number, s
  * @group Inner
  */
 export function versionConflict({ name }: StreamInfo, key: string, expected: number, version: number): QuorateError {
-  const what = `the key ${JSON.stringify(key)} of the stream ${name} has version ${version}`;
-  const message = `${what}, and ${expected} was expected; read it again before you append`;
+  const problem = `the key ${JSON.stringify(key)} of the stream ${name} has version ${version}`;
+  const message = `${problem}, and ${expected} was expected; read it again before you append`;
   return Object.assign(new QuorateError('conflict', message), { actualVersion: version });
 }
 

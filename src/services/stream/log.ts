@@ -12,13 +12,13 @@ import { Tail } from './tail.js';
 export type StreamLink = Link<StreamEngine>;
 
 /** The stream settings that the user specified. Omitted settings keep their stored values. */
-export type Wanted = Partial<Omit<StreamLayout, 'hash'> & StreamRetention>;
+export type RequestedSettings = Partial<Omit<StreamLayout, 'hash'> & StreamRetention>;
 
 /** Where reading begins: at the oldest record, after the newest, at a time, or after a record or an append. */
 export type From = 'start' | 'end' | Date | (Position & {});
 
 /** An open stream, with the state that its readers and writers in this process share. */
-export interface Opened {
+export interface OpenedStream {
   readonly info: StreamInfo;
   readonly tail: Tail;
   readonly sweeper: Sweeper;
@@ -39,14 +39,14 @@ export class Log {
   readonly shared = new SharedRequests();
   /** How many pages the stream's readers have prefetched; see `ReadAhead`. */
   pagesAhead = 0;
-  readonly #wanted: Wanted;
+  readonly #settings: RequestedSettings;
   readonly #reportTrimmed: Report;
-  #opened: Opened | undefined;
+  #opened: OpenedStream | undefined;
 
-  constructor(link: StreamLink, name: string, wanted: Wanted) {
+  constructor(link: StreamLink, name: string, wanted: RequestedSettings) {
     this.link = link;
     this.name = name;
-    this.#wanted = wanted;
+    this.#settings = wanted;
     this.#reportTrimmed = reporter(
       { ...link.reporting, clock: link.clock },
       `a reader of the stream ${name} misses records`,
@@ -58,7 +58,7 @@ export class Log {
    *
    * @throws QuorateError with code `layout-differs` if the stream was created with a different layout
    */
-  async open(given: AbortSignal): Promise<Opened> {
+  async open(given: AbortSignal): Promise<OpenedStream> {
     if (this.#opened !== undefined) return this.#opened;
     const info = await this.shared.ask('open', given, (signal) => this.#define({ signal }));
     return (this.#opened ??= { info, tail: new Tail(this.link, info), sweeper: new Sweeper(this, info) });
@@ -76,14 +76,14 @@ export class Log {
    * check this first, since opening the stream would permanently give it the default layout.
    */
   async isMissing(given: AbortSignal | undefined): Promise<boolean> {
-    if (this.#opened !== undefined || Object.keys(this.#wanted).length > 0) return false;
+    if (this.#opened !== undefined || Object.keys(this.#settings).length > 0) return false;
     const { engine } = this.link;
     // A list may be incomplete, so only `find` proves that a stream is missing.
     return engine.find !== undefined && (await this.link.call(given, (signal) => this.stored(signal))) === undefined;
   }
 
   /** Makes one attempt at a request, without retries. */
-  async use<Result>(signal: AbortSignal, request: (opened: Opened) => Promise<Result>): Promise<Result> {
+  async use<Result>(signal: AbortSignal, request: (opened: OpenedStream) => Promise<Result>): Promise<Result> {
     const opened = await this.open(signal);
     return this.noticing(opened, request(opened));
   }
@@ -110,7 +110,7 @@ export class Log {
   }
 
   /** Awaits `request`, and drops the cached stream if the request finds that it was deleted. */
-  async noticing<Result>(opened: Opened, request: Promise<Result>): Promise<Result> {
+  async noticing<Result>(opened: OpenedStream, request: Promise<Result>): Promise<Result> {
     try {
       return await request;
     } catch (error) {
@@ -147,7 +147,7 @@ export class Log {
       const page = await engine.read(info, partition, from, { signal });
       const hasGap = page.records.length < page.next - from;
       if (hasGap && engine.caps.fillsOffsets === true && !info.versioned)
-        this.#reportTrimmed(deletedOutside(info, partition, from, page));
+        this.#reportTrimmed(externalDeletionError(info, partition, from, page));
       return page;
     });
   }
@@ -167,7 +167,9 @@ export class Log {
     const { engine } = this.link;
     const all = partitions ?? Array.from({ length: info.partitions }, (_, partition) => partition);
     if (typeof from !== 'string') {
-      const offsets = await Promise.all(all.map((one) => engine.offsetAt(info, one, from.getTime(), { signal })));
+      const offsets = await Promise.all(
+        all.map((partition) => engine.offsetAt(info, partition, from.getTime(), { signal })),
+      );
       return new Map(all.map((partition, at) => [partition, offsets[at]!]));
     }
     if (from === 'start' || from === 'end') {
@@ -177,7 +179,7 @@ export class Log {
     const offsets = parsePosition(info, from);
     const bounds = await this.bounds(info, signal, [...offsets.keys()]);
     for (const [partition, offset] of offsets)
-      if (offset > bounds[partition]!.end) throw beyondEnd(info, partition, offset);
+      if (offset > bounds[partition]!.end) throw beyondEndError(info, partition, offset);
     if (partitions === undefined) return offsets;
     if (partitions.every((partition) => offsets.has(partition)))
       return new Map(partitions.map((partition) => [partition, offsets.get(partition)!]));
@@ -208,7 +210,7 @@ export class Log {
 
   async #define(options: { readonly signal?: AbortSignal; readonly query?: DriverQuery }): Promise<StreamInfo> {
     const { name, link } = this;
-    const { partitions = 1, versioned = false, ...limits } = this.#wanted;
+    const { partitions = 1, versioned = false, ...limits } = this.#settings;
     const layout = { name, id: link.newId(), hash: HASH, partitions, versioned };
     // Set the limits only after the layout check, so that a program with the wrong layout cannot remove records.
     const info = this.#requireLayout(await link.engine.open(layout, options));
@@ -219,7 +221,7 @@ export class Log {
   #requireLayout(info: StreamInfo): StreamInfo {
     const { name, link } = this;
     for (const option of ['partitions', 'versioned'] as const) {
-      const wanted = this.#wanted[option];
+      const wanted = this.#settings[option];
       if (wanted === undefined || wanted === info[option]) continue;
       const what = `the stream ${name} was created with ${option}: ${info[option]}, not ${wanted}`;
       const ifEmpty = `if it is still empty, call streams.stream('${name}').delete(), and give all processes the same options`;
@@ -236,14 +238,14 @@ export class Log {
   }
 }
 
-function deletedOutside({ name }: StreamInfo, partition: number, from: number, page: RecordPage): QuorateError {
+function externalDeletionError({ name }: StreamInfo, partition: number, from: number, page: RecordPage): QuorateError {
   const what = `partition ${partition} of the stream ${name} has only ${page.records.length} records`;
   const why = 'the others were deleted on the server, and are skipped; remove records only by trim or retention';
   return new QuorateError('trimmed', `${what} at offsets ${from} to ${page.next - 1}: ${why}`);
 }
 
 /** The error for a position beyond the end. Accepting it would make the reader skip new records below that offset. */
-export function beyondEnd(info: StreamInfo, partition: number, offset: number): QuorateError {
+export function beyondEndError(info: StreamInfo, partition: number, offset: number): QuorateError {
   const position = toPosition(info, new Map([[partition, offset]]));
   return foreignPosition(
     info,
@@ -253,11 +255,11 @@ export function beyondEnd(info: StreamInfo, partition: number, offset: number): 
 }
 
 /** @throws QuorateError with code `not-supported` */
-export function requireVersioned(info: StreamInfo, what: string): StreamInfo {
+export function requireVersioned(info: StreamInfo, feature: string): StreamInfo {
   if (info.versioned) return info;
-  throw notVersioned(info.name, what);
+  throw notVersioned(info.name, feature);
 }
 
-export function notVersioned(name: string, what: string): QuorateError {
-  return new QuorateError('not-supported', `${what} needs a stream with versioned: true, and ${name} is not one`);
+export function notVersioned(name: string, feature: string): QuorateError {
+  return new QuorateError('not-supported', `${feature} needs a stream with versioned: true, and ${name} is not one`);
 }

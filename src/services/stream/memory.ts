@@ -9,7 +9,7 @@ import { LINK_KEYS } from '../engine-client/link.js';
 import * as Seam from './engine.js';
 import { keyErased, streamDeleted, streamFull, trimmed, versionConflict } from './errors.js';
 import { storeGroups } from './groups/store-groups.js';
-import { hasRoomFor, tooManyStreams } from './stream-count.js';
+import { canCreateStream, tooManyStreams } from './stream-count.js';
 import { Streams, type StreamsOptions } from './streams.js';
 
 /**
@@ -31,34 +31,34 @@ class Partition {
   trimmedTime: number | null = null;
   records: Seam.StoredRecord[] = [];
   /** The recent record ids for deduplication, oldest first. */
-  readonly known = new Map<string, Pick<Seam.StoredRecord, 'time' | 'version'>>();
+  readonly recentIds = new Map<string, Pick<Seam.StoredRecord, 'time' | 'version'>>();
   /** The records of each key of a versioned stream; `null` once it is erased. */
   readonly keys = new Map<string, Seam.StoredRecord[] | null>();
 
   append(info: Seam.StreamInfo, { records, expected }: Seam.Append, time: number): Seam.Appended {
-    for (const [id, known] of this.known) {
-      if (time - known.time <= Seam.KNOWN_MS) break;
-      this.known.delete(id);
+    for (const [id, recent] of this.recentIds) {
+      if (time - recent.time <= Seam.DEDUPE_WINDOW_MS) break;
+      this.recentIds.delete(id);
     }
     const ids = new Set<string>();
-    const fresh = records.filter(({ id }) => !this.known.has(id) && !ids.has(id) && ids.add(id));
-    const refused = info.versioned && fresh.length > 0 ? this.#refusal(info, fresh, expected) : undefined;
+    const fresh = records.filter(({ id }) => !this.recentIds.has(id) && !ids.has(id) && ids.add(id));
+    const refused = info.versioned && fresh.length > 0 ? this.#findRefusal(info, fresh, expected) : undefined;
     if (refused !== undefined) return { refused };
     for (const record of fresh) {
-      const ofKey = info.versioned ? (this.keys.get(record.key!) ?? []) : undefined;
+      const keyRecords = info.versioned ? (this.keys.get(record.key!) ?? []) : undefined;
       const { id, key, data, headers } = record;
-      const version = ofKey === undefined ? null : ofKey.length + 1;
+      const version = keyRecords === undefined ? null : keyRecords.length + 1;
       // With a spread, Node.js 20 reads the fields of each record several times more slowly.
       const stored = { id, key, data, headers, offset: this.end++, time, version };
-      if (ofKey !== undefined) this.keys.set(record.key!, (ofKey.push(stored), ofKey));
+      if (keyRecords !== undefined) this.keys.set(record.key!, (keyRecords.push(stored), keyRecords));
       this.records.push(stored);
-      this.known.set(record.id, { time, version });
+      this.recentIds.set(record.id, { time, version });
       this.bytes += Seam.recordBytes(record);
     }
-    return { added: fresh.length, next: this.end, version: this.known.get(records.at(-1)!.id)!.version };
+    return { added: fresh.length, next: this.end, version: this.recentIds.get(records.at(-1)!.id)!.version };
   }
 
-  #refusal(
+  #findRefusal(
     info: Seam.StreamInfo,
     fresh: readonly Seam.NewRecord[],
     expected: number | null,
@@ -77,7 +77,7 @@ class Partition {
     return countWhile(this.records.length, (at) => this.records[at]!.offset < offset);
   }
 
-  keep(isKept: (record: Seam.StoredRecord) => boolean): void {
+  retain(isKept: (record: Seam.StoredRecord) => boolean): void {
     this.records = this.records.filter(isKept);
     this.bytes = this.records.reduce((sum, record) => sum + Seam.recordBytes(record), 0);
   }
@@ -85,7 +85,7 @@ class Partition {
   trim(before: number): void {
     this.start = Math.max(this.start, Math.min(before, this.end));
     this.trimmedTime = this.records[this.indexOf(this.start) - 1]?.time ?? this.trimmedTime;
-    this.keep(({ offset }) => offset >= this.start);
+    this.retain(({ offset }) => offset >= this.start);
   }
 }
 
@@ -129,9 +129,9 @@ export class MemoryStreamEngine implements Seam.StreamEngine {
   }
 
   async open(definition: Seam.StreamDefinition): Answer<'open'> {
-    const streams = this.#all();
+    const streams = this.#streamsIfOpen();
     if (!streams.has(definition.name)) {
-      if (!hasRoomFor(definition.name, streams)) throw tooManyStreams(definition);
+      if (!canCreateStream(definition.name, streams)) throw tooManyStreams(definition);
       const partitions = Array.from({ length: definition.partitions }, () => new Partition());
       streams.set(definition.name, { info: { ...definition, maxBytes: null, maxAgeMs: null }, partitions });
     }
@@ -141,11 +141,11 @@ export class MemoryStreamEngine implements Seam.StreamEngine {
   }
 
   async list(): Answer<'list'> {
-    return Array.from(this.#all().values(), ({ info }) => info).sort((a, b) => (a.name < b.name ? -1 : 1));
+    return Array.from(this.#streamsIfOpen().values(), ({ info }) => info).sort((a, b) => (a.name < b.name ? -1 : 1));
   }
 
   async find(name: string): Promise<Seam.StreamInfo | undefined> {
-    return this.#all().get(name)?.info;
+    return this.#streamsIfOpen().get(name)?.info;
   }
 
   async append(stream: Seam.StreamInfo, appends: readonly Seam.Append[]): Answer<'append'> {
@@ -177,16 +177,16 @@ export class MemoryStreamEngine implements Seam.StreamEngine {
     return this.#find(stream).partitions[partition]!.trimmedTime;
   }
 
-  async readKey(stream: Seam.StreamInfo, place: Parameters<Seam.StreamEngine['readKey']>[1]): Answer<'readKey'> {
-    const ofKey = this.#find(stream).partitions[place.partition]!.keys.get(place.key);
-    if (ofKey === null) throw keyErased(stream, place.key);
-    return { records: pageOf(ofKey ?? [], place.afterVersion), version: ofKey?.length ?? 0 };
+  async readKey(stream: Seam.StreamInfo, query: Parameters<Seam.StreamEngine['readKey']>[1]): Answer<'readKey'> {
+    const keyRecords = this.#find(stream).partitions[query.partition]!.keys.get(query.key);
+    if (keyRecords === null) throw keyErased(stream, query.key);
+    return { records: pageOf(keyRecords ?? [], query.afterVersion), version: keyRecords?.length ?? 0 };
   }
 
   async erase(stream: Seam.StreamInfo, number: number, key: string): Promise<void> {
     const partition = this.#find(stream).partitions[number]!;
     partition.keys.set(key, null);
-    partition.keep((record) => record.key !== key);
+    partition.retain((record) => record.key !== key);
   }
 
   async trim(stream: Seam.StreamInfo, partition: number, before: number): Promise<void> {
@@ -207,7 +207,7 @@ export class MemoryStreamEngine implements Seam.StreamEngine {
   }
 
   async delete({ name, id }: Seam.StreamInfo): Promise<void> {
-    if (this.#all().get(name)?.info.id === id) this.#streams.delete(name);
+    if (this.#streamsIfOpen().get(name)?.info.id === id) this.#streams.delete(name);
     for (const wake of this.#watchers) wake(id, null);
   }
 
@@ -223,13 +223,13 @@ export class MemoryStreamEngine implements Seam.StreamEngine {
     return this.#store.close();
   }
 
-  #all(): Map<string, { info: Seam.StreamInfo; readonly partitions: readonly Partition[] }> {
+  #streamsIfOpen(): Map<string, { info: Seam.StreamInfo; readonly partitions: readonly Partition[] }> {
     if (this.#isClosed) throw new ClosedError('the engine');
     return this.#streams;
   }
 
   #find(stream: Seam.StreamInfo): { readonly info: Seam.StreamInfo; readonly partitions: readonly Partition[] } {
-    const found = this.#all().get(stream.name);
+    const found = this.#streamsIfOpen().get(stream.name);
     if (found?.info.id !== stream.id) throw streamDeleted(stream);
     return found;
   }

@@ -1,9 +1,9 @@
 import { unlessRefused } from '../../io/client/errors.js';
 import type { CallOptions } from '../../io/requests/call-options.js';
-import { inRounds, notListed } from '../engine-client/operate.js';
+import { countInBatches, unknownNameError } from '../engine-client/operate.js';
 import { countBetween } from './count.js';
 import type { StreamEngine, StreamInfo } from './engine.js';
-import { deadName, deadRange, groupStatus, type Group, type GroupStatus } from './groups/group.js';
+import { deadLetterStreamName, readDeadRange, groupStatus, type Group, type GroupStatus } from './groups/group.js';
 import type { Stream, StreamStatus } from './stream.js';
 import type { Streams } from './streams.js';
 
@@ -24,23 +24,25 @@ export async function countStreams(engine: StreamEngine, signal: AbortSignal, on
   const all = new Map((await engine.list({ signal })).map((info) => [info.name, info]));
   const count = async (info: StreamInfo): Promise<StreamCounts> => {
     const bounds = await engine.bounds(info, { signal });
-    const groups = await inRounds(await engine.groups.list(info, { signal }), signal, async (group) => {
-      const letters = all.get(deadName(info.name, group));
-      const dead = letters && (await unlessRefused('stream-deleted', deadRange(engine, letters, group, signal)));
+    const groups = await countInBatches(await engine.groups.list(info, { signal }), signal, async (group) => {
+      const letters = all.get(deadLetterStreamName(info.name, group));
+      const dead = letters && (await unlessRefused('stream-deleted', readDeadRange(engine, letters, group, signal)));
       const stored = await engine.groups.get(info, group, { signal });
       return groupStatus(engine, info, { group, dead: dead?.count ?? 0, ...stored }, bounds);
     });
     const records = bounds.reduce((sum, { start, end }, at) => sum + countBetween(engine, info, at, start, end), 0);
-    const bytes = bounds.some(({ bytes }) => bytes === null) ? null : bounds.reduce((sum, one) => sum + one.bytes!, 0);
+    const bytes = bounds.some(({ bytes }) => bytes === null)
+      ? null
+      : bounds.reduce((sum, partition) => sum + partition.bytes!, 0);
     return { ...info, bounds, records, bytes, groups };
   };
-  const [counted, ofDead] = [[] as StreamCounts[], new Set<string>()];
+  const [counted, deadLetterStreams] = [[] as StreamCounts[], new Set<string>()];
   // The list is sorted by name, so a stream precedes its dead-letter streams.
   for (const info of all.values()) {
     signal.throwIfAborted();
-    if (info.name !== (only ?? info.name) || ofDead.has(info.name)) continue;
+    if (info.name !== (only ?? info.name) || deadLetterStreams.has(info.name)) continue;
     const counts = await unlessRefused('stream-deleted', count(info));
-    for (const { group } of counts?.groups ?? []) ofDead.add(deadName(info.name, group));
+    for (const { group } of counts?.groups ?? []) deadLetterStreams.add(deadLetterStreamName(info.name, group));
     if (counts !== null) counted.push(counts);
   }
   return counted;
@@ -52,15 +54,15 @@ export function isTrimmed({ partitions }: GroupStatus): boolean {
 }
 
 /** Looks up an existing stream, so that a misspelt name creates nothing. @throws QuorateError with code `not-found` */
-export async function knownStream(streams: Streams, name: string, options?: CallOptions): Promise<Stream> {
+export async function requireStream(streams: Streams, name: string, options?: CallOptions): Promise<Stream> {
   const stream = streams.stream(name);
   const names = (await streams.streams(options)).map((info) => info.name);
   if (names.includes(name)) return stream;
-  throw notListed(`there is no stream ${name}`, names);
+  throw unknownNameError(`there is no stream ${name}`, names);
 }
 
 /** Looks up an existing group, so that a misspelt name creates nothing. @throws QuorateError with code `not-found` */
-export async function knownGroup(
+export async function requireGroup(
   stream: Stream,
   name: string,
   { remedy, ...options }: CallOptions & { readonly remedy?: string } = {},
@@ -68,5 +70,5 @@ export async function knownGroup(
   const group = stream.group(name);
   const names = await stream.groups(options);
   if (names.includes(name)) return group;
-  throw notListed(`the stream ${stream.name} has no group ${name}`, names, remedy);
+  throw unknownNameError(`the stream ${stream.name} has no group ${name}`, names, remedy);
 }

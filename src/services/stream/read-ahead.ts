@@ -6,7 +6,7 @@ import type { Log } from './log.js';
  * The maximum number of prefetched pages: per partition of a reader, and across all of a stream's readers in a process.
  */
 const DEPTH = 2;
-const MOST_PAGES = 16;
+const MAX_PAGES = 16;
 
 /** Reads pages for one reader, and prefetches the next pages while the reader is catching up. */
 export class ReadAhead {
@@ -23,11 +23,11 @@ export class ReadAhead {
 
   /** Makes one attempt, as `Log.read` does. */
   async read(partition: number, from: number, signal: AbortSignal): Promise<RecordPage> {
-    const early = await unlessAborted(this.#take(partition, from), signal);
+    const prefetched = await unlessAborted(this.#take(partition, from), signal);
     // A prefetched page may be stale, so only a fresh read can show that the reader is at the end.
-    const isUsable = early !== null && early.next < early.end;
-    const page = isUsable ? early : await this.#log.read(this.#info, partition, from, signal);
-    this.#fetchAfter(partition, from, page);
+    const isUsable = prefetched !== null && prefetched.next < prefetched.end;
+    const page = isUsable ? prefetched : await this.#log.read(this.#info, partition, from, signal);
+    this.#prefetch(partition, from, page);
     return page;
   }
 
@@ -51,7 +51,7 @@ export class ReadAhead {
     this.#queues.delete(partition);
   }
 
-  #fetchAfter(partition: number, from: number, { records, next, end }: RecordPage): void {
+  #prefetch(partition: number, from: number, { records, next, end }: RecordPage): void {
     const log = this.#log;
     const { caps } = log.link.engine;
     const first = caps.reusesOffsets === true ? (records.at(-1)?.offset ?? from) : next; // see `TruncationCheck`
@@ -61,10 +61,10 @@ export class ReadAhead {
     this.#queues.set(partition, queue);
     // The start of the page after next is predictable only after a full page without gaps.
     const depth = records.length === MAX_RECORDS && next - from === MAX_RECORDS ? DEPTH : 1;
-    while (queue.length < depth && log.pagesAhead < MOST_PAGES && next + (queue.length + 1) * step < end) {
+    while (queue.length < depth && log.pagesAhead < MAX_PAGES && next + (queue.length + 1) * step < end) {
       const offset = first + queue.length * step;
-      const page = withAnySignal([this.#closed.signal, log.link.closed], (either) =>
-        log.link.attempt(either, (signal) => log.read(this.#info, partition, offset, signal)),
+      const page = withAnySignal([this.#closed.signal, log.link.closed], (combined) =>
+        log.link.attempt(combined, (signal) => log.read(this.#info, partition, offset, signal)),
       );
       queue.push({ from: offset, page: page.catch(() => null) });
       log.pagesAhead++;

@@ -4,11 +4,11 @@ import type { CallOptions } from '../../io/requests/call-options.js';
 import type { DriverQuery } from '../../io/sql/query.js';
 import { Cursor, type PartitionPage } from './cursor.js';
 import type { InTransaction, StoredRecord, StreamInfo } from './engine.js';
-import { checkFrom, notVersioned, requireVersioned, type From, type Log, type Opened } from './log.js';
-import { foreignPosition, positionHead, type Offsets } from './position.js';
+import { checkFrom, notVersioned, requireVersioned, type From, type Log, type OpenedStream } from './log.js';
+import { foreignPosition, positionPrefix, type Offsets } from './position.js';
 import { ReadAhead } from './read-ahead.js';
 import { checkRounding, parseRecord, toRecord, type Decoding, type StreamRecord } from './record.js';
-import { Trail } from './trail.js';
+import { TruncationCheck } from './truncation-check.js';
 
 /** Options of `read` and `readBatches`. */
 export interface ReadOptions extends CallOptions {
@@ -53,24 +53,35 @@ export async function* readBatches(
     if (from === 'start' || from === 'end' || typeof from !== 'string') return;
     throw foreignPosition(log, from, 'belongs to a stream that does not exist');
   }
-  const begin = (signal: AbortSignal): Promise<readonly [Opened, Offsets]> =>
+  const begin = (signal: AbortSignal): Promise<readonly [OpenedStream, Offsets]> =>
     log.use(signal, async (opened) => {
       const { info } = opened;
       const partitions =
         partition === undefined
-          ? Array.from({ length: info.partitions }, (_, each) => each)
+          ? Array.from({ length: info.partitions }, (_, index) => index)
           : [checkNumber('partition', partition, { min: 0, max: info.partitions - 1 })];
       return [opened, await log.startsOf(info, from, signal, partitions)];
     });
   const [opened, first] = await log.link.call(signal, begin);
   const offsets = new Map(first);
-  for await (const page of (follow ? following : untilEnd)(log, opened, first, signal)) {
-    yield* decoded(log, page.records, page.partition, positionHead(opened.info, page.partition, offsets), decoding);
+  for await (const page of (follow ? followPages : readToEnd)(log, opened, first, signal)) {
+    yield* decodeBatch(
+      log,
+      page.records,
+      page.partition,
+      positionPrefix(opened.info, page.partition, offsets),
+      decoding,
+    );
     offsets.set(page.partition, page.next);
   }
 }
 
-async function* following(log: Log, opened: Opened, from: Offsets, signal: AbortSignal): AsyncGenerator<PartitionPage> {
+async function* followPages(
+  log: Log,
+  opened: OpenedStream,
+  from: Offsets,
+  signal: AbortSignal,
+): AsyncGenerator<PartitionPage> {
   const report = log.link.reporter(log.link.reporting, `a reader of the stream ${log.name} has trouble; retrying`);
   const cursor = new Cursor(log, opened, from, report);
   try {
@@ -80,21 +91,28 @@ async function* following(log: Log, opened: Opened, from: Offsets, signal: Abort
   }
 }
 
-async function* untilEnd(log: Log, opened: Opened, from: Offsets, signal: AbortSignal): AsyncGenerator<PartitionPage> {
+async function* readToEnd(
+  log: Log,
+  opened: OpenedStream,
+  from: Offsets,
+  signal: AbortSignal,
+): AsyncGenerator<PartitionPage> {
   const { link } = log;
   const { info } = opened;
   const call = <Result>(request: (signal: AbortSignal) => Promise<Result>): Promise<Result> =>
     log.noticing(opened, link.call(signal, request));
   const bounds = await call((signal) => log.bounds(info, signal, [...from.keys()]));
-  const open = [...from].filter(([partition, offset]) => offset < bounds[partition]!.end);
-  const trail = new Trail(link.engine, info);
+  const unfinished = [...from].filter(([partition, offset]) => offset < bounds[partition]!.end);
+  const truncationCheck = new TruncationCheck(link.engine, info);
   const pages = new ReadAhead(log, info);
   const nextPage = async (): Promise<PartitionPage | undefined> => {
-    if (open.length === 0) return undefined;
-    const [partition, offset] = open.shift()!;
+    if (unfinished.length === 0) return undefined;
+    const [partition, offset] = unfinished.shift()!;
     const { end } = bounds[partition]!;
-    const page = await trail.read(partition, offset, (from) => call((signal) => pages.read(partition, from, signal)));
-    if (page.next > offset && page.next < end) open.push([partition, page.next]);
+    const page = await truncationCheck.read(partition, offset, (from) =>
+      call((signal) => pages.read(partition, from, signal)),
+    );
+    if (page.next > offset && page.next < end) unfinished.push([partition, page.next]);
     const records = page.next > end ? page.records.filter((record) => record.offset < end) : page.records;
     return { partition, records, next: Math.min(page.next, end), end };
   };
@@ -136,35 +154,35 @@ export async function* readKey(
   log: Log,
   decoding: Decoding,
   { key, afterVersion }: { readonly key: string; readonly afterVersion: number },
-  given: AbortSignal | undefined,
+  callerSignal: AbortSignal | undefined,
   query?: DriverQuery,
 ): AsyncGenerator<readonly StreamRecord[], void> {
-  if (query === undefined && (await log.isMissing(given))) throw notVersioned(log.name, 'readKey');
+  if (query === undefined && (await log.isMissing(callerSignal))) throw notVersioned(log.name, 'readKey');
   const read = async (info: StreamInfo, options: InTransaction) => {
     const partition = log.partitionOf(requireVersioned(info, 'readKey'), key);
     const page = await log.link.engine.readKey(info, { partition, key, afterVersion }, options);
-    return { ...page, partition, head: positionHead(info, partition) };
+    return { ...page, partition, head: positionPrefix(info, partition) };
   };
   let hasMore = true;
   const nextPage = async () => {
     if (!hasMore) return undefined;
     const page = await (query === undefined
-      ? log.call(given, (info, signal) => read(info, { signal }))
-      : log.useIn(query, (info) => read(info, { query, signal: given })));
+      ? log.call(callerSignal, (info, signal) => read(info, { signal }))
+      : log.useIn(query, (info) => read(info, { query, signal: callerSignal })));
     afterVersion = page.records.at(-1)?.version ?? page.version;
     hasMore = afterVersion < page.version;
     return page;
   };
   // No prefetching in a transaction: the request could outlive it.
-  for await (const { records, partition, head } of pagesOf(nextPage, query === undefined, given))
-    yield* decoded(log, records, partition, head, decoding);
+  for await (const { records, partition, head } of pagesOf(nextPage, query === undefined, callerSignal))
+    yield* decodeBatch(log, records, partition, head, decoding);
 }
 
 /**
  * Decodes records into one batch, or none if there are no records. If a record is invalid, yields the earlier records
  * and then throws.
  */
-async function* decoded(
+async function* decodeBatch(
   log: Log,
   stored: readonly StoredRecord[],
   partition: number,
@@ -173,8 +191,8 @@ async function* decoded(
 ): AsyncGenerator<readonly StreamRecord[], void> {
   const records: StreamRecord[] = [];
   try {
-    for (const one of stored) {
-      const record = toRecord(one, partition, head, format);
+    for (const storedRecord of stored) {
+      const record = toRecord(storedRecord, partition, head, format);
       checkRounding(record, log.name, log.link.warnOnce);
       records.push(schema === undefined ? record : await parseRecord(schema, record));
     }

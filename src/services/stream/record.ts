@@ -5,7 +5,7 @@ import { checkOptionKeys, checkOptions, checkRecord } from '../../base/core/opti
 import type { WarnOnce } from '../../base/core/report.js';
 import { describeIssues, type StandardSchema } from '../../base/core/standard-schema.js';
 import { JSON_TOKENS } from '../../traffic/rpc/json.js';
-import { checkLabel, encode } from '../engine-client/texts.js';
+import { checkLabel, encode } from '../engine-client/strings.js';
 import { JSON_NULL, textOfData, withoutExact } from './bytes.js';
 import { recordBytes, type NewRecord, type StoredRecord } from './engine.js';
 import type { Position } from './position.js';
@@ -92,7 +92,7 @@ export interface Decoding {
 export const JSON_FORMAT: Format = {
   keyOf: (key) => checkLabel('key', key),
   encode({ key = null, data, headers }, id) {
-    if (key === '') throw new InvalidOptionError('key', key, `a string that is not empty${TO_COPY}`);
+    if (key === '') throw new InvalidOptionError('key', key, `a string that is not empty${COPY_HINT}`);
     const record = {
       id,
       key: key === null ? null : checkLabel('key', key),
@@ -108,13 +108,14 @@ export const JSON_FORMAT: Format = {
   },
 };
 
-const TO_COPY = "; to copy the records of other programs, open both streams with format: 'bytes'";
-const ROUNDED =
+const COPY_HINT = "; to copy the records of other programs, open both streams with format: 'bytes'";
+const ROUNDING_WARNING =
   "a record has a number that is too long for JavaScript, so its data is rounded; parse record.json yourself, or open the stream with format: 'bytes'";
 
 /** Warns once for each stream whose records lose digits when they are parsed. */
 export function checkRounding({ json }: StreamRecord, stream: string, warnOnce: WarnOnce): void {
-  if (json !== undefined) warnOnce(`rounded ${stream}`, 'not-encodable', () => `in the stream ${stream}, ${ROUNDED}`);
+  if (json !== undefined)
+    warnOnce(`rounded ${stream}`, 'not-encodable', () => `in the stream ${stream}, ${ROUNDING_WARNING}`);
 }
 
 /** Whether JSON has a number with 16 or more digits before the point that JavaScript would write differently. */
@@ -136,19 +137,19 @@ export function toNewRecord(
   const record = format.encode(draft, draft.id === undefined ? newId() : checkLabel('id', draft.id));
   const isSmall = 4 * record.data.length < MAX_RECORD_BYTES;
   if (isSmall || recordBytes(record) <= MAX_RECORD_BYTES) return record;
-  const what = `a record has ${recordBytes(record)} bytes with its id, key and headers, but the limit is ${MAX_RECORD_BYTES}`;
-  throw new QuorateError('too-large', `${what}; store its data elsewhere, and pass its name`);
+  const problem = `a record has ${recordBytes(record)} bytes with its id, key and headers, but the limit is ${MAX_RECORD_BYTES}`;
+  throw new QuorateError('too-large', `${problem}; store its data elsewhere, and pass its name`);
 }
 
 /** @throws InvalidOptionError; QuorateError with code `too-large` */
-export function checkHeaders(given: Readonly<Record<string, string>>): NewRecord['headers'] {
-  const entries = checkRecord('headers', given, 'an object of strings');
+export function checkHeaders(headers: Readonly<Record<string, string>>): NewRecord['headers'] {
+  const entries = checkRecord('headers', headers, 'an object of strings');
   for (const [name, value] of entries) {
     if (!HEADER_NAME.test(name) || /^quorate-/i.test(name))
       throw new InvalidOptionError(
         'the name of a header',
         name,
-        `1 to 64 letters, digits and _ . -, not starting with quorate-${TO_COPY}`,
+        `1 to 64 letters, digits and _ . -, not starting with quorate-${COPY_HINT}`,
       );
     if (typeof value !== 'string' || !isWellFormed(value) || value.includes('\0'))
       throw new InvalidOptionError(`headers.${name}`, value, 'a string without NUL or lone surrogates');
@@ -187,15 +188,15 @@ export function toRecord(stored: StoredRecord, partition: number, head: string, 
 
 /**
  * Parses data with a schema.
- * @param which - names the record in the error
+ * @param label - names the record in the error
  * @throws QuorateError with code `invalid-input`
  */
-export async function parseData(schema: StandardSchema, data: unknown, which: string): Promise<unknown> {
+export async function parseData(schema: StandardSchema, data: unknown, label: string): Promise<unknown> {
   const result = await schema['~standard'].validate(data);
   if (result.issues === undefined) return result.value;
   throw new QuorateError(
     'invalid-input',
-    `the data of ${which}, read as ${isBytes(data) ? 'bytes' : 'JSON'}, fails the schema: ${describeIssues(result.issues)}`,
+    `the data of ${label}, read as ${isBytes(data) ? 'bytes' : 'JSON'}, fails the schema: ${describeIssues(result.issues)}`,
   );
 }
 

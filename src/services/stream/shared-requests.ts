@@ -9,7 +9,7 @@ type Request<Answer> = (signal: AbortSignal, partitions: readonly number[]) => P
 /** One request and its waiting callers. */
 interface Flight {
   readonly answer: Promise<unknown>;
-  readonly left: AbortController;
+  readonly abandoned: AbortController;
   readonly partitions: Set<number>;
   callers: number;
   isSent: boolean;
@@ -32,7 +32,7 @@ export class SharedRequests {
   ): Promise<Answer> {
     signal.throwIfAborted();
     const newest = this.#flights.get(question);
-    const flight = newest?.isSent === false ? newest : flightAfter(newest, request);
+    const flight = newest?.isSent === false ? newest : queueFlight(newest, request);
     this.#flights.set(question, flight);
     flight.callers++;
     for (const partition of partitions) flight.partitions.add(partition);
@@ -41,20 +41,20 @@ export class SharedRequests {
     } finally {
       if (--flight.callers === 0) {
         if (this.#flights.get(question) === flight) this.#flights.delete(question);
-        if (signal.aborted) flight.left.abort(signal.reason);
+        if (signal.aborted) flight.abandoned.abort(signal.reason);
       }
     }
   }
 }
 
-function flightAfter(before: Flight | undefined, request: Request<unknown>): Flight {
-  const left = new AbortController();
+function queueFlight(previous: Flight | undefined, request: Request<unknown>): Flight {
+  const abandoned = new AbortController();
   const send = (): Promise<unknown> => {
     flight.isSent = true;
-    left.signal.throwIfAborted();
-    return unlessAborted(request(left.signal, [...flight.partitions]), left.signal);
+    abandoned.signal.throwIfAborted();
+    return unlessAborted(request(abandoned.signal, [...flight.partitions]), abandoned.signal);
   };
-  const answer = Promise.resolve(before?.answer).then(send, send);
-  const flight: Flight = { answer, left, partitions: new Set(), callers: 0, isSent: false };
+  const answer = Promise.resolve(previous?.answer).then(send, send);
+  const flight: Flight = { answer, abandoned, partitions: new Set(), callers: 0, isSent: false };
   return flight;
 }

@@ -10,24 +10,24 @@ export const MAX_DEAD_STREAMS = 10_000;
 /** The maximum number of streams in a listing. */
 export const MAX_LISTED = MAX_STREAMS + MAX_DEAD_STREAMS;
 
-export function isOfDeadLetters(name: string): boolean {
+export function isDeadLetterStream(name: string): boolean {
   return name.endsWith(DEAD_SUFFIX);
 }
 
 /** The quota for streams of this kind: regular or dead-letter. */
-export function mostStreamsLike(name: string): number {
-  return isOfDeadLetters(name) ? MAX_DEAD_STREAMS : MAX_STREAMS;
+export function streamQuotaOf(name: string): number {
+  return isDeadLetterStream(name) ? MAX_DEAD_STREAMS : MAX_STREAMS;
 }
 
 /** Whether the quota allows a new stream with this name. */
-export function hasRoomFor(name: string, streams: ReadonlyMap<string, unknown>): boolean {
-  const most = mostStreamsLike(name);
-  const isAlike = (other: string): boolean => isOfDeadLetters(other) === isOfDeadLetters(name);
-  return streams.size < most || [...streams.keys()].filter(isAlike).length < most;
+export function canCreateStream(name: string, streams: ReadonlyMap<string, unknown>): boolean {
+  const quota = streamQuotaOf(name);
+  const isSameKind = (other: string): boolean => isDeadLetterStream(other) === isDeadLetterStream(name);
+  return streams.size < quota || [...streams.keys()].filter(isSameKind).length < quota;
 }
 
 /** Creates the `stream-full` error for an exhausted quota. */
 export function tooManyStreams(stream: StreamDefinition): QuorateError {
-  const kind = isOfDeadLetters(stream.name) ? 'streams of dead letters' : 'streams';
-  return streamFull(stream, `there may be ${mostStreamsLike(stream.name)} ${kind}; delete some`);
+  const kind = isDeadLetterStream(stream.name) ? 'streams of dead letters' : 'streams';
+  return streamFull(stream, `there may be ${streamQuotaOf(stream.name)} ${kind}; delete some`);
 }

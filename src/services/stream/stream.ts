@@ -1,6 +1,6 @@
 import { InvalidOptionError, QuorateError } from '../../base/core/errors.js';
 import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
-import { checkHandler } from '../../base/core/returned.js';
+import { checkHandler } from '../../base/core/callback-results.js';
 import type { StandardSchema } from '../../base/core/standard-schema.js';
 import { checkSignal } from '../../base/waiting/index.js';
 import type { CallOptions } from '../../io/requests/call-options.js';
@@ -12,13 +12,13 @@ import { eachOf } from './each-of.js';
 import type { Bounds, StreamInfo } from './engine.js';
 import { Consumer } from './groups/consumer.js';
 import { checkGroupName, Group } from './groups/group.js';
-import { tableOf } from './groups/rules.js';
+import { createPositionTable } from './groups/rules.js';
 import type { ConsumeInOptions, ConsumeOptions, Delivery, DeliveryIn, GroupOptions } from './groups/rules.js';
 import { checkFrom, notVersioned, requireVersioned, type From, type Log } from './log.js';
 import { toPosition, type Position } from './position.js';
 import { checkReadOptions, queryOf, readBatches, readKey, type ReadOptions } from './read.js';
 import { parseData, toNewRecord, type Format, type RecordDraft, type StreamRecord } from './record.js';
-import { GIVEN_ID } from './shared-ids.js';
+import { USER_ID_MARKER } from './id-collision-resolver.js';
 import { traceAppend } from './traced.js';
 
 /** Options of {@link Stream.append}. */
@@ -134,12 +134,13 @@ export class Stream<Input = unknown, Data = Input> {
       throw new InvalidOptionError('key', other.key, 'the same in all records when expected is given');
     if (expected !== null)
       for (const [at, { id }] of drafts.entries())
-        if (id !== undefined) Object.assign(records[at]!, { [GIVEN_ID]: true });
+        if (id !== undefined) Object.assign(records[at]!, { [USER_ID_MARKER]: true });
     const query = options !== undefined && 'query' in options ? checkFunction('query', options.query) : undefined;
-    const checked = schema && Promise.all(records.map((one) => parseData(schema, format.decode(one).data, 'a record')));
-    checked?.catch(() => null); // the append rejects with this error, unless it fails earlier
+    const validation =
+      schema && Promise.all(records.map((record) => parseData(schema, format.decode(record).data, 'a record')));
+    validation?.catch(() => null); // the append rejects with this error, unless it fails earlier
     return traceAppend<AppendResult<Position | null>>(this.name, records, (records) => {
-      const request = { records, expected, mayBePassed, checked, signal };
+      const request = { records, expected, mayBePassed, checked: validation, signal };
       return query === undefined ? appender.append(request) : appender.appendIn(query, request);
     });
   }
@@ -175,11 +176,11 @@ export class Stream<Input = unknown, Data = Input> {
       this.#log.link.reporting,
     );
     const query = queryOf(this.#log, options);
-    const place = {
+    const keyQuery = {
       key: this.#parts.format.keyOf(key),
       afterVersion: checkNumber('afterVersion', afterVersion, { min: 0 }),
     };
-    const batches = stoppable(options.signal, (signal) => readKey(this.#log, this.#parts, place, signal, query));
+    const batches = stoppable(options.signal, (signal) => readKey(this.#log, this.#parts, keyQuery, signal, query));
     return eachOf(batches) as AsyncIterableIterator<StreamRecord<Data>>;
   }
 
@@ -213,7 +214,7 @@ export class Stream<Input = unknown, Data = Input> {
    * @throws InvalidOptionError
    */
   group(name: string, options: GroupOptions = {}): Group<Input> {
-    const table = tableOf(
+    const table = createPositionTable(
       checkOptionKeys('group', Object(options) as GroupOptions, 'database table', this.#log.link.reporting),
       this.#log.link.engine,
     );
@@ -223,9 +224,9 @@ export class Stream<Input = unknown, Data = Input> {
   /** Lists the names of the stream's consumer groups, up to 1,000. */
   async groups(options?: CallOptions): Promise<readonly string[]> {
     const { groups } = this.#log.link.engine;
-    const given = signalOf('groups', options, this.#log.link.reporting);
-    if (await this.#log.isMissing(given)) return [];
-    return this.#log.call(given, (info, signal) => groups.list(info, { signal }));
+    const callerSignal = signalOf('groups', options, this.#log.link.reporting);
+    if (await this.#log.isMissing(callerSignal)) return [];
+    return this.#log.call(callerSignal, (info, signal) => groups.list(info, { signal }));
   }
 
   /** Returns the stream's layout, limits and offsets. Creates the stream if it is missing, since `end` needs its id. */
@@ -264,9 +265,9 @@ export class Stream<Input = unknown, Data = Input> {
   async erase(key: string, options?: CallOptions): Promise<void> {
     const log = this.#log;
     const stored = this.#parts.format.keyOf(key);
-    const given = signalOf('erase', options, this.#log.link.reporting);
-    if (await log.isMissing(given)) throw notVersioned(log.name, 'erase');
-    await log.call(given, (info, signal) =>
+    const callerSignal = signalOf('erase', options, this.#log.link.reporting);
+    if (await log.isMissing(callerSignal)) throw notVersioned(log.name, 'erase');
+    await log.call(callerSignal, (info, signal) =>
       log.link.engine.erase(info, log.partitionOf(requireVersioned(info, 'erase'), stored), stored, { signal }),
     );
   }

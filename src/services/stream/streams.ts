@@ -10,12 +10,12 @@ import {
 import type { CallOptions } from '../../io/requests/call-options.js';
 import { signalOf } from '../coordination/waits.js';
 import { Link, LINK_KEYS, type LinkOptions } from '../engine-client/link.js';
-import { checkName } from '../engine-client/texts.js';
+import { checkName } from '../engine-client/strings.js';
 import { Appender } from './appender.js';
 import { BYTES_FORMAT } from './bytes-format.js';
 import { MAX_PARTITIONS, MAX_STREAMS, type StreamEngine, type StreamInfo } from './engine.js';
-import { deadName } from './groups/group.js';
-import { Log, type StreamLink, type Wanted } from './log.js';
+import { deadLetterStreamName } from './groups/group.js';
+import { Log, type StreamLink, type RequestedSettings } from './log.js';
 import { JSON_FORMAT, type Format } from './record.js';
 import { Stream } from './stream.js';
 
@@ -107,10 +107,15 @@ export class Streams implements AsyncDisposable {
       'partitions versioned maxBytes maxAgeMs schema format',
       this.#link.reporting,
     );
-    const appender = this.#appenderOf(checkStreamName(this.engine, name), wantedOf(this.engine, options));
+    const appender = this.#appenderOf(checkStreamName(this.engine, name), checkSettings(this.engine, options));
     const schema = options.schema === undefined ? undefined : checkSchema('schema', options.schema);
     const format = formatOf(this.engine, options.format);
-    return new Stream({ appender, schema, format, deadOf: (group) => this.#appenderOf(deadName(name, group), {}) });
+    return new Stream({
+      appender,
+      schema,
+      format,
+      deadOf: (group) => this.#appenderOf(deadLetterStreamName(name, group), {}),
+    });
   }
 
   /** Sets the default of `maxAttempts`. @internal */
@@ -137,9 +142,9 @@ export class Streams implements AsyncDisposable {
     return this.close();
   }
 
-  #appenderOf(name: string, wanted: Wanted): Appender {
-    const key = `${name} ${JSON.stringify(wanted)}`;
-    const appender = this.#appenders.get(key) ?? new Appender(new Log(this.#link, name, wanted), this.#unsent);
+  #appenderOf(name: string, settings: RequestedSettings): Appender {
+    const key = `${name} ${JSON.stringify(settings)}`;
+    const appender = this.#appenders.get(key) ?? new Appender(new Log(this.#link, name, settings), this.#unsent);
     this.#appenders.set(key, appender);
     evictOldest(this.#appenders, 2 * MAX_STREAMS);
     return appender;
@@ -148,8 +153,8 @@ export class Streams implements AsyncDisposable {
 
 /** Also accepts the longer names of dead-letter streams, so that operators can read them. */
 function checkStreamName({ maxNameLength }: StreamEngine, name: string): string {
-  const isOfDead = typeof name === 'string' && /^[\w.-]{1,64}\.[\w-]{1,48}\.dead$/.test(name);
-  return isOfDead ? name : checkName('name', name, maxNameLength);
+  const isDeadLetterName = typeof name === 'string' && /^[\w.-]{1,64}\.[\w-]{1,48}\.dead$/.test(name);
+  return isDeadLetterName ? name : checkName('name', name, maxNameLength);
 }
 
 function formatOf({ name, caps }: StreamEngine, format: unknown = 'json'): Format {
@@ -162,7 +167,10 @@ function formatOf({ name, caps }: StreamEngine, format: unknown = 'json'): Forma
   );
 }
 
-function wantedOf({ name, caps }: StreamEngine, { partitions, versioned, maxBytes, maxAgeMs }: StreamOptions): Wanted {
+function checkSettings(
+  { name, caps }: StreamEngine,
+  { partitions, versioned, maxBytes, maxAgeMs }: StreamOptions,
+): RequestedSettings {
   const limit = (option: string, value: number): number | null =>
     value === Infinity ? null : checkNumber(option, value, { min: 1 });
   if (versioned === true && !caps.versions)

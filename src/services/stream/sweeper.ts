@@ -10,10 +10,10 @@ const SLACK = 1 / 16;
 /**
  * The minimum and maximum interval between sweeps by age, and the delay between a sweep's requests, in milliseconds.
  */
-const [MIN_MS, MAX_MS, REST_MS] = [250, 60_000, 5];
+const [MIN_MS, MAX_MS, STEP_DELAY_MS] = [250, 60_000, 5];
 
 /** A writer rereads the stored limits after appending this many bytes, but at most once per `MIN_MS`. */
-const LOOK_BYTES = 1024 ** 2;
+const REFRESH_BYTES = 1024 ** 2;
 
 /**
  * Enforces a stream's stored retention limits. It runs in every process that has opened the stream, and any process may
@@ -22,61 +22,63 @@ const LOOK_BYTES = 1024 ** 2;
 export class Sweeper {
   readonly #log: Log;
   readonly #pause: WakeablePause;
-  readonly #over = new AbortController();
+  readonly #stopped = new AbortController();
   #info: StreamInfo;
-  #lookedAt: number;
+  #refreshedAt: number;
   #bytes = 0;
 
   constructor(log: Log, info: StreamInfo) {
     const { clock, engine, closed } = log.link;
     this.#log = log;
     this.#info = info;
-    this.#lookedAt = clock.now();
+    this.#refreshedAt = clock.now();
     this.#pause = new WakeablePause(clock);
-    if (!info.versioned && engine.caps.administers) void this.#run().finally(linkAbort(this.#over, [closed]));
+    if (!info.versioned && engine.caps.administers) void this.#run().finally(linkAbort(this.#stopped, [closed]));
   }
 
   appended(bytes: number): void {
     this.#bytes += bytes;
     const isBeyondSlack = this.#bytes >= (this.#info.maxBytes ?? Infinity) * SLACK;
-    if (!isBeyondSlack && !(this.#bytes >= LOOK_BYTES && this.#mayLook)) return;
+    if (!isBeyondSlack && !(this.#bytes >= REFRESH_BYTES && this.#mayRefresh)) return;
     this.#bytes = 0;
     this.#pause.wake();
   }
 
   stop(): void {
-    this.#over.abort();
+    this.#stopped.abort();
   }
 
-  get #mayLook(): boolean {
-    return this.#log.link.clock.now() - this.#lookedAt >= MIN_MS;
+  get #mayRefresh(): boolean {
+    return this.#log.link.clock.now() - this.#refreshedAt >= MIN_MS;
   }
 
   async #run(): Promise<void> {
     const { link, name } = this.#log;
     const { clock, random, engine } = link;
-    const { signal } = this.#over;
+    const { signal } = this.#stopped;
     const report = link.reporter(link.reporting, `old records of the stream ${name} cannot be removed`);
-    const failed = (error: unknown): void => (isQuorateError(error, 'stream-deleted') ? this.stop() : report(error));
+    const onFailure = (error: unknown): void => (isQuorateError(error, 'stream-deleted') ? this.stop() : report(error));
     const sweep = (): Promise<boolean> => link.attempt(signal, (signal) => engine.sweep(this.#info, { signal }));
     while (!signal.aborted) {
-      if (this.#mayLook) await this.#look();
+      if (this.#mayRefresh) await this.#refreshLimits();
       const { maxBytes, maxAgeMs } = this.#info;
       // This rejects only when the sweeper or the engine is closed.
       const hasMore =
         (maxBytes ?? maxAgeMs) !== null &&
-        (await retryForever({ ...BACK_OFF, clock, random, signal }, sweep, failed).catch(() => null));
+        (await retryForever({ ...BACK_OFF, clock, random, signal }, sweep, onFailure).catch(() => null));
       if (hasMore === null) return;
       const everyMs = Math.min(Math.max((maxAgeMs ?? Infinity) * SLACK, MIN_MS), MAX_MS);
-      await (hasMore ? pauseInBackground(clock, REST_MS, signal) : this.#pause.wait(everyMs, signal));
+      await (hasMore ? pauseInBackground(clock, STEP_DELAY_MS, signal) : this.#pause.wait(everyMs, signal));
     }
   }
 
   /** Rereads the stored limits. On failure, the cached limits stay in effect. */
-  async #look(): Promise<void> {
+  async #refreshLimits(): Promise<void> {
     const { link } = this.#log;
-    this.#lookedAt = link.clock.now();
-    const stored = await link.attempt(this.#over.signal, (signal) => this.#log.stored(signal)).catch(() => this.#info);
+    this.#refreshedAt = link.clock.now();
+    const stored = await link
+      .attempt(this.#stopped.signal, (signal) => this.#log.stored(signal))
+      .catch(() => this.#info);
     if (stored?.id === this.#info.id) this.#info = stored;
     else if (link.engine.find !== undefined) this.stop(); // the stream was deleted
   }

@@ -37,7 +37,7 @@ export interface FenceAnswer<Result> {
 }
 
 /** Longer results are not predicted; they are always written after the work. */
-const MAX_LIKELY_LENGTH = 100;
+const MAX_PREDICTED_LENGTH = 100;
 
 /** Options of a {@link BranchFence}. */
 export interface BranchFenceOptions {
@@ -62,7 +62,7 @@ export class BranchFence {
   readonly #select: Statement;
   readonly #store: Statement;
   /** The predicted encoded result of the next operation. If the prediction is right, the row needs no second write. */
-  #likely: string | null = null;
+  #predictedResult: string | null = null;
 
   /** @throws InvalidOptionError */
   constructor(database: Database, options: BranchFenceOptions = {}) {
@@ -77,18 +77,21 @@ export class BranchFence {
       `result ${types.text}`,
       'PRIMARY KEY (transaction_id, branch, operation)',
     ]);
-    const isThisOne = 'transaction_id = $1 AND branch = $2 AND operation = $3';
+    const matchesOperation = 'transaction_id = $1 AND branch = $2 AND operation = $3';
     // MySQL reports an existing row only by an error, which does not abort the transaction.
-    const unlessThere = dialect === 'mysql' ? '' : ' ON CONFLICT DO NOTHING';
+    const onConflict = dialect === 'mysql' ? '' : ' ON CONFLICT DO NOTHING';
     const returning = dialect === 'mysql' ? '' : ' RETURNING 1 AS inserted';
     const columns = 'transaction_id, branch, operation, inserted_by, result';
-    const insert = `INSERT INTO ${this.#table.name} (${columns}) VALUES ($1, $2, $3, $4, $5)${unlessThere}`;
+    const insert = `INSERT INTO ${this.#table.name} (${columns}) VALUES ($1, $2, $3, $4, $5)${onConflict}`;
     this.#insert = statement(dialect, `${insert}${returning}`);
     this.#insertQuickly = dialect === 'sqlite' ? statement(dialect, insert) : this.#insert;
     // A plain SELECT of MySQL may not see what was committed since the transaction began.
     const lock = dialect === 'mysql' ? ' LOCK IN SHARE MODE' : '';
-    this.#select = statement(dialect, `SELECT inserted_by, result FROM ${this.#table.name} WHERE ${isThisOne}${lock}`);
-    this.#store = statement(dialect, `UPDATE ${this.#table.name} SET result = $4 WHERE ${isThisOne}`);
+    this.#select = statement(
+      dialect,
+      `SELECT inserted_by, result FROM ${this.#table.name} WHERE ${matchesOperation}${lock}`,
+    );
+    this.#store = statement(dialect, `UPDATE ${this.#table.name} SET result = $4 WHERE ${matchesOperation}`);
   }
 
   /** The statements that create the table, for your own migrations. */
@@ -125,9 +128,9 @@ export class BranchFence {
     let mayHaveCommitted = false;
     const attempt = (): Promise<FenceAnswer<Result>> =>
       this.database.transaction((query) =>
-        this.runIn(query, operation, (...given) => {
+        this.runIn(query, operation, (...args) => {
           mayHaveCommitted = false; // no fence row existed, so no earlier attempt committed
-          return work(...given);
+          return work(...args);
         }),
       );
     try {
@@ -135,8 +138,8 @@ export class BranchFence {
     } catch (error) {
       if (!isQuorateError(error, 'commit-unknown')) throw error;
       mayHaveCommitted = true;
-      return attempt().catch((again: unknown) => {
-        throw mayHaveCommitted ? error : again;
+      return attempt().catch((retryError: unknown) => {
+        throw mayHaveCommitted ? error : retryError;
       });
     }
   }
@@ -147,19 +150,19 @@ export class BranchFence {
     operation: FencedOperation,
     work: (query: Query) => Result | Promise<Result>,
   ): Promise<FenceAnswer<Result>> {
-    const likely = this.#likely;
-    const verdict = await this.#enter(query, operation, this.#insertQuickly, likely);
+    const predicted = this.#predictedResult;
+    const verdict = await this.#enter(query, operation, this.#insertQuickly, predicted);
     if (verdict === 'first') {
       const result = await work(query);
-      const text = textOf(result);
+      const text = encodeResult(result);
       if (text !== null) warnOfJsonLoss(`a result in ${this.table}`, result, text);
-      if (text !== likely) await this.#store(query, ...namesOf(operation), text);
-      this.#likely = text !== null && text.length > MAX_LIKELY_LENGTH ? null : text;
+      if (text !== predicted) await this.#store(query, ...namesOf(operation), text);
+      this.#predictedResult = text !== null && text.length > MAX_PREDICTED_LENGTH ? null : text;
       return { verdict, result };
     }
     const [row] = verdict === 'repeated' ? await this.#select(query, ...namesOf(operation)) : [];
     const text = row?.['result'];
-    return { verdict, result: typeof text === 'string' ? (resultOf(text) as Result) : undefined };
+    return { verdict, result: typeof text === 'string' ? (decodeResult(text) as Result) : undefined };
   }
 
   /**
@@ -189,22 +192,22 @@ export class BranchFence {
   }
 
   /** Whether an operation was done. If not, inserts its row, which blocks it permanently. */
-  async #wasDone(query: DriverQuery, operation: FencedOperation, by: string): Promise<boolean> {
+  async #wasDone(query: DriverQuery, operation: FencedOperation, insertedBy: string): Promise<boolean> {
     const names = namesOf(operation);
-    return !(await this.#insertRow(query, names, by)) && (await this.#insertedBy(query, names)) === names[2];
+    return !(await this.#insertRow(query, names, insertedBy)) && (await this.#insertedBy(query, names)) === names[2];
   }
 
   /** @returns `true` if the row was inserted, `false` if it already existed */
   async #insertRow(
     query: DriverQuery,
     names: Names,
-    by: string,
+    insertedBy: string,
     insert: Statement = this.#insert,
     result: string | null = null,
   ): Promise<boolean> {
     const { dialect } = this.database;
     try {
-      const rows = await insert(query, ...names, by, result);
+      const rows = await insert(query, ...names, insertedBy, result);
       if (dialect === 'sqlite' && insert === this.#insertQuickly) return (await changedRows(dialect, query, rows)) > 0;
       return dialect === 'mysql' || rows.length > 0;
     } catch (error) {
@@ -259,13 +262,13 @@ export type FenceOptions = BranchFenceOptions;
 /** Precedes a result that is stored as a {@link StoredValue}. No JSON begins with it. */
 const WITH_BIGINTS = 'bigints:';
 
-function resultOf(text: string): unknown {
+function decodeResult(text: string): unknown {
   if (!text.startsWith(WITH_BIGINTS)) return JSON.parse(text);
   return valueOf(JSON.parse(text.slice(WITH_BIGINTS.length)) as StoredValue);
 }
 
 /** @throws InvalidOptionError, so that the work is not repeated for a result that can never be stored */
-function textOf(result: unknown): string | null {
+function encodeResult(result: unknown): string | null {
   try {
     return JSON.stringify(result) ?? null;
   } catch {

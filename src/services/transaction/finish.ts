@@ -29,7 +29,7 @@ export const nameOf = ({ transaction, branch }: BranchNames): string =>
  * @throws QuorateError with code `lock-timeout`. This may be a deadlock across two databases, which neither can detect;
  *   retrying does not help while the other branches hold their locks
  */
-export async function workOn<Result>(
+export async function runFenced<Result>(
   fence: BranchFence,
   query: Query,
   names: BranchNames,
@@ -38,8 +38,8 @@ export async function workOn<Result>(
   try {
     const verdict = await fence.enter(query, runOf(names));
     if (verdict === 'first') return await work();
-    const how = verdict === 'late' ? 'cancelled before its work began' : 'committed earlier';
-    throw new QuorateError('branch-ended', `${nameOf(names)} was ${how}; begin another transaction`);
+    const state = verdict === 'late' ? 'cancelled before its work began' : 'committed earlier';
+    throw new QuorateError('branch-ended', `${nameOf(names)} was ${state}; begin another transaction`);
   } catch (error) {
     throw isLockTimeout(error) ? lockTimeout(names, error) : error;
   }
@@ -54,7 +54,7 @@ export function lockTimeout(names: BranchNames, cause: unknown): QuorateError {
 }
 
 /** Limits how long the statements of a transaction wait for locks. */
-export const limitWaits = {
+export const lockTimeoutSql = {
   postgres: {
     begin: (query: Query, ms: number) => query(`SET LOCAL lock_timeout = ${ms}`),
     end: () => Promise.resolve(), // SET LOCAL ends with the transaction
@@ -84,7 +84,7 @@ export async function endBranch(
   const deadline = clock.now() + BUSY_MS;
   for (let failures = 1; ; failures++) {
     if ((await end()) && decision === 'commit') return; // a rolled-back branch must also be fenced, or it could run again
-    const isOver = await (decision === 'commit' ? wasCommitted(fence, context) : staysAway(fence, context));
+    const isOver = await (decision === 'commit' ? wasCommitted(fence, context) : blockRerun(fence, context));
     if (isOver) return;
     context.signal.throwIfAborted();
     if (clock.now() >= deadline) {
@@ -96,16 +96,16 @@ export async function endBranch(
 
 /** @returns `false` while the branch is still open */
 async function wasCommitted(fence: BranchFence, names: BranchNames): Promise<boolean> {
-  const verdict = await enterAtOnce(fence, runOf(names), []);
+  const verdict = await tryEnterFence(fence, runOf(names), []);
   if (verdict === null || verdict === 'repeated') return verdict !== null;
   const message = `${nameOf(names)} cannot be committed: it was rolled back, though the decision is to commit; do its work by hand`;
   throw new QuorateError('branch-lost', message);
 }
 
 /** Fences a rolled-back branch so that it cannot run again. @returns `false` while the branch is still open */
-async function staysAway(fence: BranchFence, names: BranchNames): Promise<boolean> {
+async function blockRerun(fence: BranchFence, names: BranchNames): Promise<boolean> {
   const cancel = { ...runOf(names), operation: 'cancel', undoes: 'run' };
-  const verdict = await enterAtOnce(fence, cancel, ['empty']);
+  const verdict = await tryEnterFence(fence, cancel, ['empty']);
   if (verdict !== 'first') return verdict !== null;
   const message = `${nameOf(names)} cannot be rolled back: it was committed, though the decision is to abort; undo its work by hand`;
   throw new QuorateError('branch-committed', message);
@@ -117,25 +117,25 @@ async function staysAway(fence: BranchFence, names: BranchNames): Promise<boolea
  * @param commitOn - the verdicts for which the fence row is committed
  * @returns `null` while another transaction holds the row
  */
-export async function enterAtOnce(
+export async function tryEnterFence(
   fence: BranchFence,
   operation: FencedOperation,
-  keeps: readonly FenceVerdict[],
+  commitOn: readonly FenceVerdict[],
 ): Promise<FenceVerdict | null> {
   const isPostgres = fence.database.dialect === 'postgres';
   return fence.database.connection(async (query) => {
     await query('BEGIN');
     try {
-      await limitWaits[isPostgres ? 'postgres' : 'mysql'].begin(query, 100);
+      await lockTimeoutSql[isPostgres ? 'postgres' : 'mysql'].begin(query, 100);
       const verdict = await fence.enter(query, operation);
-      await query(keeps.includes(verdict) ? 'COMMIT' : 'ROLLBACK');
+      await query(commitOn.includes(verdict) ? 'COMMIT' : 'ROLLBACK');
       return verdict;
     } catch (error) {
       await query('ROLLBACK').catch(() => {});
       if (faultOf(error) === 'conflict') return null;
       throw error;
     } finally {
-      await limitWaits[isPostgres ? 'postgres' : 'mysql'].end(query);
+      await lockTimeoutSql[isPostgres ? 'postgres' : 'mysql'].end(query);
     }
   });
 }

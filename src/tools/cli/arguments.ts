@@ -1,6 +1,6 @@
 import { isIP } from 'node:net';
 import { journalKeysOf, KEY_OPTIONS, type JournalKeys } from './journal-keys.js';
-import { numberOf, parseOptions, shown, wrong } from './shell.js';
+import { parseNumberOption, parseOptions, quoteArg, usageError } from './shell.js';
 import { appUrlOf, type AppUrl } from './store/choice.js';
 
 /** A parsed `help`, `--version` or `journal` command. */
@@ -59,19 +59,19 @@ export function parseCommand(args: readonly string[], environment: NodeJS.Proces
   if (noun === 'help') return { type: 'help', topic: verb, json };
   if (values.version === true) return { type: 'version', json };
   if (noun !== 'journal')
-    throw wrong(noun === undefined ? 'no command is given' : `there is no command ${shown(noun)}`);
+    throw usageError(noun === undefined ? 'no command is given' : `there is no command ${quoteArg(noun)}`);
   if (verb !== 'restore' && (values['as-new-cluster'] ?? values.member) !== undefined) {
-    throw wrong('--as-new-cluster and --member are only for journal restore');
+    throw usageError('--as-new-cluster and --member are only for journal restore');
   }
   if (verb !== 'restore' && verb !== 'backup' && journalKeysOf(values) !== null) {
-    throw wrong('--key-file is only for journal restore and journal backup');
+    throw usageError('--key-file is only for journal restore and journal backup');
   }
   if (verb !== 'backup' && (values.every ?? values.keep) !== undefined) {
-    throw wrong('--every and --keep are only for journal backup');
+    throw usageError('--every and --keep are only for journal backup');
   }
   const acceptTruncated = values['accept-truncated'] ?? false;
   if (acceptTruncated && (verb !== 'backup' || values.every !== undefined)) {
-    throw wrong('--accept-truncated is only for journal backup without --every');
+    throw usageError('--accept-truncated is only for journal backup without --every');
   }
   switch (verb) {
     case 'check': {
@@ -80,31 +80,33 @@ export function parseCommand(args: readonly string[], environment: NodeJS.Proces
     }
     case 'backup': {
       const [directory, target] = expectPaths(paths, 'DIRECTORY', 'TARGET');
-      return { type: 'backup', directory, target, json, acceptTruncated, regularly: regularityOf(values) };
+      return { type: 'backup', directory, target, json, acceptTruncated, regularly: backupScheduleOf(values) };
     }
     case 'restore': {
       const [backup, target] = expectPaths(paths, 'BACKUP', 'TARGET');
       return { type: 'restore', backup, target, json, ...newClusterOf(values, environment) };
     }
     default:
-      throw wrong(verb === undefined ? 'journal needs a command' : `there is no command journal ${shown(verb)}`);
+      throw usageError(
+        verb === undefined ? 'journal needs a command' : `there is no command journal ${quoteArg(verb)}`,
+      );
   }
 }
 
-function regularityOf(values: Values): BackupCommand['regularly'] {
+function backupScheduleOf(values: Values): BackupCommand['regularly'] {
   const { every, keep } = values;
   const keys = journalKeysOf(values);
   if (every !== undefined) {
-    const everyMs = 1000 * numberOf('--every', every, 1e8, 1);
-    return { everyMs, keep: numberOf('--keep', keep ?? '7', 1e6, 1), keys };
+    const everyMs = 1000 * parseNumberOption('--every', every, 1e8, 1);
+    return { everyMs, keep: parseNumberOption('--keep', keep ?? '7', 1e6, 1), keys };
   }
   if (keep === undefined && keys === null) return null;
-  throw wrong('--keep and --key-file of backup need --every');
+  throw usageError('--keep and --key-file of backup need --every');
 }
 
 function expectPaths<N extends string[]>(paths: readonly string[], ...names: N): { [K in keyof N]: string } {
   if (paths.length === names.length && !paths.includes('')) return paths as unknown as { [K in keyof N]: string };
-  throw wrong(`${names.join(' and ')} must be given, found ${paths.map(shown).join(' ') || 'nothing'}`);
+  throw usageError(`${names.join(' and ')} must be given, found ${paths.map(quoteArg).join(' ') || 'nothing'}`);
 }
 
 function newClusterOf(
@@ -114,19 +116,19 @@ function newClusterOf(
   const { 'as-new-cluster': cluster, member = [] } = values;
   if (cluster === undefined) {
     const why = 'a member that is reset to a backup would forget its votes and the writes that it acknowledged';
-    throw wrong(`--as-new-cluster must name a new cluster: ${why}`);
+    throw usageError(`--as-new-cluster must name a new cluster: ${why}`);
   }
   const app = appUrlOf(environment);
   if (member.length === 0 && app !== undefined) return { cluster, keys: journalKeysOf(values), members: {}, app };
-  if (member.length === 0) throw wrong('--member must name at least one member of the new cluster');
+  if (member.length === 0) throw usageError('--member must name at least one member of the new cluster');
   const members = member.map((text): [string, string | null] => {
-    const at = text.indexOf('=');
-    return at < 0 ? [text, null] : [text.slice(0, at), text.slice(at + 1)];
+    const separator = text.indexOf('=');
+    return separator < 0 ? [text, null] : [text.slice(0, separator), text.slice(separator + 1)];
   });
-  if (new Set(members.map(([id]) => id)).size < members.length) throw wrong('--member names one member twice');
+  if (new Set(members.map(([id]) => id)).size < members.length) throw usageError('--member names one member twice');
   for (const [id, address] of members) {
     if (address === null || canBeReached(address)) continue;
-    throw wrong(`--member ${id}=${address} needs an address with a port, such as ${id}=10.0.0.1:4101`);
+    throw usageError(`--member ${id}=${address} needs an address with a port, such as ${id}=10.0.0.1:4101`);
   }
   return { cluster, keys: journalKeysOf(values), members: Object.fromEntries(members) };
 }
@@ -142,7 +144,7 @@ function canBeReached(address: string): boolean {
  * Returns warnings for addresses without a port. They are not errors, since a custom transport may use any address
  * format.
  */
-export function doubtsAbout({ members }: RestoreCommand): string[] {
+export function restoreWarnings({ members }: RestoreCommand): string[] {
   const names = Object.entries(members).filter(([, address]) => address !== null && /^[\w.-]+$/.test(address));
   return names.map(
     ([id, address]) =>

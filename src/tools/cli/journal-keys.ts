@@ -1,6 +1,6 @@
 import { readKeyFile } from '../../io/storage/encrypted/key-file.js';
 import type { EncryptionOptions } from '../../io/storage/encrypted/keyring.js';
-import { wrong } from './shell.js';
+import { usageError } from './shell.js';
 
 /** The options of commands that read journals which may be encrypted. */
 export const KEY_OPTIONS = { 'key-file': { type: 'string' }, 'accept-plain': { type: 'boolean' } } as const;
@@ -17,7 +17,7 @@ type Values = { readonly 'key-file'?: string | undefined; readonly 'accept-plain
 /** Parses the key options. Returns `null` for an unencrypted journal. @throws UsageError */
 export function journalKeysOf({ 'key-file': file, 'accept-plain': acceptPlain = false }: Values): JournalKeys | null {
   if (file !== undefined) return { file, acceptPlain };
-  if (acceptPlain) throw wrong('--accept-plain needs --key-file');
+  if (acceptPlain) throw usageError('--accept-plain needs --key-file');
   return null;
 }
 

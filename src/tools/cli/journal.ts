@@ -19,16 +19,16 @@ import { openFileJournal } from '../../io/storage/file/open.js';
 import { backUpRegularly } from '../../io/storage/file/regular-backups.js';
 import { copyFailure } from '../../io/storage/file/system-failure.js';
 import { checkSeed, seedNewCluster, type SeededGroup } from '../../replication/consensus/leader-log/new-cluster.js';
-import { membersAt } from './app.js';
-import { doubtsAbout, type Command, type RestoreCommand } from './arguments.js';
+import { readMembers } from './app.js';
+import { restoreWarnings, type Command, type RestoreCommand } from './arguments.js';
 import { readJournalKeys } from './journal-keys.js';
-import { afterBackupText, afterRestoreText } from './journal-next.js';
-import { untilSignal, type Streams } from './shell.js';
-import { asText } from './terminal.js';
+import { afterBackupText, afterRestoreText } from './journal-instructions.js';
+import { shutdownSignal, type Streams } from './shell.js';
+import { escapeControls } from './terminal.js';
 import { reportText, restoreText, UNVERIFIED } from './text.js';
 
 /** Prints a command's result as JSON or as text. */
-type Tell = (data: object, text: string) => void;
+type Print = (data: object, text: string) => void;
 
 /** Runs a `quorate journal` command and prints its result. Throws on failure. */
 export async function runJournalCommand(
@@ -36,42 +36,43 @@ export async function runJournalCommand(
   { out, error }: Streams,
   layer: FileLayer = nodeFileLayer,
 ): Promise<void> {
-  const tell: Tell = (data, text) => out(command.json ? `${JSON.stringify({ ok: true, ...data })}\n` : text);
-  const tellReport = async (report: JournalReport): Promise<void> => {
-    tell(report, reportText(report));
+  const print: Print = (data, text) => out(command.json ? `${JSON.stringify({ ok: true, ...data })}\n` : text);
+  const printReport = async (report: JournalReport): Promise<void> => {
+    print(report, reportText(report));
     if (!command.json && report.takenAt !== null) out(await afterBackupText(report));
   };
   if (command.type === 'restore') {
-    for (const doubt of doubtsAbout(command)) error(`quorate: WARNING: ${doubt}\n`);
-    const { members } = command.app === undefined ? command : await membersAt(command.app);
-    return restore({ ...command, members }, tell, layer);
+    for (const warning of restoreWarnings(command)) error(`quorate: WARNING: ${warning}\n`);
+    const { members } = command.app === undefined ? command : await readMembers(command.app);
+    return restore({ ...command, members }, print, layer);
   }
-  if (command.type === 'check') return tellReport(await inspectFileJournal(command.directory));
-  const { directory, target, regularly } = command;
-  if (command.acceptTruncated) return tellReport(await backUpTruncated(directory, target));
-  if (regularly === null) return tellReport(await backupFileJournal(directory, target));
-  const { everyMs, keep, keys } = regularly;
+  if (command.type === 'check') return printReport(await inspectFileJournal(command.directory));
+  const { directory, target, regularly: schedule } = command;
+  if (command.acceptTruncated) return printReport(await backUpTruncated(directory, target));
+  if (schedule === null) return printReport(await backupFileJournal(directory, target));
+  const { everyMs, keep, keys } = schedule;
   if (keys !== null) await readJournalKeys(keys); // fail fast on a bad key file
   await backUpRegularly({
-    ...{ directory, target, everyMs, keep, signal: untilSignal() },
+    ...{ directory, target, everyMs, keep, signal: shutdownSignal() },
     // Read each time, since the journal may get a new key meanwhile.
     check: async (backup) => checkSeed(keys === null ? backup : decryptReplay(backup, await readJournalKeys(keys))),
     onBackup: (report) => {
       const verdict = report.records?.isVerified === false ? UNVERIFIED : 'can be restored';
-      tell(report, `${asText(report.directory)}: ${report.bytes} bytes, ${verdict}\n`);
+      print(report, `${escapeControls(report.directory)}: ${report.bytes} bytes, ${verdict}\n`);
     },
-    onFailure: (why) => error(`quorate: ${why instanceof Error ? why.message : String(why)}; trying again soon\n`),
+    onFailure: (failure) =>
+      error(`quorate: ${failure instanceof Error ? failure.message : String(failure)}; trying again soon\n`),
   });
 }
 
 /** Creates the journals of a new cluster from a backup. */
-async function restore(command: RestoreCommand, tell: Tell, layer: FileLayer): Promise<void> {
+async function restore(command: RestoreCommand, print: Print, layer: FileLayer): Promise<void> {
   await using backup = await openJournalBackup(command.backup);
   checkRestore(command, backup);
   await inspectFileJournal(command.backup); // verifies the records of streams
   const encryption = command.keys === null ? null : await readJournalKeys(command.keys);
   const target = resolve(command.target);
-  await makeEmpty(target, layer);
+  await ensureEmptyDirectory(target, layer);
   let groups: readonly SeededGroup[] = [];
   const directories: string[] = [];
   try {
@@ -91,7 +92,7 @@ async function restore(command: RestoreCommand, tell: Tell, layer: FileLayer): P
   const { cluster, node, takenAt } = backup;
   const from = { cluster, node, takenAt };
   const text = restoreText(command, directories, groups, from) + afterRestoreText(command, directories, groups);
-  tell({ cluster: command.cluster, directories, groups, from }, text);
+  print({ cluster: command.cluster, directories, groups, from }, text);
 }
 
 function checkRestore({ cluster, members }: RestoreCommand, backup: JournalBackup): void {
@@ -122,7 +123,7 @@ function directoryOf(node: string): string {
   return encodeURIComponent(node).replace(/^\.+$/, (dots) => '%2E'.repeat(dots.length));
 }
 
-async function makeEmpty(directory: string, layer: FileLayer): Promise<void> {
+async function ensureEmptyDirectory(directory: string, layer: FileLayer): Promise<void> {
   await layer.makeDirectory(directory).catch((error: Error) => {
     const failure = copyFailure('The new cluster', directory, error);
     if (isQuorateError(failure, 'journal-full')) throw failure;

@@ -8,7 +8,7 @@ import { JOBS_OPTIONS, parseJobsCommand } from './jobs/arguments.js';
 import { runJobsCommand } from './jobs/run.js';
 import { runJournalCommand } from './journal.js';
 import { copyKeys } from './move/keys.js';
-import { tellReport } from './move/report.js';
+import { printMoveReport } from './move/report.js';
 import { UsageError, type Streams } from './shell.js';
 import { isStoreCommand, LOCK_OPTIONS, parseStoreCommand, type StoreCommand } from './store/arguments.js';
 import { CLUSTER_OPTIONS } from './store/cluster-arguments.js';
@@ -17,7 +17,7 @@ import { connectTo } from './store/connect.js';
 import { runKeyCommand } from './store/keys.js';
 import { runLocked } from './store/locked-command.js';
 import { runMember } from './store/member.js';
-import { asPod } from './store/stateful-set.js';
+import { resolvePod } from './store/stateful-set.js';
 import { parseStreamCommand, STREAM_OPTIONS } from './stream/arguments.js';
 import { runStreamCommand } from './stream/run.js';
 import { isSuperviseCommand, parseSuperviseCommand, SUPERVISE_OPTIONS } from './supervise/arguments.js';
@@ -30,16 +30,16 @@ import { runTransactionCommand } from './transactions/run.js';
  * Runs one command and resolves to its exit code: 0 for success, 1 if the command failed or found a problem, 2 for
  * invalid arguments or input.
  */
-export async function runCommand(args: readonly string[], given: Streams): Promise<number> {
-  const streams = withoutControlCodes(given);
+export async function runCommand(args: readonly string[], rawStreams: Streams): Promise<number> {
+  const streams = withoutControlCodes(rawStreams);
   try {
-    const call = commandFirst(args);
-    if (isStoreCommand(call)) return await runStoreCommand(parseStoreCommand(call, process.env), streams);
-    if (call[0] === 'transactions')
-      return await runTransactionCommand(parseTransactionCommand(call, process.env), streams);
-    if (call[0] === 'jobs') return await runJobsCommand(parseJobsCommand(call.slice(1), process.env), streams);
-    if (call[0] === 'stream') return await runStreamCommand(parseStreamCommand(call.slice(1), process.env), streams);
-    if (isSuperviseCommand(call)) return await runSuperviseCommand(parseSuperviseCommand(call), streams);
+    const argv = commandFirst(args);
+    if (isStoreCommand(argv)) return await runStoreCommand(parseStoreCommand(argv, process.env), streams);
+    if (argv[0] === 'transactions')
+      return await runTransactionCommand(parseTransactionCommand(argv, process.env), streams);
+    if (argv[0] === 'jobs') return await runJobsCommand(parseJobsCommand(argv.slice(1), process.env), streams);
+    if (argv[0] === 'stream') return await runStreamCommand(parseStreamCommand(argv.slice(1), process.env), streams);
+    if (isSuperviseCommand(argv)) return await runSuperviseCommand(parseSuperviseCommand(argv), streams);
     const command = parseCommand(args, process.env);
     if (command.type === 'help') streams.out(helpOf(command.topic));
     else if (command.type === 'version') streams.out(`${await version()}\n`);
@@ -62,8 +62,8 @@ function commandFirst(args: readonly string[]): readonly string[] {
     'as-new-cluster': { type: 'string' },
   } as const;
   const { tokens } = parseArgs({ args: [...args], options, strict: false, allowPositionals: true, tokens: true });
-  const at = tokens.find(({ kind }) => kind !== 'option')?.index ?? 0;
-  return [...args.slice(at, at + 1), ...args.slice(0, at), ...args.slice(at + 1)];
+  const index = tokens.find(({ kind }) => kind !== 'option')?.index ?? 0;
+  return [...args.slice(index, index + 1), ...args.slice(0, index), ...args.slice(index + 1)];
 }
 
 /** Reads the version from the package's `package.json`. */
@@ -72,14 +72,14 @@ async function version(): Promise<string> {
   return (JSON.parse(text) as { readonly version: string }).version;
 }
 
-function fail(error: unknown, json: boolean, { out, error: tell }: Streams): number {
+function fail(error: unknown, json: boolean, { out, error: printError }: Streams): number {
   const text = error instanceof Error ? error.message : String(error);
   const code = isQuorateError(error) ? error.code : error instanceof UsageError ? 'usage' : 'error';
   const message = isQuorateError(error) ? `${text} [${code}]` : text;
   const { path, offset } = Object(error) as { path?: unknown; offset?: unknown };
-  const place = { path: typeof path === 'string' ? path : null, offset: typeof offset === 'number' ? offset : null };
-  tell(`quorate: ${message.replace(/\n(?! )/g, '\n  ')}\n`); // indent, so that no value in the message can start a line
-  if (json) out(`${JSON.stringify({ ok: false, code, ...place, message })}\n`);
+  const location = { path: typeof path === 'string' ? path : null, offset: typeof offset === 'number' ? offset : null };
+  printError(`quorate: ${message.replace(/\n(?! )/g, '\n  ')}\n`); // indent, so that no value in the message can start a line
+  if (json) out(`${JSON.stringify({ ok: false, code, ...location, message })}\n`);
   if (isQuorateError(error)) return meaningOf(error).exit ?? 1;
   return error instanceof UsageError ? 2 : 1;
 }
@@ -92,7 +92,7 @@ async function runStoreCommand(command: StoreCommand, streams: Streams): Promise
     return 0;
   }
   if (command.type === 'start') {
-    await runMember(await asPod(command), streams);
+    await runMember(await resolvePod(command), streams);
     return 0;
   }
   if (command.type === 'operate') return operate(command, streams);
@@ -103,7 +103,7 @@ async function runStoreCommand(command: StoreCommand, streams: Streams): Promise
       return await runLocked(store, command, error);
     case 'copy': {
       await using target = await connectTo(command.to);
-      return tellReport(await copyKeys(store, target, command.unsafe), command.json, streams);
+      return printMoveReport(await copyKeys(store, target, command.unsafe), command.json, streams);
     }
     default:
       return await runKeyCommand(store, command, streams);

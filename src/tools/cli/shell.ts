@@ -1,6 +1,6 @@
 import { parseArgs, type ParseArgsConfig } from 'node:util';
 import { linkAbort } from '../../base/waiting/index.js';
-import { asText } from './terminal.js';
+import { escapeControls } from './terminal.js';
 
 /** The output streams of a command. */
 export interface Streams {
@@ -17,23 +17,23 @@ export interface Streams {
 }
 
 /** Prints a result, either as JSON with one object per line, or as text. */
-export type Tell = (data: readonly object[], text: string) => void;
+export type PrintResult = (data: readonly object[], text: string) => void;
 
 /** @param json - whether `--json` was passed */
-export function teller(json: boolean, { out }: Pick<Streams, 'out'>): Tell {
-  return (data, text) => out(json ? data.map((one) => `${asText(JSON.stringify(one))}\n`).join('') : text);
+export function createPrinter(json: boolean, { out }: Pick<Streams, 'out'>): PrintResult {
+  return (data, text) => out(json ? data.map((item) => `${escapeControls(JSON.stringify(item))}\n`).join('') : text);
 }
 
 /** Invalid command-line arguments. The message names the problem and the fix. */
 export class UsageError extends Error {}
 
 /** Creates a {@link UsageError} that points to `--help`. */
-export function wrong(what: string): UsageError {
-  return new UsageError(`${what}; see quorate --help`);
+export function usageError(problem: string): UsageError {
+  return new UsageError(`${problem}; see quorate --help`);
 }
 
 /** Formats an argument for an error message. Quotes it if it is empty, or contains whitespace or control characters. */
-export function shown(argument: string): string {
+export function quoteArg(argument: string): string {
   return /^[^\s\p{C}]+$/u.test(argument) ? argument : JSON.stringify(argument);
 }
 
@@ -50,15 +50,15 @@ export function parseOptions<Options extends NonNullable<ParseArgsConfig['option
     return parseArgs({ args: [...args], options, allowPositionals: true });
   } catch (error) {
     // Drop the advice that Node.js appends about arguments that start with a dash.
-    throw wrong((error as Error).message.replace(/\. To specify a positional[^]*$/, ''));
+    throw usageError((error as Error).message.replace(/\. To specify a positional[^]*$/, ''));
   }
 }
 
 /** Parses a numeric option and checks its range. @throws UsageError */
-export function numberOf(option: string, text: string, max: number, min = 0): number {
+export function parseNumberOption(option: string, text: string, max: number, min = 0): number {
   const number = Number(text);
   if (text.trim() !== '' && number >= min && number <= max) return number;
-  throw wrong(`${option} must be a number from ${min} to ${max}, found ${shown(text)}`);
+  throw usageError(`${option} must be a number from ${min} to ${max}, found ${quoteArg(text)}`);
 }
 
 /**
@@ -67,9 +67,9 @@ export function numberOf(option: string, text: string, max: number, min = 0): nu
  *
  * @param extra - another signal that ends the command
  */
-export function untilSignal(also?: AbortSignal): AbortSignal {
+export function shutdownSignal(extra?: AbortSignal): AbortSignal {
   const controller = new AbortController();
-  linkAbort(controller, [also]);
+  linkAbort(controller, [extra]);
   for (const name of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.once(name, () => controller.abort(name));
   return controller.signal;
 }

@@ -1,14 +1,14 @@
 import type { JournalGroupReport, JournalReport } from '../../io/storage/file/inspect.js';
 import type { SeededGroup } from '../../replication/consensus/leader-log/new-cluster.js';
 import type { RestoreCommand } from './arguments.js';
-import { asText } from './terminal.js';
+import { escapeControls } from './terminal.js';
 
 export const UNVERIFIED = 'but the records of streams are not verified, since no manifest lists their files';
 
 /** Formats a journal report as text. */
 export function reportText(report: JournalReport): string {
   const { directory, cluster, node, takenAt, groups, bytes, unfinished } = report;
-  const facts = [
+  const fields = [
     ['directory', directory],
     ['cluster', cluster],
     ['node', node],
@@ -17,13 +17,13 @@ export function reportText(report: JournalReport): string {
   ];
   if (unfinished !== null) {
     const { path, offset, bytes: rest } = unfinished;
-    facts.push([
+    fields.push([
       'unfinished',
       `${rest} bytes at byte ${offset} of ${path}: a write was interrupted, or is still in progress`,
     ]);
   }
   const rows = [['group', 'entries', 'checkpoint', 'other records'], ...groups.map(groupRow)];
-  return `${table(facts)}\n${groups.length === 0 ? 'nothing is stored yet\n' : table(rows)}`;
+  return `${table(fields)}\n${groups.length === 0 ? 'nothing is stored yet\n' : table(rows)}`;
 }
 
 function groupRow({ group, firstIndex, lastIndex, checkpoint, otherRecords }: JournalGroupReport): string[] {
@@ -46,7 +46,7 @@ export function restoreText(
     `begins in term ${term}`,
   ]);
   return (
-    `Cluster ${cluster} was created from the data that ${from.node} of ${from.cluster} had at ${asText(String(from.takenAt))}.\n\n` +
+    `Cluster ${cluster} was created from the data that ${from.node} of ${from.cluster} had at ${escapeControls(String(from.takenAt))}.\n\n` +
     `${table(logs)}\n${table([['member', 'address', 'journal'], ...rows])}\n` +
     `WARNING: commands that ${from.node} had not received by then are lost, even if they were acknowledged. Also, ` +
     'commands that were never acknowledged may take effect. Tell the clients of the old cluster.\n\n' +
@@ -57,18 +57,18 @@ export function restoreText(
 
 /** Formats rows with aligned columns. Cells are escaped, so each row takes exactly one line. */
 export function table(cells: readonly (readonly string[])[]): string {
-  const rows = cells.map((row) => row.map(asText));
+  const rows = cells.map((row) => row.map(escapeControls));
   const widths = (rows[0] ?? []).map((_, i) => rows.reduce((width, row) => Math.max(width, row[i]?.length ?? 0), 0));
   const line = (row: readonly string[]): string => row.map((cell, i) => cell.padEnd(widths[i] ?? 0)).join('  ');
   return rows.map((row) => `${line(row).trimEnd()}\n`).join('');
 }
 
 /** The maximum length of user data in a table cell. */
-const CELL = 60;
+const MAX_CELL_LENGTH = 60;
 
 /** Truncates a string to fit a table cell. */
-export function cell(text = ''): string {
-  return text.length > CELL ? `${text.slice(0, CELL - 1)}…` : text;
+export function truncateCell(text = ''): string {
+  return text.length > MAX_CELL_LENGTH ? `${text.slice(0, MAX_CELL_LENGTH - 1)}…` : text;
 }
 
 /** Formats a timestamp in ISO 8601. */

@@ -1,4 +1,4 @@
-import { shown, wrong } from './shell.js';
+import { quoteArg, usageError } from './shell.js';
 
 /** The subcommands (verbs) of a command such as `jobs`. */
 export interface Grammar<Verb extends string> {
@@ -10,27 +10,30 @@ export interface Grammar<Verb extends string> {
 }
 
 /** Extracts and validates the verb and its operands. @throws UsageError */
-export function verbOf<Verb extends string>(
+export function parseVerb<Verb extends string>(
   grammar: Grammar<Verb>,
   { values, positionals }: { readonly values: object; readonly positionals: readonly string[] },
 ): [verb: Verb, operands: string[]] {
   const { command, verbs, takenBy } = grammar;
   const names = Object.keys(verbs);
-  const [given = names[0]!, ...operands] = positionals;
-  if (!names.includes(given)) throw wrong(`${command} needs one of ${names.join(', ')}, found ${shown(given)}`);
-  const verb = given as Verb;
+  const [verbArg = names[0]!, ...operands] = positionals;
+  if (!names.includes(verbArg))
+    throw usageError(`${command} needs one of ${names.join(', ')}, found ${quoteArg(verbArg)}`);
+  const verb = verbArg as Verb;
   const stray = Object.keys(values).find((name) => takenBy[name]?.includes(verb) === false);
-  if (stray !== undefined) throw wrong(`--${stray} is not an option of ${command} ${verb}`);
-  const [, least, most] = verbs[verb];
-  if (operands.length < least || operands.length > most) throw wrongOperands(grammar, verb, operands);
+  if (stray !== undefined) throw usageError(`--${stray} is not an option of ${command} ${verb}`);
+  const [, min, max] = verbs[verb];
+  if (operands.length < min || operands.length > max) throw operandsError(grammar, verb, operands);
   return [verb, operands];
 }
 
 /** Creates the usage error that describes a verb's operands. */
-export function wrongOperands<Verb extends string>(
+export function operandsError<Verb extends string>(
   { command, verbs }: Grammar<Verb>,
   verb: Verb,
   operands: readonly string[],
 ): Error {
-  return wrong(`${command} ${verb} takes ${verbs[verb][0]}, found ${operands.map(shown).join(' ') || 'nothing'}`);
+  return usageError(
+    `${command} ${verb} takes ${verbs[verb][0]}, found ${operands.map(quoteArg).join(' ') || 'nothing'}`,
+  );
 }

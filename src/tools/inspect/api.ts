@@ -2,10 +2,10 @@ import type { Clock } from '../../base/core/clock.js';
 import { meaningOf } from '../../base/core/error-meaning.js';
 import { isQuorateError, QuorateError } from '../../base/core/errors.js';
 import type { NodeId } from '../../base/core/node-id.js';
-import { unlessThrown } from '../../base/core/returned.js';
+import { tryOrUndefined } from '../../base/core/callback-results.js';
 import { withLimit } from '../../base/waiting/index.js';
 import type { Tokens } from '../../traffic/http/tokens.js';
-import { viewOf, type ClusterView } from './cluster.js';
+import { clusterViewOf, type ClusterView } from './cluster.js';
 import type { CommandRecord, Commands } from './commands.js';
 import { readEvents, SHARED_EVENTS, type EventLog, type MemberEvent } from './events.js';
 import { readLogStatus } from './log-status.js';
@@ -15,7 +15,7 @@ import type { PeerAnswer, PeerRequest, Peers } from './peers.js';
 import { toJson, type Json } from './to-json.js';
 
 /** The dependencies of the {@link Api}. */
-export interface ApiParts {
+export interface ApiDependencies {
   readonly parts: ReadonlyMap<string, NamedPart>;
   readonly tokens: Tokens;
   readonly commands: Commands;
@@ -25,7 +25,7 @@ export interface ApiParts {
   peers(): Peers | null;
 }
 
-interface Answer {
+interface JsonResponse {
   readonly status: number;
   readonly json: unknown;
 }
@@ -43,16 +43,19 @@ interface PeerStatus {
 }
 
 /** The timeout for a part's `status()`, which may do I/O. */
-const STATUS_WITHIN_MS = 500;
+const STATUS_TIMEOUT_MS = 500;
 
-const outcomes = { done: 200, failed: 409, unknown: 504 } as const satisfies Record<CommandRecord['outcome'], number>;
+const statusByOutcome = { done: 200, failed: 409, unknown: 504 } as const satisfies Record<
+  CommandRecord['outcome'],
+  number
+>;
 
 /** The JSON API, used by scripts, the status page and other members. */
 export class Api {
-  readonly #given: ApiParts;
+  readonly #deps: ApiDependencies;
 
-  constructor(given: ApiParts) {
-    this.#given = given;
+  constructor(deps: ApiDependencies) {
+    this.#deps = deps;
   }
 
   /** @param isFromPeer - whether another member forwarded the request */
@@ -62,26 +65,26 @@ export class Api {
       return { status, body: JSON.stringify(json) };
     } catch (error) {
       const outcome = isQuorateError(error) ? error.outcome : 'unknown';
-      return { status: statusOf(error), body: JSON.stringify({ outcome, error: failureOf(error) }) };
+      return { status: httpStatusOf(error), body: JSON.stringify({ outcome, error: failureOf(error) }) };
     }
   }
 
-  async #route(request: PeerRequest, isFromPeer: boolean): Promise<Answer> {
+  async #route(request: PeerRequest, isFromPeer: boolean): Promise<JsonResponse> {
     const { method, path, authorization } = request;
-    const who = await this.authorize(authorization);
+    const user = await this.authorize(authorization);
     const [first, second, third, ...rest] = path.slice(1).split('/').map(decode);
-    if (first === 'members' && second !== undefined && !isFromPeer) return this.#passOn(second, request);
+    if (first === 'members' && second !== undefined && !isFromPeer) return this.#forward(second, request);
     const isCommand = first === 'commands' && third !== undefined && rest.length === 0;
-    if (isCommand && method === 'POST') return this.#command(who, second!, third, request.body);
+    if (isCommand && method === 'POST') return this.#command(user, second!, third, request.body);
     if (isCommand || method !== 'GET')
       throw new QuorateError('wrong-method', `${path} does not accept ${method}; use POST for commands, else GET`);
-    if (path === '/cluster') return found((await this.#overview(authorization)).clusters);
-    if (path === '/overview') return found(await this.#overview(authorization));
+    if (path === '/cluster') return ok((await this.#overview(authorization)).clusters);
+    if (path === '/overview') return ok(await this.#overview(authorization));
     if (path === '/status') {
-      const events = isFromPeer && { events: this.#given.events.after(0).slice(-SHARED_EVENTS) };
-      return found({ ...(await this.#status()), ...events });
+      const events = isFromPeer && { events: this.#deps.events.after(0).slice(-SHARED_EVENTS) };
+      return ok({ ...(await this.#status()), ...events });
     }
-    if (first === 'status' && third === undefined) return found(await this.#statusOf(this.#part(second!)));
+    if (first === 'status' && third === undefined) return ok(await this.#statusOf(this.#part(second!)));
     throw new QuorateError('not-found', `there is nothing at ${path}; see /cluster, /status, /events and /metrics`);
   }
 
@@ -91,31 +94,32 @@ export class Api {
    * @throws QuorateError with code `unauthorized`
    */
   async authorize(authorization: string | null): Promise<string | null> {
-    const { tokens } = this.#given;
-    const who = await tokens.ownerOf(authorization);
-    if (who !== null || !tokens.exist) return who;
+    const { tokens } = this.#deps;
+    const user = await tokens.ownerOf(authorization);
+    if (user !== null || !tokens.isConfigured) return user;
     throw new QuorateError('unauthorized', 'send the token in the header Authorization: Bearer TOKEN');
   }
 
   #part(name: string): NamedPart {
-    const part = this.#given.parts.get(name);
+    const part = this.#deps.parts.get(name);
     if (part !== undefined) return part;
-    const known = [...this.#given.parts.keys()].join(', ') || 'none';
-    throw new QuorateError('not-found', `there is no part ${name}; there are ${known}`);
+    const partNames = [...this.#deps.parts.keys()].join(', ') || 'none';
+    throw new QuorateError('not-found', `there is no part ${name}; there are ${partNames}`);
   }
 
-  async #command(who: string | null, part: string, command: string, body: string): Promise<Answer> {
-    if (who === null) throw new QuorateError('read-only', 'commands are disabled: set the option token to enable them');
-    const [record, result] = await this.#given.commands.run(who, this.#part(part), command, parseBody(body));
-    return { status: outcomes[record.outcome], json: { ...record, result } };
+  async #command(user: string | null, part: string, command: string, body: string): Promise<JsonResponse> {
+    if (user === null)
+      throw new QuorateError('read-only', 'commands are disabled: set the option token to enable them');
+    const [record, result] = await this.#deps.commands.run(user, this.#part(part), command, parseBody(body));
+    return { status: statusByOutcome[record.outcome], json: { ...record, result } };
   }
 
-  async #passOn(member: NodeId, request: PeerRequest): Promise<Answer> {
-    const peers = this.#given.peers();
+  async #forward(member: NodeId, request: PeerRequest): Promise<JsonResponse> {
+    const peers = this.#deps.peers();
     if (peers === null) await this.#requireOwnId(member);
-    const passed = { ...request, path: request.path.replace(/^\/members\/[^/]*/, '') };
-    const isHere = peers === null || peers.id === member;
-    const { status, body } = isHere ? await this.answer(passed, true) : await peers.ask(member, passed);
+    const forwarded = { ...request, path: request.path.replace(/^\/members\/[^/]*/, '') };
+    const isLocal = peers === null || peers.id === member;
+    const { status, body } = isLocal ? await this.answer(forwarded, true) : await peers.ask(member, forwarded);
     return { status, json: JSON.parse(body) };
   }
 
@@ -125,7 +129,7 @@ export class Api {
    * @throws QuorateError
    */
   async #requireOwnId(member: NodeId): Promise<void> {
-    const statuses = Array.from(this.#given.parts.values(), (part) => this.#statusOf(part).catch(() => null));
+    const statuses = Array.from(this.#deps.parts.values(), (part) => this.#statusOf(part).catch(() => null));
     const ids = (await Promise.all(statuses)).map((status) => (Object(status) as { readonly id?: Json }).id);
     if (ids.includes(member)) return;
     const problem = `no part here has the id ${member}, and this inspection cannot reach other members`;
@@ -133,22 +137,22 @@ export class Api {
   }
 
   /** Returns the status and the available commands of the given parts, or of all parts by default. */
-  async #status(named: Iterable<NamedPart> = this.#given.parts.values()): Promise<Status> {
+  async #status(named: Iterable<NamedPart> = this.#deps.parts.values()): Promise<Status> {
     const parts = Array.from(named, async (part) => [part.name, await this.#describe(part)]);
-    return { member: this.#given.peers()?.id ?? null, parts: Object.fromEntries(await Promise.all(parts)) as Json };
+    return { member: this.#deps.peers()?.id ?? null, parts: Object.fromEntries(await Promise.all(parts)) as Json };
   }
 
   async #describe(named: NamedPart): Promise<Json> {
     try {
       const { kind, commands, verdict, details } = named.require();
       const status = await this.#statusOf(named);
-      const said = verdict?.() ?? null;
+      const partVerdict = verdict?.() ?? null;
       return {
         kind,
-        ...(said && { verdict: toJson(said) }),
+        ...(partVerdict && { verdict: toJson(partVerdict) }),
         status,
         ...details?.(),
-        ...(this.#given.tokens.exist && { commands: describe(commands) }),
+        ...(this.#deps.tokens.isConfigured && { commands: describeCommands(commands) }),
       };
     } catch (error) {
       return { kind: named.part?.kind ?? 'other', error: failureOf(error) };
@@ -156,7 +160,7 @@ export class Api {
   }
 
   async #statusOf(named: NamedPart): Promise<Json> {
-    const limit = { clock: this.#given.clock, timeoutMs: STATUS_WITHIN_MS, what: `status() of ${named.name}` };
+    const limit = { clock: this.#deps.clock, timeoutMs: STATUS_TIMEOUT_MS, what: `status() of ${named.name}` };
     return toJson(await withLimit(limit, () => named.require().status()));
   }
 
@@ -164,23 +168,28 @@ export class Api {
   async #overview(
     authorization: string | null,
   ): Promise<{ readonly clusters: ClusterView[]; readonly status: Status }> {
-    const logs = [...this.#given.parts.values()].filter(({ part }) => part?.kind === 'log');
+    const logs = [...this.#deps.parts.values()].filter(({ part }) => part?.kind === 'log');
     const before = (await this.#status(logs)).parts;
     const members = logs.flatMap(({ name }) => Object.keys(readLogStatus(before, name)?.addresses ?? {}));
-    const others = await this.#ask([...new Set(members)], { method: 'GET', path: '/status', authorization, body: '' });
+    const others = await this.#queryPeers([...new Set(members)], {
+      method: 'GET',
+      path: '/status',
+      authorization,
+      body: '',
+    });
     const status = await this.#status(); // read again: it may have changed while the peers were queried
     const clusters = logs.flatMap(({ name }) => {
-      const own = readLogStatus(status.parts, name);
-      if (own === null) return [];
+      const localStatus = readLogStatus(status.parts, name);
+      if (localStatus === null) return [];
       const answers = others.flatMap((answer) => readLogStatus(answer.parts, name) ?? []);
-      return [{ ...viewOf(name, own, answers), events: others.flatMap(({ events }) => events) }];
+      return [{ ...clusterViewOf(name, localStatus, answers), events: others.flatMap(({ events }) => events) }];
     });
     return { clusters, status };
   }
 
   /** Fetches the status of the other members. Skips any that fail, because the leader's status has the reason. */
-  async #ask(members: readonly NodeId[], request: PeerRequest): Promise<readonly PeerStatus[]> {
-    const peers = this.#given.peers();
+  async #queryPeers(members: readonly NodeId[], request: PeerRequest): Promise<readonly PeerStatus[]> {
+    const peers = this.#deps.peers();
     if (peers === null) return [];
     const others = members.filter((member) => member !== peers.id);
     const answers = others.map(async (member) => {
@@ -194,12 +203,12 @@ export class Api {
   }
 }
 
-function found(json: unknown): Answer {
+function ok(json: unknown): JsonResponse {
   return { status: 200, json };
 }
 
 /** Describes the available commands, with the current choices for their arguments. */
-function describe(commands: Readonly<Record<string, PartCommand>>): Json {
+function describeCommands(commands: Readonly<Record<string, PartCommand>>): Json {
   const available = Object.entries(commands).filter(([, { isAvailable }]) => isAvailable?.() !== false);
   const described = available.map(([name, { description, args = {} }]) => {
     const shown = Object.entries(args).map(([arg, { choices, ...rest }]) => [arg, { ...rest, choices: choices?.() }]);
@@ -209,7 +218,7 @@ function describe(commands: Readonly<Record<string, PartCommand>>): Json {
 }
 
 function decode(segment: string): string {
-  return unlessThrown(() => decodeURIComponent(segment)) ?? segment;
+  return tryOrUndefined(() => decodeURIComponent(segment)) ?? segment;
 }
 
 /** @throws QuorateError with code `malformed` */
@@ -222,7 +231,7 @@ function parseBody(text: string): unknown {
 }
 
 /** Maps an error to an HTTP status. A definite failure at another member, such as an unreachable peer, is 502. */
-function statusOf(error: unknown): number {
+function httpStatusOf(error: unknown): number {
   if (!isQuorateError(error)) return 500;
   return meaningOf(error).inspection ?? (error.outcome === 'failed' ? 502 : 504);
 }

@@ -23,19 +23,23 @@ export type Inspected =
     >;
 
 /** Replaces each app with its parts. The parts of a named app are prefixed with the app's name. */
-export function spreadApps(given: Inspected): PartsOrEngines {
-  const app = partsOf(given);
-  if (app !== undefined) return shownOf(app);
-  if (appsIn(given).length === 0) return given as PartsOrEngines;
-  const entries = Object.entries<object>(given).flatMap(([name, part]): [string, object][] => {
+export function expandApps(inspected: Inspected): PartsOrEngines {
+  const app = partsOf(inspected);
+  if (app !== undefined) return inspectablePartsOf(app);
+  if (appsIn(inspected).length === 0) return inspected as PartsOrEngines;
+  const entries = Object.entries<object>(inspected).flatMap(([name, part]): [string, object][] => {
     const app = partsOf(part);
     if (app === undefined) return [[name, part]];
-    return Object.entries(shownOf(app)).map(([inner, shown]) => [`${name}.${inner}`, shown]);
+    return Object.entries(inspectablePartsOf(app)).map(([inner, innerPart]) => [`${name}.${inner}`, innerPart]);
   });
   return Object.fromEntries(entries) as PartsOrEngines;
 }
 
-function shownOf({ engine: { member, store, jobs, streams }, coordinator, limiters }: AppParts): PartsOrEngines {
+function inspectablePartsOf({
+  engine: { member, store, jobs, streams },
+  coordinator,
+  limiters,
+}: AppParts): PartsOrEngines {
   return {
     ...(member && { member: store as CoordinationStore & Part }), // the store's status includes the member's status and the store's size
     jobs,
@@ -46,17 +50,17 @@ function shownOf({ engine: { member, store, jobs, streams }, coordinator, limite
   };
 }
 
-function appsIn(given: Inspected): [name: string, app: App][] {
-  const named = partsOf(given) === undefined ? (Object(given) as object) : { app: given };
+function appsIn(inspected: Inspected): [name: string, app: App][] {
+  const named = partsOf(inspected) === undefined ? (Object(inspected) as object) : { app: inspected };
   return Object.entries(named as Record<string, App>).filter(([, part]) => partsOf(part) !== undefined);
 }
 
 /** The metrics of the given apps, which are counted until the signal aborts; `null` if there is no app. */
-export function metricsOfApps(given: Inspected, options: InspectOptions, signal: AbortSignal): Metrics | null {
-  const apps = appsIn(given);
+export function metricsOfApps(inspected: Inspected, options: InspectOptions, signal: AbortSignal): Metrics | null {
+  const apps = appsIn(inspected);
   if (apps.length === 0) return null;
   const metrics = new Metrics(pickOptions(options, 'onError log'));
-  const counting = { ...pickOptions(options, 'clock onError log'), signal };
-  for (const [name, app] of apps) metrics.add(appMetrics(app, counting), apps.length > 1 ? { app: name } : {});
+  const metricsOptions = { ...pickOptions(options, 'clock onError log'), signal };
+  for (const [name, app] of apps) metrics.add(appMetrics(app, metricsOptions), apps.length > 1 ? { app: name } : {});
   return metrics;
 }

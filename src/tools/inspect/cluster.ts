@@ -1,5 +1,5 @@
 import type { NodeId } from '../../base/core/node-id.js';
-import { unlessThrown } from '../../base/core/returned.js';
+import { tryOrUndefined } from '../../base/core/callback-results.js';
 import { resilience } from '../../base/quorum/analysis/availability.js';
 import { isQuorum } from '../../base/quorum/decide.js';
 import { isSystem, makeSystem, type QuorumSystem } from '../../base/quorum/system.js';
@@ -106,69 +106,76 @@ export interface LogStatus {
 }
 
 /** How many more voters may fail before the majority is lost. */
-export function howManyMayFail(well: number, voters: number): number {
-  return Math.max(well - (Math.floor(voters / 2) + 1), 0);
+export function howManyMayFail(healthy: number, voters: number): number {
+  return Math.max(healthy - (Math.floor(voters / 2) + 1), 0);
 }
 
 /**
  * Builds the health view of a cluster from its members' statuses.
  *
- * @param own - the status of this member
+ * @param ownStatus - the status of this member
  * @param others - the statuses of the peers that responded
  */
-export function viewOf(part: string, own: LogStatus, others: readonly LogStatus[]): ClusterView {
-  const all = [own, ...others];
-  const seeing = all.filter((status) => !isBlind(status));
+export function clusterViewOf(part: string, ownStatus: LogStatus, others: readonly LogStatus[]): ClusterView {
+  const all = [ownStatus, ...others];
+  const observers = all.filter((status) => !isDetached(status));
   const leader = leaderOf(all);
   // Prefer the leader's view: it is in contact with every member, while a follower sees only the leader.
-  const seen = seeing.find(({ id }) => id === leader) ?? seeing[0] ?? own;
-  const ids = [...new Set([...Object.keys(seen.addresses), ...seen.voters, ...seen.learners])].sort();
-  const members = ids.map((id) => memberOf(id, leader, seen, all));
-  const well = members.filter(({ id, state }) => seen.voters.includes(id) && state === 'well').map(({ id }) => id);
-  const { quorums } = own; // the same on all members, and remote copies are not validated
-  const mayFail = leader === null || seen.isChanging ? 0 : mayFailOf({ ...seen, quorums }, members, well);
-  const store = seen.store ?? own.store;
-  const verdict = isBlind(seen)
-    ? cannotSee(own)
-    : judge({ all, leader, seen: { ...seen, quorums }, well, mayFail, members, store });
-  const isOutside = !isBlind(seen) && !ids.includes(own.id);
+  const observer = observers.find(({ id }) => id === leader) ?? observers[0] ?? ownStatus;
+  const ids = [...new Set([...Object.keys(observer.addresses), ...observer.voters, ...observer.learners])].sort();
+  const members = ids.map((id) => memberViewOf(id, leader, observer, all));
+  const healthy = members
+    .filter(({ id, state }) => observer.voters.includes(id) && state === 'well')
+    .map(({ id }) => id);
+  const { quorums } = ownStatus; // the same on all members, and remote copies are not validated
+  const mayFail =
+    leader === null || observer.isChanging ? 0 : faultToleranceOf({ ...observer, quorums }, members, healthy);
+  const store = observer.store ?? ownStatus.store;
+  const verdict = isDetached(observer)
+    ? detachedVerdict(ownStatus)
+    : verdictOf({ all, leader, observer: { ...observer, quorums }, healthy, mayFail, members, store });
+  const isNonMember = !isDetached(observer) && !ids.includes(ownStatus.id);
   return {
     part,
     leader,
     mayFail,
     members,
     ...(store && { store }),
-    ...(isOutside ? fromOutside(own, verdict) : verdict),
+    ...(isNonMember ? nonMemberVerdict(ownStatus, verdict) : verdict),
   };
 }
 
-function hasQuorum({ quorums, voters }: LogStatus, well: readonly NodeId[]): boolean {
-  return quorums.length === 0 ? 2 * well.length > voters.length : quorums.every((system) => isQuorum(system, well));
+function hasQuorum({ quorums, voters }: LogStatus, healthy: readonly NodeId[]): boolean {
+  return quorums.length === 0
+    ? 2 * healthy.length > voters.length
+    : quorums.every((system) => isQuorum(system, healthy));
 }
 
 /** Restricts a quorum system to the healthy members, which must form a quorum. */
-function among({ threshold, parts, weights }: QuorumSystem, well: readonly NodeId[]): QuorumSystem {
-  const isLeft = parts.map((part) => (isSystem(part) ? isQuorum(part, well) : well.includes(part)));
-  const left = parts.filter((_, at) => isLeft[at]).map((part) => (isSystem(part) ? among(part, well) : part));
+function restrictTo({ threshold, parts, weights }: QuorumSystem, healthy: readonly NodeId[]): QuorumSystem {
+  const isRemaining = parts.map((part) => (isSystem(part) ? isQuorum(part, healthy) : healthy.includes(part)));
+  const remaining = parts
+    .filter((_, index) => isRemaining[index])
+    .map((part) => (isSystem(part) ? restrictTo(part, healthy) : part));
   return makeSystem(
     threshold,
-    left,
-    weights.filter((_, at) => isLeft[at]),
+    remaining,
+    weights.filter((_, index) => isRemaining[index]),
   );
 }
 
-function mayFailIn(system: QuorumSystem, well: readonly NodeId[]): number {
+function quorumFaultTolerance(system: QuorumSystem, healthy: readonly NodeId[]): number {
   // `resilience` throws if the system is too complex to analyse.
-  return unlessThrown(() => (isQuorum(system, well) ? resilience(among(system, well)) : 0)) ?? 0;
+  return tryOrUndefined(() => (isQuorum(system, healthy) ? resilience(restrictTo(system, healthy)) : 0)) ?? 0;
 }
 
-function mayFailOf(
+function faultToleranceOf(
   { inSync, voters, quorums }: LogStatus,
   members: readonly MemberView[],
-  well: readonly NodeId[],
+  healthy: readonly NodeId[],
 ): number {
-  if (quorums.length > 0) return Math.min(...quorums.map((system) => mayFailIn(system, well)));
-  if (inSync === undefined) return howManyMayFail(well.length, voters.length);
+  if (quorums.length > 0) return Math.min(...quorums.map((system) => quorumFaultTolerance(system, healthy)));
+  if (inSync === undefined) return howManyMayFail(healthy.length, voters.length);
   const missing = members.filter(({ id, state }) => inSync.members.includes(id) && state !== 'well');
   return Math.max(inSync.mayFail - missing.length, 0);
 }
@@ -177,96 +184,100 @@ function mayFailOf(
  * Whether a node no longer monitors its peers, because it has failed or is not a member. Such a node reports no
  * problems about them even if they are down.
  */
-export function isBlind({ id, problems }: Pick<LogStatus, 'id' | 'problems'>): boolean {
-  return problems.some(({ member, reason }) => member === id && blinding.includes(reason));
+export function isDetached({ id, problems }: Pick<LogStatus, 'id' | 'problems'>): boolean {
+  return problems.some(({ member, reason }) => member === id && detachedReasons.includes(reason));
 }
 
-const blinding: readonly string[] = ['not-a-member', 'failed', 'journal-lost'];
+const detachedReasons: readonly string[] = ['not-a-member', 'failed', 'journal-lost'];
 
-function cannotSee({ id, problems }: LogStatus): Verdict {
-  const is = problems.some(({ reason }) => reason === 'not-a-member') ? 'is not a member' : 'has failed';
-  return { level: 'down', verdict: `${id} ${is} and cannot see the cluster. Open the page of a running member.` };
+function detachedVerdict({ id, problems }: LogStatus): Verdict {
+  const condition = problems.some(({ reason }) => reason === 'not-a-member') ? 'is not a member' : 'has failed';
+  return {
+    level: 'down',
+    verdict: `${id} ${condition} and cannot see the cluster. Open the page of a running member.`,
+  };
 }
 
-function fromOutside({ id }: LogStatus, { level, verdict }: Verdict): Verdict {
+function nonMemberVerdict({ id }: LogStatus, { level, verdict }: Verdict): Verdict {
   return { level: level === 'well' ? 'warning' : level, verdict: `${id} is not a member. ${verdict}` };
 }
 
 /** The leader that most members follow; `null` if that node itself reports that it is not the leader. */
 function leaderOf(all: readonly LogStatus[]): NodeId | null {
-  const named = new Map<NodeId, number>();
-  for (const { leader } of all.filter((status) => !isBlind(status)))
-    if (leader !== null) named.set(leader, (named.get(leader) ?? 0) + 1);
-  const [first] = [...named].sort(([, a], [, b]) => b - a);
+  const followerCounts = new Map<NodeId, number>();
+  for (const { leader } of all.filter((status) => !isDetached(status)))
+    if (leader !== null) followerCounts.set(leader, (followerCounts.get(leader) ?? 0) + 1);
+  const [first] = [...followerCounts].sort(([, a], [, b]) => b - a);
   const leader = first?.[0] ?? null;
-  const itself = all.find(({ id }) => id === leader);
-  return itself === undefined || itself.leader === leader ? leader : null;
+  const leaderStatus = all.find(({ id }) => id === leader);
+  return leaderStatus === undefined || leaderStatus.leader === leader ? leader : null;
 }
 
 /** Problems that a member reports under its own id, but that affect the whole cluster. */
-const ofAll: readonly string[] = ['no-majority', 'no-leader'];
+const clusterWideReasons: readonly string[] = ['no-majority', 'no-leader'];
 
 /** Problems that do not stop a member from participating. */
-const differences: readonly string[] = ['clock-differs', 'state-differs', 'version-differs', 'journal-reverted'];
+const nonBlockingReasons: readonly string[] = ['clock-differs', 'state-differs', 'version-differs', 'journal-reverted'];
 
 /** Whether a problem keeps its member from taking part. */
 export function stopsMember({ reason, isRunning }: MemberProblem): boolean {
-  return !isRunning && !ofAll.includes(reason) && !differences.includes(reason);
+  return !isRunning && !clusterWideReasons.includes(reason) && !nonBlockingReasons.includes(reason);
 }
 
-function memberOf(id: NodeId, leader: NodeId | null, seen: LogStatus, all: readonly LogStatus[]): MemberView {
-  const own = all.find((status) => status.id === id);
-  const peer = seen.peers.get(id);
-  const problems = [...(own?.problems ?? []), ...seen.problems];
-  const its = problems.filter(({ member, reason }) => member === id && !ofAll.includes(reason));
-  const stopping = its.find(stopsMember);
-  const isUnknown = stopping === undefined && isBlind(seen);
+function memberViewOf(id: NodeId, leader: NodeId | null, observer: LogStatus, all: readonly LogStatus[]): MemberView {
+  const ownStatus = all.find((status) => status.id === id);
+  const peer = observer.peers.get(id);
+  const problems = [...(ownStatus?.problems ?? []), ...observer.problems];
+  const memberProblems = problems.filter(({ member, reason }) => member === id && !clusterWideReasons.includes(reason));
+  const blockingProblem = memberProblems.find(stopsMember);
+  const isUnknown = blockingProblem === undefined && isDetached(observer);
   const since =
-    stopping === undefined ? Infinity : Math.min(...all.map(({ awaySince }) => awaySince.get(id) ?? Infinity));
-  const problem = stopping ?? its[0] ?? null;
-  const isOutOfSync = seen.voters.includes(id) && seen.inSync?.members.includes(id) === false;
-  const isStuck = its.some(({ reason }) => reason === 'not-answering');
+    blockingProblem === undefined ? Infinity : Math.min(...all.map(({ awaySince }) => awaySince.get(id) ?? Infinity));
+  const problem = blockingProblem ?? memberProblems[0] ?? null;
+  const isOutOfSync = observer.voters.includes(id) && observer.inSync?.members.includes(id) === false;
+  const isStuck = memberProblems.some(({ reason }) => reason === 'not-answering');
   const isBehind = peer?.getsSnapshot === true || isOutOfSync || isStuck;
   return {
     id,
-    address: seen.addresses[id] ?? null,
-    role: id === leader ? 'leader' : seen.learners.includes(id) ? 'learner' : 'follower',
-    state: stopping !== undefined || isUnknown ? 'away' : isBehind ? 'behind' : 'well',
+    address: observer.addresses[id] ?? null,
+    role: id === leader ? 'leader' : observer.learners.includes(id) ? 'learner' : 'follower',
+    state: blockingProblem !== undefined || isUnknown ? 'away' : isBehind ? 'behind' : 'well',
     ...(since < Infinity && { awaySince: new Date(since).toISOString() }),
     ...(isUnknown && { isUnknown }),
-    ...(typeof own?.version === 'string' && { version: own.version }),
+    ...(typeof ownStatus?.version === 'string' && { version: ownStatus.version }),
     lag: id === leader ? 0 : (peer?.lag ?? null),
     problem: problem && { message: problem.message, remedy: problem.remedy },
-    parts: own?.parts ?? null,
+    parts: ownStatus?.parts ?? null,
   };
 }
 
 interface Findings extends Pick<ClusterView, 'leader' | 'mayFail' | 'members'> {
-  readonly seen: LogStatus;
+  readonly observer: LogStatus;
   readonly all: readonly LogStatus[];
   readonly store: StoreView | null;
   /** The healthy voters. */
-  readonly well: readonly NodeId[];
+  readonly healthy: readonly NodeId[];
 }
 
-function judge({ all, leader, seen, well, mayFail, members, store }: Findings): Verdict {
-  const total = seen.voters.length;
-  if (seen.inSync === undefined && !hasQuorum(seen, well)) {
-    const are = well.length === 1 ? 'is' : 'are';
+function verdictOf({ all, leader, observer, healthy, mayFail, members, store }: Findings): Verdict {
+  const total = observer.voters.length;
+  if (observer.inSync === undefined && !hasQuorum(observer, healthy)) {
+    const are = healthy.length === 1 ? 'is' : 'are';
     return {
       level: 'down',
-      verdict: `The cluster is down: only ${well.length} of ${total} voting members ${are} well.`,
+      verdict: `The cluster is down: only ${healthy.length} of ${total} voting members ${are} well.`,
     };
   }
   if (leader === null) return { level: 'down', verdict: 'The cluster is down: there is no leader.' };
-  const left = mayFail === 1 ? '1 more member may fail' : `${mayFail} more members may fail`;
-  if (seen.isChanging) return { level: 'warning', verdict: 'The members are changing: do not stop any of them now.' };
-  if (seen.problems.some(({ member, reason }) => member === seen.id && reason === 'unreachable'))
+  const tolerance = mayFail === 1 ? '1 more member may fail' : `${mayFail} more members may fail`;
+  if (observer.isChanging)
+    return { level: 'warning', verdict: 'The members are changing: do not stop any of them now.' };
+  if (observer.problems.some(({ member, reason }) => member === observer.id && reason === 'unreachable'))
     return { level: 'warning', verdict: 'The cluster works without its store, but stops if a member fails.' };
-  const others = members.filter(({ state }) => state !== 'well');
-  if (others.length > 0) {
-    const names = others.map(({ id }) => id).join(', ');
-    const rest = mayFail === 0 ? 'but stops if one more fails' : `and ${left}`;
+  const unhealthy = members.filter(({ state }) => state !== 'well');
+  if (unhealthy.length > 0) {
+    const names = unhealthy.map(({ id }) => id).join(', ');
+    const rest = mayFail === 0 ? 'but stops if one more fails' : `and ${tolerance}`;
     return { level: 'warning', verdict: `The cluster works without ${names}, ${rest}.` };
   }
   const used = store?.maxBytes ? store.bytes / store.maxBytes : 0;
@@ -282,5 +293,5 @@ function judge({ all, leader, seen, well, mayFail, members, store }: Findings): 
     return { level: 'warning', verdict: 'The cluster works, but its members differ.' };
   if (total === 1) return { level: 'well', verdict: 'All is well, but there is only one voting member.' };
   if (mayFail === 0) return { level: 'well', verdict: 'All is well, but the cluster stops if one member fails.' };
-  return { level: 'well', verdict: `All is well, and ${left}.` };
+  return { level: 'well', verdict: `All is well, and ${tolerance}.` };
 }

@@ -39,7 +39,7 @@ export class Commands {
   readonly #clock: Clock;
   readonly #events: EventLog;
   readonly #onCommand: (record: CommandRecord) => void;
-  readonly #over = new AbortController();
+  readonly #shutdown = new AbortController();
   #running = 0;
 
   constructor(clock: Clock, events: EventLog, onCommand: (record: CommandRecord) => void) {
@@ -49,43 +49,46 @@ export class Commands {
   }
 
   /** Returns the record and the result. @throws QuorateError with code `unknown-command`; OverloadedError */
-  async run(who: string, named: NamedPart, command: string, given: unknown): Promise<[CommandRecord, Json]> {
+  async run(who: string, named: NamedPart, command: string, rawArgs: unknown): Promise<[CommandRecord, Json]> {
     const { commands } = named.require();
-    const found = Object.hasOwn(commands, command) ? commands[command] : undefined;
-    if (found === undefined) {
-      const known = Object.keys(commands).join(', ') || 'none';
-      throw new QuorateError('unknown-command', `${named.name} has no command ${command}; it has ${known}`);
+    const definition = Object.hasOwn(commands, command) ? commands[command] : undefined;
+    if (definition === undefined) {
+      const validNames = Object.keys(commands).join(', ') || 'none';
+      throw new QuorateError('unknown-command', `${named.name} has no command ${command}; it has ${validNames}`);
     }
-    const args = checkArguments(found, given);
+    const args = checkArguments(definition, rawArgs);
     if (this.#running >= MAX_RUNNING) throw new OverloadedError('the number of running commands', MAX_RUNNING);
     this.#running++;
     const at = new Date(this.#clock.wall()).toISOString();
-    const began = this.#clock.now();
-    const { result, ...rest } = await end(found, args, this.#over.signal);
+    const startedAt = this.#clock.now();
+    const { result, ...rest } = await execute(definition, args, this.#shutdown.signal);
     this.#running--;
-    const tookMs = Math.round(this.#clock.now() - began);
+    const tookMs = Math.round(this.#clock.now() - startedAt);
     const record: CommandRecord = { who, part: named.name, command, args, at, tookMs, ...rest };
-    this.#tell(record);
+    this.#audit(record);
     return [record, result];
   }
 
-  #tell(record: CommandRecord): void {
+  #audit(record: CommandRecord): void {
     const { who, part, command, outcome, error } = record;
-    const end = { done: 'done', failed: 'not done', unknown: 'perhaps done' }[outcome];
-    const why = error === undefined ? '' : `: ${error.message}`;
-    this.#events.add(part, { name: 'command', message: `${who} ran the command ${command}: ${end}${why}` });
+    const outcomeText = { done: 'done', failed: 'not done', unknown: 'perhaps done' }[outcome];
+    const errorSuffix = error === undefined ? '' : `: ${error.message}`;
+    this.#events.add(part, {
+      name: 'command',
+      message: `${who} ran the command ${command}: ${outcomeText}${errorSuffix}`,
+    });
     this.#onCommand(record);
   }
 
   /** Aborts the running commands. */
   close(): void {
-    this.#over.abort(new QuorateError('closed', 'the inspection was closed', { outcome: 'unknown' }));
+    this.#shutdown.abort(new QuorateError('closed', 'the inspection was closed', { outcome: 'unknown' }));
   }
 }
 
-type Ended = Pick<CommandRecord, 'outcome' | 'error'> & { readonly result: Json };
+type CommandResult = Pick<CommandRecord, 'outcome' | 'error'> & { readonly result: Json };
 
-async function end(command: PartCommand, args: CommandArguments, signal: AbortSignal): Promise<Ended> {
+async function execute(command: PartCommand, args: CommandArguments, signal: AbortSignal): Promise<CommandResult> {
   try {
     return { outcome: 'done', result: toJson(await command.run(args, signal)) };
   } catch (error) {
@@ -96,22 +99,22 @@ async function end(command: PartCommand, args: CommandArguments, signal: AbortSi
 }
 
 /** @throws InvalidOptionError */
-function checkArguments({ args = {} }: PartCommand, given: unknown): CommandArguments {
-  if (typeof given !== 'object' || given === null || !isPlain(given)) {
-    throw new InvalidOptionError('the body', given, 'a JSON object with the arguments by name; {} for none');
+function checkArguments({ args = {} }: PartCommand, rawArgs: unknown): CommandArguments {
+  if (typeof rawArgs !== 'object' || rawArgs === null || !isPlain(rawArgs)) {
+    throw new InvalidOptionError('the body', rawArgs, 'a JSON object with the arguments by name; {} for none');
   }
-  const values = given as Readonly<Record<string, unknown>>;
+  const values = rawArgs as Readonly<Record<string, unknown>>;
   for (const name of Object.keys(values)) {
-    const known = Object.keys(args).join(', ') || 'none';
+    const validNames = Object.keys(args).join(', ') || 'none';
     if (!Object.hasOwn(args, name))
-      throw new InvalidOptionError('an argument', name, `an argument of this command: ${known}`);
+      throw new InvalidOptionError('an argument', name, `an argument of this command: ${validNames}`);
   }
   const checked = Object.entries(args).map(([name, argument]) => [name, checkArgument(name, argument, values[name])]);
   return Object.fromEntries(checked.filter(([, value]) => value !== undefined)) as CommandArguments;
 }
 
 /** The maximum length of a string argument, which is usually a name or an address. */
-const MAX_TEXT = 1024;
+const MAX_ARGUMENT_LENGTH = 1024;
 
 /** @throws InvalidOptionError */
 function checkArgument(name: string, argument: PartArgument, value: unknown): string | number | boolean | undefined {
@@ -122,7 +125,8 @@ function checkArgument(name: string, argument: PartArgument, value: unknown): st
   };
   switch (type) {
     case 'text': {
-      if (typeof value !== 'string' || value === '' || value.length > MAX_TEXT) return refuse(`a text: ${description}`);
+      if (typeof value !== 'string' || value === '' || value.length > MAX_ARGUMENT_LENGTH)
+        return refuse(`a text: ${description}`);
       const allowed = choices?.();
       if (allowed?.includes(value) === false) return refuse(`one of ${allowed.map(describeValue).join(', ')}`);
       return value;

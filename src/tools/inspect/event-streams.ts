@@ -1,5 +1,5 @@
 import type { Clock } from '../../base/core/clock.js';
-import { unlessThrown } from '../../base/core/returned.js';
+import { tryOrUndefined } from '../../base/core/callback-results.js';
 import { encoder } from '../../base/core/utf8.js';
 import { onAbort } from '../../base/waiting/index.js';
 import type { EventLog, InspectedEvent } from './events.js';
@@ -14,7 +14,7 @@ export const MAX_STREAMS = 32;
 export const MAX_QUEUED = 256;
 
 /** The keep-alive interval. Proxies close idle connections after a minute or less. */
-const SIGN_OF_LIFE_MS = 15_000;
+const KEEP_ALIVE_MS = 15_000;
 
 /** The open server-sent event streams (`text/event-stream`). */
 export class EventStreams {
@@ -54,23 +54,23 @@ export class EventStreams {
       controller.enqueue(encoder.encode(text));
       if (controller.desiredSize! <= 0) end();
     };
-    const live = (): void => {
-      cancel = this.#clock.after(SIGN_OF_LIFE_MS, live);
+    const sendKeepAlive = (): void => {
+      cancel = this.#clock.after(KEEP_ALIVE_MS, sendKeepAlive);
       write(':\n\n');
     };
     let cancel = (): void => {};
-    const unfollow = this.#log.follow((event) => write(textOf(event)));
+    const unsubscribe = this.#log.subscribe((event) => write(formatEvent(event)));
     const end = (): void => {
       if (!this.#open.delete(end)) return;
       cancel();
-      unfollow();
+      unsubscribe();
       unwatch();
       close(controller);
     };
     const unwatch = onAbort(signal, end);
     this.#open.add(end);
-    live(); // write immediately, to flush the response headers
-    for (const event of this.#log.after(lastId)) write(textOf(event));
+    sendKeepAlive(); // write immediately, to flush the response headers
+    for (const event of this.#log.after(lastId)) write(formatEvent(event));
     return end;
   }
 
@@ -80,12 +80,12 @@ export class EventStreams {
   }
 }
 
-function textOf(event: InspectedEvent): string {
+function formatEvent(event: InspectedEvent): string {
   return `id: ${event.id}\ndata: ${JSON.stringify(event)}\n\n`;
 }
 
 /** Closes a stream, unless its reader has already cancelled it. */
 function close(controller: ReadableStreamDefaultController): void {
   // It throws if the stream is closed already.
-  unlessThrown(() => controller.close());
+  tryOrUndefined(() => controller.close());
 }

@@ -13,17 +13,17 @@ export interface InspectedEvent extends PartEvent {
 }
 
 /** How many recent events are retained for readers that connect later. */
-export const KEPT_EVENTS = 200;
+export const MAX_RETAINED_EVENTS = 200;
 
 /** The maximum length of an event's message, which may include an error message of any length. */
-const MAX_TEXT = 500;
+const MAX_MESSAGE_LENGTH = 500;
 
 type Listener = (event: InspectedEvent) => void;
 
 /** Retains the recent events of all parts, and delivers new events to subscribers. */
 export class EventLog {
   readonly #clock: Clock;
-  readonly #kept: InspectedEvent[] = [];
+  readonly #recent: InspectedEvent[] = [];
   readonly #listeners = new Set<Listener>();
   #lastId = 0;
 
@@ -33,8 +33,8 @@ export class EventLog {
 
   add(part: string, { name, message }: PartEvent): void {
     const at = new Date(this.#clock.wall()).toISOString();
-    const event = { id: ++this.#lastId, at, part, name, message: message.slice(0, MAX_TEXT) };
-    if (this.#kept.push(event) > KEPT_EVENTS) this.#kept.shift();
+    const event = { id: ++this.#lastId, at, part, name, message: message.slice(0, MAX_MESSAGE_LENGTH) };
+    if (this.#recent.push(event) > MAX_RETAINED_EVENTS) this.#recent.shift();
     for (const listener of this.#listeners) listener(event);
   }
 
@@ -43,11 +43,11 @@ export class EventLog {
    * events are returned.
    */
   after(id: number): readonly InspectedEvent[] {
-    return id > this.#lastId ? [...this.#kept] : this.#kept.filter((event) => event.id > id);
+    return id > this.#lastId ? [...this.#recent] : this.#recent.filter((event) => event.id > id);
   }
 
   /** Adds a listener, and returns a function that removes it. */
-  follow(listener: Listener): () => void {
+  subscribe(listener: Listener): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);
   }
@@ -66,8 +66,8 @@ export function readEvents(member: NodeId, events: unknown): readonly MemberEven
   if (!Array.isArray(events)) return [];
   return events.slice(-SHARED_EVENTS).flatMap((event) => {
     const { id, at, part, name, message } = Object(event) as InspectedEvent;
-    const hasTexts = [at, part, name, message].every((text) => typeof text === 'string');
-    const isEvent = hasTexts && typeof id === 'number' && !Number.isNaN(Date.parse(at));
+    const hasStrings = [at, part, name, message].every((text) => typeof text === 'string');
+    const isEvent = hasStrings && typeof id === 'number' && !Number.isNaN(Date.parse(at));
     return isEvent ? [{ member, id, at, part, name, message }] : [];
   });
 }

@@ -2,18 +2,18 @@ import { readBody } from '../../base/core/body.js';
 import { meaningOf } from '../../base/core/error-meaning.js';
 import { isQuorateError, QuorateError } from '../../base/core/errors.js';
 import { decoder } from '../../base/core/utf8.js';
-import { checkSite, hostOf } from '../../traffic/http/other-sites.js';
+import { checkSite, hostOf } from '../../traffic/http/cross-site.js';
 import type { Api } from './api.js';
 import type { EventStreams } from './event-streams.js';
 import type { EventLog } from './events.js';
-import type { Settings } from './options.js';
+import type { InspectSettings } from './options.js';
 import { pageFile } from './page/files.js';
 import { failureOf } from './parts.js';
 import type { CheckResult, Probe, Probes } from './probes.js';
 
 /** The dependencies of the {@link Handler}. */
-export interface HandlerParts {
-  readonly settings: Settings;
+export interface HandlerDependencies {
+  readonly settings: InspectSettings;
   readonly api: Api;
   readonly probes: Probes;
   readonly events: EventLog;
@@ -21,12 +21,12 @@ export interface HandlerParts {
 }
 
 /** Allows only the page's own scripts and styles, and forbids embedding it in a frame. */
-const POLICY =
+const CONTENT_SECURITY_POLICY =
   "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; img-src 'self' data:; " +
   "base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
 
-const common = {
-  'content-security-policy': POLICY,
+const commonHeaders = {
+  'content-security-policy': CONTENT_SECURITY_POLICY,
   'x-content-type-options': 'nosniff',
   'referrer-policy': 'no-referrer',
   'cache-control': 'no-store',
@@ -37,17 +37,17 @@ const JSON_TYPE = 'application/json';
 
 /** Answers the HTTP requests of an inspection, and refuses cross-site requests. */
 export class Handler {
-  readonly #given: HandlerParts;
+  readonly #deps: HandlerDependencies;
 
-  constructor(given: HandlerParts) {
-    this.#given = given;
+  constructor(deps: HandlerDependencies) {
+    this.#deps = deps;
   }
 
   async answer(request: Request): Promise<Response> {
     const { pathname } = new URL(request.url);
-    const { path: root } = this.#given.settings;
-    if (pathname === root) return answer(308, TEXT, '', { location: `${root.slice(root.lastIndexOf('/') + 1)}/` });
-    if (!pathname.startsWith(`${root}/`)) return answer(404, TEXT, 'not found\n');
+    const { path: root } = this.#deps.settings;
+    if (pathname === root) return respond(308, TEXT, '', { location: `${root.slice(root.lastIndexOf('/') + 1)}/` });
+    if (!pathname.startsWith(`${root}/`)) return respond(404, TEXT, 'not found\n');
     const response = await this.#route(request, pathname.slice(root.length));
     if (request.method !== 'HEAD') return response;
     await response.body?.cancel();
@@ -55,57 +55,57 @@ export class Handler {
   }
 
   async #route(request: Request, path: string): Promise<Response> {
-    const { hosts } = this.#given.settings;
+    const { hosts } = this.#deps.settings;
     const host = hostOf(request);
-    const isOurs = hosts.allow(host);
+    const isAllowedHost = hosts.allow(host);
     // Orchestrators may probe under any host name. An unknown host gets only pass or fail, with no details.
     if (isProbe(path))
-      return this.#probe(path.slice(1) as Probe, isOurs ? request.headers.get('accept') : null, isOurs);
-    if (!isOurs) {
+      return this.#probe(path.slice(1) as Probe, isAllowedHost ? request.headers.get('accept') : null, isAllowedHost);
+    if (!isAllowedHost) {
       const remedy =
         'add the name to the option hosts of the inspection (--allow-host on the command line), or use the IP address';
-      return refuse(403, 'wrong-host', `requests for the host ${host} are not answered; ${remedy}`);
+      return errorResponse(403, 'wrong-host', `requests for the host ${host} are not answered; ${remedy}`);
     }
     const file = pageFile(path);
-    if (file !== null) return answer(200, file.type, file.text);
+    if (file !== null) return respond(200, file.type, file.text);
     if (path === '/metrics') return this.#metrics(request);
     if (path === '/events') return this.#events(request);
     return this.#api(request, path);
   }
 
-  async #probe(probe: Probe, accept: string | null, tellsWhy: boolean): Promise<Response> {
-    const checks = await this.#given.probes.ask(probe);
+  async #probe(probe: Probe, accept: string | null, includeReasons: boolean): Promise<Response> {
+    const checks = await this.#deps.probes.run(probe);
     const failed = checks.filter(({ problem }) => problem !== null);
     const status = failed.length === 0 ? 200 : 503;
     if (accept !== null && /\bjson\b/.test(accept)) {
-      return answer(status, 'application/health+json', JSON.stringify(health(checks)));
+      return respond(status, 'application/health+json', JSON.stringify(formatHealth(checks)));
     }
-    const lines = tellsWhy ? failed.map(({ part, problem }) => `${part}: ${problem}\n`) : ['failed\n'];
-    return answer(status, TEXT, failed.length === 0 ? 'ok\n' : lines.join(''));
+    const lines = includeReasons ? failed.map(({ part, problem }) => `${part}: ${problem}\n`) : ['failed\n'];
+    return respond(status, TEXT, failed.length === 0 ? 'ok\n' : lines.join(''));
   }
 
   #metrics(request: Request): Response {
-    const { metrics } = this.#given.settings;
-    if (metrics === null) return refuse(404, 'not-found', 'there are no metrics; set the option metrics');
+    const { metrics } = this.#deps.settings;
+    if (metrics === null) return errorResponse(404, 'not-found', 'there are no metrics; set the option metrics');
     const { contentType, body } = metrics.render(request.headers.get('accept'));
-    return answer(200, contentType, body);
+    return respond(200, contentType, body);
   }
 
   /** Serves an event stream if the client accepts one, and otherwise the retained events as JSON. */
   async #events({ headers, signal }: Request): Promise<Response> {
-    const { api, events, streams } = this.#given;
+    const { api, events, streams } = this.#deps;
     try {
       await api.authorize(headers.get('authorization'));
     } catch (error) {
-      return refuse(401, 'unauthorized', failureOf(error).message);
+      return errorResponse(401, 'unauthorized', failureOf(error).message);
     }
     const lastId = Number(headers.get('last-event-id')) || 0;
     if (headers.get('accept')?.includes('text/event-stream') !== true) {
-      return answer(200, JSON_TYPE, JSON.stringify(events.after(lastId)));
+      return respond(200, JSON_TYPE, JSON.stringify(events.after(lastId)));
     }
-    if (streams.isFull) return refuse(503, 'overloaded', 'too many event streams are open; close some pages');
+    if (streams.isFull) return errorResponse(503, 'overloaded', 'too many event streams are open; close some pages');
     return new Response(streams.open(lastId, signal), {
-      headers: { ...common, 'content-type': 'text/event-stream', 'x-accel-buffering': 'no' },
+      headers: { ...commonHeaders, 'content-type': 'text/event-stream', 'x-accel-buffering': 'no' },
     });
   }
 
@@ -114,14 +114,14 @@ export class Handler {
     const authorization = headers.get('authorization');
     try {
       const isRead = method === 'GET' || method === 'HEAD';
-      const body = isRead ? '' : await readWrite(request);
-      const asked = { method: isRead ? 'GET' : method, path, authorization, body };
-      const { status, body: json } = await this.#given.api.answer(asked);
-      return answer(status, JSON_TYPE, json, status === 401 ? { 'www-authenticate': 'Bearer' } : {});
+      const body = isRead ? '' : await readCommandBody(request);
+      const apiRequest = { method: isRead ? 'GET' : method, path, authorization, body };
+      const { status, body: json } = await this.#deps.api.answer(apiRequest);
+      return respond(status, JSON_TYPE, json, status === 401 ? { 'www-authenticate': 'Bearer' } : {});
     } catch (error) {
       const { code, message } = failureOf(error);
       const { inspection, http = 400 } = meaningOf(error);
-      return refuse(isQuorateError(error) ? (inspection ?? http) : 500, code, message);
+      return errorResponse(isQuorateError(error) ? (inspection ?? http) : 500, code, message);
     }
   }
 }
@@ -135,7 +135,7 @@ export const MAX_BODY_BYTES = 16 * 1024;
  *
  * @throws QuorateError
  */
-async function readWrite(request: Request): Promise<string> {
+async function readCommandBody(request: Request): Promise<string> {
   checkSite(request);
   const { headers, body } = request;
   if (!/^application\/json\s*(;|$)/i.test(headers.get('content-type') ?? '')) {
@@ -149,8 +149,8 @@ function isProbe(path: string): boolean {
 }
 
 /** Formats check results according to the IETF draft "Health Check Response Format for HTTP APIs". */
-function health(checks: readonly CheckResult[]): object {
-  const statusOf = (isWell: boolean): string => (isWell ? 'pass' : 'fail');
+function formatHealth(checks: readonly CheckResult[]): object {
+  const statusOf = (isHealthy: boolean): string => (isHealthy ? 'pass' : 'fail');
   const entries = checks.map(({ part, problem }) => {
     return [part, [{ status: statusOf(problem === null), ...(problem !== null && { output: problem }) }]];
   });
@@ -160,10 +160,10 @@ function health(checks: readonly CheckResult[]): object {
   };
 }
 
-function answer(status: number, type: string, body: string, headers: Readonly<Record<string, string>> = {}): Response {
-  return new Response(body, { status, headers: { ...common, 'content-type': type, ...headers } });
+function respond(status: number, type: string, body: string, headers: Readonly<Record<string, string>> = {}): Response {
+  return new Response(body, { status, headers: { ...commonHeaders, 'content-type': type, ...headers } });
 }
 
-function refuse(status: number, code: string, message: string): Response {
-  return answer(status, JSON_TYPE, JSON.stringify({ outcome: 'failed', error: { code, message } }));
+function errorResponse(status: number, code: string, message: string): Response {
+  return respond(status, JSON_TYPE, JSON.stringify({ outcome: 'failed', error: { code, message } }));
 }

@@ -2,7 +2,7 @@ import { tell } from '../../base/core/call-listener.js';
 import { reporter } from '../../base/core/report.js';
 import type { Transport } from '../../base/core/transport.js';
 import { Api } from './api.js';
-import { metricsOfApps, spreadApps, type Inspected } from './app.js';
+import { metricsOfApps, expandApps, type Inspected } from './app.js';
 import { Commands } from './commands.js';
 import { EventStreams } from './event-streams.js';
 import { EventLog } from './events.js';
@@ -36,14 +36,14 @@ export interface Inspection extends AsyncDisposable {
  * @throws QuorateError with code `channel-in-use` when another `Inspection` uses the transport
  */
 export function inspect(parts: Parts | PartsOrEngines | Inspected, options: InspectOptions = {}): Inspection {
-  return inspectParts(spreadApps(parts), parts, options);
+  return inspectParts(expandApps(parts), parts, options);
 }
 
 /** Like {@link inspect}, but shows `parts` and serves the metrics of the apps in `inspected`. */
-export function inspectParts(parts: PartsOrEngines, given: Inspected, options: InspectOptions): Inspection {
+export function inspectParts(parts: PartsOrEngines, inspected: Inspected, options: InspectOptions): Inspection {
   const checked = checkInspectOptions(options);
   const closed = new AbortController();
-  const settings = { ...checked, metrics: checked.metrics ?? metricsOfApps(given, options, closed.signal) };
+  const settings = { ...checked, metrics: checked.metrics ?? metricsOfApps(inspected, options, closed.signal) };
   const { clock, tokens, onCommand } = settings;
   const failed = reporter<[part: string]>(options, 'a part of the inspection could not be opened', (part) => ({
     part,
@@ -52,25 +52,30 @@ export function inspectParts(parts: PartsOrEngines, given: Inspected, options: I
   const streams = new EventStreams(events, clock);
   const commands = new Commands(clock, events, (record) => tell(() => onCommand(record)));
   let peers: Peers | null = null;
-  const meet = (transport: Transport | null): void => {
+  const connectPeers = (transport: Transport | null): void => {
     if (transport === null || peers !== null) return;
     peers = new Peers(transport, clock, (request) => api.answer(request, true));
   };
-  const named = new Map<string, NamedPart>();
-  const api = new Api({ parts: named, tokens, commands, events, clock, peers: () => peers });
-  const probes = new Probes(named, clock);
+  const namedParts = new Map<string, NamedPart>();
+  const api = new Api({ parts: namedParts, tokens, commands, events, clock, peers: () => peers });
+  const probes = new Probes(namedParts, clock);
   const handler = new Handler({ settings, api, probes, events, streams });
   const close = async (): Promise<void> => {
     if (closed.signal.aborted) return;
     closed.abort();
-    for (const part of named.values()) part.close();
+    for (const part of namedParts.values()) part.close();
     commands.close();
     streams.close();
     await peers?.close();
   };
   try {
-    meet(settings.transport);
-    openParts(parts, named, { clock, events, opened: (given) => meet(transportOf(given)), failed });
+    connectPeers(settings.transport);
+    openParts(parts, namedParts, {
+      clock,
+      events,
+      opened: (inspected) => connectPeers(transportOf(inspected)),
+      failed,
+    });
   } catch (error) {
     void close();
     throw error;

@@ -7,7 +7,8 @@ import type { Json } from './to-json.js';
 type Fields = Readonly<Record<string, unknown>>;
 
 const fieldsOf = (value: unknown): Fields => Object(value) as Fields;
-const textOr = <Other>(value: unknown, other: Other): string | Other => (typeof value === 'string' ? value : other);
+const stringOr = <Fallback>(value: unknown, fallback: Fallback): string | Fallback =>
+  typeof value === 'string' ? value : fallback;
 const listOf = (value: unknown): readonly unknown[] => (Array.isArray(value) ? value : []);
 const idsOf = (value: unknown): NodeId[] => listOf(value).filter(isNodeId);
 
@@ -29,11 +30,11 @@ export function readLogStatus(parts: Json, part: string): LogStatus | null {
     learners: idsOf(learners),
     addresses: Object.fromEntries(
       Object.entries(fieldsOf(addresses)).flatMap(([member, address]) =>
-        isNodeId(member) ? [[member, textOr(address, null)]] : [],
+        isNodeId(member) ? [[member, stringOr(address, null)]] : [],
       ),
     ),
     problems: listOf(problems).flatMap(readProblem),
-    version: textOr(version, null),
+    version: stringOr(version, null),
     awaySince: new Map(Object.entries(fieldsOf(awaySince)).flatMap(readTime)),
     store: readStore(contents),
     ...(capacity !== undefined && { capacity: parseCapacity(capacity) }),
@@ -45,7 +46,7 @@ export function readLogStatus(parts: Json, part: string): LogStatus | null {
 }
 
 function readTime([member, time]: [string, unknown]): [NodeId, number][] {
-  const ms = Date.parse(textOr(time, ''));
+  const ms = Date.parse(stringOr(time, ''));
   return Number.isNaN(ms) ? [] : [[member, ms]];
 }
 
@@ -58,13 +59,13 @@ function readStore(contents: unknown): LogStatus['store'] {
 function readProblem(value: unknown): LogStatus['problems'] {
   const { member, reason, message, remedy, isRunning } = fieldsOf(value);
   if (!isNodeId(member)) return [];
-  const known = textOr(reason, 'failed') as LogStatus['problems'][number]['reason'];
+  const parsedReason = stringOr(reason, 'failed') as LogStatus['problems'][number]['reason'];
   return [
     {
       member,
-      reason: known,
-      message: textOr(message, ''),
-      remedy: textOr(remedy, ''),
+      reason: parsedReason,
+      message: stringOr(message, ''),
+      remedy: stringOr(remedy, ''),
       ...(isRunning === true && { isRunning }),
     },
   ];

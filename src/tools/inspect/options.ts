@@ -4,7 +4,7 @@ import { checkFunction, checkOptionKeys, checkOptions } from '../../base/core/op
 import type { ReportOptions } from '../../base/core/report.js';
 import { checkClock } from '../../base/core/system.js';
 import type { Transport } from '../../base/core/transport.js';
-import { Hosts } from '../../traffic/http/hosts.js';
+import { AllowedHosts } from '../../traffic/http/allowed-hosts.js';
 import { Tokens, type Token } from '../../traffic/http/tokens.js';
 import type { CommandRecord } from './commands.js';
 import { hasMethods } from './kinds/kind.js';
@@ -61,9 +61,9 @@ export interface InspectOptions extends ReportOptions {
 export const INSPECT_KEYS = 'token hosts path metrics onCommand transport clock onError log';
 
 /** The options of `inspect` after validation. */
-export interface Settings {
+export interface InspectSettings {
   readonly tokens: Tokens;
-  readonly hosts: Hosts;
+  readonly hosts: AllowedHosts;
   readonly path: string;
   readonly metrics: MetricsSource | null;
   readonly onCommand: (record: CommandRecord) => void;
@@ -72,7 +72,7 @@ export interface Settings {
 }
 
 /** @throws InvalidOptionError */
-export function checkInspectOptions(options: InspectOptions): Settings {
+export function checkInspectOptions(options: InspectOptions): InspectSettings {
   const {
     token,
     hosts,
@@ -92,7 +92,7 @@ export function checkInspectOptions(options: InspectOptions): Settings {
   }
   return {
     tokens: new Tokens(token),
-    hosts: new Hosts(hosts),
+    hosts: new AllowedHosts(hosts),
     path,
     metrics,
     onCommand: checkFunction('onCommand', onCommand),

@@ -10,7 +10,7 @@ import type { EventLog } from './events.js';
 import { serversKind } from './kinds/balancer.js';
 import { coordinationPart } from './kinds/coordination.js';
 import { isJobs, jobsPart } from './kinds/jobs.js';
-import { hasMethods, type Additions, type Kind } from './kinds/kind.js';
+import { hasMethods, type PartExtensions, type Kind } from './kinds/kind.js';
 import { logKind } from './kinds/log.js';
 import { membershipKind } from './kinds/membership.js';
 import { consumerKind, isStreams, shardsKind, streamsPart } from './kinds/streams.js';
@@ -28,7 +28,7 @@ export type Parts = Readonly<Record<string, Part | Promise<Part>>>;
 export type PartsOrEngines = Readonly<Record<string, Part | Jobs | Streams | Promise<Part | Jobs | Streams>>>;
 
 /** A {@link Part} extended with the built-in support for its kind. */
-export interface CompletePart extends Part, Pick<Additions, 'details'> {
+export interface ExtendedPart extends Part, Pick<PartExtensions, 'details'> {
   readonly kind: string;
   readonly commands: NonNullable<Part['commands']>;
   readonly checks: NonNullable<Part['checks']>;
@@ -50,23 +50,30 @@ const kinds: readonly Kind[] = [
  *
  * @throws InvalidOptionError
  */
-function complete(name: string, part: Part | Jobs | Streams, clock: Clock): CompletePart {
-  if (isJobs(part)) return completed(jobsPart(part, clock), {});
-  if (isStreams(part)) return completed(streamsPart(part, clock), {});
+function extendPart(name: string, part: Part | Jobs | Streams, clock: Clock): ExtendedPart {
+  if (isJobs(part)) return withExtensions(jobsPart(part, clock), {});
+  if (isStreams(part)) return withExtensions(streamsPart(part, clock), {});
   if (!hasMethods<Part>(part, 'status')) {
-    if (hasMethods<CoordinationStore>(part, 'list', 'openSession')) return completed(coordinationPart(part), {});
+    if (hasMethods<CoordinationStore>(part, 'list', 'openSession')) return withExtensions(coordinationPart(part), {});
     throw new InvalidOptionError(`parts.${name}`, part, 'an object with status(), or a promise of one');
   }
   for (const kind of kinds) {
-    const found = kind.complete(part, clock);
-    if (found !== null) return completed(part, { kind: kind.kind, ...found });
+    const extensions = kind.extend(part, clock);
+    if (extensions !== null) return withExtensions(part, { kind: kind.kind, ...extensions });
   }
-  return completed(part, {});
+  return withExtensions(part, {});
 }
 
-function completed(part: Part, found: Partial<CompletePart>): CompletePart {
-  const { kind = 'other', commands = {}, checks = {}, events, verdict, details } = { ...found, ...ownOf(part) };
-  const status = found.status ?? (() => part.status());
+function withExtensions(part: Part, extensions: Partial<ExtendedPart>): ExtendedPart {
+  const {
+    kind = 'other',
+    commands = {},
+    checks = {},
+    events,
+    verdict,
+    details,
+  } = { ...extensions, ...definedFieldsOf(part) };
+  const status = extensions.status ?? (() => part.status());
   return {
     kind,
     commands,
@@ -79,9 +86,9 @@ function completed(part: Part, found: Partial<CompletePart>): CompletePart {
 }
 
 /** The optional fields that a part defines itself. */
-function ownOf({ kind, commands, checks, events, verdict }: Part): Omit<Part, 'status'> {
-  const own = { kind, commands, checks, events, verdict };
-  return Object.fromEntries(Object.entries(own).filter(([, value]) => value !== undefined));
+function definedFieldsOf({ kind, commands, checks, events, verdict }: Part): Omit<Part, 'status'> {
+  const fields = { kind, commands, checks, events, verdict };
+  return Object.fromEntries(Object.entries(fields).filter(([, value]) => value !== undefined));
 }
 
 /** The dependencies and lifecycle callbacks of a {@link NamedPart}. */
@@ -96,25 +103,25 @@ interface PartListeners {
 export class NamedPart {
   readonly name: string;
   /** `null` until the part is open. */
-  part: CompletePart | null = null;
+  part: ExtendedPart | null = null;
   /** The error, if the part failed to open. */
   failure: Error | null = null;
-  #unfollow = (): void => {};
+  #unsubscribe = (): void => {};
   #isClosed = false;
 
-  constructor(name: string, given: PartsOrEngines[string], { clock, events, opened, failed }: PartListeners) {
+  constructor(name: string, partOrPromise: PartsOrEngines[string], { clock, events, opened, failed }: PartListeners) {
     this.name = name;
     const open = (part: Part | Jobs | Streams): void => {
       if (this.#isClosed) return;
-      this.part = complete(name, part, clock);
-      this.#unfollow = this.part.events?.((event) => events.add(name, event)) ?? this.#unfollow;
+      this.part = extendPart(name, part, clock);
+      this.#unsubscribe = this.part.events?.((event) => events.add(name, event)) ?? this.#unsubscribe;
       opened(part);
     };
-    if (!hasMethods<Promise<Part | Jobs | Streams>>(given, 'then')) {
-      open(given);
+    if (!hasMethods<Promise<Part | Jobs | Streams>>(partOrPromise, 'then')) {
+      open(partOrPromise);
       return;
     }
-    given.then(open).catch((error: unknown) => {
+    partOrPromise.then(open).catch((error: unknown) => {
       this.failure = error instanceof Error ? error : new Error(reasonOf(error));
       events.add(name, { name: 'not-opened', message: `the part could not be opened: ${reasonOf(error)}` });
       if (!this.#isClosed) failed(error, name);
@@ -122,7 +129,7 @@ export class NamedPart {
   }
 
   /** @throws QuorateError with code `opening`, or the error with which the part failed to open */
-  require(): CompletePart {
+  require(): ExtendedPart {
     if (this.part !== null) return this.part;
     if (this.failure !== null) throw this.failure;
     throw new QuorateError('opening', 'the part is still opening; try again in a moment');
@@ -130,7 +137,7 @@ export class NamedPart {
 
   close(): void {
     this.#isClosed = true;
-    this.#unfollow();
+    this.#unsubscribe();
   }
 }
 
@@ -158,14 +165,14 @@ export function openParts(parts: PartsOrEngines, named: Map<string, NamedPart>, 
   for (const [name] of entries) {
     if (!NAME.test(name)) throw new InvalidOptionError('parts', name, 'names of letters, digits, _, . and -');
   }
-  const add = (name: string, given: PartsOrEngines[string]): void => {
+  const add = (name: string, partOrPromise: PartsOrEngines[string]): void => {
     const opened = (part: object): void => {
       listeners.opened(part);
       const member = memberOf(part);
       if (member !== undefined && !Object.values(parts).some((other) => isSameMember(member, other)))
         add(`${name}.member`, member);
     };
-    named.set(name, new NamedPart(name, given, { ...listeners, opened }));
+    named.set(name, new NamedPart(name, partOrPromise, { ...listeners, opened }));
   };
   for (const [name, part] of entries) add(name, part);
 }

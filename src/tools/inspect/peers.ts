@@ -25,10 +25,10 @@ export interface PeerAnswer {
 const CHANNEL = 'inspect';
 
 /** The timeout for a peer's status. It is short because an operator is waiting for the page. */
-const STATUS_WITHIN_MS = 700;
+const STATUS_TIMEOUT_MS = 700;
 
 /** The timeout for a forwarded command. It is generous because commands such as adding a member can be slow. */
-const COMMAND_WITHIN_MS = 60_000;
+const COMMAND_TIMEOUT_MS = 60_000;
 
 /**
  * Sends requests to the inspections of other members over the cluster's transport. Their HTTP addresses are therefore
@@ -47,12 +47,12 @@ export class Peers {
 
   /** @throws the same errors as `Requests.request` */
   async ask(member: NodeId, request: PeerRequest): Promise<PeerAnswer> {
-    const timeoutMs = request.method === 'GET' ? STATUS_WITHIN_MS : COMMAND_WITHIN_MS;
+    const timeoutMs = request.method === 'GET' ? STATUS_TIMEOUT_MS : COMMAND_TIMEOUT_MS;
     const { status, body } = Object(
       await this.#requests.request(member, request, { timeoutMs }),
     ) as Partial<PeerAnswer>;
-    const isAnswer = Number.isInteger(status) && status! >= 200 && status! <= 599 && typeof body === 'string';
-    if (isAnswer) return { status: status!, body };
+    const isValid = Number.isInteger(status) && status! >= 200 && status! <= 599 && typeof body === 'string';
+    if (isValid) return { status: status!, body };
     throw new QuorateError(
       'malformed',
       `${member} did not send a valid inspection response; upgrade that member first`,
@@ -66,8 +66,8 @@ export class Peers {
 
 function parseRequest(value: unknown): PeerRequest {
   const { method, path, authorization = null, body = '' } = Object(value) as Readonly<Record<string, unknown>>;
-  const isText = [method, path, body].every((text) => typeof text === 'string');
-  if (!isText || (authorization !== null && typeof authorization !== 'string')) {
+  const hasStrings = [method, path, body].every((text) => typeof text === 'string');
+  if (!hasStrings || (authorization !== null && typeof authorization !== 'string')) {
     throw new QuorateError('malformed', 'the message is not a valid inspection request');
   }
   return { method, path, authorization, body } as PeerRequest;

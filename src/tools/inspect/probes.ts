@@ -16,28 +16,30 @@ export interface CheckResult {
 }
 
 /** Kubernetes probes time out after one second. A check is aborted slightly earlier, so that it can report a reason. */
-const READY_WITHIN_MS = 800;
-const GIVEN_UP_AFTER_MS = 900;
+const READY_TIMEOUT_MS = 800;
+const HARD_TIMEOUT_MS = 900;
 
 /** Runs the health checks of all parts. Liveness and startup checks use only local state. */
 export class Probes {
   readonly #parts: ReadonlyMap<string, NamedPart>;
   readonly #clock: Clock;
   /** The readiness check in flight. Concurrent probes share it, because it may contact other members. */
-  #ready: Promise<CheckResult[]> | null = null;
+  #pendingReadiness: Promise<CheckResult[]> | null = null;
 
   constructor(parts: ReadonlyMap<string, NamedPart>, clock: Clock) {
     this.#parts = parts;
     this.#clock = clock;
   }
 
-  ask(probe: Probe): Promise<CheckResult[]> {
-    if (probe === 'startupz') return this.#all((part) => void part.require());
-    if (probe === 'livez') return this.#all(checkLive);
-    return (this.#ready ??= this.#all((part) => this.#checkReady(part)).finally(() => (this.#ready = null)));
+  run(probe: Probe): Promise<CheckResult[]> {
+    if (probe === 'startupz') return this.#checkAll((part) => void part.require());
+    if (probe === 'livez') return this.#checkAll(checkLive);
+    return (this.#pendingReadiness ??= this.#checkAll((part) => this.#checkReady(part)).finally(
+      () => (this.#pendingReadiness = null),
+    ));
   }
 
-  #all(check: (part: NamedPart) => void | Promise<void>): Promise<CheckResult[]> {
+  #checkAll(check: (part: NamedPart) => void | Promise<void>): Promise<CheckResult[]> {
     return Promise.all(
       Array.from(this.#parts.values(), async (part) => {
         try {
@@ -53,8 +55,8 @@ export class Probes {
   async #checkReady(named: NamedPart): Promise<void> {
     const { checks } = named.require();
     const limit = { clock: this.#clock, what: 'the check' };
-    const inner = { ...limit, timeoutMs: READY_WITHIN_MS, awaitsAction: true, letsProcessEnd: true };
-    await withLimit({ ...limit, timeoutMs: GIVEN_UP_AFTER_MS }, () =>
+    const inner = { ...limit, timeoutMs: READY_TIMEOUT_MS, awaitsAction: true, letsProcessEnd: true };
+    await withLimit({ ...limit, timeoutMs: HARD_TIMEOUT_MS }, () =>
       withLimit(inner, (signal) => checks.ready?.(signal)),
     );
   }

@@ -9,7 +9,7 @@ export type Json = string | number | boolean | null | readonly Json[] | { readon
 const MAX_VALUES = 100_000;
 
 /** The placeholder for circular references and for values beyond {@link MAX_VALUES}. */
-const LEFT_OUT = '…';
+const OMITTED = '…';
 
 /**
  * Converts any value to JSON. `bigint`, `Infinity` and `NaN` become strings, bytes base64, a `Map` an object, a `Set`
@@ -21,11 +21,11 @@ export function toJson(value: unknown): Json {
 }
 
 class Conversion {
-  readonly #around = new Set<object>();
-  #values = 0;
+  readonly #ancestors = new Set<object>();
+  #valueCount = 0;
 
   convert(value: unknown): Json | undefined {
-    if (++this.#values > MAX_VALUES) return LEFT_OUT;
+    if (++this.#valueCount > MAX_VALUES) return OMITTED;
     switch (typeof value) {
       case 'string':
       case 'boolean':
@@ -44,15 +44,15 @@ class Conversion {
   #object(value: object): Json | undefined {
     if (isBytes(value)) return toBase64(value.subarray(0, MAX_VALUES));
     if (value instanceof Date) return Number.isNaN(value.getTime()) ? 'Invalid Date' : value.toISOString();
-    if (this.#around.has(value)) return LEFT_OUT;
-    this.#around.add(value);
+    if (this.#ancestors.has(value)) return OMITTED;
+    this.#ancestors.add(value);
     const json = this.#members(value);
-    this.#around.delete(value);
+    this.#ancestors.delete(value);
     return json;
   }
 
   #members(value: object): Json {
-    if (value instanceof Error) return this.#entries(Object.entries(describe(value)));
+    if (value instanceof Error) return this.#entries(Object.entries(errorFieldsOf(value)));
     if (value instanceof Map) return this.#entries(value);
     if (Array.isArray(value) || value instanceof Set) return this.#list(value as Iterable<unknown>);
     return this.#entries(Object.entries(value));
@@ -62,23 +62,23 @@ class Conversion {
     const list: Json[] = [];
     for (const item of items) {
       list.push(this.convert(item) ?? null);
-      if (this.#values > MAX_VALUES) break;
+      if (this.#valueCount > MAX_VALUES) break;
     }
     return list;
   }
 
   #entries(entries: Iterable<readonly [unknown, unknown]>): Json {
-    const found: [string, Json][] = [];
+    const converted: [string, Json][] = [];
     for (const [name, value] of entries) {
       const json = this.convert(value);
-      if (json !== undefined) found.push([String(name), json]);
-      if (this.#values > MAX_VALUES) break;
+      if (json !== undefined) converted.push([String(name), json]);
+      if (this.#valueCount > MAX_VALUES) break;
     }
-    return Object.fromEntries(found);
+    return Object.fromEntries(converted);
   }
 }
 
-function describe(error: Error): object {
+function errorFieldsOf(error: Error): object {
   const { name, message, cause } = error;
   const { code, outcome } = isQuorateError(error) ? error : { code: (error as { code?: unknown }).code };
   return { name, message, code, outcome, cause };

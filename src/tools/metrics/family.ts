@@ -2,7 +2,7 @@ import { InvalidOptionError } from '../../base/core/errors.js';
 import type { HistogramStatus } from '../../base/core/histogram.js';
 import { limitText } from './format.js';
 import type { Metric } from './metric.js';
-import { checkedValue, checkNotPromised } from './values.js';
+import { checkedValue, checkNotPromise } from './values.js';
 
 /** The labels of a metric: an object that maps each label's name to its value. */
 export type Labels = Readonly<Record<string, string>>;
@@ -21,35 +21,35 @@ export interface MetricFamily extends Pick<Metric, 'type' | 'name' | 'help'> {
 /**
  * Reads a metric's current samples, skipping invalid rows.
  *
- * @param failed - called with the error of the first invalid row
+ * @param onError - called with the error of the first invalid row
  * @throws any error from the metric's `read`
  */
 export function readFamily<Source>(
   metric: Metric<Source>,
   source: Source,
-  constant: Labels,
-  failed: (error: unknown) => void,
+  constantLabels: Labels,
+  onError: (error: unknown) => void,
 ): MetricFamily {
   const { type, name, help, labels, read } = metric;
   const samples: MetricSample[] = [];
   const errors: unknown[] = [];
-  for (const row of checkNotPromised(name, read(source))) {
+  for (const row of checkNotPromise(name, read(source))) {
     try {
-      if (checkNotPromised(name, row).length !== labels.length + 1)
+      if (checkNotPromise(name, row).length !== labels.length + 1)
         throw new InvalidOptionError(`a row of ${name}`, row, `[${[...labels, 'value'].join(', ')}]`);
       const value = checkedValue(metric, row[labels.length]);
-      if (value !== undefined) samples.push({ labels: labelsOf(labels, row, constant), value });
+      if (value !== undefined) samples.push({ labels: labelsOf(labels, row, constantLabels), value });
     } catch (error) {
       errors.push(error);
     }
   }
-  if (errors.length > 0) failed(errors[0]);
+  if (errors.length > 0) onError(errors[0]);
   return { type, name, help, samples };
 }
 
-function labelsOf(names: readonly string[], row: readonly unknown[], constant: Labels): Labels {
-  if (names.length === 0) return constant;
-  const all: Record<string, string> = { ...constant };
+function labelsOf(names: readonly string[], row: readonly unknown[], constantLabels: Labels): Labels {
+  if (names.length === 0) return constantLabels;
+  const all: Record<string, string> = { ...constantLabels };
   for (const [i, name] of names.entries()) all[name] = String(row[i]);
   return all;
 }

@@ -3,16 +3,16 @@ import { wellFormed } from '../../base/core/key.js';
 import type { Metric } from './metric.js';
 
 /** The fields of a metric that determine its series names. */
-export type Named = Pick<Metric, 'name' | 'type'>;
+export type MetricIdentity = Pick<Metric, 'name' | 'type'>;
 
 /** A text exposition format for metrics. */
-export interface Format {
+export interface ExpositionFormat {
   readonly contentType: string;
   /**
    * Given all metrics of a scrape, returns a function that gives a metric's name and type for its `HELP` and `TYPE`
    * lines.
    */
-  heads(all: readonly Named[]): (metric: Named) => { readonly name: string; readonly type: string };
+  headers(all: readonly MetricIdentity[]): (metric: MetricIdentity) => { readonly name: string; readonly type: string };
   helpText(help: string): string;
   /** Whether `_sum` and `_count` are written. */
   readonly hasSum: (histogram: HistogramStatus) => boolean;
@@ -21,9 +21,9 @@ export interface Format {
 }
 
 /** The text format of Prometheus, version 0.0.4, which all scrapers accept. */
-const textFormat: Format = {
+const textFormat: ExpositionFormat = {
   contentType: 'text/plain; version=0.0.4; charset=utf-8',
-  heads:
+  headers:
     () =>
     ({ name, type }) => ({ name, type }),
   helpText: (help) => help.replaceAll('\\', '\\\\').replaceAll('\n', '\\n'),
@@ -32,14 +32,14 @@ const textFormat: Format = {
 };
 
 /** OpenMetrics 1.0, which Prometheus prefers. */
-const openMetricsFormat: Format = {
+const openMetricsFormat: ExpositionFormat = {
   contentType: 'application/openmetrics-text; version=1.0.0; charset=utf-8',
-  heads(all) {
-    const kept = new Set(['', ...all.flatMap(namesKept)]);
+  headers(all) {
+    const reserved = new Set(['', ...all.flatMap(reservedNames)]);
     // A counter `jobs_total` has the family name `jobs`, which would collide with a gauge `jobs`. Type `unknown` avoids
     // that and yields the same series.
     return (metric) =>
-      metric.type === 'counter' && kept.has(familyName(metric))
+      metric.type === 'counter' && reserved.has(familyName(metric))
         ? { name: metric.name, type: 'unknown' }
         : { name: familyName(metric), type: metric.type };
   },
@@ -49,19 +49,19 @@ const openMetricsFormat: Format = {
 };
 
 /** A metric's family name in OpenMetrics. */
-export function familyName({ name, type }: Named): string {
+export function familyName({ name, type }: MetricIdentity): string {
   return type === 'counter' ? name.replace(/_total$/, '') : name;
 }
 
-const ENDINGS: Readonly<Record<string, readonly string[]>> = {
+const SUFFIXES: Readonly<Record<string, readonly string[]>> = {
   counter: ['_total', '_created'],
   histogram: ['', '_bucket', '_sum', '_count', '_created'],
   summary: ['', '_sum', '_count', '_created'],
 };
 
 /** The names that OpenMetrics reserves for the samples of a metric. */
-export function namesKept(metric: Named): string[] {
-  return (ENDINGS[metric.type] ?? ['']).map((ending) => familyName(metric) + ending);
+export function reservedNames(metric: MetricIdentity): string[] {
+  return (SUFFIXES[metric.type] ?? ['']).map((suffix) => familyName(metric) + suffix);
 }
 
 /** Formats a label as `name="value"`. Both formats use this syntax. */
@@ -88,34 +88,41 @@ export function limitText(limit: number): string {
 }
 
 /** The lines of a histogram. */
-export function histogramText(name: string, labels: string, histogram: HistogramStatus, format: Format): string {
+export function histogramText(
+  name: string,
+  labels: string,
+  histogram: HistogramStatus,
+  format: ExpositionFormat,
+): string {
   const { limits, within, count, sum } = histogram;
-  const before = labels === '' ? '{' : `{${labels},`;
-  const own = labels === '' ? '' : `{${labels}}`;
+  const bucketPrefix = labels === '' ? '{' : `{${labels},`;
+  const labelSet = labels === '' ? '' : `{${labels}}`;
   let text = '';
   for (const [i, limit] of limits.entries()) {
-    text += `${name}_bucket${before}le="${limitText(limit)}"} ${within[i]}\n`;
+    text += `${name}_bucket${bucketPrefix}le="${limitText(limit)}"} ${within[i]}\n`;
   }
-  text += `${name}_bucket${before}le="+Inf"} ${count}\n`;
+  text += `${name}_bucket${bucketPrefix}le="+Inf"} ${count}\n`;
   if (!format.hasSum(histogram)) return text;
-  return `${text}${name}_sum${own} ${numberText(sum)}\n${name}_count${own} ${count}\n`;
+  return `${text}${name}_sum${labelSet} ${numberText(sum)}\n${name}_count${labelSet} ${count}\n`;
 }
 
 /**
  * Chooses the format from the `Accept` header. OpenMetrics must be requested by name, because other clients, such as
  * browsers, cannot handle it.
  */
-export function chooseFormat(accept: string | null | undefined): Format {
-  const wanted = (accept ?? '').split(',').map((range) => {
+export function chooseFormat(accept: string | null | undefined): ExpositionFormat {
+  const ranges = (accept ?? '').split(',').map((range) => {
     const [type = '', ...parameters] = range.split(';').map((part) => part.trim().toLowerCase());
     const valueOf = (name: string): string | undefined =>
       parameters.find((parameter) => parameter.startsWith(`${name}=`))?.slice(name.length + 1);
     const quality = Number(valueOf('q') ?? 1);
     return { type, version: valueOf('version') ?? '1.0.0', quality: Number.isNaN(quality) ? 0 : quality };
   });
-  const qualityOf = (fits: (range: (typeof wanted)[number]) => boolean): number =>
-    wanted.filter(fits).reduce((highest, { quality }) => (quality > highest ? quality : highest), 0);
-  const open = qualityOf(({ type, version }) => type === 'application/openmetrics-text' && version === '1.0.0');
-  const text = qualityOf(({ type }) => type === 'text/plain');
-  return open > 0 && open >= text ? openMetricsFormat : textFormat;
+  const qualityOf = (matches: (range: (typeof ranges)[number]) => boolean): number =>
+    ranges.filter(matches).reduce((highest, { quality }) => (quality > highest ? quality : highest), 0);
+  const openMetricsQuality = qualityOf(
+    ({ type, version }) => type === 'application/openmetrics-text' && version === '1.0.0',
+  );
+  const textQuality = qualityOf(({ type }) => type === 'text/plain');
+  return openMetricsQuality > 0 && openMetricsQuality >= textQuality ? openMetricsFormat : textFormat;
 }

@@ -1,4 +1,4 @@
-import { consoleValues, toLog, type Log, type Logger, type LogLevel } from '../../base/core/log.js';
+import { consoleArgs, toLog, type Log, type Logger, type LogLevel } from '../../base/core/log.js';
 import type { NodeId } from '../../base/core/node-id.js';
 import type { MultiPaxosNode } from '../../replication/paxos/multi-paxos/node.js';
 import type { RaftNode } from '../../replication/raft/node.js';
@@ -12,7 +12,7 @@ export { pinoLog, winstonLog } from '../../base/core/log.js';
  * for example for JSON.
  */
 export function consoleLog(output: { error(...values: readonly unknown[]): void }): Log {
-  return (level, event, fields) => output.error(...consoleValues(`${level}: ${event}`, fields));
+  return (level, event, fields) => output.error(...consoleArgs(`${level}: ${event}`, fields));
 }
 
 /** A {@link Log} that counts its lines. */

@@ -5,7 +5,7 @@ import { shareSeries } from './fair-share.js';
 import { readFamily, type Labels, type MetricFamily } from './family.js';
 import { counter, gauge, type Metric } from './metric.js';
 import { renderMetrics, type RenderedMetrics } from './render.js';
-import { checkNotPromised } from './values.js';
+import { checkNotPromise } from './values.js';
 
 /**
  * A source of metrics. The library has a collector for each of its parts, such as `raftMetrics`. Create your own with
@@ -52,16 +52,16 @@ interface Entry {
 }
 
 /** Receives all metrics by name whenever collectors change. It may throw to reject a new collector. */
-type Follower = (metrics: ReadonlyMap<string, Omit<MetricFamily, 'samples'>>) => void;
+type MetricsListener = (metrics: ReadonlyMap<string, Omit<MetricFamily, 'samples'>>) => void;
 
 /** The metrics of {@link Metrics} itself. */
 export const ownMetrics: readonly Metric<{ readonly errors: number; readonly missing: number }>[] = [
   counter(
     'quorate_metrics_errors_total',
     'Errors of collectors. A collector that fails reports no metrics.',
-    (own) => own.errors,
+    (health) => health.errors,
   ),
-  gauge('quorate_metrics_missing_series', 'Series left out because of maxSeries.', (own) => own.missing),
+  gauge('quorate_metrics_missing_series', 'Series left out because of maxSeries.', (health) => health.missing),
 ];
 
 /**
@@ -72,8 +72,8 @@ export const ownMetrics: readonly Metric<{ readonly errors: number; readonly mis
 export class Metrics {
   readonly #entries = new Set<Entry>();
   /** For each metric name: its first definition, and the label sets of all collectors that define it. */
-  readonly #named = new Map<string, { readonly metric: Metric; readonly keys: Set<string> }>();
-  readonly #followers = new Set<Follower>();
+  readonly #byName = new Map<string, { readonly metric: Metric; readonly keys: Set<string> }>();
+  readonly #listeners = new Set<MetricsListener>();
   readonly #labels: Labels;
   readonly #maxSeries: number;
   readonly #report: Report;
@@ -101,8 +101,8 @@ export class Metrics {
    */
   add<Source>(collector: Collector<Source>, labels: Labels = {}): () => void {
     checkRecord('labels', labels, 'an object with a text for each name');
-    const own = Object.entries(labels).sort(([a], [b]) => (a < b ? -1 : 1));
-    const key = own.map((label) => label.join('=')).join(', ');
+    const sortedLabels = Object.entries(labels).sort(([a], [b]) => (a < b ? -1 : 1));
+    const key = sortedLabels.map((label) => label.join('=')).join(', ');
     const entry: Entry = { collector: collector as Collector, labels: { ...this.#labels, ...labels } };
     const metrics = [...entry.collector.metrics];
     for (const metric of metrics) {
@@ -111,48 +111,48 @@ export class Metrics {
       if (type !== metric.type)
         throw new InvalidOptionError('type', metric.type, `${type}, because ${metric.name} is defined twice`);
       checkLabels([...Object.keys(entry.labels), ...metric.labels]);
-      this.#checkOthers(metric, key);
+      this.#checkConflicts(metric, key);
     }
-    this.#tell(this.#followers, metrics);
+    this.#notify(this.#listeners, metrics);
     this.#entries.add(entry);
     for (const metric of metrics) {
-      if (!this.#named.has(metric.name)) this.#named.set(metric.name, { metric, keys: new Set() });
-      this.#named.get(metric.name)!.keys.add(key);
+      if (!this.#byName.has(metric.name)) this.#byName.set(metric.name, { metric, keys: new Set() });
+      this.#byName.get(metric.name)!.keys.add(key);
     }
     return () => {
       if (!this.#entries.delete(entry)) return;
       for (const { name } of metrics) {
-        const keys = this.#named.get(name)?.keys;
-        if (keys?.delete(key) && keys.size === 0) this.#named.delete(name);
+        const keys = this.#byName.get(name)?.keys;
+        if (keys?.delete(key) && keys.size === 0) this.#byName.delete(name);
       }
-      this.#tell(this.#followers);
+      this.#notify(this.#listeners);
     };
   }
 
   /** @internal Calls a listener now and whenever collectors change. Returns a function that removes the listener. */
-  follow(follower: Follower): () => void {
-    this.#tell([follower]);
-    this.#followers.add(follower);
-    return () => void this.#followers.delete(follower);
+  follow(follower: MetricsListener): () => void {
+    this.#notify([follower]);
+    this.#listeners.add(follower);
+    return () => void this.#listeners.delete(follower);
   }
 
-  #tell(followers: Iterable<Follower>, added: readonly Metric[] = []): void {
-    for (const follower of followers) {
-      const all = [...Array.from(this.#named.values(), ({ metric }) => metric), ...added, ...ownMetrics];
-      follower(new Map(all.map((metric) => [metric.name, metric])));
+  #notify(listeners: Iterable<MetricsListener>, added: readonly Metric[] = []): void {
+    for (const listener of listeners) {
+      const all = [...Array.from(this.#byName.values(), ({ metric }) => metric), ...added, ...ownMetrics];
+      listener(new Map(all.map((metric) => [metric.name, metric])));
     }
   }
 
-  #checkOthers({ name, type }: Metric, key: string): void {
-    const same = this.#named.get(name);
-    if (same === undefined) return;
-    if (same.metric.type !== type)
+  #checkConflicts({ name, type }: Metric, key: string): void {
+    const existing = this.#byName.get(name);
+    if (existing === undefined) return;
+    if (existing.metric.type !== type)
       throw new InvalidOptionError(
         'type',
         type,
-        `${same.metric.type}, because another collector defines ${name} with that type`,
+        `${existing.metric.type}, because another collector defines ${name} with that type`,
       );
-    if (same.keys.has(key))
+    if (existing.keys.has(key))
       throw new InvalidOptionError(
         'labels',
         key,
@@ -164,18 +164,18 @@ export class Metrics {
    * Returns all current values, separately for each collector. Does not throw: errors of collectors go to `onError`.
    */
   collect(): MetricFamily[] {
-    const read = Array.from(this.#entries, ({ collector, labels }) => ({
+    const readings = Array.from(this.#entries, ({ collector, labels }) => ({
       kind: collector.metrics[0]?.name,
       families: this.#read(collector, labels),
     }));
     const kinds = new Map<string | undefined, MetricFamily[]>(); // collectors of one kind, such as 1,000 caches, get a single share
-    for (const { kind, families } of read) {
+    for (const { kind, families } of readings) {
       if (!kinds.has(kind)) kinds.set(kind, []);
       for (const family of families) kinds.get(kind)!.push(family);
     }
     const shares = shareSeries([...kinds.values()], this.#maxSeries);
     let missing = 0;
-    const families = read
+    const families = readings
       .flatMap(({ families }) => families)
       .map((family) => {
         const samples = family.samples.slice(0, shares.get(family));
@@ -183,7 +183,7 @@ export class Metrics {
         return { ...family, samples };
       });
     const health = { errors: this.#errors, missing };
-    return [...families, ...ownMetrics.map((metric) => readFamily(metric, health, this.#labels, this.#failed))];
+    return [...families, ...ownMetrics.map((metric) => readFamily(metric, health, this.#labels, this.#onError))];
   }
 
   /** Renders the response to a scrape with this `Accept` header. Does not throw. */
@@ -191,7 +191,7 @@ export class Metrics {
     return renderMetrics(this.collect(), accept);
   }
 
-  readonly #failed = (error: unknown): void => {
+  readonly #onError = (error: unknown): void => {
     this.#errors++;
     this.#report(error);
   };
@@ -202,13 +202,13 @@ export class Metrics {
       try {
         return job();
       } catch (error) {
-        this.#failed(error);
+        this.#onError(error);
         return [];
       }
     };
     return attempt(() => {
-      const source = checkNotPromised(`the source of ${metrics[0]?.name}`, read());
-      return metrics.flatMap((metric) => attempt(() => [readFamily(metric, source, labels, this.#failed)]));
+      const source = checkNotPromise(`the source of ${metrics[0]?.name}`, read());
+      return metrics.flatMap((metric) => attempt(() => [readFamily(metric, source, labels, this.#onError)]));
     });
   }
 }
@@ -225,11 +225,11 @@ const RESERVED = /_(total|created|bucket|count|sum)$/;
 function checkMetric({ type, name, help, labels }: Metric): void {
   if (typeof help !== 'string') throw new InvalidOptionError('help', help, `a sentence about ${name}`);
   if (!NAME.test(name)) throw new InvalidOptionError('name', name, 'letters, digits and _, and not start with a digit');
-  const [, ending] = RESERVED.exec(name) ?? [];
-  if (type === 'counter' && ending !== 'total')
+  const [, suffix] = RESERVED.exec(name) ?? [];
+  if (type === 'counter' && suffix !== 'total')
     throw new InvalidOptionError('name', name, 'a name that ends in _total, as for every counter');
-  if (type !== 'counter' && ending !== undefined) {
-    throw new InvalidOptionError('name', name, `a name that does not end in _${ending}, since this is a ${type}`);
+  if (type !== 'counter' && suffix !== undefined) {
+    throw new InvalidOptionError('name', name, `a name that does not end in _${suffix}, since this is a ${type}`);
   }
   checkLabels(labels);
 }

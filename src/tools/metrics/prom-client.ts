@@ -1,6 +1,6 @@
 import { InvalidOptionError } from '../../base/core/errors.js';
 import { seriesOf, type Labels, type MetricFamily } from './family.js';
-import { chooseFormat, familyName, namesKept, type Format, type Named } from './format.js';
+import { chooseFormat, familyName, reservedNames, type ExpositionFormat, type MetricIdentity } from './format.js';
 import type { Metrics } from './metrics.js';
 import { joinFamilies } from './render.js';
 
@@ -33,39 +33,39 @@ export function registerMetrics(metrics: Metrics, registry: PromClientRegistry):
       scrape = undefined;
       const families = joinFamilies(metrics.collect());
       const format = chooseFormat(registry.contentType);
-      return { families, format, headOf: format.heads([...families.values()]) };
+      return { families, format, headerOf: format.headers([...families.values()]) };
     }));
-  const show = (wanted: ReadonlyMap<string, Described>): void => {
+  const syncRegistry = (wanted: ReadonlyMap<string, MetricDescriptor>): void => {
     // Query the registry each time, because the application may have cleared it.
-    const all = registry.getMetricsAsArray() as readonly (Named & { readonly owner?: Metrics })[];
-    const ours = new Set(all.filter(({ owner }) => owner === metrics).map(({ name }) => name));
-    const added = [...wanted.values()].filter(({ name }) => !ours.has(name));
+    const all = registry.getMetricsAsArray() as readonly (MetricIdentity & { readonly owner?: Metrics })[];
+    const registered = new Set(all.filter(({ owner }) => owner === metrics).map(({ name }) => name));
+    const added = [...wanted.values()].filter(({ name }) => !registered.has(name));
     checkNames(
       added,
       all.filter(({ owner }) => owner !== metrics),
     );
-    for (const name of ours) if (!wanted.has(name)) registry.removeSingleMetric(name);
-    for (const metric of added) registry.registerMetric(standIn(metric, metrics, read) as never);
+    for (const name of registered) if (!wanted.has(name)) registry.removeSingleMetric(name);
+    for (const metric of added) registry.registerMetric(toPromClientMetric(metric, metrics, read) as never);
   };
-  const stop = metrics.follow(show);
+  const stop = metrics.follow(syncRegistry);
   return () => {
     stop();
-    show(new Map());
+    syncRegistry(new Map());
   };
 }
 
-type Described = Omit<MetricFamily, 'samples'>;
+type MetricDescriptor = Omit<MetricFamily, 'samples'>;
 
 /** The values of one scrape, and the registry's output format. */
 interface Scrape {
   readonly families: ReturnType<typeof joinFamilies>;
-  readonly format: Format;
-  readonly headOf: ReturnType<Format['heads']>;
+  readonly format: ExpositionFormat;
+  readonly headerOf: ReturnType<ExpositionFormat['headers']>;
 }
 
 /** @throws InvalidOptionError */
-function checkNames(added: readonly Named[], others: readonly Named[]): void {
-  const namesOf = (metric: Named): string[] => [familyName(metric), ...namesKept(metric)];
+function checkNames(added: readonly MetricIdentity[], others: readonly MetricIdentity[]): void {
+  const namesOf = (metric: MetricIdentity): string[] => [familyName(metric), ...reservedNames(metric)];
   const taken = new Map(others.flatMap((other) => namesOf(other).map((name) => [name, other.name])));
   for (const metric of added) {
     const other = taken.get(namesOf(metric).find((name) => taken.has(name)) ?? '');
@@ -75,9 +75,12 @@ function checkNames(added: readonly Named[], others: readonly Named[]): void {
 }
 
 /** Wraps a metric in an object that a registry accepts as a `prom-client` metric. */
-function standIn(metric: Described, owner: Metrics, read: () => Promise<Scrape>): object {
+function toPromClientMetric(metric: MetricDescriptor, owner: Metrics, read: () => Promise<Scrape>): object {
   const { name, help, type } = metric;
-  const valuesOf = ({ families }: Scrape, format?: Format): { metricName?: string; labels: Labels; value: number }[] =>
+  const valuesOf = (
+    { families }: Scrape,
+    format?: ExpositionFormat,
+  ): { metricName?: string; labels: Labels; value: number }[] =>
     Array.from(families.get(name)?.samples.values() ?? []).flatMap((sample) =>
       Array.from(seriesOf(name, sample, format?.hasSum), ([metricName, value, labels]) => ({
         ...(type === 'histogram' && { metricName }),
@@ -97,7 +100,7 @@ function standIn(metric: Described, owner: Metrics, read: () => Promise<Scrape>)
     get: async () => ({ name, help, type, aggregator: 'sum', values: valuesOf(await read()) }),
     async getForPromString() {
       const scrape = await read();
-      return { ...scrape.headOf(metric), help, values: valuesOf(scrape, scrape.format) };
+      return { ...scrape.headerOf(metric), help, values: valuesOf(scrape, scrape.format) };
     },
     reset() {},
   };

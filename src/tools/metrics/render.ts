@@ -18,11 +18,11 @@ export interface RenderedMetrics {
 export function renderMetrics(families: Iterable<MetricFamily>, accept?: string | null): RenderedMetrics {
   const format = chooseFormat(accept);
   const joined = [...joinFamilies(families).values()];
-  const headOf = format.heads(joined);
+  const headerOf = format.headers(joined);
   let body = '';
   for (const family of joined) {
     if (family.samples.size === 0) continue;
-    const { name, type } = headOf(family);
+    const { name, type } = headerOf(family);
     body += `# HELP ${name} ${format.helpText(family.help)}\n# TYPE ${name} ${type}\n`;
     for (const [labels, { value }] of family.samples) {
       if (typeof value === 'object') body += histogramText(family.name, labels, value, format);
@@ -48,9 +48,10 @@ export function joinFamilies(families: Iterable<MetricFamily>): ReadonlyMap<stri
     const { type, samples } = byName.get(family.name)!;
     if (type !== family.type) continue;
     for (const sample of family.samples) {
-      let own = '';
-      for (const label in sample.labels) own += `${own === '' ? '' : ','}${labelText(label, sample.labels[label]!)}`;
-      if (!samples.has(own) && (sample.value as unknown) !== null) samples.set(own, sample); // JSON turns Infinity into null
+      let labelKey = '';
+      for (const label in sample.labels)
+        labelKey += `${labelKey === '' ? '' : ','}${labelText(label, sample.labels[label]!)}`;
+      if (!samples.has(labelKey) && (sample.value as unknown) !== null) samples.set(labelKey, sample); // JSON turns Infinity into null
     }
   }
   return byName;

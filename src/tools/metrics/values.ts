@@ -11,7 +11,7 @@ export function checkedValue(
   value: unknown,
 ): number | HistogramStatus | undefined {
   if (value === null || value === undefined) return undefined;
-  checkNotPromised(name, value);
+  checkNotPromise(name, value);
   if (type === 'histogram') return checkedHistogram(name, value);
   const isNumeric = typeof value === 'string' ? DECIMAL.test(value) : /^(?:number|bigint|boolean)$/.test(typeof value);
   if (!isNumeric) throw new InvalidOptionError(name, value, 'a number');
@@ -24,7 +24,7 @@ export function checkedValue(
  *
  * @throws InvalidOptionError
  */
-export function checkNotPromised<Value>(name: string, value: Value): Value {
+export function checkNotPromise<Value>(name: string, value: Value): Value {
   if (typeof (value as Partial<PromiseLike<unknown>> | null | undefined)?.then !== 'function') return value;
   // Native promises only: attaching a handler would start a lazy thenable, such as an ORM query.
   if (Object.prototype.toString.call(value) === '[object Promise]') (value as Promise<unknown>).catch(() => {});
@@ -42,7 +42,9 @@ function checkedHistogram(name: string, value: object & { status?: () => unknown
     [limits, within].every(Array.isArray) &&
     limits.length === within.length &&
     limits.every((limit, i) => typeof limit === 'number' && (i === 0 ? limit <= Infinity : limit > limits[i - 1]!)) &&
-    [...within, count].every((each, i) => Number.isInteger(each) && each >= (within[i - 1] ?? 0)) &&
+    [...within, count].every(
+      (bucketCount, i) => Number.isInteger(bucketCount) && bucketCount >= (within[i - 1] ?? 0),
+    ) &&
     typeof sum === 'number' &&
     !Number.isNaN(sum);
   if (!isValid)

@@ -67,8 +67,8 @@ function render(value: unknown): string {
 }
 
 /** Renders a list, skipping items that would be truncated anyway. */
-function renderAll<T>(parts: readonly T[], one: (part: T) => string = render): string {
-  const shown = parts.slice(0, SHOWN_CHARACTERS / 2).map(one);
+function renderAll<T>(parts: readonly T[], renderItem: (part: T) => string = render): string {
+  const shown = parts.slice(0, SHOWN_CHARACTERS / 2).map(renderItem);
   return (parts.length > shown.length ? [...shown, '...'] : shown).join(', ');
 }
 

@@ -107,11 +107,11 @@ export class VirtualClock implements Clock {
    * microtasks: a turn of the event loop would report rejections that a test awaits after `run` as unhandled.
    */
   async #settle(maxTurns: number): Promise<boolean> {
-    for (let turn = 0, restsAt = MIN_TURNS; turn < restsAt; turn++) {
+    for (let turn = 0, idleAt = MIN_TURNS; turn < idleAt; turn++) {
       if (turn === maxTurns) return false;
       const uses = this.#uses;
       await Promise.resolve();
-      if (this.#uses !== uses) restsAt = turn + QUIET_TURNS;
+      if (this.#uses !== uses) idleAt = turn + QUIET_TURNS;
     }
     return true;
   }

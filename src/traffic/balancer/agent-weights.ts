@@ -35,24 +35,24 @@ export function parseAgentReport(text: string): AgentReport {
   if (typeof text !== 'string' || text.length > MAX_LENGTH)
     throw new MalformedError(`an agent report must be a string of at most ${MAX_LENGTH} characters`);
   const [line] = text.split(/[\r\n#]/, 1) as [string];
-  const { weight, state, ...rest }: Words = line
+  const { weight, state, ...rest }: ReportFields = line
     .toLowerCase()
     .split(/[\s,]+/) // \s also matches a byte-order mark
-    .reduce((words, word) => ({ ...words, ...meaningOf(word) }), {});
+    .reduce((words, word) => ({ ...words, ...parseWord(word) }), {});
   return { ...rest, ...weight, ...state };
 }
 
 /** A report's fields, grouped so that a later word replaces a whole group. */
-interface Words extends Pick<AgentReport, 'maxInFlight' | 'up'> {
+interface ReportFields extends Pick<AgentReport, 'maxInFlight' | 'up'> {
   readonly weight?: Pick<AgentReport, 'weight' | 'absoluteWeight'>;
   readonly state?: Pick<AgentReport, 'admitted' | 'keepsSessions'>;
 }
 
-function meaningOf(word: string): Words {
+function parseWord(word: string): ReportFields {
   const [, name = '', value = ''] = /^(weight:|maxconn:|)(.*)$/s.exec(word)!;
-  if (name === 'maxconn:') return { maxInFlight: number(value, word) };
-  if (value.endsWith('%')) return { weight: { weight: number(value.slice(0, -1), word) / 100 } };
-  if (name === 'weight:') return { weight: { absoluteWeight: number(value, word, MAX_ABSOLUTE_WEIGHT) } };
+  if (name === 'maxconn:') return { maxInFlight: parseNumber(value, word) };
+  if (value.endsWith('%')) return { weight: { weight: parseNumber(value.slice(0, -1), word) / 100 } };
+  if (name === 'weight:') return { weight: { absoluteWeight: parseNumber(value, word, MAX_ABSOLUTE_WEIGHT) } };
   if (word === 'ready') return { state: { admitted: true } };
   if (word === 'drain') return { state: { admitted: false, keepsSessions: true } };
   if (word === 'maint') return { state: { admitted: false } };
@@ -60,14 +60,14 @@ function meaningOf(word: string): Words {
   return ['down', 'fail', 'failed', 'stopped'].includes(word) ? { up: false } : {};
 }
 
-function number(digits: string, word: string, max = Infinity): number {
+function parseNumber(digits: string, word: string, max = Infinity): number {
   if (/^\d{1,9}$/.test(digits) && Number(digits) <= max) return Number(digits);
   const limit = max === Infinity ? '' : ` up to ${max}`;
   throw new MalformedError(`an agent reported ${JSON.stringify(word)}; its value must be a whole number${limit}`);
 }
 
 /** The settings that a server's agent has reported. */
-interface Wishes {
+interface AgentSettings {
   /** The requested fraction of the configured weight; `absoluteWeight` overrides it. */
   readonly part: number | undefined;
   readonly absoluteWeight: number | undefined;
@@ -77,15 +77,21 @@ interface Wishes {
 }
 
 /** A server's configured state, with the settings from its agent. */
-interface Agent extends NodeState, Wishes {
+interface Agent extends NodeState, AgentSettings {
   /** The effective weight that was passed to the balancer. */
-  readonly told: number;
+  readonly appliedWeight: number;
 }
 
-const NONE: Wishes = { part: 1, absoluteWeight: undefined, admitted: true, keepsSessions: false, up: true };
+const DEFAULT_SETTINGS: AgentSettings = {
+  part: 1,
+  absoluteWeight: undefined,
+  admitted: true,
+  keepsSessions: false,
+  up: true,
+};
 
 /** The largest factor that an agent may request: weight 1 then reaches HAProxy's maximum. */
-const MAX_PART = 256;
+const MAX_WEIGHT_FACTOR = 256;
 /** How many removed servers keep their agent's last report. */
 const MAX_REMOVED = 10_000;
 
@@ -100,7 +106,7 @@ const MAX_REMOVED = 10_000;
 export class AgentWeights {
   readonly #balancer: Pick<Balancer, 'add' | 'setAvailable' | 'stateOf'> & Partial<Pick<Balancer, 'remove'>>;
   readonly #agents = new Map<string, Agent>();
-  readonly #removed = new Map<string, Wishes>();
+  readonly #removed = new Map<string, AgentSettings>();
 
   /** @throws InvalidOptionError */
   constructor(balancer: Pick<Balancer, 'add' | 'setAvailable' | 'stateOf'> & Partial<Pick<Balancer, 'remove'>>) {
@@ -120,9 +126,9 @@ export class AgentWeights {
   /** Adds a server to the balancer, or changes its configured weight. @throws InvalidOptionError */
   add(node: string, weight = 1): void {
     checkNode(node, weight);
-    const before = this.#agents.get(node) ?? { ...(this.#removed.get(node) ?? NONE), available: true };
-    const agent = weighed({ ...before, weight });
-    this.#balancer.add(node, agent.told);
+    const before = this.#agents.get(node) ?? { ...(this.#removed.get(node) ?? DEFAULT_SETTINGS), available: true };
+    const agent = withEffectiveWeight({ ...before, weight });
+    this.#balancer.add(node, agent.appliedWeight);
     this.#agents.set(node, agent);
     this.#removed.delete(node);
     if (!isAvailable(agent)) this.#balancer.setAvailable(node, false);
@@ -156,31 +162,37 @@ export class AgentWeights {
     const agent = this.#agents.get(node);
     if (agent === undefined) return;
     const { weight: part, absoluteWeight, admitted, keepsSessions = false, up = agent.up } = parseAgentReport(text);
-    const saysWeight = part !== undefined || absoluteWeight !== undefined;
+    const hasWeight = part !== undefined || absoluteWeight !== undefined;
     this.#change(node, agent, {
       ...agent,
-      ...(saysWeight ? { part, absoluteWeight } : {}),
+      ...(hasWeight ? { part, absoluteWeight } : {}),
       ...(admitted === undefined ? {} : { admitted, keepsSessions }),
       up,
     });
   }
 
   #change(node: string, before: Agent, changed: Agent): void {
-    const { weight = before.told } = this.#balancer.stateOf?.(node) ?? {};
+    const { weight = before.appliedWeight } = this.#balancer.stateOf?.(node) ?? {};
     // A different weight was set directly on the balancer, and becomes the configured one.
-    const agent = weighed(weight === before.told ? changed : { ...changed, weight });
+    const agent = withEffectiveWeight(weight === before.appliedWeight ? changed : { ...changed, weight });
     this.#agents.set(node, agent);
     if (this.#balancer.stateOf !== undefined && !this.#balancer.stateOf(node)) return; // the server was removed directly from the balancer
     const available = isAvailable(agent);
     if (!available || !isAvailable(before)) this.#balancer.setAvailable(node, available);
-    this.#balancer.add(node, agent.told);
+    this.#balancer.add(node, agent.appliedWeight);
   }
 }
 
-function weighed(agent: Omit<Agent, 'told'>): Agent {
-  const { weight, part = 1, absoluteWeight = weight * Math.min(part, MAX_PART), admitted, keepsSessions } = agent;
+function withEffectiveWeight(agent: Omit<Agent, 'appliedWeight'>): Agent {
+  const {
+    weight,
+    part = 1,
+    absoluteWeight = weight * Math.min(part, MAX_WEIGHT_FACTOR),
+    admitted,
+    keepsSessions,
+  } = agent;
   const drains = weight === 0 || (!admitted && keepsSessions);
-  return { ...agent, told: drains ? 0 : absoluteWeight };
+  return { ...agent, appliedWeight: drains ? 0 : absoluteWeight };
 }
 
 function isAvailable({ available, admitted, keepsSessions, up }: Agent): boolean {

@@ -1,5 +1,5 @@
 import { QuorateError } from '../../base/core/errors.js';
-import { isPromise } from '../../base/core/returned.js';
+import { isPromise } from '../../base/core/callback-results.js';
 import type { WaitOptions } from '../resilience/policy.js';
 
 export type { Nodes, NodesLike } from '../../base/core/weighted-nodes.js';
@@ -115,21 +115,21 @@ export class NoNodeError extends QuorateError {
  * Normalizes the argument of `done`. It never throws, since `done` is called in `finally` blocks and listeners. An
  * ambiguous value does not count as a failure: `false` may mean either "not ok" or "not failed".
  */
-export function readResult(given: unknown): RequestResult | undefined {
-  if (given === undefined || given === null) return undefined;
-  const { failed, aborted = false } = given as RequestResult;
-  return typeof failed === 'boolean' && typeof aborted === 'boolean' ? given : readOtherResult(given);
+export function readResult(value: unknown): RequestResult | undefined {
+  if (value === undefined || value === null) return undefined;
+  const { failed, aborted = false } = value as RequestResult;
+  return typeof failed === 'boolean' && typeof aborted === 'boolean' ? value : inferResult(value);
 }
 
 /** Compatibility: programs also pass errors and response bodies, as in `promise.then(done, done)`. */
-function readOtherResult(given: NonNullable<unknown>): RequestResult | undefined {
-  if (typeof given === 'object') {
-    const { failed, aborted, name } = given as Readonly<Record<string, unknown>>;
+function inferResult(value: NonNullable<unknown>): RequestResult | undefined {
+  if (typeof value === 'object') {
+    const { failed, aborted, name } = value as Readonly<Record<string, unknown>>;
     // A response body may have its own `failed` field, which lists or counts items.
-    const isBody = Array.isArray(failed) || (typeof failed === 'number' && Object.keys(given).length > 1 && !aborted);
-    if (('failed' in given || 'aborted' in given) && !isBody && !isPromise(failed))
+    const isBody = Array.isArray(failed) || (typeof failed === 'number' && Object.keys(value).length > 1 && !aborted);
+    if (('failed' in value || 'aborted' in value) && !isBody && !isPromise(failed))
       return { failed: Boolean(failed), aborted: Boolean(aborted) };
-    const isError = given instanceof Error || ('stack' in given && 'message' in given); // including errors from other realms
+    const isError = value instanceof Error || ('stack' in value && 'message' in value); // including errors from other realms
     if (isError) return name === 'AbortError' ? { aborted: true } : { failed: true };
   }
   return undefined;
@@ -138,13 +138,13 @@ function readOtherResult(given: NonNullable<unknown>): RequestResult | undefined
 /**
  * Wraps a lease. The first call of `done` is forwarded to the lease, and then to `onDone` with the normalized result.
  */
-export function heardLease(lease: Lease, ended: (result: RequestResult | undefined) => void): Lease {
+export function observeLease(lease: Lease, onDone: (result: RequestResult | undefined) => void): Lease {
   let open = true;
   const done = (result?: RequestResult): void => {
     if (!open) return;
     open = false;
     lease.done(result);
-    ended(readResult(result));
+    onDone(readResult(result));
   };
   return { node: lease.node, done };
 }

@@ -1,6 +1,6 @@
 import { InvalidOptionError } from '../../base/core/errors.js';
 import { checkList } from '../../base/core/options.js';
-import { isPromise } from '../../base/core/returned.js';
+import { isPromise } from '../../base/core/callback-results.js';
 import { isWeights } from '../../base/core/weighted-nodes.js';
 import type { Balancer, NodesLike } from './balancer.js';
 

@@ -3,7 +3,7 @@ import { checkNumber, checkFewKeys, checkOptions } from '../../base/core/options
 import type { ConsistentHash, WeightedNode } from '../../base/hashing/consistent-hash.js';
 import type { Key, KeyLike } from '../../base/hashing/key.js';
 import { HashRing } from '../../base/hashing/ring.js';
-import { heardLease, type Balancer, type Lease, type NodesLike } from './balancer.js';
+import { observeLease, type Balancer, type Lease, type NodesLike } from './balancer.js';
 import { checkEmpty, checkFunction, checkNode, checkNodes } from './checks.js';
 import { UncountedMembers, type UncountedMember } from './members.js';
 import { RoundRobin } from './round-robin.js';
@@ -63,7 +63,7 @@ export class ConsistentHashing<Context> extends UncountedMembers<Context> {
   readonly #maxInFlight: number;
   readonly #fallback: Balancer<Context>;
   /** The number of active servers that are below `maxInFlight`. */
-  #free = 0;
+  #freeCount = 0;
 
   /** @throws InvalidOptionError */
   constructor(nodes: NodesLike, options: ConsistentHashingOptions<Context>) {
@@ -76,13 +76,13 @@ export class ConsistentHashing<Context> extends UncountedMembers<Context> {
     this.#fallback = checkEmpty('fallback', fallback, 'an empty balancer; servers are added to it for you');
     const list = checkNodes(nodes);
     // Pass all nodes at once, since placement in some algorithms depends on insertion order.
-    this.#hash = checkFunction('hash', hash)(list.map(([node, weight]) => [node, placed(weight)]));
-    const made = 'a ConsistentHash with the given nodes, such as new HashRing(nodes)';
+    this.#hash = checkFunction('hash', hash)(list.map(([node, weight]) => [node, hashWeight(weight)]));
+    const allowed = 'a ConsistentHash with the given nodes, such as new HashRing(nodes)';
     if (typeof (this.#hash as Partial<ConsistentHash> | undefined)?.add !== 'function')
-      throw new InvalidOptionError('the result of hash()', this.#hash, made);
+      throw new InvalidOptionError('the result of hash()', this.#hash, allowed);
     for (const [node, weight] of list) this.add(node, weight);
     if (this.#hash.nodes.length !== this.nodes.length)
-      throw new InvalidOptionError('the result of hash()', this.#hash, made);
+      throw new InvalidOptionError('the result of hash()', this.#hash, allowed);
   }
 
   /** {@inheritDoc Balancer.add} */
@@ -92,14 +92,14 @@ export class ConsistentHashing<Context> extends UncountedMembers<Context> {
     this.#fallback.add(node, weight);
     try {
       // Adding an unchanged server would still rebuild the hash.
-      if (before === undefined || placed(before) !== placed(weight)) this.#hash.add(node, placed(weight));
+      if (before === undefined || hashWeight(before) !== hashWeight(weight)) this.#hash.add(node, hashWeight(weight));
     } catch (error) {
       if (before === undefined) this.#fallback.remove(node);
       else this.#fallback.add(node, before);
       throw error;
     }
     super.add(node, weight);
-    this.#tellFallback(this.memberOf(node)!); // a re-added server may still be full
+    this.#syncFallback(this.memberOf(node)!); // a re-added server may still be full
   }
 
   /** {@inheritDoc Balancer.remove} */
@@ -113,7 +113,7 @@ export class ConsistentHashing<Context> extends UncountedMembers<Context> {
   override setAvailable(node: string, available: boolean): void {
     super.setAvailable(node, available);
     const member = this.memberOf(node);
-    if (member !== undefined) this.#tellFallback(member);
+    if (member !== undefined) this.#syncFallback(member);
   }
 
   /**
@@ -124,34 +124,34 @@ export class ConsistentHashing<Context> extends UncountedMembers<Context> {
   pick(context: Context): Lease {
     const key = (this.#key(context) ?? '') as Key; // numeric keys are passed to the hash unconverted
     this.active(); // refreshes #freeCount after a change
-    if (this.#free === 0) throw new OverloadedError('every available server', this.#maxInFlight);
-    const member = key.length === 0 ? undefined : this.#preferred(key);
-    if (member !== undefined) return this.#given(member);
+    if (this.#freeCount === 0) throw new OverloadedError('every available server', this.#maxInFlight);
+    const member = key.length === 0 ? undefined : this.#findPreferred(key);
+    if (member !== undefined) return this.#trackLease(member);
     const lease = this.#fallback.pick(context);
-    return this.#given(this.memberOf(lease.node)!, lease);
+    return this.#trackLease(this.memberOf(lease.node)!, lease);
   }
 
   /** {@inheritDoc Balancer.pickNode} */
   override pickNode(node: string): Lease | undefined {
-    const member = this.#usable(node);
-    return member && this.#given(member);
+    const member = this.#usableMember(node);
+    return member && this.#trackLease(member);
   }
 
   /** @internal */
   protected override changed(active: readonly UncountedMember[]): void {
-    this.#free = active.filter((member) => this.#isFree(member)).length;
+    this.#freeCount = active.filter((member) => this.#isFree(member)).length;
   }
 
   /** The key's most preferred server that can take a request. */
-  #preferred(key: Key): UncountedMember | undefined {
+  #findPreferred(key: Key): UncountedMember | undefined {
     const first = this.#hash.get(key);
-    const member = first === undefined ? undefined : this.#admitting(first);
+    const member = first === undefined ? undefined : this.#acceptingMember(first);
     if (member !== undefined) return member;
     // Double the count each time. A longer list of preferences begins with the shorter one.
     for (let seen = 1, count = 2; ; seen = count, count *= 2) {
       const preferred = this.#hash.getN(key, count);
       for (let i = seen; i < preferred.length; i++) {
-        const next = this.#admitting(preferred[i]!);
+        const next = this.#acceptingMember(preferred[i]!);
         if (next !== undefined) return next;
       }
       if (preferred.length < count) return undefined;
@@ -159,12 +159,12 @@ export class ConsistentHashing<Context> extends UncountedMembers<Context> {
   }
 
   /** The server, if it is usable and not draining. */
-  #admitting(node: string): UncountedMember | undefined {
-    const member = this.#usable(node);
+  #acceptingMember(node: string): UncountedMember | undefined {
+    const member = this.#usableMember(node);
     return member !== undefined && member.weight > 0 ? member : undefined;
   }
 
-  #usable(node: string): UncountedMember | undefined {
+  #usableMember(node: string): UncountedMember | undefined {
     const member = this.memberOf(node);
     return member?.available && this.#isFree(member) ? member : undefined;
   }
@@ -174,28 +174,28 @@ export class ConsistentHashing<Context> extends UncountedMembers<Context> {
   }
 
   /** Returns a lease, and counts it as in flight if there is a limit. */
-  #given(member: UncountedMember, lease = member.lease()): Lease {
+  #trackLease(member: UncountedMember, lease = member.lease()): Lease {
     if (this.#maxInFlight === Infinity) return lease;
-    if (++member.inFlight === this.#maxInFlight) this.#filled(member, -1);
-    return heardLease(lease, () => {
+    if (++member.inFlight === this.#maxInFlight) this.#onCapacityChange(member, -1);
+    return observeLease(lease, () => {
       member.ended();
-      if (member.inFlight === this.#maxInFlight - 1) this.#filled(member, 1);
+      if (member.inFlight === this.#maxInFlight - 1) this.#onCapacityChange(member, 1);
     });
   }
 
   /** Records that a server has become full (-1), or has capacity again (1). */
-  #filled(member: UncountedMember, free: 1 | -1): void {
+  #onCapacityChange(member: UncountedMember, delta: 1 | -1): void {
     if (this.memberOf(member.node) !== member) return; // the server was removed
-    if (member.available && member.weight > 0) this.#free += free;
-    this.#tellFallback(member);
+    if (member.available && member.weight > 0) this.#freeCount += delta;
+    this.#syncFallback(member);
   }
 
-  #tellFallback(member: UncountedMember): void {
+  #syncFallback(member: UncountedMember): void {
     this.#fallback.setAvailable(member.node, member.available && this.#isFree(member));
   }
 }
 
 /** A server's weight in the hash. A draining server always has 1, so that all clients agree on its placement. */
-function placed(weight: number): number {
+function hashWeight(weight: number): number {
   return weight === 0 ? 1 : weight;
 }

@@ -42,7 +42,7 @@ export class EarliestDeadlineFirst extends UncountedMembers {
    */
   #winners = new Int32Array(0);
   #now = 0;
-  #limit = 0;
+  #resetAt = 0;
   #turn = 0;
 
   /** @throws InvalidOptionError */
@@ -55,75 +55,75 @@ export class EarliestDeadlineFirst extends UncountedMembers {
   }
 
   pick(): Lease {
-    return this.active()[this.#take()]!.lease();
+    return this.active()[this.#advance()]!.lease();
   }
 
-  #take(): number {
+  #advance(): number {
     const node = this.#winners[1]!;
     const deadlines = this.#deadlines;
     this.#now = deadlines[node]!;
-    if (this.#now >= this.#limit) {
+    if (this.#now >= this.#resetAt) {
       for (let i = 0; i < deadlines.length; i++) deadlines[i]! -= this.#now;
       this.#now = 0;
     }
     deadlines[node] = this.#now + this.#steps[node]!;
     this.#turns[node] = this.#turn++;
-    for (let place = (node + deadlines.length) >> 1; place > 0; place >>= 1) this.#play(place);
+    for (let slot = (node + deadlines.length) >> 1; slot > 0; slot >>= 1) this.#playMatch(slot);
     return node;
   }
 
   /** Recomputes one slot of the tournament tree. It uses a mask, since a branch would often be mispredicted. */
-  #play(place: number): void {
+  #playMatch(slot: number): void {
     const winners = this.#winners;
-    const a = winners[2 * place]!;
-    const b = winners[2 * place + 1]!;
+    const a = winners[2 * slot]!;
+    const b = winners[2 * slot + 1]!;
     const lead = this.#deadlines[b]! - this.#deadlines[a]! || this.#turns[b]! - this.#turns[a]!;
     const mask = -Number(lead < 0);
-    winners[place] = a ^ ((a ^ b) & mask);
+    winners[slot] = a ^ ((a ^ b) & mask);
   }
 
   /** @internal */
   protected override changed(active: readonly UncountedMember[]): void {
     const count = active.length;
-    const before = new Map(this.#nodes.map((member, i) => [member, i]));
-    const [deadlines, turns, old, now] = [this.#deadlines, this.#turns, this.#steps, this.#now];
-    const steps = Float64Array.from(active, ({ weight }) => step(weight));
+    const oldIndexes = new Map(this.#nodes.map((member, i) => [member, i]));
+    const [deadlines, turns, oldSteps, now] = [this.#deadlines, this.#turns, this.#steps, this.#now];
+    const steps = Float64Array.from(active, ({ weight }) => stepOf(weight));
     this.#steps = steps;
     this.#deadlines = steps.map((step, i) => {
-      const place = before.get(active[i]!);
-      if (place === undefined) return now + step;
-      const deadline = deadlines[place]!;
-      return step === old[place] ? deadline : now + part(step, (deadline - now) / old[place]!);
+      const index = oldIndexes.get(active[i]!);
+      if (index === undefined) return now + step;
+      const deadline = deadlines[index]!;
+      return step === oldSteps[index] ? deadline : now + partialStep(step, (deadline - now) / oldSteps[index]!);
     });
-    this.#turns = steps.map((_, i) => turns[before.get(active[i]!)!] ?? this.#turn++);
-    this.#winners = new Int32Array(2 * count).map((_, place) => place - count);
+    this.#turns = steps.map((_, i) => turns[oldIndexes.get(active[i]!)!] ?? this.#turn++);
+    this.#winners = new Int32Array(2 * count).map((_, index) => index - count);
     this.#nodes = active;
-    const picks = this.#limit === 0 ? this.#begin(Math.floor(this.#start * HORIZON * count)) : 0;
-    this.#limit = HORIZON * steps.reduce((a, b) => Math.min(a, b));
-    for (let place = count; --place > 0;) this.#play(place);
-    for (let i = 0; i < picks; i++) this.#take();
+    const picks = this.#resetAt === 0 ? this.#fastForward(Math.floor(this.#start * HORIZON * count)) : 0;
+    this.#resetAt = HORIZON * steps.reduce((a, b) => Math.min(a, b));
+    for (let index = count; --index > 0;) this.#playMatch(index);
+    for (let i = 0; i < picks; i++) this.#advance();
   }
 
   /** Advances the schedule by most of `picks` in one step, and returns how many picks remain. */
-  #begin(picks: number): number {
+  #fastForward(picks: number): number {
     const steps = this.#steps;
     // Slightly early, so that rounding never gives a server an extra pick.
     const now = ((1 - 1e-9) * picks) / steps.reduce((sum, step) => sum + 1 / step, 0);
     const last = steps.map((step) => Math.floor(now / step) * step);
-    this.#deadlines = last.map((met, i) => met + steps[i]!);
+    this.#deadlines = last.map((lastPickAt, i) => lastPickAt + steps[i]!);
     for (const i of [...last.keys()].sort((a, b) => last[a]! - last[b]!)) this.#turns[i] = this.#turn++;
-    return last.reduce((left, met, i) => left - met / steps[i]!, picks);
+    return last.reduce((left, lastPickAt, i) => left - lastPickAt / steps[i]!, picks);
   }
 }
 
 /** A fraction of a step, rounded to the precision of whole steps so that sums stay exact. */
-function part(step: number, share: number): number {
+function partialStep(step: number, share: number): number {
   const grid = step * 2 ** 25;
   return share * step + grid - grid;
 }
 
 /** The time between two picks of a server, rounded to 28 bits (Veltkamp's split). It is finite for tiny weights too. */
-function step(weight: number): number {
+function stepOf(weight: number): number {
   const whole = UNIT / Math.max(weight, 1e-290);
   const split = whole * (2 ** 25 + 1);
   return split - (split - whole);

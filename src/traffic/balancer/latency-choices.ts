@@ -7,15 +7,15 @@ import { CountedMember } from './members.js';
 import { TwoChoices } from './power-of-two-choices.js';
 
 /** The minimum latency, since a coarse clock may measure 0. */
-const LEAST_MS = 0.001;
+const MIN_LATENCY_MS = 0.001;
 /** The cost of a server that was never picked. It is below all other costs, so that server is tried first. */
 const UNTRIED = 1e-300;
 /** Keeps every measured cost above `UNTRIED`. */
-const LEAST_GROWTH = 1e-290;
+const MIN_GROWTH = 1e-290;
 /** The cost of a server whose first request is in flight. It is above all other costs. */
 const ON_TRIAL = 1e300;
 /** Costs are rescaled after this many times `decayMs`, so that they stay between `UNTRIED` and `ON_TRIAL`. */
-const LONGEST = 300;
+const RESCALE_AFTER_DECAYS = 300;
 
 /** Options of the strategies that pick by latency. */
 export interface LatencyOptions {
@@ -50,28 +50,28 @@ export class LatencyMember extends CountedMember {
    * `UNTRIED` before the first pick, and `ON_TRIAL` until that request ends.
    */
   cost = UNTRIED;
-  readonly #learner: Learner;
+  readonly #recorder: LatencyRecorder;
 
-  constructor(node: string, order: number, learner: Learner) {
+  constructor(node: string, order: number, learner: LatencyRecorder) {
     super(node, order);
-    this.#learner = learner;
+    this.#recorder = learner;
   }
 
   override lease(): Lease {
     if (this.cost === UNTRIED) this.cost = ON_TRIAL;
-    return timedLease(this, this.#learner);
+    return timedLease(this, this.#recorder);
   }
 }
 
 /** Provides the clock, and records the latency of finished requests. */
-interface Learner {
+interface LatencyRecorder {
   readonly now: () => number;
   requestEnded(member: LatencyMember, began: number, result: RequestResult | undefined): void;
 }
 
 /** Creates a lease that counts as in flight until `done`, and then reports its timing to the recorder. */
-function timedLease(member: LatencyMember, learner: Learner): Lease {
-  const began = readTime('the result of now()', learner.now());
+function timedLease(member: LatencyMember, recorder: LatencyRecorder): Lease {
+  const startedAt = readTime('the result of now()', recorder.now());
   member.inFlight++;
   const { order } = member;
   let open: LatencyMember | undefined = member;
@@ -80,13 +80,13 @@ function timedLease(member: LatencyMember, learner: Learner): Lease {
     const ended = open;
     open = undefined;
     ended.ended();
-    if (ended.order === order) learner.requestEnded(ended, began, result); // skip if the server was removed and re-added
+    if (ended.order === order) recorder.requestEnded(ended, startedAt, result); // skip if the server was removed and re-added
   };
   return { node: member.node, done };
 }
 
 /** The base class of strategies that compare two servers by latency times requests. */
-export abstract class LatencyChoices<M extends LatencyMember> extends TwoChoices<M> implements Learner {
+export abstract class LatencyChoices<M extends LatencyMember> extends TwoChoices<M> implements LatencyRecorder {
   /** @internal */
   readonly now: () => number;
   readonly #decayMs: number;
@@ -119,30 +119,30 @@ export abstract class LatencyChoices<M extends LatencyMember> extends TwoChoices
   requestEnded(member: M, began: number, given: RequestResult | undefined): void {
     const result = readResult(given);
     const now = this.now();
-    let latency = Math.max(now - began, LEAST_MS);
+    let latency = Math.max(now - began, MIN_LATENCY_MS);
     if (result?.aborted === true) {
-      if (latency <= Math.max(member.latency, LEAST_MS)) return this.#learnedNothing(member);
+      if (latency <= Math.max(member.latency, MIN_LATENCY_MS)) return this.#discardSample(member);
     } else if (result?.failed === true) latency = Math.max(latency, this.#failureLatencyMs, member.latency);
-    const growth = this.#growth(now);
+    const growth = this.#growthAt(now);
     this.learn(member, latency, Math.min(1, member.growth / growth));
     member.growth = growth;
     member.cost = member.latency * growth;
   }
 
   /** Handles a request that was aborted within the server's usual latency. */
-  #learnedNothing(member: M): void {
+  #discardSample(member: M): void {
     if (member.latency === 0) member.cost = UNTRIED;
   }
 
   /** The factor by which a cost measured now is scaled. */
-  #growth(now: number): number {
+  #growthAt(now: number): number {
     const age = (now - this.#epoch) / this.#decayMs;
-    if (Math.abs(age) < LONGEST) return Math.exp(age);
+    if (Math.abs(age) < RESCALE_AFTER_DECAYS) return Math.exp(age);
     this.#epoch = now;
     for (const member of this.members()) {
       if (member.latency === 0) continue;
       // At most 1: if the clock went back, earlier measurements count as made now.
-      member.growth = Math.max(LEAST_GROWTH, Math.min(1, member.growth * Math.exp(-age)));
+      member.growth = Math.max(MIN_GROWTH, Math.min(1, member.growth * Math.exp(-age)));
       member.cost = member.latency * member.growth;
     }
     return 1;

@@ -49,7 +49,7 @@ export class LatencyQuantile extends LatencyChoices<QuantileMember> {
 
   /** @internal */
   protected learn(member: QuantileMember, latency: number, remembered: number): void {
-    learnQuantile(member, latency, remembered, this.#quantile);
+    updateQuantile(member, latency, remembered, this.#quantile);
   }
 }
 
@@ -68,8 +68,8 @@ export interface QuantileEstimate {
  * latencies is below the estimate. Steps shrink with more requests, up to 20 / (1 - quantile) of them. `retention` is
  * the weight of earlier requests, from 0 to 1.
  */
-export function learnQuantile(estimate: QuantileEstimate, latency: number, remembered: number, quantile: number): void {
-  const requests = estimate.requests * remembered;
+export function updateQuantile(estimate: QuantileEstimate, latency: number, retention: number, quantile: number): void {
+  const requests = estimate.requests * retention;
   const odds = quantile / (1 - quantile);
   const before = estimate.latency;
   if (requests === 0) estimate.latency = latency;

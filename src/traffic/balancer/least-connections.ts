@@ -1,7 +1,7 @@
 import type { Lease, NodesLike } from './balancer.js';
-import { loadOf, Members, PlacedMember } from './members.js';
+import { loadOf, Members, IndexedMember } from './members.js';
 
-class QueuedMember extends PlacedMember {
+class QueuedMember extends IndexedMember {
   /** A logical timestamp of when the server was added or its load last changed. It breaks ties. */
   turn = 0;
 }
@@ -20,7 +20,7 @@ class QueuedMember extends PlacedMember {
  */
 export class LeastConnections extends Members<QueuedMember> {
   #turn = 0;
-  #places: readonly QueuedMember[] = [];
+  #servers: readonly QueuedMember[] = [];
   /** The load and the tie-breaking timestamp of each active server, by index. */
   #loads = new Float64Array(0);
   #turns = new Float64Array(0);
@@ -55,11 +55,11 @@ export class LeastConnections extends Members<QueuedMember> {
   /** @internal */
   protected override changed(active: readonly QueuedMember[]): void {
     const { length } = active;
-    this.#places = active;
+    this.#servers = active;
     this.#loads = Float64Array.from(active, loadOf);
     this.#turns = Float64Array.from(active, ({ turn }) => turn);
     const winners = (this.#winners = new Uint32Array(2 * length));
-    active.forEach((member, place) => (member.place = winners[length + place] = place));
+    active.forEach((member, index) => (member.place = winners[length + index] = index));
     for (let i = length - 1; i > 0; i--) {
       winners[i] = winnerOf(winners[2 * i]!, winners[2 * i + 1]!, this.#loads, this.#turns);
     }
@@ -67,19 +67,19 @@ export class LeastConnections extends Members<QueuedMember> {
 
   /** @internal */
   loadChanged(member: QueuedMember): void {
-    const { place } = member;
+    const { place: index } = member;
     member.turn = ++this.#turn;
-    if (this.#places[place] !== member) return; // the server is removed or unavailable
+    if (this.#servers[index] !== member) return; // the server is removed or unavailable
     const winners = this.#winners;
     const [loads, turns] = [this.#loads, this.#turns];
-    loads[place] = loadOf(member);
-    turns[place] = member.turn;
-    let winner = place;
-    for (let i = loads.length + place; i > 1;) {
+    loads[index] = loadOf(member);
+    turns[index] = member.turn;
+    let winner = index;
+    for (let i = loads.length + index; i > 1;) {
       winner = winnerOf(winner, winners[i ^ 1]!, loads, turns);
       i >>= 1;
       // If this server neither won this match before nor wins it now, nothing above changes.
-      if (winner !== place && winners[i] !== place) return;
+      if (winner !== index && winners[i] !== index) return;
       winners[i] = winner;
     }
   }

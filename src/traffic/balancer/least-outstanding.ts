@@ -2,7 +2,7 @@ import { checkFewKeys, checkOptions } from '../../base/core/options.js';
 import { systemRandom } from '../../base/core/system.js';
 import type { Lease, NodesLike } from './balancer.js';
 import { checkFunction, draw } from './checks.js';
-import { loadOf, Members, placeBehind, PlacedMember } from './members.js';
+import { loadOf, Members, indexAfter, IndexedMember } from './members.js';
 
 /** Options of {@link LeastOutstanding}. */
 export interface LeastOutstandingOptions {
@@ -24,14 +24,14 @@ export interface LeastOutstandingOptions {
  *
  * O(log servers); O(servers) for the first pick after a change.
  */
-export class LeastOutstanding extends Members<PlacedMember> {
+export class LeastOutstanding extends Members<IndexedMember> {
   readonly #random: () => number;
-  #last = -1;
+  #lastOrder = -1;
   /** The index at which the next scan starts. */
   #next = 0;
-  #places: readonly PlacedMember[] = [];
+  #servers: readonly IndexedMember[] = [];
   /** A tree of minimums: entry i is the smaller of entries 2i and 2i + 1. The second half holds the servers' loads. */
-  #least = new Float64Array(0);
+  #minTree = new Float64Array(0);
 
   /** @throws InvalidOptionError */
   constructor(nodes: NodesLike = [], options: LeastOutstandingOptions = {}) {
@@ -43,59 +43,59 @@ export class LeastOutstanding extends Members<PlacedMember> {
 
   pick(): Lease {
     const active = this.active();
-    const place = this.#find();
-    const member = active[place]!;
-    this.#next = place + 1 === active.length ? 0 : place + 1;
-    this.#last = member.order;
+    const index = this.#findLeastLoaded();
+    const member = active[index]!;
+    this.#next = index + 1 === active.length ? 0 : index + 1;
+    this.#lastOrder = member.order;
     return member.lease();
   }
 
   /** @internal */
-  protected member(node: string, order: number): PlacedMember {
-    return new PlacedMember(node, order, this);
+  protected member(node: string, order: number): IndexedMember {
+    return new IndexedMember(node, order, this);
   }
 
   /** @internal */
-  protected override changed(active: readonly PlacedMember[]): void {
+  protected override changed(active: readonly IndexedMember[]): void {
     const { length } = active;
-    this.#next = this.#last === -1 ? Math.floor(draw(this.#random) * length) : placeBehind(active, this.#last);
-    this.#places = active;
+    this.#next = this.#lastOrder === -1 ? Math.floor(draw(this.#random) * length) : indexAfter(active, this.#lastOrder);
+    this.#servers = active;
     let half = 1;
     while (half < length) half *= 2;
-    const least = (this.#least = new Float64Array(2 * half).fill(Infinity));
-    active.forEach((member, place) => {
-      member.place = place;
-      least[half + place] = loadOf(member);
+    const tree = (this.#minTree = new Float64Array(2 * half).fill(Infinity));
+    active.forEach((member, index) => {
+      member.place = index;
+      tree[half + index] = loadOf(member);
     });
-    for (let i = half - 1; i > 0; i--) least[i] = Math.min(least[2 * i]!, least[2 * i + 1]!);
+    for (let i = half - 1; i > 0; i--) tree[i] = Math.min(tree[2 * i]!, tree[2 * i + 1]!);
   }
 
   /** The index of the first server with the least load, scanning from `#next` and wrapping around. */
-  #find(): number {
-    const least = this.#least;
-    const half = least.length >> 1;
+  #findLeastLoaded(): number {
+    const tree = this.#minTree;
+    const half = tree.length >> 1;
     let i = half + this.#next;
-    while (least[i] !== least[1]) {
+    while (tree[i] !== tree[1]) {
       while (i % 2 === 1) i >>= 1; // climb out of exhausted subtrees; past the last leaf, this wraps to the root
       i++;
     }
     while (i < half) {
       i *= 2;
-      if (least[i] !== least[1]) i++;
+      if (tree[i] !== tree[1]) i++;
     }
     return i - half;
   }
 
   /** @internal */
-  loadChanged(member: PlacedMember): void {
-    if (this.#places[member.place] !== member) return; // the server is removed or unavailable
-    const least = this.#least;
-    let i = (least.length >> 1) + member.place;
-    least[i] = loadOf(member);
+  loadChanged(member: IndexedMember): void {
+    if (this.#servers[member.place] !== member) return; // the server is removed or unavailable
+    const tree = this.#minTree;
+    let i = (tree.length >> 1) + member.place;
+    tree[i] = loadOf(member);
     for (i >>= 1; i > 0; i >>= 1) {
-      const minimum = Math.min(least[2 * i]!, least[2 * i + 1]!);
-      if (least[i] === minimum) return;
-      least[i] = minimum;
+      const minimum = Math.min(tree[2 * i]!, tree[2 * i + 1]!);
+      if (tree[i] === minimum) return;
+      tree[i] = minimum;
     }
   }
 }

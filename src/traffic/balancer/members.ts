@@ -35,7 +35,7 @@ export abstract class Members<M extends Member, Context = void> implements Balan
   readonly #members = new Map<string, M>();
   /** Removed servers with open requests, which count again if the server is added back. */
   readonly #leaving = new Map<string, M>();
-  #added = 0;
+  #nextOrder = 0;
   /** The cached list of pickable servers. Undefined after a change; `null` if there are none. */
   #active: readonly M[] | undefined | null;
   /** Incremented whenever a server is added or removed. @internal */
@@ -69,7 +69,7 @@ export abstract class Members<M extends Member, Context = void> implements Balan
 
   /** The nodes that can be picked, in the order in which they were added. @throws NoNodeError @internal */
   protected active(): readonly M[] {
-    return this.#active ?? this.#activate();
+    return this.#active ?? this.#rebuildActive();
   }
 
   /** How many nodes there are. @internal */
@@ -82,7 +82,7 @@ export abstract class Members<M extends Member, Context = void> implements Balan
     return this.#members.values();
   }
 
-  #activate(): readonly M[] {
+  #rebuildActive(): readonly M[] {
     if (this.#active === undefined) {
       const active = Array.from(this.#members.values()).filter(({ available, weight }) => available && weight > 0);
       if (active.length > 0) {
@@ -100,23 +100,23 @@ export abstract class Members<M extends Member, Context = void> implements Balan
 
   add(node: string, weight = 1): void {
     checkNode(node, weight);
-    const known = this.#members.get(node);
-    const share = Math.min(weight, MAX_WEIGHT);
-    if (known?.weight === share) return;
-    const member = known ?? this.#come(node);
-    member.weight = share;
+    const existing = this.#members.get(node);
+    const capped = Math.min(weight, MAX_WEIGHT);
+    if (existing?.weight === capped) return;
+    const member = existing ?? this.#register(node);
+    member.weight = capped;
     this.#active = undefined;
   }
 
-  #come(node: string): M {
-    let member = this.member(node, this.#added);
+  #register(node: string): M {
+    let member = this.member(node, this.#nextOrder);
     const before = this.#leaving.get(node);
     if (before !== undefined) {
       // Reuse the object, since open leases point to it, but keep only its count of requests.
       member = Object.assign(before, member, { inFlight: before.inFlight });
       this.#leaving.delete(node);
     }
-    this.#added++;
+    this.#nextOrder++;
     this.revision++;
     this.#members.set(node, member);
     return member;
@@ -188,9 +188,9 @@ export abstract class UncountedMembers<Context = void> extends Members<Uncounted
 }
 
 /** The index of the first server that was added after `lastOrder`; 0 if there is none. */
-export function placeBehind(active: readonly Member[], last: number): number {
-  const place = active.findIndex(({ order }) => order > last);
-  return Math.max(0, place);
+export function indexAfter(active: readonly Member[], lastOrder: number): number {
+  const index = active.findIndex(({ order }) => order > lastOrder);
+  return Math.max(0, index);
 }
 
 /**
@@ -202,30 +202,30 @@ export function loadOf({ inFlight, weight }: CountedMember): number {
 }
 
 /** A strategy that keeps its servers ordered by load. */
-export interface ByLoad {
+export interface LoadObserver {
   /** Called when a server's number of requests in flight changes. */
-  loadChanged(member: PlacedMember): void;
+  loadChanged(member: IndexedMember): void;
 }
 
 /** A server that knows its index in the active list, and reports its load changes. */
-export class PlacedMember extends CountedMember {
+export class IndexedMember extends CountedMember {
   /** The server's index in the active list. May be stale while the server cannot be picked. */
   place = 0;
-  readonly #byLoad: ByLoad;
+  readonly #observer: LoadObserver;
 
-  constructor(node: string, order: number, byLoad: ByLoad) {
+  constructor(node: string, order: number, byLoad: LoadObserver) {
     super(node, order);
-    this.#byLoad = byLoad;
+    this.#observer = byLoad;
   }
 
   override lease(): Lease {
     const lease = super.lease();
-    this.#byLoad.loadChanged(this);
+    this.#observer.loadChanged(this);
     return lease;
   }
 
   override ended(): void {
     super.ended();
-    this.#byLoad.loadChanged(this);
+    this.#observer.loadChanged(this);
   }
 }

@@ -1,6 +1,6 @@
 import { InvalidOptionError } from '../../base/core/errors.js';
 import { checkFewKeys, checkOptions } from '../../base/core/options.js';
-import { checkSync } from '../../base/core/returned.js';
+import { checkSync } from '../../base/core/callback-results.js';
 import type { Lease, NodesLike } from './balancer.js';
 import { checkFunction } from './checks.js';
 import { ipBytes } from './keys/client-address.js';
@@ -95,9 +95,9 @@ export class NginxIpHash<Context> extends Members<Peer, Context> {
   }
 
   #peerAt(point: number): Peer {
-    let number = 0;
-    for (let left = point; left >= this.#peers[number]!.weight; number++) left -= this.#peers[number]!.weight;
-    return this.#peers[number]!;
+    let index = 0;
+    for (let left = point; left >= this.#peers[index]!.weight; index++) left -= this.#peers[index]!.weight;
+    return this.#peers[index]!;
   }
 }
 

@@ -34,7 +34,7 @@ export class NginxLeastConnections extends Members<SmoothMember> {
         ties = 1;
       } else if (excess === 0) ties++;
     }
-    return (ties > 1 ? smoothly(active, best) : best).lease();
+    return (ties > 1 ? breakTie(active, best) : best).lease();
   }
 
   /** @internal */
@@ -50,7 +50,7 @@ export class NginxLeastConnections extends Members<SmoothMember> {
 }
 
 /** Picks by smooth weighted round robin among the servers that have the given server's load. */
-function smoothly(active: readonly SmoothMember[], { inFlight, weight }: SmoothMember): SmoothMember {
+function breakTie(active: readonly SmoothMember[], { inFlight, weight }: SmoothMember): SmoothMember {
   let total = 0;
   let best: SmoothMember | undefined;
   for (const member of active) {

@@ -39,23 +39,23 @@ export function hmacSigner(secret: string | Uint8Array, options: HmacSignerOptio
   const { previous = [] } = options;
   if (!Array.isArray(previous) || previous.length > MAX_PREVIOUS)
     throw new InvalidOptionError('previous', previous, `a list of at most ${MAX_PREVIOUS} secrets`);
-  const key = keyOf('secret', secret);
-  const keys = [key, ...previous.map((one: string | Uint8Array, i) => keyOf(`previous[${i}]`, one))];
+  const key = deriveKey('secret', secret);
+  const keys = [key, ...previous.map((candidate: string | Uint8Array, i) => deriveKey(`previous[${i}]`, candidate))];
   return {
     sign: (text) => signature(key, text),
-    verify(text, given) {
-      const bytes = Buffer.from(given);
+    verify(text, received) {
+      const bytes = Buffer.from(received);
       // Compare the encoded strings, not the decoded bytes, so that each signature has only one valid encoding.
-      return keys.some((one) => {
-        const right = Buffer.from(signature(one, text));
-        return right.length === bytes.length && timingSafeEqual(right, bytes);
+      return keys.some((candidate) => {
+        const expected = Buffer.from(signature(candidate, text));
+        return expected.length === bytes.length && timingSafeEqual(expected, bytes);
       });
     },
   };
 }
 
 /** Derives the signing key. Errors reveal only the secret's length. */
-function keyOf(option: string, secret: string | Uint8Array): KeyObject {
+function deriveKey(option: string, secret: string | Uint8Array): KeyObject {
   const isSecret = typeof secret === 'string' || isBytes(secret);
   const length = isSecret ? Buffer.byteLength(secret) : 0;
   if (length < MIN_SECRET_BYTES)

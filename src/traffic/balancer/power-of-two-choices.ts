@@ -30,13 +30,13 @@ export abstract class TwoChoices<M extends CountedMember> extends Members<M> {
     const active = this.active();
     const { length } = active;
     const drawn = this.draw() * length;
-    const place = Math.floor(drawn);
-    const first = active[place]!;
+    const index = Math.floor(drawn);
+    const first = active[index]!;
     if (length === 1) return first;
     // The fractional part of the draw is uniform too. Reuse it to pick among the other servers, so that the two always
     // differ.
-    const other = Math.floor((drawn - place) * (length - 1));
-    const second = active[other < place ? other : other + 1]!;
+    const other = Math.floor((drawn - index) * (length - 1));
+    const second = active[other < index ? other : other + 1]!;
     return this.better(second, first) ? second : first;
   }
 }
@@ -88,11 +88,11 @@ export class PowerOfTwoChoices extends TwoChoices<CountedMember> {
     const active = this.active();
     const sums = this.#sums;
     const total = sums.at(-1)!;
-    const place = placeOf(sums, this.draw() * total);
-    const first = active[place]!;
+    const index = searchSums(sums, this.draw() * total);
+    const first = active[index]!;
     // Draw the second server from the rest, by skipping the first server's weight range.
     const point = this.draw() * (total - first.weight);
-    const second = active[placeOf(sums, point < sums[place]! - first.weight ? point : point + first.weight)]!;
+    const second = active[searchSums(sums, point < sums[index]! - first.weight ? point : point + first.weight)]!;
     // The second wins only if, with this request, it is no more loaded than the first is now.
     return (second.inFlight + 1) * first.weight <= first.inFlight * second.weight ? second : first;
   }
@@ -115,7 +115,7 @@ export class PowerOfTwoChoices extends TwoChoices<CountedMember> {
 }
 
 /** The index of the first running sum above `point`, or the last index if rounding put `point` beyond the total. */
-function placeOf(sums: Float64Array, point: number): number {
+function searchSums(sums: Float64Array, point: number): number {
   let low = 0;
   for (let high = sums.length - 1; low < high;) {
     const middle = (low + high) >> 1;
@@ -127,7 +127,7 @@ function placeOf(sums: Float64Array, point: number): number {
 
 /** `PowerOfTwoChoices` that draws by weight only while weights differ: O(1) for equal weights, O(log servers) for others. */
 export class TwoChoicesByWeight extends PowerOfTwoChoices {
-  #areEqual = true;
+  #hasEqualWeights = true;
 
   constructor(nodes: NodesLike, random: () => number) {
     super(nodes, { random, drawByWeight: true });
@@ -135,12 +135,12 @@ export class TwoChoicesByWeight extends PowerOfTwoChoices {
 
   override pick(): Lease {
     this.active(); // applies pending changes, which updates #hasEqualWeights
-    return this.#areEqual ? this.choose().lease() : super.pick();
+    return this.#hasEqualWeights ? this.choose().lease() : super.pick();
   }
 
   /** @internal */
   protected override changed(active: readonly CountedMember[]): void {
-    this.#areEqual = active.every(({ weight }) => weight === active[0]!.weight);
-    if (!this.#areEqual) super.changed(active);
+    this.#hasEqualWeights = active.every(({ weight }) => weight === active[0]!.weight);
+    if (!this.#hasEqualWeights) super.changed(active);
   }
 }

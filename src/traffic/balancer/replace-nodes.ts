@@ -35,7 +35,7 @@ export function replaceValidNodes(balancer: HasNodes, nodes: NodesLike, skipped?
   /** If the balancer is full, frees capacity by removing servers that are not in the new list. */
   const add = (node: string, weight: number): void => {
     for (;;) {
-      const change = changeOf(balancer, node);
+      const change = snapshotOf(balancer, node);
       try {
         balancer.add(node, weight);
         changes.push(change);
@@ -46,24 +46,24 @@ export function replaceValidNodes(balancer: HasNodes, nodes: NodesLike, skipped?
         if (!fits) throw error;
       }
       const last = leaving.pop()!;
-      changes.push(changeOf(balancer, last));
+      changes.push(snapshotOf(balancer, last));
       balancer.remove(last);
     }
   };
 
-  let refused = 0;
+  let rejectedCount = 0;
   try {
     for (const [node, weight] of wanted) {
       try {
         add(node, weight);
       } catch (error) {
-        const isOwnFault = isQuorateError(error, 'invalid-option') && !isFull(error, node);
-        if (skipped === undefined || !isOwnFault || ++refused === wanted.size) throw error;
+        const isInvalidNode = isQuorateError(error, 'invalid-option') && !isFull(error, node);
+        if (skipped === undefined || !isInvalidNode || ++rejectedCount === wanted.size) throw error;
         skipped.push(error);
       }
     }
   } catch (error) {
-    undo(balancer, changes, before);
+    rollBack(balancer, changes, before);
     throw error;
   }
   for (const node of leaving) balancer.remove(node);
@@ -77,17 +77,17 @@ interface Change extends Partial<NodeState> {
   readonly node: string;
 }
 
-function changeOf(balancer: HasNodes, node: string): Change {
+function snapshotOf(balancer: HasNodes, node: string): Change {
   const { weight, available } = balancer.stateOf?.(node) ?? {};
   return weight === undefined || available === undefined ? { node } : { node, weight, available };
 }
 
-function undo(balancer: HasNodes, changes: readonly Change[], before: ReadonlySet<string>): void {
+function rollBack(balancer: HasNodes, changes: readonly Change[], before: ReadonlySet<string>): void {
   for (const { node } of changes) if (!before.has(node)) balancer.remove(node);
-  const there = new Set(balancer.nodes);
+  const present = new Set(balancer.nodes);
   for (const { node, weight, available = true } of changes.toReversed()) {
-    const isKnown = weight !== undefined || !there.has(node);
-    if (!before.has(node) || !isKnown) continue;
+    const canRestore = weight !== undefined || !present.has(node);
+    if (!before.has(node) || !canRestore) continue;
     balancer.add(node, weight);
     balancer.setAvailable?.(node, available);
   }

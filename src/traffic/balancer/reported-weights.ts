@@ -122,15 +122,17 @@ export class ReportedWeights {
   update(now: number): void {
     now = readTime('now', now);
     const nodes = new Set(this.#balancer.nodes);
-    const known = new Map<string, number>();
+    const validWeights = new Map<string, number>();
     for (const [node, { weight, since, at }] of this.#reporters) {
       if (!nodes.has(node) || now - at >= this.#expirationMs) this.#reporters.delete(node);
-      else if (now - since >= this.#blackoutMs) known.set(node, weight);
+      else if (now - since >= this.#blackoutMs) validWeights.set(node, weight);
     }
-    const mean = [...known.values()].reduce((a, b) => a + b, 0) / known.size;
+    const mean = [...validWeights.values()].reduce((a, b) => a + b, 0) / validWeights.size;
     // Relative to the mean, so a server without reports has 1. Never 0, which would drain the server.
-    const part = (weight: number): number => Math.max(weight / mean, Number.MIN_VALUE);
-    this.#weights = new Map(known.size < 2 ? [] : Array.from(known, ([node, weight]) => [node, part(weight)]));
+    const relativeWeight = (weight: number): number => Math.max(weight / mean, Number.MIN_VALUE);
+    this.#weights = new Map(
+      validWeights.size < 2 ? [] : Array.from(validWeights, ([node, weight]) => [node, relativeWeight(weight)]),
+    );
     for (const node of nodes)
       if (this.#balancer.stateOf?.(node)?.weight !== 0) this.#balancer.add(node, this.#weights.get(node) ?? 1);
   }

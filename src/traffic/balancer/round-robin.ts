@@ -1,7 +1,7 @@
 import { checkFewKeys, checkOptions } from '../../base/core/options.js';
 import type { Lease, NodesLike } from './balancer.js';
 import { checkFunction, draw } from './checks.js';
-import { placeBehind, UncountedMembers, type Member } from './members.js';
+import { indexAfter, UncountedMembers, type Member } from './members.js';
 
 /** Options of {@link RoundRobin}. */
 export interface RoundRobinOptions {
@@ -28,7 +28,7 @@ export class RoundRobin extends UncountedMembers {
   /** {@inheritDoc Balancer.weighting} */
   readonly weighting = 'ignored';
   readonly #random: (() => number) | undefined;
-  #last = -1;
+  #lastOrder = -1;
   #next = 0;
 
   /** @throws InvalidOptionError */
@@ -44,13 +44,14 @@ export class RoundRobin extends UncountedMembers {
     const active = this.active();
     const member = active[this.#next]!;
     this.#next = this.#next + 1 === active.length ? 0 : this.#next + 1;
-    this.#last = member.order;
+    this.#lastOrder = member.order;
     return member.lease();
   }
 
   /** @internal */
   protected override changed(active: readonly Member[]): void {
-    if (this.#last === -1 && this.#random !== undefined) this.#next = Math.floor(draw(this.#random) * active.length);
-    else this.#next = placeBehind(active, this.#last);
+    if (this.#lastOrder === -1 && this.#random !== undefined)
+      this.#next = Math.floor(draw(this.#random) * active.length);
+    else this.#next = indexAfter(active, this.#lastOrder);
   }
 }

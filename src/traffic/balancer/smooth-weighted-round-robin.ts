@@ -16,7 +16,7 @@ import { UncountedMembers, type UncountedMember } from './members.js';
 export class SmoothWeightedRoundRobin extends UncountedMembers {
   #nodes: readonly UncountedMember[] = [];
   #weights = new Float64Array(0);
-  #currents = new Float64Array(0);
+  #currentWeights = new Float64Array(0);
   #total = 1;
 
   /** @throws InvalidOptionError */
@@ -28,29 +28,29 @@ export class SmoothWeightedRoundRobin extends UncountedMembers {
   pick(): Lease {
     const active = this.active();
     const weights = this.#weights;
-    const currents = this.#currents;
+    const currentWeights = this.#currentWeights;
     let picked = 0;
     let highest = -Infinity;
     for (let i = 0; i < weights.length; i++) {
-      const current = currents[i]! + weights[i]!;
-      currents[i] = current;
+      const current = currentWeights[i]! + weights[i]!;
+      currentWeights[i] = current;
       if (current > highest) {
         highest = current;
         picked = i;
       }
     }
-    currents[picked] = highest - this.#total;
+    currentWeights[picked] = highest - this.#total;
     return active[picked]!.lease();
   }
 
   /** @internal */
   protected override changed(active: readonly UncountedMember[]): void {
-    const before = new Map(this.#nodes.map((member, i) => [member, this.#currents[i]! / this.#total]));
+    const previousCredits = new Map(this.#nodes.map((member, i) => [member, this.#currentWeights[i]! / this.#total]));
     const weights = Float64Array.from(active, ({ weight }) => weight);
     const total = sum(weights);
-    const currents = Float64Array.from(active, (member) => (before.get(member) ?? 0) * total);
-    const left = sum(currents) / total;
-    this.#currents = currents.map((current, i) => current - left * weights[i]!);
+    const currentWeights = Float64Array.from(active, (member) => (previousCredits.get(member) ?? 0) * total);
+    const leftover = sum(currentWeights) / total;
+    this.#currentWeights = currentWeights.map((current, i) => current - leftover * weights[i]!);
     this.#nodes = active;
     this.#weights = weights;
     this.#total = total;

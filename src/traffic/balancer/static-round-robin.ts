@@ -79,11 +79,11 @@ export class StaticRoundRobin extends Members<UncountedMember> {
   /** @internal */
   protected override changed(active: readonly UncountedMember[]): void {
     const weights = active.map(({ weight }) => weight);
-    const common = weights.reduce(commonDivisor);
-    const table = fill(weights.map((weight) => weight / common));
-    this.#next = this.#had(active) % table.length;
+    const divisor = weights.reduce(commonDivisor);
+    const table = buildTable(weights.map((weight) => weight / divisor));
+    this.#next = this.#resumePosition(active) % table.length;
     this.#table = table;
-    this.#total = table.length * common;
+    this.#total = table.length * divisor;
     this.#nodes = active;
   }
 
@@ -91,13 +91,13 @@ export class StaticRoundRobin extends Members<UncountedMember> {
    * The position in the new table: the slots that the remaining servers have used, plus a proportional share for new
    * servers.
    */
-  #had(active: readonly UncountedMember[]): number {
+  #resumePosition(active: readonly UncountedMember[]): number {
     const staying = new Set(active);
-    let had = 0;
-    for (const i of this.#table.subarray(0, this.#next)) if (staying.has(this.#nodes[i]!)) had++;
+    let usedSlots = 0;
+    for (const i of this.#table.subarray(0, this.#next)) if (staying.has(this.#nodes[i]!)) usedSlots++;
     const before = new Set(this.#nodes);
-    const came = active.reduce((sum, member) => (before.has(member) ? sum : sum + member.weight), 0);
-    return had + Math.floor((came * this.#next) / this.#total);
+    const addedWeight = active.reduce((sum, member) => (before.has(member) ? sum : sum + member.weight), 0);
+    return usedSlots + Math.floor((addedWeight * this.#next) / this.#total);
   }
 }
 
@@ -105,25 +105,26 @@ export class StaticRoundRobin extends Members<UncountedMember> {
  * Builds the table. Each server starts with one credit, pays one for each slot, and earns one whenever slot * weight
  * reaches a multiple of the total. These gains are sorted in advance, so a slot need not update every server.
  */
-function fill(weights: readonly number[]): Uint16Array<ArrayBuffer> {
+function buildTable(weights: readonly number[]): Uint16Array<ArrayBuffer> {
   const slots = weights.reduce((a, b) => a + b);
-  const rises = new Float64Array(slots);
-  let rise = 0;
+  const gains = new Float64Array(slots);
+  let gainIndex = 0;
   weights.forEach((weight, i) => {
-    for (let round = 1; round <= weight; round++) rises[rise++] = Math.ceil((round * slots) / weight) * MAX_NODES + i;
+    for (let round = 1; round <= weight; round++)
+      gains[gainIndex++] = Math.ceil((round * slots) / weight) * MAX_NODES + i;
   });
-  rises.sort();
-  rise = 0;
-  const rounds = new Uint8Array(weights.length).fill(1);
-  let most = 1;
+  gains.sort();
+  gainIndex = 0;
+  const credits = new Uint8Array(weights.length).fill(1);
+  let maxCredit = 1;
   return new Uint16Array(slots).map((_, slot) => {
-    for (; rises[rise]! < (slot + 2) * MAX_NODES; rise++) {
-      const i = rises[rise]! % MAX_NODES;
-      most = Math.max(most, ++rounds[i]!);
+    for (; gains[gainIndex]! < (slot + 2) * MAX_NODES; gainIndex++) {
+      const i = gains[gainIndex]! % MAX_NODES;
+      maxCredit = Math.max(maxCredit, ++credits[i]!);
     }
-    let picked = rounds.indexOf(most);
-    while (picked === -1) picked = rounds.indexOf(--most); // some server always has a credit
-    rounds[picked]!--;
+    let picked = credits.indexOf(maxCredit);
+    while (picked === -1) picked = credits.indexOf(--maxCredit); // some server always has a credit
+    credits[picked]!--;
     return picked;
   });
 }

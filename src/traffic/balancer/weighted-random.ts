@@ -22,9 +22,9 @@ export interface WeightedRandomOptions {
 export class WeightedRandom extends UncountedMembers {
   readonly #random: () => number;
   /** The probability that each column selects its own server. */
-  #keeps = new Float64Array(0);
+  #probabilities = new Float64Array(0);
   /** The server that each column selects otherwise: its alias. */
-  #others = new Int32Array(0);
+  #aliases = new Int32Array(0);
 
   /** @throws InvalidOptionError */
   constructor(nodes: NodesLike = [], options: WeightedRandomOptions = {}) {
@@ -38,28 +38,28 @@ export class WeightedRandom extends UncountedMembers {
     const active = this.active();
     const drawn = draw(this.#random) * active.length;
     const column = Math.floor(drawn);
-    return active[drawn - column < this.#keeps[column]! ? column : this.#others[column]!]!.lease();
+    return active[drawn - column < this.#probabilities[column]! ? column : this.#aliases[column]!]!.lease();
   }
 
   /** @internal */
   protected override changed(active: readonly UncountedMember[]): void {
     const count = active.length;
     const total = active.reduce((sum, { weight }) => sum + weight, 0);
-    const keeps = Float64Array.from(active, ({ weight }) => (weight / total) * count);
-    const others = new Int32Array(count);
-    const low: number[] = [];
-    const high: number[] = [];
-    const note = (i: number): number => (keeps[i]! < 1 ? low : high).push(i);
-    for (let i = 0; i < count; i++) note(i);
-    while (low.length > 0 && high.length > 0) {
-      const short = low.pop()!;
-      const long = high.pop()!;
-      others[short] = long;
-      keeps[long]! -= 1 - keeps[short]!;
-      note(long);
+    const probabilities = Float64Array.from(active, ({ weight }) => (weight / total) * count);
+    const aliases = new Int32Array(count);
+    const underfull: number[] = [];
+    const overfull: number[] = [];
+    const classify = (i: number): number => (probabilities[i]! < 1 ? underfull : overfull).push(i);
+    for (let i = 0; i < count; i++) classify(i);
+    while (underfull.length > 0 && overfull.length > 0) {
+      const small = underfull.pop()!;
+      const large = overfull.pop()!;
+      aliases[small] = large;
+      probabilities[large]! -= 1 - probabilities[small]!;
+      classify(large);
     }
     // Any remaining columns have probability 1, apart from rounding errors.
-    this.#keeps = keeps;
-    this.#others = others;
+    this.#probabilities = probabilities;
+    this.#aliases = aliases;
   }
 }

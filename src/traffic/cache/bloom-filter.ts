@@ -3,7 +3,7 @@ import { checkNumber, checkOptionKeys, checkOptions } from '../../base/core/opti
 import { hashText } from './hash-key.js';
 
 /** The maximum filter size: 512 MiB. */
-const MOST_BITS = 2 ** 32;
+const MAX_BITS = 2 ** 32;
 
 /** Options of {@link BloomFilter}. */
 export interface BloomFilterOptions {
@@ -38,7 +38,7 @@ export class BloomFilter {
   readonly #bits: number;
   readonly #bitsPerKey: number;
   readonly #words: Uint32Array;
-  #ones = 0;
+  #setBitCount = 0;
 
   /** @throws InvalidOptionError */
   constructor(options: BloomFilterOptions) {
@@ -47,9 +47,9 @@ export class BloomFilter {
     const keys = checkNumber('expectedKeys', expectedKeys, { min: 1 });
     const rate = checkNumber('falsePositiveRate', falsePositiveRate, { min: 1e-9, max: 0.5, integer: false });
     this.#bits = Math.ceil((-keys * Math.log(rate)) / Math.LN2 ** 2);
-    if (this.#bits > MOST_BITS) {
-      const most = Math.floor((MOST_BITS / this.#bits) * keys);
-      throw new InvalidOptionError('expectedKeys', keys, `at most ${most} with this falsePositiveRate`);
+    if (this.#bits > MAX_BITS) {
+      const maxKeys = Math.floor((MAX_BITS / this.#bits) * keys);
+      throw new InvalidOptionError('expectedKeys', keys, `at most ${maxKeys} with this falsePositiveRate`);
     }
     this.#bitsPerKey = Math.round((this.#bits / keys) * Math.LN2);
     this.#words = new Uint32Array(Math.ceil(this.#bits / 32));
@@ -59,7 +59,7 @@ export class BloomFilter {
   add(key: string): void {
     for (const bit of this.#bitsOf(key)) {
       const [word, mask] = [Math.floor(bit / 32), 1 << (bit % 32)];
-      if ((this.#words[word]! & mask) === 0) this.#ones++;
+      if ((this.#words[word]! & mask) === 0) this.#setBitCount++;
       this.#words[word]! |= mask;
     }
   }
@@ -76,7 +76,7 @@ export class BloomFilter {
   /** Returns the filter's size and its current false positive rate. */
   status(): BloomFilterStatus {
     const [bits, bitsPerKey] = [this.#bits, this.#bitsPerKey];
-    return { bits, bitsPerKey, falsePositiveRate: (this.#ones / bits) ** bitsPerKey };
+    return { bits, bitsPerKey, falsePositiveRate: (this.#setBitCount / bits) ** bitsPerKey };
   }
 
   /** Derives all of a key's bit positions from two hashes (Kirsch & Mitzenmacher 2006). */

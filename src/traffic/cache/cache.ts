@@ -2,7 +2,7 @@ import type { Cancel, Clock } from '../../base/core/clock.js';
 import { describeValue, InvalidOptionError, OverloadedError, TimeoutError } from '../../base/core/errors.js';
 import { checkNumber, checkOptionKeys } from '../../base/core/options.js';
 import { reporter, type Report } from '../../base/core/report.js';
-import { ignoreRejection } from '../../base/core/returned.js';
+import { ignoreRejection } from '../../base/core/callback-results.js';
 import { checkSignal, Deadlines, deferred, soon, watchLimit } from '../../base/waiting/index.js';
 import { Entry, type EvictionPolicy } from './entry.js';
 import {
@@ -13,17 +13,17 @@ import {
   type LoadContext,
   type Loader,
   type SetOptions,
-  type Settings,
+  type CacheSettings,
 } from './options.js';
 
 /** The valid range for one value's TTL. A negative TTL means that the value has already expired. */
-export const TIME_LEFT = { min: -Infinity, max: Infinity, integer: false };
+export const TTL_RANGE = { min: -Infinity, max: Infinity, integer: false };
 
 /**
  * After this many uses, the cached time is refreshed in a microtask, because a loop of awaited hits never yields to the
  * event loop.
  */
-const USES_OF_TIME = 64;
+const MAX_CACHED_TIME_USES = 64;
 
 /**
  * An in-memory cache with limits on the number, size and age of its values. `fetch` loads a missing value once for all
@@ -38,13 +38,13 @@ const USES_OF_TIME = 64;
  * reading of the clock.
  */
 export class Cache<Key, Value> {
-  readonly #settings: Settings<Key, Value>;
+  readonly #settings: CacheSettings<Key, Value>;
   readonly #options: CacheOptions<Key, Value>;
-  readonly #time: TurnTime;
+  readonly #time: CachedTime;
   readonly #entries = new Map<Key, Entry>();
-  readonly #loads: Loads<Key, Value> | null;
+  readonly #loads: SharedLoads<Key, Value> | null;
   readonly #report: Report<[key: Key]>;
-  readonly #reportNotKept: Report<[key: Key]>;
+  readonly #reportStoreError: Report<[key: Key]>;
   #policy: EvictionPolicy;
   #bytes = 0;
   #hits = 0;
@@ -61,11 +61,11 @@ export class Cache<Key, Value> {
     this.#settings = settings;
     this.#options = options;
     this.#report = reporter(options, 'a cache could not load a value, and serves the old one');
-    this.#reportNotKept = reporter(options, 'a cache could not keep a value that it loaded');
-    this.#time = new TurnTime(clock);
+    this.#reportStoreError = reporter(options, 'a cache could not keep a value that it loaded');
+    this.#time = new CachedTime(clock);
     this.#policy = new Policy(random);
     const store = this.#storeLoaded.bind(this);
-    this.#loads = load === undefined ? null : new Loads({ load, timeoutMs, maxLoads, clock, store });
+    this.#loads = load === undefined ? null : new SharedLoads({ load, timeoutMs, maxLoads, clock, store });
   }
 
   /** Returns the cached value of a key; `undefined` if it is missing or has expired. It never calls `load`. */
@@ -125,8 +125,8 @@ export class Cache<Key, Value> {
    */
   set(key: Key, value: Value | undefined, options?: SetOptions): void {
     const ttlMs = checkOptionKeys('set', options, 'ttlMs', this.#options)?.ttlMs;
-    this.#loads?.void(key);
-    this.#store(key, value, 0, ttlMs === undefined ? undefined : checkNumber('ttlMs', ttlMs, TIME_LEFT));
+    this.#loads?.invalidate(key);
+    this.#store(key, value, 0, ttlMs === undefined ? undefined : checkNumber('ttlMs', ttlMs, TTL_RANGE));
   }
 
   /**
@@ -134,7 +134,7 @@ export class Cache<Key, Value> {
    * whether the key was cached. Keys are compared as in a `Map`, so `42` does not delete `'42'`.
    */
   delete(key: Key): boolean {
-    this.#loads?.void(key);
+    this.#loads?.invalidate(key);
     const entry = this.#entries.get(key);
     if (entry !== undefined) this.#remove(entry);
     return entry !== undefined;
@@ -147,7 +147,7 @@ export class Cache<Key, Value> {
 
   /** Removes all keys. */
   clear(): void {
-    this.#loads?.voidAll();
+    this.#loads?.invalidateAll();
     this.#entries.clear();
     this.#bytes = 0;
     this.#policy = new this.#settings.policy(this.#settings.random);
@@ -164,7 +164,7 @@ export class Cache<Key, Value> {
       staleOnError: this.#staleOnError,
       evictions: this.#evictions,
       loading: this.#loads?.size ?? 0,
-      loads: this.#loads?.begun ?? 0,
+      loads: this.#loads?.started ?? 0,
       failedLoads: this.#loads?.failed ?? 0,
     };
   }
@@ -207,7 +207,7 @@ export class Cache<Key, Value> {
     } catch (error) {
       const outdated = this.#entries.get(key);
       if (outdated !== undefined) this.#remove(outdated);
-      this.#reportNotKept(error, key);
+      this.#reportStoreError(error, key);
     }
   }
 
@@ -215,15 +215,15 @@ export class Cache<Key, Value> {
     const { maxBytes } = this.#settings;
     const size = this.#sizeOf(value, key);
     const freshUntil = ttlMs === Infinity ? null : this.#time.now() + ttlMs;
-    const known = this.#entries.get(key);
-    if (size > maxBytes) return void (known !== undefined && this.#remove(known));
-    const entry = known ?? this.#makeRoom(key, size);
+    const existing = this.#entries.get(key);
+    if (size > maxBytes) return void (existing !== undefined && this.#remove(existing));
+    const entry = existing ?? this.#allocateEntry(key, size);
     this.#bytes += size - entry.size;
     entry.value = value;
     entry.size = size;
     entry.freshUntil = freshUntil;
     entry.loadMs = loadMs;
-    if (known === undefined) {
+    if (existing === undefined) {
       this.#entries.set(key, entry);
       this.#policy.add(entry);
     } else {
@@ -236,7 +236,7 @@ export class Cache<Key, Value> {
    * Evicts entries until a new one fits, and returns it. Reuses the last evicted object, because garbage collection
    * would dominate the cost.
    */
-  #makeRoom(key: Key, size: number): Entry {
+  #allocateEntry(key: Key, size: number): Entry {
     const { maxBytes, maxEntries } = this.#settings;
     let entry: Entry | undefined;
     while (this.#entries.size >= maxEntries || this.#bytes + size > maxBytes) entry = this.#evict();
@@ -249,7 +249,7 @@ export class Cache<Key, Value> {
   #ttlOf(value: Value | undefined, key: Key): number {
     const { ttlMs, notFoundTtlMs } = this.#settings;
     if (value === undefined) return notFoundTtlMs;
-    return typeof ttlMs === 'function' ? checkNumber('ttlMs(value)', ttlMs(value, key), TIME_LEFT) : ttlMs;
+    return typeof ttlMs === 'function' ? checkNumber('ttlMs(value)', ttlMs(value, key), TTL_RANGE) : ttlMs;
   }
 
   #sizeOf(value: Value | undefined, key: Key): number {
@@ -262,16 +262,16 @@ export class Cache<Key, Value> {
   #evict(): Entry {
     this.#evictions++;
     const entry = this.#policy.evict();
-    this.#forget(entry);
+    this.#untrack(entry);
     return entry;
   }
 
   #remove(entry: Entry): void {
     this.#policy.remove(entry);
-    this.#forget(entry);
+    this.#untrack(entry);
   }
 
-  #forget(entry: Entry): void {
+  #untrack(entry: Entry): void {
     this.#entries.delete(entry.key as Key);
     this.#bytes -= entry.size;
   }
@@ -289,10 +289,10 @@ function isDueEarly(leftMs: number, loadMs: number, eagerness: number, random: (
  * Caches the time for one event loop turn, if the clock supports `soon`. Reading the system clock would double the cost
  * of a hit.
  */
-class TurnTime {
+class CachedTime {
   readonly #clock: Clock;
   #now = 0;
-  #isKnown = false;
+  #isCached = false;
   #uses = 0;
 
   constructor(clock: Clock) {
@@ -300,18 +300,18 @@ class TurnTime {
   }
 
   now(): number {
-    if (!this.#isKnown) return this.#read();
-    if (++this.#uses === USES_OF_TIME) queueMicrotask(() => this.#read());
+    if (!this.#isCached) return this.#read();
+    if (++this.#uses === MAX_CACHED_TIME_USES) queueMicrotask(() => this.#read());
     return this.#now;
   }
 
   #read(): number {
     this.#now = this.#clock.now();
     this.#uses = 0;
-    if (this.#isKnown) return this.#now;
+    if (this.#isCached) return this.#now;
     // A manual test clock cannot signal the end of a turn, so its time is never cached.
-    this.#isKnown = 'soon' in this.#clock;
-    if (this.#isKnown) soon(this.#clock, () => (this.#isKnown = false));
+    this.#isCached = 'soon' in this.#clock;
+    if (this.#isCached) soon(this.#clock, () => (this.#isCached = false));
     return this.#now;
   }
 }
@@ -320,7 +320,7 @@ class TurnTime {
 class Load<Key, Value> implements LoadContext {
   readonly key: Key;
   readonly previous: Value | undefined;
-  readonly began: number;
+  readonly startedAt: number;
   readonly result = deferred<Value | undefined>();
   /** The number of callers waiting for the result. */
   waiters = 0;
@@ -329,10 +329,10 @@ class Load<Key, Value> implements LoadContext {
   #controller: AbortController | null = null;
   #aborted: { readonly reason: unknown } | null = null;
 
-  constructor(key: Key, previous: Value | undefined, began: number) {
+  constructor(key: Key, previous: Value | undefined, startedAt: number) {
     this.key = key;
     this.previous = previous;
-    this.began = began;
+    this.startedAt = startedAt;
   }
 
   /** Created lazily, because many loaders never use it. */
@@ -351,7 +351,7 @@ class Load<Key, Value> implements LoadContext {
 }
 
 /** Options of {@link SharedLoads}. */
-interface LoadsOptions<Key, Value> {
+interface SharedLoadsOptions<Key, Value> {
   readonly load: Loader<Key, Value>;
   readonly timeoutMs: number;
   readonly maxLoads: number;
@@ -364,24 +364,24 @@ interface LoadsOptions<Key, Value> {
  * Coalesces concurrent loads of the same key. A load is aborted when its last caller cancels, and the next caller
  * starts a new load.
  */
-class Loads<Key, Value> {
+class SharedLoads<Key, Value> {
   /** The number of loads started. */
-  begun = 0;
+  started = 0;
   /** The number of loads that failed or timed out. */
   failed = 0;
-  readonly #options: LoadsOptions<Key, Value>;
+  readonly #options: SharedLoadsOptions<Key, Value>;
   /** The load that new callers join, for each key. */
   readonly #current = new Map<Key, Load<Key, Value>>();
   /** All running loads, including invalidated loads. */
-  readonly #underWay = new Set<Load<Key, Value>>();
+  readonly #inFlight = new Set<Load<Key, Value>>();
   readonly #deadlines: Deadlines<Load<Key, Value>>;
 
-  constructor(options: LoadsOptions<Key, Value>) {
+  constructor(options: SharedLoadsOptions<Key, Value>) {
     this.#options = options;
     this.#deadlines = new Deadlines({
       clock: options.clock,
-      count: () => this.#underWay.size,
-      isOpen: (load) => this.#underWay.has(load),
+      count: () => this.#inFlight.size,
+      isOpen: (load) => this.#inFlight.has(load),
       expire: (load) => {
         const error = new TimeoutError(`the load of ${describeValue(load.key)}`, options.timeoutMs);
         this.#fail(load, error);
@@ -392,7 +392,7 @@ class Loads<Key, Value> {
 
   /** The number of running loads. */
   get size(): number {
-    return this.#underWay.size;
+    return this.#inFlight.size;
   }
 
   /** Whether the key has a running load that a new caller would join. */
@@ -422,34 +422,34 @@ class Loads<Key, Value> {
   }
 
   /** Marks the key's running load as stale. Its waiters still get the result, but the result is not cached. */
-  void(key: Key): void {
+  invalidate(key: Key): void {
     this.#current.delete(key);
   }
 
   /** Marks all running loads as stale. */
-  voidAll(): void {
+  invalidateAll(): void {
     this.#current.clear();
   }
 
   #begin(key: Key, previous: Value | undefined): Load<Key, Value> {
     const { clock, maxLoads, timeoutMs } = this.#options;
-    if (this.#underWay.size >= maxLoads) throw new OverloadedError('the number of running loads', maxLoads);
+    if (this.#inFlight.size >= maxLoads) throw new OverloadedError('the number of running loads', maxLoads);
     const load = new Load(key, previous, clock.now());
-    this.begun++;
+    this.started++;
     this.#current.set(key, load);
-    this.#underWay.add(load);
-    this.#deadlines.add(load, load.began + timeoutMs);
+    this.#inFlight.add(load);
+    this.#deadlines.add(load, load.startedAt + timeoutMs);
     void this.#run(load);
     return load;
   }
 
   async #run(load: Load<Key, Value>): Promise<void> {
     const { load: loader, store, clock } = this.#options;
-    const { key, began } = load;
+    const { key, startedAt } = load;
     try {
       const value = await loader(key, load, load.previous);
-      if (!this.#underWay.has(load)) return;
-      if (this.#current.get(key) === load) store(key, value, clock.now() - began);
+      if (!this.#inFlight.has(load)) return;
+      if (this.#current.get(key) === load) store(key, value, clock.now() - startedAt);
       this.#end(load);
       load.result.resolve(value);
     } catch (error) {
@@ -466,6 +466,6 @@ class Loads<Key, Value> {
   /** Unregisters a load, and returns whether it was still running. */
   #end(load: Load<Key, Value>): boolean {
     if (this.#current.get(load.key) === load) this.#current.delete(load.key);
-    return this.#underWay.delete(load);
+    return this.#inFlight.delete(load);
   }
 }

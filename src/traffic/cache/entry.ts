@@ -51,23 +51,23 @@ export type EvictionPolicyClass = new (random: () => number) => EvictionPolicy;
  */
 export class EntryList {
   /** The sentinel node between the last and the first entry. */
-  readonly #end = new Entry();
+  readonly #sentinel = new Entry();
   size = 0;
 
   /** The oldest entry; `undefined` if the list is empty. */
   get first(): Entry | undefined {
-    return this.size === 0 ? undefined : this.#end.after;
+    return this.size === 0 ? undefined : this.#sentinel.after;
   }
 
   /** Returns the next entry, wrapping around from the last to the first. */
   next(entry: Entry): Entry {
     const { after } = entry;
-    return after === this.#end ? after.after : after;
+    return after === this.#sentinel ? after.after : after;
   }
 
   /** Appends an entry, which must not be in any list. */
   append(entry: Entry): void {
-    linkBefore(this.#end, entry);
+    linkBefore(this.#sentinel, entry);
     this.size++;
   }
 
@@ -80,9 +80,9 @@ export class EntryList {
 
   /** Moves an entry of this list to the end. */
   moveToEnd(entry: Entry): void {
-    if (entry.after === this.#end) return;
+    if (entry.after === this.#sentinel) return;
     unlink(entry);
-    linkBefore(this.#end, entry);
+    linkBefore(this.#sentinel, entry);
   }
 }
 

@@ -159,14 +159,16 @@ export interface CacheStatus {
 }
 
 /** Half the maximum size of a `Map`, which needs twice the capacity under constant inserts and deletes. */
-const MOST_ENTRIES = 2 ** 23;
+const MAX_ENTRIES = 2 ** 23;
 const DURATION = { min: 0, max: Infinity, integer: false };
 
 /** The validated cache options, with defaults applied. */
-export type Settings<K, V> = Required<Omit<CacheOptions<K, V>, 'load' | 'mayExist' | 'onError' | 'log' | 'sizeOf'>>;
+export type CacheSettings<K, V> = Required<
+  Omit<CacheOptions<K, V>, 'load' | 'mayExist' | 'onError' | 'log' | 'sizeOf'>
+>;
 
 /** @throws InvalidOptionError */
-export function resolveOptions<Key, Value>(options: CacheOptions<Key, Value>): Settings<Key, Value> {
+export function resolveOptions<Key, Value>(options: CacheOptions<Key, Value>): CacheSettings<Key, Value> {
   const { maxBytes, sizeOf, ttlMs = Infinity, policy = Sieve } = checkOptions('options', options);
   checkOptionKeys('Cache', options, CACHE_KEYS);
   const { random = systemRandom, loadTimeoutMs = 30_000, maxLoads = 4096 } = options;
@@ -175,12 +177,12 @@ export function resolveOptions<Key, Value>(options: CacheOptions<Key, Value>): S
   }
   const allowed = 'a function that returns the bytes of a value, since maxBytes is set';
   if (maxBytes !== undefined && sizeOf === undefined) throw new InvalidOptionError('sizeOf', sizeOf, allowed);
-  const { maxEntries = maxBytes === undefined ? 10_000 : MOST_ENTRIES } = options;
+  const { maxEntries = maxBytes === undefined ? 10_000 : MAX_ENTRIES } = options;
   const { notFoundTtlMs = typeof ttlMs === 'number' ? Math.min(ttlMs, 5000) : 5000 } = options;
   const duration = (name: 'staleWhileRevalidateMs' | 'staleIfErrorMs' | 'earlyRefresh'): number =>
     checkNumber(name, options[name] ?? 0, DURATION);
   return {
-    maxEntries: checkNumber('maxEntries', maxEntries, { min: 1, max: MOST_ENTRIES }),
+    maxEntries: checkNumber('maxEntries', maxEntries, { min: 1, max: MAX_ENTRIES }),
     maxBytes: maxBytes === undefined ? Infinity : checkNumber('maxBytes', maxBytes, { min: 1 }),
     ttlMs: typeof ttlMs === 'function' ? ttlMs : checkNumber('ttlMs', ttlMs, DURATION),
     notFoundTtlMs: checkNumber('notFoundTtlMs', notFoundTtlMs, DURATION),

@@ -43,8 +43,8 @@ export class WTinyLfu implements EvictionPolicy {
     this.#sketch.add(entry.hash);
     if (entry.mark !== PROBATION) return this.#listOf(entry).moveToEnd(entry);
     this.#move(entry, PROTECTED);
-    const most = PROTECTED_SHARE * (this.#size - this.#windowSize);
-    if (this.#protected.size > most) this.#move(this.#protected.first!, PROBATION);
+    const maxProtected = PROTECTED_SHARE * (this.#size - this.#windowSize);
+    if (this.#protected.size > maxProtected) this.#move(this.#protected.first!, PROBATION);
   }
 
   remove(entry: Entry): void {
@@ -53,11 +53,11 @@ export class WTinyLfu implements EvictionPolicy {
 
   evict(): Entry {
     const victim = this.#probation.first ?? this.#protected.first;
-    const newcomer = this.#window.size < this.#windowSize ? undefined : this.#window.first;
-    let evicted = victim ?? newcomer!;
-    if (victim !== undefined && newcomer !== undefined) {
-      if (this.#admits(newcomer, victim)) this.#move(newcomer, PROBATION);
-      else evicted = newcomer;
+    const candidate = this.#window.size < this.#windowSize ? undefined : this.#window.first;
+    let evicted = victim ?? candidate!;
+    if (victim !== undefined && candidate !== undefined) {
+      if (this.#admits(candidate, victim)) this.#move(candidate, PROBATION);
+      else evicted = candidate;
     }
     this.remove(evicted);
     return evicted;
@@ -71,9 +71,9 @@ export class WTinyLfu implements EvictionPolicy {
     return Math.max(1, Math.floor(WINDOW_SHARE * this.#size));
   }
 
-  #admits(newcomer: Entry, victim: Entry): boolean {
-    const [uses, least] = [this.#sketch.get(newcomer.hash), this.#sketch.get(victim.hash)];
-    return uses > least || (uses >= TIE_COUNT && this.#random() < TIE_CHANCE);
+  #admits(candidate: Entry, victim: Entry): boolean {
+    const [uses, victimUses] = [this.#sketch.get(candidate.hash), this.#sketch.get(victim.hash)];
+    return uses > victimUses || (uses >= TIE_COUNT && this.#random() < TIE_CHANCE);
   }
 
   #move(entry: Entry, segment: number): void {
@@ -88,8 +88,9 @@ export class WTinyLfu implements EvictionPolicy {
 
   #hashOf(key: unknown): number {
     if (typeof key === 'number' && key === (key | 0)) return mix(key);
-    const isPlain = (typeof key !== 'object' || key === null) && typeof key !== 'function' && typeof key !== 'symbol';
-    return isPlain ? hashText(String(key), 0) : Math.floor(this.#random() * 2 ** 32);
+    const isPrimitive =
+      (typeof key !== 'object' || key === null) && typeof key !== 'function' && typeof key !== 'symbol';
+    return isPrimitive ? hashText(String(key), 0) : Math.floor(this.#random() * 2 ** 32);
   }
 }
 
@@ -123,10 +124,10 @@ export class FrequencySketch {
       const counts = this.#counts;
       this.#counts = new Uint8Array(2 * counts.length);
       // Block i splits into blocks 2i and 2i + 1, so copy its counters to both.
-      for (let place = 0; place < counts.length; place += 1 << BLOCK_BITS) {
-        const block = counts.subarray(place, place + (1 << BLOCK_BITS));
-        this.#counts.set(block, 2 * place);
-        this.#counts.set(block, 2 * place + (1 << BLOCK_BITS));
+      for (let offset = 0; offset < counts.length; offset += 1 << BLOCK_BITS) {
+        const block = counts.subarray(offset, offset + (1 << BLOCK_BITS));
+        this.#counts.set(block, 2 * offset);
+        this.#counts.set(block, 2 * offset + (1 << BLOCK_BITS));
       }
       this.#blockBits++;
     }
@@ -134,13 +135,13 @@ export class FrequencySketch {
 
   /** Counts a use of a key. */
   add(hash: number): void {
-    const least = this.get(hash);
-    if (least === MAX_COUNT) return;
+    const minCount = this.get(hash);
+    if (minCount === MAX_COUNT) return;
     const counts = this.#counts;
     const block = this.#blockOf(hash);
     for (let row = 0; row < 4; row++) {
-      const place = block + placeIn(row, hash);
-      if (counts[place] === least) counts[place]++; // higher counters were raised by colliding keys
+      const offset = block + counterOffset(row, hash);
+      if (counts[offset] === minCount) counts[offset]++; // higher counters were raised by colliding keys
     }
     if (++this.#uses >= USES_PER_BLOCK << this.#blockBits) this.#halve();
   }
@@ -149,12 +150,12 @@ export class FrequencySketch {
   get(hash: number): number {
     const counts = this.#counts;
     const block = this.#blockOf(hash);
-    let least = MAX_COUNT;
+    let minCount = MAX_COUNT;
     for (let row = 0; row < 4; row++) {
-      const count = counts[block + placeIn(row, hash)]!;
-      if (count < least) least = count;
+      const count = counts[block + counterOffset(row, hash)]!;
+      if (count < minCount) minCount = count;
     }
-    return least;
+    return minCount;
   }
 
   #blockOf(hash: number): number {
@@ -162,12 +163,12 @@ export class FrequencySketch {
   }
 
   #halve(): void {
-    for (let place = 0; place < this.#counts.length; place++) this.#counts[place]! >>= 1;
+    for (let offset = 0; offset < this.#counts.length; offset++) this.#counts[offset]! >>= 1;
     this.#uses >>= 1;
   }
 }
 
 /** The offset of a key's counter within its block. Each row uses four different bits of the hash. */
-function placeIn(row: number, hash: number): number {
+function counterOffset(row: number, hash: number): number {
   return (row << 4) | ((hash >>> (row << 2)) & 15);
 }

@@ -1,5 +1,5 @@
 import { checkNumber, checkFewKeys, checkOptions } from '../../base/core/options.js';
-import { Detector, evenly, Slot } from './detector.js';
+import { Detector, linearSuspicion, Slot } from './detector.js';
 import { checkDuration, type Configured } from './durations.js';
 
 /** Options of {@link ChenNfdS}. */
@@ -52,7 +52,7 @@ export class ChenNfdS extends Detector {
   }
 
   suspicion(now: number): number {
-    return evenly(this.readNow(now), this.deadline(), this.intervalMs + this.shiftMs);
+    return linearSuspicion(this.readNow(now), this.deadline(), this.intervalMs + this.shiftMs);
   }
 
   override deadline(): number {

@@ -1,11 +1,11 @@
-import { doubled } from '../../base/waiting/index.js';
+import { exponentialMs } from '../../base/waiting/index.js';
 import { QuorateError } from '../../base/core/errors.js';
 import { checkFewKeys, checkOptions } from '../../base/core/options.js';
 import { checkDuration } from './durations.js';
 import {
-  allMissing,
-  comesWithin,
-  knownLink,
+  allMissingProbability,
+  arrivalProbability,
+  resolveLink,
   unsynchronisedLink,
   type Link,
   type LinkBehaviour,
@@ -14,9 +14,9 @@ import {
 import { qualityOfNfdE, qualityOfNfdS, type NfdEQuality, type NfdSQuality } from './quality-of-service.js';
 
 /** The maximum number of intervals within the detection time. */
-const MOST_INTERVALS = 1_000_000;
+const MAX_INTERVALS = 1_000_000;
 /** The smallest shift or margin that detectors accept. */
-const LEAST_SHIFT_MS = 0.001;
+const MIN_SHIFT_MS = 0.001;
 const KEYS = 'loss delay mistakeRecurrenceMs mistakeDurationMs minIntervalMs';
 
 /** Limits on how often and how long a live process may be suspected, and on the heartbeat rate. */
@@ -91,7 +91,7 @@ export function configureNfdS(requirements: NfdSRequirements): NfdSConfiguration
   const { detectionTimeMs, loss, delay } = checkOptions('requirements', requirements, 'an object of requirements');
   checkFewKeys('configureNfdS', requirements, `${KEYS} detectionTimeMs`);
   const intervalMs = chooseInterval(requirements, {
-    link: knownLink(requirements),
+    link: resolveLink(requirements),
     requirement: 'detectionTimeMs',
     detectionMs: checkDuration('detectionTimeMs', detectionTimeMs),
     leastShiftMs: 'exceeds' in delay ? 0 : delay.meanMs,
@@ -130,16 +130,19 @@ interface Detection {
 }
 
 /** @throws InvalidOptionError; UnattainableQualityError */
-function chooseInterval(wanted: MistakeRequirements, { link, requirement, detectionMs, ...rest }: Detection): number {
-  const recurrenceMs = checkDuration('mistakeRecurrenceMs', wanted.mistakeRecurrenceMs);
-  const durationMs = checkDuration('mistakeDurationMs', wanted.mistakeDurationMs);
-  const minIntervalMs = checkDuration('minIntervalMs', wanted.minIntervalMs ?? 1);
-  const leastShiftMs = Math.max(rest.leastShiftMs, LEAST_SHIFT_MS);
+function chooseInterval(
+  requirements: MistakeRequirements,
+  { link, requirement, detectionMs, ...rest }: Detection,
+): number {
+  const recurrenceMs = checkDuration('mistakeRecurrenceMs', requirements.mistakeRecurrenceMs);
+  const durationMs = checkDuration('mistakeDurationMs', requirements.mistakeDurationMs);
+  const minIntervalMs = checkDuration('minIntervalMs', requirements.minIntervalMs ?? 1);
+  const leastShiftMs = Math.max(rest.leastShiftMs, MIN_SHIFT_MS);
 
   const longest = detectionMs - leastShiftMs;
-  const from = Math.max(minIntervalMs, detectionMs / MOST_INTERVALS);
+  const from = Math.max(minIntervalMs, detectionMs / MAX_INTERVALS);
   if (longest < from) throw new UnattainableQualityError(requirement, detectionMs, minIntervalMs + leastShiftMs);
-  const arrives = comesWithin(link, detectionMs);
+  const arrives = arrivalProbability(link, detectionMs);
   if (link.loss === 1) throw new UnattainableQualityError('mistakeDurationMs', durationMs, Infinity);
   if (arrives === 0) throw new UnattainableQualityError(requirement, detectionMs, null);
   // A false positive ends at the next timely heartbeat, after 1 / arrives intervals on average. The epsilon allows for
@@ -211,7 +214,7 @@ function shiftFor(detectionMs: number, intervalMs: number): number {
 
 /** The mean time between false positives: the function f in the paper. */
 function recurrenceMs({ link, detectionMs, arrives }: IntervalSearch, intervalMs: number): number {
-  return intervalMs / (arrives * allMissing(link, intervalMs, shiftFor(detectionMs, intervalMs)));
+  return intervalMs / (arrives * allMissingProbability(link, intervalMs, shiftFor(detectionMs, intervalMs)));
 }
 
 /**
@@ -229,7 +232,7 @@ function longestInterval(search: IntervalSearch, wantedMs: number): number | und
   for (let tried = 0; recurrenceMs(search, limit) < wantedMs; tried++) {
     const possible = longestPossible(search, limit, wantedMs);
     if (possible === undefined || limit === from) return undefined;
-    const resolution = doubled(RESOLUTION, Math.floor(tried / 100), WORST_RESOLUTION);
+    const resolution = exponentialMs(RESOLUTION, Math.floor(tried / 100), WORST_RESOLUTION);
     limit = Math.max(from, Math.min(possible, limit * (1 - resolution)));
   }
   return limit;
@@ -238,9 +241,9 @@ function longestInterval(search: IntervalSearch, wantedMs: number): number | und
 /** The longest interval up to the limit whose upper bound reaches `wantedMs`, if any. */
 function longestPossible(search: IntervalSearch, limit: number, wantedMs: number): number | undefined {
   const { link, detectionMs, from, arrives } = search;
-  const enough = limit / (arrives * wantedMs);
+  const maxProbability = limit / (arrives * wantedMs);
   const isPossible = (intervalMs: number): boolean =>
-    allMissing(link, intervalMs, shiftFor(detectionMs, intervalMs), enough) <= enough;
+    allMissingProbability(link, intervalMs, shiftFor(detectionMs, intervalMs), maxProbability) <= maxProbability;
   if (!isPossible(from)) return undefined;
   let low = from;
   let high = limit;
@@ -257,15 +260,15 @@ function longestRecurrenceMs(search: IntervalSearch): number {
   const { from, to } = search;
   const recurrenceFrom = recurrenceMs(search, from);
   let best = Math.max(recurrenceFrom, recurrenceMs(search, to));
-  const parts = [{ from, to, recurrenceFrom }];
-  for (let part = parts.pop(); part !== undefined; part = parts.pop()) {
+  const ranges = [{ from, to, recurrenceFrom }];
+  for (let range = ranges.pop(); range !== undefined; range = ranges.pop()) {
     // Bound this range: no interval exceeds `to`, and the probability that all heartbeats are missing is lowest at
     // `from`.
-    if ((part.recurrenceFrom * part.to) / part.from <= 1.001 * best) continue;
-    const middle = Math.sqrt(part.from * part.to);
+    if ((range.recurrenceFrom * range.to) / range.from <= 1.001 * best) continue;
+    const middle = Math.sqrt(range.from * range.to);
     const recurrenceMiddle = recurrenceMs(search, middle);
     best = Math.max(best, recurrenceMiddle);
-    parts.push({ ...part, to: middle }, { from: middle, to: part.to, recurrenceFrom: recurrenceMiddle });
+    ranges.push({ ...range, to: middle }, { from: middle, to: range.to, recurrenceFrom: recurrenceMiddle });
   }
   return best;
 }

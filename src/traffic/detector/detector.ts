@@ -3,11 +3,11 @@ import type { FailureDetector } from './failure-detector.js';
 import { CLOCKS_APART_MS, readTime } from './times.js';
 
 /** The maximum length of a shared state array (64 KiB). */
-const MOST_SHARED = 8192;
+const MAX_POOL_LENGTH = 8192;
 /** How many slots at the start of a state hold times. */
-const TIMES = 2;
-let memory = /* @__PURE__ */ new Float64Array(0);
-let used = 0;
+const TIME_SLOTS = 2;
+let pool = /* @__PURE__ */ new Float64Array(0);
+let poolUsed = 0;
 
 /** The state slots that all detectors have. The slots of subclasses follow them. */
 export const enum Slot {
@@ -39,13 +39,13 @@ export abstract class Detector implements FailureDetector {
   /** @param own - how many slots the subclass needs; they start at 0 */
   constructor(own: number) {
     const length = (this.length = Slot.End + own);
-    if (used + length > memory.length) {
-      memory = new Float64Array(Math.max(length, Math.min(2 * memory.length, MOST_SHARED)));
-      used = 0;
+    if (poolUsed + length > pool.length) {
+      pool = new Float64Array(Math.max(length, Math.min(2 * pool.length, MAX_POOL_LENGTH)));
+      poolUsed = 0;
     }
-    this.memory = memory;
-    this.start = used;
-    used += length;
+    this.memory = pool;
+    this.start = poolUsed;
+    poolUsed += length;
     this.put(Slot.WaitStart, -Infinity);
     this.put(Slot.LastArrival, -Infinity);
     this.put(Slot.HighestSequence, -1);
@@ -108,7 +108,7 @@ export abstract class Detector implements FailureDetector {
 
   restore(state: readonly number[]): void {
     // JSON writes -Infinity as null.
-    const numbers = Array.from(state ?? [], (value, slot) => value ?? (slot < TIMES ? -Infinity : NaN));
+    const numbers = Array.from(state ?? [], (value, slot) => value ?? (slot < TIME_SLOTS ? -Infinity : NaN));
     if (numbers.length !== this.length || numbers.some(isNaN))
       throw new InvalidOptionError('state', state, `${this.length} numbers`);
     this.memory.set(numbers, this.start);
@@ -142,6 +142,6 @@ function checkTime(at: number, last: number): void {
 }
 
 /** A suspicion that rises linearly from 0, `horizonMs` before the deadline, to 1 at the deadline. */
-export function evenly(now: number, deadline: number, horizonMs: number): number {
+export function linearSuspicion(now: number, deadline: number, horizonMs: number): number {
   return Math.max(0, 1 + (now - deadline) / horizonMs);
 }

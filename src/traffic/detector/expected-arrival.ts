@@ -1,5 +1,5 @@
 import { warnOnce } from '../../base/core/report.js';
-import { evenly, Slot } from './detector.js';
+import { linearSuspicion, Slot } from './detector.js';
 import { checkDuration } from './durations.js';
 import { WindowedDetector } from './windowed-detector.js';
 
@@ -49,7 +49,7 @@ export abstract class ExpectedArrival extends WindowedDetector {
   }
 
   suspicion(now: number): number {
-    return evenly(this.readNow(now), this.deadline(), this.intervalMs + this.margin());
+    return linearSuspicion(this.readNow(now), this.deadline(), this.intervalMs + this.margin());
   }
 
   /** @internal */
@@ -65,8 +65,8 @@ export abstract class ExpectedArrival extends WindowedDetector {
     const next = this.expected(this.at(Slot.HighestSequence) + 1);
     if (this.at(Slot.LastArrival) > -Infinity) return next + this.margin();
     // Not Math.max: `next` is NaN before the first sample, and must then lose the comparison.
-    const awaited = this.at(Slot.WaitStart) + this.intervalMs;
-    return (next > awaited ? next : awaited) + this.margin();
+    const earliest = this.at(Slot.WaitStart) + this.intervalMs;
+    return (next > earliest ? next : earliest) + this.margin();
   }
 }
 

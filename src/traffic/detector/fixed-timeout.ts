@@ -1,5 +1,5 @@
 import { checkFewKeys } from '../../base/core/options.js';
-import { Detector, evenly, Slot } from './detector.js';
+import { Detector, linearSuspicion, Slot } from './detector.js';
 import { checkDuration } from './durations.js';
 
 /** Options of {@link FixedTimeout}. */
@@ -37,7 +37,7 @@ export class FixedTimeout extends Detector {
   }
 
   suspicion(now: number): number {
-    return evenly(this.readNow(now), this.deadline(), this.timeoutMs);
+    return linearSuspicion(this.readNow(now), this.deadline(), this.timeoutMs);
   }
 
   /** @internal */

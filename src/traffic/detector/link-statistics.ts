@@ -72,10 +72,10 @@ export class LinkStatistics {
     const time = { min: -Number.MAX_SAFE_INTEGER, integer: false };
     const delay = checkNumber('at', at, time) - checkNumber('sentAt', sentAt, time);
     const size = this.#sequences.length;
-    const place = checkNumber('sequence', sequence, { min: 0 }) % size;
-    if (sequence <= this.#highest - size || this.#sequences[place] === sequence) return;
-    this.#sequences[place] = sequence;
-    this.#delays[place] = delay;
+    const slot = checkNumber('sequence', sequence, { min: 0 }) % size;
+    if (sequence <= this.#highest - size || this.#sequences[slot] === sequence) return;
+    this.#sequences[slot] = sequence;
+    this.#delays[slot] = delay;
     this.#highest = Math.max(this.#highest, sequence);
     this.#lowest = Math.min(this.#lowest, sequence);
   }
@@ -91,11 +91,11 @@ export class LinkStatistics {
    */
   delays(): number[] {
     const size = this.#sequences.length;
-    const found: number[] = [];
+    const delays: number[] = [];
     for (let sequence = this.#highest - this.expected + 1; sequence <= this.#highest; sequence++) {
-      if (this.#sequences[sequence % size] === sequence) found.push(this.#delays[sequence % size]!);
+      if (this.#sequences[sequence % size] === sequence) delays.push(this.#delays[sequence % size]!);
     }
-    return found;
+    return delays;
   }
 
   /** Returns the link's current loss rate and delay. O(window). */

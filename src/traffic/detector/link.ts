@@ -65,8 +65,8 @@ function worstDelay({ meanMs, varianceMs2 }: DelayMoments): DelayDistribution {
   return { exceeds: (ms) => (ms <= meanMs ? 1 : varianceMs2 / (varianceMs2 + (ms - meanMs) ** 2)) };
 }
 
-function checkMoment(name: string, value: number, when: string): void {
-  if (!(value >= 0 && value < Infinity)) throw new InvalidOptionError(name, value, `a number from 0; ${when}`);
+function checkMoment(name: string, value: number, hint: string): void {
+  if (!(value >= 0 && value < Infinity)) throw new InvalidOptionError(name, value, `a number from 0; ${hint}`);
 }
 
 /** The loss rate and delay of a link, measured with synchronised clocks. */
@@ -96,7 +96,7 @@ export interface Link {
 }
 
 /** @throws InvalidOptionError */
-export function knownLink({ loss, delay }: LinkBehaviour): Link {
+export function resolveLink({ loss, delay }: LinkBehaviour): Link {
   checkNumber('loss', loss, { min: 0, max: 1, integer: false });
   checkOptions('delay', delay, 'a distribution, or { meanMs, varianceMs2 }');
   return 'exceeds' in delay ? { loss, delay, worst: false } : { loss, delay: worstDelay(delay), worst: true };
@@ -105,28 +105,28 @@ export function knownLink({ loss, delay }: LinkBehaviour): Link {
 /** A link whose delays are relative to their mean. @throws InvalidOptionError */
 export function unsynchronisedLink({ loss, delay }: UnsynchronisedLink): Link {
   const { varianceMs2 } = checkOptions('delay', delay, 'an object with varianceMs2');
-  return knownLink({ loss, delay: { meanMs: 0, varianceMs2 } });
+  return resolveLink({ loss, delay: { meanMs: 0, varianceMs2 } });
 }
 
 /** The probability that a delivered message takes longer than `ms`. @throws InvalidOptionError */
-function late({ delay }: Link, ms: number): number {
+function lateProbability({ delay }: Link, ms: number): number {
   const probability = delay.exceeds(ms);
   if (probability >= 0 && probability <= 1) return probability;
   throw new InvalidOptionError(`delay.exceeds(${ms})`, probability, 'a probability, from 0 to 1');
 }
 
 /** The probability that a heartbeat has not arrived `ms` after it was sent: p_j in the paper. `ms` may be negative. */
-export function missing(link: Link, ms: number): number {
-  return ms < 0 ? 1 : link.loss + (1 - link.loss) * late(link, ms);
+export function missingProbability(link: Link, ms: number): number {
+  return ms < 0 ? 1 : link.loss + (1 - link.loss) * lateProbability(link, ms);
 }
 
 /** The probability that a heartbeat arrives in less than `ms`: q_0 in the paper. @throws InvalidOptionError */
-export function comesWithin(link: Link, ms: number): number {
+export function arrivalProbability(link: Link, ms: number): number {
   const below = ms * (1 - Number.EPSILON / 2); // the next smaller double, so that Pr(D > below) = Pr(D >= ms)
-  const atLeast = late(link, below);
-  const atAll = late(link, 0);
-  if (atLeast <= atAll) return (1 - link.loss) * (1 - atLeast);
-  const allowed = `at most delay.exceeds(0), which is ${atAll}`;
+  const atLeast = lateProbability(link, below);
+  const aboveZero = lateProbability(link, 0);
+  if (atLeast <= aboveZero) return (1 - link.loss) * (1 - atLeast);
+  const allowed = `at most delay.exceeds(0), which is ${aboveZero}`;
   throw new InvalidOptionError(`delay.exceeds(${below})`, atLeast, allowed);
 }
 
@@ -134,8 +134,9 @@ export function comesWithin(link: Link, ms: number): number {
  * The probability that no fresh heartbeat has arrived at a freshness point: u(0) in the paper. Returns early once the
  * product falls to `cutoff` or below.
  */
-export function allMissing(link: Link, intervalMs: number, shiftMs: number, enough = 0): number {
-  let all = 1;
-  for (let j = 0; j * intervalMs <= shiftMs && all > enough; j++) all *= missing(link, shiftMs - j * intervalMs);
-  return all;
+export function allMissingProbability(link: Link, intervalMs: number, shiftMs: number, cutoff = 0): number {
+  let product = 1;
+  for (let j = 0; j * intervalMs <= shiftMs && product > cutoff; j++)
+    product *= missingProbability(link, shiftMs - j * intervalMs);
+  return product;
 }

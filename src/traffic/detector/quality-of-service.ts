@@ -1,10 +1,10 @@
 import { checkNumber, checkFewKeys, checkOptions } from '../../base/core/options.js';
 import { checkDuration, type Configured } from './durations.js';
 import {
-  allMissing,
-  comesWithin,
-  knownLink,
-  missing,
+  allMissingProbability,
+  arrivalProbability,
+  resolveLink,
+  missingProbability,
   unsynchronisedLink,
   type Link,
   type LinkBehaviour,
@@ -61,9 +61,9 @@ export interface NfdEQualityOptions extends UnsynchronisedLink {
 
 /** A probability far below the documented precision. */
 const NEGLIGIBLE = 1e-11;
-const NEVER = 1e-30;
+const MIN_PRODUCT = 1e-30;
 /** Beyond this many factors, the integral trades precision for time. */
-const FACTORS = 50;
+const MAX_EXACT_FACTORS = 50;
 
 const NEVER_MISTAKEN: MistakeQuality = {
   mistakeRecurrenceMs: Infinity,
@@ -99,7 +99,7 @@ export function qualityOfNfdS(options: NfdSQualityOptions): NfdSQuality {
   const { intervalMs, shiftMs } = checkOptions('options', options, 'an object of options');
   checkFewKeys('qualityOfNfdS', options as Configured<NfdSQualityOptions>, 'loss delay intervalMs shiftMs quality');
   checkShift('shiftMs', shiftMs, intervalMs);
-  const quality = mistakes(knownLink(options), intervalMs, shiftMs);
+  const quality = mistakeQuality(resolveLink(options), intervalMs, shiftMs);
   return { detectionTimeMs: shiftMs + intervalMs, ...quality };
 }
 
@@ -116,7 +116,7 @@ export function qualityOfNfdE(options: NfdEQualityOptions): NfdEQuality {
   const { intervalMs, marginMs } = checkOptions('options', options, 'an object of options');
   checkFewKeys('qualityOfNfdE', options as Configured<NfdEQualityOptions>, 'loss delay intervalMs marginMs quality');
   checkShift('marginMs', marginMs, intervalMs);
-  const quality = mistakes(unsynchronisedLink(options), intervalMs, marginMs);
+  const quality = mistakeQuality(unsynchronisedLink(options), intervalMs, marginMs);
   return { detectionBeyondDelayMs: marginMs + intervalMs, ...quality };
 }
 
@@ -126,17 +126,21 @@ function checkShift(name: string, shiftMs: number, intervalMs: number): void {
   checkNumber(name, shiftMs, { min: 0, max: 1_000_000 * intervalMs, integer: false });
 }
 
-function mistakes(link: Link, intervalMs: number, shiftMs: number): MistakeQuality {
-  const arrives = comesWithin(link, shiftMs + intervalMs);
-  const all = allMissing(link, intervalMs, shiftMs);
-  if (link.worst) return summary(intervalMs / all, intervalMs / arrives, all);
-  if (arrives === 0) return ALWAYS_MISTAKEN;
+function mistakeQuality(link: Link, intervalMs: number, shiftMs: number): MistakeQuality {
+  const pArrival = arrivalProbability(link, shiftMs + intervalMs);
+  const pAllMissing = allMissingProbability(link, intervalMs, shiftMs);
+  if (link.worst) return toQuality(intervalMs / pAllMissing, intervalMs / pArrival, pAllMissing);
+  if (pArrival === 0) return ALWAYS_MISTAKEN;
   const suspectedMs = suspectedAfterFreshness(link, intervalMs, shiftMs);
   if (suspectedMs === undefined) return NEVER_MISTAKEN;
-  return summary(intervalMs / (arrives * all), suspectedMs / arrives, (all * suspectedMs) / intervalMs);
+  return toQuality(
+    intervalMs / (pArrival * pAllMissing),
+    suspectedMs / pArrival,
+    (pAllMissing * suspectedMs) / intervalMs,
+  );
 }
 
-function summary(mistakeRecurrenceMs: number, mistakeDurationMs: number, suspected: number): MistakeQuality {
+function toQuality(mistakeRecurrenceMs: number, mistakeDurationMs: number, suspected: number): MistakeQuality {
   const queryAccuracy = 1 - suspected;
   const goodPeriodMs = queryAccuracy * mistakeRecurrenceMs;
   const mistakesPerSecond = 1000 / mistakeRecurrenceMs;
@@ -149,20 +153,20 @@ function summary(mistakeRecurrenceMs: number, mistakeDurationMs: number, suspect
  * never suspected.
  */
 function suspectedAfterFreshness(link: Link, intervalMs: number, shiftMs: number): number | undefined {
-  if (missing(link, shiftMs) === 0) return undefined;
+  if (missingProbability(link, shiftMs) === 0) return undefined;
   const last = Math.ceil(shiftMs / intervalMs);
-  const first = firstThatMayCome(link, intervalMs, shiftMs, last);
+  const first = firstInFlight(link, intervalMs, shiftMs, last);
   const atFreshness: number[] = [];
-  for (let j = first; j <= last; j++) atFreshness.push(missing(link, shiftMs - j * intervalMs));
-  const still = (x: number): number => {
+  for (let j = first; j <= last; j++) atFreshness.push(missingProbability(link, shiftMs - j * intervalMs));
+  const stillSuspected = (x: number): number => {
     let product = 1;
-    for (let j = last; j >= first && product > NEVER; j--)
-      product *= missing(link, shiftMs - j * intervalMs + x) / atFreshness[j - first]!;
+    for (let j = last; j >= first && product > MIN_PRODUCT; j--)
+      product *= missingProbability(link, shiftMs - j * intervalMs + x) / atFreshness[j - first]!;
     return product;
   };
-  const points = [...splits(link, intervalMs, shiftMs), intervalMs];
-  const leeway = Math.max(1, atFreshness.length / FACTORS);
-  return integrateDecreasing(still, points, 4 * Number.EPSILON * (shiftMs + intervalMs), leeway);
+  const points = [...breakpoints(link, intervalMs, shiftMs), intervalMs];
+  const toleranceFactor = Math.max(1, atFreshness.length / MAX_EXACT_FACTORS);
+  return integrateDecreasing(stillSuspected, points, 4 * Number.EPSILON * (shiftMs + intervalMs), toleranceFactor);
 }
 
 /**
@@ -170,33 +174,33 @@ function suspectedAfterFreshness(link: Link, intervalMs: number, shiftMs: number
  * heartbeat still arrives is below `NEGLIGIBLE`. That chance telescopes to a single quotient, because heartbeat j is as
  * likely to be missing one interval later as j - 1 is now.
  */
-function firstThatMayCome(link: Link, intervalMs: number, shiftMs: number, last: number): number {
-  const least = missing(link, shiftMs + intervalMs);
+function firstInFlight(link: Link, intervalMs: number, shiftMs: number, last: number): number {
+  const least = missingProbability(link, shiftMs + intervalMs);
   let from = 0;
   let to = last;
   while (from < to) {
     const middle = Math.floor((from + to) / 2);
-    if (1 - least / missing(link, shiftMs - middle * intervalMs) > NEGLIGIBLE) to = middle;
+    if (1 - least / missingProbability(link, shiftMs - middle * intervalMs) > NEGLIGIBLE) to = middle;
     else from = middle + 1;
   }
   return from;
 }
 
 /** The points within one interval at which u(x) jumps or bends, from the breaks of the delay distribution. */
-function splits(link: Link, intervalMs: number, shiftMs: number): number[] {
+function breakpoints(link: Link, intervalMs: number, shiftMs: number): number[] {
   const points = new Set([0]);
   for (const delay of [0, ...(link.delay.breaks ?? [])]) {
     const x = delay - shiftMs + Math.ceil((shiftMs - delay) / intervalMs) * intervalMs;
     if (delay < shiftMs + intervalMs && x > 0 && x < intervalMs) points.add(x);
   }
-  return [...points].sort((one, other) => one - other);
+  return [...points].sort((a, b) => a - b);
 }
 
 /** The target relative error of the integral. */
 const TOLERANCE = 1e-12;
 /** The largest fraction of the integral that a step between two samples may hide. */
-const DOUBT = 1e-6;
-const MOST_HALVINGS = 60;
+const MAX_HIDDEN_FRACTION = 1e-6;
+const MAX_HALVINGS = 60;
 
 /**
  * Integrates a non-negative, non-increasing function. It may jump or bend only at `points`, which must be ascending.
@@ -211,8 +215,8 @@ const MOST_HALVINGS = 60;
 function integrateDecreasing(
   value: (x: number) => number,
   points: readonly number[],
-  blur: number,
-  leeway = 1,
+  pointError: number,
+  toleranceFactor = 1,
 ): number {
   let total = 0;
   const add = (from: number, width: number, first: number, middle: number, last: number, halvings: number): void => {
@@ -220,10 +224,11 @@ function integrateDecreasing(
     const right = value(from + (3 * width) / 4);
     const coarse = (width / 6) * (first + 4 * middle + last);
     const fine = (width / 12) * (first + 4 * (left + right) + 2 * middle + last);
-    const limit = TOLERANCE * leeway * (total + fine);
+    const limit = TOLERANCE * toleranceFactor * (total + fine);
     const hidden = ((first - last) * width) / 4;
-    const known = Math.abs(fine - coarse) <= limit && hidden <= DOUBT * leeway * (total + fine);
-    if (known || hidden <= limit || halvings === MOST_HALVINGS) {
+    const hasConverged =
+      Math.abs(fine - coarse) <= limit && hidden <= MAX_HIDDEN_FRACTION * toleranceFactor * (total + fine);
+    if (hasConverged || hidden <= limit || halvings === MAX_HALVINGS) {
       total += fine + (fine - coarse) / 15;
     } else {
       add(from, width / 2, first, left, middle, halvings + 1);
@@ -233,7 +238,7 @@ function integrateDecreasing(
   for (let i = 1; i < points.length; i++) {
     const from = points[i - 1]!;
     const width = points[i]! - from;
-    const inset = Math.min(blur, width / 8);
+    const inset = Math.min(pointError, width / 8);
     const first = value(from + inset);
     const last = value(from + width - inset);
     if (first === last) total += first * width;

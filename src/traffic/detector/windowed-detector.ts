@@ -43,8 +43,8 @@ export abstract class WindowedDetector extends Detector {
     const count = memory[start + Window.Count]!;
     if (count === 0) memory[start + Window.Shift] = sample;
     const shift = memory[start + Window.Shift]!;
-    const place = memory[start + Window.NextIndex]!;
-    const slot = start + this.samples + place;
+    const index = memory[start + Window.NextIndex]!;
+    const slot = start + this.samples + index;
     const added = sample - shift;
     const dropped = count < size ? 0 : memory[slot]! - shift;
     memory[slot] = sample;
@@ -53,8 +53,8 @@ export abstract class WindowedDetector extends Detector {
     memory[start + Window.LapSum]! += added;
     memory[start + Window.LapSquares]! += added * added;
     if (count < size) memory[start + Window.Count] = count + 1;
-    memory[start + Window.NextIndex] = place + 1;
-    if (place + 1 === size) this.completeLap();
+    memory[start + Window.NextIndex] = index + 1;
+    if (index + 1 === size) this.completeLap();
   }
 
   /** Drops all samples. @internal */
@@ -87,7 +87,7 @@ export abstract class WindowedDetector extends Detector {
 
   /** A recent sample: 0 is the last, 1 the one before it. @internal */
   protected sample(before: number): number {
-    const place = this.at(Window.NextIndex) - 1 - before;
-    return this.at(this.samples + (place < 0 ? place + this.size : place));
+    const index = this.at(Window.NextIndex) - 1 - before;
+    return this.at(this.samples + (index < 0 ? index + this.size : index));
   }
 }

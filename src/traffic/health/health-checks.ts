@@ -11,8 +11,8 @@ import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../..
 import { isShortage } from '../../base/core/reason.js';
 import { reporter, warner, type LogOptions, type Report } from '../../base/core/report.js';
 import { checkClock } from '../../base/core/system.js';
-import { forBackground } from '../../base/waiting/index.js';
-import { checkRandom, resultReader } from './answers.js';
+import { markAsBackground } from '../../base/waiting/index.js';
+import { checkRandom, resultReader } from './check-results.js';
 import { onFairTimeout } from './fair-timeout.js';
 import type { HealthSource } from './health-source.js';
 
@@ -61,7 +61,7 @@ export function countResult(state: ThresholdState, success: boolean, thresholds:
 export type HealthCheck = (node: string, options: { readonly signal: AbortSignal }) => unknown;
 
 /** One day, well below the limit of timers (24 days). */
-const LONGEST_MS = 86_400_000;
+const MAX_DELAY_MS = 86_400_000;
 
 /** Options of {@link HealthChecks}. */
 export interface HealthChecksOptions extends Partial<Thresholds>, LogOptions {
@@ -154,9 +154,9 @@ function settingsOf(options: Partial<HealthChecksOptions>): Settings {
   const { initiallyHealthy = true, firstDecides = false, maxConcurrent = 100, maxNodes = 10_000 } = options;
   const times = { intervalMs, fastIntervalMs, downIntervalMs, timeoutMs };
   const counts = { healthyThreshold, unhealthyThreshold, maxConcurrent, maxNodes };
-  for (const [name, ms] of Object.entries(times)) checkNumber(name, ms, { min: 1, max: LONGEST_MS });
+  for (const [name, ms] of Object.entries(times)) checkNumber(name, ms, { min: 1, max: MAX_DELAY_MS });
   for (const [name, count] of Object.entries(counts)) checkNumber(name, count, { min: 1 });
-  checkNumber('firstCheckWithinMs', firstCheckWithinMs, { min: 0, max: LONGEST_MS });
+  checkNumber('firstCheckWithinMs', firstCheckWithinMs, { min: 0, max: MAX_DELAY_MS });
   checkNumber('jitter', jitter, { min: 0, max: 0.5, integer: false });
   return { ...times, ...counts, firstCheckWithinMs, jitter, initiallyHealthy, firstDecides };
 }
@@ -185,7 +185,7 @@ export interface HealthCheckStatus extends Readonly<ThresholdState> {
   readonly error: unknown;
 }
 
-interface Checked extends ThresholdState {
+interface ServerState extends ThresholdState {
   readonly node: string;
   checks: number;
   checkedAt: number | null;
@@ -209,17 +209,17 @@ export class HealthChecks implements HealthSource, AsyncDisposable {
   readonly #check: HealthCheck;
   readonly #report: Report<[node: string]>;
   /** Servers that were reported, and have not been healthy since. */
-  readonly #reported = new WeakSet<Checked>();
+  readonly #reported = new WeakSet<ServerState>();
   readonly #settings: Settings;
   readonly #random: () => number;
   readonly #clock: Clock;
-  readonly #nodes = new Map<string, Checked>();
+  readonly #nodes = new Map<string, ServerState>();
   readonly #listeners = new Listeners<[node: string, healthy: boolean]>();
   readonly #recoveries = new Listeners<[node: string]>();
   /** Servers that wait for their check, oldest first. */
-  readonly #due = new Set<Checked>();
+  readonly #due = new Set<ServerState>();
   readonly #failureIn: (answer: unknown) => Error | null;
-  #underWay = 0;
+  #runningChecks = 0;
   #closed = false;
 
   /** @throws InvalidOptionError */
@@ -253,10 +253,10 @@ export class HealthChecks implements HealthSource, AsyncDisposable {
       throw new OverloadedError('the number of checked servers', this.#settings.maxNodes);
     const healthy = this.#settings.initiallyHealthy;
     const counts = { healthy, successes: 0, failures: 0, checks: 0 };
-    const checked: Checked = { node, ...counts, checkedAt: null, error: null, cancel: () => {} };
-    this.#nodes.set(node, checked);
-    this.#arm(checked, this.#random() * this.#settings.firstCheckWithinMs);
-    if (!healthy) this.#listeners.tell(node, false);
+    const server: ServerState = { node, ...counts, checkedAt: null, error: null, cancel: () => {} };
+    this.#nodes.set(node, server);
+    this.#schedule(server, this.#random() * this.#settings.firstCheckWithinMs);
+    if (!healthy) this.#listeners.emit(node, false);
   }
 
   /**
@@ -264,12 +264,12 @@ export class HealthChecks implements HealthSource, AsyncDisposable {
    * notified, so remove it from the balancer first.
    */
   remove(node: string): boolean {
-    const checked = this.#nodes.get(node);
-    if (checked === undefined) return false;
+    const server = this.#nodes.get(node);
+    if (server === undefined) return false;
     this.#nodes.delete(node);
-    this.#due.delete(checked);
-    checked.cancel();
-    if (!checked.healthy) this.#listeners.tell(node, true);
+    this.#due.delete(server);
+    server.cancel();
+    if (!server.healthy) this.#listeners.emit(node, true);
     return true;
   }
 
@@ -300,7 +300,7 @@ export class HealthChecks implements HealthSource, AsyncDisposable {
   async close(): Promise<void> {
     this.#closed = true;
     this.#due.clear();
-    for (const checked of this.#nodes.values()) checked.cancel();
+    for (const server of this.#nodes.values()) server.cancel();
   }
 
   /** Calls `close`, for `await using`. */
@@ -308,81 +308,81 @@ export class HealthChecks implements HealthSource, AsyncDisposable {
     await this.close();
   }
 
-  #arm(checked: Checked, ms: number): void {
-    checked.cancel = this.#clock.after(ms, () => {
-      this.#due.add(checked);
-      this.#begin();
+  #schedule(server: ServerState, ms: number): void {
+    server.cancel = this.#clock.after(ms, () => {
+      this.#due.add(server);
+      this.#startDueChecks();
     });
   }
 
   /** Starts due checks, up to `maxConcurrent`. */
-  #begin(): void {
+  #startDueChecks(): void {
     if (this.#closed) return;
-    for (const checked of this.#due) {
-      if (this.#underWay >= this.#settings.maxConcurrent) return;
-      this.#due.delete(checked);
-      this.#underWay++;
-      this.#run(checked);
+    for (const server of this.#due) {
+      if (this.#runningChecks >= this.#settings.maxConcurrent) return;
+      this.#due.delete(server);
+      this.#runningChecks++;
+      this.#run(server);
     }
   }
 
-  #run(checked: Checked): void {
+  #run(server: ServerState): void {
     const began = this.#clock.now();
     const controller = new AbortController();
-    const what = `the check of ${checked.node}`;
+    const what = `the check of ${server.node}`;
     let open = true;
     const end = (result?: { readonly error: unknown }): void => {
       if (!open) return;
       open = false;
       stopTimer();
-      this.#underWay--;
-      if (result !== undefined) this.#ended(checked, began, result.error);
-      this.#begin();
+      this.#runningChecks--;
+      if (result !== undefined) this.#recordResult(server, began, result.error);
+      this.#startDueChecks();
     };
     const stopTimer = onFairTimeout(this.#clock, this.#settings.timeoutMs, () => {
       const error = new TimeoutError(what, this.#settings.timeoutMs);
       end({ error });
       controller.abort(error);
     });
-    checked.cancel = () => {
+    server.cancel = () => {
       end();
       controller.abort(new ClosedError(what));
     };
-    new Promise((resolve) => resolve(this.#check(checked.node, { signal: forBackground(controller.signal) }))).then(
+    new Promise((resolve) => resolve(this.#check(server.node, { signal: markAsBackground(controller.signal) }))).then(
       (answer) => end({ error: this.#failureIn(answer) }),
       (error: unknown) => end({ error: error ?? new Error('the check failed without a reason') }),
     );
   }
 
-  #ended(checked: Checked, began: number, error: unknown): void {
-    const first = checked.successes + checked.failures === 0;
-    checked.checks++;
-    checked.checkedAt = this.#clock.now();
-    checked.error = error;
-    const before = checked.healthy;
+  #recordResult(server: ServerState, began: number, error: unknown): void {
+    const first = server.successes + server.failures === 0;
+    server.checks++;
+    server.checkedAt = this.#clock.now();
+    server.error = error;
+    const wasHealthy = server.healthy;
     const success = error === null;
     if (!isShortage(error)) {
-      countResult(checked, success, this.#settings);
-      if (first && this.#settings.firstDecides) checked.healthy = success;
+      countResult(server, success, this.#settings);
+      if (first && this.#settings.firstDecides) server.healthy = success;
     }
-    const interval = this.#intervalOf(checked) * (1 + this.#settings.jitter * (2 * this.#random() - 1));
-    this.#arm(checked, Math.max(0, began + interval - this.#clock.now()));
-    this.#reportIfDown(checked, before);
-    if (checked.healthy !== before) this.#listeners.tell(checked.node, checked.healthy);
-    if (success && checked.successes === this.#settings.healthyThreshold) this.#recoveries.tell(checked.node);
+    const interval = this.#intervalOf(server) * (1 + this.#settings.jitter * (2 * this.#random() - 1));
+    this.#schedule(server, Math.max(0, began + interval - this.#clock.now()));
+    this.#reportIfDown(server, wasHealthy);
+    if (server.healthy !== wasHealthy) this.#listeners.emit(server.node, server.healthy);
+    if (success && server.successes === this.#settings.healthyThreshold) this.#recoveries.emit(server.node);
   }
 
   /** Reports once per outage, even for a server that was never healthy. */
-  #reportIfDown(checked: Checked, wasHealthy: boolean): void {
-    const { node, healthy, failures, error } = checked;
+  #reportIfDown(server: ServerState, wasHealthy: boolean): void {
+    const { node, healthy, failures, error } = server;
     if (isShortage(error)) return this.#report(error, node);
-    if (healthy) return void this.#reported.delete(checked);
-    if (this.#reported.has(checked) || !(wasHealthy || failures >= this.#settings.unhealthyThreshold)) return;
-    this.#reported.add(checked);
+    if (healthy) return void this.#reported.delete(server);
+    if (this.#reported.has(server) || !(wasHealthy || failures >= this.#settings.unhealthyThreshold)) return;
+    this.#reported.add(server);
     this.#report(error, node);
   }
 
-  #intervalOf({ healthy, successes, failures }: Checked): number {
+  #intervalOf({ healthy, successes, failures }: ServerState): number {
     if (healthy ? failures > 0 : successes > 0) return this.#settings.fastIntervalMs;
     return healthy ? this.#settings.intervalMs : this.#settings.downIntervalMs;
   }

@@ -1,5 +1,5 @@
 import { InvalidOptionError } from '../../base/core/errors.js';
-import { checkSync } from '../../base/core/returned.js';
+import { checkSync } from '../../base/core/callback-results.js';
 import type { Heartbeats, HeartbeatsEvents } from '../detector/heartbeats/heartbeats.js';
 
 /**
@@ -48,10 +48,10 @@ export function allOf(...sources: readonly HealthSource[]): HealthSource {
       };
     },
     onRecovery(listener) {
-      const hear = (node: string): void => {
+      const forward = (node: string): void => {
         if (isHealthy(node)) listener(node);
       };
-      const unsubscribe = sources.map((source) => source.onRecovery?.(hear));
+      const unsubscribe = sources.map((source) => source.onRecovery?.(forward));
       return () => {
         for (const stop of unsubscribe) stop?.();
       };
@@ -59,7 +59,7 @@ export function allOf(...sources: readonly HealthSource[]): HealthSource {
   };
 }
 
-const TELLING = ['trusted', 'suspected', 'restarted', 'stopped'] as const satisfies (keyof HeartbeatsEvents)[];
+const HEALTH_EVENTS = ['trusted', 'suspected', 'restarted', 'stopped'] as const satisfies (keyof HeartbeatsEvents)[];
 
 /**
  * Derives health from heartbeats: a server is unhealthy while it is suspected, or after it announced that it stops.
@@ -79,16 +79,16 @@ export function heartbeatHealth(heartbeats: Heartbeats): HealthSource {
   return {
     isHealthy,
     subscribe(listener) {
-      const hear = ({ peer }: { readonly peer: string }): void => listener(peer, isHealthy(peer));
-      for (const name of TELLING) heartbeats.on(name, hear);
+      const forward = ({ peer }: { readonly peer: string }): void => listener(peer, isHealthy(peer));
+      for (const name of HEALTH_EVENTS) heartbeats.on(name, forward);
       return () => {
-        for (const name of TELLING) heartbeats.off(name, hear);
+        for (const name of HEALTH_EVENTS) heartbeats.off(name, forward);
       };
     },
     onRecovery(listener) {
-      const hear = ({ peer }: { readonly peer: string }): void => listener(peer);
-      heartbeats.on('restarted', hear);
-      return () => void heartbeats.off('restarted', hear);
+      const forward = ({ peer }: { readonly peer: string }): void => listener(peer);
+      heartbeats.on('restarted', forward);
+      return () => void heartbeats.off('restarted', forward);
     },
   };
 }

@@ -1,7 +1,7 @@
 import { InvalidOptionError } from '../../base/core/errors.js';
 import { checkFunction, checkNumber, checkOptionKeys, checkOptions, defaultUpTo } from '../../base/core/options.js';
 import { reporter, type LogOptions, type Report } from '../../base/core/report.js';
-import { isPromise } from '../../base/core/returned.js';
+import { isPromise } from '../../base/core/callback-results.js';
 import { systemNow } from '../../base/core/system.js';
 import { readTime } from '../detector/times.js';
 
@@ -71,7 +71,7 @@ export interface OutlierStatus extends OutlierCounts {
   readonly consecutiveFailures: number;
 }
 
-interface Tracked {
+interface ServerStats {
   readonly node: string;
   requests: number;
   failures: number;
@@ -104,13 +104,13 @@ export class OutlierDetector {
   readonly #options: OutlierDetectorOptions;
   readonly #report: Report;
   readonly #now: () => number;
-  readonly #nodes = new Map<string, Tracked>();
-  readonly #ejected = new Set<Tracked>();
+  readonly #nodes = new Map<string, ServerStats>();
+  readonly #ejected = new Set<ServerStats>();
   #intervalEnd: number;
   /** The next end of an interval or of an ejection. */
   #dueAt: number;
   /** Listener calls, deferred until the state is consistent. */
-  #news: (() => void)[] = [];
+  #pendingEvents: (() => void)[] = [];
 
   /** @throws InvalidOptionError */
   constructor(options: OutlierDetectorOptions = {}) {
@@ -145,10 +145,10 @@ export class OutlierDetector {
   /** Forgets a server and its open requests. Returns whether it was there. */
   remove(node: string): boolean {
     this.update();
-    const tracked = this.#nodes.get(node);
-    if (tracked === undefined) return false;
-    tracked.until = NaN; // so that the results of open requests are ignored
-    this.#ejected.delete(tracked);
+    const server = this.#nodes.get(node);
+    if (server === undefined) return false;
+    server.until = NaN; // so that the results of open requests are ignored
+    this.#ejected.delete(server);
     return this.#nodes.delete(node);
   }
 
@@ -157,11 +157,11 @@ export class OutlierDetector {
    * request ends, with whether the server failed. Unknown servers are ignored. O(1).
    */
   begin(node: string): (failed: boolean) => void {
-    let tracked = this.#nodes.get(node);
-    const until = tracked?.until;
+    let server = this.#nodes.get(node);
+    const until = server?.until;
     return (failed) => {
-      const ended = tracked;
-      tracked = undefined;
+      const ended = server;
+      server = undefined;
       if (ended === undefined) return;
       const now = this.#update();
       // Ignore a request that began before the server was ejected or removed.
@@ -175,18 +175,18 @@ export class OutlierDetector {
    */
   endEjection(node: string): boolean {
     const now = this.#update();
-    const tracked = this.#nodes.get(node);
-    if (tracked === undefined || !this.#ejected.has(tracked)) return false;
-    tracked.until = now;
-    this.#returnUntil(now);
-    this.#tellNews();
+    const server = this.#nodes.get(node);
+    if (server === undefined || !this.#ejected.has(server)) return false;
+    server.until = now;
+    this.#endExpiredEjections(now);
+    this.#emitEvents();
     return true;
   }
 
   /** Whether a server is ejected, as of the last `update` or the end of the last request. O(1). */
   isEjected(node: string): boolean {
-    const tracked = this.#nodes.get(node);
-    return tracked !== undefined && this.#ejected.has(tracked);
+    const server = this.#nodes.get(node);
+    return server !== undefined && this.#ejected.has(server);
   }
 
   /**
@@ -199,9 +199,9 @@ export class OutlierDetector {
 
   /** The status of each server, in the order in which they were added. O(servers). */
   status(): OutlierStatus[] {
-    return [...this.#nodes.values()].map((tracked) => {
-      const { until, ...status } = tracked;
-      return { ...status, ejectedUntil: this.#ejected.has(tracked) ? until : null };
+    return [...this.#nodes.values()].map((server) => {
+      const { until, ...status } = server;
+      return { ...status, ejectedUntil: this.#ejected.has(server) ? until : null };
     });
   }
 
@@ -212,15 +212,15 @@ export class OutlierDetector {
     return now;
   }
 
-  #count(tracked: Tracked, failed: boolean, now: number): void {
-    tracked.requests++;
-    tracked.consecutiveFailures = failed ? tracked.consecutiveFailures + 1 : 0;
+  #count(server: ServerStats, failed: boolean, now: number): void {
+    server.requests++;
+    server.consecutiveFailures = failed ? server.consecutiveFailures + 1 : 0;
     if (!failed) return;
-    tracked.failures++;
-    if (tracked.consecutiveFailures < this.#consecutiveFailures) return;
-    tracked.consecutiveFailures = 0; // even if `maxEjected` prevents the ejection
-    this.#eject(tracked, 'consecutive-failures', now);
-    this.#tellNews();
+    server.failures++;
+    if (server.consecutiveFailures < this.#consecutiveFailures) return;
+    server.consecutiveFailures = 0; // even if `maxEjected` prevents the ejection
+    this.#eject(server, 'consecutive-failures', now);
+    this.#emitEvents();
   }
 
   #catchUp(now: number): void {
@@ -228,58 +228,58 @@ export class OutlierDetector {
       const ended = this.#intervalEnd;
       const last = ended + Math.floor((now - ended) / this.#intervalMs) * this.#intervalMs;
       this.#intervalEnd = last + this.#intervalMs;
-      this.#returnUntil(ended);
-      this.#compare(ended);
-      for (const tracked of this.#nodes.values()) this.#forgive(tracked, ended, last); // later intervals had no requests
+      this.#endExpiredEjections(ended);
+      this.#ejectOutliers(ended);
+      for (const server of this.#nodes.values()) this.#decayMultiplier(server, ended, last); // later intervals had no requests
     }
-    this.#returnUntil(now);
-    this.#tellNews();
+    this.#endExpiredEjections(now);
+    this.#emitEvents();
   }
 
   /** Ends the ejections that are over. */
-  #returnUntil(now: number): void {
+  #endExpiredEjections(now: number): void {
     this.#dueAt = this.#intervalEnd;
-    for (const tracked of this.#ejected) {
-      if (tracked.until <= now) {
-        this.#ejected.delete(tracked);
-        this.#news.push(() => this.#options.onReturn?.(tracked.node));
-      } else this.#dueAt = Math.min(this.#dueAt, tracked.until);
+    for (const server of this.#ejected) {
+      if (server.until <= now) {
+        this.#ejected.delete(server);
+        this.#pendingEvents.push(() => this.#options.onReturn?.(server.node));
+      } else this.#dueAt = Math.min(this.#dueAt, server.until);
     }
   }
 
   /** An interval is over: ejects the outliers and starts counting again. */
-  #compare(now: number): void {
+  #ejectOutliers(now: number): void {
     const nodes = [...this.#nodes.values()]; // ejected servers have no requests, so the rules skip them
     const outliers = this.#rules.map(([reason, rule]) => [reason, rule(nodes)] as const);
-    for (const [reason, found] of outliers) for (const tracked of found) this.#eject(tracked, reason, now);
-    for (const tracked of nodes) tracked.requests = tracked.failures = 0;
+    for (const [reason, found] of outliers) for (const server of found) this.#eject(server, reason, now);
+    for (const server of nodes) server.requests = server.failures = 0;
   }
 
   /** Lowers the multiplier by one for each interval without an ejection that ended from `first` to `last`. */
-  #forgive(tracked: Tracked, first: number, last: number): void {
-    const intervals = Math.floor((last - Math.max(first - this.#intervalMs, tracked.until)) / this.#intervalMs);
-    tracked.multiplier = Math.max(0, tracked.multiplier - Math.max(0, intervals));
+  #decayMultiplier(server: ServerStats, first: number, last: number): void {
+    const intervals = Math.floor((last - Math.max(first - this.#intervalMs, server.until)) / this.#intervalMs);
+    server.multiplier = Math.max(0, server.multiplier - Math.max(0, intervals));
   }
 
-  #eject(tracked: Tracked, reason: EjectionReason, now: number): void {
+  #eject(server: ServerStats, reason: EjectionReason, now: number): void {
     const { size } = this.#ejected;
     const full = size / this.#nodes.size >= this.maxEjected || size + 1 >= this.#nodes.size;
-    if (full || this.#ejected.has(tracked)) return;
-    if (tracked.multiplier * this.#baseEjectionMs < this.#maxEjectionMs) tracked.multiplier++;
-    const forMs = Math.min(tracked.multiplier * this.#baseEjectionMs, this.#maxEjectionMs);
-    tracked.until = now + forMs;
-    tracked.requests = tracked.failures = tracked.consecutiveFailures = 0;
-    this.#ejected.add(tracked);
-    this.#dueAt = Math.min(this.#dueAt, tracked.until);
-    this.#news.push(() => this.#options.onEjection?.(tracked.node, reason, forMs));
+    if (full || this.#ejected.has(server)) return;
+    if (server.multiplier * this.#baseEjectionMs < this.#maxEjectionMs) server.multiplier++;
+    const forMs = Math.min(server.multiplier * this.#baseEjectionMs, this.#maxEjectionMs);
+    server.until = now + forMs;
+    server.requests = server.failures = server.consecutiveFailures = 0;
+    this.#ejected.add(server);
+    this.#dueAt = Math.min(this.#dueAt, server.until);
+    this.#pendingEvents.push(() => this.#options.onEjection?.(server.node, reason, forMs));
   }
 
-  #tellNews(): void {
-    const news = this.#news;
-    this.#news = [];
-    for (const tell of news) {
+  #emitEvents(): void {
+    const events = this.#pendingEvents;
+    this.#pendingEvents = [];
+    for (const emit of events) {
       try {
-        tell();
+        emit();
       } catch (error) {
         this.#report(error); // no request fails because of a listener
       }
@@ -288,10 +288,10 @@ export class OutlierDetector {
 }
 
 /** Also reads `{ failed }`, the form that a balancer's `done` takes. */
-function isFailure(given: unknown): boolean {
-  if (typeof given !== 'object' || given === null) return Boolean(given);
-  if (isPromise(given)) throw new InvalidOptionError('failed', given, 'true or false');
-  return !('failed' in given) || Boolean(given.failed);
+function isFailure(value: unknown): boolean {
+  if (typeof value !== 'object' || value === null) return Boolean(value);
+  if (isPromise(value)) throw new InvalidOptionError('failed', value, 'true or false');
+  return !('failed' in value) || Boolean(value.failed);
 }
 
 /** The counts of a server's requests in one interval. */
@@ -352,12 +352,12 @@ function successRateRule(options: SuccessRateOptions = {}): OutlierRule {
   checkNumber('successRate.minNodes', minNodes, { min: 1 });
   checkNumber('successRate.minRequests', minRequests, { min: 1 });
   return (nodes) => {
-    const judged = nodes.filter(({ requests }) => requests >= minRequests);
-    if (judged.length < minNodes) return [];
-    const rates = judged.map(successRate);
+    const candidates = nodes.filter(({ requests }) => requests >= minRequests);
+    if (candidates.length < minNodes) return [];
+    const rates = candidates.map(successRate);
     const mean = average(rates);
     const deviation = Math.sqrt(average(rates.map((rate) => (rate - mean) ** 2)));
-    return judged.filter((node) => successRate(node) < mean - stdevFactor * deviation - ROUNDING);
+    return candidates.filter((node) => successRate(node) < mean - stdevFactor * deviation - ROUNDING);
   };
 }
 
@@ -369,9 +369,9 @@ function failurePercentageRule(options: FailurePercentageOptions = {}): OutlierR
   checkNumber('failurePercentage.minNodes', minNodes, { min: 1 });
   checkNumber('failurePercentage.minRequests', minRequests, { min: 1 });
   return (nodes) => {
-    const judged = nodes.filter(({ requests }) => requests >= minRequests);
-    if (judged.length < minNodes) return [];
-    return judged.filter(({ requests, failures }) => failures / requests > threshold);
+    const candidates = nodes.filter(({ requests }) => requests >= minRequests);
+    if (candidates.length < minNodes) return [];
+    return candidates.filter(({ requests, failures }) => failures / requests > threshold);
   };
 }
 

@@ -4,8 +4,8 @@ import { checkFunction, checkList, checkNumber, checkOptionKeys, checkOptions } 
 import { reasonOf } from '../../base/core/reason.js';
 import { reporter, warner, type Report, type ReportOptions, type WarnOnce } from '../../base/core/report.js';
 import { checkClock } from '../../base/core/system.js';
-import { checkSignal, pause, pauseInBackground, whileHeld } from '../../base/waiting/index.js';
-import { failureIn } from './answers.js';
+import { checkSignal, pause, pauseInBackground, holdProcessUntil } from '../../base/waiting/index.js';
+import { failureIn } from './check-results.js';
 import { onFairTimeout } from './fair-timeout.js';
 
 /** The steps for each server, in this order. */
@@ -155,7 +155,7 @@ export async function rollingRestart(
     checkFunction(`actions.${name}`, Reflect.get(actions, name) ?? (() => {}));
   if (new Set(names).size < names.length) throw new InvalidOptionError('nodes', nodes, 'a list without duplicates');
   const restart = new Restart(names, actions, options);
-  await whileHeld(checkClock(options.clock), restartAll(restart, names, options.signal));
+  await holdProcessUntil(checkClock(options.clock), restartAll(restart, names, options.signal));
 }
 
 async function restartAll(restart: Restart, names: readonly string[], signal: AbortSignal | undefined): Promise<void> {
@@ -163,11 +163,11 @@ async function restartAll(restart: Restart, names: readonly string[], signal: Ab
   for (const node of names) {
     checkSignal(signal);
     try {
-      await restart.one(node, restarted.length, names.length, false);
+      await restart.restartNode(node, restarted.length, names.length, false);
       restarted.push(node);
     } catch (error) {
-      if (!(error instanceof FailedStep)) throw error;
-      throw await undo(restart, error, restarted, names.length);
+      if (!(error instanceof StepError)) throw error;
+      throw await rollBack(restart, error, restarted, names.length);
     }
   }
 }
@@ -175,22 +175,22 @@ async function restartAll(restart: Restart, names: readonly string[], signal: Ab
 /**
  * Rolls back the failed node if it was stopped, then the restarted nodes in reverse order. Stops at the first failure.
  */
-async function undo(
+async function rollBack(
   restart: Restart,
-  failed: FailedStep,
+  failed: StepError,
   restarted: readonly string[],
   total: number,
 ): Promise<RollingRestartError> {
   const rolledBack: string[] = [];
   const notRolledBack: { node: string; cause: unknown }[] = [];
   const wasStopped = !['check', 'drain', 'idle'].includes(failed.step);
-  const nodes = restart.canGoBack ? [...(wasStopped ? [failed.node] : []), ...[...restarted].reverse()] : [];
+  const nodes = restart.canRollBack ? [...(wasStopped ? [failed.node] : []), ...[...restarted].reverse()] : [];
   for (const node of nodes) {
     try {
-      await restart.one(node, rolledBack.length, nodes.length, true);
+      await restart.restartNode(node, rolledBack.length, nodes.length, true);
       rolledBack.push(node);
     } catch (error) {
-      if (!(error instanceof FailedStep)) throw error;
+      if (!(error instanceof StepError)) throw error;
       notRolledBack.push({ node, cause: error.cause });
       break; // the same cause might take down the next server too
     }
@@ -200,7 +200,7 @@ async function undo(
 }
 
 /** The step at which a server's restart failed. */
-class FailedStep extends Error {
+class StepError extends Error {
   readonly node: string;
   readonly step: RestartStep;
 
@@ -239,24 +239,24 @@ class Restart {
     };
   }
 
-  get canGoBack(): boolean {
+  get canRollBack(): boolean {
     return this.#actions.startPrevious !== undefined;
   }
 
   /** Restarts a node. @throws FailedStep, the reason of the signal */
-  async one(node: string, done: number, total: number, rollingBack: boolean): Promise<void> {
+  async restartNode(node: string, done: number, total: number, rollingBack: boolean): Promise<void> {
     const actions = this.#actions;
     const signal = rollingBack ? undefined : this.#options.signal;
     const step = async (name: RestartStep, action: () => unknown): Promise<void> => {
-      this.#tell({ node, step: name, done, total, rollingBack });
+      this.#reportProgress({ node, step: name, done, total, rollingBack });
       try {
         await action();
       } catch (cause) {
-        throw new FailedStep(node, name, cause);
+        throw new StepError(node, name, cause);
       }
     };
     const timed = (name: RestartStep, action: () => unknown): Promise<void> =>
-      step(name, () => this.#within(this.#times.stepDeadlineMs, `the step "${name}" of ${node}`, action));
+      step(name, () => this.#withTimeout(this.#times.stepDeadlineMs, `the step "${name}" of ${node}`, action));
     const admit = (): Promise<void> => timed('admit', () => actions.admit?.(node));
 
     if (!rollingBack) await step('check', () => this.#checkOthers(node));
@@ -265,7 +265,7 @@ class Restart {
       await step('idle', () => this.#untilIdle(node, signal));
     } catch (error) {
       // The server is still running, so readmit it. The caller gets the original error.
-      await admit().catch(({ cause }: FailedStep) => this.#report(cause, node, 'admit'));
+      await admit().catch(({ cause }: StepError) => this.#report(cause, node, 'admit'));
       throw error;
     }
     if (signal?.aborted) {
@@ -276,10 +276,10 @@ class Restart {
     await timed('start', () => (rollingBack ? actions.startPrevious!(node) : actions.start(node)));
     await step('healthy', () => this.#untilHealthy(node));
     await admit();
-    this.#tell({ node, step: 'done', done: done + 1, total, rollingBack });
+    this.#reportProgress({ node, step: 'done', done: done + 1, total, rollingBack });
   }
 
-  #tell(progress: RestartProgress): void {
+  #reportProgress(progress: RestartProgress): void {
     try {
       this.#options.onProgress?.(progress);
     } catch (error) {
@@ -291,7 +291,7 @@ class Restart {
     if (this.#options.requireOthers === false) return;
     for (const other of this.#nodes) {
       if (other === node) continue;
-      const { healthy, cause } = await this.#askHealth(other, this.#times.stepDeadlineMs);
+      const { healthy, cause } = await this.#checkHealth(other, this.#times.stepDeadlineMs);
       if (!healthy)
         throw new Error(`${other} is not healthy; repair it first, or set requireOthers to false`, { cause });
     }
@@ -305,7 +305,7 @@ class Restart {
       const left = deadline - this.#clock.now();
       if (left <= 0 || signal?.aborted) return;
       const what = `the call inFlight(${node})`;
-      const inFlight = await this.#within(this.#times.stepDeadlineMs, what, () => this.#actions.inFlight?.(node));
+      const inFlight = await this.#withTimeout(this.#times.stepDeadlineMs, what, () => this.#actions.inFlight?.(node));
       if (String(inFlight).trim() === '0') return; // the count may be a string, such as a response body
       await pauseInBackground(this.#clock, Math.min(this.#times.pollMs, left), signal);
     }
@@ -316,7 +316,7 @@ class Restart {
     let since = Infinity;
     let lastError: unknown;
     for (;;) {
-      const { healthy, cause } = await this.#askHealth(node, Math.max(0, deadline - this.#clock.now()));
+      const { healthy, cause } = await this.#checkHealth(node, Math.max(0, deadline - this.#clock.now()));
       const now = this.#clock.now();
       since = healthy ? Math.min(since, now) : Infinity;
       if (now - since >= this.#times.settleMs) return;
@@ -331,9 +331,9 @@ class Restart {
   }
 
   /** An error or a timeout counts as unhealthy. */
-  async #askHealth(node: string, withinMs: number): Promise<{ readonly healthy: boolean; readonly cause?: unknown }> {
+  async #checkHealth(node: string, withinMs: number): Promise<{ readonly healthy: boolean; readonly cause?: unknown }> {
     try {
-      const answer = await this.#within(withinMs, node, () => this.#actions.isHealthy(node));
+      const answer = await this.#withTimeout(withinMs, node, () => this.#actions.isHealthy(node));
       if (!answer) return { healthy: false };
       const cause = failureIn('isHealthy', answer, this.#warnOnce) ?? undefined;
       return { healthy: cause === undefined, cause };
@@ -343,7 +343,7 @@ class Restart {
   }
 
   /** @throws TimeoutError */
-  #within<T>(ms: number, what: string, action: () => T | Promise<T>): Promise<T> {
+  #withTimeout<T>(ms: number, what: string, action: () => T | Promise<T>): Promise<T> {
     return new Promise((resolve, reject) => {
       const cancel = onFairTimeout(this.#clock, ms, () => reject(new TimeoutError(what, ms)));
       Promise.resolve().then(action).then(resolve, reject).finally(cancel);

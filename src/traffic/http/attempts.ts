@@ -1,17 +1,17 @@
 import { isQuorateError } from '../../base/core/errors.js';
 import type { Lease } from '../balancer/balancer.js';
 import type { HttpRequest } from '../balancer/keys/http-request.js';
-import { AttemptNodes } from '../balancer/layers/attempts.js';
+import { AttemptTracker } from '../balancer/layers/attempts.js';
 import { NoAnswerError, type FailedAttempt } from './errors.js';
 import { mayRepeatCall, parseErrorField } from './failed-calls.js';
 import type { ServerPool } from './server-pool.js';
-import type { Turn } from './server.js';
+import type { ServerLease } from './server.js';
 
 /** The idempotent methods (RFC 9110, section 9.2.2). */
 const IDEMPOTENT: ReadonlySet<string> = new Set(['GET', 'HEAD', 'OPTIONS', 'TRACE', 'PUT', 'DELETE']);
 
 /** The request fields that decide whether a retry is safe. */
-export interface Repeatable extends HttpRequest {
+export interface RetryableRequest extends HttpRequest {
   readonly url: string;
   /** The HTTP method, in upper case. */
   readonly method: string;
@@ -20,32 +20,44 @@ export interface Repeatable extends HttpRequest {
 }
 
 /** Whether a request is safe to retry even if a server may already have processed it. */
-export function isRepeatable({ canRepeat, method }: Repeatable): boolean {
+export function isRepeatable({ canRepeat, method }: RetryableRequest): boolean {
   return canRepeat && IDEMPOTENT.has(method);
 }
 
 /** The retry state of a request whose first attempt failed. Decides whether to retry, and builds the final error. */
 export class Attempts {
   readonly #pool: ServerPool;
-  readonly #request: Repeatable;
-  readonly #nodes: AttemptNodes<HttpRequest>;
+  readonly #request: RetryableRequest;
+  readonly #nodes: AttemptTracker<HttpRequest>;
   readonly #failed: FailedAttempt[] = [];
   /** Servers that got the request, and did not answer in time. */
-  readonly #tooSlow = new Set<string>();
+  readonly #timedOut = new Set<string>();
   #mayHaveHappened = false;
 
   /** @param deadline - when the request times out, by the pool's clock */
-  constructor(pool: ServerPool, request: Repeatable, deadline: number, first: Turn, balancer = pool.balancer) {
+  constructor(
+    pool: ServerPool,
+    request: RetryableRequest,
+    deadline: number,
+    first: ServerLease,
+    balancer = pool.balancer,
+  ) {
     const { budget, maxAttempts, defaults, clock } = pool;
     this.#pool = pool;
     this.#request = request;
-    this.#nodes = new AttemptNodes<HttpRequest>(balancer, request, { budget, maxAttempts, defaults, clock, deadline });
-    this.#nodes.note(first.server.url);
+    this.#nodes = new AttemptTracker<HttpRequest>(balancer, request, {
+      budget,
+      maxAttempts,
+      defaults,
+      clock,
+      deadline,
+    });
+    this.#nodes.recordAttempt(first.server.url);
   }
 
   /** How much time is left for further attempts. */
   get leftMs(): number {
-    return this.#nodes.leftMs;
+    return this.#nodes.remainingMs;
   }
 
   /**
@@ -56,19 +68,19 @@ export class Attempts {
    * @param signal - cancels the wait for a free server, if the pool has a queue
    */
   afterError(
-    turn: Turn,
+    lease: ServerLease,
     error: unknown,
     notSent: boolean,
     signal?: AbortSignal,
-  ): Turn | undefined | Promise<Turn | undefined> {
-    if (notSent) this.#nodes.unreachable.add(turn.server.url);
+  ): ServerLease | undefined | Promise<ServerLease | undefined> {
+    if (notSent) this.#nodes.unreachable.add(lease.server.url);
     this.#mayHaveHappened ||= !notSent;
-    if (!notSent && isQuorateError(error, 'timeout')) this.#tooSlow.add(turn.server.url);
-    this.#note(turn, error);
+    if (!notSent && isQuorateError(error, 'timeout')) this.#timedOut.add(lease.server.url);
+    this.#recordFailure(lease, error);
     if (!(notSent ? this.#request.canRepeat : isRepeatable(this.#request))) return undefined;
-    if (this.#pool.queue !== undefined && this.#tooSlow.size === 0)
-      return this.#another(() => this.#nodes.tryOther()) ?? this.#waitForAnother(signal);
-    return this.#another(() => this.#nodes.tryOther() ?? this.#nodes.tryOther(this.#tooSlow));
+    if (this.#pool.queue !== undefined && this.#timedOut.size === 0)
+      return this.#nextServer(() => this.#nodes.tryOther()) ?? this.#waitForServer(signal);
+    return this.#nextServer(() => this.#nodes.tryOther() ?? this.#nodes.tryOther(this.#timedOut));
   }
 
   /**
@@ -77,7 +89,7 @@ export class Attempts {
    *
    * @param errorField - the `ERROR_FIELD` of the answer
    */
-  afterAnswer(turn: Turn, status: number, errorField?: string | null): Turn | undefined {
+  afterAnswer(lease: ServerLease, status: number, errorField?: string | null): ServerLease | undefined {
     const error = parseErrorField(errorField);
     const mayRepeat =
       error === undefined
@@ -85,8 +97,8 @@ export class Attempts {
         : this.#request.canRepeat && mayRepeatCall(error, isRepeatable(this.#request));
     if (!mayRepeat) return undefined;
     this.#mayHaveHappened ||= error?.outcome !== 'failed';
-    this.#note(turn, error ?? new Error(`answered ${status}`));
-    return this.#another(() => this.#nodes.tryOther());
+    this.#recordFailure(lease, error ?? new Error(`answered ${status}`));
+    return this.#nextServer(() => this.#nodes.tryOther());
   }
 
   /**
@@ -102,20 +114,20 @@ export class Attempts {
     return new NoAnswerError(request, this.#failed, this.#mayHaveHappened ? 'unknown' : 'failed');
   }
 
-  #note({ server }: Turn, error: unknown): void {
+  #recordFailure({ server }: ServerLease, error: unknown): void {
     server.lastError = error;
     this.#failed.push({ server: server.url, error });
   }
 
   /** Resolves with undefined if no server becomes free. The caller then gets the errors of the attempts. */
-  async #waitForAnother(signal: AbortSignal | undefined): Promise<Turn | undefined> {
-    if (!this.#nodes.payToWait()) return undefined;
+  async #waitForServer(signal: AbortSignal | undefined): Promise<ServerLease | undefined> {
+    if (!this.#nodes.reserveQueuedRetry()) return undefined;
     const picker = { pick: () => this.#nodes.pickReachable() };
     return this.#pool.acquire(this.#request, this.leftMs, signal, picker).catch(() => undefined);
   }
 
-  #another(pick: () => Lease | undefined): Turn | undefined {
-    const lease = this.#pool.isClosed ? undefined : this.#nodes.another(pick);
-    return lease && this.#pool.turnOf(lease);
+  #nextServer(pick: () => Lease | undefined): ServerLease | undefined {
+    const lease = this.#pool.isClosed ? undefined : this.#nodes.tryExtraAttempt(pick);
+    return lease && this.#pool.wrapLease(lease);
   }
 }

@@ -8,20 +8,27 @@ import { Deadlines, holdProcess, unlessAborted, withLimit } from '../../base/wai
 import { cookieKey, headerKey, type HttpRequest } from '../balancer/keys/http-request.js';
 import { ABORTED, FAILED, resultOf } from '../balancer/layers/attempts.js';
 import type { HealthCheck } from '../health/health-checks.js';
-import { AnswerWatch, discard, FetchAttempt } from './answered.js';
+import { ResponseWatcher, discard, FetchAttempt } from './response-watcher.js';
 import { Attempts, isRepeatable } from './attempts.js';
 import { callTimeouts, ERROR_FIELD, isFailure } from './failed-calls.js';
 import {
-  fetchNotingRedirect,
+  fetchTrackingRedirect,
   followsRedirects,
-  mustNoteRedirect,
+  mustTrackRedirect,
   namesOtherOrigin,
-  UNSEEN_REDIRECT,
+  HIDDEN_REDIRECT_WARNING,
 } from './redirects.js';
-import { checkRequest, hasBrokenBody, inputFor, keepBody, readRequest, type BalancedRequest } from './request.js';
+import {
+  checkRequest,
+  hasBrokenBody,
+  inputFor,
+  withReplayableBody,
+  readRequest,
+  type BalancedRequest,
+} from './request.js';
 import { checkSticky, parseOrigin, SERVERS_KEYS, type HttpServer, type ServersOptions } from './server-options.js';
 import { pathChecks, ServerPool } from './server-pool.js';
-import type { ServerStatus, Turn } from './server.js';
+import type { ServerStatus, ServerLease } from './server.js';
 
 /** A function that sends requests: the global `fetch`, or one with the same signature. */
 export type Fetch = (input: string | URL | Request, init?: RequestInit) => Promise<Response>;
@@ -68,12 +75,12 @@ export class BalancedFetch implements AsyncDisposable {
   readonly #origin: string | undefined;
   readonly #needsHeaders: boolean;
   readonly #hasDefaultTimeout: boolean;
-  readonly #answers: AnswerWatch;
+  readonly #responses: ResponseWatcher;
   /** Attempts that wait for an answer, each with its timeout in milliseconds. */
-  readonly #open = new Map<FetchAttempt, number>();
+  readonly #pending = new Map<FetchAttempt, number>();
   readonly #deadlines: Deadlines<FetchAttempt>;
   /** The log for the one-time warning about a hidden redirect; `undefined` after that warning. */
-  #warnTo: LogOptions | undefined;
+  #redirectWarningLog: LogOptions | undefined;
 
   /** @throws InvalidOptionError */
   constructor(options: BalancedFetchOptions) {
@@ -81,23 +88,23 @@ export class BalancedFetch implements AsyncDisposable {
     checkOptionKeys('balancedFetch', options, `${SERVERS_KEYS} sticky origin fetch`);
     const { sticky, origin, fetch = platformFetch } = options;
     this.#fetch = checkFunction('fetch', fetch);
-    this.#warnTo = { log: options.log };
+    this.#redirectWarningLog = { log: options.log };
     this.#origin = origin === undefined ? undefined : parseOrigin('origin', origin);
     this.#needsHeaders = sticky !== undefined || options.balancer !== undefined;
     this.#hasDefaultTimeout = options.timeoutMs === undefined;
     this.#pool = new ServerPool(options, {
       name: 'this balancedFetch',
-      checks: pathChecks(options.checks, (path) => checkBy(fetch, path)),
+      checks: pathChecks(options.checks, (path) => httpHealthCheck(fetch, path)),
       stickyKey: sticky && stickyKey(sticky),
     });
     const { clock } = this.#pool;
-    this.#answers = new AnswerWatch(clock);
+    this.#responses = new ResponseWatcher(clock);
     this.#deadlines = new Deadlines({
       clock,
-      count: () => this.#open.size,
-      isOpen: (attempt) => this.#open.has(attempt),
+      count: () => this.#pending.size,
+      isOpen: (attempt) => this.#pending.has(attempt),
       expire: (attempt) =>
-        attempt.controller.abort(new TimeoutError(attempt.turn.server.url, Math.round(this.#open.get(attempt)!))),
+        attempt.controller.abort(new TimeoutError(attempt.lease.server.url, Math.round(this.#pending.get(attempt)!))),
     });
   }
 
@@ -109,58 +116,61 @@ export class BalancedFetch implements AsyncDisposable {
    * for invalid arguments.
    */
   readonly fetch = async (input: string | URL | Request, init?: RequestInit): Promise<Response> => {
-    const request = keepBody(readRequest(input, init, this.#origin, this.#needsHeaders), this.#seesOutcome);
+    const request = withReplayableBody(
+      readRequest(input, init, this.#origin, this.#needsHeaders),
+      this.#canDetectOutcome,
+    );
     const { signal } = request;
     const pool = this.#pool;
     if (pool.firstList !== undefined) await unlessAborted(pool.firstList, signal);
     const callMs = this.#hasDefaultTimeout && signal ? callTimeouts.get(signal) : undefined;
     const timeoutMs = Math.max(pool.timeoutMs, callMs ?? 0);
-    const until = pool.clock.now() + timeoutMs;
+    const deadline = pool.clock.now() + timeoutMs;
     pool.budget.deposit();
     let attempts: Attempts | undefined;
-    let turn: Turn | undefined =
+    let lease: ServerLease | undefined =
       pool.queue === undefined ? pool.pick(request) : await pool.acquire(request, timeoutMs, signal);
-    while (turn !== undefined) {
-      const attempt: FetchAttempt = new FetchAttempt(turn, signal);
+    while (lease !== undefined) {
+      const attempt: FetchAttempt = new FetchAttempt(lease, signal);
       try {
-        const leftMs = attempts?.leftMs ?? pool.leftAtFirst(until, timeoutMs);
+        const leftMs = attempts?.leftMs ?? pool.initialTimeLeft(deadline, timeoutMs);
         const response = await this.#send(attempt, request, leftMs);
         if (response.redirected && !attempt.isRedirected) this.#warnOfRedirect(request);
-        if (response.status < 400) return this.#answers.watch(response, attempt);
+        if (response.status < 400) return this.#responses.watch(response, attempt);
         const errorField = response.headers.get(ERROR_FIELD);
-        if (isFailure(response.status, errorField)) attempt.turn.done(FAILED); // callers often leave error bodies unread
-        attempts ??= new Attempts(pool, request, until, attempt.turn);
+        if (isFailure(response.status, errorField)) attempt.lease.done(FAILED); // callers often leave error bodies unread
+        attempts ??= new Attempts(pool, request, deadline, attempt.lease);
         const mayHaveRun = response.redirected && !attempt.isOnlyMoved && !isRepeatable(request);
-        turn = mayHaveRun ? undefined : attempts.afterAnswer(attempt.turn, response.status, errorField);
-        if (turn === undefined) return this.#answers.watch(afterAttempts(response, attempts), attempt);
+        lease = mayHaveRun ? undefined : attempts.afterAnswer(attempt.lease, response.status, errorField);
+        if (lease === undefined) return this.#responses.watch(withCombinedOutcome(response, attempts), attempt);
         discard(response);
         attempt.end();
       } catch (error) {
-        failed(attempt, error, request, attempts === undefined);
-        attempts ??= new Attempts(pool, request, until, attempt.turn);
+        endFailedAttempt(attempt, error, request, attempts === undefined);
+        attempts ??= new Attempts(pool, request, deadline, attempt.lease);
         const notSent =
-          !attempt.isRedirected && (await this.#wasNotSent(error, attempt.turn.server.url, request, attempts.leftMs));
+          !attempt.isRedirected && (await this.#wasNotSent(error, attempt.lease.server.url, request, attempts.leftMs));
         signal?.throwIfAborted();
-        turn = await attempts.afterError(attempt.turn, error, notSent, signal);
+        lease = await attempts.afterError(attempt.lease, error, notSent, signal);
       }
     }
     signal?.throwIfAborted();
     throw attempts!.error();
   };
 
-  #notesRedirect(request: BalancedRequest): boolean {
-    return (this.#fetch === platformFetch || this.#fetch === globalThis.fetch) && mustNoteRedirect(request);
+  #tracksRedirect(request: BalancedRequest): boolean {
+    return (this.#fetch === platformFetch || this.#fetch === globalThis.fetch) && mustTrackRedirect(request);
   }
 
   /** False if a refused connection may belong to a hidden redirect, after the request has had its effect. */
-  readonly #seesOutcome = (request: BalancedRequest): boolean =>
-    isRepeatable(request) || !followsRedirects(request) || this.#notesRedirect(request);
+  readonly #canDetectOutcome = (request: BalancedRequest): boolean =>
+    isRepeatable(request) || !followsRedirects(request) || this.#tracksRedirect(request);
 
   #warnOfRedirect(request: BalancedRequest): void {
-    const to = this.#warnTo;
-    if (to === undefined || !mustNoteRedirect(request)) return;
-    this.#warnTo = undefined;
-    tell(() => warn(to, 'invalid-option', UNSEEN_REDIRECT));
+    const logOptions = this.#redirectWarningLog;
+    if (logOptions === undefined || !mustTrackRedirect(request)) return;
+    this.#redirectWarningLog = undefined;
+    tell(() => warn(logOptions, 'invalid-option', HIDDEN_REDIRECT_WARNING));
   }
 
   /** Sends one attempt. Rejects on timeout, even if `fetch` ignores its signal. */
@@ -168,25 +178,25 @@ export class BalancedFetch implements AsyncDisposable {
     const { url: path, init } = request;
     const { clock } = this.#pool;
     const { signal } = attempt.controller;
-    const url = attempt.turn.server.url + path;
+    const url = attempt.lease.server.url + path;
     const release = holdProcess(clock);
     // An upload may turn out too large to send again, so its attempt gets all the remaining time.
     const ms = request.keptBody === undefined ? this.#pool.attemptMs(request, leftMs) : leftMs;
-    this.#open.set(attempt, ms);
+    this.#pending.set(attempt, ms);
     this.#deadlines.add(attempt, clock.now() + ms);
     let answer: Promise<Response> | undefined;
     try {
       if (request.keptBody !== undefined) await unlessAborted(request.keptBody.prepare(), signal);
       // A user's own `fetch` may add credentials to each call, so it is never given the target of a redirect.
-      answer = this.#notesRedirect(request)
-        ? fetchNotingRedirect(url, request, attempt)
+      answer = this.#tracksRedirect(request)
+        ? fetchTrackingRedirect(url, request, attempt)
         : this.#fetch(inputFor(url, request), { ...init, signal });
       return await unlessAborted(answer, signal);
     } catch (error) {
       if (signal.aborted) answer?.then(discard, () => {}); // discard a late response
       throw error;
     } finally {
-      this.#open.delete(attempt);
+      this.#pending.delete(attempt);
       release();
     }
   }
@@ -200,17 +210,17 @@ export class BalancedFetch implements AsyncDisposable {
     if (!wasNotSent(error, server)) return isShortage(error) && !hasField(error, 'syscall');
     const { init, signal } = request;
     const namesTarget = hasField(error, 'address', 'errors') || namesOtherOrigin(error, server);
-    const mayBeElsewhere = isOfTls(error) || (namesTarget && !wasNotSentTo(error, server));
+    const mayBeElsewhere = isTlsError(error) || (namesTarget && !wasNotSentTo(error, server));
     if (!mayBeElsewhere || !followsRedirects(request)) return true;
-    if (isOfTls(error) && !server.startsWith('https:')) return false;
+    if (isTlsError(error) && !server.startsWith('https:')) return false;
     if (isRepeatable(request)) return true;
     const probe = { ...init, method: 'OPTIONS', headers: {}, body: null, redirect: 'manual' } as const;
     try {
       const limit = { clock: this.#pool.clock, timeoutMs, signal, what: server };
-      discard(await withLimit(limit, (own) => this.#fetch(`${server}/`, { ...probe, signal: own })));
+      discard(await withLimit(limit, (probeSignal) => this.#fetch(`${server}/`, { ...probe, signal: probeSignal })));
       return false;
-    } catch (again) {
-      return wasNotSent(again) && isOfTls(again) === isOfTls(error);
+    } catch (probeError) {
+      return wasNotSent(probeError) && isTlsError(probeError) === isTlsError(error);
     }
   }
 
@@ -256,9 +266,9 @@ export class BalancedFetch implements AsyncDisposable {
    */
   async close(): Promise<void> {
     const closed = this.#pool.close();
-    this.#answers.close();
+    this.#responses.close();
     await closed;
-    if (this.#open.size === 0) this.#deadlines.close();
+    if (this.#pending.size === 0) this.#deadlines.close();
   }
 
   /** Calls `close`, for `await using`. */
@@ -300,22 +310,22 @@ export function balancedFetch(options: BalancedFetchOptions): BalancedFetch {
  *
  * @throws if the whole call must fail: the caller aborted, or the request is invalid
  */
-function failed(attempt: FetchAttempt, error: unknown, request: BalancedRequest, isFirst: boolean): void {
+function endFailedAttempt(attempt: FetchAttempt, error: unknown, request: BalancedRequest, isFirst: boolean): void {
   const { signal } = request;
-  const { turn } = attempt;
-  attempt.unfollow();
+  const { lease } = attempt;
+  attempt.unlinkSignal();
   try {
-    if (signal?.aborted !== true) checkRequest(turn.server.url + request.url, request, error);
-  } catch (wrong) {
-    turn.done(ABORTED);
-    throw wrong;
+    if (signal?.aborted !== true) checkRequest(lease.server.url + request.url, request, error);
+  } catch (invalidRequest) {
+    lease.done(ABORTED);
+    throw invalidRequest;
   }
-  turn.done(hasBrokenBody(request, error) ? ABORTED : resultOf(error, signal, isFirst));
+  lease.done(hasBrokenBody(request, error) ? ABORTED : resultOf(error, signal, isFirst));
   signal?.throwIfAborted();
 }
 
 /** Returns the last response, with its error header corrected to reflect the outcome of all attempts. */
-function afterAttempts(response: Response, attempts: Attempts): Response {
+function withCombinedOutcome(response: Response, attempts: Attempts): Response {
   const field = response.headers.get(ERROR_FIELD);
   if (field === null || attempts.errorField(field) === field) return response;
   const corrected = new Response(response.body, response);
@@ -327,9 +337,9 @@ function hasField(error: unknown, ...names: string[]): boolean {
   return causesOf(error).some((cause) => names.some((name) => name in cause));
 }
 
-function isOfTls(error: unknown): boolean {
-  const words = (cause: Error): string => `${String((cause as { readonly code?: unknown }).code)} ${cause.message}`;
-  return causesOf(error).some((cause) => /certificate|CERT|CRL|TLS|SSL/.test(words(cause)));
+function isTlsError(error: unknown): boolean {
+  const describe = (cause: Error): string => `${String((cause as { readonly code?: unknown }).code)} ${cause.message}`;
+  return causesOf(error).some((cause) => /certificate|CERT|CRL|TLS|SSL/.test(describe(cause)));
 }
 
 function stickyKey(sticky: StickyBy): (request: HttpRequest) => string | undefined {
@@ -338,7 +348,7 @@ function stickyKey(sticky: StickyBy): (request: HttpRequest) => string | undefin
 }
 
 /** Creates a health check that passes if the server responds with a 2xx status. */
-function checkBy(fetch: Fetch, path: string): HealthCheck {
+function httpHealthCheck(fetch: Fetch, path: string): HealthCheck {
   return async (server, { signal }) => {
     const response = await fetch(server + path, { signal, redirect: 'manual' });
     discard(response);

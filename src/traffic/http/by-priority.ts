@@ -6,8 +6,8 @@ export class ByPriority<Context> extends Grouped<number, Context> {
   readonly #priorityOf: (node: string) => number;
   #levels: Group<number, Context>[] | undefined;
 
-  constructor(make: () => Balancer<Context>, priorityOf: (node: string) => number) {
-    super(make);
+  constructor(createBalancer: () => Balancer<Context>, priorityOf: (node: string) => number) {
+    super(createBalancer);
     this.#priorityOf = priorityOf;
   }
 

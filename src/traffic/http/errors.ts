@@ -23,7 +23,7 @@ export class NoAnswerError extends QuorateError {
   readonly attempts: readonly FailedAttempt[];
 
   constructor(request: string, attempts: readonly FailedAttempt[], outcome: Outcome) {
-    const reasons = attempts.map(({ server, error }) => `${server}: ${reasonOf(innermost(error))}`);
+    const reasons = attempts.map(({ server, error }) => `${server}: ${reasonOf(underlyingCause(error))}`);
     super('no-answer', `no answer to ${request} from ${reasons.join('; ')}`, {
       outcome,
       cause: attempts.at(-1)?.error,
@@ -47,7 +47,7 @@ export class NoServerError extends QuorateError {
 }
 
 /** Unwraps the generic `TypeError` of `fetch` to the cause that explains the failure. */
-export function innermost(error: unknown): unknown {
+export function underlyingCause(error: unknown): unknown {
   const causes = causesOf(error);
   return causes.find((cause) => !(cause instanceof TypeError)) ?? causes.at(-1) ?? error;
 }

@@ -26,13 +26,13 @@ export function parseErrorField(value: string | null | undefined): QuorateError 
 }
 
 /** Whether an error concerns only this call, and does not indicate an unhealthy server. */
-export function isAnswer(error: unknown): boolean {
+export function isApplicationError(error: unknown): boolean {
   return !isQuorateError(error) || meaningOf(error).fault !== 'server';
 }
 
 /** Whether a retry is safe and might succeed on another server. After a timeout, no time is left for a retry. */
 export function mayRepeatCall(error: unknown, idempotent: boolean): boolean {
-  if (isAnswer(error) || isQuorateError(error, 'timeout')) return false;
+  if (isApplicationError(error) || isQuorateError(error, 'timeout')) return false;
   const { duration, outcome } = meaningOf(error);
   return duration === 'temporary' && (idempotent || outcome === 'failed');
 }
@@ -41,5 +41,5 @@ export function mayRepeatCall(error: unknown, idempotent: boolean): boolean {
 export function isFailure(status: number, errorField: string | null | undefined): boolean {
   if (status < 500) return false;
   const error = parseErrorField(errorField);
-  return error === undefined || !isAnswer(error);
+  return error === undefined || !isApplicationError(error);
 }

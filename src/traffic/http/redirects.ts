@@ -1,5 +1,5 @@
 import { causesOf } from '../../base/core/reason.js';
-import { discard, type FetchAttempt } from './answered.js';
+import { discard, type FetchAttempt } from './response-watcher.js';
 import { isRepeatable } from './attempts.js';
 import { inputFor, type BalancedRequest } from './request.js';
 
@@ -8,7 +8,7 @@ const BODY_FIELDS = ['content-encoding', 'content-language', 'content-length', '
 const ORIGIN_FIELDS = ['authorization', 'cookie', 'host', 'proxy-authorization'];
 
 /** The warning for a custom `fetch` that followed a redirect of a non-idempotent request. */
-export const UNSEEN_REDIRECT =
+export const HIDDEN_REDIRECT_WARNING =
   "the option fetch of balancedFetch hides redirects, so a POST can run twice if its server stops after one; pass redirect: 'manual' with such requests";
 
 /** Whether the message of an error has the URL of another server. Errors of node-fetch name their target only there. */
@@ -25,7 +25,7 @@ export function followsRedirects({ init, original }: BalancedRequest): boolean {
  * Whether a request needs {@link fetchTrackingRedirect} and can use it. Browsers (detected by the global `origin`) hide
  * redirects.
  */
-export function mustNoteRedirect(request: BalancedRequest): boolean {
+export function mustTrackRedirect(request: BalancedRequest): boolean {
   const { canRepeat, init, original } = request;
   if (!canRepeat || isRepeatable(request) || !followsRedirects(request)) return false;
   return !('origin' in globalThis) && !(init?.integrity ?? original?.integrity);
@@ -35,7 +35,7 @@ export function mustNoteRedirect(request: BalancedRequest): boolean {
  * Calls the global `fetch`, but follows the first redirect itself, by the same rules, and records it in the attempt.
  * Otherwise a refused connection after a redirect would look as if the server had never got the request.
  */
-export async function fetchNotingRedirect(
+export async function fetchTrackingRedirect(
   url: string,
   request: BalancedRequest,
   attempt: FetchAttempt,

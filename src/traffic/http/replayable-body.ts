@@ -1,16 +1,16 @@
-import { unlessThrown } from '../../base/core/returned.js';
+import { tryOrUndefined } from '../../base/core/callback-results.js';
 
 /** The replay buffer's limit for a streamed body. One more chunk after this many bytes disables replay. */
-const MAX_KEPT_BYTES = 1024 * 1024;
+const MAX_STREAM_BYTES = 1024 * 1024;
 /** The replay buffer's limit for a string, form or blob, which may be backed by a large file. */
-const MAX_LOADED_BYTES = 64 * MAX_KEPT_BYTES;
+const MAX_LOADED_BYTES = 64 * MAX_STREAM_BYTES;
 
 /**
  * Takes a request's body unless it was created from a stream. The Fetch standard rejects `no-cors` for such a body, and
  * leaves it unused.
  */
 function takeUnlessStreamed(request: Request): ReadableStream<Uint8Array> | undefined {
-  return unlessThrown(() => new Request(request, { method: 'POST', mode: 'no-cors' }).body!);
+  return tryOrUndefined(() => new Request(request, { method: 'POST', mode: 'no-cors' }).body!);
 }
 
 let detectsStreams: boolean | undefined;
@@ -41,7 +41,7 @@ export class ReplayableBody {
   #start: Position | undefined = {};
   #loaded: Blob | undefined;
   #bytes = 0;
-  #maxBytes = MAX_KEPT_BYTES;
+  #maxBytes = MAX_STREAM_BYTES;
   #reader!: ReadableStreamDefaultReader<Uint8Array>;
   #prepared: Promise<void> | undefined;
 

@@ -2,11 +2,11 @@ import { InvalidOptionError } from '../../base/core/errors.js';
 import { checkOptions } from '../../base/core/options.js';
 import { causesOf } from '../../base/core/reason.js';
 import { checkSignal } from '../../base/waiting/index.js';
-import type { Repeatable } from './attempts.js';
+import type { RetryableRequest } from './attempts.js';
 import { ReplayableBody } from './replayable-body.js';
 
 /** The arguments of a `fetch` call, normalised for use by each attempt. */
-export interface BalancedRequest extends Repeatable {
+export interface BalancedRequest extends RetryableRequest {
   /** Aborts the whole call. */
   readonly signal: AbortSignal | undefined;
   /** The caller's `Request`, if one was passed instead of a path. */
@@ -22,7 +22,7 @@ const NO_HEADERS = {};
  * The error codes with which Node.js `fetch` rejects headers that `Request` accepts, such as `Expect` or a wrong
  * length.
  */
-const REFUSED = /^UND_ERR_(?:INVALID_ARG|NOT_SUPPORTED|REQ_CONTENT_LENGTH_MISMATCH)$/;
+const INVALID_REQUEST_CODES = /^UND_ERR_(?:INVALID_ARG|NOT_SUPPORTED|REQ_CONTENT_LENGTH_MISMATCH)$/;
 
 /**
  * @param origin - the required origin of full URLs; `undefined` if only paths are allowed
@@ -47,7 +47,7 @@ export function readRequest(
     signal: checkSignal(init?.signal ?? original?.signal),
     headers: needsHeaders ? new Headers(init?.headers ?? original?.headers) : NO_HEADERS,
     original,
-    init: init && copyOf(init),
+    init: init && copyInit(init),
   };
 }
 
@@ -55,21 +55,21 @@ export function readRequest(
  * Copies the arguments for later attempts. Callers may modify them after the call, because native `fetch` reads them
  * immediately.
  */
-function copyOf(init: RequestInit): RequestInit {
+function copyInit(init: RequestInit): RequestInit {
   const { headers, body, ...copy } = init;
   return {
     ...copy,
-    ...(headers && { headers: copyOfHeaders(headers) }),
-    ...(body !== undefined && { body: copyOfBody(body) }),
+    ...(headers && { headers: copyHeaders(headers) }),
+    ...(body !== undefined && { body: copyBody(body) }),
   };
 }
 
-function copyOfHeaders(headers: NonNullable<RequestInit['headers']>): typeof headers {
+function copyHeaders(headers: NonNullable<RequestInit['headers']>): typeof headers {
   if (Array.isArray(headers)) return headers.map((pair) => [...pair] as typeof pair);
   return Symbol.iterator in headers ? new Headers(headers) : { ...headers };
 }
 
-function copyOfBody(body: Required<RequestInit>['body']): typeof body {
+function copyBody(body: Required<RequestInit>['body']): typeof body {
   if (body instanceof URLSearchParams) return new URLSearchParams(body);
   if (body instanceof Uint8Array) return Uint8Array.prototype.slice.call(body); // the `slice` of a Buffer does not copy
   if (body instanceof ArrayBuffer || ArrayBuffer.isView(body)) return structuredClone(body);
@@ -84,7 +84,10 @@ function copyOfBody(body: Required<RequestInit>['body']): typeof body {
  *
  * @param isSafe - whether it is possible to determine that a retry of this request is safe
  */
-export function keepBody(request: BalancedRequest, isSafe: (request: BalancedRequest) => boolean): BalancedRequest {
+export function withReplayableBody(
+  request: BalancedRequest,
+  isSafe: (request: BalancedRequest) => boolean,
+): BalancedRequest {
   const { original, init, signal } = request;
   if (!(original?.body instanceof ReadableStream) || original.bodyUsed || (init?.body ?? null) !== null) return request;
   const keptBody = new ReplayableBody(original, signal);
@@ -134,7 +137,8 @@ function isStream(body: NonNullable<RequestInit['body']>): boolean {
  * @throws TypeError
  */
 export function checkRequest(url: string, { original, init }: BalancedRequest, error: unknown): void {
-  if (causesOf(error).some((cause) => REFUSED.test(String((cause as { readonly code?: unknown }).code)))) throw error;
+  if (causesOf(error).some((cause) => INVALID_REQUEST_CODES.test(String((cause as { readonly code?: unknown }).code))))
+    throw error;
   const { body } = init ?? {};
   // Use an empty body: a stream is already consumed, and the content does not affect validity.
   new Request(original === undefined ? url : new Request(url, { method: original.method }), {

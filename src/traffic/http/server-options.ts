@@ -3,7 +3,7 @@ import { InvalidOptionError } from '../../base/core/errors.js';
 import { checkList, checkNumber } from '../../base/core/options.js';
 import type { LogOptions } from '../../base/core/report.js';
 import type { Balancer } from '../balancer/balancer.js';
-import { USE_ENDPOINTS } from '../balancer/endpoints/follow-endpoints.js';
+import { USE_ENDPOINTS_HINT } from '../balancer/endpoints/follow-endpoints.js';
 import type { HttpRequest } from '../balancer/keys/http-request.js';
 import type { Endpoint } from '../health/endpoint.js';
 import type { HealthChecksOptions, IsHealthyOptions } from '../health/health-checks.js';
@@ -33,20 +33,20 @@ export type ParseName = (option: string, server: unknown) => string;
 /**
  * Parses a server list into canonical names, weights and priorities.
  *
- * @param skip - if set, invalid entries are skipped and their errors are passed to it
+ * @param onInvalid - if set, invalid entries are skipped and their errors are passed to it
  * @throws InvalidOptionError naming the entry
  */
 export function parseServers(
   list: Iterable<HttpServer>,
   parseName: ParseName,
-  skip?: (error: unknown) => void,
+  onInvalid?: (error: unknown) => void,
 ): ListedServer[] {
   return Array.from(checkList('servers', list, 'addresses')).flatMap((server, i) => {
     try {
       return [parseServer(`servers[${i}]`, server, parseName)];
     } catch (error) {
-      if (skip === undefined) throw error;
-      skip(error);
+      if (onInvalid === undefined) throw error;
+      onInvalid(error);
       return [];
     }
   });
@@ -70,7 +70,7 @@ export function parseOrigin(option: string, server: unknown): string {
   const url = URL.canParse(absolute) ? new URL(absolute) : undefined;
   const isHttp = url?.protocol === 'http:' || url?.protocol === 'https:';
   if (url !== undefined && isHttp && url.href === `${url.origin}/`) return url.origin;
-  const remedy = 'address' in Object(server) ? USE_ENDPOINTS : '';
+  const remedy = 'address' in Object(server) ? USE_ENDPOINTS_HINT : '';
   const allowed = `the URL of a server without a path, such as http://10.0.0.1:8080${remedy}`;
   throw new InvalidOptionError(option, server, allowed);
 }
@@ -178,7 +178,7 @@ export const SERVERS_KEYS = `servers checks ejection balancer maxAttempts budget
  * @throws InvalidOptionError unless exactly one of them is set
  */
 export function checkSticky(sticky: unknown): { readonly header?: string; readonly cookie?: string } {
-  const given = Object(sticky) as { readonly header?: string; readonly cookie?: string };
-  if ((given.header === undefined) !== (given.cookie === undefined)) return given;
+  const option = Object(sticky) as { readonly header?: string; readonly cookie?: string };
+  if ((option.header === undefined) !== (option.cookie === undefined)) return option;
   throw new InvalidOptionError('sticky', sticky, "{ header: 'x-user' } or { cookie: 'session' }");
 }

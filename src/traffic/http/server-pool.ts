@@ -10,7 +10,7 @@ import type { Balancer, Lease } from '../balancer/balancer.js';
 import { ConsistentHashing } from '../balancer/consistent-hashing.js';
 import {
   followEndpoints,
-  reasonForNone,
+  noServersReason,
   skipsInvalid,
   sourceReporter,
   untilAborted,
@@ -32,10 +32,10 @@ import {
   type IsHealthyOptions,
 } from '../health/health-checks.js';
 import type { RetryBudget } from '../resilience/retry-budget.js';
-import { isRepeatable, type Repeatable } from './attempts.js';
+import { isRepeatable, type RetryableRequest } from './attempts.js';
 import { ByPriority } from './by-priority.js';
 import { DrainGuard } from './drain-guard.js';
-import { innermost, NoServerError } from './errors.js';
+import { underlyingCause, NoServerError } from './errors.js';
 import {
   parseOrigin,
   parseServers,
@@ -46,7 +46,7 @@ import {
   type ParseName,
   type ServersOptions,
 } from './server-options.js';
-import { Servers, Turn, type Server, type ServerStatus } from './server.js';
+import { ServerSet, ServerLease, type PooledServer, type ServerStatus } from './server.js';
 
 interface PoolOptions<Context> extends Omit<ServersOptions, 'balancer' | 'checks'> {
   readonly balancer?: Balancer<Context> | Balancer | undefined;
@@ -65,12 +65,12 @@ function defaultTimeoutMs<Context>({
 
 const MAX_EJECTED = 0.5;
 
-export const ANY_TIME = { min: 0, max: Infinity, integer: false };
+export const DURATION_RANGE = { min: 0, max: Infinity, integer: false };
 
 type Picker<Context> = Pick<Balancer<Context>, 'pick'>;
 
 /** The settings that a pool gets from its owner rather than from the user's options. */
-export interface PoolParts<Context> {
+export interface ServerPoolConfig<Context> {
   /** The name of the pool's owner, for error messages. */
   readonly name: string;
   readonly checks: HealthChecksOptions | IsHealthyOptions | undefined;
@@ -104,7 +104,7 @@ export class ServerPool<Context = HttpRequest> {
   readonly #hasDefaultEjection: boolean;
   readonly #checks: HealthChecks | undefined;
   readonly #gate: HealthGate<Context> | undefined;
-  readonly #servers: Servers;
+  readonly #servers: ServerSet;
   readonly #closing = new AbortController();
   readonly #unwatch: Cancel | undefined;
   readonly #warnOnce: WarnOnce;
@@ -120,8 +120,8 @@ export class ServerPool<Context = HttpRequest> {
   #sourceError: unknown;
 
   /** @throws InvalidOptionError */
-  constructor(options: PoolOptions<Context>, parts: PoolParts<Context>) {
-    const { name, checks, stickyKey, parseName = parseOrigin, strategy = () => httpStrategy(stickyKey) } = parts;
+  constructor(options: PoolOptions<Context>, config: ServerPoolConfig<Context>) {
+    const { name, checks, stickyKey, parseName = parseOrigin, strategy = () => httpStrategy(stickyKey) } = config;
     const { servers, ejection = { maxEjected: MAX_EJECTED }, signal, random = systemRandom } = options;
     const clock = (this.clock = checkClock(options.clock));
     this.maxAttempts = checkNumber('maxAttempts', options.maxAttempts ?? 3, { min: 1 });
@@ -130,7 +130,7 @@ export class ServerPool<Context = HttpRequest> {
       min: 1,
     });
     const now = (): number => clock.now();
-    const autoDrainMs = checkNumber('autoDrainMs', options.autoDrainMs ?? Infinity, ANY_TIME);
+    const autoDrainMs = checkNumber('autoDrainMs', options.autoDrainMs ?? Infinity, DURATION_RANGE);
     const budget = options.budget ?? options.retryBudget;
     this.budget = budgetOf(this, clock, budget);
     this.defaults = defaultLimits({ maxAttempts: options.maxAttempts, budget });
@@ -154,11 +154,11 @@ export class ServerPool<Context = HttpRequest> {
     if (stickyKey !== undefined) balancer = new SessionTable(balancer, { key: stickyKey, now });
     this.balancer = balancer;
     this.queue = queues.get(balancer);
-    this.#servers = new Servers(balancer, this.#checks, clock, autoDrainMs);
+    this.#servers = new ServerSet(balancer, this.#checks, clock, autoDrainMs);
     if (isSource(servers)) {
       const report = sourceReporter(options, servers);
       const onError = (error: unknown): void => report((this.#sourceError = error));
-      this.firstList = this.#follow(servers, onError).then(() => (this.firstList = undefined));
+      this.firstList = this.#watchSource(servers, onError).then(() => (this.firstList = undefined));
     } else this.setServers(servers);
     this.#unwatch = signal && onAbort(signal, () => void this.close());
     if (signal?.aborted) void this.close();
@@ -168,17 +168,17 @@ export class ServerPool<Context = HttpRequest> {
    * Applies each list from a source until the pool closes. Resolves after the first list or a timeout, and keeps the
    * process alive until then, since nothing else may be open.
    */
-  async #follow(source: Source, onError: Report): Promise<void> {
+  async #watchSource(source: Source, onError: Report): Promise<void> {
     const { signal } = this.#closing;
-    const known = deferred();
+    const firstList = deferred();
     const lists = Object.assign(this.#endpointsOf(source, onError), { skipInvalid: skipsInvalid(source) });
     // The list is applied as soon as `onEndpoints` returns.
-    followEndpoints(this.#servers, lists, { signal, onError, onEndpoints: () => known.resolve() })
+    followEndpoints(this.#servers, lists, { signal, onError, onEndpoints: () => firstList.resolve() })
       .catch((error: unknown) => {
         if (!signal.aborted) onError(error);
       })
-      .finally(known.resolve);
-    await waitAtMost({ clock: this.clock, timeoutMs: this.timeoutMs }, known.promise);
+      .finally(firstList.resolve);
+    await waitAtMost({ clock: this.clock, timeoutMs: this.timeoutMs }, firstList.promise);
   }
 
   /**
@@ -198,7 +198,7 @@ export class ServerPool<Context = HttpRequest> {
       for (const error of errors) onError(error);
       if (parsed.length === 0 && errors.length > 0) continue;
       yield this.#prepare(parsed).map(([node, weight]) => ({ node, weight }));
-      this.#servers.arrange(parsed); // the list has been applied by the time `yield` resumes
+      this.#servers.reorder(parsed); // the list has been applied by the time `yield` resumes
     }
   }
 
@@ -216,12 +216,12 @@ export class ServerPool<Context = HttpRequest> {
   }
 
   /** The time left for the first attempt. Only waiting in the queue can have reduced it. */
-  leftAtFirst(deadline: number, timeoutMs = this.timeoutMs): number {
+  initialTimeLeft(deadline: number, timeoutMs = this.timeoutMs): number {
     return this.queue === undefined ? timeoutMs : Math.max(0, deadline - this.clock.now());
   }
 
   /** The timeout for a request's next attempt, given the request's remaining time. */
-  attemptMs(request: Repeatable, leftMs = this.timeoutMs): number {
+  attemptMs(request: RetryableRequest, leftMs = this.timeoutMs): number {
     return isRepeatable(request) ? Math.min(leftMs, this.#attemptTimeoutMs) : leftMs;
   }
 
@@ -230,14 +230,14 @@ export class ServerPool<Context = HttpRequest> {
    *
    * @throws NoServerError, ClosedError, or any other error of the balancer
    */
-  pick(request: Context, picker: Picker<Context> = this.balancer): Turn {
+  pick(request: Context, picker: Picker<Context> = this.balancer): ServerLease {
     if (this.#closed !== undefined) throw new ClosedError(this.#name);
     try {
-      return this.turnOf(picker.pick(request));
+      return this.wrapLease(picker.pick(request));
     } catch (error) {
       if (!isQuorateError(error, 'no-node')) throw error;
-      if (this.#endAnEjection()) return this.pick(request, picker);
-      throw new NoServerError(this.#whyNone(), { cause: error });
+      if (this.#readmitEjected()) return this.pick(request, picker);
+      throw new NoServerError(this.#noServerMessage(), { cause: error });
     }
   }
 
@@ -245,7 +245,7 @@ export class ServerPool<Context = HttpRequest> {
    * Readmits one ejected server, which may be the only healthy one if all others are down or draining. Returns whether
    * it did.
    */
-  #endAnEjection(): boolean {
+  #readmitEjected(): boolean {
     if (!this.#hasDefaultEjection) return false;
     const ejected = this.#servers.all().find((server) => server.weight > 0 && this.#stateOf(server) === 'ejected');
     return ejected !== undefined && this.#ejection!.endEjection(ejected.url);
@@ -254,14 +254,19 @@ export class ServerPool<Context = HttpRequest> {
   /**
    * Like `pick`, but waits in the queue, at most for the time that the request has left. Only for a pool with a queue.
    */
-  acquire(request: Context, leftMs: number, signal: AbortSignal | undefined, picker?: Picker<Context>): Promise<Turn> {
+  acquire(
+    request: Context,
+    leftMs: number,
+    signal: AbortSignal | undefined,
+    picker?: Picker<Context>,
+  ): Promise<ServerLease> {
     const queue = this.queue!;
     return queue.acquire(() => this.pick(request, picker), { signal, timeoutMs: Math.min(leftMs, queue.timeoutMs) });
   }
 
   /** Wraps a balancer's lease, so that the attempt is counted on its server. */
-  turnOf(lease: Lease): Turn {
-    return new Turn(this.#servers.get(lease.node)!, lease);
+  wrapLease(lease: Lease): ServerLease {
+    return new ServerLease(this.#servers.get(lease.node)!, lease);
   }
 
   /** Replaces the list of servers. @throws InvalidOptionError, ClosedError */
@@ -269,31 +274,31 @@ export class ServerPool<Context = HttpRequest> {
     if (this.#closed !== undefined) throw new ClosedError(this.#name);
     const list = parseServers(servers, this.#parseName);
     replaceNodes(this.#servers, this.#prepare(list));
-    this.#servers.arrange(list);
+    this.#servers.reorder(list);
   }
 
   /** The status of each server, in list order. */
   status(): ServerStatus[] {
-    const checked = new Map(this.#checks?.status().map(({ node, error }) => [node, error]));
+    const checkErrors = new Map(this.#checks?.status().map(({ node, error }) => [node, error]));
     return this.#servers.all().map((server) => {
       const { url, weight, inFlight, requests, failures } = server;
       const state = this.#stateOf(server);
-      return { url, weight, state, inFlight, requests, failures, lastError: checked.get(url) ?? server.lastError };
+      return { url, weight, state, inFlight, requests, failures, lastError: checkErrors.get(url) ?? server.lastError };
     });
   }
 
-  #stateOf({ url, isDraining }: Server): ServerStatus['state'] {
+  #stateOf({ url, isDraining }: PooledServer): ServerStatus['state'] {
     if (isDraining) return 'draining';
     if (this.#gate?.isHealthy(url) === false) return 'down';
     return this.#ejection?.isEjected(url) === true ? 'ejected' : 'up';
   }
 
-  #whyNone(): string {
+  #noServerMessage(): string {
     if (this.#servers.nodes.length === 0)
-      return `there are no servers: ${reasonForNone(this.#sourceError) ?? 'the list of servers is empty, or has not come yet'}`;
+      return `there are no servers: ${noServersReason(this.#sourceError) ?? 'the list of servers is empty, or has not come yet'}`;
     const reasons = this.status().map(({ url, state, weight, lastError }) => {
-      const why = state === 'up' && weight === 0 ? 'is draining or has weight 0' : `is ${state}`;
-      return `${url} ${why}${state === 'draining' || lastError === null ? '' : ` (${reasonOf(innermost(lastError))})`}`;
+      const condition = state === 'up' && weight === 0 ? 'is draining or has weight 0' : `is ${state}`;
+      return `${url} ${condition}${state === 'draining' || lastError === null ? '' : ` (${reasonOf(underlyingCause(lastError))})`}`;
     });
     return `no server is available: ${reasons.join('; ')}`;
   }
@@ -301,7 +306,7 @@ export class ServerPool<Context = HttpRequest> {
   /** Stops sending requests to a server. Resolves when it has none in flight. @throws InvalidOptionError */
   async drain(url: string, options?: { readonly timeoutMs?: number }): Promise<void> {
     checkOptionKeys('drain', options, 'timeoutMs', this.#warnOnce);
-    const timeoutMs = checkNumber('timeoutMs', options?.timeoutMs ?? Infinity, ANY_TIME);
+    const timeoutMs = checkNumber('timeoutMs', options?.timeoutMs ?? Infinity, DURATION_RANGE);
     await this.#servers.drain(this.#parseName('server', url), timeoutMs);
   }
 
@@ -329,7 +334,7 @@ export class ServerPool<Context = HttpRequest> {
 }
 
 /** Places new sessions by a hash, so that all processes agree. Unlike a ring, rendezvous hashing takes any weights. */
-function httpStrategy<Context>(key: PoolParts<Context>['stickyKey']): Balancer<Context> {
+function httpStrategy<Context>(key: ServerPoolConfig<Context>['stickyKey']): Balancer<Context> {
   const fallback: Balancer<Context> = new NginxLeastConnections();
   if (key === undefined) return fallback;
   return new ConsistentHashing([], { key, fallback, hash: (nodes) => new RendezvousHash(nodes) });
@@ -341,10 +346,10 @@ export function pathChecks(
   check: (path: string) => HealthCheck,
 ): HealthChecksOptions | IsHealthyOptions | undefined {
   if (checks === undefined) return undefined;
-  const given = typeof checks === 'string' ? { path: checks } : checks;
+  const normalized = typeof checks === 'string' ? { path: checks } : checks;
   const { path, ...options } = checkOptions<Partial<HttpChecks>>(
     'checks',
-    given,
+    normalized,
     "a path such as '/health', or an object with a path",
   );
   if (path === undefined && options.isHealthy !== undefined) return { ...options, isHealthy: options.isHealthy };

@@ -1,10 +1,10 @@
 import type { Cancel, Clock } from '../../base/core/clock.js';
 import { InvalidOptionError, TimeoutError } from '../../base/core/errors.js';
-import { deferred, onDeadline, whileHeld, type Deferred } from '../../base/waiting/index.js';
+import { deferred, onDeadline, holdProcessUntil, type Deferred } from '../../base/waiting/index.js';
 import type { Balancer, Lease, RequestResult } from '../balancer/balancer.js';
 import { ABORTED } from '../balancer/layers/attempts.js';
 import type { HealthChecks } from '../health/health-checks.js';
-import { OpenList, type Placed } from './node/open-list.js';
+import { OpenList, type OpenListItem } from './node/open-list.js';
 import type { ListedServer } from './server-options.js';
 
 /** How many removed servers `drain` still accepts after their last request has ended. */
@@ -32,13 +32,13 @@ export interface ServerStatus {
 type DrainCause = 'drain' | 'autoDrainMs';
 
 /** A server in a pool, with its open requests and counters. */
-export class Server {
+export class PooledServer {
   readonly url: string;
   /** The host and port, as in the `Host` header. */
   readonly host: string;
   weight: number;
   isDraining = false;
-  readonly turns = new OpenList<Turn>();
+  readonly leases = new OpenList<ServerLease>();
   requests = 0;
   failures = 0;
   lastError: unknown = null;
@@ -54,7 +54,7 @@ export class Server {
   }
 
   get inFlight(): number {
-    return this.turns.size;
+    return this.leases.size;
   }
 
   /** Aborts the requests that are still open after `ms`. */
@@ -62,9 +62,9 @@ export class Server {
     if (ms === Infinity || this.inFlight === 0) return;
     const cancel = onDeadline(clock, ms, () => {
       const error = new TimeoutError(`draining ${this.url}`, ms);
-      for (const turn of this.turns.all()) {
-        turn.done(ABORTED);
-        turn.abort?.(error);
+      for (const lease of this.leases.all()) {
+        lease.done(ABORTED);
+        lease.abort?.(error);
       }
     });
     this.#drainTimers.set(cancel, cause);
@@ -85,17 +85,17 @@ export class Server {
 }
 
 /** One attempt's use of a server. The attempt counts as in flight until `done` is called. */
-export class Turn implements Placed {
-  readonly server: Server;
-  place = 0;
+export class ServerLease implements OpenListItem {
+  readonly server: PooledServer;
+  index = 0;
   /** Aborts the attempt when a drain times out. Set by the code that sends the request. */
   abort: ((error: Error) => void) | undefined;
   #lease: Lease | undefined;
 
-  constructor(server: Server, lease: Lease) {
+  constructor(server: PooledServer, lease: Lease) {
     this.server = server;
     this.#lease = lease;
-    server.turns.add(this);
+    server.leases.add(this);
     server.requests++;
   }
 
@@ -105,7 +105,7 @@ export class Turn implements Placed {
     if (lease === undefined) return;
     this.#lease = undefined;
     const { server } = this;
-    server.turns.delete(this);
+    server.leases.delete(this);
     if (result?.failed === true) server.failures++;
     lease.done(result);
     if (server.inFlight > 0) return;
@@ -115,10 +115,10 @@ export class Turn implements Placed {
 }
 
 /** A pool's servers by URL. Additions and removals are also applied to the balancer and the health checks. */
-export class Servers {
-  readonly #servers = new Map<string, Server>();
+export class ServerSet {
+  readonly #servers = new Map<string, PooledServer>();
   /** Removed servers whose requests are still open. */
-  readonly #leaving = new Set<Server>();
+  readonly #leaving = new Set<PooledServer>();
   readonly #balancer: Balancer<never>;
   readonly #checks: HealthChecks | undefined;
   /** URLs of removed servers, oldest first. */
@@ -142,7 +142,7 @@ export class Servers {
   add(url: string, weight = 1): void {
     this.#balancer.add(url, weight);
     const server = this.#servers.get(url);
-    if (server === undefined) this.#servers.set(url, new Server(url, weight));
+    if (server === undefined) this.#servers.set(url, new PooledServer(url, weight));
     else server.weight = weight;
     this.#checks?.add(url);
     this.#removed.delete(url);
@@ -165,7 +165,7 @@ export class Servers {
   #updateAutoDrain(url: string): void {
     if (this.#autoDrainMs === Infinity) return;
     const isUp = this.#servers.has(url) && this.#checks?.isHealthy(url) !== false;
-    for (const server of this.#named(url)) {
+    for (const server of this.#withUrl(url)) {
       if (isUp) server.cancelAbort('autoDrainMs');
       else server.abortAfter(this.#clock, this.#autoDrainMs, 'autoDrainMs');
     }
@@ -175,7 +175,7 @@ export class Servers {
   async drain(url: string, timeoutMs: number): Promise<void> {
     const servers = this.#setDraining(url, true);
     for (const server of servers) server.abortAfter(this.#clock, timeoutMs, 'drain');
-    await whileHeld(this.#clock, Promise.all(servers.map((server) => server.whenIdle())));
+    await holdProcessUntil(this.#clock, Promise.all(servers.map((server) => server.whenIdle())));
   }
 
   /** @throws InvalidOptionError */
@@ -183,8 +183,8 @@ export class Servers {
     for (const server of this.#setDraining(url, false)) server.cancelAbort('drain');
   }
 
-  #setDraining(url: string, isDraining: boolean): Server[] {
-    const servers = this.#named(url);
+  #setDraining(url: string, isDraining: boolean): PooledServer[] {
+    const servers = this.#withUrl(url);
     if (servers.length === 0 && !this.#removed.has(url))
       throw new InvalidOptionError('server', url, `one of ${this.nodes.join(', ')}`);
     for (const server of servers) server.isDraining = isDraining;
@@ -198,7 +198,7 @@ export class Servers {
   }
 
   /** Reorders the servers to match `list`, regardless of the order in which they were added. */
-  arrange(list: readonly ListedServer[]): void {
+  reorder(list: readonly ListedServer[]): void {
     for (const { node: url } of list) {
       const server = this.#servers.get(url);
       if (server === undefined) continue;
@@ -207,17 +207,17 @@ export class Servers {
     }
   }
 
-  get(url: string): Server | undefined {
+  get(url: string): PooledServer | undefined {
     return this.#servers.get(url);
   }
 
   /** All servers, in list order. */
-  all(): Server[] {
+  all(): PooledServer[] {
     return [...this.#servers.values()];
   }
 
   /** All entries for a URL. There are several if a server was removed with open requests and then added again. */
-  #named(url: string): Server[] {
-    return [this.#servers.get(url), ...this.#leaving].filter((server): server is Server => server?.url === url);
+  #withUrl(url: string): PooledServer[] {
+    return [this.#servers.get(url), ...this.#leaving].filter((server): server is PooledServer => server?.url === url);
   }
 }

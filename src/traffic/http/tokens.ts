@@ -24,34 +24,34 @@ export class Tokens {
   constructor(option: Token | undefined) {
     const named = typeof option === 'string' ? { [OPERATOR]: option } : option;
     this.#byName = Object.entries(named ?? {});
-    const isRight = (token: unknown): boolean =>
+    const isValid = (token: unknown): boolean =>
       typeof token === 'string' && token.length >= MIN_LENGTH && /^[\x21-\x7e]+$/.test(token);
-    if (option === undefined || (this.exist && this.#byName.every(([, token]) => isRight(token)))) return;
+    if (option === undefined || (this.isConfigured && this.#byName.every(([, token]) => isValid(token)))) return;
     const allowed = `at least ${MIN_LENGTH} printable ASCII characters without spaces, or an object that maps names to such tokens`;
     throw new InvalidOptionError('token', 'too short or malformed', allowed);
   }
 
   /** Whether any token is configured. */
-  get exist(): boolean {
+  get isConfigured(): boolean {
     return this.#byName.length > 0;
   }
 
   /** Returns the owner of the token in an `Authorization` header, or `null` if the token is missing or unknown. */
   async ownerOf(authorization: string | null): Promise<string | null> {
-    const [, given] = /^Bearer (\S+)$/i.exec(authorization ?? '') ?? [];
-    if (given === undefined) return null;
+    const [, presented] = /^Bearer (\S+)$/i.exec(authorization ?? '') ?? [];
+    if (presented === undefined) return null;
     const owners = await Promise.all(
-      this.#byName.map(async ([name, token]) => ((await this.#isSame(token, given)) ? name : null)),
+      this.#byName.map(async ([name, token]) => ((await this.#isSame(token, presented)) ? name : null)),
     );
     return owners.find((name) => name !== null) ?? null;
   }
 
   /** Compares by HMAC with a random key, because the platform's `verify` takes constant time. */
-  async #isSame(token: string, given: string): Promise<boolean> {
+  async #isSame(token: string, presented: string): Promise<boolean> {
     const { subtle } = crypto;
     const key = await (this.#key ??= newKey());
     const bytes = (text: string): Uint8Array<ArrayBuffer> => encoder.encode(text);
-    return subtle.verify('HMAC', key, await subtle.sign('HMAC', key, bytes(token)), bytes(given));
+    return subtle.verify('HMAC', key, await subtle.sign('HMAC', key, bytes(token)), bytes(presented));
   }
 }
 

@@ -4,10 +4,10 @@ import { ClosedError, InvalidOptionError, isQuorateError, TimeoutError, QuorateE
 import { tryParseJson } from '../../base/core/json.js';
 import { reasonOf } from '../../base/core/reason.js';
 import { parseRetryAfter } from '../../base/core/system.js';
-import { checkSignal, forBackground, onDeadline, withAnySignal, withLimit } from '../../base/waiting/index.js';
-import { parseObject, readLines, readWhole, type Fields } from './answers.js';
+import { checkSignal, markAsBackground, onDeadline, withAnySignal, withLimit } from '../../base/waiting/index.js';
+import { parseObject, readLines, readWhole, type JsonFields } from './responses.js';
 import { describeCall, METHODS, pathOf, type ApiCall } from './calls.js';
-import { errorOfAnswer } from './errors.js';
+import { errorOfResponse } from './errors.js';
 
 /** The client's bearer token, and the certificate authority that verifies the server. */
 export interface Credentials {
@@ -28,7 +28,7 @@ export interface ApiRequest extends Credentials {
 }
 
 /** An HTTP response whose body has not been read yet. */
-export interface ApiAnswer {
+export interface ApiResponse {
   readonly status: number;
   /** The header `Retry-After`. */
   readonly retryAfter?: string | undefined;
@@ -40,7 +40,7 @@ export interface ApiAnswer {
 export interface ApiConnection {
   /** @param wereRefused - bypass any cache, because the server has just rejected the previous credentials */
   credentials(wereRefused: boolean): Promise<Credentials>;
-  send(request: ApiRequest): Promise<ApiAnswer>;
+  send(request: ApiRequest): Promise<ApiResponse>;
   close(): void;
 }
 
@@ -67,7 +67,7 @@ export interface CallLimit {
 export interface WatchListener {
   /** The server has accepted the watch. */
   opened(): void;
-  event(event: Fields): void;
+  event(event: JsonFields): void;
 }
 
 /** A client of the API server, made by `connectKubernetes`. Elections, locks and server lists share it. */
@@ -102,7 +102,7 @@ export class KubernetesClient implements AsyncDisposable {
    * @internal
    */
   request(call: ApiCall, limit: CallLimit = {}): Promise<Record<string, unknown>> {
-    return this.#within(call, limit, async (signal) => {
+    return this.#withTimeout(call, limit, async (signal) => {
       const { body } = await this.#open(call, signal);
       return parseObject(call, await readWhole(call, body, this.#settings.maxAnswerBytes));
     });
@@ -117,23 +117,26 @@ export class KubernetesClient implements AsyncDisposable {
    */
   async watch(call: ApiCall, seconds: number, signal: AbortSignal, listener: WatchListener): Promise<void> {
     const { timeoutMs, maxAnswerBytes } = this.#settings;
-    const late = new AbortController();
+    const openTimeout = new AbortController();
     const cancel = onDeadline(this.clock, timeoutMs, () =>
-      late.abort(new TimeoutError(this.#describe(call), timeoutMs)),
+      openTimeout.abort(new TimeoutError(this.#describe(call), timeoutMs)),
     );
-    const receive = async (ending: AbortSignal): Promise<void> => {
-      const { body } = await this.#open({ ...call, query: { ...call.query, timeoutSeconds: String(seconds) } }, ending);
+    const receive = async (callSignal: AbortSignal): Promise<void> => {
+      const { body } = await this.#open(
+        { ...call, query: { ...call.query, timeoutSeconds: String(seconds) } },
+        callSignal,
+      );
       cancel();
       listener.opened();
       for await (const line of readLines(call, body, maxAnswerBytes)) {
-        ending.throwIfAborted();
+        callSignal.throwIfAborted();
         listener.event(parseObject(call, line));
       }
     };
     const limit = { timeoutMs: seconds * 1000 + timeoutMs, letsProcessEnd: true };
-    await withAnySignal([signal, late.signal], (any) => this.#within(call, { ...limit, signal: any }, receive)).finally(
-      cancel,
-    );
+    await withAnySignal([signal, openTimeout.signal], (combined) =>
+      this.#withTimeout(call, { ...limit, signal: combined }, receive),
+    ).finally(cancel);
   }
 
   /** Ends all calls and connections. First close everything that uses this client. Closing twice is harmless. */
@@ -147,26 +150,26 @@ export class KubernetesClient implements AsyncDisposable {
     return this.close();
   }
 
-  async #within<Result>(
+  async #withTimeout<Result>(
     call: ApiCall,
     limit: CallLimit,
     action: (signal: AbortSignal) => Promise<Result>,
   ): Promise<Result> {
     const { timeoutMs = this.#settings.timeoutMs, letsProcessEnd = false } = limit;
-    const given = checkSignal(limit.signal);
+    const callerSignal = checkSignal(limit.signal);
     if (this.closed.aborted) throw new ClosedError('the Kubernetes client');
     const what = this.#describe(call);
-    return withAnySignal([given, this.closed], (signal) =>
-      withLimit({ clock: this.clock, timeoutMs, signal, letsProcessEnd, what }, (ending) =>
-        action(letsProcessEnd ? forBackground(ending) : ending).catch((error: unknown) => {
-          throw isQuorateError(error) ? error : this.#errorOfNetwork(call, error);
+    return withAnySignal([callerSignal, this.closed], (signal) =>
+      withLimit({ clock: this.clock, timeoutMs, signal, letsProcessEnd, what }, (callSignal) =>
+        action(letsProcessEnd ? markAsBackground(callSignal) : callSignal).catch((error: unknown) => {
+          throw isQuorateError(error) ? error : this.#networkError(call, error);
         }),
       ),
     );
   }
 
   /** Sends a call and returns its 2xx response. Retries once after a 401 if the token has changed. */
-  async #open(call: ApiCall, signal: AbortSignal): Promise<ApiAnswer> {
+  async #open(call: ApiCall, signal: AbortSignal): Promise<ApiResponse> {
     const { connection, maxAnswerBytes } = this.#settings;
     const request = {
       method: METHODS[call.verb],
@@ -181,19 +184,19 @@ export class KubernetesClient implements AsyncDisposable {
       const answer = await connection.send({ ...request, ...credentials });
       if (answer.status >= 200 && answer.status < 300) return answer;
       // Ignore errors while reading the body: the status determines the error.
-      const text = withoutToken(await readWhole(call, answer.body, maxAnswerBytes).catch(() => ''), token);
+      const text = redactToken(await readWhole(call, answer.body, maxAnswerBytes).catch(() => ''), token);
       if (answer.status === 401 && isFirst) credentials = await connection.credentials(true);
       if (credentials.token !== token) continue;
       const retryAfterMs = parseRetryAfter(answer.retryAfter ?? '', this.clock);
-      throw errorOfAnswer(call, answer.status, tryParseJson(text) ?? text, retryAfterMs);
+      throw errorOfResponse(call, answer.status, tryParseJson(text) ?? text, retryAfterMs);
     }
   }
 
-  #errorOfNetwork(call: ApiCall, cause: unknown): QuorateError {
-    const [what, why] = [this.#describe(call), reasonOf(cause)];
+  #networkError(call: ApiCall, cause: unknown): QuorateError {
+    const [what, reason] = [this.#describe(call), reasonOf(cause)];
     return wasNotSent(cause)
-      ? new QuorateError('unreachable', `${what} was not sent: ${why}`, { cause })
-      : new QuorateError('connection-lost', `${what} lost its connection: ${why}`, { cause, outcome: 'unknown' });
+      ? new QuorateError('unreachable', `${what} was not sent: ${reason}`, { cause })
+      : new QuorateError('connection-lost', `${what} lost its connection: ${reason}`, { cause, outcome: 'unknown' });
   }
 
   #describe(call: ApiCall): string {
@@ -215,6 +218,6 @@ export function checkClient(client: KubernetesClient): KubernetesClient {
  * Redacts the token, because a proxy may echo the request. A very short token, as in tests, is matched with its prefix
  * so that ordinary words are not redacted.
  */
-function withoutToken(text: string, token: string): string {
+function redactToken(text: string, token: string): string {
   return text.replaceAll(token.length < 8 ? `Bearer ${token}` : token, '[token]');
 }

@@ -7,7 +7,7 @@ import type { Endpoint } from '../health/endpoint.js';
 import { checkLabel } from './calls.js';
 import { checkClient, type KubernetesClient } from './client.js';
 import { ListWatch } from './list-watch.js';
-import { Slices, type Joined, type Wanted } from './slices.js';
+import { EndpointSlices, type ResolvedService, type ServiceSelector } from './slices.js';
 
 /** Options of {@link kubernetesEndpoints}. */
 export interface KubernetesEndpointsOptions extends ReportOptions {
@@ -72,38 +72,38 @@ const ENDPOINT_SLICES = { group: 'discovery.k8s.io', version: 'v1', plural: 'end
 
 /** The changing list of the servers of a Service, made by {@link kubernetesEndpoints}. Only one consumer may read it. */
 export class KubernetesEndpoints implements AsyncIterable<readonly Endpoint[]>, AsyncDisposable {
-  readonly #wanted: Wanted;
+  readonly #selector: ServiceSelector;
   readonly #report: Report;
   readonly #feed: Feed<readonly Endpoint[]>;
   /** The watch, until the first `next` starts it. */
-  #idle: ListWatch<Slices> | undefined;
-  #joined: Joined = { servers: undefined, faults: [] };
+  #unstartedWatch: ListWatch<EndpointSlices> | undefined;
+  #resolved: ResolvedService = { servers: undefined, faults: [] };
   #next: Promise<IteratorResult<readonly Endpoint[], undefined>> | undefined;
 
   /** @internal */
   constructor(client: KubernetesClient, options: KubernetesEndpointsOptions) {
     checkClient(client);
     checkOptionKeys('kubernetesEndpoints', checkOptions('options', options, 'an object with a service'), KEYS);
-    const wanted = (this.#wanted = checkWanted(options, client));
-    const query = { labelSelector: `kubernetes.io/service-name=${wanted.service}` };
+    const selector = (this.#selector = checkSelector(options, client));
+    const query = { labelSelector: `kubernetes.io/service-name=${selector.service}` };
     const stop = new AbortController();
     this.#report = reporter(
       { ...options, clock: client.clock },
       'the server list from Kubernetes could not be fully updated',
     );
-    this.#idle = new ListWatch({
+    this.#unstartedWatch = new ListWatch({
       ...checkTiming(options),
       client,
-      selection: { resource: ENDPOINT_SLICES, namespace: wanted.namespace, query },
-      newCopy: () => new Slices(wanted),
-      changed: (slices) => this.#take(slices.join(this.#joined.port)),
+      selection: { resource: ENDPOINT_SLICES, namespace: selector.namespace, query },
+      createCache: () => new EndpointSlices(selector),
+      onChange: (slices) => this.#update(slices.join(this.#resolved.port)),
       report: this.#report,
       signal: stop.signal,
     });
     const { signal } = options;
     const isAborted = signal?.aborted === true; // in that case `next` rejects, but the constructor does not throw
     this.#feed = new Feed({
-      newest: () => this.#joined.servers,
+      newest: () => this.#resolved.servers,
       stop: () => stop.abort(),
       signal: isAborted ? undefined : signal,
     });
@@ -122,8 +122,8 @@ export class KubernetesEndpoints implements AsyncIterable<readonly Endpoint[]>, 
    * @throws the signal's reason if the option `signal` aborts
    */
   next(): Promise<IteratorResult<readonly Endpoint[], undefined>> {
-    void this.#idle?.run();
-    this.#idle = undefined;
+    void this.#unstartedWatch?.run();
+    this.#unstartedWatch = undefined;
     // Share the pending promise, so that an abandoned call does not consume a list that the next call needs.
     return (this.#next ??= this.#feed.next().finally(() => (this.#next = undefined)));
   }
@@ -149,12 +149,12 @@ export class KubernetesEndpoints implements AsyncIterable<readonly Endpoint[]>, 
   }
 
   /** Publishes a new server list. Each fault is reported only when it first appears. */
-  #take({ servers = this.#joined.servers, port = this.#joined.port, faults }: Joined): void {
-    const { service, namespace } = this.#wanted;
-    const before = new Set(this.#joined.faults);
-    this.#joined = { servers, port, faults };
+  #update({ servers = this.#resolved.servers, port = this.#resolved.port, faults }: ResolvedService): void {
+    const { service, namespace } = this.#selector;
+    const knownFaults = new Set(this.#resolved.faults);
+    this.#resolved = { servers, port, faults };
     this.#feed.changed();
-    for (const fault of faults.filter((one) => !before.has(one)))
+    for (const fault of faults.filter((candidate) => !knownFaults.has(candidate)))
       this.#report(
         new QuorateError('endpoints-refused', `the Service ${service} in the namespace ${namespace} ${fault}`),
       );
@@ -181,7 +181,7 @@ export function kubernetesEndpoints(
   return new KubernetesEndpoints(client, options);
 }
 
-function checkWanted(options: KubernetesEndpointsOptions, client: KubernetesClient): Wanted {
+function checkSelector(options: KubernetesEndpointsOptions, client: KubernetesClient): ServiceSelector {
   const { service, namespace = client.namespace, port, family, maxNodes = 16_384 } = options;
   if (family !== undefined && !['IPv4', 'IPv6'].includes(family))
     throw new InvalidOptionError('family', family, "'IPv4' or 'IPv6'");

@@ -1,7 +1,7 @@
 import type { ErrorCode } from '../../base/core/error-table.js';
 import { QuorateError, type Outcome } from '../../base/core/errors.js';
 import { parseWaitMs } from '../../base/core/reason.js';
-import { fieldsOf } from './answers.js';
+import { fieldsOf } from './responses.js';
 import { describeCall, type ApiCall } from './calls.js';
 
 /**
@@ -63,7 +63,7 @@ function meaningOfStatus(status: number): [ErrorCode, Outcome] {
 }
 
 /** The maximum length of the server's message that an error quotes. */
-const MAX_WORDS_LENGTH = 1000;
+const MAX_MESSAGE_LENGTH = 1000;
 
 /**
  * Builds the error for a failed response.
@@ -71,27 +71,30 @@ const MAX_WORDS_LENGTH = 1000;
  * @param body - a Status object, or plain text from a proxy
  * @param retryAfterMs - from the header, which takes precedence over the body
  */
-export function errorOfAnswer(call: ApiCall, status: number, body: unknown, retryAfterMs?: number): KubernetesError {
+export function errorOfResponse(call: ApiCall, status: number, body: unknown, retryAfterMs?: number): KubernetesError {
   const { message = body, reason, details } = fieldsOf(body);
   const { retryAfterSeconds: seconds } = fieldsOf(details);
-  const words = typeof message === 'string' ? oneLine(message) : '';
-  const answered = `the Kubernetes API server answered ${status} to ${describeCall(call)}`;
-  return new KubernetesError(`${answered}${words && `: ${words}`}${remedyFor(call, status, words)}`, {
-    status,
-    reason: typeof reason === 'string' ? oneLine(reason) : '',
-    retryAfterMs: retryAfterMs ?? (typeof seconds === 'number' ? parseWaitMs(seconds * 1000) : undefined),
-  });
+  const serverMessage = typeof message === 'string' ? oneLine(message) : '';
+  const summary = `the Kubernetes API server answered ${status} to ${describeCall(call)}`;
+  return new KubernetesError(
+    `${summary}${serverMessage && `: ${serverMessage}`}${remedyFor(call, status, serverMessage)}`,
+    {
+      status,
+      reason: typeof reason === 'string' ? oneLine(reason) : '',
+      retryAfterMs: retryAfterMs ?? (typeof seconds === 'number' ? parseWaitMs(seconds * 1000) : undefined),
+    },
+  );
 }
 
 function oneLine(text: string): string {
-  const start = text.slice(0, MAX_WORDS_LENGTH);
+  const start = text.slice(0, MAX_MESSAGE_LENGTH);
   return start.replace(/[\p{Cc}\s]+/gu, ' ').trim();
 }
 
-function remedyFor({ verb, resource, namespace }: ApiCall, status: number, words: string): string {
+function remedyFor({ verb, resource, namespace }: ApiCall, status: number, serverMessage: string): string {
   if (status === 401) return '; check that the token belongs to this cluster and has not expired';
   // A quota, or a namespace that is being deleted, also gives 403. No role helps there.
-  const [, user] = /User "(.*?)" cannot /.exec(words) ?? [];
+  const [, user] = /User "(.*?)" cannot /.exec(serverMessage) ?? [];
   if (status !== 403 || user === undefined) return '';
   if (user === 'system:anonymous') return '; the token did not arrive or was ignored: check the proxies on the way';
   const rule = `{ apiGroups: ["${resource.group}"], resources: ["${resource.plural}"], verbs: ["${verb}"] }`;

@@ -2,25 +2,25 @@ import { isQuorateError, QuorateError } from '../../base/core/errors.js';
 import { retryAfterOf } from '../../base/core/reason.js';
 import type { Report } from '../../base/core/report.js';
 import { backOffMs, pauseInBackground, type BackOff } from '../../base/waiting/index.js';
-import { fieldsOf, malformedAnswer, type Fields } from './answers.js';
+import { fieldsOf, malformedAnswer, type JsonFields } from './responses.js';
 import { describeCall, type ApiCall } from './calls.js';
 import type { KubernetesClient } from './client.js';
-import { errorOfAnswer } from './errors.js';
+import { errorOfResponse } from './errors.js';
 
 /** A local cache of Kubernetes objects. A method that throws must leave it unchanged. */
-export interface Copy {
-  put(name: string, object: Fields): void;
+export interface ObjectCache {
+  put(name: string, object: JsonFields): void;
   delete(name: string): void;
 }
 
 /** The validated settings of a {@link ListWatch}. */
-export interface ListWatchSettings<Kept extends Copy> extends BackOff {
+export interface ListWatchSettings<Cache extends ObjectCache> extends BackOff {
   readonly client: KubernetesClient;
   /** The objects to list and watch. */
   readonly selection: Pick<ApiCall, 'resource' | 'namespace' | 'query'>;
   /** Creates an empty cache. Each list fills a new one, so the old cache stays in use until the list is complete. */
-  readonly newCopy: () => Kept;
-  readonly changed: (copy: Kept) => void;
+  readonly createCache: () => Cache;
+  readonly onChange: (copy: Cache) => void;
   /** The server is asked to end each watch after one to two times this. */
   readonly watchMs: number;
   readonly random: () => number;
@@ -40,14 +40,14 @@ const MAX_RETRY_AFTER_MS = 300_000;
 const RESUMABLE = ['unreachable', 'connection-lost', 'rate-limited'];
 
 /** Keeps a cache of objects up to date: lists them, then watches from the list's `resourceVersion`. */
-export class ListWatch<Kept extends Copy> {
-  readonly #settings: ListWatchSettings<Kept>;
+export class ListWatch<Cache extends ObjectCache> {
+  readonly #settings: ListWatchSettings<Cache>;
   /** The cache and its `resourceVersion`; `undefined` if a new list is needed. */
-  #known: { readonly copy: Kept; version: string } | undefined;
+  #state: { readonly copy: Cache; version: string } | undefined;
   /** Rounds since the last stable watch. */
   #rounds = 0;
 
-  constructor(settings: ListWatchSettings<Kept>) {
+  constructor(settings: ListWatchSettings<Cache>) {
     this.#settings = settings;
   }
 
@@ -61,46 +61,46 @@ export class ListWatch<Kept extends Copy> {
   /** Lists if necessary, then runs one watch. Returns the backoff before the next round. */
   async #round(isFirst: boolean): Promise<number> {
     const { random, report, signal } = this.#settings;
-    const resumes = this.#known !== undefined;
-    let askedMs = 0;
+    const resumes = this.#state !== undefined;
+    let retryAfterMs = 0;
     try {
       if (!resumes) await this.#list(isFirst);
       await this.#watch();
     } catch (error) {
       if (signal.aborted) return 0;
-      if (!RESUMABLE.some((code) => isQuorateError(error, code))) this.#known = undefined;
+      if (!RESUMABLE.some((code) => isQuorateError(error, code))) this.#state = undefined;
       // It is normal for a resumed version to have expired. Report the error only if the version came from a fresh
       // list.
       if (resumes && isQuorateError(error, 'compacted')) return backOffMs(this.#settings, 1, random);
       report(error);
-      askedMs = Math.min(retryAfterOf(error) ?? 0, MAX_RETRY_AFTER_MS);
+      retryAfterMs = Math.min(retryAfterOf(error) ?? 0, MAX_RETRY_AFTER_MS);
     }
-    return askedMs + backOffMs(this.#settings, ++this.#rounds, random);
+    return retryAfterMs + backOffMs(this.#settings, ++this.#rounds, random);
   }
 
   async #list(isFirst: boolean): Promise<void> {
-    const { client, selection, newCopy, changed, signal } = this.#settings;
-    const copy = newCopy();
-    const first = { ...selection.query, limit: String(PAGE_SIZE) };
-    let call: ApiCall = { ...selection, verb: 'list', query: first };
+    const { client, selection, createCache, onChange, signal } = this.#settings;
+    const copy = createCache();
+    const baseQuery = { ...selection.query, limit: String(PAGE_SIZE) };
+    let call: ApiCall = { ...selection, verb: 'list', query: baseQuery };
     for (let pages = 0; pages < MAX_PAGES; pages++) {
       const page = await client.request(call, { signal, letsProcessEnd: !isFirst });
       const { items, metadata } = page;
       if (items !== null && !Array.isArray(items)) throw malformedAnswer(call, 'has no items');
       for (const item of items ?? []) copy.put(metadataOf(call, item, 'name'), fieldsOf(item));
-      const next = fieldsOf(metadata)['continue'];
-      if (typeof next !== 'string' || next === '') {
-        this.#known = { copy, version: metadataOf(call, page, 'resourceVersion') };
-        return changed(copy);
+      const continueToken = fieldsOf(metadata)['continue'];
+      if (typeof continueToken !== 'string' || continueToken === '') {
+        this.#state = { copy, version: metadataOf(call, page, 'resourceVersion') };
+        return onChange(copy);
       }
-      call = { ...call, query: { ...first, continue: next } };
+      call = { ...call, query: { ...baseQuery, continue: continueToken } };
     }
     throw malformedAnswer(call, `has more than ${MAX_PAGES} pages`);
   }
 
   async #watch(): Promise<void> {
     const { client, selection, watchMs, random, signal } = this.#settings;
-    const query = { ...selection.query, resourceVersion: this.#known!.version, allowWatchBookmarks: 'true' };
+    const query = { ...selection.query, resourceVersion: this.#state!.version, allowWatchBookmarks: 'true' };
     const call: ApiCall = { ...selection, verb: 'watch', query };
     let openedAt: number | undefined;
     let events = 0;
@@ -119,25 +119,25 @@ export class ListWatch<Kept extends Copy> {
       if (isStable()) this.#rounds = 0;
       // List again after a watch with no events: the server sends none for a version from the future, as after an etcd
       // restore.
-      if (openedAt !== undefined && events === 0) this.#known = undefined;
+      if (openedAt !== undefined && events === 0) this.#state = undefined;
     }
     if (isStable()) return;
     const message = `the call to ${describeCall(call)} ended early; check the proxies in front of ${client.url}`;
     throw new QuorateError('connection-lost', message);
   }
 
-  #apply(call: ApiCall, { type, object }: Fields): void {
-    const known = this.#known!;
+  #apply(call: ApiCall, { type, object }: JsonFields): void {
+    const state = this.#state!;
     if (type === 'ERROR') {
       const { code } = fieldsOf(object);
-      throw errorOfAnswer(call, typeof code === 'number' ? code : 500, object);
+      throw errorOfResponse(call, typeof code === 'number' ? code : 500, object);
     }
     const version = metadataOf(call, object, 'resourceVersion');
-    if (type === 'ADDED' || type === 'MODIFIED') known.copy.put(metadataOf(call, object, 'name'), fieldsOf(object));
-    else if (type === 'DELETED') known.copy.delete(metadataOf(call, object, 'name'));
+    if (type === 'ADDED' || type === 'MODIFIED') state.copy.put(metadataOf(call, object, 'name'), fieldsOf(object));
+    else if (type === 'DELETED') state.copy.delete(metadataOf(call, object, 'name'));
     else if (type !== 'BOOKMARK') throw malformedAnswer(call, 'has an event of an unknown type');
-    known.version = version;
-    if (type !== 'BOOKMARK') this.#settings.changed(known.copy);
+    state.version = version;
+    if (type !== 'BOOKMARK') this.#settings.onChange(state.copy);
   }
 }
 

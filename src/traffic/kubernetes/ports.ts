@@ -1,7 +1,7 @@
 import { describeValue } from '../../base/core/errors.js';
 
 /** A port of an EndpointSlice. */
-export interface Port {
+export interface SlicePort {
   /** Empty if the Service has a single, unnamed port. */
   readonly name: string;
   readonly number: number;
@@ -12,30 +12,31 @@ export interface Port {
  * Chooses a port from all slices of a Service. Returns `undefined` if none matches or the choice is ambiguous.
  *
  * @param wanted - the option `port`
- * @param before - the port in use. It also matches by number, because an unnamed port gains a name when a second port
+ * @param current - the port in use. It also matches by number, because an unnamed port gains a name when a second port
  *   is added
  */
 export function choosePort(
-  ports: readonly Port[],
+  ports: readonly SlicePort[],
   wanted: string | number | undefined,
-  before?: Port,
-): Port | undefined {
+  current?: SlicePort,
+): SlicePort | undefined {
   const tcp = ports.filter(({ isTcp }) => isTcp);
-  const named = (name?: string): Port | undefined => ports.find((port) => port.name === name);
-  const numbered = (number?: number): Port | undefined => [...tcp, ...ports].find((port) => port.number === number);
-  if (typeof wanted === 'string') return named(wanted);
-  if (wanted !== undefined) return numbered(wanted) ?? named(before?.name);
-  return named(before?.name) ?? numbered(before?.number) ?? onlyOf(tcp) ?? onlyOf(ports);
+  const byName = (name?: string): SlicePort | undefined => ports.find((port) => port.name === name);
+  const byNumber = (number?: number): SlicePort | undefined =>
+    [...tcp, ...ports].find((port) => port.number === number);
+  if (typeof wanted === 'string') return byName(wanted);
+  if (wanted !== undefined) return byNumber(wanted) ?? byName(current?.name);
+  return byName(current?.name) ?? byNumber(current?.number) ?? solePort(tcp) ?? solePort(ports);
 }
 
 /**
  * The number of the chosen port in one slice. A renamed port reaches the slices one at a time, so it also matches by
  * number.
  */
-export function numberIn(
-  ports: readonly Port[],
+export function portNumberIn(
+  ports: readonly SlicePort[],
   wanted: string | number | undefined,
-  chosen: Port,
+  chosen: SlicePort,
 ): number | undefined {
   const named = ports.find(({ name }) => name === chosen.name);
   if (named !== undefined || typeof wanted === 'string') return named?.number;
@@ -43,7 +44,7 @@ export function numberIn(
 }
 
 /** Explains why {@link choosePort} found no port, and how to fix that. */
-export function portFault(ports: readonly Port[], wanted: string | number | undefined): string {
+export function portFault(ports: readonly SlicePort[], wanted: string | number | undefined): string {
   const names = [...new Set(ports.map(({ name }) => name))].sort();
   if (names.length === 0) return 'has no port; add one to it, or set port to the number that its pods listen on';
   if (names.length === 1 && names[0] === '') return 'has one port, without a name; leave out the option port';
@@ -52,6 +53,6 @@ export function portFault(ports: readonly Port[], wanted: string | number | unde
   return `${wanted === undefined ? 'has several ports' : `has no port named ${wanted}`}; ${remedy}`;
 }
 
-function onlyOf(ports: readonly Port[]): Port | undefined {
+function solePort(ports: readonly SlicePort[]): SlicePort | undefined {
   return ports.every(({ name }) => name === ports[0]!.name) ? ports[0] : undefined;
 }

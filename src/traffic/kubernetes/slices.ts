@@ -1,12 +1,12 @@
 import { formatAddress } from '../../base/core/address.js';
 import { describeValue, MalformedError, QuorateError } from '../../base/core/errors.js';
 import type { Endpoint } from '../health/endpoint.js';
-import { fieldsOf, type Fields } from './answers.js';
-import type { Copy } from './list-watch.js';
-import { choosePort, numberIn, portFault, type Port } from './ports.js';
+import { fieldsOf, type JsonFields } from './responses.js';
+import type { ObjectCache } from './list-watch.js';
+import { choosePort, portNumberIn, portFault, type SlicePort } from './ports.js';
 
 /** The options that select a Service's servers. */
-export interface Wanted {
+export interface ServiceSelector {
   readonly service: string;
   readonly namespace: string;
   readonly port: string | number | undefined;
@@ -24,7 +24,7 @@ interface Pod {
 /** The parsed fields of an EndpointSlice. */
 interface Slice {
   readonly family: unknown;
-  readonly ports: readonly Port[];
+  readonly ports: readonly SlicePort[];
   readonly pods: readonly Pod[];
   /** Whether the slice has any endpoints, ready or not. */
   readonly hasEndpoints: boolean;
@@ -33,30 +33,30 @@ interface Slice {
 }
 
 /** A Service's servers, and any problems to report. */
-export interface Joined {
+export interface ResolvedService {
   /** `undefined` if the options do not match the Service, so that the servers are unknown. */
   readonly servers: readonly Endpoint[] | undefined;
   readonly faults: readonly string[];
   /** The port of the servers. */
-  readonly port?: Port | undefined;
+  readonly port?: SlicePort | undefined;
 }
 
 const NO_SLICES = 'has no EndpointSlices; check its name and its namespace. An ExternalName has none: use its DNS name';
 
 /** The EndpointSlices of one Service. */
-export class Slices implements Copy {
-  readonly #wanted: Wanted;
+export class EndpointSlices implements ObjectCache {
+  readonly #selector: ServiceSelector;
   readonly #byName = new Map<string, Slice>();
   /** The total size of all slices. It is cached, because recomputing it would make a list quadratic. */
   #size = 0;
 
-  constructor(wanted: Wanted) {
-    this.#wanted = wanted;
+  constructor(wanted: ServiceSelector) {
+    this.#selector = wanted;
   }
 
   /** @throws MalformedError; QuorateError with code `too-large` */
-  put(name: string, object: Fields): void {
-    const { service, maxNodes } = this.#wanted;
+  put(name: string, object: JsonFields): void {
+    const { service, maxNodes } = this.#selector;
     const slice = readSlice(name, object);
     const size = this.#size - sizeOf(this.#byName.get(name)) + sizeOf(slice);
     if (size > maxNodes)
@@ -70,27 +70,28 @@ export class Slices implements Copy {
     this.#byName.delete(name);
   }
 
-  /** Merges the slices into one server list, in O(n log n). @param before - the port in use */
-  join(before?: Port): Joined {
-    const { port: wanted, family } = this.#wanted;
+  /** Merges the slices into one server list, in O(n log n). @param currentPort - the port in use */
+  join(currentPort?: SlicePort): ResolvedService {
+    const { port: portOption, family } = this.#selector;
     const all = [...this.#byName.keys()].sort().map((name) => this.#byName.get(name)!);
     if (all.length === 0) return { servers: [], faults: [NO_SLICES] };
     const faults = all.flatMap(({ fault }) => fault ?? []);
     if (all.every(({ pods }) => pods.length === 0)) return { servers: [], faults };
 
     // Ignore readiness when choosing the family, because IPv4 and IPv6 slices are updated at different times.
-    const filled = all.filter(({ hasEndpoints }) => hasEndpoints);
-    const chosen = family ?? (filled.some((slice) => slice.family === 'IPv4') ? 'IPv4' : 'IPv6');
-    const slices = filled.filter((slice) => slice.family === chosen);
+    const nonEmpty = all.filter(({ hasEndpoints }) => hasEndpoints);
+    const chosenFamily = family ?? (nonEmpty.some((slice) => slice.family === 'IPv4') ? 'IPv4' : 'IPv6');
+    const slices = nonEmpty.filter((slice) => slice.family === chosenFamily);
     if (slices.length === 0)
-      return { servers: undefined, faults: [...faults, `has no ${chosen} addresses; change family`] };
+      return { servers: undefined, faults: [...faults, `has no ${chosenFamily} addresses; change family`] };
 
     // Include slices without ready pods, so that the choice of port does not depend on readiness.
     const ports = all.flatMap((slice) => slice.ports);
-    if (ports.length === 0 && typeof wanted === 'number') return { servers: serversOf(slices, () => wanted), faults };
-    const port = choosePort(ports, wanted, before);
-    if (port === undefined) return { servers: undefined, faults: [...faults, portFault(ports, wanted)] };
-    return { servers: serversOf(slices, (slice) => numberIn(slice.ports, wanted, port)), faults, port };
+    if (ports.length === 0 && typeof portOption === 'number')
+      return { servers: serversOf(slices, () => portOption), faults };
+    const port = choosePort(ports, portOption, currentPort);
+    if (port === undefined) return { servers: undefined, faults: [...faults, portFault(ports, portOption)] };
+    return { servers: serversOf(slices, (slice) => portNumberIn(slice.ports, portOption, port)), faults, port };
   }
 }
 
@@ -103,10 +104,10 @@ function sizeOf(slice: Slice | undefined): number {
  * Deduplicates pods, which can be in two slices while they move. Pods of different versions may use different numbers
  * for a port, or lack it.
  */
-function serversOf(slices: readonly Slice[], numberIn: (slice: Slice) => number | undefined): readonly Endpoint[] {
+function serversOf(slices: readonly Slice[], portOf: (slice: Slice) => number | undefined): readonly Endpoint[] {
   const byNode = new Map<string, Pod>();
   for (const slice of slices) {
-    const port = numberIn(slice);
+    const port = portOf(slice);
     if (port === undefined) continue;
     for (const pod of slice.pods) {
       const node = formatAddress(pod.host, port);
@@ -125,22 +126,22 @@ function serversOf(slices: readonly Slice[], numberIn: (slice: Slice) => number 
  *
  * @throws MalformedError
  */
-function readSlice(name: string, object: Fields): Slice {
+function readSlice(name: string, object: JsonFields): Slice {
   const family = object['addressType'];
   let fault: string | undefined;
-  const leaveOut = (what: string, value: unknown): undefined =>
-    void (fault ??= `has the unusable ${what} ${describeValue(value)} in the EndpointSlice ${name}; it is left out`);
+  const skip = (field: string, value: unknown): undefined =>
+    void (fault ??= `has the unusable ${field} ${describeValue(value)} in the EndpointSlice ${name}; it is left out`);
 
-  const ports: Port[] = [];
+  const ports: SlicePort[] = [];
   for (const { name: portName, port, protocol } of listOf(name, object, 'ports')) {
     const isValid = typeof port === 'number' && Number.isInteger(port) && port >= 1 && port <= 65_535;
     const isTcp = (protocol ?? 'TCP') === 'TCP';
     if (isValid) ports.push({ name: typeof portName === 'string' ? portName : '', number: port, isTcp });
-    else leaveOut('port', port);
+    else skip('port', port);
   }
   const pods: Pod[] = [];
   if (family !== 'IPv4' && family !== 'IPv6') {
-    leaveOut('addressType', family);
+    skip('addressType', family);
     return { family, ports, pods, hasEndpoints: false, fault };
   }
   const endpoints = listOf(name, object, 'endpoints');
@@ -149,16 +150,16 @@ function readSlice(name: string, object: Fields): Slice {
     const isTerminating = terminating === true;
     if ((isTerminating ? serving : ready) === false) continue;
     const address: unknown = Array.isArray(addresses) ? addresses[0] : undefined;
-    const host = hostOf(family, address) ?? leaveOut('address', address);
+    const host = hostOf(family, address) ?? skip('address', address);
     const isZone = typeof zone === 'string' && /^[\x21-\x7e]{1,512}$/.test(zone);
-    if (zone && !isZone) leaveOut('zone', zone);
+    if (zone && !isZone) skip('zone', zone);
     if (host !== undefined) pods.push({ host, zone: isZone ? zone : undefined, isTerminating });
   }
   return { family, ports, pods, hasEndpoints: endpoints.length > 0, fault };
 }
 
 /** The server writes an empty list as `null`. @throws MalformedError */
-function listOf(name: string, object: Fields, field: string): readonly Fields[] {
+function listOf(name: string, object: JsonFields, field: string): readonly JsonFields[] {
   const list = object[field] ?? [];
   if (Array.isArray(list)) return list.map(fieldsOf);
   throw new MalformedError(`${field} of the EndpointSlice ${name} is ${describeValue(list)}; it must be a list`);

@@ -64,7 +64,7 @@ export function statusOf(error: unknown): number | undefined {
 }
 
 /** How long an error asks its caller to wait, by `retryAfterMs` or by the header `Retry-After`; 0 if it does not. */
-export function askedWaitOf(error: unknown, clock: Clock): number {
+export function requestedWaitOf(error: unknown, clock: Clock): number {
   const header = (causesOf(error) as HttpError[])
     .map(({ response }) => response?.headers?.get?.('retry-after') ?? response?.headers?.['retry-after'])
     .find((text) => typeof text === 'string');

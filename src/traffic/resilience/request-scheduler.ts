@@ -59,11 +59,11 @@ export class RequestScheduler implements Policy, AsyncDisposable {
   readonly #intervalMs: number;
   readonly #clock: Clock;
   readonly #queue: WaitingQueue<null, () => void>;
-  #underWay = 0;
+  #inFlight = 0;
   /** When the queue delay rose above the target; `null` while it is within the target. */
-  #since: number | null = null;
-  #shed = 0;
-  #shedAt = 0;
+  #congestedSince: number | null = null;
+  #shedCount = 0;
+  #nextShedAt = 0;
 
   /** @throws InvalidOptionError */
   constructor(options: RequestSchedulerOptions) {
@@ -81,7 +81,7 @@ export class RequestScheduler implements Policy, AsyncDisposable {
 
   /** How many requests are open. */
   get underWay(): number {
-    return this.#underWay;
+    return this.#inFlight;
   }
 
   /** The number of queued requests. */
@@ -101,8 +101,8 @@ export class RequestScheduler implements Policy, AsyncDisposable {
   async acquire(options: WaitOptions = {}): Promise<() => void> {
     queuedSignalOf(options);
     this.#queue.checkOpen();
-    if (this.#queue.length === 0 && this.#underWay < this.#maxConcurrent) return this.#begin();
-    this.#shedIfStanding();
+    if (this.#queue.length === 0 && this.#inFlight < this.#maxConcurrent) return this.#begin();
+    this.#shedIfCongested();
     return await this.#queue.wait(null, options);
   }
 
@@ -120,7 +120,7 @@ export class RequestScheduler implements Policy, AsyncDisposable {
 
   /** How many requests are in flight, and how many are queued. */
   status(): RequestSchedulerStatus {
-    return { underWay: this.#underWay, queued: this.#queue.length };
+    return { underWay: this.#inFlight, queued: this.#queue.length };
   }
 
   /** Refuses all waiting and later requests. Open requests continue. Safe to call twice. */
@@ -135,33 +135,33 @@ export class RequestScheduler implements Policy, AsyncDisposable {
   }
 
   #begin(): () => void {
-    this.#underWay++;
+    this.#inFlight++;
     let open = true;
     return () => {
       if (!open) return;
       open = false;
-      this.#underWay--;
-      this.#queue.serve(() => (this.#underWay < this.#maxConcurrent ? this.#begin() : undefined));
-      this.#shedIfStanding(); // shed last, so that no request is refused while a slot is free
+      this.#inFlight--;
+      this.#queue.serve(() => (this.#inFlight < this.#maxConcurrent ? this.#begin() : undefined));
+      this.#shedIfCongested(); // shed last, so that no request is refused while a slot is free
     };
   }
 
-  #shedIfStanding(): void {
+  #shedIfCongested(): void {
     const now = this.#clock.now();
     if (this.#queue.delayMs <= this.#targetDelayMs) {
-      this.#since = null;
+      this.#congestedSince = null;
       return;
     }
-    if (this.#since === null) {
-      this.#since = now;
-      this.#shed = 0;
-      this.#shedAt = now + this.#intervalMs;
+    if (this.#congestedSince === null) {
+      this.#congestedSince = now;
+      this.#shedCount = 0;
+      this.#nextShedAt = now + this.#intervalMs;
     }
-    while (now >= this.#shedAt && this.#queue.shed(-1, this.#tooSlow()))
-      this.#shedAt += this.#intervalMs / Math.sqrt(++this.#shed);
+    while (now >= this.#nextShedAt && this.#queue.shed(-1, this.#delayError()))
+      this.#nextShedAt += this.#intervalMs / Math.sqrt(++this.#shedCount);
   }
 
-  #tooSlow(): OverloadedError {
+  #delayError(): OverloadedError {
     const limit = `${this.#targetDelayMs} ms (targetDelayMs)`;
     return new OverloadedError('the waiting time in the request scheduler', limit);
   }

@@ -1,5 +1,5 @@
 import { checkNumber, checkFewKeys, checkOptions } from '../../base/core/options.js';
-import { numberSource } from '../../base/core/returned.js';
+import { numberSource } from '../../base/core/callback-results.js';
 import { systemNow } from '../../base/core/system.js';
 import { TimeWindow } from './breaker/outcome-window.js';
 

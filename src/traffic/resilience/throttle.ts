@@ -1,6 +1,6 @@
 import type { Clock } from '../../base/core/clock.js';
 import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
-import { ignoreRejection, numberSource } from '../../base/core/returned.js';
+import { ignoreRejection, numberSource } from '../../base/core/callback-results.js';
 import { checkClock, systemRandom } from '../../base/core/system.js';
 import { TimeWindow } from './breaker/outcome-window.js';
 import { failureIn, tryToJudge } from './http-answers.js';

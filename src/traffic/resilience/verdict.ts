@@ -1,6 +1,6 @@
 import { isInterruption } from '../../base/core/error-meaning.js';
 import { CUSTOM_CODE, hasBrand, isQuorateError, type QuorateError } from '../../base/core/errors.js';
-import { listOf } from '../../base/core/options.js';
+import { parseKeys } from '../../base/core/options.js';
 import { causesOf, isShortage } from '../../base/core/reason.js';
 import { ReturnedFailure, statusOf } from './http-answers.js';
 
@@ -29,19 +29,19 @@ const REFUSED_CODES = `aborted-by-operator already-answered already-exists branc
   unsupported-platform version-differs wrong-cluster`;
 
 /** The first `QuorateError` in the chain of causes, which decides what an error means. */
-export function ownCauseOf(error: unknown): QuorateError | undefined {
+export function quorateCauseOf(error: unknown): QuorateError | undefined {
   return causesOf(error).find((cause) => isQuorateError(cause));
 }
 
 /** A `MalformedError` is about data that this process received, not about its call. */
-function isWrongCall(own: QuorateError): boolean {
-  return listOf(WRONG_CALL_CODES).has(own.code) && !hasBrand(own, 'MalformedError');
+function isWrongCall(quorateError: QuorateError): boolean {
+  return parseKeys(WRONG_CALL_CODES).has(quorateError.code) && !hasBrand(quorateError, 'MalformedError');
 }
 
 /** The same as `isFinal`, without the error table. */
 export function isFinalError(error: unknown): boolean {
-  const own = ownCauseOf(error);
-  return own !== undefined && (isWrongCall(own) || listOf(REFUSED_CODES).has(own.code));
+  const quorateError = quorateCauseOf(error);
+  return quorateError !== undefined && (isWrongCall(quorateError) || parseKeys(REFUSED_CODES).has(quorateError.code));
 }
 
 /** Whether the program has passed an option or a value with which no call can be made. */
@@ -54,14 +54,16 @@ export function isBadArgument(error: unknown): boolean {
  * error as `wrong-call` with the outcome `failed`, and always for `invalid-option` and `not-encodable`.
  */
 export function isSameEverywhere(error: unknown): boolean {
-  const own = ownCauseOf(error);
-  return (own?.outcome === 'failed' && isWrongCall(own)) || isBadArgument(error);
+  const quorateError = quorateCauseOf(error);
+  return (quorateError?.outcome === 'failed' && isWrongCall(quorateError)) || isBadArgument(error);
 }
 
 /** Whether the error says nothing about the server: the call is wrong, or this process is at one of its limits. */
 export function isOwnFault(error: unknown): boolean {
-  const own = ownCauseOf(error);
-  const isOwnLimit = own ? hasBrand(own, 'OverloadedError') || hasBrand(own, 'RefusedError') : isShortage(error);
+  const quorateError = quorateCauseOf(error);
+  const isOwnLimit = quorateError
+    ? hasBrand(quorateError, 'OverloadedError') || hasBrand(quorateError, 'RefusedError')
+    : isShortage(error);
   return isOwnLimit || isSameEverywhere(error) || isQuorateError(error, 'too-large');
 }
 
@@ -77,8 +79,9 @@ export function isOutOfTime(signal: AbortSignal | undefined): boolean {
  * misconfigured server.
  */
 export function isCallersMistake(error: unknown): boolean {
-  const own = ownCauseOf(error);
-  if (own !== undefined) return isSameEverywhere(error) || (own.outcome === 'failed' && CUSTOM_CODE in own);
+  const quorateError = quorateCauseOf(error);
+  if (quorateError !== undefined)
+    return isSameEverywhere(error) || (quorateError.outcome === 'failed' && CUSTOM_CODE in quorateError);
   return REFUSED_INPUT.includes(statusOf(error)) && !isShortage(error) && !causesOf(error).some(isInterruption);
 }
 

@@ -80,8 +80,8 @@ export class WaitingQueue<Request, T> {
     this.checkOpen();
     if (this.#length >= this.#limit && !this.shed(priority)) throw new OverloadedError(this.#what, this.#limit);
     return new Promise<T>((resolve, reject) => {
-      const leave = (reason: unknown): void => this.#refuse(waiter, reason);
-      const unwatch = watchLimit({ clock: this.#clock, signal }, () => {}, leave);
+      const onAbort = (reason: unknown): void => this.#refuse(waiter, reason);
+      const unwatch = watchLimit({ clock: this.#clock, signal }, () => {}, onAbort);
       const since = this.#clock.now();
       const waiter: Waiter<Request, T> = { request, priority, since, timeoutMs, resolve, reject, signal, unwatch };
       this.#waiting[priority]!.set(waiter, waiter);
@@ -121,8 +121,8 @@ export class WaitingQueue<Request, T> {
    * @param error - the reason for the rejection; by default, an `OverloadedError` for a full queue
    */
   shed(priority: number, error = new OverloadedError(this.#what, this.#limit)): boolean {
-    for (let least = PRIORITIES - 1; least > priority; least--) {
-      const newest = this.#waiting[least]!.last;
+    for (let level = PRIORITIES - 1; level > priority; level--) {
+      const newest = this.#waiting[level]!.last;
       if (newest === undefined) continue;
       this.#refuse(newest, error);
       return true;

@@ -49,7 +49,7 @@ const MAY_WRAP: Readonly<Partial<Record<PolicyKind, readonly PolicyKind[]>>> = {
 };
 
 /** For error messages: what goes wrong if a policy is nested too deeply. */
-const TOO_FAR_IN: Readonly<Partial<Record<PolicyKind, string>>> = {
+const NESTING_PROBLEMS: Readonly<Partial<Record<PolicyKind, string>>> = {
   fallback: 'it would hide failures from the outer policies',
   'total-time-limit': "the time limit would restart for each attempt (if you want that, use scope: 'attempt')",
   retry: 'the outer policy would count several attempts as one call',
@@ -57,7 +57,7 @@ const TOO_FAR_IN: Readonly<Partial<Record<PolicyKind, string>>> = {
   breaker: 'the breaker would miss hanging calls, or its refusals would count against the outer limit',
   'rate-limit': 'calls that wait for the rate limit would look slow, or occupy slots',
 };
-const SHARED_TIME = "all attempts would share one time limit (if you want that, use scope: 'total')";
+const SHARED_TIMEOUT_PROBLEM = "all attempts would share one time limit (if you want that, use scope: 'total')";
 
 /**
  * A policy that runs each call through several nested policies. Made by {@link wrap}.
@@ -95,11 +95,11 @@ export class WrappedPolicy<Signal extends AbortSignal | undefined = AbortSignal 
     return this.parts.map((part) => ({ kind: part.kind, status: part.status?.() }));
   }
 
-  async #runFrom<T>(place: number, task: Task<T>, options: CallOptions, signal: AbortSignal | undefined): Promise<T> {
-    const part = this.parts[place];
+  async #runFrom<T>(index: number, task: Task<T>, options: CallOptions, signal: AbortSignal | undefined): Promise<T> {
+    const part = this.parts[index];
     if (part === undefined) return await task(signal);
     const checked = Object.assign(new CheckedOptions(), options, { signal });
-    return await part.run((inner) => this.#runFrom(place + 1, task, options, inner), checked);
+    return await part.run((inner) => this.#runFrom(index + 1, task, options, inner), checked);
   }
 }
 
@@ -133,7 +133,8 @@ function checkOrder(kinds: readonly PolicyKind[]): void {
   for (const [i, inner] of kinds.entries())
     for (const outer of kinds.slice(0, i).reverse()) {
       if (MAY_WRAP[outer]?.includes(inner)) continue;
-      const problem = outer === 'attempt-time-limit' && inner === 'retry' ? SHARED_TIME : TOO_FAR_IN[inner];
+      const problem =
+        outer === 'attempt-time-limit' && inner === 'retry' ? SHARED_TIMEOUT_PROBLEM : NESTING_PROBLEMS[inner];
       if (RANKS[outer] > RANKS[inner])
         throw new PolicyOrderError(`the ${nameOf(inner)} cannot be inside the ${nameOf(outer)}: ${problem}`, order);
       if (outer === 'retry' && inner === 'retry')

@@ -6,12 +6,12 @@ import { retryAfterOf } from '../../base/core/reason.js';
 import type { WarnOnce } from '../../base/core/report.js';
 import type { Waiter } from '../../io/requests/request.js';
 import { NoNodeError, type Balancer, type Lease } from '../balancer/balancer.js';
-import { AttemptNodes, type Repeating, type Send } from '../balancer/layers/attempts.js';
+import { AttemptTracker, type RetryPlan, type Send } from '../balancer/layers/attempts.js';
 import { Hedge } from '../balancer/layers/hedge.js';
-import { isAnswer, mayRepeatCall } from '../http/failed-calls.js';
+import { isApplicationError, mayRepeatCall } from '../http/failed-calls.js';
 import type { RetryBudget } from '../resilience/retry-budget.js';
 import { isCallersMistake } from '../resilience/verdict.js';
-import { afterEffect, noteCallError } from './errors.js';
+import { withUnknownOutcome, markCallError } from './errors.js';
 import type { OutgoingCall } from './outgoing-call.js';
 
 /**
@@ -61,16 +61,16 @@ export interface AttemptsOptions {
 }
 
 /** How long a call without a timeout waits for a server. */
-const START_MS = 5000;
+const SERVER_WAIT_MS = 5000;
 
 /** The longest timeout that can be sent: 285,000 years. */
-const FOR_EVER_MS = Number.MAX_SAFE_INTEGER;
+const MAX_TIMEOUT_MS = Number.MAX_SAFE_INTEGER;
 
 /** The minimum timeout of an attempt. The deadline can pass between two clock readings. */
-export const LEAST_MS = 1;
+export const MIN_TIMEOUT_MS = 1;
 
 /** The backoff after every server has been tried. */
-const PAUSES = { backoffMs: 10, maxBackoffMs: 500 };
+const BACKOFF = { backoffMs: 10, maxBackoffMs: 500 };
 
 /**
  * Runs the attempts of one call. Most calls need only one, so this object receives the first result directly, and retry
@@ -85,7 +85,7 @@ export class Attempts implements Waiter {
   #lease: Lease | undefined;
   #settle!: (output: unknown) => void;
   /** How many attempts may have taken effect. Once the call is hedged or retried, this includes attempts in flight. */
-  #doubtful = 0;
+  #inDoubt = 0;
   /** The earliest time for a retry, from the servers' retry-after hints. */
   #notBefore = 0;
 
@@ -102,11 +102,11 @@ export class Attempts implements Waiter {
     const call = this.#call;
     budget.deposit();
     if (hedgeMs !== undefined && call.idempotent && call.stream === 'none')
-      return this.#explained(this.#hedge(hedgeMs));
+      return this.#withOutcome(this.#hedge(hedgeMs));
     const output = new Promise((resolve) => (this.#settle = resolve));
     try {
-      if (balancer.acquire === undefined) this.#first(balancer.pick(call.key), call.timeoutMs);
-      else this.#sendInTurn().catch((error: unknown) => this.reject(error));
+      if (balancer.acquire === undefined) this.#sendFirst(balancer.pick(call.key), call.timeoutMs);
+      else this.#sendQueued().catch((error: unknown) => this.reject(error));
     } catch (error) {
       this.reject(error);
     }
@@ -114,13 +114,13 @@ export class Attempts implements Waiter {
   }
 
   /** Waits for a server that is not full. */
-  async #sendInTurn(): Promise<void> {
+  async #sendQueued(): Promise<void> {
     const { key, timeoutMs, signal } = this.#call;
     const limit = timeoutMs === Infinity ? { signal } : { timeoutMs: wholeMs(timeoutMs), signal };
-    this.#first(await this.#options.balancer.acquire!(key, limit), this.#leftMs);
+    this.#sendFirst(await this.#options.balancer.acquire!(key, limit), this.#leftMs);
   }
 
-  #first(lease: Lease, leftMs: number): void {
+  #sendFirst(lease: Lease, leftMs: number): void {
     const { sender } = this.#options;
     const attempt = this.#attemptOn(lease.node, this.#call.signal, leftMs);
     this.#lease = lease;
@@ -140,72 +140,74 @@ export class Attempts implements Waiter {
 
   /** Retries in a microtask, so that all transport listeners learn of a lost server first. */
   reject(error: unknown): void {
-    const repeat = (): Promise<unknown> => {
-      const nodes = this.#nodes(this.#options.maxAttempts);
+    const retry = (): Promise<unknown> => {
+      const tracker = this.#createTracker(this.#options.maxAttempts);
       if (this.#lease !== undefined) {
-        nodes.note(this.#lease.node);
-        nodes.failed(this.#lease, error);
-        this.#doubtful++;
-        this.#failed(this.#lease.node, error);
+        tracker.recordAttempt(this.#lease.node);
+        tracker.recordFailure(this.#lease, error);
+        this.#inDoubt++;
+        this.#recordFailure(this.#lease.node, error);
       }
-      return this.#explained(nodes.run(this.#repeating(), { error }));
+      return this.#withOutcome(tracker.run(this.#retryPlan(), { error }));
     };
-    this.#settle(Promise.resolve().then(repeat));
+    this.#settle(Promise.resolve().then(retry));
   }
 
   async #hedge(delayMs: number): Promise<unknown> {
-    const nodes = this.#nodes(Math.max(2, this.#options.maxAttempts));
+    const tracker = this.#createTracker(Math.max(2, this.#options.maxAttempts));
     const send: Send<unknown> = (node, { signal }) => this.#attempt(node, signal);
-    const mayRepeat = (last: unknown): boolean =>
-      !wasNotTaken(last) && !isCallersMistake(last) && !isQuorateError(last, 'closed');
-    const mayRepeatThere = (last: unknown): boolean => retryAfterOf(last) === undefined;
+    const mayRepeat = (lastError: unknown): boolean =>
+      !wasNotTaken(lastError) && !isCallersMistake(lastError) && !isQuorateError(lastError, 'closed');
+    const mayRepeatThere = (lastError: unknown): boolean => retryAfterOf(lastError) === undefined;
     for (let lease: Lease | undefined; ;) {
       try {
-        return await new Hedge(nodes, { send, delayMs, maxAttempts: 2, mayRepeat, mayRepeatThere }).run(lease);
+        return await new Hedge(tracker, { send, delayMs, maxAttempts: 2, mayRetry: mayRepeat, mayRepeatThere }).run(
+          lease,
+        );
       } catch (error) {
-        if (!wasNotTaken(error)) return nodes.run(this.#repeating(), { error });
-        lease = await nodes.after(error, this.#repeating()); // an attempt that reached no server does not use up the hedge
+        if (!wasNotTaken(error)) return tracker.run(this.#retryPlan(), { error });
+        lease = await tracker.acquireRetry(error, this.#retryPlan()); // an attempt that reached no server does not use up the hedge
       }
     }
   }
 
   /** How the call is retried after an error, where that is safe. */
-  #repeating(): Repeating<unknown> {
+  #retryPlan(): RetryPlan<unknown> {
     const { clock, random, onNoServer: onNoneLeft } = this.#options;
     const call = this.#call;
     const send = ({ node }: Lease): Promise<unknown> => this.#attempt(node, call.signal);
-    const mayRepeat = (last: unknown): boolean => this.#mayRepeat(last);
+    const mayRepeat = (lastError: unknown): boolean => this.#mayRepeat(lastError);
     const leastPauseMs = (): number => Math.max(0, this.#notBefore - clock.now());
-    return { ...PAUSES, send, mayRepeat, random, onNoneLeft, leastPauseMs };
+    return { ...BACKOFF, send, mayRetry: mayRepeat, random, onNoneLeft, leastPauseMs };
   }
 
   /** Rethrows the last error, with an outcome that reflects all attempts. */
-  async #explained(output: Promise<unknown>): Promise<unknown> {
+  async #withOutcome(output: Promise<unknown>): Promise<unknown> {
     const call = this.#call;
     try {
       return await output;
-    } catch (last) {
-      const told = last instanceof NoNodeError && last.nodes === 0 ? noServers(call) : last;
-      noteCallError(told);
-      throw this.#doubtful > 0 && told !== call.signal?.reason ? afterEffect(told) : told;
+    } catch (lastError) {
+      const error = lastError instanceof NoNodeError && lastError.nodes === 0 ? noServersError(call) : lastError;
+      markCallError(error);
+      throw this.#inDoubt > 0 && error !== call.signal?.reason ? withUnknownOutcome(error) : error;
     }
   }
 
   async #attempt(to: NodeId, signal: AbortSignal | undefined): Promise<unknown> {
-    this.#doubtful++;
+    this.#inDoubt++;
     try {
       const output = await this.#options.sender.request(this.#attemptOn(to, signal, this.#leftMs));
       this.#options.health?.succeeded(to);
       return output;
     } catch (error) {
-      this.#failed(to, error);
+      this.#recordFailure(to, error);
       throw error;
     }
   }
 
-  #failed(server: NodeId, error: unknown): void {
-    if (isBroken(error)) this.#options.health?.failed(server);
-    if (isQuorateError(error) && error.outcome === 'failed') this.#doubtful--;
+  #recordFailure(server: NodeId, error: unknown): void {
+    if (isServerFault(error)) this.#options.health?.failed(server);
+    if (isQuorateError(error) && error.outcome === 'failed') this.#inDoubt--;
     this.#notBefore = Math.max(this.#notBefore, this.#options.clock.now() + (retryAfterOf(error) ?? 0));
   }
 
@@ -213,16 +215,16 @@ export class Attempts implements Waiter {
     return !this.#call.isTaken && mayRepeatCall(error, this.#call.idempotent);
   }
 
-  #nodes(maxAttempts: number): AttemptNodes<unknown> {
+  #createTracker(maxAttempts: number): AttemptTracker<unknown> {
     const { balancer, budget, clock } = this.#options;
     const { key, timeoutMs, signal } = this.#call;
-    const deadline = timeoutMs === Infinity ? clock.now() + START_MS : this.#start + timeoutMs;
-    const rules = { budget, maxAttempts, clock, signal, deadline, isAnswer, wasNotTaken };
-    return new AttemptNodes<unknown>(balancer, key, rules);
+    const deadline = timeoutMs === Infinity ? clock.now() + SERVER_WAIT_MS : this.#start + timeoutMs;
+    const rules = { budget, maxAttempts, clock, signal, deadline, isAnswer: isApplicationError, wasNotTaken };
+    return new AttemptTracker<unknown>(balancer, key, rules);
   }
 
   get #leftMs(): number {
-    return Math.max(LEAST_MS, this.#start + this.#call.timeoutMs - this.#options.clock.now());
+    return Math.max(MIN_TIMEOUT_MS, this.#start + this.#call.timeoutMs - this.#options.clock.now());
   }
 
   #attemptOn(to: NodeId, signal: AbortSignal | undefined, leftMs: number): Attempt {
@@ -232,10 +234,10 @@ export class Attempts implements Waiter {
 
 /** Rounds and caps a timeout so that it can be sent. */
 export function wholeMs(leftMs: number): number {
-  return Math.min(Math.ceil(leftMs), FOR_EVER_MS);
+  return Math.min(Math.ceil(leftMs), MAX_TIMEOUT_MS);
 }
 
-function noServers({ service }: OutgoingCall): NoNodeError {
+function noServersError({ service }: OutgoingCall): NoNodeError {
   const remedy =
     'check the option servers: the name in registry.endpoints(name) must be one that a server has registered';
   return new NoNodeError(0, `the service ${service} has no servers; ${remedy}`);
@@ -245,9 +247,9 @@ function noServers({ service }: OutgoingCall): NoNodeError {
  * Whether a server accepted a call and failed it. A slow or full server is left to the balancer: ejecting it overloads
  * the rest.
  */
-function isBroken(error: unknown): boolean {
+function isServerFault(error: unknown): boolean {
   if (isQuorateError(error, 'timeout') || isQuorateError(error, 'overloaded')) return false;
-  return !isAnswer(error) && !wasNotTaken(error) && !isQuorateError(error, 'connection-lost');
+  return !isApplicationError(error) && !wasNotTaken(error) && !isQuorateError(error, 'connection-lost');
 }
 
 /** Whether the call never reached a handler, and so can be sent to any other server. */

@@ -24,7 +24,7 @@ const PROGRESS_BYTES = 16 << 10;
 const STARTS_PER_SECOND = 64;
 
 /** A call, which holds one message at a time. */
-export interface Holder {
+export interface BudgetHolder {
   /**
    * The call's connection, or the call itself if that is unknown. In that case all its bytes count against other calls.
    */
@@ -39,8 +39,8 @@ export class Budget {
   readonly #clock: Clock;
   readonly #stallSeconds: number;
   /** Each call's reservation, oldest first. */
-  readonly #held = new Map<Holder, { bytes: number; movedBytes: number; idleSeconds: number }>();
-  readonly #waiting = new Map<Holder, { readonly bytes: number; readonly resolve: () => void }>();
+  readonly #reservations = new Map<BudgetHolder, { bytes: number; movedBytes: number; idleSeconds: number }>();
+  readonly #waiting = new Map<BudgetHolder, { readonly bytes: number; readonly resolve: () => void }>();
   readonly #byConnection = new WeakMap<object, number>();
   #bytes = 0;
   /** The total with each connection capped at its share, so that one connection's excess does not block the others. */
@@ -57,85 +57,87 @@ export class Budget {
     return this.#waiting.size;
   }
 
-  heldBy(call: Holder): number {
-    return this.#held.get(call)?.bytes ?? 0;
+  heldBy(call: BudgetHolder): number {
+    return this.#reservations.get(call)?.bytes ?? 0;
   }
 
   /**
    * Any free capacity admits a message of any size, so that small messages cannot starve large ones. The oldest call
    * can always proceed.
    */
-  hasRoom(call: Holder): boolean {
-    return this.#isWithinShare(call, this.maxBytes - this.#sharedBytes) || this.#held.keys().next().value === call;
+  hasCapacity(call: BudgetHolder): boolean {
+    return (
+      this.#isWithinShare(call, this.maxBytes - this.#sharedBytes) || this.#reservations.keys().next().value === call
+    );
   }
 
-  mayOverdraw(call: Holder): boolean {
+  mayOverdraw(call: BudgetHolder): boolean {
     return this.heldBy(call) > 0 || this.#isWithinShare(call, OVERDRAFT * this.maxBytes - this.#bytes);
   }
 
   /** Whether the call's connection alone holds a whole budget. */
-  isBehind(call: Holder): boolean {
-    return this.#bytes >= this.maxBytes && this.#ofConnection(call) >= this.maxBytes;
+  isBacklogged(call: BudgetHolder): boolean {
+    return this.#bytes >= this.maxBytes && this.#connectionBytes(call) >= this.maxBytes;
   }
 
   /**
    * Reserves bytes once capacity is free. A request for 0 bytes waits only until the connection's backlog clears.
    * Returns a promise only if the call must wait. `release` also ends the wait.
    */
-  reserve(call: Holder, bytes: number): Promise<void> | undefined {
+  reserve(call: BudgetHolder, bytes: number): Promise<void> | undefined {
     if (this.#admits(call, bytes)) return void this.take(call, bytes);
     return new Promise((resolve) => this.#waiting.set(call, { bytes, resolve }));
   }
 
   /** Sets how many bytes the call holds. */
-  take(call: Holder, bytes: number): void {
-    this.#count(call, bytes - this.heldBy(call));
-    this.#held.set(call, { movedBytes: 0, idleSeconds: 0, ...this.#held.get(call), bytes });
-    this.#checkLater();
+  take(call: BudgetHolder, bytes: number): void {
+    this.#adjustTotals(call, bytes - this.heldBy(call));
+    this.#reservations.set(call, { movedBytes: 0, idleSeconds: 0, ...this.#reservations.get(call), bytes });
+    this.#scheduleCheck();
   }
 
   /** Records that a part of the call's message was received or sent. */
-  moved(call: Holder, bytes: number): void {
-    const held = this.#held.get(call);
-    if (held === undefined) return;
-    held.movedBytes += bytes;
-    if (held.movedBytes >= PROGRESS_BYTES) held.movedBytes = held.idleSeconds = 0;
+  recordProgress(call: BudgetHolder, bytes: number): void {
+    const reservation = this.#reservations.get(call);
+    if (reservation === undefined) return;
+    reservation.movedBytes += bytes;
+    if (reservation.movedBytes >= PROGRESS_BYTES) reservation.movedBytes = reservation.idleSeconds = 0;
   }
 
   /** Ends the call's wait, and frees its bytes for waiting calls. */
-  release(call: Holder): void {
+  release(call: BudgetHolder): void {
     this.#endWait(call);
-    if (!this.#held.has(call)) return;
-    this.#count(call, -this.heldBy(call));
-    this.#held.delete(call);
+    if (!this.#reservations.has(call)) return;
+    this.#adjustTotals(call, -this.heldBy(call));
+    this.#reservations.delete(call);
     this.#serveWaiting();
-    if (this.#held.size > 0) return;
+    if (this.#reservations.size > 0) return;
     this.#cancelCheck?.();
     this.#cancelCheck = undefined;
   }
 
-  #admits(call: Holder, bytes: number): boolean {
-    return bytes === 0 ? !this.isBehind(call) : this.hasRoom(call);
+  #admits(call: BudgetHolder, bytes: number): boolean {
+    return bytes === 0 ? !this.isBacklogged(call) : this.hasCapacity(call);
   }
 
-  #ofConnection({ connection }: Holder): number {
+  #connectionBytes({ connection }: BudgetHolder): number {
     return this.#byConnection.get(connection) ?? 0;
   }
 
-  #isWithinShare(call: Holder, freeBytes: number): boolean {
-    const own = this.#ofConnection(call);
-    return own < SHARE * (own + freeBytes);
+  #isWithinShare(call: BudgetHolder, freeBytes: number): boolean {
+    const connectionBytes = this.#connectionBytes(call);
+    return connectionBytes < SHARE * (connectionBytes + freeBytes);
   }
 
-  #count(call: Holder, change: number): void {
-    const own = this.#ofConnection(call);
+  #adjustTotals(call: BudgetHolder, change: number): void {
+    const connectionBytes = this.#connectionBytes(call);
     const share = call.connection === call ? Infinity : SHARE * this.maxBytes;
     this.#bytes += change;
-    this.#sharedBytes += Math.min(own + change, share) - Math.min(own, share);
-    this.#byConnection.set(call.connection, own + change);
+    this.#sharedBytes += Math.min(connectionBytes + change, share) - Math.min(connectionBytes, share);
+    this.#byConnection.set(call.connection, connectionBytes + change);
   }
 
-  #endWait(call: Holder): void {
+  #endWait(call: BudgetHolder): void {
     this.#waiting.get(call)?.resolve();
     this.#waiting.delete(call);
   }
@@ -149,7 +151,7 @@ export class Budget {
     }
   }
 
-  #isInTheWay(call: Holder, idleSeconds: number): boolean {
+  #shouldEvict(call: BudgetHolder, idleSeconds: number): boolean {
     if (this.#bytes > SHARE * OVERDRAFT * this.maxBytes) return idleSeconds > STALL_SECONDS.overdrawn;
     if (idleSeconds <= this.#stallSeconds) return false;
     return [...this.#waiting.keys()].some(({ connection }) => connection !== call.connection);
@@ -159,13 +161,14 @@ export class Budget {
    * Schedules the stall check. It counts ticks, not elapsed time, so that a pause of this process is not blamed on
    * clients.
    */
-  #checkLater(): void {
+  #scheduleCheck(): void {
     this.#cancelCheck ??= onDeadline(this.#clock, 1000, () => {
       this.#cancelCheck = undefined;
-      this.#checkLater();
+      this.#scheduleCheck();
       this.#serveWaiting(STARTS_PER_SECOND);
-      for (const [call, held] of [...this.#held]) {
-        if (held.bytes === 0 || this.#waiting.has(call) || !this.#isInTheWay(call, ++held.idleSeconds)) continue;
+      for (const [call, reservation] of [...this.#reservations]) {
+        if (reservation.bytes === 0 || this.#waiting.has(call) || !this.#shouldEvict(call, ++reservation.idleSeconds))
+          continue;
         call.stalled();
         this.release(call);
       }

@@ -2,13 +2,13 @@ import { tell } from '../../base/core/call-listener.js';
 import type { Cancel } from '../../base/core/clock.js';
 import { isQuorateError, TimeoutError, type QuorateError } from '../../base/core/errors.js';
 import { warnOnce, type Report, type WarnOnce } from '../../base/core/report.js';
-import { isPromise } from '../../base/core/returned.js';
+import { isPromise } from '../../base/core/callback-results.js';
 import { after, onAbort } from '../../base/waiting/index.js';
 import { encodeMessage, type MethodCodecs } from './codecs.js';
 import type { StreamKind } from './contract.js';
 import { cancelled, isCallError } from './errors.js';
 import { parseMetadata, type AnswerMetadata, type Metadata } from './metadata.js';
-import type { Call, Ended, Observable } from './middleware.js';
+import type { Call, CallEndListener, ObservableCall } from './middleware.js';
 import type { OpenCalls } from './open-calls.js';
 
 /** Information about the call that a handler is serving. Pass it to nested calls: `{ within: context }`. */
@@ -76,15 +76,15 @@ export interface ArrivedCall {
 export type Deliver = (output: unknown, call: ArrivedCall, context: ServedCall) => unknown;
 
 /** A server's open calls whose handlers have accessed `signal`. */
-export type Signals = OpenCalls<ServedCall>;
+export type SignalledCalls = OpenCalls<ServedCall>;
 
 /** A deadline this near counts as reached: timers count whole milliseconds, and can fire a few too early. */
-const EARLY_MS = 5;
+const TIMER_SLACK_MS = 5;
 
 /** A caller's timeout starts before the server's, so it can arrive as a cancellation this long before the deadline. */
 const MAX_LAG_MS = 250;
 
-type Called = Pick<ServedCall, 'service' | 'method' | 'stream'>;
+type CallTarget = Pick<ServedCall, 'service' | 'method' | 'stream'>;
 
 /** Returns the warning function for middleware, which writes to the `log` of the call's server. */
 export function warnerOf(context: CallContext): WarnOnce {
@@ -92,7 +92,7 @@ export function warnerOf(context: CallContext): WarnOnce {
 }
 
 /** The context of one call while it is served. */
-export class ServedCall implements CallContext, Observable {
+export class ServedCall implements CallContext, ObservableCall {
   readonly service: string;
   readonly method: string;
   readonly stream: StreamKind;
@@ -109,21 +109,21 @@ export class ServedCall implements CallContext, Observable {
   readonly deadline: number;
   readonly warnOnce: WarnOnce;
   readonly #call: ArrivedCall;
-  readonly #signals: Signals;
+  readonly #signals: SignalledCalls;
   readonly #report: Report<[CallContext]>;
   #metadata: Metadata | null = null;
   #controller: AbortController | null = null;
   #unwatch: (() => void) | null = null;
-  #observers: Ended[] | null = null;
-  #isOver = false;
+  #observers: CallEndListener[] | null = null;
+  #isEnded = false;
   #graceMs = 0;
   #alwaysOutlasts = false;
   #cancelGrace: Cancel | null = null;
 
   constructor(
-    { service, method, stream }: Called,
+    { service, method, stream }: CallTarget,
     call: ArrivedCall,
-    signals: Signals,
+    signals: SignalledCalls,
     report: Report<[CallContext]>,
     warnOnce: WarnOnce,
   ) {
@@ -200,7 +200,7 @@ export class ServedCall implements CallContext, Observable {
   outlastCaller(graceMs: number, when: 'always' | 'after-timeout'): void {
     this.#graceMs = graceMs;
     this.#alwaysOutlasts = when === 'always';
-    if (!this.#alwaysOutlasts && this.#controller === null) this.#makeController(); // needed to detect the caller's cancellation
+    if (!this.#alwaysOutlasts && this.#controller === null) this.#createController(); // needed to detect the caller's cancellation
   }
 
   /**
@@ -210,10 +210,10 @@ export class ServedCall implements CallContext, Observable {
   serverCloses(): void {
     if (this.#alwaysOutlasts) return;
     this.#graceMs = 0;
-    if (this.#cancelGrace !== null) this.abort(this.#timeout());
+    if (this.#cancelGrace !== null) this.abort(this.#timeoutError());
   }
 
-  #callerLeft(reason: unknown): void {
+  #onCallerGone(reason: unknown): void {
     const hasTimedOut = this.hasExpired || this.#callerLeftMs < Math.min(MAX_LAG_MS, this.#call.timeoutMs / 4);
     if (this.#graceMs === 0 || !(this.#alwaysOutlasts || hasTimedOut)) this.abort(reason);
     else this.#cancelGrace ??= after(this.#signals.clock, this.#graceMs, () => this.abort(reason));
@@ -221,15 +221,15 @@ export class ServedCall implements CallContext, Observable {
 
   /** Created lazily: most handlers never use it, and a signal with a deadline costs more than the rest of a call. */
   get signal(): AbortSignal {
-    return (this.#controller ?? this.#makeController()).signal;
+    return (this.#controller ?? this.#createController()).signal;
   }
 
-  #makeController(): AbortController {
+  #createController(): AbortController {
     const controller = (this.#controller = new AbortController());
     const { signal } = this.#call.caller;
-    if (signal.aborted) this.#callerLeft(signal.reason);
-    if (controller.signal.aborted || this.#isOver) return controller;
-    this.#unwatch = onAbort(signal, () => this.#callerLeft(signal.reason));
+    if (signal.aborted) this.#onCallerGone(signal.reason);
+    if (controller.signal.aborted || this.#isEnded) return controller;
+    this.#unwatch = onAbort(signal, () => this.#onCallerGone(signal.reason));
     this.#signals.add(this);
     return controller;
   }
@@ -237,10 +237,10 @@ export class ServedCall implements CallContext, Observable {
   /** Handles the deadline. The server enforces it itself, because the caller's cancellation message can be lost. */
   expire(): void {
     this.hasExpired = true;
-    this.#callerLeft(this.#timeout());
+    this.#onCallerGone(this.#timeoutError());
   }
 
-  #timeout(cause?: unknown): TimeoutError {
+  #timeoutError(cause?: unknown): TimeoutError {
     return new TimeoutError(`${this.service}/${this.method}`, this.#call.timeoutMs, { cause });
   }
 
@@ -254,7 +254,7 @@ export class ServedCall implements CallContext, Observable {
    * whichever timer fires first.
    */
   causeOf(error: unknown): unknown {
-    if (isCallError(error, 'timeout') && this.timeLeftMs < EARLY_MS) return this.#timeout(error);
+    if (isCallError(error, 'timeout') && this.timeLeftMs < TIMER_SLACK_MS) return this.#timeoutError(error);
     const signal = this.#controller?.signal;
     const { name, cause } = Object(error) as Partial<Error>;
     if (name !== 'AbortError') return error;
@@ -270,12 +270,12 @@ export class ServedCall implements CallContext, Observable {
 
   /** The error that the caller saw when it stopped waiting. */
   givenUp(): QuorateError {
-    if (this.#callerLeftMs < EARLY_MS) return this.#timeout();
+    if (this.#callerLeftMs < TIMER_SLACK_MS) return this.#timeoutError();
     return this.#call.endedWith ?? cancelled();
   }
 
-  observe(ended: Ended, isLog: boolean): boolean {
-    if (this.#isOver) return false;
+  observe(ended: CallEndListener, isLog: boolean): boolean {
+    if (this.#isEnded) return false;
     (this.#observers ??= []).push(ended);
     this.isLogged ||= isLog;
     return true;
@@ -283,7 +283,7 @@ export class ServedCall implements CallContext, Observable {
 
   /** Ends the call with the code that the caller received, and notifies observing middleware, innermost first. */
   end(code: string, error: unknown): void {
-    this.#isOver = true;
+    this.#isEnded = true;
     if (this.#observers !== null) for (const ended of this.#observers.reverse()) tell(() => ended(code, error));
     if (this.#controller === null) return;
     this.#unwatch?.();

@@ -9,7 +9,7 @@ import { checkCodecs, type CallCodec } from './codecs.js';
 import type { ClientSettings } from './service-client.js';
 
 /** The validated options that all load-balancing clients share. */
-export interface ClientRules
+export interface ResolvedClientOptions
   extends Omit<AttemptsOptions, 'sender' | 'onNoServer'>, Omit<ClientSettings, 'send' | 'warnOnce'> {
   readonly codecs: readonly CallCodec[];
 }
@@ -18,7 +18,7 @@ export interface ClientRules
 export function checkClientOptions(
   options: Omit<RpcClientOptions, 'transport' | 'servers'>,
   client: object,
-): ClientRules {
+): ResolvedClientOptions {
   const { random = systemRandom, hedgeMs } = options;
   const clock = checkClock(options.clock);
   return {

@@ -11,7 +11,7 @@ import type { Methods, ServiceDefinition } from './contract.js';
 import { Endpoint } from './endpoint.js';
 import type { Middleware } from './middleware.js';
 import type { OutgoingCall } from './outgoing-call.js';
-import { Servers, type RpcServers } from './servers.js';
+import { RpcServerList, type RpcServers } from './servers.js';
 import { serviceClient, type ClientSettings, type ServiceClient } from './service-client.js';
 import { TransportAddresses, TransportSender } from './transport-sender.js';
 
@@ -77,32 +77,34 @@ const KEYS =
 export class RpcClient implements AsyncDisposable {
   readonly #endpoint: Endpoint;
   readonly #addresses: TransportAddresses;
-  readonly #servers: Servers;
+  readonly #servers: RpcServerList;
   /** Builds the call settings for a service, which may have its own codec. */
-  readonly #settingsWith: (own: CallCodec | undefined) => ClientSettings;
+  readonly #settingsWith: (serviceCodec: CallCodec | undefined) => ClientSettings;
 
   /** @throws InvalidOptionError */
   constructor(options: RpcClientOptions) {
     const { transport } = checkOptions('options', options, 'an object with transport and servers');
     checkOptionKeys('rpcClient', options, KEYS);
-    const { middleware, timeoutMs, codecs, ...rules } = checkClientOptions(options, this);
-    const { clock, balancer } = rules;
+    const { middleware, timeoutMs, codecs, ...settings } = checkClientOptions(options, this);
+    const { clock, balancer } = settings;
     this.#endpoint = Endpoint.of(transport, clock);
     this.#addresses = new TransportAddresses(transport);
     try {
-      this.#servers = new Servers(options, this.#addresses, balancer, clock);
+      this.#servers = new RpcServerList(options, this.#addresses, balancer, clock);
     } catch (error) {
       void this.#endpoint.removeClient(this);
       throw error;
     }
     this.#endpoint.addClient(this);
-    const common = new TransportSender(this.#endpoint, codecs, rules);
-    this.#settingsWith = (own) => {
+    const defaultSender = new TransportSender(this.#endpoint, codecs, settings);
+    this.#settingsWith = (serviceCodec) => {
       const sender =
-        own === undefined ? common : new TransportSender(this.#endpoint, preferredCodecs(own, codecs), rules);
-      const shared = { ...rules, sender, health: this.#servers, onNoServer: this.#servers.takeAll };
+        serviceCodec === undefined
+          ? defaultSender
+          : new TransportSender(this.#endpoint, preferredCodecs(serviceCodec, codecs), settings);
+      const shared = { ...settings, sender, health: this.#servers, onNoServer: this.#servers.restoreAll };
       const send: ClientSettings['send'] = (input, call) => new Attempts(shared, input, call).send();
-      return { middleware, timeoutMs, codecs, warnOnce: rules.warnOnce, send: this.#servers.explaining(send) };
+      return { middleware, timeoutMs, codecs, warnOnce: settings.warnOnce, send: this.#servers.withDiagnostics(send) };
     };
   }
 
@@ -116,7 +118,7 @@ export class RpcClient implements AsyncDisposable {
 
   /** Called when a server announces that it stops soon and wants no further calls. @internal */
   serverLeaves(server: NodeId): void {
-    this.#servers.leaves(server);
+    this.#servers.avoid(server);
   }
 
   /**

@@ -3,12 +3,12 @@ import type { Codec } from '../../base/core/codec.js';
 import { InvalidOptionError, isQuorateError, MalformedError } from '../../base/core/errors.js';
 import { checkList } from '../../base/core/options.js';
 import { reasonOf } from '../../base/core/reason.js';
-import { warningTo, type WarnOnce } from '../../base/core/report.js';
+import { redirectWarnings, type WarnOnce } from '../../base/core/report.js';
 import { RequestError } from '../../io/requests/request.js';
 import { notEncodable } from './errors.js';
 import { json } from './json.js';
 import type { ServiceMethod } from './protobuf/reflected.js';
-import { messagePack } from './whole-texts.js';
+import { messagePack } from './lone-surrogates.js';
 
 /** Encodes the inputs and outputs of calls as bytes, as {@link protobufCodec} does. */
 export interface CallCodec {
@@ -52,8 +52,8 @@ export const COMMON_CODECS: ReadonlyMap<string, Codec> = new Map([
 ]);
 
 /** The error for a content type that a method does not support. */
-export function unsupported(type: string, known: Iterable<string>): RequestError {
-  const remedy = `use ${[...known].join(' or ')}`;
+export function unsupportedTypeError(type: string, supported: Iterable<string>): RequestError {
+  const remedy = `use ${[...supported].join(' or ')}`;
   return new RequestError('unsupported-type', `the content type ${type.slice(0, 80)} is not supported; ${remedy}`);
 }
 
@@ -77,20 +77,23 @@ export function checkCodecs(codecs: Iterable<CallCodec> = []): readonly CallCode
 const CONTENT_TYPE = /^[a-z0-9.+-]+\/[a-z0-9.+-]+$/;
 
 /** A service's codecs in order of preference: the service's own codec, then the client's. */
-export function preferredCodecs(own: CallCodec | undefined, given: readonly CallCodec[]): readonly CallCodec[] {
-  return own === undefined ? given : [own, ...given];
+export function preferredCodecs(
+  serviceCodec: CallCodec | undefined,
+  clientCodecs: readonly CallCodec[],
+): readonly CallCodec[] {
+  return serviceCodec === undefined ? clientCodecs : [serviceCodec, ...clientCodecs];
 }
 
 /** Wraps a method's codecs (MessagePack by default) so that their warnings go to the owning client or server. */
-export function ownedBy(
+export function withWarnings(
   owner: WarnOnce,
   codecs: MethodCodecs = { input: messagePack, output: messagePack },
 ): MethodCodecs {
-  const owned = (codec: Codec): Codec => ({
-    encode: (value) => warningTo(owner, () => codec.encode(value)),
-    decode: (bytes) => warningTo(owner, () => codec.decode(bytes)),
+  const wrap = (codec: Codec): Codec => ({
+    encode: (value) => redirectWarnings(owner, () => codec.encode(value)),
+    decode: (bytes) => redirectWarnings(owner, () => codec.decode(bytes)),
   });
-  return { ...codecs, input: owned(codecs.input), output: owned(codecs.output) };
+  return { ...codecs, input: wrap(codecs.input), output: wrap(codecs.output) };
 }
 
 /** Encodes a value. `null` and `undefined` bypass the codec, which may not support them, and yield `null`. */

@@ -9,7 +9,7 @@ import {
   type SchemaResult,
   type StandardSchema,
 } from '../../base/core/standard-schema.js';
-import { isPromise } from '../../base/core/returned.js';
+import { isPromise } from '../../base/core/callback-results.js';
 import { RequestError } from '../../io/requests/request.js';
 import type { CallCodec } from './codecs.js';
 
@@ -178,12 +178,12 @@ export function defineService<M extends Methods>(
     throw new InvalidOptionError('name', name, allowed);
   }
   const entries: readonly [string, unknown][] = checkRecord('methods', methods, 'an object such as { get: method() }');
-  for (const [key, given] of entries) {
+  for (const [key, definition] of entries) {
     if (!METHOD_NAME.test(key) || isReserved(key)) {
       const allowed = '1 to 64 letters, digits and underscores, begin with a letter, and not be then or constructor';
       throw new InvalidOptionError('a name in methods', key, allowed);
     }
-    checkSchema(`methods.${key}.input`, (Object(given) as Method).input);
+    checkSchema(`methods.${key}.input`, (Object(definition) as Method).input);
   }
   return Object.freeze({ name, methods, ...(exact && { exact }) });
 }

@@ -4,13 +4,13 @@ import type { NodeId } from '../../base/core/node-id.js';
 import { checkOptions } from '../../base/core/options.js';
 import type { Transport } from '../../base/core/transport.js';
 import { ChannelRequests, RequestError } from '../../io/requests/request.js';
-import { unsent, type RequestContext } from '../../io/requests/serve.js';
+import { replyDroppedEnvelope, type RequestContext } from '../../io/requests/serve.js';
 import type { Deliver, ServedCall } from './call-context.js';
 import { notEncodable } from './errors.js';
 import type { RpcServer } from './server.js';
 import { Streams } from './streams/streams.js';
-import { WaitingReplies, type Unsent } from './waiting-replies.js';
-import { checkTexts } from './whole-texts.js';
+import { WaitingReplies, type UnsentReason } from './waiting-replies.js';
+import { checkSurrogates } from './lone-surrogates.js';
 import { parseHead } from './wire.js';
 
 /** The channel of all calls. */
@@ -46,7 +46,7 @@ export class Endpoint {
         handler: (body, context) => this.#answer(body, context),
         onError: () => {}, // the RPC server has already reported the error and its cause
       },
-      (body, from, message) => this.#overloaded(body, from, message),
+      (body, from, message) => this.#recordOverload(body, from, message),
     );
   }
 
@@ -110,9 +110,9 @@ export class Endpoint {
   /** Sends the output of a call that came on this transport. */
   readonly deliver: Deliver = (output, call, context) => {
     const caller = call.caller as RequestContext;
-    let reason: Unsent;
+    let reason: UnsentReason;
     try {
-      reason = this.requests.tryReply(caller, checkTexts(output));
+      reason = this.requests.tryReply(caller, checkSurrogates(output));
     } catch (cause) {
       throw notEncodable('the codec of the transport', cause);
     }
@@ -120,7 +120,8 @@ export class Endpoint {
   };
 
   #deliverLater(output: unknown, caller: RequestContext, context: ServedCall): Promise<null> {
-    const send = (copy: unknown): Unsent => (context.isGivenUp ? 'cancelled' : this.requests.tryReply(caller, copy));
+    const send = (copy: unknown): UnsentReason =>
+      context.isGivenUp ? 'cancelled' : this.requests.tryReply(caller, copy);
     this.#waiting ??= new WaitingReplies(this.#clock);
     return this.#waiting.add(caller.from, output, send).then((reason) => checkSent(reason, caller, context));
   }
@@ -131,7 +132,7 @@ export class Endpoint {
     return new Set(peers.filter(({ connected }) => connected).map(({ id }) => id));
   }
 
-  #overloaded(body: unknown, from: NodeId, message: string): void {
+  #recordOverload(body: unknown, from: NodeId, message: string): void {
     if (!Array.isArray(body) || typeof body[0] !== 'string') return;
     const { path, metadata } = parseHead(body[0]);
     this.#server?.recordRefusal(path, { from, metadata }, new RequestError('overloaded', message));
@@ -146,9 +147,9 @@ export class Endpoint {
   }
 }
 
-function checkSent(reason: Unsent, caller: RequestContext, context: ServedCall): null {
+function checkSent(reason: UnsentReason, caller: RequestContext, context: ServedCall): null {
   if (reason === null) return null;
   if (reason === 'cancelled') throw context.givenUp();
-  const { code, message, outcome, details } = unsent(reason, caller.run, caller.id);
+  const { code, message, outcome, details } = replyDroppedEnvelope(reason, caller.run, caller.id);
   throw new RequestError(code, message, { outcome, details });
 }

@@ -1,4 +1,4 @@
-import { Gathered } from '../../base/core/body.js';
+import { ByteCollector } from '../../base/core/body.js';
 import { MalformedError, QuorateError } from '../../base/core/errors.js';
 
 /** A message in a gRPC or Connect stream. On the wire it is one flags byte, a four-byte length, and the payload. */
@@ -20,10 +20,10 @@ export function envelope(
   allocate = (length: number): Uint8Array => new Uint8Array(length),
 ): Uint8Array {
   const { length } = bytes;
-  const whole = allocate(PREFIX_BYTES + length);
-  whole.set([flags, length >>> 24, length >>> 16, length >>> 8, length]);
-  whole.set(bytes, PREFIX_BYTES);
-  return whole;
+  const frame = allocate(PREFIX_BYTES + length);
+  frame.set([flags, length >>> 24, length >>> 16, length >>> 8, length]);
+  frame.set(bytes, PREFIX_BYTES);
+  return frame;
 }
 
 /** The error for a message past the limit. @param remedy - names the option */
@@ -34,25 +34,25 @@ export function tooLarge(maxBytes: number, remedy: string): QuorateError {
 /** Splits a byte stream into messages, regardless of chunk boundaries. */
 export interface Framing {
   /** How many bytes of an incomplete message have arrived. */
-  readonly heldBytes: number;
+  readonly bufferedBytes: number;
   /**
    * Consumes a chunk, and calls `onMessage` for each completed message. Messages may share memory with the chunk.
    *
    * @throws QuorateError with code `too-large` as soon as a message is known to exceed the limit
    */
-  push(piece: Uint8Array, found: (envelope: Envelope) => void): void;
+  push(chunk: Uint8Array, onMessage: (envelope: Envelope) => void): void;
   /** Signals the end of the stream. @throws MalformedError if a message is incomplete */
-  end(found: (envelope: Envelope) => void): void;
+  end(onMessage: (envelope: Envelope) => void): void;
 }
 
 /** Parses the length-prefixed messages of gRPC and Connect. */
 export class EnvelopeReader implements Framing {
   readonly #maxBytes: number;
   readonly #remedy: string;
-  readonly #gathered = new Gathered();
+  readonly #buffer = new ByteCollector();
   /** The flags of the current message; -1 while waiting for a prefix. */
   #flags = -1;
-  #awaited = PREFIX_BYTES;
+  #expectedBytes = PREFIX_BYTES;
 
   /** @param remedy - the advice to include in the `too-large` error */
   constructor(maxBytes: number, remedy: string) {
@@ -60,33 +60,33 @@ export class EnvelopeReader implements Framing {
     this.#remedy = remedy;
   }
 
-  get heldBytes(): number {
-    return this.#gathered.length;
+  get bufferedBytes(): number {
+    return this.#buffer.length;
   }
 
-  push(piece: Uint8Array, found: (envelope: Envelope) => void): void {
-    for (let at = 0; ;) {
-      const missing = this.#awaited - this.#gathered.length;
-      const part = piece.subarray(at, (at += missing));
-      if (part.length < this.#awaited) this.#gathered.add(part);
+  push(chunk: Uint8Array, onMessage: (envelope: Envelope) => void): void {
+    for (let offset = 0; ;) {
+      const missing = this.#expectedBytes - this.#buffer.length;
+      const part = chunk.subarray(offset, (offset += missing));
+      if (part.length < this.#expectedBytes) this.#buffer.add(part);
       if (part.length < missing) return;
-      const bytes = part.length === this.#awaited ? part : this.#gathered.take();
+      const bytes = part.length === this.#expectedBytes ? part : this.#buffer.take();
       if (this.#flags === -1) this.#readPrefix(bytes);
       else {
-        found({ flags: this.#flags, bytes });
-        [this.#flags, this.#awaited] = [-1, PREFIX_BYTES];
+        onMessage({ flags: this.#flags, bytes });
+        [this.#flags, this.#expectedBytes] = [-1, PREFIX_BYTES];
       }
     }
   }
 
   end(): void {
-    if (this.#flags !== -1 || this.#gathered.length > 0)
+    if (this.#flags !== -1 || this.#buffer.length > 0)
       throw new MalformedError('the stream ended in the middle of a message');
   }
 
   #readPrefix(prefix: Uint8Array): void {
     const length = prefix[1]! * 2 ** 24 + ((prefix[2]! << 16) | (prefix[3]! << 8) | prefix[4]!);
     if (length > this.#maxBytes) throw tooLarge(this.#maxBytes, this.#remedy);
-    [this.#flags, this.#awaited] = [prefix[0]!, length];
+    [this.#flags, this.#expectedBytes] = [prefix[0]!, length];
   }
 }

@@ -3,16 +3,16 @@ import { reasonOf, retryAfterOf } from '../../base/core/reason.js';
 import { RequestError } from '../../io/requests/request.js';
 
 /** The errors with which this process's outgoing calls have failed. */
-const ofCalls = new WeakSet<object>();
+const callErrors = new WeakSet<object>();
 
 /** Marks an error as coming from an outgoing call, to distinguish it from errors that a handler creates itself. */
-export function noteCallError(error: unknown): void {
-  if (typeof error === 'object' && error !== null) ofCalls.add(error);
+export function markCallError(error: unknown): void {
+  if (typeof error === 'object' && error !== null) callErrors.add(error);
 }
 
 /** Whether the error came from an outgoing call and has the given code. */
 export function isCallError(error: unknown, code: string): boolean {
-  return isQuorateError(error, code) && ofCalls.has(error);
+  return isQuorateError(error, code) && callErrors.has(error);
 }
 
 /**
@@ -23,16 +23,16 @@ export function isCallError(error: unknown, code: string): boolean {
  */
 function errorOfHandler(error: unknown): unknown {
   if (!isQuorateError(error)) return error; // later converted to `internal`
-  if (ofCalls.has(error)) {
+  if (callErrors.has(error)) {
     // Preserve the original error code through any number of services.
     const { code: inner } = Object((error as RequestError).details) as { readonly code?: unknown };
-    const isPassedOn = error.code === 'dependency-failed' && typeof inner === 'string';
-    const message = isPassedOn ? error.message : `a nested call failed (${error.code}): ${error.message}`;
-    const details = { code: isPassedOn ? inner : error.code };
+    const isPropagated = error.code === 'dependency-failed' && typeof inner === 'string';
+    const message = isPropagated ? error.message : `a nested call failed (${error.code}): ${error.message}`;
+    const details = { code: isPropagated ? inner : error.code };
     const retryAfterMs = retryAfterOf(error);
     return new RequestError('dependency-failed', message, { outcome: 'unknown', cause: error, details, retryAfterMs });
   }
-  return hasBrand(error, 'RequestError') ? error : afterEffect(error);
+  return hasBrand(error, 'RequestError') ? error : withUnknownOutcome(error);
 }
 
 /**
@@ -41,20 +41,20 @@ function errorOfHandler(error: unknown): unknown {
  * @param hasBegun - whether the handler was called
  */
 export function errorForCaller(error: unknown, hasBegun: boolean): QuorateError {
-  const told = hasBegun ? errorOfHandler(error) : error;
-  if (isQuorateError(told) && told.code !== 'internal') return told;
+  const converted = hasBegun ? errorOfHandler(error) : error;
+  if (isQuorateError(converted) && converted.code !== 'internal') return converted;
   const message = 'the call failed on the server; the option onError of rpcServer gets the reason';
   return new RequestError('internal', message, { outcome: hasBegun ? 'unknown' : 'failed' });
 }
 
 /** Changes an error's outcome from `failed` to `unknown`, for a call that may already have taken effect. */
-export function afterEffect(error: unknown): unknown {
+export function withUnknownOutcome(error: unknown): unknown {
   if (!isQuorateError(error) || error.outcome === 'unknown') return error;
   const { code, message, details } = error as RequestError;
   const retryAfterMs = retryAfterOf(error);
-  const told = new RequestError(code, message, { outcome: 'unknown', cause: error, details, retryAfterMs });
-  if (ofCalls.has(error)) ofCalls.add(told);
-  return told;
+  const converted = new RequestError(code, message, { outcome: 'unknown', cause: error, details, retryAfterMs });
+  if (callErrors.has(error)) callErrors.add(converted);
+  return converted;
 }
 
 /** The error that logs, metrics and spans record for a cancelled call. */
@@ -63,21 +63,21 @@ export function cancelled(): RequestError {
 }
 
 /** The error for an output that cannot be encoded. The call has still taken effect. */
-export function notEncodable(what: string, cause: unknown): RequestError {
-  const message = `the handler returned a value that ${what} cannot hold: ${reasonOf(cause)}`;
+export function notEncodable(codecName: string, cause: unknown): RequestError {
+  const message = `the handler returned a value that ${codecName} cannot hold: ${reasonOf(cause)}`;
   return new RequestError('internal', message, { outcome: 'unknown', cause });
 }
 
 /**
  * Returns an error that is safe to send to a client: a library error unchanged, and any other as a generic `internal`.
  */
-export function toldOf(error: unknown): QuorateError {
+export function toPublicError(error: unknown): QuorateError {
   if (isQuorateError(error)) return error;
   return new RequestError('internal', 'the server could not answer', { outcome: 'unknown' });
 }
 
 /** The error for a call that exceeds `maxCalls`. */
-export function tooMany(maxCalls: number): QuorateError {
+export function tooManyCallsError(maxCalls: number): QuorateError {
   return new RequestError(
     'overloaded',
     `the server has ${maxCalls} open calls; try again later, or raise its maxCalls`,

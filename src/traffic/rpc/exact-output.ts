@@ -10,12 +10,13 @@ type Fields = Record<string, unknown>;
  * The `recordReads` copies of objects whose keys were enumerated, as by a spread. Reading a field of such an object
  * does not show that the schema needs it.
  */
-const listed = /* @__PURE__ */ new WeakSet<object>();
+const enumerated = /* @__PURE__ */ new WeakSet<object>();
 
 /** The limit on trial parses, each of which parses the whole output. */
 const MAX_TRIALS = 500;
 
-const UNCLEAR = 'cannot tell which fields the output schema needs; convert the value in the handler, not in the schema';
+const UNKNOWN_FIELDS_MESSAGE =
+  'cannot tell which fields the output schema needs; convert the value in the handler, not in the schema';
 
 /**
  * Validates a handler's output, and returns it without the fields that are outside the schema. May return a promise.
@@ -44,8 +45,8 @@ async function strip(schema: AnySchema, output: unknown, parsed: unknown): Promi
   if (isPlain(parsed) && (await parsesTo(schema, parsed, parsed))) return parsed;
   const { proxy, read } = recordReads(output);
   readAll(valueOf(await validate(schema, proxy))); // include values that the schema passes through, as `z.unknown()` does
-  const fewer = withKeysOf(parsed, read); // some libraries copy all fields, and then delete the unknown ones
-  return withoutUnneeded(schema, (await parsesTo(schema, fewer, parsed)) ? fewer : read, parsed);
+  const reduced = withKeysOf(parsed, read); // some libraries copy all fields, and then delete the unknown ones
+  return withoutUnneeded(schema, (await parsesTo(schema, reduced, parsed)) ? reduced : read, parsed);
 }
 
 /**
@@ -53,40 +54,40 @@ async function strip(schema: AnySchema, output: unknown, parsed: unknown): Promi
  * object reads all its fields.
  */
 async function withoutUnneeded(schema: AnySchema, read: unknown, parsed: unknown): Promise<unknown> {
-  const doubtful = new Set<string>();
-  filterDoubtful(parsed, read, (field) => {
-    if (doubtful.add(field).size > MAX_TRIALS) throw new TypeError(UNCLEAR);
+  const candidates = new Set<string>();
+  filterCandidates(parsed, read, (field) => {
+    if (candidates.add(field).size > MAX_TRIALS) throw new TypeError(UNKNOWN_FIELDS_MESSAGE);
     return true;
   });
-  if (doubtful.size > 0 && !(await parsesTo(schema, read, parsed))) throw new TypeError(UNCLEAR);
+  if (candidates.size > 0 && !(await parsesTo(schema, read, parsed))) throw new TypeError(UNKNOWN_FIELDS_MESSAGE);
   const dropped = new Set<string>();
-  let least = read;
-  for (const field of doubtful) {
+  let minimal = read;
+  for (const field of candidates) {
     dropped.add(field);
-    const fewer = filterDoubtful(parsed, read, (one) => !dropped.has(one));
-    if (await parsesTo(schema, fewer, parsed)) least = fewer;
+    const reduced = filterCandidates(parsed, read, (current) => !dropped.has(current));
+    if (await parsesTo(schema, reduced, parsed)) minimal = reduced;
     else dropped.delete(field);
   }
-  return least;
+  return minimal;
 }
 
 /**
  * Copies a value, filtering with `keep` each field of an enumerated object that the parsed `model` lacks. Array items
  * of the same shape share their field ids, so a longer array needs no extra trials.
  */
-function filterDoubtful(model: unknown, value: unknown, keep: (field: string) => boolean, path = ''): unknown {
+function filterCandidates(model: unknown, value: unknown, keep: (field: string) => boolean, path = ''): unknown {
   const parsed = (model instanceof Map ? Object.fromEntries(model) : isContainer(model) ? model : {}) as Fields;
-  if (Array.isArray(value)) return value.map((item, i) => filterDoubtful(parsed[i], item, keep, path));
+  if (Array.isArray(value)) return value.map((item, i) => filterCandidates(parsed[i], item, keep, path));
   if (!hasFields(value)) return value;
   const shape = Object.keys(parsed)
     .filter((key) => parsed[key] !== undefined && parsed[key] !== null)
     .join();
   const fields = Object.entries(value).flatMap(([key, field]) => {
-    const isDoubtful = listed.has(value) && field !== undefined && parsed[key] === undefined;
-    if (isDoubtful && !keep(JSON.stringify([path, key, shape]))) return [];
+    const isCandidate = enumerated.has(value) && field !== undefined && parsed[key] === undefined;
+    if (isCandidate && !keep(JSON.stringify([path, key, shape]))) return [];
     const inner = key in parsed ? parsed[key] : Object.values(parsed).find((renamed) => isEqual(renamed, field));
-    const isRecordEntry = listed.has(value) && !isDoubtful;
-    return [[key, filterDoubtful(inner, field, keep, `${path}/${isRecordEntry ? '*' : key}`)] as const];
+    const isRecordEntry = enumerated.has(value) && !isCandidate;
+    return [[key, filterCandidates(inner, field, keep, `${path}/${isRecordEntry ? '*' : key}`)] as const];
   });
   return Object.fromEntries(fields);
 }
@@ -120,7 +121,7 @@ function recordReads(value: unknown): { readonly proxy: unknown; readonly read: 
     return proxies.get(key);
   };
   const ownKeys = (target: object): (string | symbol)[] => {
-    listed.add(read);
+    enumerated.add(read);
     return Reflect.ownKeys(target);
   };
   // The target is a copy, because a proxy cannot replace the fields of a frozen object.
@@ -134,8 +135,9 @@ function recordReads(value: unknown): { readonly proxy: unknown; readonly read: 
 }
 
 function readAll(value: unknown): void {
-  const found = new Set([value]);
-  for (const one of found) if (isContainer(one)) for (const inner of Object.values(contentsOf(one))) found.add(inner);
+  const visited = new Set([value]);
+  for (const current of visited)
+    if (isContainer(current)) for (const inner of Object.values(contentsOf(current))) visited.add(inner);
 }
 
 function withKeysOf(model: unknown, value: unknown): unknown {
@@ -143,9 +145,9 @@ function withKeysOf(model: unknown, value: unknown): unknown {
     return value.slice(0, model.length).map((item, i) => withKeysOf(model[i], item));
   if (!hasFields(model) || !hasFields(value)) return value;
   const keys = Object.keys(value).filter((key) => key in model);
-  const fewer = Object.fromEntries(keys.map((key) => [key, withKeysOf(model[key], value[key])]));
-  if (listed.has(value)) listed.add(fewer);
-  return fewer;
+  const reduced = Object.fromEntries(keys.map((key) => [key, withKeysOf(model[key], value[key])]));
+  if (enumerated.has(value)) enumerated.add(reduced);
+  return reduced;
 }
 
 /** Instances of classes are equal only if they are identical, since they may have private state. */

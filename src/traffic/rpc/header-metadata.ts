@@ -1,4 +1,4 @@
-import { unlessThrown } from '../../base/core/returned.js';
+import { tryOrUndefined } from '../../base/core/callback-results.js';
 import { notEncodable } from './errors.js';
 import { formatMetadata, warnOfDropped, type Metadata } from './metadata.js';
 
@@ -6,14 +6,14 @@ import { formatMetadata, warnOfDropped, type Metadata } from './metadata.js';
  * Protocol and hop-by-hop headers, which are not metadata. They can appear when a handler forwards all its incoming
  * metadata.
  */
-const OWN_FIELDS =
+const RESERVED_HEADERS =
   /^(:|grpc-(?!trace-bin$|tags-bin$)|connect-(protocol-version|timeout-ms|\w+-encoding)$|(connection|content-(type|encoding|length)|expect|host|http2-settings|keep-alive|proxy-connection|te|timeout-ms|transfer-encoding|upgrade)$)/;
 
 /** Extracts metadata from headers. Values of `-bin` headers stay in base64, with padding added. */
 export function metadataOf(fields: Readonly<Record<string, unknown>>): Metadata {
   const metadata: Metadata = {};
   for (const name in fields) {
-    if (OWN_FIELDS.test(name)) continue;
+    if (RESERVED_HEADERS.test(name)) continue;
     const value = String(fields[name]);
     metadata[name] = name.endsWith('-bin') ? value.split(',').map(padded).join() : value;
   }
@@ -29,7 +29,7 @@ function padded(base64: string): string {
 export function withMetadata(fields: Record<string, unknown>, metadata: Readonly<Metadata>): Record<string, string> {
   formatMetadata(metadata); // called only to validate
   for (const name in metadata) {
-    if (OWN_FIELDS.test(name)) {
+    if (RESERVED_HEADERS.test(name)) {
       if (name.startsWith('grpc-')) warnOfDropped(name, 'gRPC reserves names that begin with grpc-; rename it');
       continue;
     }
@@ -54,8 +54,8 @@ export function checkedFields(fields: Record<string, unknown>, metadata: Metadat
 }
 
 /** Returns the metadata, or an empty object if it is invalid, so that an error can still be sent. */
-export function unlessInvalid(metadata: Metadata): Metadata {
-  return unlessThrown(() => withMetadata({}, metadata)) === undefined ? {} : metadata;
+export function validOrEmpty(metadata: Metadata): Metadata {
+  return tryOrUndefined(() => withMetadata({}, metadata)) === undefined ? {} : metadata;
 }
 
 /** Headers as name-value pairs. A name may repeat. */

@@ -1,21 +1,21 @@
 import { TimeoutError, type QuorateError } from '../../base/core/errors.js';
-import { warningTo, type Report } from '../../base/core/report.js';
+import { redirectWarnings, type Report } from '../../base/core/report.js';
 import { Interruptible } from '../../base/waiting/index.js';
 import { RequestError } from '../../io/requests/request.js';
 import { SMALL_BYTES } from './budget.js';
 import type { ArrivedCall, Deliver, ServedStreams } from './call-context.js';
 import { decodeValue, encodeMessage, type MethodCodecs } from './codecs.js';
 import { streamsOutput, type StreamKind } from './contract.js';
-import { afterEffect, notEncodable } from './errors.js';
-import { buffersFull, InputRoom, type Memory } from './memory.js';
-import type { Messages } from './messages.js';
+import { withUnknownOutcome, notEncodable } from './errors.js';
+import { buffersFull, InputQuota, type MessageMemory } from './memory.js';
+import type { MessageReader } from './message-reader.js';
 import { warnOfDropped, type AnswerMetadata, type Metadata } from './metadata.js';
 import type { RpcServer } from './server.js';
 import { sendEach } from './streams/send-each.js';
 
 /** The resources that all calls of a gRPC server or an HTTP handler share. */
-export interface Serving {
-  readonly memory: Memory;
+export interface ServerResources {
+  readonly memory: MessageMemory;
   readonly report: Report;
 }
 
@@ -42,30 +42,30 @@ export abstract class IncomingCall implements ArrivedCall, ServedStreams {
   /** When the call times out, by the server's clock. */
   deadline = Infinity;
   protected readonly server: RpcServer;
-  protected readonly room: InputRoom;
-  protected input: Messages | undefined;
+  protected readonly quota: InputQuota;
+  protected input: MessageReader | undefined;
   protected kind: StreamKind = 'none';
   codecs!: MethodCodecs;
   /** The content type of the answer. */
   protected type = '';
   /** Whether the status has been sent, or can no longer be sent. */
-  protected isOver = false;
+  protected isEnded = false;
   /** Defined while a large message is being written. */
   writing: Promise<void> | undefined;
   /** A copy of the headers that a stream has sent. */
   protected sentHeaders: Metadata | undefined;
-  readonly #serving: Serving;
+  readonly #resources: ServerResources;
   #sending: Interruptible | undefined;
   #controller: AbortController | undefined;
   #hasBegun = false;
   /** The encoded input of a call with no input stream, until it is decoded. */
   #message: Uint8Array | null = null;
 
-  constructor(server: RpcServer, serving: Serving, connection?: object) {
+  constructor(server: RpcServer, resources: ServerResources, connection?: object) {
     this.server = server;
-    this.#serving = serving;
+    this.#resources = resources;
     this.connection = connection ?? this;
-    this.room = new InputRoom(serving.memory, this.connection, (error) => this.end(error));
+    this.quota = new InputQuota(resources.memory, this.connection, (error) => this.end(error));
   }
 
   /** Whether the response can still be written. */
@@ -81,7 +81,7 @@ export abstract class IncomingCall implements ArrivedCall, ServedStreams {
   /** Writes a small message, and waits under backpressure. */
   protected abstract writeSmall(bytes: Uint8Array): Promise<void>;
   /** Writes one chunk of a large frame, and waits under backpressure. */
-  protected abstract writePiece(piece: Uint8Array): Promise<unknown>;
+  protected abstract writeChunk(chunk: Uint8Array): Promise<unknown>;
   /** Sends the output, unless it was streamed, and ends the response. */
   protected abstract succeed(output: Uint8Array | undefined): void;
   /** Ends the answer with an error, after the message that is being written. */
@@ -101,20 +101,20 @@ export abstract class IncomingCall implements ArrivedCall, ServedStreams {
       const reading = this.read()?.then((bytes) => void (this.#message = bytes));
       if (reading !== undefined) await reading;
       if (this.kind !== 'none') this.streams = this;
-      else if (this.#serving.memory.sending.isBehind(this)) await this.roomFor(0);
-      this.room.release();
-      if (this.isOver) return;
+      else if (this.#resources.memory.sending.isBacklogged(this)) await this.roomFor(0);
+      this.quota.release();
+      if (this.isEnded) return;
       const input =
         this.#message === null
           ? server.routes.get(this.path)?.noInput
-          : this.#logged(() => decodeValue(this.codecs.input, this.#message));
+          : this.#withWarnings(() => decodeValue(this.codecs.input, this.#message));
       this.#message = null;
       this.timeoutMs = this.deadline - server.clock.now();
       if (this.isTooLate()) return this.expire();
       this.#hasBegun = true;
       await server.answerBy(this.#deliver, this.path, input, this);
     } catch (error) {
-      this.room.release();
+      this.quota.release();
       this.refuse(error);
     }
     this.#releaseUnused();
@@ -122,14 +122,14 @@ export abstract class IncomingCall implements ArrivedCall, ServedStreams {
   }
 
   /** Sends the warnings of codecs and metadata to the server's log. */
-  #logged<Result>(call: () => Result): Result {
-    return warningTo(this.server.warnOnce, call);
+  #withWarnings<Result>(call: () => Result): Result {
+    return redirectWarnings(this.server.warnOnce, call);
   }
 
   #warnOfLateHeaders(sent: Metadata): void {
     const late = Object.entries(this.answerMetadata.headers).find(([name, value]) => sent[name] !== value);
     if (late !== undefined)
-      this.#logged(() => warnOfDropped(late[0], 'the headers were sent before; set it earlier, or use trailers'));
+      this.#withWarnings(() => warnOfDropped(late[0], 'the headers were sent before; set it earlier, or use trailers'));
   }
 
   /** Whether the deadline has passed, so that the handler must not start. */
@@ -138,18 +138,18 @@ export abstract class IncomingCall implements ArrivedCall, ServedStreams {
   }
 
   roomFor(bytes: number): Promise<void> | undefined {
-    return this.isOver ? undefined : this.#serving.memory.sending.reserve(this, bytes);
+    return this.isEnded ? undefined : this.#resources.memory.sending.reserve(this, bytes);
   }
 
   #releaseUnused(): void {
-    if (this.writing === undefined) this.#serving.memory.sending.release(this);
+    if (this.writing === undefined) this.#resources.memory.sending.release(this);
   }
 
   /** Ends the call, even if its handler is still running. @param abortReason - the reason for the handler's signal */
   end(reason: QuorateError, abortReason: unknown = reason): void {
-    if (this.isOver && this.writing === undefined) return;
+    if (this.isEnded && this.writing === undefined) return;
     this.fail(abortReason);
-    this.refuse(this.#hasBegun ? afterEffect(reason) : reason);
+    this.refuse(this.#hasBegun ? withUnknownOutcome(reason) : reason);
     this.abort(reason, abortReason);
     this.#releaseUnused();
   }
@@ -168,14 +168,14 @@ export abstract class IncomingCall implements ArrivedCall, ServedStreams {
     const reason = buffersFull(`a client stopped reading a large answer of ${this.path}`);
     this.end(reason);
     this.reset(reason);
-    this.#serving.report(reason);
+    this.#resources.report(reason);
   }
 
   protected refuse(error: unknown): void {
-    if (this.isOver) return;
-    this.isOver = true;
+    if (this.isEnded) return;
+    this.isEnded = true;
     if (!this.#hasBegun) this.server.recordRefusal(this.path, this, error);
-    this.#logged(() => this.sendError(error));
+    this.#withWarnings(() => this.sendError(error));
   }
 
   protected abort(reason: QuorateError, abortReason: unknown): void {
@@ -198,8 +198,8 @@ export abstract class IncomingCall implements ArrivedCall, ServedStreams {
   async *[Symbol.asyncIterator](): AsyncGenerator<unknown, void> {
     try {
       for (let bytes; (bytes = await this.input!.next()) !== undefined;) {
-        this.room.release();
-        yield this.#logged(this.decodeItem.bind(this, bytes));
+        this.quota.release();
+        yield this.#withWarnings(this.decodeItem.bind(this, bytes));
       }
     } finally {
       this.stopReading();
@@ -212,12 +212,12 @@ export abstract class IncomingCall implements ArrivedCall, ServedStreams {
 
   /** Called when the handler stops reading items. */
   protected stopReading(): void {
-    this.room.release();
+    this.quota.release();
   }
 
   sendAll(items: AsyncIterable<unknown> | Iterable<unknown>, report?: (error: unknown) => void): Promise<void> {
     const send = async (item: unknown): Promise<void> => {
-      await this.sending.wait(() => this.#logged(() => this.#sendItem(item)));
+      await this.sending.wait(() => this.#withWarnings(() => this.#sendItem(item)));
       this.sent++;
     };
     return sendEach(items, this.sending, send, report);
@@ -228,27 +228,27 @@ export abstract class IncomingCall implements ArrivedCall, ServedStreams {
    * but not its encoded bytes.
    */
   #sendItem(item: unknown, hasWaited = false): Promise<void> {
-    const { sending } = this.#serving.memory;
+    const { sending } = this.#resources.memory;
     const bytes = this.encode(item);
     this.sendHeaders();
     if (!hasWaited && bytes.length <= SMALL_BYTES) return this.writeSmall(bytes);
     const waiting = hasWaited ? undefined : sending.reserve(this, bytes.length);
     if (waiting === undefined) return this.writeLarge(bytes);
-    return waiting.then(() => (this.isOver ? undefined : this.#sendItem(item, true)));
+    return waiting.then(() => (this.isEnded ? undefined : this.#sendItem(item, true)));
   }
 
   protected writeLarge(bytes: Uint8Array): Promise<void> {
-    this.#serving.memory.sending.take(this, bytes.length);
-    return (this.writing = this.#writePieces(this.frame(bytes)));
+    this.#resources.memory.sending.take(this, bytes.length);
+    return (this.writing = this.#writeChunks(this.frame(bytes)));
   }
 
   /** Writes in chunks, to distinguish a slow client from a stalled one. May never settle if the stream closes. */
-  async #writePieces(framing: Uint8Array | Promise<Uint8Array>): Promise<void> {
-    const { sending } = this.#serving.memory;
+  async #writeChunks(framing: Uint8Array | Promise<Uint8Array>): Promise<void> {
+    const { sending } = this.#resources.memory;
     const frame = await framing;
-    for (let at = 0; at < frame.length && this.isOpen; at += SMALL_BYTES) {
-      await this.writePiece(frame.subarray(at, at + SMALL_BYTES));
-      sending.moved(this, SMALL_BYTES);
+    for (let offset = 0; offset < frame.length && this.isOpen; offset += SMALL_BYTES) {
+      await this.writeChunk(frame.subarray(offset, offset + SMALL_BYTES));
+      sending.recordProgress(this, SMALL_BYTES);
     }
     this.writing = undefined;
     sending.release(this);
@@ -256,8 +256,8 @@ export abstract class IncomingCall implements ArrivedCall, ServedStreams {
 
   readonly #deliver: Deliver = (output, _, context) => {
     if (this.endedWith !== undefined) throw context.givenUp();
-    this.succeed(streamsOutput(this.kind) ? undefined : this.#encodeOnly(output));
-    this.isOver = true;
+    this.succeed(streamsOutput(this.kind) ? undefined : this.#encodeSingle(output));
+    this.isEnded = true;
     return this.writing && this.sending.wait(() => this.writing); // a large response may still be aborted
   };
 
@@ -265,10 +265,10 @@ export abstract class IncomingCall implements ArrivedCall, ServedStreams {
    * Encodes a non-streamed output. The handler has already run, so the output is dropped, not delayed, if memory is
    * exhausted.
    */
-  #encodeOnly(output: unknown): Uint8Array {
+  #encodeSingle(output: unknown): Uint8Array {
     const bytes = this.encode(output);
-    if (bytes.length > SMALL_BYTES && !this.#serving.memory.sending.mayOverdraw(this))
-      throw afterEffect(buffersFull(`an answer of ${bytes.length} bytes was dropped`));
+    if (bytes.length > SMALL_BYTES && !this.#resources.memory.sending.mayOverdraw(this))
+      throw withUnknownOutcome(buffersFull(`an answer of ${bytes.length} bytes was dropped`));
     return bytes;
   }
 

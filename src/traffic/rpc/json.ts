@@ -45,11 +45,11 @@ export interface JsonMapping {
   fromJson(value: unknown): unknown;
 }
 
-const AS_THEY_ARE: JsonMapping = { toJson: (value) => value, fromJson: (value) => value };
+const IDENTITY_MAPPING: JsonMapping = { toJson: (value) => value, fromJson: (value) => value };
 
 /** A JSON codec's value mapping, for embedding values in other JSON. It is the identity except for ProtoJSON. */
 export function mappingOf(codec: Codec | undefined): JsonMapping {
-  return codec !== undefined && 'toJson' in codec ? (codec as Codec & JsonMapping) : AS_THEY_ARE;
+  return codec !== undefined && 'toJson' in codec ? (codec as Codec & JsonMapping) : IDENTITY_MAPPING;
 }
 
 /** Serialises data for storage, rejecting values that would not survive a round trip. @throws NotEncodableError */
@@ -67,21 +67,21 @@ type Holder = Readonly<Record<string, unknown>>;
 /**
  * @param onChange - called for conversions that lose no contents, such as `NaN` to `null`. Without it, they throw too
  */
-function stringify(whole: unknown, onChange?: (whole: unknown, problem: string) => void, skipsBigints = false): string {
-  let refused: string | undefined;
+function stringify(root: unknown, onChange?: (root: unknown, problem: string) => void, skipsBigints = false): string {
+  let fatalProblem: string | undefined;
   try {
-    const text = JSON.stringify(whole ?? null, function (this: Holder, key, value: unknown) {
+    const text = JSON.stringify(root ?? null, function (this: Holder, key, value: unknown) {
       if (skipsBigints && typeof value === 'bigint') return null;
       const problem = problemOf(this, key, value);
       if (problem === undefined) return value;
       if (onChange === undefined || losesContents(value) || isBytes(this[key]))
-        throw new TypeError((refused = problem));
-      onChange(whole, problem);
+        throw new TypeError((fatalProblem = problem));
+      onChange(root, problem);
       return value;
     }) as string | undefined;
     return text ?? 'null';
   } catch (cause) {
-    throw explain(whole, refused, cause);
+    throw explain(root, fatalProblem, cause);
   }
 }
 
@@ -89,19 +89,19 @@ function losesContents(value: unknown): boolean {
   return ArrayBuffer.isView(value) || /^(Map|Set|ArrayBuffer|BigInt)$/.test(typeOf(value));
 }
 
-function warnOfChange(whole: unknown, problem: string): void {
-  warnOnce(problem, 'not-encodable', () => `JSON has changed a value of a call: ${explain(whole, problem).message}`);
+function warnOfChange(root: unknown, problem: string): void {
+  warnOnce(problem, 'not-encodable', () => `JSON has changed a value of a call: ${explain(root, problem).message}`);
 }
 
 /** Walks the value again to find a problem's path, so that the fast path need not track paths. */
-function explain(whole: unknown, sought: string | undefined, cause?: unknown): NotEncodableError {
+function explain(root: unknown, targetProblem: string | undefined, cause?: unknown): NotEncodableError {
   const paths = new Map<unknown, string>();
   let error: NotEncodableError | undefined;
   try {
-    JSON.stringify(whole, function (this: Holder, key, value: unknown) {
+    JSON.stringify(root, function (this: Holder, key, value: unknown) {
       const path = pathTo(paths.get(this) ?? '', Array.isArray(this) ? Number(key) : key);
       const problem = problemOf(this, key, value);
-      if (problem !== undefined && problem === sought) throw (error = new NotEncodableError(path, problem));
+      if (problem !== undefined && problem === targetProblem) throw (error = new NotEncodableError(path, problem));
       paths.set(value, path);
       return value;
     });
@@ -140,9 +140,9 @@ function problemOfObject(value: object, original: unknown): string | undefined {
   }
   if (value instanceof Number) return problemOf({}, '', Number(value));
   const type = typeOf(value);
-  const isWhole =
+  const isLossless =
     /^(Object|Boolean|String)$/.test(type) || (!/^(Error|Map|Set)$/.test(type) && Object.keys(value).length > 0);
-  return isWhole ? undefined : `is of type ${type}, which JSON cannot hold; send an array or a plain object`;
+  return isLossless ? undefined : `is of type ${type}, which JSON cannot hold; send an array or a plain object`;
 }
 
 /** Returns a value's built-in tag, such as `Map`. Works across realms. */

@@ -1,13 +1,13 @@
 import type { Clock } from '../../base/core/clock.js';
 import type { QuorateError } from '../../base/core/errors.js';
 import { RequestError } from '../../io/requests/request.js';
-import { Budget, type Holder } from './budget.js';
+import { Budget, type BudgetHolder } from './budget.js';
 
 /** The limit on requests that wait for memory, because each still fills its stream's buffers. */
 const MAX_WAITING = 2048;
 
 /** The memory that the calls of a server share for their large messages. */
-export class Memory {
+export class MessageMemory {
   readonly receiving: Budget;
   readonly sending: Budget;
 
@@ -18,12 +18,12 @@ export class Memory {
 }
 
 /** A call's memory reservation for the message that it is reading. */
-export class InputRoom implements Holder {
+export class InputQuota implements BudgetHolder {
   readonly connection: object;
   readonly budget: Budget;
   readonly stalled: () => void;
 
-  constructor(memory: Memory, connection: object, onStalled: (error: QuorateError) => void) {
+  constructor(memory: MessageMemory, connection: object, onStalled: (error: QuorateError) => void) {
     this.connection = connection;
     this.budget = memory.receiving;
     this.stalled = () => onStalled(buffersFull('a large request made no progress'));
@@ -31,7 +31,7 @@ export class InputRoom implements Holder {
 
   /** See `Budget.reserve`. @throws RequestError with code `overloaded` */
   growTo(bytes: number): Promise<void> | undefined {
-    if (this.budget.waiting >= MAX_WAITING && !this.budget.hasRoom(this))
+    if (this.budget.waiting >= MAX_WAITING && !this.budget.hasCapacity(this))
       throw buffersFull('too many large messages wait to be read');
     return this.budget.reserve(this, bytes);
   }
@@ -42,6 +42,6 @@ export class InputRoom implements Holder {
 }
 
 /** The error of a call that is ended for lack of memory. */
-export function buffersFull(what: string): QuorateError {
-  return new RequestError('overloaded', `the message buffers of the server are full, and ${what}; try again later`);
+export function buffersFull(detail: string): QuorateError {
+  return new RequestError('overloaded', `the message buffers of the server are full, and ${detail}; try again later`);
 }

@@ -30,8 +30,8 @@ const VALUE = /^[\x20-\x7e]*$/;
  * Copies a caller's metadata without nullish values. Sent as the string `undefined`, a missing key would be shared by
  * all calls.
  */
-export function copyMetadata(given: Readonly<Record<string, string | null | undefined>>): Metadata {
-  const metadata = { ...given };
+export function copyMetadata(source: Readonly<Record<string, string | null | undefined>>): Metadata {
+  const metadata = { ...source };
   for (const name in metadata) if (metadata[name] === undefined || metadata[name] === null) delete metadata[name];
   return metadata as Metadata;
 }
@@ -46,7 +46,7 @@ let lastText = '';
  * @throws InvalidOptionError
  */
 export function formatMetadata(metadata: Readonly<Metadata>): string {
-  if (isLast(metadata)) return lastText;
+  if (matchesCache(metadata)) return lastText;
   const entries = Object.entries(metadata);
   for (const [name, value] of entries) checkEntry(name, value);
   const text = entries.map(([name, value]) => `${name}:${value}\n`).join('');
@@ -56,13 +56,13 @@ export function formatMetadata(metadata: Readonly<Metadata>): string {
   return (lastText = text);
 }
 
-function isLast(metadata: Readonly<Metadata>): boolean {
-  let at = 0;
+function matchesCache(metadata: Readonly<Metadata>): boolean {
+  let index = 0;
   for (const name in metadata) {
-    if (lastEntries[at] !== name || lastEntries[at + 1] !== metadata[name]) return false;
-    at += 2;
+    if (lastEntries[index] !== name || lastEntries[index + 1] !== metadata[name]) return false;
+    index += 2;
   }
-  return at === lastEntries.length;
+  return index === lastEntries.length;
 }
 
 /**
@@ -75,9 +75,9 @@ function checkEntry(name: string, value: string): void {
     throw new InvalidOptionError('a name in metadata', shown, 'lower-case letters, digits and -._');
   }
   if (VALUE.test(value)) return;
-  const found = /[\r\n]/.test(value) ? 'a string with a line break' : 'a string with other characters';
+  const description = /[\r\n]/.test(value) ? 'a string with a line break' : 'a string with other characters';
   const allowed = 'printable ASCII text; trim it, or encode it, for instance as base64';
-  throw new InvalidOptionError(`metadata.${name}`, found, allowed);
+  throw new InvalidOptionError(`metadata.${name}`, description, allowed);
 }
 
 /** Parses untrusted metadata, skipping lines that are not `name:value`. */
@@ -94,7 +94,7 @@ export function parseMetadata(text: string): Metadata {
  * Copies trace and `global-` metadata to a nested call, without overwriting. Values that are valid in HTTP headers but
  * not in metadata are skipped, or every nested call would fail.
  */
-export function passOn(from: Readonly<Metadata>, to: Metadata): void {
+export function propagateMetadata(from: Readonly<Metadata>, to: Metadata): void {
   for (const name in from) {
     if (!name.startsWith('global-') || !NAME.test(name)) continue;
     const value = String(from[name]).replaceAll('\t', ' ');
@@ -109,6 +109,6 @@ export function passOn(from: Readonly<Metadata>, to: Metadata): void {
 }
 
 /** Warns that a metadata entry was dropped, once per reason. */
-export function warnOfDropped(name: string, why: string): void {
-  warnOnce(why, 'not-encodable', () => `the metadata ${name.slice(0, 80)} was not sent, since ${why}`);
+export function warnOfDropped(name: string, reason: string): void {
+  warnOnce(reason, 'not-encodable', () => `the metadata ${name.slice(0, 80)} was not sent, since ${reason}`);
 }

@@ -1,7 +1,7 @@
 import { tell } from '../../base/core/call-listener.js';
 import { isQuorateError } from '../../base/core/errors.js';
 import { reporter } from '../../base/core/report.js';
-import { isPromise } from '../../base/core/returned.js';
+import { isPromise } from '../../base/core/callback-results.js';
 import type { Metadata } from './metadata.js';
 
 /** The part of a call that both client and server middleware can see. */
@@ -30,13 +30,13 @@ export function compose<Context extends Call>(
   middleware: readonly Middleware<Context>[],
   handler: Handler<Context>,
 ): Handler<Context> {
-  return middleware.reduceRight((next, around) => around(next), handler);
+  return middleware.reduceRight((next, wrap) => wrap(next), handler);
 }
 
 /**
  * Returns a function that reports a rejected promise from a middleware's callback, since the callback is not awaited.
  */
-export function rejectionWatch(middleware: string): (returned: unknown) => void {
+export function rejectionReporter(middleware: string): (returned: unknown) => void {
   const report = reporter({}, `the callback of ${middleware} failed`);
   return (returned) => {
     if (returned instanceof Promise) returned.catch(report); // native promises only: `then` would run a lazy query builder
@@ -61,12 +61,12 @@ export function isRecorder(middleware: object): boolean {
  * @param code - `ok`, or the code of the error that the caller got
  * @param error - the error; `undefined` on success, and `null` if `undefined` was thrown
  */
-export type Ended = (code: string, error: unknown) => void;
+export type CallEndListener = (code: string, error: unknown) => void;
 
 /** A server's call context, which reports the final result, since only the server knows whether the output was sent. */
-export interface Observable {
+export interface ObservableCall {
   /** Registers a callback for the end of the call. Returns `false` if the call has already ended. */
-  observe(ended: Ended, isLog: boolean): boolean;
+  observe(ended: CallEndListener, isLog: boolean): boolean;
 }
 
 /**
@@ -75,19 +75,19 @@ export interface Observable {
  *
  * @param isLog - whether `ended` writes the error to a log, so that the server need not warn of it
  */
-export function whenEnded(call: Call, run: () => unknown, ended: Ended, isLog = false): unknown {
-  if ((call as Partial<Observable>).observe?.(ended, isLog) === true) return run();
-  const answered = (): void => tell(() => ended('ok', undefined));
-  const failed = (error: unknown): void =>
+export function whenEnded(call: Call, run: () => unknown, ended: CallEndListener, isLog = false): unknown {
+  if ((call as Partial<ObservableCall>).observe?.(ended, isLog) === true) return run();
+  const onSuccess = (): void => tell(() => ended('ok', undefined));
+  const onFailure = (error: unknown): void =>
     tell(() => ended(isQuorateError(error) ? error.code : 'internal', error ?? null));
   let result: unknown;
   try {
     result = run();
   } catch (error) {
-    failed(error);
+    onFailure(error);
     throw error;
   }
-  if (isPromise(result)) result.then(answered, failed);
-  else answered();
+  if (isPromise(result)) result.then(onSuccess, onFailure);
+  else onSuccess();
   return result;
 }

@@ -3,7 +3,7 @@ import type { Clock } from '../../base/core/clock.js';
 import { isQuorateError } from '../../base/core/errors.js';
 import type { CallCodec, MethodCodecs } from './codecs.js';
 import type { Call } from './middleware.js';
-import { Head } from './wire.js';
+import { CallHead } from './wire.js';
 
 /** How long a client remembers that a server rejected a codec. The server may later be upgraded. */
 const REFUSED_MS = 60_000;
@@ -18,10 +18,10 @@ const MAX_REFUSALS = 10_000;
 const REFUSALS: readonly string[] = ['unsupported-type', 'unknown-method'];
 
 /** A codec for one method. */
-export interface Agreed extends MethodCodecs {
+export interface NegotiatedCodec extends MethodCodecs {
   readonly type: string;
   /** Formats the header of calls that use this codec. */
-  readonly head: Head;
+  readonly head: CallHead;
 }
 
 /**
@@ -31,7 +31,7 @@ export interface Agreed extends MethodCodecs {
 export class Negotiation {
   readonly #codecs: readonly CallCodec[];
   readonly #clock: Clock;
-  readonly #methods = new Map<string, readonly Agreed[]>();
+  readonly #methods = new Map<string, readonly NegotiatedCodec[]>();
   /** The expiry time of each cached rejection. */
   readonly #refused = new Map<string, number>();
 
@@ -41,20 +41,20 @@ export class Negotiation {
   }
 
   /** Chooses the codec for a call to a server; `undefined` means the default that all servers support. */
-  choose(server: string, { service, method }: Call): Agreed | undefined {
+  choose(server: string, { service, method }: Call): NegotiatedCodec | undefined {
     const all = this.#codecsOf(service, method);
     if (this.#refused.size === 0) return all[0];
     return all.find(({ type }) => !(this.#refused.get(keyOf(server, service, method, type))! > this.#clock.now()));
   }
 
-  #codecsOf(service: string, method: string): readonly Agreed[] {
+  #codecsOf(service: string, method: string): readonly NegotiatedCodec[] {
     const path = `${service}/${method}`;
-    const known = this.#methods.get(path);
-    if (known !== undefined) return known;
-    const codecs = this.#codecs.flatMap((codec): Agreed[] => {
+    const cached = this.#methods.get(path);
+    if (cached !== undefined) return cached;
+    const codecs = this.#codecs.flatMap((codec): NegotiatedCodec[] => {
       const { type } = codec;
-      const found = codec.of(service, method);
-      return found === undefined ? [] : [{ ...found, type, head: new Head(`${path} ${type}`) }];
+      const methodCodecs = codec.of(service, method);
+      return methodCodecs === undefined ? [] : [{ ...methodCodecs, type, head: new CallHead(`${path} ${type}`) }];
     });
     this.#methods.set(path, codecs);
     return codecs;
@@ -64,7 +64,7 @@ export class Negotiation {
    * Whether an error means that the server does not support the codec. If so, the codec is skipped for
    * {@link REFUSED_MS}.
    */
-  isRefusal(error: unknown, server: string, { service, method }: Call, { type }: Agreed): boolean {
+  isRefusal(error: unknown, server: string, { service, method }: Call, { type }: NegotiatedCodec): boolean {
     if (!isQuorateError(error) || error.outcome !== 'failed' || !REFUSALS.includes(error.code)) return false;
     this.#refused.set(keyOf(server, service, method, type), this.#clock.now() + REFUSED_MS);
     evictOldest(this.#refused, MAX_REFUSALS);

@@ -1,9 +1,9 @@
 import { InvalidOptionError, TimeoutError } from '../../base/core/errors.js';
 import { checkSignal } from '../../base/waiting/index.js';
 import type { Method, StreamKind } from './contract.js';
-import { copyMetadata, passOn, type Metadata } from './metadata.js';
+import { copyMetadata, propagateMetadata, type Metadata } from './metadata.js';
 import type { Call } from './middleware.js';
-import type { Head } from './wire.js';
+import type { CallHead } from './wire.js';
 
 /** Options of one call. */
 export interface CallOptions {
@@ -50,7 +50,7 @@ const NO_OPTIONS: CallOptions = {};
 export interface CalledMethod {
   readonly service: string;
   readonly name: string;
-  readonly head: Head;
+  readonly head: CallHead;
   readonly method: Method;
 }
 
@@ -66,7 +66,7 @@ export class OutgoingCall implements Call {
   readonly service: string;
   readonly method: string;
   /** @internal */
-  readonly head: Head;
+  readonly head: CallHead;
   readonly metadata: Metadata;
   readonly timeoutMs: number;
   readonly signal: AbortSignal | undefined;
@@ -102,7 +102,7 @@ export class OutgoingCall implements Call {
     this.key = key;
     this.onMetadata = options.onMetadata;
     this.idempotent = method.idempotent;
-    if (within?.metadata !== undefined) passOn(within.metadata, this.metadata);
+    if (within?.metadata !== undefined) propagateMetadata(within.metadata, this.metadata);
     if (this.timeoutMs > 0) return;
     if (Number.isNaN(this.timeoutMs))
       throw new InvalidOptionError('timeoutMs', ownMs, 'a number of milliseconds, or Infinity for no limit');

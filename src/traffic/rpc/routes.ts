@@ -1,7 +1,7 @@
 import { InvalidOptionError, QuorateError } from '../../base/core/errors.js';
 import { checkOptions } from '../../base/core/options.js';
 import { onAbort } from '../../base/waiting/index.js';
-import { isPromise } from '../../base/core/returned.js';
+import { isPromise } from '../../base/core/callback-results.js';
 import { RequestError } from '../../io/requests/request.js';
 import { ServedCall, type CallContext } from './call-context.js';
 import { COMMON_CODECS, JSON_TYPE, PROTOBUF_TYPE, type CallCodec, type MethodCodecs } from './codecs.js';
@@ -91,11 +91,21 @@ export function routesOf(
       const path = `${service.name}/${name}`;
       if (routes.has(path)) throw new InvalidOptionError('services', path, 'listed only once');
       const bound = handlers[name]!.bind(handlers) as Handler<CallContext>;
-      const handler = service.exact ? exact(method, bound, middleware) : compose(middleware, checked(method, bound));
+      const handler = service.exact
+        ? exactHandler(method, bound, middleware)
+        : compose(middleware, withValidation(method, bound));
       const noInput = service.exact ? undefined : null;
-      const own = codecsOf([...ownCodecsOf(service), ...codecs], service.name, name);
+      const methodCodecs = codecsOf([...ownCodecsOf(service), ...codecs], service.name, name);
       const [stream, takesInput] = [method.stream, method.input !== NO_INPUT];
-      routes.set(path, { service: service.name, method: name, stream, takesInput, noInput, handler, codecs: own });
+      routes.set(path, {
+        service: service.name,
+        method: name,
+        stream,
+        takesInput,
+        noInput,
+        handler,
+        codecs: methodCodecs,
+      });
     }
   }
   for (const route of [...routes.values()]) {
@@ -110,8 +120,8 @@ export function routesOf(
  * types.
  */
 export function standardCodecsOf({ codecs }: Route, type: string): MethodCodecs | undefined {
-  const own = (type === JSON_TYPE ? codecs.get(PROTOBUF_TYPE)?.json : undefined) ?? codecs.get(type);
-  return own?.input === json ? EXACT_JSON : own;
+  const methodCodecs = (type === JSON_TYPE ? codecs.get(PROTOBUF_TYPE)?.json : undefined) ?? codecs.get(type);
+  return methodCodecs?.input === json ? EXACT_JSON : methodCodecs;
 }
 
 const EXACT_JSON: MethodCodecs = { input: exactJson, output: exactJson };
@@ -122,19 +132,19 @@ function ownCodecsOf({ codec }: ServiceDefinition): CallCodec[] {
 }
 
 function codecsOf(codecs: readonly CallCodec[], service: string, method: string): Route['codecs'] {
-  const found = new Map<string, MethodCodecs>();
+  const byType = new Map<string, MethodCodecs>();
   for (const codec of codecs) {
-    const own = codec.of(service, method);
-    if (own !== undefined && !found.has(codec.type)) found.set(codec.type, own);
+    const methodCodecs = codec.of(service, method);
+    if (methodCodecs !== undefined && !byType.has(codec.type)) byType.set(codec.type, methodCodecs);
   }
-  for (const [type, codec] of COMMON_CODECS) if (!found.has(type)) found.set(type, { input: codec, output: codec });
-  return found;
+  for (const [type, codec] of COMMON_CODECS) if (!byType.has(type)) byType.set(type, { input: codec, output: codec });
+  return byType;
 }
 
 /**
  * Wraps a handler of an exact service in its middleware. Middleware sees outputs after `exactOutput` and before `box`.
  */
-function exact(
+function exactHandler(
   method: Method,
   handler: Handler<CallContext>,
   middleware: readonly Middleware<CallContext>[],
@@ -146,32 +156,32 @@ function exact(
   };
   const stripping: Handler<CallContext> = (input, context) =>
     andThen(handler(input, context), (output) => strip(output, context));
-  const whole = compose(middleware, checked(method, stripping));
+  const composed = compose(middleware, withValidation(method, stripping));
   return (input, context) => {
     const isUndefined = input === null && (method.input === NO_INPUT || hasNoInput(context));
-    return andThen(whole(isUndefined ? undefined : input, context), (output) => box(output, context));
+    return andThen(composed(isUndefined ? undefined : input, context), (output) => box(output, context));
   };
 }
 
 /** Wraps a handler so that its input is validated first. */
-function checked(method: Method, handler: Handler<CallContext>): Handler<CallContext> {
+function withValidation(method: Method, handler: Handler<CallContext>): Handler<CallContext> {
   const { input: schema, stream } = method;
-  if (stream !== 'none') return streaming(method, handler);
+  if (stream !== 'none') return streamingHandler(method, handler);
   const begin: Handler<CallContext> = (input, context) => {
-    served(context).hasBegun = true; // from here on, the call may take effect
-    return (served(context).returned = handler(input, context));
+    asServedCall(context).hasBegun = true; // from here on, the call may take effect
+    return (asServedCall(context).returned = handler(input, context));
   };
   if (isUnchecked(schema)) return begin;
   return (input, context) => {
     const value = checkValue(schema, input, 'input');
-    return isPromise(value) ? value.then((later) => begin(later, context)) : begin(value, context);
+    return isPromise(value) ? value.then((validated) => begin(validated, context)) : begin(value, context);
   };
 }
 
 /** Like {@link withValidation}, for a streaming method. The call lasts until its streams end, for middleware too. */
-function streaming({ input: schema, stream }: Method, handler: Handler<CallContext>): Handler<CallContext> {
+function streamingHandler({ input: schema, stream }: Method, handler: Handler<CallContext>): Handler<CallContext> {
   return async (input, context) => {
-    const call = served(context);
+    const call = asServedCall(context);
     const { streams } = call;
     if (streams === undefined) {
       throw new RequestError(
@@ -179,14 +189,14 @@ function streaming({ input: schema, stream }: Method, handler: Handler<CallConte
         'this method uses a stream, but was called without one; compare the contracts of both sides',
       );
     }
-    const given = stream === 'server' ? await checkValue(schema, input, 'input') : checkedItems(streams, schema);
+    const handlerInput = stream === 'server' ? await checkValue(schema, input, 'input') : checkedItems(streams, schema);
     const { signal } = context;
     const unwatch = onAbort(signal, () => streams.fail(signal.reason));
     try {
       signal.throwIfAborted();
       call.hasBegun = true;
       if (stream !== 'server') streams.accept();
-      const output = await handler(given, context);
+      const output = await handler(handlerInput, context);
       if (stream === 'client') return (call.returned = output);
       if (!isSource(output))
         throw new TypeError('the handler of a stream must return its items, as an async generator does');
@@ -198,7 +208,7 @@ function streaming({ input: schema, stream }: Method, handler: Handler<CallConte
   };
 }
 
-function served(context: CallContext): ServedCall {
+function asServedCall(context: CallContext): ServedCall {
   if (context instanceof ServedCall) return context;
   throw new QuorateError('invalid-middleware', 'a middleware replaced the context; pass the original context to next');
 }

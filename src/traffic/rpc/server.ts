@@ -7,24 +7,24 @@ import {
   onErrorIn,
   reporter,
   warner,
-  warningTo,
+  redirectWarnings,
   type LogOptions,
   type Report,
   type WarnOnce,
 } from '../../base/core/report.js';
-import { isPromise } from '../../base/core/returned.js';
+import { isPromise } from '../../base/core/callback-results.js';
 import { checkClock } from '../../base/core/system.js';
 import type { Transport } from '../../base/core/transport.js';
 import { deferred, waitAtMost, type Deferred } from '../../base/waiting/index.js';
 import { RequestError } from '../../io/requests/request.js';
 import type { RequestContext } from '../../io/requests/serve.js';
-import { ServedCall, type ArrivedCall, type CallContext, type Deliver, type Signals } from './call-context.js';
+import { ServedCall, type ArrivedCall, type CallContext, type Deliver, type SignalledCalls } from './call-context.js';
 import {
   checkCodecs,
   decodeValue,
   encodeOutput,
-  ownedBy,
-  unsupported,
+  withWarnings,
+  unsupportedTypeError,
   type CallCodec,
   type MethodCodecs,
 } from './codecs.js';
@@ -78,7 +78,7 @@ export interface RpcServerStatus {
 const NOTICE_MS = 1000;
 
 /** The shorter wait for peers that have never called. Many are not RPC clients, and never respond. */
-const STRANGER_NOTICE_MS = 250;
+const IDLE_PEER_NOTICE_MS = 250;
 
 /**
  * The number of extra notice rounds for peers that connect or call during shutdown. It is bounded so that `close`
@@ -95,7 +95,7 @@ interface Notice {
 }
 
 /** The number of tracked callers at which disconnected callers are pruned. */
-const MANY_CALLERS = 256;
+const PRUNE_THRESHOLD = 256;
 
 /** All unknown methods are recorded under one name, so that callers cannot add labels to metrics. */
 const UNKNOWN = { service: 'unknown', method: 'unknown', stream: 'none' } as const;
@@ -103,7 +103,7 @@ const UNKNOWN = { service: 'unknown', method: 'unknown', stream: 'none' } as con
 /** Rejections that cause a warning, because a server option may fix them. */
 const WARNED_CODES = ['malformed', 'too-large', 'overloaded'];
 
-const asItIs: Deliver = (output) => output;
+const passThrough: Deliver = (output) => output;
 
 /** A server that answers RPC calls to its services. Create one with {@link rpcServer}. */
 export class RpcServer implements AsyncDisposable {
@@ -118,14 +118,14 @@ export class RpcServer implements AsyncDisposable {
   readonly #report: Report<[CallContext]>;
   /** Whether errors are emitted as process warnings, because neither `onError` nor `log` is set. */
   readonly #warns: boolean;
-  readonly #signals: Signals;
+  readonly #signals: SignalledCalls;
   /** The peers that have called, per transport. Shutdown waits longer for their acknowledgement. */
   readonly #callers = new Map<Endpoint, Set<NodeId>>();
   /** The peers that were sent a shutdown notice and have not called since. Empty while the server is open. */
-  readonly #told = new Map<Endpoint, Set<NodeId>>();
+  readonly #notified = new Map<Endpoint, Set<NodeId>>();
   readonly #stopping = new AbortController();
   #idle: Deferred | null = null;
-  #manyCallers = MANY_CALLERS;
+  #pruneAt = PRUNE_THRESHOLD;
   #running = 0;
   #state: RpcServerStatus['state'] = 'open';
   #closing: Promise<void> | null = null;
@@ -136,12 +136,14 @@ export class RpcServer implements AsyncDisposable {
     checkOptionKeys('rpcServer', options, 'services middleware codecs onError log clock');
     const services = checkList('services', options.services, 'results of implement()');
     this.clock = checkClock(options.clock);
-    const named = ({ service, method }: CallContext): Record<string, string> => ({ service, method });
-    this.#report = reporter<[CallContext]>(options, 'a call failed on the server', named);
+    const logFieldsOf = ({ service, method }: CallContext): Record<string, string> => ({ service, method });
+    this.#report = reporter<[CallContext]>(options, 'a call failed on the server', logFieldsOf);
     this.#warns = !onErrorIn(options) && options.log === undefined;
     this.warnOnce = warner(options);
     this.middleware = checkList('middleware', options.middleware ?? [], 'functions');
-    this.routes = warningTo(this.warnOnce, () => routesOf(services, this.middleware, checkCodecs(options.codecs)));
+    this.routes = redirectWarnings(this.warnOnce, () =>
+      routesOf(services, this.middleware, checkCodecs(options.codecs)),
+    );
     this.#signals = new OpenCalls(this.clock);
   }
 
@@ -179,7 +181,7 @@ export class RpcServer implements AsyncDisposable {
    * @throws the error to send to the caller, always a `QuorateError`
    */
   answer(path: string, input: unknown, call: ArrivedCall): unknown {
-    return this.answerBy(asItIs, path, input, call);
+    return this.answerBy(passThrough, path, input, call);
   }
 
   /** Like `answer`, but passes the output through `deliver`. @internal */
@@ -220,16 +222,17 @@ export class RpcServer implements AsyncDisposable {
   recordRefusal(path: string, { from, metadata }: Pick<ArrivedCall, 'from' | 'metadata'>, error: unknown): void {
     const call = { from, metadata, timeoutMs: Infinity, caller: new AbortController() };
     const context = new ServedCall(this.routes.get(path) ?? UNKNOWN, call, this.#signals, this.#report, this.warnOnce);
-    const told = errorForCaller(error, false);
+    const callerError = errorForCaller(error, false);
     tell(() => compose(this.middleware.filter(isRecorder), () => null)(null, context));
-    context.end(told.code, error);
-    if (WARNED_CODES.includes(told.code)) this.#warnOfRefusal(context, told);
+    context.end(callerError.code, error);
+    if (WARNED_CODES.includes(callerError.code)) this.#warnOfRefusal(context, callerError);
   }
 
   /** Warns once for each method and code, unless middleware logs the call. */
   #warnOfRefusal({ service, method, isLogged }: ServedCall, { code, message }: QuorateError): void {
-    const what = `the server refused a call of ${service}/${method} as ${code}`;
-    if (!isLogged) this.warnOnce(what, code, () => `${what}: ${message} (the logging middleware shows each such call)`);
+    const summary = `the server refused a call of ${service}/${method} as ${code}`;
+    if (!isLogged)
+      this.warnOnce(summary, code, () => `${summary}: ${message} (the logging middleware shows each such call)`);
   }
 
   /** @internal */
@@ -242,10 +245,10 @@ export class RpcServer implements AsyncDisposable {
     const call = parseCall(body, caller);
     const callers = this.#callers.get(endpoint);
     if (callers?.has(caller.from) === false) this.#addCaller(callers, caller.from, endpoint);
-    if (this.#state !== 'open') this.#told.get(endpoint)?.delete(caller.from);
+    if (this.#state !== 'open') this.#notified.get(endpoint)?.delete(caller.from);
     if (call.type === undefined && call.stream === undefined)
       return this.answerBy(endpoint.deliver, call.path, call.input, call);
-    const { deliver, input, streams, codecs } = warningTo(this.warnOnce, () => this.#open(call, endpoint));
+    const { deliver, input, streams, codecs } = redirectWarnings(this.warnOnce, () => this.#open(call, endpoint));
     if (streams === undefined) return this.answerBy(deliver, call.path, input, { ...call, codecs });
     return Promise.resolve()
       .then(() => this.answerBy(deliver, call.path, input, { ...call, streams, codecs }))
@@ -260,12 +263,12 @@ export class RpcServer implements AsyncDisposable {
     const accept = (codecs?: MethodCodecs): Link | undefined =>
       call.stream === undefined
         ? undefined
-        : endpoint.streams.accept(call.from, call.stream, ownedBy(this.warnOnce, codecs));
+        : endpoint.streams.accept(call.from, call.stream, withWarnings(this.warnOnce, codecs));
     try {
       if (call.type === undefined) return { deliver: endpoint.deliver, input: call.input, streams: accept() };
       const { stream, codecs: all } = this.route(call.path);
       const codecs = all.get(call.type);
-      if (codecs === undefined) throw unsupported(call.type, all.keys());
+      if (codecs === undefined) throw unsupportedTypeError(call.type, all.keys());
       const deliver: Deliver = (output, ...more) =>
         endpoint.deliver(streamsOutput(stream) ? output : encodeOutput(codecs.output, output), ...more);
       return { deliver, input: decodeValue(codecs.input, call.input), streams: accept(codecs), codecs };
@@ -277,10 +280,10 @@ export class RpcServer implements AsyncDisposable {
 
   #addCaller(callers: Set<NodeId>, from: NodeId, endpoint: Endpoint): void {
     callers.add(from);
-    if (callers.size < this.#manyCallers) return;
+    if (callers.size < this.#pruneAt) return;
     const connected = endpoint.connected();
     for (const id of callers) if (!connected.has(id)) callers.delete(id);
-    this.#manyCallers = 2 * callers.size + MANY_CALLERS;
+    this.#pruneAt = 2 * callers.size + PRUNE_THRESHOLD;
   }
 
   #deliver(deliver: Deliver, output: unknown, call: ArrivedCall, context: ServedCall): unknown {
@@ -289,7 +292,7 @@ export class RpcServer implements AsyncDisposable {
     let delivered: unknown;
     try {
       if (context.hasExpired) throw context.givenUp();
-      delivered = warningTo(this.warnOnce, deliver.bind(null, output, call, context)); // `bind`, because a closure would retain the output too
+      delivered = redirectWarnings(this.warnOnce, deliver.bind(null, output, call, context)); // `bind`, because a closure would retain the output too
     } catch (error) {
       return this.#fail(context, error, error as QuorateError);
     }
@@ -309,12 +312,12 @@ export class RpcServer implements AsyncDisposable {
     return this.#fail(context, error, errorForCaller(cause, context.hasBegun));
   }
 
-  /** @param told - the error to send to the caller */
-  #fail(context: ServedCall, error: unknown, told: QuorateError): never {
-    this.#end(context, (context.isGivenUp ? context.givenUp() : told).code, error ?? null);
-    if (told.code === 'internal' && !(this.#warns && context.isLogged)) this.#report(error, context);
+  /** @param callerError - the error to send to the caller */
+  #fail(context: ServedCall, error: unknown, callerError: QuorateError): never {
+    this.#end(context, (context.isGivenUp ? context.givenUp() : callerError).code, error ?? null);
+    if (callerError.code === 'internal' && !(this.#warns && context.isLogged)) this.#report(error, context);
     if (context.streams !== undefined && error instanceof MalformedError) this.#warnOfRefusal(context, error);
-    throw told;
+    throw callerError;
   }
 
   #end(context: ServedCall, code: string, error: unknown): void {
@@ -341,18 +344,18 @@ export class RpcServer implements AsyncDisposable {
 
   async #close(timeoutMs: number): Promise<void> {
     this.#state = 'closing';
-    for (const endpoint of this.#callers.keys()) this.#told.set(endpoint, new Set());
-    const first = await Promise.all(this.#tellOthers()); // calls are still served during this round
+    for (const endpoint of this.#callers.keys()) this.#notified.set(endpoint, new Set());
+    const firstRound = await Promise.all(this.#notifyPeers()); // calls are still served during this round
     this.#state = 'closed';
     this.#idle = deferred();
     this.#stopping.abort(new ClosedError('the RPC server', { outcome: 'unknown' }));
     for (const call of this.#signals) call.serverCloses();
     if (this.#running > 0) await waitAtMost({ clock: this.clock, timeoutMs }, this.#idle.promise);
     this.#signals.close((call) => call.abort(new ClosedError('the RPC server', { outcome: 'unknown' })));
-    for (const { endpoint, id, mayRepeat } of first) {
-      if (mayRepeat && this.#callers.get(endpoint)!.has(id)) this.#told.get(endpoint)!.delete(id);
+    for (const { endpoint, id, mayRepeat } of firstRound) {
+      if (mayRepeat && this.#callers.get(endpoint)!.has(id)) this.#notified.get(endpoint)!.delete(id);
     }
-    for (let round = 0; round < NOTICE_ROUNDS; round++) await Promise.all(this.#tellOthers());
+    for (let round = 0; round < NOTICE_ROUNDS; round++) await Promise.all(this.#notifyPeers());
   }
 
   /**
@@ -361,14 +364,14 @@ export class RpcServer implements AsyncDisposable {
    * arrived. Callers are therefore notified again after their last response, which a closing transport could otherwise
    * lose.
    */
-  #tellOthers(): Promise<Notice>[] {
-    return [...this.#told].flatMap(([endpoint, told]) => {
+  #notifyPeers(): Promise<Notice>[] {
+    return [...this.#notified].flatMap(([endpoint, notified]) => {
       if (!endpoint.isServedBy(this)) return [];
       const callers = this.#callers.get(endpoint)!;
-      const others = [...new Set([...callers, ...endpoint.connected()])].filter((id) => !told.has(id));
-      return others.map(async (id) => {
-        told.add(id);
-        const timeoutMs = callers.has(id) ? NOTICE_MS : STRANGER_NOTICE_MS;
+      const peers = [...new Set([...callers, ...endpoint.connected()])].filter((id) => !notified.has(id));
+      return peers.map(async (id) => {
+        notified.add(id);
+        const timeoutMs = callers.has(id) ? NOTICE_MS : IDLE_PEER_NOTICE_MS;
         const [result] = await Promise.allSettled([endpoint.requests.request(id, LEAVING, { timeoutMs })]);
         const mayRepeat = result.status === 'fulfilled' || isQuorateError(result.reason, 'overloaded');
         return { endpoint, id, mayRepeat };

@@ -6,13 +6,13 @@ import type { Report, ReportOptions } from '../../base/core/report.js';
 import { NoNodeError } from '../balancer/balancer.js';
 import {
   followEndpoints,
-  reasonForNone,
+  noServersReason,
   skipsInvalid,
   sourceReporter,
 } from '../balancer/endpoints/follow-endpoints.js';
 import type { Endpoint } from '../health/endpoint.js';
 import type { AnyBalancer } from './attempts.js';
-import { noteCallError } from './errors.js';
+import { markCallError } from './errors.js';
 import type { ClientSettings } from './service-client.js';
 
 /**
@@ -26,7 +26,7 @@ export type RpcServers =
   | AsyncIterable<readonly Endpoint[] | readonly string[]>;
 
 /** Validates and tracks the addresses of a client's servers. */
-export interface Addresses {
+export interface ServerAddresses {
   /** Validates a server name and returns it. @throws InvalidOptionError */
   check(option: string, name: unknown): NodeId;
   /** Sets a server's address, as given in the options. */
@@ -47,12 +47,12 @@ const MAX_FAILURES = 5;
  * Keeps a client's balancer and {@link ServerAddresses} in sync with its server list, and avoids servers that are
  * stopping or failing.
  */
-export class Servers {
+export class RpcServerList {
   readonly #balancer: AnyBalancer;
-  readonly #addresses: Addresses;
+  readonly #addresses: ServerAddresses;
   readonly #clock: Clock;
   readonly #stop = new AbortController();
-  readonly #leaving = new Map<NodeId, Cancel>();
+  readonly #avoided = new Map<NodeId, Cancel>();
   /** Failures since each server's last success; `undefined` with a user's balancer, which is left alone. */
   readonly #failures: Map<NodeId, number> | undefined;
   /** Whether servers come from a source whose last list may have no server with a positive weight. */
@@ -65,7 +65,7 @@ export class Servers {
   /** @throws InvalidOptionError */
   constructor(
     options: ReportOptions & { readonly servers: RpcServers; readonly balancer?: AnyBalancer },
-    addresses: Addresses,
+    addresses: ServerAddresses,
     balancer: AnyBalancer,
     clock: Clock,
   ) {
@@ -78,7 +78,7 @@ export class Servers {
       throw new InvalidOptionError('servers', servers, "a list of node ids, such as ['a'], or a source of servers");
     }
     if (Symbol.asyncIterator in servers) {
-      this.#follow(servers, sourceReporter(options, servers));
+      this.#watchSource(servers, sourceReporter(options, servers));
       return;
     }
     const isList = Symbol.iterator in servers;
@@ -89,7 +89,7 @@ export class Servers {
   }
 
   /** Applies each list from a discovery source. If the source fails, the last good list stays in use. */
-  #follow(source: AsyncIterable<readonly Endpoint[] | readonly string[]>, report: Report): void {
+  #watchSource(source: AsyncIterable<readonly Endpoint[] | readonly string[]>, report: Report): void {
     const onEndpoints = (endpoints: readonly Endpoint[]): void => {
       const ids = endpoints.map(({ node }) => node);
       this.#addresses.replace(ids);
@@ -102,7 +102,7 @@ export class Servers {
       this.#mayHaveNone ||= this.#balancer.nodes.length === 0;
     };
     this.#mayHaveNone = true;
-    const balancer = skipsInvalid(source) ? onlyValid(this.#balancer, this.#addresses) : this.#balancer;
+    const balancer = skipsInvalid(source) ? validatingBalancer(this.#balancer, this.#addresses) : this.#balancer;
     followEndpoints(balancer, source, { signal: this.#stop.signal, onEndpoints, onError }).catch(onError);
   }
 
@@ -110,7 +110,7 @@ export class Servers {
    * Wraps `send` so that a "no servers" error explains why the source has none. Adds no promise while servers are
    * available.
    */
-  explaining(send: ClientSettings['send']): ClientSettings['send'] {
+  withDiagnostics(send: ClientSettings['send']): ClientSettings['send'] {
     if (!this.#mayHaveNone) return send; // there is no source
     return (input, call) => {
       const output = send(input, call);
@@ -121,14 +121,14 @@ export class Servers {
   #explain(error: unknown, service: string): unknown {
     if (!(error instanceof NoNodeError)) return error;
     const nodes = this.#balancer.nodes.length;
-    const reason = reasonForNone(this.#sourceError);
+    const reason = noServersReason(this.#sourceError);
     if (nodes === 0 ? reason === undefined : !this.#areDraining) return error;
     const message =
       nodes === 0
         ? `the service ${service} has no servers: ${reason}`
         : `all ${nodes} servers of the service ${service} are draining or have weight 0; start another one`;
     const explained = Object.assign(new NoNodeError(0, message), { nodes });
-    noteCallError(explained);
+    markCallError(explained);
     return explained;
   }
 
@@ -141,43 +141,43 @@ export class Servers {
    * half of the servers remain. Once it is restored, one more failure ejects it again.
    */
   failed(id: NodeId): void {
-    if (this.#failures === undefined || this.#stop.signal.aborted || this.#leaving.has(id)) return;
+    if (this.#failures === undefined || this.#stop.signal.aborted || this.#avoided.has(id)) return;
     const failures = (this.#failures.get(id) ?? 0) + 1;
     this.#failures.set(id, failures);
     if (failures < MAX_FAILURES) return;
     const { nodes } = this.#balancer;
-    const used = nodes.filter((node) => !this.#leaving.has(node)).length;
-    if (used - 1 >= nodes.length / 2) this.leaves(id);
+    const used = nodes.filter((node) => !this.#avoided.has(node)).length;
+    if (used - 1 >= nodes.length / 2) this.avoid(id);
   }
 
   /** Stops sending calls to a server for {@link LEAVING_MS}. */
-  leaves(id: NodeId): void {
+  avoid(id: NodeId): void {
     if (!this.#balancer.nodes.includes(id)) return;
-    this.#leaving.get(id)?.();
+    this.#avoided.get(id)?.();
     this.#balancer.setAvailable(id, false);
-    const cancel = this.#clock.after(LEAVING_MS, () => this.#returns(id));
-    this.#leaving.set(id, cancel);
+    const cancel = this.#clock.after(LEAVING_MS, () => this.#restore(id));
+    this.#avoided.set(id, cancel);
   }
 
   /** Restores all avoided servers when no other is available, since they may have restarted. */
-  readonly takeAll = (): void => {
-    for (const id of this.#leaving.keys()) this.#returns(id);
+  readonly restoreAll = (): void => {
+    for (const id of this.#avoided.keys()) this.#restore(id);
   };
 
-  #returns(id: NodeId): void {
-    this.#leaving.get(id)?.();
-    this.#leaving.delete(id);
+  #restore(id: NodeId): void {
+    this.#avoided.get(id)?.();
+    this.#avoided.delete(id);
     this.#balancer.setAvailable(id, true);
   }
 
   close(): void {
     this.#stop.abort();
-    for (const cancel of this.#leaving.values()) cancel();
+    for (const cancel of this.#avoided.values()) cancel();
   }
 }
 
 /** Wraps a balancer so that `add` rejects invalid server names. */
-function onlyValid(balancer: AnyBalancer, addresses: Addresses): Omit<AnyBalancer, 'pick' | 'pickNode'> {
+function validatingBalancer(balancer: AnyBalancer, addresses: ServerAddresses): Omit<AnyBalancer, 'pick' | 'pickNode'> {
   return {
     get nodes() {
       return balancer.nodes;

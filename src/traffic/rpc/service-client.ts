@@ -1,7 +1,7 @@
 import { ClosedError, InvalidOptionError } from '../../base/core/errors.js';
 import { checkOptionKeys, checkOptions } from '../../base/core/options.js';
-import { warner, warningTo, type WarnOnce } from '../../base/core/report.js';
-import { isPromise } from '../../base/core/returned.js';
+import { warner, redirectWarnings, type WarnOnce } from '../../base/core/report.js';
+import { isPromise } from '../../base/core/callback-results.js';
 import { checkSignal, deferred, withAnySignal } from '../../base/waiting/index.js';
 import { JSON_TYPE, preferredCodecs, type CallCodec } from './codecs.js';
 import {
@@ -18,12 +18,12 @@ import {
   type Methods,
   type ServiceDefinition,
 } from './contract.js';
-import { noteCallError } from './errors.js';
+import { markCallError } from './errors.js';
 import { announce, unbox } from './exact-wire.js';
 import { compose, type Handler, type Middleware } from './middleware.js';
 import { OutgoingCall, type CallOptions, type ItemReader } from './outgoing-call.js';
 import { isSource, mapItems } from './streams/send-each.js';
-import { Head } from './wire.js';
+import { CallHead } from './wire.js';
 
 /** A function for each method of a service: `await stock.reserve({ item: 'a' }, { timeoutMs: 100 })`. */
 export type ServiceClient<M extends Methods = Methods> = {
@@ -92,12 +92,12 @@ function callOf(service: string, name: string, method: Method, settings: ClientS
   const { timeoutMs, middleware, send, warnOnce = warner({}) } = settings;
   const { output, stream } = method;
   const isStream = streamsOutput(stream);
-  const handler = compose(middleware, isStream ? untilRead(send) : checked(method, send));
+  const handler = compose(middleware, isStream ? untilRead(send) : withValidation(method, send));
   const path = `${service}/${name}`;
-  const called = { service, name, head: new Head(path), method };
+  const called = { service, name, head: new CallHead(path), method };
   const begin: Begin = (input, options, reader) => {
     try {
-      const call = warningTo(warnOnce, () => new OutgoingCall(called, timeoutMs, options));
+      const call = redirectWarnings(warnOnce, () => new OutgoingCall(called, timeoutMs, options));
       if (streamsInput(stream) && !isSource(input))
         throw new InvalidOptionError('input', input, 'an async iterable or a list, since the method takes a stream');
       call.reader = reader;
@@ -110,10 +110,10 @@ function callOf(service: string, name: string, method: Method, settings: ClientS
   if (!isStream) {
     return (input, options) => {
       if (options === undefined) return begin(input);
-      const hasTwo =
+      const hasBothSignals =
         checkOptionKeys(path, options, CALL_KEYS, warnOnce).signal !== undefined &&
         options.within?.signal !== undefined;
-      return hasTwo ? withBothSignals(begin, input, options) : begin(input, options);
+      return hasBothSignals ? withBothSignals(begin, input, options) : begin(input, options);
     };
   }
   return (input, options) => itemsOf(begin, output, input, checkOptionKeys(path, options, CALL_KEYS, warnOnce));
@@ -134,28 +134,28 @@ async function* itemsOf(
   input: unknown,
   options: CallOptions = {},
 ): AsyncGenerator<unknown, void> {
-  const left = new AbortController();
-  const read = deferred();
+  const controller = new AbortController();
+  const consumed = deferred();
   let ended: Promise<unknown>;
   const opened = new Promise<AsyncIterable<unknown>>((onItems, reject) => {
-    const signals = [checkSignal(options.signal), checkSignal(options.within?.signal), left.signal];
-    const reader = { onItems, done: read.promise };
+    const signals = [checkSignal(options.signal), checkSignal(options.within?.signal), controller.signal];
+    const reader = { onItems, done: consumed.promise };
     ended = withAnySignal(signals, (signal) => begin(input, { ...options, signal }, reader));
     ended.catch(reject);
   });
   try {
     yield* checkedItems(await opened, schema, 'output');
-    read.resolve();
+    consumed.resolve();
     await ended!;
   } catch (error) {
-    noteCallError(error);
-    read.promise.catch(() => {}); // avoid an unhandled rejection if the call failed first
-    read.reject(error);
-    left.abort(error);
+    markCallError(error);
+    consumed.promise.catch(() => {}); // avoid an unhandled rejection if the call failed first
+    consumed.reject(error);
+    controller.abort(error);
     throw error;
   } finally {
-    read.resolve();
-    left.abort(new ClosedError('the reader of the stream'));
+    consumed.resolve();
+    controller.abort(new ClosedError('the reader of the stream'));
   }
 }
 
@@ -171,14 +171,14 @@ function untilRead(send: ClientSettings['send']): Handler<OutgoingCall> {
 }
 
 /** Wraps `send` so that the output is validated. */
-function checked({ output: schema }: Method, send: ClientSettings['send']): Handler<OutgoingCall> {
+function withValidation({ output: schema }: Method, send: ClientSettings['send']): Handler<OutgoingCall> {
   if (isUnchecked(schema)) return send;
   return async (input, call) => {
     try {
       const value = checkValue(schema, await send(input, call), 'output');
       return isPromise(value) ? await value : value;
     } catch (error) {
-      noteCallError(error);
+      markCallError(error);
       throw error;
     }
   };

@@ -3,7 +3,7 @@ import { meaningOf } from '../../base/core/error-meaning.js';
 import type { QuorateError } from '../../base/core/errors.js';
 import { wellFormed } from '../../base/core/key.js';
 import { parseWaitMs, retryAfterOf } from '../../base/core/reason.js';
-import { unlessThrown } from '../../base/core/returned.js';
+import { tryOrUndefined } from '../../base/core/callback-results.js';
 import { decoder } from '../../base/core/utf8.js';
 import { RequestError } from '../../io/requests/request.js';
 import { json } from './json.js';
@@ -18,7 +18,7 @@ export interface StatusDetail {
 }
 
 /** The final status of a gRPC or Connect call. */
-export interface Status {
+export interface GrpcStatus {
   /** The gRPC status code, from 0 to 16. */
   readonly code: number;
   readonly message: string;
@@ -49,7 +49,7 @@ export const STATUSES: readonly (readonly [name: string, code: string])[] = [
 const [UNKNOWN, FAILED_PRECONDITION] = [2, 9];
 
 /** Error codes for which gRPC servers conventionally use a different status than this library's error table. */
-const CUSTOMARY = /* @__PURE__ */ new Map([
+const CONVENTIONAL_STATUSES = /* @__PURE__ */ new Map([
   ['too-large', 8],
   ['unsupported-type', 12],
   ['malformed', 13],
@@ -88,7 +88,7 @@ const retryInfo = /* @__PURE__ */ messageCodec<RetryInfo>({
  * @param path - `service/method` as the caller named it
  * @param maxDetailBytes - larger details are left out, and the message says so
  */
-export function statusOf(error: QuorateError, path: string, maxDetailBytes = Infinity): Status {
+export function statusOf(error: QuorateError, path: string, maxDetailBytes = Infinity): GrpcStatus {
   const [code, message, { outcome }] = [String(error.code), String(error.message), error]; // untyped handlers may set any value
   const { text, messages, isLeftOut } = writeDetails((error as RequestError).details, maxDetailBytes);
   const fields = {
@@ -105,16 +105,16 @@ export function statusOf(error: QuorateError, path: string, maxDetailBytes = Inf
     const delay = { seconds: Math.floor(ms / 1000), nanos: Math.floor((ms % 1000) * 1e6) };
     details.push({ type: RETRY_INFO, value: retryInfo.encode({ delay }) });
   }
-  const note = isLeftOut ? '(the details of this error could not be sent) ' : '';
-  return { code: numberOf(error), message: note + wellFormed(message), details };
+  const prefix = isLeftOut ? '(the details of this error could not be sent) ' : '';
+  return { code: grpcCodeOf(error), message: prefix + wellFormed(message), details };
 }
 
 /**
  * The gRPC status code for an error. A custom code with outcome `failed` maps to FAILED_PRECONDITION, like 422 over
  * HTTP.
  */
-function numberOf(error: QuorateError): number {
-  const number = CUSTOMARY.get(error.code) ?? meaningOf(error).grpc;
+function grpcCodeOf(error: QuorateError): number {
+  const number = CONVENTIONAL_STATUSES.get(error.code) ?? meaningOf(error).grpc;
   return number === UNKNOWN && error.outcome === 'failed' ? FAILED_PRECONDITION : number;
 }
 
@@ -131,7 +131,7 @@ function writeDetails(details: unknown, maxBytes: number): WrittenDetails {
     const size = protobuf.reduce((sum, { type, value }) => sum + type.length + value.length + 32, 0);
     return size <= maxBytes ? { messages: protobuf } : { messages: [], isLeftOut: true };
   }
-  const bytes = unlessThrown(() => json.encode(details));
+  const bytes = tryOrUndefined(() => json.encode(details));
   if (bytes === undefined || bytes.length > maxBytes) return { messages: [], isLeftOut: true };
   return { text: decoder.decode(bytes), messages: [] };
 }
@@ -145,28 +145,28 @@ function isDetail(detail: unknown): detail is StatusDetail {
  * Converts a non-OK status to an error. The outcome is `failed` only if a quorate server says so for this same method,
  * because other servers often forward a nested call's status with all its details.
  */
-export function errorOfStatus({ code: number, message, details: all }: Status, path: string): RequestError {
-  const own = all.map(ownFields).findLast((fields) => fields !== undefined);
+export function errorOfStatus({ code: number, message, details: all }: GrpcStatus, path: string): RequestError {
+  const quorateInfo = all.map(quorateInfoOf).findLast((fields) => fields !== undefined);
   const retryAfterMs = all.map(delayOf).find((ms) => ms !== undefined);
-  const protobuf = all.filter((detail) => ownFields(detail) === undefined && detail.type !== RETRY_INFO);
-  const text = own?.get('details');
-  const details = text === undefined ? undefined : unlessThrown((): unknown => JSON.parse(text));
-  const [name, usual] = STATUSES[number > 0 && number < STATUSES.length ? number : UNKNOWN]!;
-  const isSure = own?.get('outcome') === 'failed' && own.get('method') === path;
-  const told = own?.get('code') ?? usual;
-  return new RequestError(told, message || `the server answered ${name.toUpperCase()}`, {
-    outcome: isSure ? 'failed' : 'unknown',
+  const protobuf = all.filter((detail) => quorateInfoOf(detail) === undefined && detail.type !== RETRY_INFO);
+  const text = quorateInfo?.get('details');
+  const details = text === undefined ? undefined : tryOrUndefined((): unknown => JSON.parse(text));
+  const [name, defaultCode] = STATUSES[number > 0 && number < STATUSES.length ? number : UNKNOWN]!;
+  const hadNoEffect = quorateInfo?.get('outcome') === 'failed' && quorateInfo.get('method') === path;
+  const errorCode = quorateInfo?.get('code') ?? defaultCode;
+  return new RequestError(errorCode, message || `the server answered ${name.toUpperCase()}`, {
+    outcome: hadNoEffect ? 'failed' : 'unknown',
     details: details ?? (protobuf.length > 0 ? { protobuf } : undefined),
     retryAfterMs,
   });
 }
 
-function ownFields({ type, value }: StatusDetail): ReadonlyMap<string | undefined, string | undefined> | undefined {
-  const info = type === ERROR_INFO ? unlessThrown(() => errorInfo.decode(value)) : undefined;
+function quorateInfoOf({ type, value }: StatusDetail): ReadonlyMap<string | undefined, string | undefined> | undefined {
+  const info = type === ERROR_INFO ? tryOrUndefined(() => errorInfo.decode(value)) : undefined;
   return info?.domain === DOMAIN ? new Map(info.metadata?.map((entry) => [entry.key, entry.value])) : undefined;
 }
 
 function delayOf({ type, value }: StatusDetail): number | undefined {
-  const delay = type === RETRY_INFO ? unlessThrown(() => retryInfo.decode(value))?.delay : undefined;
+  const delay = type === RETRY_INFO ? tryOrUndefined(() => retryInfo.decode(value))?.delay : undefined;
   return delay && parseWaitMs(Number(delay.seconds ?? 0) * 1000 + (delay.nanos ?? 0) / 1e6);
 }

@@ -12,12 +12,12 @@ export interface TraceContext {
   readonly random: boolean;
 }
 
-const FORM = /^([0-9a-f]{2})-([0-9a-f]{32})-([0-9a-f]{16})-([0-9a-f]{2})(-.*)?$/;
+const TRACEPARENT = /^([0-9a-f]{2})-([0-9a-f]{32})-([0-9a-f]{16})-([0-9a-f]{2})(-.*)?$/;
 const ZEROS = /^0+$/;
 
 /** Parses a `traceparent` header. Returns `null` if it is invalid, so that a new trace starts. */
 export function parseTraceparent(text: string | undefined): TraceContext | null {
-  const [, version, traceId = '', spanId = '', flags = '', more] = FORM.exec(text ?? '') ?? [];
+  const [, version, traceId = '', spanId = '', flags = '', more] = TRACEPARENT.exec(text ?? '') ?? [];
   if (version === undefined || version === 'ff' || (version === '00' && more !== undefined)) return null;
   if (ZEROS.test(traceId) || ZEROS.test(spanId)) return null;
   const bits = Number.parseInt(flags, 16);
@@ -62,7 +62,7 @@ export function validTracestate(text: string | undefined): string | undefined {
 }
 
 /** Returns the caller's trace context. Deletes `tracestate` from the metadata if it or the `traceparent` is invalid. */
-export function takeParent(metadata: Metadata): TraceContext | null {
+export function extractParent(metadata: Metadata): TraceContext | null {
   const parent = parseTraceparent(metadata.traceparent);
   if (metadata.tracestate === undefined) return parent;
   const tracestate = parent === null ? undefined : validTracestate(metadata.tracestate);

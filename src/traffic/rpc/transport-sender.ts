@@ -1,17 +1,17 @@
 import type { Clock } from '../../base/core/clock.js';
 import { checkNodeId, type NodeId } from '../../base/core/node-id.js';
-import { warningTo, type WarnOnce } from '../../base/core/report.js';
+import { redirectWarnings, type WarnOnce } from '../../base/core/report.js';
 import type { Transport } from '../../base/core/transport.js';
 import { MemberAddresses } from '../../io/driver/member-addresses.js';
 import type { Waiter } from '../../io/requests/request.js';
 import { tracesRequests } from '../../io/requests/traced.js';
-import { LEAST_MS, wholeMs, type Attempt, type AttemptsOptions, type Sender } from './attempts.js';
-import { decodeOutput, encodeValue, ownedBy, type CallCodec } from './codecs.js';
+import { MIN_TIMEOUT_MS, wholeMs, type Attempt, type AttemptsOptions, type Sender } from './attempts.js';
+import { decodeOutput, encodeValue, withWarnings, type CallCodec } from './codecs.js';
 import { streamsInput, streamsOutput } from './contract.js';
 import type { Endpoint } from './endpoint.js';
 import { Negotiation } from './negotiation.js';
-import type { Addresses } from './servers.js';
-import { checkTexts } from './whole-texts.js';
+import type { ServerAddresses } from './servers.js';
+import { checkSurrogates } from './lone-surrogates.js';
 import type { CallBody } from './wire.js';
 
 /** Sends attempts as requests on a transport. */
@@ -36,15 +36,15 @@ export class TransportSender implements Sender {
   begin({ to, input, call, leftMs, signal }: Attempt, waiter: Waiter): boolean {
     if (call.stream !== 'none' || this.#negotiation !== undefined || tracesRequests()) return false;
     const timeoutMs = wholeMs(leftMs);
-    warningTo(this.#warnOnce, () => {
-      const body: CallBody = [call.head.with(call.metadata), checkTexts(input ?? null), timeoutMs];
+    redirectWarnings(this.#warnOnce, () => {
+      const body: CallBody = [call.head.with(call.metadata), checkSurrogates(input ?? null), timeoutMs];
       this.#endpoint.requests.begin(to, body, { timeoutMs, signal }, waiter);
     });
     return true;
   }
 
   request(attempt: Attempt): Promise<unknown> {
-    return warningTo(this.#warnOnce, () => this.#request(attempt));
+    return redirectWarnings(this.#warnOnce, () => this.#request(attempt));
   }
 
   /** Sends the call with the preferred codec, and falls back to the next if the server rejects it. */
@@ -55,27 +55,27 @@ export class TransportSender implements Sender {
     const codecs = negotiation?.choose(to, call);
     const options = { timeoutMs: wholeMs(leftMs), signal };
     const value = streamsInput(stream) ? null : (input ?? null);
-    const sent = codecs === undefined ? checkTexts(value) : encodeValue(codecs.input, value);
+    const sent = codecs === undefined ? checkSurrogates(value) : encodeValue(codecs.input, value);
     const body: CallBody = [(codecs ?? call).head.with(metadata), sent, options.timeoutMs];
     const answer =
       stream === 'none'
         ? endpoint.requests.request(to, body, options)
-        : endpoint.streams.request(endpoint.requests, attempt, body, ownedBy(this.#warnOnce, codecs));
+        : endpoint.streams.request(endpoint.requests, attempt, body, withWarnings(this.#warnOnce, codecs));
     if (codecs === undefined) return answer;
     const deadline = this.#clock.now() + leftMs;
     return answer.then(
       (output) =>
-        streamsOutput(stream) ? output : warningTo(this.#warnOnce, () => decodeOutput(codecs.output, output)),
+        streamsOutput(stream) ? output : redirectWarnings(this.#warnOnce, () => decodeOutput(codecs.output, output)),
       (error: unknown) => {
         if (!negotiation!.isRefusal(error, to, call, codecs)) throw error;
-        return this.request({ ...attempt, leftMs: Math.max(LEAST_MS, deadline - this.#clock.now()) });
+        return this.request({ ...attempt, leftMs: Math.max(MIN_TIMEOUT_MS, deadline - this.#clock.now()) });
       },
     );
   }
 }
 
 /** Registers server addresses with a transport. */
-export class TransportAddresses implements Addresses {
+export class TransportAddresses implements ServerAddresses {
   readonly check = checkNodeId;
   readonly #transport: Transport;
   readonly #members: MemberAddresses;

@@ -3,10 +3,10 @@ import type { NodeId } from '../../base/core/node-id.js';
 import type { DropReason } from '../../base/core/transport.js';
 import { pauseInBackground } from '../../base/waiting/index.js';
 import { Budget } from './budget.js';
-import { messagePack } from './whole-texts.js';
+import { messagePack } from './lone-surrogates.js';
 
 /** Why a response was not sent, or `null` if it was. */
-export type Unsent = DropReason | 'cancelled' | null;
+export type UnsentReason = DropReason | 'cancelled' | null;
 
 /** A transport has no drain event, so the oldest response for each peer retries with backoff, up to this delay. */
 const MAX_BACKOFF_MS = 100;
@@ -23,13 +23,13 @@ export class WaitingReplies {
   }
 
   /** Sends a copy of the output later, since its handler may change the original. */
-  add(peer: NodeId, output: unknown, send: (output: unknown) => Unsent): Promise<Unsent> {
+  add(peer: NodeId, output: unknown, send: (output: unknown) => UnsentReason): Promise<UnsentReason> {
     const connection = this.#queues.get(peer) ?? {};
     const holder = { connection, stalled: () => (bytes = undefined) };
     let bytes = this.#budget.mayOverdraw(holder) ? copyOf(output) : undefined;
     if (bytes === undefined) return Promise.resolve('queue-full');
     this.#budget.take(holder, bytes.length);
-    const poll = async (): Promise<Unsent> => {
+    const poll = async (): Promise<UnsentReason> => {
       for (let ms = 1; bytes !== undefined; ms = Math.min(2 * ms, MAX_BACKOFF_MS)) {
         const reason = send(messagePack.decode(bytes));
         if (reason !== 'queue-full') return reason;

@@ -66,7 +66,7 @@ export function parseHead(text: string): ParsedHead {
  * Builds the head strings for one method's calls. Caches the last string, because consecutive calls usually have the
  * same metadata.
  */
-export class Head {
+export class CallHead {
   readonly #path: string;
   #metadata = '';
   #text: string;

@@ -6,7 +6,7 @@ export const clockMutants: readonly Mutant[] = [
     name: 'a hybrid clock ignores the counter that it receives',
     suite: 'test/base/clock/hybrid.test.ts',
     file: 'base/clock/hybrid.ts',
-    find: 'else if (receivedMs === this.#ms && received > this.#counter) this.#counter = received;',
+    find: 'else if (receivedMs === this.#ms && receivedCounter > this.#counter) this.#counter = receivedCounter;',
     replace: '',
   },
   {
@@ -55,8 +55,8 @@ export const clockMutants: readonly Mutant[] = [
     name: 'a range of events that closes a gap is not joined with the next range',
     suite: 'test/base/clock/context.test.ts',
     file: 'base/clock/context.ts',
-    find: 'runs[to]! <= last + 1',
-    replace: 'runs[to]! <= last',
+    find: 'ranges[to]! <= last + 1',
+    replace: 'ranges[to]! <= last',
   },
   {
     name: 'a write replaces values that its writer had not read',
@@ -90,7 +90,7 @@ export const clockMutants: readonly Mutant[] = [
     name: 'a broadcast ignores a member whose clock was set back while it was down',
     suite: 'test/replication/broadcast/machine.test.ts',
     file: 'replication/broadcast/machine.ts',
-    find: 'return this.#tellSeen(from, false);',
+    find: 'return this.#sendSeen(from, false);',
     replace: 'return;',
   },
   {
@@ -146,15 +146,15 @@ export const clockMutants: readonly Mutant[] = [
     name: 'a late message from a previous incarnation is accepted',
     suite: 'test/replication/broadcast/start.test.ts',
     file: 'replication/broadcast/machine.ts',
-    find: 'if (run < (peer.run ?? 0)) return this.#tellSeen(from, false);',
+    find: 'if (run < (peer.run ?? 0)) return this.#sendSeen(from, false);',
     replace: '',
   },
   {
     name: 'a restarted member starts at the same position as its previous incarnation',
     suite: 'test/replication/broadcast/start.test.ts',
     file: 'replication/broadcast/machine.ts',
-    find: 'if (isKnown) {\n      this.#takeOffer(from, first);',
-    replace: 'this.#takeOffer(from, first);\n    if (isKnown) {',
+    find: 'if (isKnown) {\n      this.#acceptOffer(from, first);',
+    replace: 'this.#acceptOffer(from, first);\n    if (isKnown) {',
   },
   {
     name: 'a second gap inherits the timeout of the first gap',
@@ -167,7 +167,7 @@ export const clockMutants: readonly Mutant[] = [
     name: 'a member adopts an incarnation number however large it is',
     suite: 'test/replication/broadcast/start.test.ts',
     file: 'replication/broadcast/machine.ts',
-    find: ' || number >= LAST_RUN',
+    find: ' || number >= MAX_RUN',
     replace: '',
   },
   {

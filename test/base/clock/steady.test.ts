@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import { wallForDueTimes } from '../../../src/base/clock/due-time.js';
-import { SteadyWall } from '../../../src/base/clock/steady.js';
+import { SteadyWallClock } from '../../../src/base/clock/steady.js';
 import type { Clock } from '../../../src/base/core/clock.js';
 
 const steadyWall = (clock: Clock) => {
-  const wall = new SteadyWall(clock);
+  const wall = new SteadyWallClock(clock);
   return () => wall.read();
 };
 

@@ -1,6 +1,6 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { z } from 'zod';
-import { replacerOf } from '../../../src/base/config/tree.js';
+import { createReplacer } from '../../../src/base/config/tree.js';
 import { defaults, openConfig, type ConfigSource } from '../../../src/entries/config.js';
 import { flags } from '../../../src/entries/config/node.js';
 
@@ -40,7 +40,7 @@ describe('scaling with the number of settings', () => {
 
   it('copies a group only once for several replacements, leaving the original unchanged', () => {
     const given = Object.freeze({ all: Object.freeze({ a: '1', b: Object.freeze(['2']) }) });
-    const replaceAt = replacerOf();
+    const replaceAt = createReplacer();
     const first = replaceAt(given, ['all', 'a'], 1);
     expect(replaceAt(first, ['all', 'b', '0'], 2)).toBe(first);
     expect(first).toEqual({ all: { a: 1, b: [2] } });

@@ -5,10 +5,10 @@ it('all listeners see events in the same order, including events emitted by a li
   const listeners = new Listeners<[number]>();
   const seen: number[] = [];
   listeners.add((change) => {
-    if (change < 3) listeners.tell(change + 1);
+    if (change < 3) listeners.emit(change + 1);
   });
   listeners.add((change) => seen.push(change));
-  listeners.tell(1);
-  listeners.tell(4);
+  listeners.emit(1);
+  listeners.emit(4);
   expect(seen).toEqual([1, 2, 3, 4]);
 });

@@ -1,6 +1,6 @@
 import { format } from 'node:util';
 import { expect, it, vi } from 'vitest';
-import { consoleValues, pinoLog, toLog, winstonLog } from '../../../src/base/core/log.js';
+import { consoleArgs, pinoLog, toLog, winstonLog } from '../../../src/base/core/log.js';
 
 it('log adapters rename fields that would overwrite the level or the message', () => {
   const log = vi.fn();
@@ -15,7 +15,7 @@ it('log adapters keep the fields when the message looks like a format string', (
   const log = vi.fn();
   winstonLog({ log })('fatal', 'GET /%d0', { id: 1 });
   expect(log.mock.calls).toEqual([[{ level: 'error', message: 'GET /%d0', id: 1 }]]);
-  expect(format(...consoleValues('GET /%d0', { id: 1 }))).toBe('GET /%d0 { id: 1 }');
+  expect(format(...consoleArgs('GET /%d0', { id: 1 }))).toBe('GET /%d0 { id: 1 }');
 });
 
 it('pinoLog passes on both an `err` and an `error` field', () => {

@@ -4,7 +4,7 @@ import {
   checkOptionKeys,
   checkProtectedKeys,
   checkTlsKeys,
-  nearest,
+  suggestName,
   pickOptions,
 } from '../../../src/base/core/options.js';
 import { checkOptionNames } from '../../../src/entries/core.js';
@@ -29,7 +29,7 @@ it.each([
   ['constructor', undefined],
   ['x', undefined],
 ])('the suggested option name for %s is %s', (name, meant) => {
-  expect(nearest(name, KEYS.split(/\s+/))).toBe(meant);
+  expect(suggestName(name, KEYS.split(/\s+/))).toBe(meant);
 });
 
 describe('checkOptionKeys', () => {

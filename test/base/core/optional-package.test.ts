@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { exportsOf, notLoaded } from '../../../src/base/core/optional-package.js';
+import { exportsOf, missingPackageError } from '../../../src/base/core/optional-package.js';
 
-const after = (message: string) => notLoaded('yaml', 'a file in YAML', new Error(message));
+const after = (message: string) => missingPackageError('yaml', 'a file in YAML', new Error(message));
 
 it.each(["Cannot find package 'yaml' imported from /app/main.js", "Cannot find module 'yaml'"])(
   'suggests `npm install` when loading a package fails with: %s',

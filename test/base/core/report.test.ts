@@ -1,6 +1,6 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { toLog } from '../../../src/base/core/log.js';
-import { reporter, warn, warner, warningTo, warnOnce } from '../../../src/base/core/report.js';
+import { reporter, warn, warner, redirectWarnings, warnOnce } from '../../../src/base/core/report.js';
 import { TimeoutError } from '../../../src/entries/core.js';
 import { VirtualClock } from '../../../src/tools/testing/virtual-clock.js';
 import { catchWarnings } from '../../support/warnings.js';
@@ -114,7 +114,7 @@ it('warnings are redirected only for the duration of the call, even if it throws
     warnOnce('inside', 'odd', () => 'inside');
     throw error;
   };
-  expect(() => warningTo(owner, call)).toThrow(error);
+  expect(() => redirectWarnings(owner, call)).toThrow(error);
   warnOnce('outside', 'odd', () => 'outside');
   expect([owner.mock.calls.length, warnings]).toEqual([1, [{ message: 'outside', code: 'odd' }]]);
 });

@@ -1,5 +1,11 @@
 import { expect, it, vi } from 'vitest';
-import { checkSync, ignoreRejection, isPromise, numberSource, readFlag } from '../../../src/base/core/returned.js';
+import {
+  checkSync,
+  ignoreRejection,
+  isPromise,
+  numberSource,
+  readFlag,
+} from '../../../src/base/core/callback-results.js';
 import { catchWarnings } from '../../support/warnings.js';
 
 it('isPromise accepts only objects with a `then` method', () => {

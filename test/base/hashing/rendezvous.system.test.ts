@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { RendezvousHash } from 'quorate/hashing';
-import { minusLog, unitOf } from '../../../src/base/hashing/rendezvous.js';
+import { minusLog, toUnitInterval } from '../../../src/base/hashing/rendezvous.js';
 import { budget } from '../../support/budget.js';
 import { moved, names } from './moved.js';
 import { bits, edges } from './rendezvous-fixtures.js';
@@ -26,7 +26,7 @@ describe('rendezvous hashing', () => {
 describe('minusLog', () => {
   it('decreases strictly, and is never below 1 - u', () => {
     const check = (b: number): void => {
-      expect(minusLog(b)).toBeGreaterThanOrEqual(1 - unitOf(b));
+      expect(minusLog(b)).toBeGreaterThanOrEqual(1 - toUnitInterval(b));
       if (b > 0) expect(minusLog(b)).toBeLessThan(minusLog(b - 1));
     };
     edges.forEach(check);

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { Turns } from '../../../src/base/hashing/maglev.js';
+import { TurnSchedule } from '../../../src/base/hashing/maglev.js';
 
 it('TurnSchedule reads the weight of a light node only on turns when the node takes a slot', () => {
   let looks = 0;
@@ -9,7 +9,7 @@ it('TurnSchedule reads the weight of a light node only on turns when the node ta
       return Reflect.get(target, name, receiver);
     },
   });
-  const turns = new Turns(weights, 100_000);
+  const turns = new TurnSchedule(weights, 100_000);
   turns.nodesAt(1);
   looks = 0;
   for (let turn = 2; turn < 1000; turn++) expect(turns.nodesAt(turn)).toEqual([0]);
@@ -21,7 +21,7 @@ it.each([0.1, 0.3, 0.35, 0.7])(
   'TurnSchedule gives a node of weight %d the same turns as a naive per-turn check',
   (weight) => {
     for (const highest of [0.9, 1, 2.1]) {
-      const turns = new Turns([highest, weight], 200);
+      const turns = new TurnSchedule([highest, weight], 200);
       let due = 0;
       for (let turn = 1; turn <= 100; turn++) {
         const isDue = turn * weight >= due;

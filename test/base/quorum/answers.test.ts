@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { checkResponse } from '../../../src/base/core/answers.js';
+import { checkResponse } from '../../../src/base/core/check-response.js';
 import { catchWarnings } from '../../support/warnings.js';
 
 it.each([302, 400, 422])('a write with status %i succeeds with a warning', (status) => {

@@ -20,7 +20,7 @@ export const quorumMutants: readonly Mutant[] = [
     name: 'counts members where it should add up weights',
     suite: 'test/base/quorum/decide.test.ts',
     file: 'base/quorum/reached.ts',
-    find: 'weight += weighed ? weights[end]! : 1',
+    find: 'weight += weightCount ? weights[end]! : 1',
     replace: 'weight += 1',
   },
   {
@@ -34,15 +34,15 @@ export const quorumMutants: readonly Mutant[] = [
     name: 'two quorums may share only Byzantine members',
     suite: 'test/base/quorum/systems.test.ts',
     file: 'base/quorum/systems.ts',
-    find: '(times - 2) * faults + 1) / 2)',
-    replace: '(times - 2) * faults) / 2)',
+    find: '(factor - 2) * faults + 1) / 2)',
+    replace: '(factor - 2) * faults) / 2)',
   },
   {
     name: 'the quorum intersection check skips pairs',
     suite: 'test/base/quorum/pairs.system.test.ts',
     file: 'base/quorum/intersection.ts',
-    find: 'const key = `${from} ${one.key} ${other.key}`;',
-    replace: 'const key = `${from} ${one.key}`;',
+    find: 'const key = `${from} ${firstState.key} ${secondState.key}`;',
+    replace: 'const key = `${from} ${firstState.key}`;',
   },
   {
     name: 'a fallback stands in for several homes, and counts for each',
@@ -111,8 +111,8 @@ export const quorumMutants: readonly Mutant[] = [
     name: 'only false is a refusal',
     suite: 'test/conventions/mistakes.test.ts',
     file: 'base/quorum/gather.ts',
-    find: 'take(isYes ?',
-    replace: 'take(isYes !== false ?',
+    find: 'record(isYes ?',
+    replace: 'record(isYes !== false ?',
   },
   {
     name: 'a write to zero members succeeds',
@@ -124,7 +124,7 @@ export const quorumMutants: readonly Mutant[] = [
   {
     name: 'HTTP status 500 proves that nothing was written',
     suite: 'test/conventions/mistakes.test.ts',
-    file: 'base/core/answers.ts',
+    file: 'base/core/check-response.ts',
     find: 'status < 500',
     replace: 'status <= 500',
   },

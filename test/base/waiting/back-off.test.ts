@@ -1,5 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
-import { backOffMs, doubled, retryForever, retryTemporary, withLimit } from '../../../src/base/waiting/index.js';
+import { backOffMs, exponentialMs, retryForever, retryTemporary, withLimit } from '../../../src/base/waiting/index.js';
 import { processHolds } from '../../../src/base/waiting/process-hold.js';
 import { ClosedError, InvalidOptionError, systemClock, TimeoutError } from '../../../src/entries/core.js';
 import { VirtualClock } from '../../../src/tools/testing/virtual-clock.js';
@@ -14,7 +14,7 @@ it('backOffMs doubles up to `maxBackoffMs`, with jitter between 50% and 100%', (
 });
 
 it('a zero backoff stays zero however often it doubles', () => {
-  expect(doubled(0, 10_000, 500)).toBe(0);
+  expect(exponentialMs(0, 10_000, 500)).toBe(0);
 });
 
 it.each([

@@ -1,10 +1,10 @@
 import { expect, it } from 'vitest';
-import { deferred, KeyTurns, pause } from '../../../src/base/waiting/index.js';
+import { deferred, KeyedMutex, pause } from '../../../src/base/waiting/index.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
 
 it('aborting a queued call does not let later calls start early', async () => {
   const clock = new VirtualClock();
-  const turns = new KeyTurns('calls');
+  const turns = new KeyedMutex('calls');
   const caller = new AbortController();
   const work = () => pause(clock, 10).then(() => clock.now());
   const ends = [0, 1, 2, 3].map((at) => turns.run('k', at === 1 ? caller.signal : undefined, work).catch(() => 'left'));
@@ -15,7 +15,7 @@ it('aborting a queued call does not let later calls start early', async () => {
 
 it('a call aborted just as it acquires the key passes the key to the next call', async () => {
   const clock = new VirtualClock();
-  const turns = new KeyTurns('calls');
+  const turns = new KeyedMutex('calls');
   const caller = new AbortController();
   const first = deferred();
   const ends = Promise.allSettled(
@@ -29,7 +29,7 @@ it('a call aborted just as it acquires the key passes the key to the next call',
 
 it('a call that times out while queued has the outcome `failed`', async () => {
   const clock = new VirtualClock();
-  const turns = new KeyTurns('calls');
+  const turns = new KeyedMutex('calls');
   const ends = Promise.allSettled(
     [0, 1, 2].map(() => turns.startWithin('k', { clock, timeoutMs: 1000, what: 'k' }, () => pause(clock, 600))),
   );
@@ -39,7 +39,7 @@ it('a call that times out while queued has the outcome `failed`', async () => {
 
 it('a third call for a key waits for the second, even after the first has finished', async () => {
   const clock = new VirtualClock();
-  const turns = new KeyTurns('calls');
+  const turns = new KeyedMutex('calls');
   const first = turns.run('t', undefined, async () => {});
   void turns.run('t', undefined, () => pause(clock, 10));
   await first;
@@ -50,13 +50,13 @@ it('a third call for a key waits for the second, even after the first has finish
 });
 
 it('rejects with `overloaded` when too many calls are queued for one key', async () => {
-  const turns = new KeyTurns('calls', 2);
+  const turns = new KeyedMutex('calls', 2);
   const ends = Array.from('aaaab', (key) => turns.run(key, undefined, async () => key).catch(({ code }) => code));
   expect(await Promise.all(ends)).toEqual(['a', 'a', 'a', 'overloaded', 'b']);
 });
 
 it('does not start the work if the signal is already aborted', async () => {
   let runs = 0;
-  await expect(new KeyTurns('calls').run('k', AbortSignal.abort('no'), async () => runs++)).rejects.toBe('no');
+  await expect(new KeyedMutex('calls').run('k', AbortSignal.abort('no'), async () => runs++)).rejects.toBe('no');
   expect(runs).toBe(0);
 });

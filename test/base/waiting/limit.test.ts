@@ -3,7 +3,7 @@ import { describe, expect, it, vi } from 'vitest';
 import {
   deferred,
   linkAbort,
-  noteError,
+  recordLastError,
   unlessAborted,
   waitAtMost,
   withLimit,
@@ -85,7 +85,7 @@ describe('withLimit', () => {
     }
 
     it('has the last recorded error as its cause', async () => {
-      expect(await timeoutAfter((signal) => noteError(signal, refused))).toMatchObject({
+      expect(await timeoutAfter((signal) => recordLastError(signal, refused))).toMatchObject({
         message: 'the lock had no answer within 100 ms; the last error was: refused',
         cause: refused,
         outcome: 'failed',
@@ -93,19 +93,19 @@ describe('withLimit', () => {
     });
 
     it('has no cause if a success followed the last error', async () => {
-      const error = await timeoutAfter((signal) => (noteError(signal, refused), noteError(signal)));
+      const error = await timeoutAfter((signal) => (recordLastError(signal, refused), recordLastError(signal)));
       expect(error).not.toHaveProperty('cause');
     });
 
     it('includes an error recorded on a linked signal', async () => {
       const part = new AbortController();
-      const error = await timeoutAfter((signal) => (linkAbort(part, [signal]), noteError(part.signal, refused)));
+      const error = await timeoutAfter((signal) => (linkAbort(part, [signal]), recordLastError(part.signal, refused)));
       expect(error).toHaveProperty('cause', refused);
     });
 
     it('includes an error recorded in a nested withLimit', async () => {
       const error = await timeoutAfter((signal, clock) =>
-        withLimit({ clock, signal, what: 'inner' }, (inner) => noteError(inner, refused)),
+        withLimit({ clock, signal, what: 'inner' }, (inner) => recordLastError(inner, refused)),
       );
       expect(error).toHaveProperty('cause', refused);
     });

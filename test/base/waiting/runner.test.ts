@@ -1,6 +1,6 @@
 import { expect, it, vi } from 'vitest';
 import { Attempt, checkMaxStuck, Runner } from '../../../src/base/waiting/runner.js';
-import { FinalError, RetryLaterError, verdictOf } from '../../../src/base/waiting/verdict.js';
+import { FinalError, RetryLaterError, decideRetry } from '../../../src/base/waiting/retry-decision.js';
 
 const rules = { backoffMs: 10, maxBackoffMs: 10 };
 
@@ -26,7 +26,9 @@ it("serializing a handler's argument does not create its lazy `signal`", () => {
 });
 
 it('decideRetry reuses the last delay in `pausesMs`, and gives up at `maxAttempts`', () => {
-  const verdicts = [1, 2, 3].map((attempt) => verdictOf(null, attempt, { ...rules, pausesMs: [3, 7], maxAttempts: 3 }));
+  const verdicts = [1, 2, 3].map((attempt) =>
+    decideRetry(null, attempt, { ...rules, pausesMs: [3, 7], maxAttempts: 3 }),
+  );
   expect(verdicts.map(({ pauseMs, isDead }) => `${pauseMs} ${isDead}`)).toEqual(['3 false', '7 false', '7 true']);
 });
 
@@ -37,11 +39,11 @@ it('a RetryLaterError postpones work by at least 1 ms, unless wrapped in a Final
     new FinalError('no', { cause }),
     new RetryLaterError({ delayMs: 2.5 }),
   ];
-  expect(errors.map((error) => verdictOf(error, 1, rules).putOffMs)).toEqual([1, undefined, 3]);
+  expect(errors.map((error) => decideRetry(error, 1, rules).putOffMs)).toEqual([1, undefined, 3]);
   expect(() => new RetryLaterError({ delayMs: NaN })).toThrow('delayMs');
 });
 
 it('decideRetry retries an error whose `cause` getter throws', () => {
   const error = Object.defineProperty(new Error('odd'), 'cause', { get: () => JSON.parse('') as never });
-  expect(verdictOf(error, 1, rules).isDead).toBe(false);
+  expect(decideRetry(error, 1, rules).isDead).toBe(false);
 });

@@ -3,7 +3,7 @@ import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { ClosedError, systemClock } from 'quorate/core';
 import { VirtualClock } from 'quorate/testing';
 import type * as Shutdown from '../../../src/base/waiting/shutdown.js';
-import { addWork, afterOtherWork, resetWork } from '../../../src/base/waiting/work.js';
+import { addWork, closeAfterDrain, resetWork } from '../../../src/base/waiting/work.js';
 import { catchWarnings } from '../../support/warnings.js';
 
 const STOP_MS = 700;
@@ -97,7 +97,7 @@ describe('a process without a signal handler of its own', () => {
   it('drains work before an engine closes only if a stop function is closing it', async () => {
     const { stopOnSignals, terminate, exitsWithin, stopSlowly } = await mockProcess();
     const seen: string[] = [];
-    const close = (name: string) => afterOtherWork(null, async () => void seen.push(name));
+    const close = (name: string) => closeAfterDrain(null, async () => void seen.push(name));
     onTestFinished(addWork({ kind: 'handlers', isBusy: () => true, drain: async () => seen.push('drain') }));
     stopOnSignals(() => stopSlowly().then(() => close('inside')));
     terminate();

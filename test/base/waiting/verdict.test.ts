@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { UNIX_TIME_MS, verdictOf } from '../../../src/base/waiting/verdict.js';
+import { UNIX_TIME_MS, decideRetry } from '../../../src/base/waiting/retry-decision.js';
 
 it.each([
   [UNIX_TIME_MS - 1, UNIX_TIME_MS - 1],
@@ -7,5 +7,5 @@ it.each([
   [1000 * UNIX_TIME_MS, 70],
 ])('decideRetry honours `retryAfterMs` unless it looks like a Unix timestamp: %i', (retryAfterMs, pauseMs) => {
   const error = Object.assign(new Error('busy'), { retryAfterMs });
-  expect(verdictOf(error, 1, { backoffMs: 0, maxBackoffMs: 0, pausesMs: [70] })).toMatchObject({ pauseMs });
+  expect(decideRetry(error, 1, { backoffMs: 0, maxBackoffMs: 0, pausesMs: [70] })).toMatchObject({ pauseMs });
 });

@@ -1,7 +1,7 @@
 import { allOf, HealthChecks, heartbeatHealth, OutlierDetector, rollingRestart } from 'quorate/health';
 import { dnsEndpoints, httpCheck } from 'quorate/health/node';
 import { warnOnce } from '../../../src/base/core/report.js';
-import { resultReader } from '../../../src/traffic/health/answers.js';
+import { resultReader } from '../../../src/traffic/health/check-results.js';
 import { targetOf } from '../../../src/traffic/health/node/checks.js';
 import { untyped, type Mistake, type Mistakes } from '../mistake.js';
 

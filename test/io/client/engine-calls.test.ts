@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { VirtualClock } from '../../../src/entries/testing.js';
-import { asUpkeep, EngineCalls, isUpkeep } from '../../../src/io/client/engine-calls.js';
+import { markAsMaintenance, EngineCalls, isMaintenance } from '../../../src/io/client/engine-calls.js';
 
 const never = (): Promise<never> => new Promise(() => {});
 
@@ -34,8 +34,8 @@ describe('EngineCalls', () => {
 
   it("propagates the maintenance mark of the caller's signal", async () => {
     const { calls } = start();
-    const signals = [undefined, asUpkeep(new AbortController().signal), new AbortController().signal];
-    const marks = signals.map((given) => calls.run(given, async (signal) => isUpkeep(signal)));
+    const signals = [undefined, markAsMaintenance(new AbortController().signal), new AbortController().signal];
+    const marks = signals.map((given) => calls.run(given, async (signal) => isMaintenance(signal)));
     expect(await Promise.all(marks)).toEqual([false, true, false]);
   });
 

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { blocksIn, encodeBlock } from '../../../src/io/driver/blocks.js';
+import { decodeBlocks, encodeBlock } from '../../../src/io/driver/blocks.js';
 
 const blocks = ['abc', '', 'defghijkl', 'm', ''];
 const bytes = Buffer.concat(blocks.map((block) => encodeBlock(Buffer.from(block))));
@@ -9,7 +9,7 @@ async function read(all: Uint8Array, chunkBytes: number): Promise<string[]> {
     for (let at = 0; at < all.length; at += chunkBytes) yield all.subarray(at, at + chunkBytes);
   }
   const found: string[] = [];
-  for await (const block of blocksIn(chunks(), 'the checkpoint')) found.push(Buffer.from(block).toString());
+  for await (const block of decodeBlocks(chunks(), 'the checkpoint')) found.push(Buffer.from(block).toString());
   return found;
 }
 

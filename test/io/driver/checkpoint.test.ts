@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { chunksOf } from '../../../src/entries/host.js';
 import { MemoryJournal } from '../../../src/entries/storage/memory.js';
-import { blocksIn } from '../../../src/io/driver/blocks.js';
+import { decodeBlocks } from '../../../src/io/driver/blocks.js';
 import { recordChunks } from '../../../src/io/driver/record-checkpoints.js';
 import { replayGroup } from '../../../src/io/driver/replay-group.js';
 import { toArray } from '../../support/to-array.js';
@@ -10,7 +10,7 @@ describe('checkpoint chunks', () => {
   it('round-trips records that span several chunks', async () => {
     const records = [0, 70_000, 1, 40_000, 40_000, 0, 3].map((length, i) => new Uint8Array(length).fill(i));
     expect(await toArray(recordChunks(records))).toHaveLength(3);
-    const read = await toArray(blocksIn(recordChunks(records), 'the checkpoint'));
+    const read = await toArray(decodeBlocks(recordChunks(records), 'the checkpoint'));
     expect(read.map((record) => record.join())).toEqual(records.map((record) => record.join()));
   });
 

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { checkGroup } from '../../../src/entries/host.js';
-import { fittedSize, maxPayloadBytes } from '../../../src/io/driver/group.js';
+import { resolveSizeOption, maxPayloadBytes } from '../../../src/io/driver/group.js';
 
 it('limits a group name to 64 characters', () => {
   expect(checkGroup('g'.repeat(64))).toHaveLength(64);
@@ -17,7 +17,7 @@ it('limits payloads by the smallest message size of this node and its known peer
 
 it('clamps a default size to the message limit, but rejects an explicit size above it', () => {
   const usual = { size: 10 };
-  expect([1, 9, 11].map((most) => fittedSize('size', {}, usual, most))).toEqual([1, 9, 10]);
-  expect(() => fittedSize('size', {}, usual, 0)).toThrow('none does');
-  expect(() => fittedSize('size', usual, usual, 9)).toThrow('at most 9');
+  expect([1, 9, 11].map((most) => resolveSizeOption('size', {}, usual, most))).toEqual([1, 9, 10]);
+  expect(() => resolveSizeOption('size', {}, usual, 0)).toThrow('none does');
+  expect(() => resolveSizeOption('size', usual, usual, 9)).toThrow('at most 9');
 });

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import type { Channel } from '../../../src/entries/core.js';
-import { maxPayloadBytes, smallestMessage } from '../../../src/io/driver/group.js';
+import { maxPayloadBytes, describeSizeLimit } from '../../../src/io/driver/group.js';
 import { MAX_MEMBERS, parseMembers, sameMembers } from '../../../src/io/driver/members.js';
 
 const list = (ids: Iterable<string>) => Array.from(ids, (id) => ({ id, address: 'here' }));
@@ -29,5 +29,5 @@ it.each(['abc', 'bac', 'cba'])('limits payloads for the members %s by the smalle
   const limits: Record<string, number> = { a: 10_001, b: 20_002, c: 90_009 };
   const channel = { supports: { maxBytes: 50_005 }, maxBytesTo: (id: string) => limits[id]! } as Channel;
   expect(maxPayloadBytes(channel, [...ids])).toBe(10_001 - 4096);
-  expect(smallestMessage(channel, [...ids])).toContain('a message to a,');
+  expect(describeSizeLimit(channel, [...ids])).toContain('a message to a,');
 });

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { readAddress, withHashTag } from '../../../src/io/redis/address.js';
+import { parseRedisAddress, withHashTag } from '../../../src/io/redis/address.js';
 
 describe('Redis address parsing', () => {
   it('applies credentials and database to the primary, and tries sentinels anonymously first', () => {
-    const address = readAddress('rediss+sentinel://me:secret@one,[::1]:5/main/2', {});
+    const address = parseRedisAddress('rediss+sentinel://me:secret@one,[::1]:5/main/2', {});
     expect(address).toMatchObject({ kind: 'sentinel', hosts: ['one:26379', '[::1]:5'], name: 'main' });
     expect(address.urlOf('two:1')).toBe('rediss://me:secret@two:1/2');
     expect(address.sentinelUrlsOf('one:1')).toEqual(['rediss://one:1', 'rediss://me:secret@one:1']);
@@ -11,7 +11,7 @@ describe('Redis address parsing', () => {
 
   it.each(['redis+sentinel://me:secret@one', 'redis+cluster://me:secret@one/1', 'redis+cluster://me:secret/x@one'])(
     'rejects %s without leaking the password',
-    (url) => expect(() => readAddress(url, {})).toThrow(/^(?!.*secret).*url/s),
+    (url) => expect(() => parseRedisAddress(url, {})).toThrow(/^(?!.*secret).*url/s),
   );
 
   it('adds a hash tag only to a prefix that has none, and rejects an empty tag', () => {
@@ -24,11 +24,11 @@ describe('Redis address parsing', () => {
   });
 
   it("applies the URL's query parameters to every cluster node", () => {
-    expect(readAddress('redis+cluster://one?family=6', {}).urlOf('two:1')).toBe('redis://two:1?family=6');
+    expect(parseRedisAddress('redis+cluster://one?family=6', {}).urlOf('two:1')).toBe('redis://two:1?family=6');
   });
 
   it('rejects credentials in both URL and options, and a non-string password', () => {
-    expect(() => readAddress('redis://me:a@one', { password: 'b' })).toThrow(/without a user/);
-    expect(() => readAddress('redis://one', { password: null as never })).toThrow(/password/);
+    expect(() => parseRedisAddress('redis://me:a@one', { password: 'b' })).toThrow(/without a user/);
+    expect(() => parseRedisAddress('redis://one', { password: null as never })).toThrow(/password/);
   });
 });

@@ -3,7 +3,7 @@ import { describe, expect, it, vi } from 'vitest';
 import { deferred } from '../../../src/base/waiting/index.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
 import { redirectOf } from '../../../src/io/redis/cluster.js';
-import { briefly, Connection, Subscription } from '../../../src/io/redis/connection.js';
+import { withScopedSignal, Connection, Subscription } from '../../../src/io/redis/connection.js';
 import { redisError } from '../../../src/io/redis/errors.js';
 import { checkScriptOptions, ScriptClient } from '../../../src/io/redis/script-client.js';
 
@@ -151,11 +151,11 @@ it.each([
 ])('a subscription that fails with "%s" is retried after %i ms', async (message, ms, reports) => {
   const { dial, clock, clients, subscribe } = open();
   const report = vi.fn();
-  const subscription = new Subscription({ clock, open: dial, channels: [], take: () => {}, report });
+  const subscription = new Subscription({ clock, open: dial, channels: [], onMessage: () => {}, report });
   subscribe.mockRejectedValueOnce(new Error(message));
   const counts = [];
   for (const step of [ms - 1, 1, ms, 1]) {
-    subscription.keep();
+    subscription.ensureSubscribed();
     counts.push(clients.length);
     await clock.run(step);
   }
@@ -164,7 +164,7 @@ it.each([
 });
 
 it('withScopedSignal closes the connection once the callback resolves', async () => {
-  expect(await briefly(new AbortController().signal, open().dial)).toMatchObject({ isEnded: true });
+  expect(await withScopedSignal(new AbortController().signal, open().dial)).toMatchObject({ isEnded: true });
 });
 
 it('a redirect may name an IPv6 address, or only a port', () => {
@@ -201,10 +201,10 @@ it('a server with safe settings has no risks', async () => {
 it('a connection that is already closed when the dial resolves rejects calls', async () => {
   const connection = new Connection(async () => ({ status: 'end', once() {} }) as never);
   await expect(connection.run(undefined, async () => {})).rejects.toMatchObject({ outcome: 'failed' });
-  expect(connection.takesCalls).toBe(false);
+  expect(connection.acceptsCalls).toBe(false);
 });
 
 it('withScopedSignal aborts the scoped signal when the caller aborts', async () => {
   const caller = new AbortController();
-  expect(await briefly(caller.signal, async (signal) => (caller.abort(), signal.aborted))).toBe(true);
+  expect(await withScopedSignal(caller.signal, async (signal) => (caller.abort(), signal.aborted))).toBe(true);
 });

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { Access } from '../../../src/io/sql/access.js';
+import { TableAccess } from '../../../src/io/sql/table-access.js';
 import { Database, type SqlDialect } from '../../../src/io/sql/database.js';
 import type { DriverQuery } from '../../../src/io/sql/query.js';
 import { statement } from '../../../src/io/sql/statement.js';
@@ -26,16 +26,16 @@ function setUp(changes: Record<string, () => unknown> = {}, dialect: SqlDialect 
   const mock = mockDatabase(dialect, (text) => Object.entries(answers).find(([part]) => text.includes(part))?.[1]());
   return {
     ...mock,
-    access: new Access({ database: mock.database, listen: undefined }, tables),
+    access: new TableAccess({ database: mock.database, listen: undefined }, tables),
   };
 }
 
 it.each([
   ['read', 'EPIPE', 'failed', 1],
   ['transaction', 'EPIPE', 'failed', 1],
-  ['alone', 'EPIPE', 'unknown', 1],
+  ['autocommit', 'EPIPE', 'unknown', 1],
   ['read', '40001', 'failed', 3],
-  ['alone', '40001', 'unknown', 3],
+  ['autocommit', '40001', 'unknown', 3],
   ['transaction', '53100', 'unknown', 1],
 ] as const)(
   '%s() that fails with %s rejects with outcome %s after %i attempts',
@@ -61,7 +61,7 @@ it.each([
 ])('reports the connect error %s as %s', async (state, code) => {
   const database = new Database({ dialect: 'postgres', connect: () => fail(state) });
   await expect(
-    new Access({ database, listen: undefined }, tables).read(undefined, work, 'unknown'),
+    new TableAccess({ database, listen: undefined }, tables).read(undefined, work, 'unknown'),
   ).rejects.toMatchObject({ code, outcome: 'failed' });
 });
 
@@ -90,7 +90,7 @@ it.each([
   ['false', 1],
 ])('with suitable server defaults = %s, wraps a single statement in %i durable transactions', async (value, count) => {
   const { access, sent } = setUp({ transaction_isolation: () => [{ value }] });
-  await access.alone(undefined, work);
+  await access.autocommit(undefined, work);
   expect(sent(/= 'read committed' AND NOT \(true AND/)).toHaveLength(1);
   expect(sent(/BEGIN ISOLATION LEVEL READ COMMITTED/)).toHaveLength(count);
   expect(sent(/WHEN true AND .*'synchronous_commit', 'on', true/)).toHaveLength(count);
@@ -128,14 +128,14 @@ it('skips the callback if the signal aborts during BEGIN', async () => {
 it("creates tables outside the user's transaction, and runs statements inside it", async () => {
   const { access, sent } = setUp();
   const user = mockDatabase('postgres');
-  await access.within(user.query, undefined, work);
+  await access.inUserTransaction(user.query, undefined, work);
   expect([sent(/^CREATE.* a |UPDATE/), user.sent(/^CREATE|UPDATE/)]).toEqual([tables.schema, ['UPDATE']]);
 });
 
 it('within() rejects after close()', async () => {
   const { access, query } = setUp();
   access.close();
-  await expect(access.within(query, undefined, work)).rejects.toMatchObject({ code: 'closed' });
+  await expect(access.inUserTransaction(query, undefined, work)).rejects.toMatchObject({ code: 'closed' });
 });
 
 it('accepts PostgreSQL with the encoding SQL_ASCII', async () => {
@@ -154,7 +154,7 @@ it('reports outcome `failed` if the connection is lost before a single statement
     transaction_isolation: () => [{ value: 'false' }],
     'BEGIN ISOLATION': () => fail('EPIPE'),
   });
-  await expect(access.alone(undefined, work)).rejects.toMatchObject({ code: 'unavailable', outcome: 'failed' });
+  await expect(access.autocommit(undefined, work)).rejects.toMatchObject({ code: 'unavailable', outcome: 'failed' });
 });
 
 it.each([
@@ -173,7 +173,7 @@ it('fails the call if the connection is lost during the format check', async () 
 
 it("skips the format check in a user's MySQL transaction, to avoid starting its snapshot", async () => {
   const { access, query, sent } = setUp({}, 'mysql');
-  await access.within(query, undefined, work);
+  await access.inUserTransaction(query, undefined, work);
   expect(sent(/quorate_formats/)).toEqual([]);
 });
 

@@ -1,5 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
-import { writeAlone } from '../../../src/io/sql/autocommit.js';
+import { autocommitWrite } from '../../../src/io/sql/autocommit.js';
 import type { Query } from '../../../src/io/sql/query.js';
 import { afterCommit, statementsOf } from '../../../src/io/sql/statements.js';
 import { muteWarnings } from './statement-cases.js';
@@ -67,7 +67,7 @@ it('retries a single write maxRetries times, and leaves autocommit on', async ()
   const { database, sent, settle } = mockDatabase('mysql', (text) =>
     text === 'UPDATE' ? fail(1213) : [{ autocommit: 1 }],
   );
-  expect(await settle(writeAlone(database, running('UPDATE')))).toMatchObject({ errno: 1213 });
+  expect(await settle(autocommitWrite(database, running('UPDATE')))).toMatchObject({ errno: 1213 });
   expect(sent(/UPDATE|SET/).join()).toBe('UPDATE,UPDATE,UPDATE');
 });
 
@@ -167,7 +167,7 @@ it('keeps the result of a single write if autocommit cannot be turned off again'
   const { database } = mockDatabase('mysql', (text) =>
     text === 'SET autocommit = 0' ? fail('EPIPE') : [{ autocommit: 0 }],
   );
-  expect(await writeAlone(database, async () => 'written')).toBe('written');
+  expect(await autocommitWrite(database, async () => 'written')).toBe('written');
 });
 
 it('refuses an unknown dialect', () => {

@@ -1,7 +1,7 @@
 import { describe, expect, it, vi } from 'vitest';
 import { mysqlDatabase, postgresDatabase, sqliteDatabase, TransactionTable } from '../../../src/entries/transaction.js';
-import { writeAlone } from '../../../src/io/sql/autocommit.js';
-import { changedRows, rowsOf, withWrittenNames } from '../../../src/io/sql/query.js';
+import { autocommitWrite } from '../../../src/io/sql/autocommit.js';
+import { changedRows, rowsOf, withSnakeCaseColumns } from '../../../src/io/sql/query.js';
 import { afterCommit } from '../../../src/io/sql/statements.js';
 import { cut } from '../../services/transaction/intercept.js';
 
@@ -84,7 +84,7 @@ it('normalizes rows, row counts and column names across drivers', async () => {
   expect(await changedRows('mysql', ask, rowsOf([{ affectedRows: 0 }, undefined]))).toBe(0);
   expect(await changedRows('mysql', ask, rowsOf([]))).toBe(7);
   for (const name of ['messageId', 'MessageId', 'message-id'])
-    expect(withWrittenNames([{ [name]: 1 }])).toEqual([{ message_id: 1 }]);
+    expect(withSnakeCaseColumns([{ [name]: 1 }])).toEqual([{ message_id: 1 }]);
 });
 
 it.each([mysqlDatabase, postgresDatabase, sqliteDatabase])(
@@ -105,7 +105,7 @@ it('skips further MySQL statements and retries if the callback swallows a deadlo
 
 it('enables MySQL autocommit for a single write, and disables it again even on failure', async () => {
   const { log, mysql } = pools((text) => (text === 'UPDATE' ? Promise.reject(new Error('no')) : [{ autocommit: 0 }]));
-  await expect(writeAlone(mysql, (query) => query('UPDATE'))).rejects.toThrow('no');
+  await expect(autocommitWrite(mysql, (query) => query('UPDATE'))).rejects.toThrow('no');
   expect(log.slice(1, 4)).toEqual(['SET autocommit = 1', 'UPDATE', 'SET autocommit = 0']);
 });
 

@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
 import { forgetWarnings } from '../../../src/base/core/report.js';
-import { Access } from '../../../src/io/sql/access.js';
+import { TableAccess } from '../../../src/io/sql/table-access.js';
 import { mysqlDatabase } from '../../../src/io/sql/drivers.js';
-import { locate, qualified } from '../../../src/io/sql/locate.js';
-import { ofPool } from '../../../src/io/sql/pools.js';
+import { locate, qualifyTables } from '../../../src/io/sql/locate.js';
+import { registerPool } from '../../../src/io/sql/pools.js';
 import { readPostgresUrl } from '../../../src/io/sql/postgres-url.js';
 import { SqlSession } from '../../../src/io/sql/session.js';
 import { catchWarnings } from '../../support/warnings.js';
@@ -57,7 +57,7 @@ it('qualifies table names in CREATE TABLE, CREATE INDEX and ALTER TABLE', () => 
     ['CREATE TABLE IF NOT EXISTS', 'CREATE INDEX IF NOT EXISTS i ON', 'ALTER TABLE'].map(
       (start) => `${start} ${table}`,
     );
-  expect(qualified(on('a'), { qualifier: 's.', mayVary: false })).toEqual(on('s.a'));
+  expect(qualifyTables(on('a'), { qualifier: 's.', mayVary: false })).toEqual(on('s.a'));
 });
 
 it.each([
@@ -75,11 +75,11 @@ it.each([
     const connections = { database, listen: undefined, schema };
     const tables = { what: 'queue', schema: ['CREATE TABLE IF NOT EXISTS q_a (id)'], lastTable: 'q_a' };
     const open = () =>
-      new Access(connections, { ...tables, sessionOf: (...given) => new SqlSession('postgres', 'q', ...given) });
+      new TableAccess(connections, { ...tables, sessionOf: (...given) => new SqlSession('postgres', 'q', ...given) });
     const work = (session: SqlSession<string>) => session.run`${session.table('a')}`;
     await open().read(undefined, work);
     await open().read(undefined, work);
-    await open().within(query, undefined, work);
+    await open().inUserTransaction(query, undefined, work);
     expect(sent(/q_a$/)).toEqual(names);
   },
 );
@@ -110,8 +110,8 @@ it.each([
     if (text.includes('search_path')) return [path];
     return text.includes('format >') ? [] : [{ value: 'UTF8' }];
   });
-  const access = new Access(
-    { database: ofPool(pool, database, undefined), listen: undefined },
+  const access = new TableAccess(
+    { database: registerPool(pool, database, undefined), listen: undefined },
     {
       what: 'queue',
       schema: ['CREATE TABLE IF NOT EXISTS q_a (id)'],

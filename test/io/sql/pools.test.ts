@@ -5,9 +5,9 @@ import { listenerOf } from '../../../src/io/sql/listen.js';
 import { connectionOf } from '../../../src/io/sql/orm-connection.js';
 import { muteWarnings } from './statement-cases.js';
 import { fail, mockDatabase } from './mock-database.js';
-import { borrowed } from '../../../src/io/sql/access.js';
+import { borrowConnections } from '../../../src/io/sql/table-access.js';
 import { forgetWarnings } from '../../../src/base/core/report.js';
-import { escaperOf } from '../../../src/io/sql/old-drivers.js';
+import { detectEscaper } from '../../../src/io/sql/old-drivers.js';
 import { catchWarnings } from '../../support/warnings.js';
 
 describe('pg pool', () => {
@@ -184,12 +184,12 @@ describe('a connection shared with an ORM', () => {
 
 it('a borrowed database listens through its pool', async () => {
   const pool = { reserve: vi.fn(), listen: vi.fn() };
-  await borrowed(postgresDatabase(pool)).listen!('jobs', vi.fn(), vi.fn());
+  await borrowConnections(postgresDatabase(pool)).listen!('jobs', vi.fn(), vi.fn());
   expect(pool.listen).toHaveBeenCalledOnce();
 });
 
 describe('old and unsuitable drivers', () => {
-  const escaperFor = (row: object) => escaperOf({ query: () => [[row], []], connection: {} });
+  const escaperFor = (row: object) => detectEscaper({ query: () => [[row], []], connection: {} });
 
   it.each<[string, () => unknown, string[]]>([
     ['an old postgres', () => postgresDatabase({ reserve() {}, file() {} } as never), ['old-driver']],

@@ -4,13 +4,13 @@ import { TimeoutError } from '../../../src/base/core/errors.js';
 import { deferred, type Deferred } from '../../../src/base/waiting/index.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
 import { Outbox } from '../../../src/entries/transaction.js';
-import { asUpkeep } from '../../../src/io/client/engine-calls.js';
+import { markAsMaintenance } from '../../../src/io/client/engine-calls.js';
 import { Database } from '../../../src/io/sql/database.js';
 import { postgresDatabase } from '../../../src/io/sql/drivers.js';
-import { endStatement } from '../../../src/io/sql/end-statement.js';
-import { Loan } from '../../../src/io/sql/loan.js';
-import { ofPool } from '../../../src/io/sql/pools.js';
-import { besideEngines, forCall } from '../../../src/io/sql/share.js';
+import { killStatement } from '../../../src/io/sql/kill-statement.js';
+import { RevocableConnection } from '../../../src/io/sql/revocable-connection.js';
+import { registerPool } from '../../../src/io/sql/pools.js';
+import { withSeparateShare, forCall } from '../../../src/io/sql/pool-share.js';
 
 /** Creates a mock `pg` pool whose statements block until the test answers them. */
 function setUp(max: number) {
@@ -47,7 +47,7 @@ function setUp(max: number) {
       .catch((error: unknown) => error);
   const call = (name: string) => {
     const caller = new AbortController();
-    const result = send(name, name === name.toUpperCase() ? asUpkeep(caller.signal) : caller.signal);
+    const result = send(name, name === name.toUpperCase() ? markAsMaintenance(caller.signal) : caller.signal);
     return { result, giveUp: () => caller.abort(new TimeoutError('it', 1)) };
   };
   /** Advances the clock, and returns the names of the statements sent so far. Upper-case names are renewals. */
@@ -76,7 +76,7 @@ it("a separate pool share neither waits for nor uses up the engines' connections
   const { pool, call, after } = setUp(5);
   for (const name of 'abcd') call(name);
   await after(1);
-  const beside = besideEngines(postgresDatabase(pool, { clock: new VirtualClock() }), 2);
+  const beside = withSeparateShare(postgresDatabase(pool, { clock: new VirtualClock() }), 2);
   for (const name of 'pqr') void beside.connection((query) => query(`${name} 1`));
   await after(1);
   call('X');
@@ -163,12 +163,14 @@ it('a renewal that acquires two connections at once releases both', async () => 
   const free = deferred();
   let releases = 0;
   const connect = () => free.promise.then(() => ({ query: () => [], release: () => void releases++ }));
-  const database = ofPool({}, new Database({ dialect: 'postgres', connect, clock }), {
+  const database = registerPool({}, new Database({ dialect: 'postgres', connect, clock }), {
     share: 3,
     connect,
     connectExtra: connect,
   });
-  const renewal = forCall(database, asUpkeep(new AbortController().signal)).connection((query) => query('SELECT 1'));
+  const renewal = forCall(database, markAsMaintenance(new AbortController().signal)).connection((query) =>
+    query('SELECT 1'),
+  );
   await clock.run(200);
   free.resolve();
   await renewal;
@@ -222,7 +224,7 @@ it.each([
 });
 
 it('does not tag a MySQL COMMIT, and rejects queries after release', async () => {
-  const loan = new Loan({ query: (text) => text, release() {} }, 'mysql', 'tag');
+  const loan = new RevocableConnection({ query: (text) => text, release() {} }, 'mysql', 'tag');
   expect([await loan.query('COMMIT', []), await loan.query('UPDATE a', [])]).toEqual(['COMMIT', 'UPDATE /* tag */ a']);
   loan.release(true);
   await expect(loan.query('COMMIT', [])).rejects.toMatchObject({ code: 'database-unavailable' });
@@ -234,7 +236,7 @@ it.each([
 ] as const)('kills only the tagged session on %s', async (dialect, pattern) => {
   const sent: string[] = [];
   const query = (text: string) => sent.push(text) && [{ id: 7 }];
-  expect(await endStatement(dialect, { query, release() {} }, 'tag')).toBe(true);
+  expect(await killStatement(dialect, { query, release() {} }, 'tag')).toBe(true);
   expect(sent.join()).toMatch(pattern);
   const posix = /'([^']*)'$/.exec(sent[0]!)![1]!;
   const finds = new RegExp(posix.replace('[:space:]', ' ').replace('[:alpha:]', 'A-Z'));

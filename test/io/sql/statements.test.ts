@@ -1,6 +1,6 @@
 import { expect, it, vi } from 'vitest';
 import { Database, type Query } from '../../../src/entries/transaction.js';
-import { controlOf, mayEnd } from '../../../src/io/sql/ending.js';
+import { transactionControlOf, mayEndTransaction } from '../../../src/io/sql/transaction-state.js';
 import { cut } from '../../services/transaction/intercept.js';
 import { ignore, muteWarnings } from './statement-cases.js';
 import { MICROS } from '../../../src/io/sql/time.js';
@@ -36,13 +36,13 @@ it.each([
   ['start  transaction read only', 'begin'],
   ['BEGIN NOT ATOMIC SELECT 1; END', undefined],
 ])('detects whether %j begins or ends a transaction', (text, control) => {
-  expect(controlOf(text)).toBe(control);
+  expect(transactionControlOf(text)).toBe(control);
 });
 
 it('identifies the statements that may end a transaction in each dialect', () => {
   const texts = ['(SELECT 1);', 'SET @a = 1', 'SET autocommit = 1', 'CALL pay()', 'SELECT 1; COMMIT'];
-  expect(texts.map((text) => mayEnd('mysql', text))).toEqual([false, false, true, true, true]);
-  expect(texts.map((text) => mayEnd('postgres', text))).toEqual([false, false, false, false, true]);
+  expect(texts.map((text) => mayEndTransaction('mysql', text))).toEqual([false, false, true, true, true]);
+  expect(texts.map((text) => mayEndTransaction('postgres', text))).toEqual([false, false, false, false, true]);
 });
 
 it.each([

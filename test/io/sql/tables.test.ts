@@ -1,13 +1,13 @@
 import { expect, it } from 'vitest';
 import { createMissing, hasTable } from '../../../src/io/sql/create.js';
-import { creationOf, exactTypes } from '../../../src/io/sql/schema.js';
+import { createTableSql, exactTypes } from '../../../src/io/sql/schema.js';
 import { SqlSession } from '../../../src/io/sql/session.js';
 import { SqlTable } from '../../../src/io/sql/table.js';
 import { sql } from '../../../src/io/sql/template.js';
 import { fail, mockDatabase } from './mock-database.js';
 import { catchWarnings } from '../../support/warnings.js';
 
-const schema = creationOf('postgres', 's.a', {
+const schema = createTableSql('postgres', 's.a', {
   columns: 'x, y',
   indexes: [
     ['x', 'x'],
@@ -68,7 +68,7 @@ it.each(['mysql', 'postgres'] as const)('applies the requested row locking mode 
 it('each() collects the rows from all batches of a long list', async () => {
   const session = new SqlSession('postgres', 'q', (text) => [{ text }]);
   const ids = Array.from({ length: 803 }, (_, id) => id);
-  const rows = await session.each(ids, (part) => sql`${part}`);
+  const rows = await session.runBatched(ids, (part) => sql`${part}`);
   expect(rows.map((row) => row['text']).join()).toBe(ids.join());
 });
 
@@ -91,7 +91,7 @@ it('deletes by keys and condition in MySQL', async () => {
 
 it('declares MySQL indexes inside CREATE TABLE', () => {
   const indexes = [['x', 'x'] as const, ['both', 'y, x', 'y > 0'] as const];
-  expect(creationOf('mysql', 'a', { columns: 'x, y', indexes })).toEqual([
+  expect(createTableSql('mysql', 'a', { columns: 'x, y', indexes })).toEqual([
     'CREATE TABLE IF NOT EXISTS a (x, y, INDEX by_x (x), INDEX by_both (y, x))',
   ]);
 });

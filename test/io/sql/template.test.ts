@@ -1,5 +1,5 @@
 import { expect, it, vi } from 'vitest';
-import { inParts, joined, sql, textOf } from '../../../src/io/sql/template.js';
+import { toBatches, joinSql, sql, textOf } from '../../../src/io/sql/template.js';
 
 it.each([
   ['postgres', 'SET 1 -(-2), $1 OR $2, NULL,$3', ["it's", 'é\n', '$1']],
@@ -9,15 +9,15 @@ it.each([
   'the sql template binds or hex-encodes strings instead of inlining them on %s',
   async (dialect, text, values) => {
     const query = vi.fn(() => []);
-    await sql`SET 1 -${-2}, ${joined([sql`${"it's"}`, sql`${'é\n'}`], ' OR ')}, ${[null, '$1']}`.run(dialect, query);
+    await sql`SET 1 -${-2}, ${joinSql([sql`${"it's"}`, sql`${'é\n'}`], ' OR ')}, ${[null, '$1']}`.run(dialect, query);
     expect(query).toHaveBeenCalledExactlyOnceWith(text, values);
   },
 );
 
 it.each([0, 1, 400, 401, 1203])('splits %i items into batches that contain each item once', (length) => {
   const items = Array.from({ length }, (_, at) => at);
-  expect(inParts(items).join()).toBe(items.join());
-  expect(inParts(items)).toHaveLength(Math.ceil(length / 400));
+  expect(toBatches(items).join()).toBe(items.join());
+  expect(toBatches(items)).toHaveLength(Math.ceil(length / 400));
 });
 
 it('textOf keeps the byte order mark when decoding bytes', () => {

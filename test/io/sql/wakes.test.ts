@@ -2,7 +2,7 @@ import { expect, it, vi } from 'vitest';
 import { Database } from '../../../src/entries/sql.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
 import type { Listen } from '../../../src/io/sql/listen.js';
-import { Wakes } from '../../../src/io/sql/wakes.js';
+import { WakeNotifier } from '../../../src/io/sql/wake-notifier.js';
 
 /** Creates a sending and a receiving `WakeNotifier` on a mock of PostgreSQL's LISTEN/NOTIFY. */
 function setUp() {
@@ -19,10 +19,10 @@ function setUp() {
   });
   const database = new Database({ dialect: 'postgres', clock, connect: () => ({ query, release() {} }) });
   const woken: string[] = [];
-  const receiver = new Wakes({ database, listen }, 'Jobs');
+  const receiver = new WakeNotifier({ database, listen }, 'Jobs');
   const cancels = [...'abc'].map((message) => receiver.watch(message, () => woken.push(message)));
   const wokenIn = async (ms: number) => (await clock.run(ms), woken.splice(0).join(''));
-  return { listeners, listen, cancels, wokenIn, sender: new Wakes({ database, listen }, 'Jobs') };
+  return { listeners, listen, cancels, wokenIn, sender: new WakeNotifier({ database, listen }, 'Jobs') };
 }
 
 it('wakes watchers in another process, including for messages announced during a send', async () => {

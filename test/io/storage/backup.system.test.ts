@@ -11,7 +11,7 @@ import {
   type FileLayer,
   type JournalError,
 } from '../../../src/entries/storage/file.js';
-import { backUp, copyAttached, copyJournal, sourceOf, writeBackup } from '../../../src/io/storage/file/backup.js';
+import { backUp, copyAttached, copyJournal, backupSourceOf, writeBackup } from '../../../src/io/storage/file/backup.js';
 import { freeze, type DirectoryAccess } from '../../../src/io/storage/file/frozen-files.js';
 import { load, withFrozenJournal } from '../../../src/io/storage/file/inspect.js';
 import { nodeFileLayer } from '../../../src/io/storage/file/node-file-layer.js';
@@ -155,7 +155,7 @@ describe('backupFileJournal', () => {
     const { directory, contents } = await prepare();
     const layer = new ForgetfulFileLayer(seededRandom(seed));
     await layer.makeDirectory('/backup');
-    await withFrozenJournal(directory, async (store) => copyJournal(await sourceOf(store), '/backup', layer));
+    await withFrozenJournal(directory, async (store) => copyJournal(await backupSourceOf(store), '/backup', layer));
     layer.powerLoss();
     const store = await load('/backup', { layer, names: await layer.list('/backup') });
     const all = { signal: undefined, refuse: () => undefined };
@@ -186,7 +186,7 @@ describe('backupFileJournal', () => {
     const { root, directory } = await prepare();
     const expected = (await inspectFileJournal(directory)).groups.map((group) => ({ ...group, lastIndex: 42 }));
     const written = withFrozenJournal(directory, async (store) =>
-      writeBackup(await sourceOf(store), expected, join(root, 'backup'), nodeFileLayer),
+      writeBackup(await backupSourceOf(store), expected, join(root, 'backup'), nodeFileLayer),
     );
     await expect(written).rejects.toThrow('the copy differs from the original');
   });

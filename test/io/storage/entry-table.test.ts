@@ -68,5 +68,5 @@ it('EntryTable reserves a large range, and rejects an index that would leave a g
   table.reserve(5, 44);
   for (let index = 5; index < 44; index++) table.fill(index, index * 10, 1);
   expect([table.positionOf(43), table.firstMissing()]).toEqual([430, 44]);
-  expect([44, 45, 46].map((index) => table.takes(index))).toEqual([true, true, false]);
+  expect([44, 45, 46].map((index) => table.accepts(index))).toEqual([true, true, false]);
 });

@@ -6,7 +6,7 @@ import { describe, expect, it } from 'vitest';
 import type { Journal } from '../../../src/base/core/journal.js';
 import { MemoryNetwork } from '../../../src/io/transport/memory.js';
 import { RaftNode } from '../../../src/replication/raft/node.js';
-import { entries, entry, replayed, source } from '../../../src/tools/testing/conformance/journal-bench.js';
+import { entries, entry, replayed, source } from '../../../src/tools/testing/conformance/journal-fixture.js';
 import { journalCases } from '../../../src/tools/testing/conformance/journal.js';
 import { counter } from '../../tooling/counter.js';
 

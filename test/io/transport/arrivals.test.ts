@@ -1,14 +1,14 @@
 import { EventEmitter } from 'node:events';
 import { expect, it, vi } from 'vitest';
-import { Arrivals, ArrivingStream } from '../../../src/io/transport/tcp/arriving-stream.js';
-import { takeUpgrades } from '../../../src/io/transport/websocket/node/shared-server.js';
+import { PendingStreams, PendingStream } from '../../../src/io/transport/tcp/pending-stream.js';
+import { handleUpgrades } from '../../../src/io/transport/websocket/node/shared-server.js';
 
 const socketOf = (ends = {}) =>
   Object.assign(new EventEmitter(), { remoteAddress: 'a', remotePort: 1, localAddress: 'b', ...ends });
 
 function arriving() {
   const socket = socketOf();
-  const stream = new ArrivingStream(socket as never);
+  const stream = new PendingStream(socket as never);
   const closed = vi.fn();
   stream.begin({ connected() {}, data() {}, closed });
   const carrier = {
@@ -24,7 +24,7 @@ function arriving() {
 }
 
 it('identifies sockets by both addresses and the remote port, and returns each stream once', () => {
-  const arrivals = new Arrivals();
+  const arrivals = new PendingStreams();
   const sockets = [{}, { remoteAddress: 'c' }, { remotePort: 2 }, { localAddress: 'c' }].map(socketOf) as never[];
   const streams: unknown[] = sockets.map((socket) => arrivals.add(socket));
   expect([...sockets, ...sockets].map((socket) => streams.indexOf(arrivals.take(socket)))).toEqual([
@@ -35,7 +35,7 @@ it('identifies sockets by both addresses and the remote port, and returns each s
 it.each([0, 1])(
   'removes a closed socket, but not a newer socket with the same address (socket %i closes)',
   (closing) => {
-    const arrivals = new Arrivals();
+    const arrivals = new PendingStreams();
     const sockets = [socketOf(), socketOf()];
     const [, last] = sockets.map((socket) => arrivals.add(socket as never));
     sockets[closing]!.emit('close');
@@ -47,13 +47,13 @@ it('destroys an upgraded stream that is attached after its socket failed', () =>
   const { socket, stream, closed, carrier } = arriving();
   socket.emit('error', new Error('reset'));
   socket.emit('close');
-  stream.arrived(carrier);
+  stream.upgrade(carrier);
   expect([closed, carrier.destroy, carrier.begin].map(({ mock }) => mock.calls.length)).toEqual([1, 1, 0]);
 });
 
 it('delegates closing to the upgraded stream once it is attached', () => {
   const { socket, stream, closed, carrier } = arriving();
-  stream.arrived(carrier);
+  stream.upgrade(carrier);
   stream.end();
   socket.emit('close');
   expect([closed, carrier.destroy, carrier.end].map(({ mock }) => mock.calls.length)).toEqual([0, 0, 1]);
@@ -63,7 +63,7 @@ it('serves each path of a shared server until it is unregistered, then restores 
   const shouldUpgradeCallback = () => true;
   const server = Object.assign(new EventEmitter(), { shouldUpgradeCallback });
   const taken: string[] = [];
-  const take = (path: string) => takeUpgrades(server as never, path, () => taken.push(path));
+  const take = (path: string) => handleUpgrades(server as never, path, () => taken.push(path));
   const leave = take('/a');
   const others = ['/b', '/c'].map(take);
   leave();
@@ -84,7 +84,7 @@ it.each(['end', 'destroy'] as const)(
     const calls = [false, true].map((hasArrived) => {
       const { socket, stream, carrier } = arriving();
       const { destroy } = Object.assign(socket, { destroy: vi.fn() });
-      if (hasArrived) stream.arrived(carrier);
+      if (hasArrived) stream.upgrade(carrier);
       stream[method]();
       return { socket: destroy.mock.calls.length, carrier: carrier[method].mock.calls.length };
     });
@@ -105,7 +105,7 @@ it.each([
   ({ upgrade, isAllowed, hasOthers, upgrades }) => {
     const server = Object.assign(new EventEmitter(), { shouldUpgradeCallback: (_request: object) => isAllowed });
     if (hasOthers) server.on('upgrade', () => {});
-    takeUpgrades(server as never, '/', () => {});
+    handleUpgrades(server as never, '/', () => {});
     expect(server.shouldUpgradeCallback({ headers: { upgrade } })).toBe(upgrades);
   },
 );

@@ -1,7 +1,7 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
 import type { ByteStream, ByteStreamListener } from '../../../src/io/transport/stream/byte-stream.js';
 import { Connection, type ConnectionOwner } from '../../../src/io/transport/stream/connection.js';
-import { Pulse } from '../../../src/io/transport/stream/pulse.js';
+import { Ticker } from '../../../src/io/transport/stream/ticker.js';
 
 /** A stream that accepts writes but never completes them. */
 class StuckStream implements ByteStream {
@@ -26,9 +26,9 @@ class StuckStream implements ByteStream {
 function connect(stream: ByteStream): Connection {
   const ignore = (): void => {};
   const owner: ConnectionOwner = {
-    pulse: new Pulse(),
+    ticker: new Ticker(),
     connected: ignore,
-    greeted: ignore,
+    handshakeFrame: ignore,
     message: ignore,
     livenessChanged: ignore,
     ended: ignore,

@@ -1,9 +1,9 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { damaged, DroppedPackets } from '../../../src/io/transport/custom/dropped-packets.js';
+import { damagedProblem, DroppedPackets } from '../../../src/io/transport/custom/dropped-packets.js';
 import { bytesIn, encodePacket, parsePacket } from '../../../src/io/transport/custom/packet.js';
 import { failureOfError, failureOfResult } from '../../../src/io/transport/custom/send-failure.js';
 
-const problem = damaged('a', 'text');
+const problem = damagedProblem('a', 'text');
 
 function watch() {
   const now = vi.spyOn(performance, 'now').mockReturnValue(0);
@@ -18,7 +18,7 @@ it.each([
 ])('lists a dropped packet as a problem for %i ms (later packet accepted: %s)', (ms, hasPassed) => {
   const { now, packets } = watch();
   packets.accepted();
-  packets.dropped('malformed', problem);
+  packets.recordDrop('malformed', problem);
   if (hasPassed) packets.accepted();
   now.mockReturnValue(ms - 1);
   expect(packets.problems).toEqual([problem]);
@@ -28,10 +28,10 @@ it.each([
 
 it('reports each kind of drop again only after a minute without it', () => {
   const { now, packets, reportedAt } = watch();
-  packets.dropped('cluster', problem);
+  packets.recordDrop('cluster', problem);
   for (const at of [1, 60_000, 100_000, 160_000]) {
     now.mockReturnValue(at);
-    packets.dropped('malformed', problem);
+    packets.recordDrop('malformed', problem);
   }
   expect(reportedAt).toEqual([0, 1, 160_000]);
 });

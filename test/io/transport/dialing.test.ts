@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import type { StreamEdge } from '../../../src/io/transport/stream/byte-stream.js';
+import type { StreamConnector } from '../../../src/io/transport/stream/byte-stream.js';
 import { Connection } from '../../../src/io/transport/stream/connection.js';
 import { StreamNode } from '../../../src/io/transport/stream/node.js';
 import { checkStreamOptions } from '../../../src/io/transport/stream/options.js';
@@ -21,7 +21,7 @@ function dialsInVain(error: Error): { readonly node: StreamNode; readonly told: 
   function Refusing(): never {
     throw error;
   }
-  const edge: StreamEdge = {
+  const edge: StreamConnector = {
     address: null,
     checkAddress: (_option, address) => String(address),
     dial(address) {

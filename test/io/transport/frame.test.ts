@@ -49,7 +49,7 @@ describe('FrameParser and SendBuffer', () => {
     const parser = new FrameParser(1 << 30, { frame: () => true, badLength: () => expect.fail() });
     const before = process.memoryUsage().arrayBuffers;
     parser.push(Uint8Array.of(0x3f, 0xff, 0xff, 0xff, 1, 2, 3));
-    expect(parser.heldBytes).toBe(7);
+    expect(parser.bufferedBytes).toBe(7);
     expect(process.memoryUsage().arrayBuffers - before).toBeLessThan(1 << 20);
   });
 

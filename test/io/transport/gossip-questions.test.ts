@@ -1,13 +1,15 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { Questions } from '../../../src/io/transport/gossip/questions.js';
+import { IdentityProbes } from '../../../src/io/transport/gossip/identity-probes.js';
 
 it('matches each reply to its identity probe, and stops resending after close()', async () => {
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
   onTestFinished(() => void vi.useRealTimers());
   const asked: Uint8Array[] = [];
-  const questions = new Questions('a', (_, body) => asked.push(body));
-  const ends = Promise.allSettled([1, 2, 3].map(() => questions.who({ endpoint: () => ({}) } as never, undefined)));
-  questions.answered('b', new Questions('b', () => {}).answer(asked[1]!)!);
+  const questions = new IdentityProbes('a', (_, body) => asked.push(body));
+  const ends = Promise.allSettled(
+    [1, 2, 3].map(() => questions.identify({ endpoint: () => ({}) } as never, undefined)),
+  );
+  questions.onAnswer('b', new IdentityProbes('b', () => {}).answer(asked[1]!)!);
   questions.close();
   expect(await ends).toMatchObject([{ reason: { code: 'closed' } }, { value: 'b' }, { reason: { code: 'closed' } }]);
   expect(vi.getTimerCount()).toBe(0);
@@ -17,9 +19,9 @@ it('sends an identity probe only after the host name has resolved', async () => 
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
   onTestFinished(() => void vi.useRealTimers());
   const asked: unknown[] = [];
-  const questions = new Questions('a', (to) => asked.push(to));
+  const questions = new IdentityProbes('a', (to) => asked.push(to));
   const endpoint = vi.fn().mockReturnValueOnce(null).mockReturnValue({ port: 1 });
-  const answer = questions.who({ endpoint } as never, undefined);
+  const answer = questions.identify({ endpoint } as never, undefined);
   vi.advanceTimersToNextTimer();
   questions.close();
   await expect(answer).rejects.toMatchObject({ code: 'closed' });

@@ -1,12 +1,12 @@
 import { expect, it, vi } from 'vitest';
 import { Liveness } from '../../../src/io/transport/stream/liveness.js';
-import { BEAT_MS, type Pulse } from '../../../src/io/transport/stream/pulse.js';
+import { TICK_MS, type Ticker } from '../../../src/io/transport/stream/ticker.js';
 
 it('measures silence from the first unanswered message, and rounds the timeout up to a tick', () => {
   const events: string[] = [];
   let beat = 0;
-  const liveness: Liveness = new Liveness({ add: () => {} } as unknown as Pulse, true, 6.3 * BEAT_MS, {
-    sayAlive: (isPing) => events.push(`${isPing ? 'ping' : 'pong'} ${beat}`),
+  const liveness: Liveness = new Liveness({ add: () => {} } as unknown as Ticker, true, 6.3 * TICK_MS, {
+    sendKeepAlive: (isPing) => events.push(`${isPing ? 'ping' : 'pong'} ${beat}`),
     changed: () => events.push(liveness.isSilent ? `silent ${beat}` : 'back'),
     lost: () => events.push(`lost ${beat}`),
   });
@@ -14,7 +14,7 @@ it('measures silence from the first unanswered message, and rounds the timeout u
     liveness.received(false);
     for (beat = 1; beat <= beats; beat++) {
       liveness.sent();
-      liveness.beat();
+      liveness.tick();
     }
     return events.splice(0).join(', ');
   });
@@ -22,7 +22,7 @@ it('measures silence from the first unanswered message, and rounds the timeout u
 });
 
 it('does not ping a peer that does not support pings', () => {
-  const user = { sayAlive: vi.fn(), changed() {}, lost() {} };
-  new Liveness({ add: () => {} } as unknown as Pulse, false, 1000, user).ask();
-  expect(user.sayAlive).not.toHaveBeenCalled();
+  const user = { sendKeepAlive: vi.fn(), changed() {}, lost() {} };
+  new Liveness({ add: () => {} } as unknown as Ticker, false, 1000, user).ping();
+  expect(user.sendKeepAlive).not.toHaveBeenCalled();
 });

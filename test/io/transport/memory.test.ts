@@ -3,7 +3,7 @@ import { messagePackCodec } from '../../../src/entries/codec.js';
 import { FEATURES, type Transport } from '../../../src/entries/core.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
-import type { Watch } from '../../../src/tools/testing/conformance/watch.js';
+import type { ChannelRecorder } from '../../../src/tools/testing/conformance/channel-recorder.js';
 import { transportSuite, watch, type TransportSetup } from './transport-suite.js';
 
 function memorySetup(make: () => MemoryNetwork): TransportSetup {
@@ -33,7 +33,7 @@ transportSuite(
   memorySetup(() => new MemoryNetwork({ codec: messagePackCodec() })),
 );
 
-function pairOn(network: MemoryNetwork): { a: Transport; b: Transport; atA: Watch; atB: Watch } {
+function pairOn(network: MemoryNetwork): { a: Transport; b: Transport; atA: ChannelRecorder; atB: ChannelRecorder } {
   const a = network.transport('a');
   const b = network.transport('b');
   return { a, b, atA: watch(a.channel('c')), atB: watch(b.channel('c')) };
@@ -92,7 +92,7 @@ describe('MemoryNetwork', () => {
       if (message === 2) network.disconnect('a', 'b');
     });
     for (const message of [1, 2, 3, 4]) a.channel('c').send('b', message);
-    await atB.noticed('a down');
+    await atB.untilNotice('a down');
     network.connect('a', 'b');
     a.channel('c').send('b', 5);
     await atB.until('the message 5', () => atB.contents.at(-1) === 5);

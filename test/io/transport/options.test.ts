@@ -5,7 +5,7 @@ import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
 import { openTcpTransport } from '../../../src/entries/transport/tcp.js';
 import { openUdpTransport } from '../../../src/entries/transport/udp.js';
 import { openWebSocketTransport } from '../../../src/entries/transport/websocket/node.js';
-import { bareSecret } from '../../../src/io/transport/secrets.js';
+import { trimSecret } from '../../../src/io/transport/secrets.js';
 import { checkStreamOptions } from '../../../src/io/transport/stream/options.js';
 import { checkUdpOptions } from '../../../src/io/transport/udp/options.js';
 import { checkUrl } from '../../../src/io/transport/websocket/address.js';
@@ -88,5 +88,5 @@ it.each<[string, object]>([
 });
 
 it("trims a secret's trailing newline only if at least 16 bytes remain", () => {
-  expect([15, 16].map((length) => bareSecret(Buffer.from(`${'x'.repeat(length)}\r\n`)).length)).toEqual([17, 16]);
+  expect([15, 16].map((length) => trimSecret(Buffer.from(`${'x'.repeat(length)}\r\n`)).length)).toEqual([17, 16]);
 });

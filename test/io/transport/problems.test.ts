@@ -2,7 +2,7 @@ import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { processHolds } from '../../../src/base/waiting/process-hold.js';
 import type { Codec } from '../../../src/entries/core.js';
 import { createTransport } from '../../../src/entries/transport/custom.js';
-import type { ByteStream, StreamEdge } from '../../../src/io/transport/stream/byte-stream.js';
+import type { ByteStream, StreamConnector } from '../../../src/io/transport/stream/byte-stream.js';
 import { keepDialing } from '../../../src/io/transport/stream/dialer.js';
 import { StreamNode } from '../../../src/io/transport/stream/node.js';
 import { checkStreamOptions } from '../../../src/io/transport/stream/options.js';
@@ -88,14 +88,17 @@ it.each(['onConnectionProblem', 'onRefused'])(
 
 it('counts and reports a failure to accept connections', () => {
   const [onError, full] = [vi.fn(), new Error('too many open files')];
-  const edge = { address: 'a', listen: (_: unknown, failed: (error: Error) => void) => failed(full) } as StreamEdge;
+  const edge = {
+    address: 'a',
+    listen: (_: unknown, failed: (error: Error) => void) => failed(full),
+  } as StreamConnector;
   const node = new StreamNode(checkStreamOptions({ id: 'a', cluster: 'test', onError }, String), edge);
   expect([onError.mock.calls, node.status().refused]).toEqual([[[full]], { 'accept-failed': 1 }]);
 });
 
 it('reports a dial that throws once, and retries with backoff', async () => {
   const [onError, dial] = [vi.fn(), vi.fn(() => new URL('not a URL'))];
-  const edge = { address: null, dial, listen() {}, close() {} } as unknown as StreamEdge;
+  const edge = { address: null, dial, listen() {}, close() {} } as unknown as StreamConnector;
   const options = checkStreamOptions({ id: 'a', cluster: 'test', addresses, onError }, (_, address) => String(address));
   const node = new StreamNode(options, edge);
   await run(350);

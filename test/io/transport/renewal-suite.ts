@@ -54,7 +54,7 @@ export function renewalSuite(name: string, openTransport: OpenSecurely): void {
       const a = await node('a', []);
       const b = await node('b', [a]);
       const [atA, atB] = [watch(a.channel('c')), watch(b.channel('c'))];
-      await Promise.all([atA.noticed('b up'), atB.noticed('a up')]);
+      await Promise.all([atA.untilNotice('b up'), atB.untilNotice('a up')]);
       expect(await shownBy(a)).toBe(fingerprintOf(await authority.identity('a')));
       a.renewTls(renewed);
       expect(await shownBy(a)).toBe(fingerprintOf(renewed));

@@ -111,7 +111,7 @@ describe('shared secret authentication', () => {
     const b = await bench.client('b', [a], { secret });
     const atA = watch(a.channel('c'));
     await b.connected('a');
-    await atA.noticed('b up');
+    await atA.untilNotice('b up');
     const stranger = await bench.dial(a);
     stranger.write(helloFrame({ id: 'b', nonce: new Uint8Array(32) }));
     await spinUntil(() => controlsIn(stranger.received).length === 2, 'the proof of a');

@@ -2,7 +2,7 @@ import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { systemClock, type Clock, type QuorateError } from '../../../src/entries/core.js';
 import type { StreamNode } from '../../../src/io/transport/stream/node.js';
 import type { StreamTransportOptions } from '../../../src/io/transport/stream/options.js';
-import { Pulse } from '../../../src/io/transport/stream/pulse.js';
+import { Ticker } from '../../../src/io/transport/stream/ticker.js';
 import { budget } from '../../support/budget.js';
 import { helloFrame } from './stream-bench.js';
 import { VirtualWire } from './virtual-wire.js';
@@ -269,7 +269,7 @@ it('Ticker does not catch up on ticks missed during a process pause', () => {
   let now = 0;
   const clock: Clock = { now: () => now, wall: () => now, after: (_ms, callback) => (timers.push(callback), () => {}) };
   let beats = 0;
-  new Pulse(clock).add({ beat: () => ++beats > 0 });
+  new Ticker(clock).add({ tick: () => ++beats > 0 });
   now = 60_000;
   for (const due of timers.splice(0)) due();
   expect(beats).toBe(1);

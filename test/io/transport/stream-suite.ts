@@ -213,7 +213,7 @@ export function streamSuite(name: string, kind: StreamKind): void {
       expect(a.status().refused).toEqual({ 'too-many-connections': 1 });
       const atA = watch(a.channel('c'));
       first.reset();
-      await atA.noticed('x down');
+      await atA.untilNotice('x down');
       const client = await bench.node('z', { listen: null, addresses: { a: a.address! } });
       await client.connected('a');
     });
@@ -232,7 +232,7 @@ export function streamSuite(name: string, kind: StreamKind): void {
       bad.write(helloFrame());
       await a.connected('x');
       const check = async (): Promise<void> => {
-        await Promise.all([bad.closed, atA.noticed('x down')]);
+        await Promise.all([bad.closed, atA.untilNotice('x down')]);
         client.channel('c').send('a', 'healthy');
         await atA.until('a message of client', () => atA.messages.some(({ from }) => from === 'client'));
         expect(a.status().peers).toMatchObject([{ id: 'client', connected: true }]);

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { keepsPresent, whileDialing } from '../../../src/io/transport/stream/peer.js';
+import { keepsCurrent, resolveDialRace } from '../../../src/io/transport/stream/peer.js';
 
 describe('duplicate connection tie-break', () => {
   const run = 'run 1';
@@ -9,23 +9,23 @@ describe('duplicate connection tie-break', () => {
       { dialer: 'a', incarnation: run },
       { dialer: 'b', incarnation: run },
     ];
-    expect(keepsPresent(small, large, 10, 2000)).toBe(true);
-    expect(keepsPresent(large, small, 10, 2000)).toBe(false);
+    expect(keepsCurrent(small, large, 10, 2000)).toBe(true);
+    expect(keepsCurrent(large, small, 10, 2000)).toBe(false);
   });
 
   it('prefers the new connection if the existing connection is too old to be a dial race', () => {
-    expect(keepsPresent({ dialer: 'a', incarnation: run }, { dialer: 'b', incarnation: run }, 2001, 2000)).toBe(false);
+    expect(keepsCurrent({ dialer: 'a', incarnation: run }, { dialer: 'b', incarnation: run }, 2001, 2000)).toBe(false);
   });
 
   it('prefers the new connection if it has the same dialer or the peer has restarted', () => {
-    expect(keepsPresent({ dialer: 'a', incarnation: run }, { dialer: 'a', incarnation: run }, 1, 2000)).toBe(false);
-    expect(keepsPresent({ dialer: 'a', incarnation: run }, { dialer: 'b', incarnation: 'run 2' }, 1, 2000)).toBe(false);
+    expect(keepsCurrent({ dialer: 'a', incarnation: run }, { dialer: 'a', incarnation: run }, 1, 2000)).toBe(false);
+    expect(keepsCurrent({ dialer: 'a', incarnation: run }, { dialer: 'b', incarnation: 'run 2' }, 1, 2000)).toBe(false);
   });
 
   it('holds an inbound connection only if this node has the smaller id and has sent its hello', () => {
-    expect(whileDialing('a', 'b', true)).toBe('wait');
-    expect(whileDialing('a', 'b', false)).toBe('take');
-    expect(whileDialing('b', 'a', true)).toBe('take');
-    expect(whileDialing('b', 'a', false)).toBe('take');
+    expect(resolveDialRace('a', 'b', true)).toBe('wait');
+    expect(resolveDialRace('a', 'b', false)).toBe('take');
+    expect(resolveDialRace('b', 'a', true)).toBe('take');
+    expect(resolveDialRace('b', 'a', false)).toBe('take');
   });
 });

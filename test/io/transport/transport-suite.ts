@@ -1,6 +1,6 @@
 import { afterEach, describe, expect, it } from 'vitest';
 import { systemClock, type Channel, type NodeId, type Transport } from '../../../src/entries/core.js';
-import { Watch } from '../../../src/tools/testing/conformance/watch.js';
+import { ChannelRecorder } from '../../../src/tools/testing/conformance/channel-recorder.js';
 
 /** Hooks that create the transports under test. */
 export interface TransportSetup {
@@ -13,8 +13,8 @@ export interface TransportSetup {
 }
 
 /** Records a channel's messages and peer events. Waits time out after five seconds. */
-export function watch(channel: Channel, onMessage?: (from: NodeId, message: unknown) => void): Watch {
-  return new Watch(channel, { clock: systemClock, timeoutMs: 5000 }, onMessage);
+export function watch(channel: Channel, onMessage?: (from: NodeId, message: unknown) => void): ChannelRecorder {
+  return new ChannelRecorder(channel, { clock: systemClock, timeoutMs: 5000 }, onMessage);
 }
 
 /** Shared tests for this library's transports, beyond the general contract in `transportCases`. */

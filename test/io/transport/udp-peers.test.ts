@@ -40,30 +40,30 @@ class Names {
 describe('PeerTable', () => {
   it('uses the source of the latest datagram for a peer without a configured address', () => {
     const table = new PeerTable(10, () => {});
-    expect(table.heard('x', AT, 0).endpoint()).toEqual(AT);
-    expect(table.heard('x', ELSEWHERE, 1)).toBe(table.get('x'));
+    expect(table.markSeen('x', AT, 0).endpoint()).toEqual(AT);
+    expect(table.markSeen('x', ELSEWHERE, 1)).toBe(table.get('x'));
     expect(table.get('x')!.endpoint()).toEqual(ELSEWHERE);
   });
 
   it('never replaces a configured address with a learned address', () => {
     const table = new PeerTable(10, () => {});
-    table.tell('x', new Names().target('10.0.0.1'));
-    table.heard('x', ELSEWHERE, 0);
+    table.setTarget('x', new Names().target('10.0.0.1'));
+    table.markSeen('x', ELSEWHERE, 0);
     expect(table.get('x')!.endpoint()).toEqual({ address: '10.0.0.1', port: 5 });
   });
 
   it('does not duplicate a learned peer when its address is configured later', () => {
     const table = new PeerTable(10, () => {});
-    table.heard('x', AT, 0);
-    table.tell('x', new Names().target('10.0.0.1'));
+    table.markSeen('x', AT, 0);
+    table.setTarget('x', new Names().target('10.0.0.1'));
     expect([...table].map(({ id }) => id)).toEqual(['x']);
   });
 
   it('falls back to the learned address, or drops the peer, when its address is cleared', () => {
     const table = new PeerTable(10, () => {});
-    for (const id of ['heard', 'silent']) table.tell(id, new Names().target('10.0.0.1'));
-    table.heard('heard', AT, 0);
-    for (const id of ['heard', 'silent']) table.tell(id, null);
+    for (const id of ['heard', 'silent']) table.setTarget(id, new Names().target('10.0.0.1'));
+    table.markSeen('heard', AT, 0);
+    for (const id of ['heard', 'silent']) table.setTarget(id, null);
     expect(table.get('heard')!.endpoint()).toEqual(AT);
     expect(table.get('silent')).toBeUndefined();
   });
@@ -71,17 +71,17 @@ describe('PeerTable', () => {
   it('evicts the least recently seen learned peer when full', () => {
     let evicted = 0;
     const table = new PeerTable(3, () => evicted++);
-    table.tell('told', new Names().target('10.0.0.1'));
-    for (const id of ['a', 'b', 'c', 'a', 'told']) table.heard(id, AT, 0);
+    table.setTarget('told', new Names().target('10.0.0.1'));
+    for (const id of ['a', 'b', 'c', 'a', 'told']) table.markSeen(id, AT, 0);
     expect(evicted).toBe(0);
-    table.heard('d', AT, 0);
+    table.markSeen('d', AT, 0);
     expect(evicted).toBe(1);
     expect(Array.from(table, ({ id }) => id)).toEqual(['told', 'c', 'a', 'd']);
   });
 
   it('counts a peer as connected only if it was seen recently', () => {
     const table = new PeerTable(3, () => {});
-    const peer = table.heard('x', AT, 100);
+    const peer = table.markSeen('x', AT, 100);
     expect([peer.status(100).connected, peer.status(101).connected]).toEqual([true, false]);
   });
 });
@@ -156,6 +156,6 @@ describe('UDP address resolution', () => {
 it('updates a learned endpoint when only its host changes', () => {
   const table = new PeerTable(10, () => {});
   const moved = { ...ELSEWHERE, port: AT.port };
-  table.heard('x', AT, 0);
-  expect(table.heard('x', moved, 1).endpoint()).toEqual(moved);
+  table.markSeen('x', AT, 0);
+  expect(table.markSeen('x', moved, 1).endpoint()).toEqual(moved);
 });

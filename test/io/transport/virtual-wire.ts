@@ -1,5 +1,5 @@
 import { systemClock } from '../../../src/entries/core.js';
-import type { ByteStream, ByteStreamListener, StreamEdge } from '../../../src/io/transport/stream/byte-stream.js';
+import type { ByteStream, ByteStreamListener, StreamConnector } from '../../../src/io/transport/stream/byte-stream.js';
 import { StreamNode } from '../../../src/io/transport/stream/node.js';
 import { checkStreamOptions, type StreamTransportOptions } from '../../../src/io/transport/stream/options.js';
 
@@ -25,7 +25,7 @@ export class VirtualWire {
 
   /** Creates a node's transport on a machine. The machine's name is its address. */
   node(id: string, options: Partial<StreamTransportOptions> = {}, machine = id): StreamNode {
-    const edge: StreamEdge = {
+    const edge: StreamConnector = {
       address: machine,
       checkAddress: (_option, address) => String(address),
       dial: (to) => this.dial(machine, to),

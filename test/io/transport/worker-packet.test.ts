@@ -17,7 +17,7 @@ const messages = fc.array(
 function read(bytes: Uint8Array): { readonly channel: string; readonly body: Uint8Array }[] {
   const packet = new PacketReader(bytes, 300);
   const found = [];
-  while (packet.more) found.push(packet.next());
+  while (packet.hasMore) found.push(packet.next());
   return found;
 }
 
@@ -27,12 +27,12 @@ describe('a packet', () => {
     fc.assert(
       fc.property(messages, fc.integer({ min: 0, max: 0xffff_ffff }), (sent, taken) => {
         for (const { channel, body } of sent) writer.append(channel, body);
-        expect(writer.waiting).toBe(sent.reduce((sum, { channel, body }) => sum + packedBytes(channel, body), 0));
+        expect(writer.bufferedBytes).toBe(sent.reduce((sum, { channel, body }) => sum + packedBytes(channel, body), 0));
         const bytes = writer.take(taken);
         expect(bytes.buffer.byteLength).toBe(bytes.length); // the buffer is transferred, so it must hold nothing else
-        expect(new PacketReader(bytes, 300).taken).toBe(taken);
+        expect(new PacketReader(bytes, 300).ackCount).toBe(taken);
         expect(read(bytes)).toEqual(sent);
-        expect(writer.waiting).toBe(0);
+        expect(writer.bufferedBytes).toBe(0);
       }),
     );
   });

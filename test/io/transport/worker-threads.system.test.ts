@@ -73,10 +73,10 @@ it('reports a peer as down when its thread dies', async () => {
   const { main, workers } = start(['a']);
   await main.connected('a');
   const life = watch(main.channel('life'));
-  await life.noticed('a up');
+  await life.untilNotice('a up');
   main.channel('life').send('a', 'fail');
   const code = await new Promise<number>((resolve) => workers.a!.once('exit', resolve));
-  await life.noticed('a down');
+  await life.untilNotice('a down');
   expect(code).not.toBe(0);
   expect(main.status().peers).toEqual([]);
 });

@@ -167,7 +167,7 @@ describe('a message port connection', () => {
     for (let i = 0; i < 1000; i++) expect(a.channel('c').send('b', i)).toBe(true);
     a.disconnect('b');
     a.disconnect('b');
-    await atB.noticed('a down');
+    await atB.untilNotice('a down');
     expect(atB.contents).toEqual(Array.from({ length: 1000 }, (_, i) => i));
     expect([a.status().peers, b.status().peers]).toEqual([[], []]);
     expect(a.channel('c').send('b', 1)).toBe(false);
@@ -176,7 +176,7 @@ describe('a message port connection', () => {
   it('is replaced when the same peer is connected on a new port', async () => {
     const [a, b] = await openPair();
     const atA = watch(a.channel('c'));
-    await atA.noticed('b up');
+    await atA.untilNotice('b up');
     await connect(a, b);
     await atA.until('b to be back', () => atA.notices.length === 3);
     expect(atA.notices).toEqual(['b up', 'b down', 'b up']);
@@ -191,7 +191,7 @@ describe('a message port connection', () => {
     });
     const atA = watch(a.channel('c'));
     for (const message of [1, 2, 3]) a.channel('c').send('b', message);
-    await atA.noticed('b down');
+    await atA.untilNotice('b down');
     expect(atB.contents).toEqual([1, 2]);
     expect(b.status().refused).toEqual({});
   });
@@ -204,9 +204,9 @@ describe('a message port connection', () => {
     const atA = watch(a.channel('c'));
     const again = new Stranger(a);
     again.post(hello());
-    await atA.noticed('x up');
+    await atA.untilNotice('x up');
     again.port.close();
-    await atA.noticed('x down');
+    await atA.untilNotice('x down');
     expect(a.status().peers).toEqual([]);
   });
 
@@ -232,10 +232,10 @@ describe("a worker's global scope used as a port", () => {
     };
     const [a, b] = [openNode('a', { ports: { b: scope } }), openNode('b', { ports: { a: port2 } })];
     const atA = watch(a.channel('c'));
-    await atA.noticed('b up');
+    await atA.untilNotice('b up');
     expect(listeners).toBe(3);
     await b.close();
-    await atA.noticed('b down');
+    await atA.untilNotice('b down');
     expect([listeners, ended]).toEqual([0, 0]);
     port1.close();
   });
@@ -277,7 +277,7 @@ describe('message port backpressure', () => {
     const packets = await stranger.got(PacketKind.messages, MAX_PACKETS + 1);
     const last = new PacketReader(packets.at(-1)!, 100);
     const contents: unknown[] = [];
-    while (last.more) contents.push(codec.decode(last.next().body));
+    while (last.hasMore) contents.push(codec.decode(last.next().body));
     expect(contents).toEqual(Array.from({ length: 10 }, (_, i) => MAX_PACKETS + i));
   });
 });

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { isBeforeJoining, noteJoining, precedesJoining } from '../../../src/replication/consensus/joining.js';
+import { isBeforeJoining, recordJoinPosition, existedAtJoin } from '../../../src/replication/consensus/joining.js';
 
 it.each([
   [11, 999, true, true],
@@ -11,13 +11,13 @@ it.each([
   'a member that joined at term 12, index 345 compares term %i, index %i by the term first',
   (term, index, ...expected) => {
     const state = { acquaintances: { a: 'joined 12 345' } };
-    expect([isBeforeJoining, precedesJoining].map((compare) => compare(state, 'a', { term, index }))).toEqual(expected);
+    expect([isBeforeJoining, existedAtJoin].map((compare) => compare(state, 'a', { term, index }))).toEqual(expected);
   },
 );
 
 it('the join position only moves forward, and is stored on every advance', () => {
   const state = { acquaintances: {} };
   const stored: string[] = [];
-  for (const index of [5, 4, 5, 9]) noteJoining(state, 'a', { term: 2, index }, (note) => stored.push(note));
+  for (const index of [5, 4, 5, 9]) recordJoinPosition(state, 'a', { term: 2, index }, (note) => stored.push(note));
   expect(stored).toEqual(['joined 2 5', 'joined 2 9']);
 });

@@ -1,16 +1,16 @@
 import { expect, it } from 'vitest';
 import { VirtualClock } from '../../../src/entries/testing.js';
-import { Leaderships } from '../../../src/replication/consensus/leader-log/node/leadership.js';
+import { LeadershipManager } from '../../../src/replication/consensus/leader-log/node/leadership.js';
 
 function setUp(settle = () => Promise.resolve()) {
   const state = { role: 'leader', currentTerm: 3 };
-  const leaderships = new Leaderships({
+  const leaderships = new LeadershipManager({
     state: state as never,
     clock: new VirtualClock(),
-    requireTaking() {},
+    requireAccepting() {},
     propose: () => Promise.resolve(),
     settle,
-    pause: () => Promise.reject(new Error('tried again')),
+    backOff: () => Promise.reject(new Error('tried again')),
   });
   return { state, leaderships };
 }

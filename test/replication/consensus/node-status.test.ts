@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { machineStatus, standing } from '../../../src/replication/consensus/leader-log/node/status.js';
+import { machineStatus, diagnosticsOf } from '../../../src/replication/consensus/leader-log/node/status.js';
 
 const members = (ids: string) => [...ids].map((id) => ({ id, address: `${id}:1` }));
 const peer = (id: string, heardAt: number) => ({
@@ -39,7 +39,7 @@ it.each([
   ['candidate', ['c']],
   ['follower', []],
 ])('a %s reports the peers %j as silent', (role, silent) => {
-  expect(standing('a', { ...state, role } as never, 20).silent).toEqual(silent);
+  expect(diagnosticsOf('a', { ...state, role } as never, 20).silent).toEqual(silent);
 });
 
 it.each([
@@ -50,7 +50,7 @@ it.each([
   ['a', { role: 'follower', admitted: false }, 'voter'],
 ])('node %s, with no election timer and the state %j, reports its membership as %s', (id, fields, membership) => {
   const own = { ...state, ...fields } as never;
-  expect([machineStatus(id, own, 0).membership, standing(id, own, 0).isMember]).toEqual([
+  expect([machineStatus(id, own, 0).membership, diagnosticsOf(id, own, 0).isMember]).toEqual([
     membership,
     membership !== 'none',
   ]);

@@ -10,7 +10,7 @@ import { ZabNode } from '../../../src/entries/zab.js';
 import { openRequests } from '../../../src/io/requests/request.js';
 import { leaderLogCodec } from '../../../src/replication/consensus/leader-log/message-codec.js';
 import { ClusterGate } from '../../../src/replication/log/cluster-gate.js';
-import { CLUSTER_NOTE } from '../../../src/replication/log/cluster-id.js';
+import { CLUSTER_ID_KEY } from '../../../src/replication/log/cluster-id.js';
 import { ClientCluster } from '../../../src/replication/log/cluster-requests.js';
 import { internalsOf } from '../../../src/replication/log/node-internals.js';
 import { LeaderRoute, serveClients } from '../../../src/replication/sessions/leader-route.js';
@@ -170,7 +170,7 @@ describe('a client', () => {
 describe('ClusterGate', () => {
   function open(stored: number, reign = 0) {
     const clock = new VirtualClock();
-    const state = { reign, leader: null as string | null, acquaintances: { [CLUSTER_NOTE]: String(stored) } };
+    const state = { reign, leader: null as string | null, acquaintances: { [CLUSTER_ID_KEY]: String(stored) } };
     const report = vi.fn();
     const gate = new ClusterGate<{ type: string; entries?: unknown[] }>(
       {
@@ -189,10 +189,10 @@ describe('ClusterGate', () => {
         currentMembers: () => IDS.map((id) => ({ id, address: null })),
       },
       report,
-      (note) => (state.acquaintances[CLUSTER_NOTE] = note),
+      (note) => (state.acquaintances[CLUSTER_ID_KEY] = note),
     );
     const hear = (from: string, type: string, $clusterId?: number) => gate.admits(from, { type }, { $clusterId });
-    return { gate, clock, state, report, hear, noted: () => Number(state.acquaintances[CLUSTER_NOTE]) };
+    return { gate, clock, state, report, hear, noted: () => Number(state.acquaintances[CLUSTER_ID_KEY]) };
   }
 
   it('finalizes a proposed id only when all members have confirmed it in the current term', () => {
@@ -234,9 +234,9 @@ describe('ClusterGate', () => {
 
   it('reports the id to clients only while the member has a leader', () => {
     const { gate, state } = open(5);
-    expect(gate.id.told).toBeUndefined();
+    expect(gate.id.advertised).toBeUndefined();
     state.leader = 'b';
-    expect(gate.id.told).toBe(5);
+    expect(gate.id.advertised).toBe(5);
   });
 
   it('rejects only a different final id, reports it once, and lists it for ten election timeouts', async () => {

@@ -20,7 +20,7 @@ class Leader {
   }
 
   send(message: string, to: NodeId = 'b'): void {
-    if (!this.notices.holds(to, message)) this.sent.push(`${to}: ${message}`);
+    if (!this.notices.tryDelay(to, message)) this.sent.push(`${to}: ${message}`);
   }
 
   /** Runs `times` rounds of a notice followed by an append `pauseMs` later, then clears `sent`. */

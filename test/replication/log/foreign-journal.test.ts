@@ -6,7 +6,7 @@ import { RaftNode } from '../../../src/entries/raft.js';
 import { MemoryJournal } from '../../../src/entries/storage/memory.js';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
 import { ZabNode } from '../../../src/entries/zab.js';
-import { requireOwn } from '../../../src/io/driver/group.js';
+import { requireJournalOwner } from '../../../src/io/driver/group.js';
 import { catchWarnings } from '../../support/warnings.js';
 import { line, Notebook, startLogCluster } from './log-cluster.js';
 
@@ -49,8 +49,8 @@ it('a register journal cannot be opened by another member after its first propos
 });
 
 it('any member can open a journal that records no owner, as in version 0.1.0', () => {
-  expect(() => requireOwn(newIdentity(), 'b')).not.toThrow();
-  expect(() => requireOwn(null, 'b')).not.toThrow();
+  expect(() => requireJournalOwner(newIdentity(), 'b')).not.toThrow();
+  expect(() => requireJournalOwner(null, 'b')).not.toThrow();
 });
 
 type Options = LogNodeOptions<string>;

@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
 import { nextRandom, seedRandom } from '../../../src/base/core/random.js';
-import { coversOther, extendHistory, historyField } from '../../../src/replication/consensus/history.js';
+import { snapshotConflicts, extendHistory, parseHistoryField } from '../../../src/replication/consensus/history.js';
 import {
-  knownCommit,
-  recallCommit,
-  takeCommitNote,
-} from '../../../src/replication/consensus/leader-log/commit-note.js';
+  highestKnownCommit,
+  restoreCommitMarker,
+  takeCommitMarker,
+} from '../../../src/replication/consensus/leader-log/commit-marker.js';
 import { replay } from '../../../src/replication/consensus/leader-log/state.js';
 import { initialState } from '../../../src/replication/raft/state.js';
 import { seedsFor } from '../../support/budget.js';
@@ -96,12 +96,12 @@ function stateWith(...terms: number[]) {
 
 it('writes a commit marker once, and restores it only if the log still has that entry', () => {
   const state = Object.assign(stateWith(1, 2, 2, 2), { commitIndex: 4, storedIndex: 3 });
-  const note = takeCommitNote(state)!;
-  expect(takeCommitNote(state)).toBeNull();
+  const note = takeCommitMarker(state)!;
+  expect(takeCommitMarker(state)).toBeNull();
   const recalled = [stateWith(1, 2, 2), stateWith(1, 2, 3), stateWith(1, 2)].map((restarted) => {
     replay(restarted, note);
-    recallCommit(restarted);
-    return knownCommit(restarted);
+    restoreCommitMarker(restarted);
+    return highestKnownCommit(restarted);
   });
   expect(recalled).toEqual([3, 0, 0]);
 });
@@ -109,8 +109,8 @@ it('writes a commit marker once, and restores it only if the log still has that 
 it('a history keeps the last 256 terms, and detects conflicts only within them', () => {
   const entries = Array.from({ length: 600 }, (_, index) => ({ index, term: String(index >> 1) }));
   const history = [...entries, ...entries.slice(0, 9)].reduce(extendHistory, []);
-  const judged = [87, 88, 89, 90, 599, 600].map((index) => coversOther({ index: 599, history }, index, '45'));
+  const judged = [87, 88, 89, 90, 599, 600].map((index) => snapshotConflicts({ index: 599, history }, index, '45'));
   expect(judged).toEqual([false, true, true, false, true, false]);
-  expect(coversOther({ index: 599, history }, 90, undefined)).toBe(false);
-  expect(historyField({ history: [{ index: 1, term: 1 }] })).toEqual({});
+  expect(snapshotConflicts({ index: 599, history }, 90, undefined)).toBe(false);
+  expect(parseHistoryField({ history: [{ index: 1, term: 1 }] })).toEqual({});
 });

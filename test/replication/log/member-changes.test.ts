@@ -17,7 +17,7 @@ function leader() {
   const changes = new MemberChanges({
     clock,
     submit,
-    rollCall,
+    probeLiveness: rollCall,
     callTimeoutMs: 1000,
     electionTimeoutMs: 100,
     transport: { id: 'a', status: () => ({ address: 'a:1', peers: view.peers }), setAddress() {} } as never,

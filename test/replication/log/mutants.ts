@@ -60,8 +60,8 @@ export const hostMutants: readonly Mutant[] = [
     name: 'a chunked append counts as durable once its last chunk is',
     suite: 'test/io/driver/append-records.test.ts',
     file: 'io/driver/append-records.ts',
-    find: "return Promise.all([earlier, checkWrite('append',",
-    replace: "return Promise.all([void earlier?.catch(() => {}), checkWrite('append',",
+    find: "return Promise.all([earlierAppends, checkWrite('append',",
+    replace: "return Promise.all([void earlierAppends?.catch(() => {}), checkWrite('append',",
   },
   {
     name: 'a node starts even though it cannot listen on its channel',
@@ -107,7 +107,7 @@ export const hostMutants: readonly Mutant[] = [
     name: `large commands stay in the journal behind a snapshot (${suite})`,
     suite,
     file: 'replication/log/snapshot-taking.ts',
-    find: 'if (snapshotEveryBytes === 0 || this.#bytesEach === 0) return first;',
+    find: 'if (snapshotEveryBytes === 0 || this.#avgEntryBytes === 0) return first;',
     replace: 'if (snapshotEveryBytes > 0) return firstIndex;',
   })),
   ...['test/replication/raft/node-snapshots.system.test.ts', paxosNode].map((suite): Mutant => ({
@@ -142,7 +142,7 @@ export const hostMutants: readonly Mutant[] = [
     name: 'an oversized proposal is accepted',
     suite: raftCalls,
     file: 'replication/log/applied-log.ts',
-    find: 'if (command.length > most) throw tooLargeError(command.length, most, this.#placeOf(most));',
+    find: 'if (command.length > maxBytes) throw tooLargeError(command.length, maxBytes, this.#describeLimit(maxBytes));',
     replace: '',
   },
   {
@@ -177,8 +177,8 @@ export const hostMutants: readonly Mutant[] = [
     name: 'an oversized request is reported as an unreachable peer',
     suite: 'test/io/requests/request-drops.test.ts',
     file: 'io/requests/request.ts',
-    find: 'if (reason !== null) throw notSent(this.#channel, to, reason);',
-    replace: "if (reason !== null) throw notSent(this.#channel, to, 'dropped');",
+    find: 'if (reason !== null) throw notSentError(this.#channel, to, reason);',
+    replace: "if (reason !== null) throw notSentError(this.#channel, to, 'dropped');",
   },
   {
     name: 'a caller does not learn that the answer is too large for any message',
@@ -198,7 +198,7 @@ export const hostMutants: readonly Mutant[] = [
     name: 'a proposal whose node closes in the same turn is never answered',
     suite: 'test/replication/log/proposals.test.ts',
     file: 'replication/log/proposals.ts',
-    find: 'const gathered = this.#gathering?.proposals ?? [];',
+    find: 'const unsubmitted = this.#openBatch?.proposals ?? [];',
     replace: 'const gathered: Proposal<Result>[] = [];',
   },
   {
@@ -219,7 +219,7 @@ export const hostMutants: readonly Mutant[] = [
     name: 'the state machine keeps applying commands after the node closes',
     suite: 'test/replication/log/applied-log.test.ts',
     file: 'replication/log/applied-log.ts',
-    find: '    this.#stateMachine.close();\n',
+    find: '    this.#jobs.close();\n',
     replace: '',
   },
   {
@@ -246,7 +246,7 @@ export const hostMutants: readonly Mutant[] = [
   {
     name: "the state machine's snapshot iterator is never closed",
     suite: 'test/replication/log/snapshot-taking.test.ts',
-    file: 'replication/log/own-snapshot.ts',
+    file: 'replication/log/local-snapshot.ts',
     find: 'this.#source.return?.()',
     replace: 'null',
   },
@@ -267,7 +267,7 @@ export const hostMutants: readonly Mutant[] = [
   {
     name: 'a snapshot shares its bytes with the live state',
     suite: 'test/replication/log/snapshot-contract.system.test.ts',
-    file: 'replication/log/own-snapshot.ts',
+    file: 'replication/log/local-snapshot.ts',
     find: 'copyBytes(checkChunk(next.value))',
     replace: 'checkChunk(next.value)',
   },
@@ -289,8 +289,8 @@ export const hostMutants: readonly Mutant[] = [
     name: 'a late write acknowledgement moves the durable position backwards',
     suite: 'test/io/driver/driver.test.ts',
     file: 'io/driver/driver.ts',
-    find: 'this.#over || upTo <= this.#stored',
-    replace: 'this.#over',
+    find: 'this.#isClosed || upTo <= this.#stored',
+    replace: 'this.#isClosed',
   },
   {
     name: 'confuses requests from different incarnations of a peer',
@@ -352,7 +352,7 @@ export const hostMutants: readonly Mutant[] = [
     name: 'starts a snapshot while another is being stored',
     suite: 'test/replication/log/snapshot-taking.test.ts',
     file: 'replication/log/snapshot-taking.ts',
-    find: 'this.#taking === null && this.#isDue()',
+    find: 'this.#pending === null && this.#isDue()',
     replace: 'this.#isDue()',
   },
   {
@@ -366,8 +366,8 @@ export const hostMutants: readonly Mutant[] = [
     name: 'a restarted member takes a snapshot immediately',
     suite: 'test/replication/log/snapshot-taking.test.ts',
     file: 'replication/log/snapshot-taking.ts',
-    find: 'Math.max(this.#durable, this.#options.snapshotIndex())',
-    replace: 'this.#durable',
+    find: 'Math.max(this.#durableIndex, this.#options.snapshotIndex())',
+    replace: 'this.#durableIndex',
   },
   {
     name: 'a failed snapshot is retried without backoff',
@@ -380,14 +380,14 @@ export const hostMutants: readonly Mutant[] = [
     name: 'applying the log never yields, so the leader loses leadership',
     suite: 'test/replication/log/applied-log.test.ts',
     file: 'replication/log/applied-log.ts',
-    find: 'this.run(() => this.#rest());',
+    find: 'this.run(() => this.#yieldIfBusy());',
     replace: '',
   },
   {
     name: 'a checkpoint that was replaced while it was read is mixed with the next',
     suite: 'test/io/driver/checkpoint.test.ts',
     file: 'io/driver/checkpoint.ts',
-    find: ' || (sequence !== undefined && piece.sequence !== sequence)',
+    find: ' || (sequence !== undefined && chunk.sequence !== sequence)',
     replace: '',
   },
   {
@@ -401,7 +401,7 @@ export const hostMutants: readonly Mutant[] = [
     name: 'commit notices are never sent if the clock does not advance',
     suite: 'test/replication/log/commit-notices.system.test.ts',
     file: 'replication/log/commit-notices.ts',
-    find: '      soon(clock, this.#flushIfTimeStands);\n',
+    find: '      soon(clock, this.#flushIfClockPaused);\n',
     replace: '',
   },
   {
@@ -415,28 +415,28 @@ export const hostMutants: readonly Mutant[] = [
     name: 'a member that joins votes for a log from before it joined',
     suite: 'test/replication/raft/election.test.ts',
     file: 'replication/consensus/leader-log/candidates.ts',
-    find: '  if (isOfThePast(server, message)) return false;\n',
+    find: '  if (endsBeforeJoin(server, message)) return false;\n',
     replace: '',
   },
   {
     name: 'a member that joins campaigns with a log from before it joined',
     suite: 'test/replication/log/rejoin.system.test.ts',
     file: 'replication/raft/election.ts',
-    find: '  if (isOfThePast(raft, lastEntry(raft.state))) return;\n',
+    find: '  if (endsBeforeJoin(raft, lastEntry(raft.state))) return;\n',
     replace: '',
   },
   {
     name: 'an acceptor that joins promises to a candidate from before it joined',
     suite: 'test/replication/log/rejoin.system.test.ts',
     file: 'replication/paxos/multi-paxos/acceptor.ts',
-    find: '  if (isOfThePast(node, Math.max(state.chosenIndex, message.from - 1))) return;\n',
+    find: '  if (predatesJoin(node, Math.max(state.chosenIndex, message.from - 1))) return;\n',
     replace: '',
   },
   {
     name: 'an acceptor that joins campaigns with a membership from before it joined',
     suite: 'test/replication/log/rejoin.system.test.ts',
     file: 'replication/paxos/multi-paxos/election.ts',
-    find: '  if (isOfThePast(node, node.state.chosenIndex)) return;\n',
+    find: '  if (predatesJoin(node, node.state.chosenIndex)) return;\n',
     replace: '',
   },
   {
@@ -449,7 +449,7 @@ export const hostMutants: readonly Mutant[] = [
   {
     name: 'counts a member twice in a liveness probe',
     suite: 'test/replication/log/roll-call.test.ts',
-    file: 'replication/log/roll-call.ts',
+    file: 'replication/log/liveness-probe.ts',
     find: 'if (alive.includes(from)) return;',
     replace: '',
   },
@@ -470,15 +470,15 @@ export const hostMutants: readonly Mutant[] = [
   {
     name: 'compares only the first read of a follower',
     suite: 'test/replication/log/witness.test.ts',
-    file: 'replication/log/witness.ts',
-    find: '    this.#question = null;\n',
+    file: 'replication/log/divergence-detector.ts',
+    find: '    this.#pendingRead = null;\n',
     replace: '',
   },
   {
     name: 'a node that waits to be added hides why it drops packets',
     suite: 'test/replication/log/problems.test.ts',
     file: 'replication/log/problems.ts',
-    find: '[notAMember(id, members), ...packetProblems(standing)]',
+    find: '[notAMember(id, members), ...packetProblems(diagnostics)]',
     replace: '[notAMember(id, members)]',
   },
   {

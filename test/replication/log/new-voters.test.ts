@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { NewVoters } from '../../../src/replication/log/new-voters.js';
+import { IdentityAnnouncer } from '../../../src/replication/log/identity-announcer.js';
 
 it.each([
   [{ identity: 'j', introduced: true }, ['c j', 'd j', 'b j']],
@@ -9,7 +9,7 @@ it.each([
   const members = (ids: string) => [...ids].map((id) => ({ id, address: null }));
   const sent: string[] = [];
   const channel = { send: (to: string, { identity }: { identity: string }) => sent.push(`${to} ${identity}`) > 0 };
-  const voters = new NewVoters({ id: 'a', channel: channel as never, state, voters: members('b') });
-  for (const ids of ['abcd', 'acd', 'abcd']) voters.changed(members(ids));
+  const voters = new IdentityAnnouncer({ id: 'a', channel: channel as never, state, voters: members('b') });
+  for (const ids of ['abcd', 'acd', 'abcd']) voters.votersChanged(members(ids));
   expect(sent).toEqual(expected);
 });

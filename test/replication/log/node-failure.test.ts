@@ -1,10 +1,10 @@
 import { expect, it } from 'vitest';
-import { onNodeFailure, tellNodeFailure } from '../../../src/replication/log/node-failure.js';
+import { onNodeFailure, notifyNodeFailure } from '../../../src/replication/log/node-failure.js';
 
 it("a node's failure notifies all of its listeners, and no listeners of other nodes", () => {
   const node = {};
   const heard: number[] = [];
   for (const [at, one] of [node, {}, node, node].entries()) onNodeFailure(one, () => heard.push(at));
-  tellNodeFailure(node);
+  notifyNodeFailure(node);
   expect(heard).toEqual([0, 2, 3]);
 });

@@ -1,12 +1,12 @@
 import { expect, it } from 'vitest';
-import { acknowledgedNote, clusterNote, commitNote, joiningNote } from '../../../src/replication/log/notes.js';
+import { acknowledgedMarker, clusterIdMarker, commitMarker, joinMarker } from '../../../src/replication/log/markers.js';
 
 it.each([
-  ['$cluster-id', '-77', clusterNote, { stamp: -77 }],
-  ['(commit)', '9 2', commitNote, { term: 2, index: 9 }],
-  ['(acknowledged)', '2 9 3', acknowledgedNote, { term: 2, index: 9, notedIn: 3 }],
-  ['(acknowledged)', 'settled', acknowledgedNote, null],
-  ['a', 'joined 2 9', joiningNote('a'), { term: 2, index: 9 }],
+  ['$cluster-id', '-77', clusterIdMarker, { stamp: -77 }],
+  ['(commit)', '9 2', commitMarker, { term: 2, index: 9 }],
+  ['(acknowledged)', '2 9 3', acknowledgedMarker, { term: 2, index: 9, notedIn: 3 }],
+  ['(acknowledged)', 'settled', acknowledgedMarker, null],
+  ['a', 'joined 2 9', joinMarker('a'), { term: 2, index: 9 }],
 ])('the marker %s keeps its released format "%s"', (member, identity, note, value) => {
   const state = { acquaintances: {} };
   expect([note.set(state, value as never), note.read(state)]).toEqual([{ member, identity }, value]);
@@ -15,6 +15,6 @@ it.each([
 it.each(['joined', 'joined 2', 'joined 2 -9', 'joined 2 9 1', `joined 2 ${2 ** 53}`, '2 9'])(
   '"%s" is not a valid join marker',
   (text) => {
-    expect(joiningNote('a').decode(text)).toBeNull();
+    expect(joinMarker('a').decode(text)).toBeNull();
   },
 );

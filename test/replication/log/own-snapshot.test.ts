@@ -2,7 +2,7 @@ import { buffer } from 'node:stream/consumers';
 import { expect, it, vi } from 'vitest';
 import { pause } from '../../../src/base/waiting/index.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
-import { OwnSnapshot } from '../../../src/replication/log/own-snapshot.js';
+import { LocalSnapshot } from '../../../src/replication/log/local-snapshot.js';
 
 /** Creates a snapshot that yields one chunk after each delay, while commands are queued. */
 function snapshotWith(pausesMs: readonly number[]) {
@@ -11,8 +11,8 @@ function snapshotWith(pausesMs: readonly number[]) {
     for (const ms of pausesMs) yield await pause(clock, ms).then(() => Uint8Array.of(1));
   }
   const warn = vi.fn();
-  const snapshot = new OwnSnapshot(1, chunks(), { clock, stalledMs: 2000, hasBacklog: () => true, warn });
-  const write = () => buffer(snapshot.behind(Uint8Array.of(0))).then((bytes) => bytes.join(''), String);
+  const snapshot = new LocalSnapshot(1, chunks(), { clock, stalledMs: 2000, hasBacklog: () => true, warn });
+  const write = () => buffer(snapshot.chunksWithHeader(Uint8Array.of(0))).then((bytes) => bytes.join(''), String);
   return { clock, snapshot, warn, write };
 }
 
@@ -36,7 +36,7 @@ it.each([
   [2600, 'no progress'],
 ])('a frozen snapshot that blocks installs and yields a chunk every %i ms results in: %s', async (ms, result) => {
   const { clock, snapshot, write } = snapshotWith([ms, ms, ms]);
-  for (let i = 0; i < 3; i++) snapshot.noteBlockedInstall();
+  for (let i = 0; i < 3; i++) snapshot.markInstallBlocked();
   const written = write();
   await clock.run(9000);
   expect(await written).toContain(result);
@@ -57,10 +57,12 @@ it('a snapshot copy yields after 10 ms, and writes no partial snapshot if closed
   let made = 0;
   vi.spyOn(clock, 'now').mockImplementation(() => made);
   const chunks = { [Symbol.iterator]: () => ({ next: () => ({ done: ++made > 50, value: Uint8Array.of(1) }) }) };
-  const snapshot = new OwnSnapshot(1, chunks, { clock, stalledMs: 2000, hasBacklog: () => true, warn() {} });
+  const snapshot = new LocalSnapshot(1, chunks, { clock, stalledMs: 2000, hasBacklog: () => true, warn() {} });
   const copied = snapshot.copy();
   snapshot.close();
   await Promise.all([copied, clock.run(1)]);
   expect(made).toBe(10);
-  await expect(buffer(snapshot.behind(Uint8Array.of(0)))).rejects.toMatchObject({ code: 'snapshot-abandoned' });
+  await expect(buffer(snapshot.chunksWithHeader(Uint8Array.of(0)))).rejects.toMatchObject({
+    code: 'snapshot-abandoned',
+  });
 });

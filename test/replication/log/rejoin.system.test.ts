@@ -4,7 +4,7 @@ import { MultiPaxosNode } from '../../../src/entries/paxos.js';
 import type { PrimaryBackupNode } from '../../../src/entries/primary-backup.js';
 import { RaftNode } from '../../../src/entries/raft.js';
 import { ZabNode } from '../../../src/entries/zab.js';
-import { knownJournal, MAX_ACQUAINTANCES } from '../../../src/replication/consensus/admission.js';
+import { registerIdentity, MAX_KNOWN_IDENTITIES } from '../../../src/replication/consensus/admission.js';
 import { openOnStore } from '../../services/primary-backup/node-store.js';
 import { many, startLogCluster, write, type LogCluster } from './log-cluster.js';
 
@@ -214,6 +214,7 @@ describe.each(protocols.slice(0, 3))(
 it('caps the number of members whose journal identity is recorded', () => {
   const state = { identity: null, admitted: true, introductions: {}, acquaintances: {} };
   let notes = 0;
-  for (let n = 0; n <= MAX_ACQUAINTANCES; n++) expect(knownJournal(state, `m${n}`, 'one', () => notes++)).toBe('one');
-  expect([notes, knownJournal(state, 'm0', 'other', () => notes++)]).toEqual([MAX_ACQUAINTANCES, 'one']);
+  for (let n = 0; n <= MAX_KNOWN_IDENTITIES; n++)
+    expect(registerIdentity(state, `m${n}`, 'one', () => notes++)).toBe('one');
+  expect([notes, registerIdentity(state, 'm0', 'other', () => notes++)]).toEqual([MAX_KNOWN_IDENTITIES, 'one']);
 });

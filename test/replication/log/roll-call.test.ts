@@ -1,12 +1,12 @@
 import { expect, it } from 'vitest';
 import { VirtualClock } from '../../../src/entries/testing.js';
-import { RollCalls } from '../../../src/replication/log/roll-call.js';
+import { LivenessProbe } from '../../../src/replication/log/liveness-probe.js';
 
 it('a liveness probe counts each member once, and only replies to later heartbeats', async () => {
   const clock = new VirtualClock();
   const roundsOf = { asked: Number, answered: Number };
-  const calls = new RollCalls<number>({ clock, roundsOf, electionTimeoutMs: 100, hurry() {} });
-  const take = () => calls.take(({ length }) => length === 4, new AbortController().signal);
+  const calls = new LivenessProbe<number>({ clock, roundsOf, electionTimeoutMs: 100, triggerHeartbeat() {} });
+  const take = () => calls.run(({ length }) => length === 4, new AbortController().signal);
   calls.sent(1);
   const first = take();
   calls.sent(2);

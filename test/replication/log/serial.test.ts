@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { Serial } from '../../../src/replication/log/serial.js';
+import { SerialQueue } from '../../../src/replication/log/serial-queue.js';
 
 /** Returns a promise with its `resolve` and `reject` functions. */
 function deferred(): { promise: Promise<void>; resolve: () => void; reject: (error: unknown) => void } {
@@ -13,10 +13,10 @@ async function rest(): Promise<void> {
   for (let turn = 0; turn < 10; turn++) await Promise.resolve();
 }
 
-function serial(): { jobs: Serial; done: string[]; failures: unknown[]; note: (text: string) => () => void } {
+function serial(): { jobs: SerialQueue; done: string[]; failures: unknown[]; note: (text: string) => () => void } {
   const [done, failures]: [string[], unknown[]] = [[], []];
   const note = (text: string) => () => void done.push(text);
-  return { jobs: new Serial((error) => failures.push(error)), done, failures, note };
+  return { jobs: new SerialQueue((error) => failures.push(error)), done, failures, note };
 }
 
 describe('SerialQueue', () => {

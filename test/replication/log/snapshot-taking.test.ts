@@ -11,7 +11,7 @@ import { MemoryJournal } from '../../../src/entries/storage/memory.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
 import { checkpoint, checkpointUnderWay } from '../../../src/io/driver/checkpoint.js';
 import { encodeHeader } from '../../../src/replication/log/snapshot-header.js';
-import { Serial } from '../../../src/replication/log/serial.js';
+import { SerialQueue } from '../../../src/replication/log/serial-queue.js';
 import { SnapshotTaking, type SnapshotTakingOptions } from '../../../src/replication/log/snapshot-taking.js';
 import { isThorough } from '../../support/budget.js';
 import { journalOptions, temporaryDirectory } from '../../io/storage/temporary-place.js';
@@ -304,7 +304,7 @@ describe('taking snapshots', () => {
 
   it.each(['under way', 'queued'])("installs another member's snapshot while a local copy is %s", async (when) => {
     const journal = new MemoryJournal();
-    const serial = new Serial((error) => expect.unreachable(String(error)));
+    const serial = new SerialQueue((error) => expect.unreachable(String(error)));
     const host = new Host(journal, { run: (job) => serial.run(job), submit() {} });
     host.snapshot = () => ({ [Symbol.asyncIterator]: () => ({ next: () => new Promise<never>(() => {}) }) });
     await host.apply(1);

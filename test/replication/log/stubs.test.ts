@@ -1,6 +1,6 @@
 import { runInThisContext } from 'node:vm';
 import { expect, it } from 'vitest';
-import { givesPlaceholder, ignoresArgument } from '../../../src/replication/log/stubs.js';
+import { returnsPlaceholder, ignoresArgument } from '../../../src/replication/log/stubs.js';
 
 /** Compiles a method from a string, because the TypeScript compiler would rewrite its source. */
 const method = (source: string) => runInThisContext(`({ ${source} }).m`) as () => unknown;
@@ -28,5 +28,5 @@ it.each([
   ["m: () => [Buffer.from('{' + sum + '}')]", false],
   ["m: () => [Buffer.from('v1'), bytes]", false],
 ])('`returnsPlaceholder` for %j is %s', (source, expected) => {
-  expect(givesPlaceholder(method(source))).toBe(expected);
+  expect(returnsPlaceholder(method(source))).toBe(expected);
 });

@@ -1,7 +1,7 @@
 import { expect, it, vi } from 'vitest';
 import { initialState } from '../../../src/entries/raft.js';
-import { Witness } from '../../../src/replication/log/witness.js';
-import { evidenceOf } from '../../../src/replication/consensus/leader-log/node/evidence.js';
+import { DivergenceDetector } from '../../../src/replication/log/divergence-detector.js';
+import { divergenceChecksOf } from '../../../src/replication/consensus/leader-log/node/divergence-checks.js';
 import { replaySnapshot } from '../../../src/replication/consensus/leader-log/state.js';
 import { configurationOf } from '../../../src/replication/consensus/leader-log/configuration.js';
 import { Server } from '../raft/script.js';
@@ -11,8 +11,8 @@ it('reports `journal-reverted` only from a reply to a later heartbeat in the sam
   replaySnapshot(state, { index: 9, term: 2, configuration: configurationOf([]) });
   Object.assign(state, { role: 'leader', round: 5 });
   const ignore = (): void => {};
-  const evidence = evidenceOf(state);
-  const witness = new Witness({ evidence, state, isMember: () => true, reverted: ignore, diverged: ignore });
+  const evidence = divergenceChecksOf(state);
+  const witness = new DivergenceDetector({ evidence, state, isMember: () => true, reverted: ignore, diverged: ignore });
   const reply = { type: 'appendEntriesReply', term: 2 } as const;
   const refusal = { ...reply, success: false, prevLogIndex: 9, conflictTerm: 0, conflictIndex: 9 } as const;
   witness.received('c', { ...reply, success: true, matchIndex: 8, round: 0 }); // may come from a former member
@@ -30,7 +30,7 @@ it('reports `journal-reverted` only from a reply to a later heartbeat in the sam
 it("reports divergence if the leader's read index is below the follower's earlier commit index", () => {
   let committed = 0;
   const diverged: unknown[] = [];
-  const witness = new Witness<object>({
+  const witness = new DivergenceDetector<object>({
     evidence: {
       reign: () => 0,
       committed: () => committed,
@@ -68,7 +68,7 @@ it.each([
     const { state } = new Server('a', { log: [1, 2, 2, 2], committed: 3 });
     const entries = terms.slice(1).map((term) => ({ term }));
     const message = { type: 'appendEntries', prevLogIndex, prevLogTerm: terms[0], entries };
-    const contradicted = (term: number) => evidenceOf(state).contradicts({ ...message, term } as never, 'b');
+    const contradicted = (term: number) => divergenceChecksOf(state).contradicts({ ...message, term } as never, 'b');
     expect([contradicted(3), contradicted(1)]).toEqual([index, 0]); // a former leader proves nothing
   },
 );
@@ -76,7 +76,7 @@ it.each([
 function leaderWitness() {
   const reverted = vi.fn();
   const diverged = vi.fn();
-  const witness = new Witness<{ confirms?: number; lacks?: boolean; contradicts?: number }>({
+  const witness = new DivergenceDetector<{ confirms?: number; lacks?: boolean; contradicts?: number }>({
     evidence: {
       reign: () => 1,
       committed: () => 0,

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { nextRandom, seedRandom } from '../../../src/entries/core.js';
 import { hashKey32 } from '../../../src/entries/hashing.js';
 import { create, type Member } from '../../../src/entries/membership.js';
-import { differenceOf, Digest, isDigest, partsFor } from '../../../src/replication/membership/digest.js';
+import { differenceOf, Digest, isDigest, bucketCountFor } from '../../../src/replication/membership/digest.js';
 import { MemberTable } from '../../../src/replication/membership/member-table.js';
 import { isLiving } from '../../../src/replication/membership/member.js';
 import { memberOf, runOf, Solo } from './solo.js';
@@ -93,8 +93,8 @@ describe('a digest', () => {
   });
 
   it('has at most 2048 buckets, and fewer if the byte limit requires', () => {
-    expect([partsFor(2, 1e6), partsFor(1000, 1e6), partsFor(65_536, 1e6)]).toEqual([16, 512, 2048]);
-    expect([partsFor(1000, 1000), partsFor(1000, 63)]).toEqual([128, 0]);
+    expect([bucketCountFor(2, 1e6), bucketCountFor(1000, 1e6), bucketCountFor(65_536, 1e6)]).toEqual([16, 512, 2048]);
+    expect([bucketCountFor(1000, 1000), bucketCountFor(1000, 63)]).toEqual([128, 0]);
     expect([64, 8192, 4, 96, 16_384].map((bytes) => isDigest(new Uint8Array(bytes)))).toEqual([
       true,
       true,

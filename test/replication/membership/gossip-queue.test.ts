@@ -38,7 +38,7 @@ describe('GossipQueue', () => {
         queue.retain((kept, sent) => (kept + sent) % 3 > 0);
         items = items.filter((item) => (item.value + item.sent) % 3 > 0);
       } else if (choice === 12) {
-        queue.shed();
+        queue.evict();
         const shed = items.find(({ sent }) => sent === items.at(-1)!.sent);
         items = items.filter((item) => item !== shed);
       } else {

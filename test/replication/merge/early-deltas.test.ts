@@ -1,7 +1,11 @@
 import { expect, it } from 'vitest';
 import { addDots, emptyContext, type CausalContext } from '../../../src/base/clock/context.js';
 import { without } from '../../../src/replication/merge/events.js';
-import { EarlyDeltas, MAX_EARLY_DELTAS, MAX_EARLY_RUNS } from '../../../src/replication/merge/replica/early-deltas.js';
+import {
+  EarlyDeltas,
+  MAX_EARLY_DELTAS,
+  MAX_EARLY_RANGES,
+} from '../../../src/replication/merge/replica/early-deltas.js';
 
 /** Sets up `EarlyDeltas`, with each delta represented by an event number of a single actor. */
 function waiting() {
@@ -49,7 +53,7 @@ it('fetches instead of buffering a delta with too many dependencies', () => {
   add(
     'b',
     9000,
-    Array.from({ length: MAX_EARLY_RUNS + 1 }, (_, at) => 2 * at + 2),
+    Array.from({ length: MAX_EARLY_RANGES + 1 }, (_, at) => 2 * at + 2),
   );
   expect([learn(1), early.takePeerToAsk(), learn(8999)]).toEqual([[], 'b', []]);
 });

@@ -51,7 +51,7 @@ class Changing implements Machine<MergeMessage, MergeCommand | Change, MergeOutp
       { store, compareEveryMs: 1000, maxMessageBytes: 60_000, maxIncomingBytes: Infinity },
       others,
     );
-    store.listen({ ...this.#machine.indexed, written: () => {} });
+    store.listen({ ...this.#machine.indexer, written: () => {} });
   }
 
   get wakeAt(): number {

@@ -4,15 +4,15 @@ import { seededRandom, type QuorateError } from '../../../src/entries/core.js';
 import { MergeState, set } from '../../../src/entries/merge.js';
 import { SessionReplica } from '../../../src/entries/session-token.js';
 import { encodeDelta } from '../../../src/replication/merge/delta-codec.js';
-import { EarlyDeltas, MAX_EARLY_RUNS } from '../../../src/replication/merge/replica/early-deltas.js';
+import { EarlyDeltas, MAX_EARLY_RANGES } from '../../../src/replication/merge/replica/early-deltas.js';
 import { ForgottenRuns } from '../../../src/replication/merge/replica/forgotten-runs.js';
-import type { MergeMessage, Part } from '../../../src/replication/merge/replica/messages.js';
-import { ACTORS_PER_RUN, MAX_REMOVALS, Removals } from '../../../src/replication/merge/replica/removals.js';
+import type { MergeMessage, TransferPart } from '../../../src/replication/merge/replica/messages.js';
+import { ACTORS_PER_RANGE, MAX_REMOVALS, Removals } from '../../../src/replication/merge/replica/removals.js';
 import {
   IncomingTransfers,
-  MAX_RESTS,
+  MAX_RESUME_POINTS,
   OutgoingTransfers,
-  PART_BYTES,
+  PART_OVERHEAD_BYTES,
   PAUSE_MS,
 } from '../../../src/replication/merge/replica/transfers.js';
 import { RETIREMENTS } from '../../../src/replication/merge/retired.js';
@@ -22,21 +22,21 @@ import { Group, type Replica } from './group.js';
 const NO_CHANGES = encodeDelta({ context: emptyContext(), entries: [] });
 
 /** Returns an empty, non-final transfer part. */
-function emptyPart(number: number, transfer = 't'): Part {
+function emptyPart(number: number, transfer = 't'): TransferPart {
   return { transfer, number, isLast: false, delta: NO_CHANGES, after: encodeContext(emptyContext()) };
 }
 
 describe('incoming transfers', () => {
   /** Adds the parts to a buffer with capacity for four empty parts. Returns the peers whose transfers were dropped. */
-  function droppedOf(parts: readonly (readonly [string, Part])[]): string[] {
-    const incoming = new IncomingTransfers(4 * (NO_CHANGES.length + PART_BYTES));
+  function droppedOf(parts: readonly (readonly [string, TransferPart])[]): string[] {
+    const incoming = new IncomingTransfers(4 * (NO_CHANGES.length + PART_OVERHEAD_BYTES));
     return parts.flatMap(([peer, part]) => {
       incoming.add(peer, part);
       return incoming.dropIfFull() ?? [];
     });
   }
 
-  const partsOf = (peer: string, length: number, transfer?: string): (readonly [string, Part])[] =>
+  const partsOf = (peer: string, length: number, transfer?: string): (readonly [string, TransferPart])[] =>
     Array.from({ length }, (_, number) => [peer, emptyPart(number, transfer)]);
 
   it('are kept up to the byte limit', () => {
@@ -199,8 +199,8 @@ describe('an out-of-order delta', () => {
   }
 
   it.each([
-    { runs: MAX_EARLY_RUNS, merges: 1 },
-    { runs: MAX_EARLY_RUNS + 1, merges: 0 },
+    { runs: MAX_EARLY_RANGES, merges: 1 },
+    { runs: MAX_EARLY_RANGES + 1, merges: 0 },
   ])('is buffered only up to `MAX_EARLY_RANGES` dependency ranges: $runs', ({ runs, merges }) => {
     const { store, early } = waitingFor(runs);
     store.merge({ context: eventsOf(runs), entries: [] });
@@ -220,15 +220,15 @@ describe('an out-of-order delta', () => {
   });
 
   it('is fetched instead if its dependencies exceed `MAX_EARLY_RANGES`', () => {
-    const { early } = waitingFor(MAX_EARLY_RUNS + 1);
+    const { early } = waitingFor(MAX_EARLY_RANGES + 1);
     early.release(() => {});
     expect(early.takePeerToAsk()).toBe('a');
   });
 });
 
 it.each([
-  { actors: ACTORS_PER_RUN * MAX_REMOVALS, isRemembered: true },
-  { actors: ACTORS_PER_RUN * (MAX_REMOVALS + 100), isRemembered: false },
+  { actors: ACTORS_PER_RANGE * MAX_REMOVALS, isRemembered: true },
+  { actors: ACTORS_PER_RANGE * (MAX_REMOVALS + 100), isRemembered: false },
 ])('the removal history is bounded by the total number of actors in it: $actors', ({ actors, isRemembered }) => {
   const store = new MergeStore();
   const removals = new Removals(store);
@@ -249,9 +249,9 @@ it('an outgoing transfer keeps few resume points, however often its peer starts 
   const isThere = (number: number): boolean =>
     outgoing.partFor('b', emptyContext(), { transfer, number }).number === number;
   // Each pass stops earlier than the previous one, leaving its last resume points behind.
-  const ends = Array.from({ length: 2 * MAX_RESTS }, (_, i) => 90 - 4 * i);
+  const ends = Array.from({ length: 2 * MAX_RESUME_POINTS }, (_, i) => 90 - 4 * i);
   for (const end of ends) for (let number = 0; number <= end; number++) expect(isThere(number)).toBe(true);
-  expect(ends.filter(isThere).length).toBeLessThanOrEqual(MAX_RESTS);
+  expect(ends.filter(isThere).length).toBeLessThanOrEqual(MAX_RESUME_POINTS);
 });
 
 describe('writers named by sessions but unknown to all replicas', () => {
@@ -260,7 +260,7 @@ describe('writers named by sessions but unknown to all replicas', () => {
     const runs = new ForgottenRuns(store, () => {});
     const found = Array.from({ length: MAX_FORGOTTEN + 1 }, (_, i) => {
       runs.has(`run${i}`);
-      return runs.reported('b', i + 1, ['b']);
+      return runs.recordReport('b', i + 1, ['b']);
     });
     return { store, found };
   }

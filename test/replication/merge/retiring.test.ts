@@ -14,7 +14,7 @@ describe.each(peers)('when only peer %s has not answered', (id) => {
     const runs = new ForgottenRuns(new MergeStore(), () => {});
     const forgotten = () => [empty, filled].map((run) => runs.has(run));
     expect(forgotten()).toEqual([false, false]);
-    for (const peer of peers) runs.reported(peer, peer === id ? 1 : 2, peers);
+    for (const peer of peers) runs.recordReport(peer, peer === id ? 1 : 2, peers);
     expect(forgotten()).toEqual([true, false]);
   });
 });
@@ -45,7 +45,7 @@ describe('an unknown writer named by a session', () => {
   it('is considered forgotten after four reports from a peer on an older version', () => {
     const runs = new ForgottenRuns(new MergeStore(), () => {});
     runs.has(empty);
-    expect([1, 2, 3, 4].map(() => runs.reported('b', null, ['b']))).toEqual([false, false, false, true]);
+    expect([1, 2, 3, 4].map(() => runs.recordReport('b', null, ['b']))).toEqual([false, false, false, true]);
   });
 
   it("is not considered forgotten if its events arrive before the peer's answer", () => {
@@ -53,7 +53,7 @@ describe('an unknown writer named by a session', () => {
     const runs = new ForgottenRuns(store, () => {});
     runs.has(filled);
     store.write(filled, ['x'], Uint8Array.of(1), []);
-    expect([runs.reported('b', 1, ['b']), runs.has(filled)]).toEqual([false, false]);
+    expect([runs.recordReport('b', 1, ['b']), runs.has(filled)]).toEqual([false, false]);
   });
 
   it('is not looked up while 1000 lookups are pending', () => {
@@ -61,7 +61,7 @@ describe('an unknown writer named by a session', () => {
     const runs = new ForgottenRuns(new MergeStore(), () => asked++);
     for (let run = 0; run <= 1000; run++) runs.has(String(run));
     expect(asked).toBe(1000);
-    runs.reported('b', 1, ['b']);
+    runs.recordReport('b', 1, ['b']);
     runs.has('1000');
     expect(asked).toBe(1001);
   });

@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
 import { emptyContext } from '../../../src/base/clock/context.js';
 import { decodeDelta, encodeDelta } from '../../../src/replication/merge/delta-codec.js';
-import type { PartName } from '../../../src/replication/merge/replica/messages.js';
+import type { PartId } from '../../../src/replication/merge/replica/messages.js';
 import { Removals } from '../../../src/replication/merge/replica/removals.js';
 import {
   IncomingTransfers,
   OutgoingTransfers,
-  PART_BYTES,
+  PART_OVERHEAD_BYTES,
   PAUSE_MS,
 } from '../../../src/replication/merge/replica/transfers.js';
 import { MergeStore } from '../../../src/replication/merge/store.js';
@@ -24,7 +24,7 @@ it("accepts a transfer's parts only in order, and rejects a corrupt part", () =>
 });
 
 it('drops the largest transfer when the total exceeds the limit, and pauses its sender', () => {
-  const transfers = new IncomingTransfers(3 * (delta.length + PART_BYTES));
+  const transfers = new IncomingTransfers(3 * (delta.length + PART_OVERHEAD_BYTES));
   for (const peer of 'bcd') transfers.add(peer, part(0));
   expect(transfers.dropIfFull()).toBeUndefined();
   transfers.add('c', part(1));
@@ -51,7 +51,7 @@ describe('an outgoing transfer', () => {
     const write = (key: number) => store.write('a', [key], Uint8Array.of(1), []);
     [1, 2, 3, 4, 5].forEach(write);
     const transfers = new OutgoingTransfers(store, new Removals(store), 'a', 1);
-    const ask = (peer: string, asked?: PartName) => transfers.partFor(peer, emptyContext(), asked);
+    const ask = (peer: string, asked?: PartId) => transfers.partFor(peer, emptyContext(), asked);
     return { transfers, write, ask };
   }
 

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import type { Channel, ChannelListener } from '../../../src/entries/core.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
 import { Forwarding } from '../../../src/replication/consensus/leader-log/forwarding.js';
-import { HeldCallers } from '../../../src/replication/consensus/leader-log/node/held-callers.js';
+import { BlockedCallers } from '../../../src/replication/consensus/leader-log/node/blocked-callers.js';
 import type { ResolvedNodeOptions } from '../../../src/replication/consensus/leader-log/node/options.js';
 
 it('deduplicates the last 16384 forwarded proposals, and eventually evicts older ids', () => {
@@ -19,7 +19,7 @@ it('deduplicates the last 16384 forwarded proposals, and eventually evicts older
   const clock = new VirtualClock();
   const options = { transport: { channel: () => channel }, group: 'raft', clock, callTimeoutMs: 1000 };
   const proposed: number[] = [];
-  const held = new HeldCallers({ clock, isFull: () => false, drained: () => {} });
+  const held = new BlockedCallers({ clock, isFull: () => false, drained: () => {} });
   new Forwarding(options as unknown as ResolvedNodeOptions<unknown>, held, {
     propose: ([byte]) => proposed.push(byte!) as unknown as Promise<unknown>,
     drained: () => Promise.resolve(),

@@ -4,7 +4,7 @@ import { deferred } from '../../../src/base/waiting/index.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
 import { Forwarding } from '../../../src/replication/consensus/leader-log/forwarding.js';
-import { HeldCallers } from '../../../src/replication/consensus/leader-log/node/held-callers.js';
+import { BlockedCallers } from '../../../src/replication/consensus/leader-log/node/blocked-callers.js';
 import { NotLeaderError } from '../../../src/replication/log/log-errors.js';
 
 /** A follower whose leader `a` refuses every proposal. */
@@ -14,7 +14,7 @@ function refusedWith(error: Error) {
   const room = deferred();
   const host = { propose: vi.fn(() => Promise.reject(error)), drained: vi.fn(() => room.promise) };
   const drained = vi.fn();
-  const held: HeldCallers = new HeldCallers({ clock, isFull: () => follower.isFull('a'), drained });
+  const held: BlockedCallers = new BlockedCallers({ clock, isFull: () => follower.isOverloaded('a'), drained });
   const open = (id: string): Forwarding => {
     const options = { transport: network.transport(id), group: 'raft', clock, callTimeoutMs: 1000 };
     const forwarding = new Forwarding(options as never, held, host);
@@ -39,11 +39,11 @@ it.each(['answers', 'times out'])(
     const { clock, room, host, drained, follower, propose } = refusedWith(new OverloadedError('the log', 1));
     for (let i = 0; i < 3; i++) expect(await propose()).toMatchObject({ code: 'overloaded' });
     await clock.run(900);
-    expect(['a', 'c', null].map((id) => follower.isFull(id))).toEqual([true, false, false]);
+    expect(['a', 'c', null].map((id) => follower.isOverloaded(id))).toEqual([true, false, false]);
     expect(host.drained).toHaveBeenCalledOnce();
     if (end === 'answers') room.resolve();
     await clock.run(end === 'answers' ? 1 : 200);
-    expect(follower.isFull('a')).toBe(false);
+    expect(follower.isOverloaded('a')).toBe(false);
     expect(drained).toHaveBeenCalledOnce();
   },
 );

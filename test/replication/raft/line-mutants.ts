@@ -9,7 +9,7 @@ export const lineMutants: readonly Mutant[] = [
   {
     name: "acknowledges the previous leader's match index to a new leader",
     suite: 'test/replication/raft/durability.test.ts',
-    file: 'replication/consensus/leader-log/following.ts',
+    file: 'replication/consensus/leader-log/follower.ts',
     find: 'turn.ack?.term === state.currentTerm ? turn.ack.matchIndex : 0',
     replace: 'turn.ack?.matchIndex ?? 0',
   },
@@ -45,8 +45,8 @@ export const lineMutants: readonly Mutant[] = [
     name: "sends entries whose predecessor's term has been compacted",
     suite: replication,
     file: 'replication/consensus/leader-log/replication.ts',
-    find: 'if (termAt(server.state.log, first.index - 1) !== undefined) sendFitting',
-    replace: 'sendFitting',
+    find: 'if (termAt(server.state.log, first.index - 1) !== undefined) sendWithinLimit',
+    replace: 'sendWithinLimit',
   },
   {
     name: 'sends entries from the journal that nobody asked for',
@@ -86,7 +86,7 @@ export const lineMutants: readonly Mutant[] = [
   {
     name: 'a re-elected leader waits for a snapshot that it requested in an earlier term',
     suite: tooLarge,
-    file: 'replication/consensus/leader-log/office.ts',
+    file: 'replication/consensus/leader-log/leader.ts',
     find: '  state.snapshotAsked = false;\n',
     replace: '',
   },
@@ -101,7 +101,7 @@ export const lineMutants: readonly Mutant[] = [
     name: 'a leader steps down in favour of unresponsive followers',
     suite: tooLarge,
     file: 'replication/consensus/leader-log/too-large.ts',
-    find: ' && isHeard(server, peer)',
+    find: ' && isRecentlyActive(server, peer)',
     replace: '',
   },
   {
@@ -171,7 +171,7 @@ export const lineMutants: readonly Mutant[] = [
     name: 'sends a chunk of the wrong snapshot',
     suite: 'test/replication/raft/snapshot-transfers.test.ts',
     file: 'replication/consensus/leader-log/checkpoints.ts',
-    find: 'piece.sequence !== this.#sequence || this.#index !== index',
+    find: 'chunk.sequence !== this.#sequence || this.#index !== index',
     replace: 'this.#index !== index',
   },
   {
@@ -205,7 +205,7 @@ export const lineMutants: readonly Mutant[] = [
   {
     name: 'lets a restored log jump after its member has campaigned',
     suite: 'test/replication/raft/jump.test.ts',
-    file: 'replication/consensus/leader-log/jump.ts',
+    file: 'replication/consensus/leader-log/index-jump.ts',
     find: ' || !hasNeverCampaigned(state)',
     replace: '',
   },

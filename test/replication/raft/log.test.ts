@@ -10,8 +10,8 @@ import {
   lastIndexOfTerm,
   lastTerm,
   logAfterSnapshot,
-  memoryFrom,
-  releaseMemory,
+  firstIndexInMemory,
+  evictIfOverLimit,
   sliceEntries,
   termAt,
   truncateFrom,
@@ -56,9 +56,9 @@ function compare({ log, naive }: Twins): void {
     snapshotIndex: naive.snapshotIndex,
     snapshotTerm: naive.term(naive.snapshotIndex),
   });
-  const memory = naive.entries.slice(memoryFrom(log) - 1);
+  const memory = naive.entries.slice(firstIndexInMemory(log) - 1);
   expect(log.entries).toEqual(memory);
-  expect(memoryFrom(log)).toBeGreaterThanOrEqual(naive.firstIndex);
+  expect(firstIndexInMemory(log)).toBeGreaterThanOrEqual(naive.firstIndex);
   expect(log.bytes).toBe(memory.reduce((sum, entry) => sum + entryBytes(entry), 0));
   expect(lastTerm(log)).toBe(naive.term(naive.lastIndex));
   for (let index = 0; index <= naive.lastIndex + 1; index++) expect(termAt(log, index)).toBe(naive.knownTerm(index));
@@ -110,13 +110,13 @@ const release: fc.Arbitrary<Operation> = fc
   .record({ back: fc.nat({ max: 4 }), maxBytes: fc.nat({ max: 1500 }) })
   .map(({ back, maxBytes }) => ({ log, naive }: Twins) => {
     const upTo = naive.lastIndex - back;
-    const before = { bytes: log.bytes, from: memoryFrom(log) };
+    const before = { bytes: log.bytes, from: firstIndexInMemory(log) };
     log.memoryBytes = maxBytes;
-    releaseMemory(log, upTo);
-    if (before.bytes <= maxBytes) expect(memoryFrom(log)).toBe(before.from);
-    else expect(log.bytes <= maxBytes / 2 || memoryFrom(log) > upTo).toBe(true);
+    evictIfOverLimit(log, upTo);
+    if (before.bytes <= maxBytes) expect(firstIndexInMemory(log)).toBe(before.from);
+    else expect(log.bytes <= maxBytes / 2 || firstIndexInMemory(log) > upTo).toBe(true);
     // Entries above `upTo` must not be evicted.
-    expect(memoryFrom(log)).toBeLessThanOrEqual(Math.max(before.from, upTo + 1));
+    expect(firstIndexInMemory(log)).toBeLessThanOrEqual(Math.max(before.from, upTo + 1));
   });
 
 describe('the log', () => {
@@ -190,8 +190,8 @@ describe('a slice of the log', () => {
   it('has the right entries after older entries were evicted from memory', () => {
     const released = emptyLog(500);
     for (let index = 1; index <= 6; index++) appendEntry(released, command(index, 1, 36));
-    releaseMemory(released, 4);
-    expect(memoryFrom(released)).toBe(5);
+    evictIfOverLimit(released, 4);
+    expect(firstIndexInMemory(released)).toBe(5);
     expect(sliceEntries(released, 5, 6, 1000).map((entry) => entry.index)).toEqual([5, 6]);
   });
 });

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { Channel, NodeId, Transport } from '../../../src/entries/core.js';
 import type { RaftCommand } from '../../../src/entries/raft.js';
 import type { LeaderLogMessage } from '../../../src/replication/consensus/leader-log/messages.js';
-import { DroppedMessages } from '../../../src/replication/consensus/leader-log/node/drops.js';
+import { DroppedMessages } from '../../../src/replication/consensus/leader-log/node/dropped-messages.js';
 import { MessageLimits } from '../../../src/replication/log/message-limits.js';
 import { intercept } from '../../io/requests/intercept.js';
 import { line, many, startCluster, write } from './node-cluster.js';
@@ -62,10 +62,10 @@ describe('a message that the transport drops at once', () => {
     );
     const append = { type: 'appendEntries', entries: [{}] } as unknown as LeaderLogMessage;
     const piece = { type: 'installSnapshot' } as LeaderLogMessage;
-    for (let i = 0; i < 100; i++) drops.note('b', append);
-    drops.note('c', piece);
-    drops.note('d', { ...append, entries: [] } as unknown as LeaderLogMessage);
-    drops.note('d', { type: 'timeoutNow' } as LeaderLogMessage);
+    for (let i = 0; i < 100; i++) drops.record('b', append);
+    drops.record('c', piece);
+    drops.record('d', { ...append, entries: [] } as unknown as LeaderLogMessage);
+    drops.record('d', { type: 'timeoutNow' } as LeaderLogMessage);
     expect(told).toEqual([]); // reports are deferred until the effects have been processed
     await Promise.resolve();
     expect(told).toEqual([
@@ -74,7 +74,7 @@ describe('a message that the transport drops at once', () => {
       { type: 'limit', peer: 'c', maxBytes: 15_904 },
       { type: 'snapshotFailed', peer: 'c' },
     ]);
-    drops.note('b', append);
+    drops.record('b', append);
     await Promise.resolve();
     expect(told).toHaveLength(6);
   });

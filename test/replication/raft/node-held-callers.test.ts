@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { VirtualClock } from '../../../src/entries/testing.js';
-import { HeldCallers } from '../../../src/replication/consensus/leader-log/node/held-callers.js';
+import { BlockedCallers } from '../../../src/replication/consensus/leader-log/node/blocked-callers.js';
 import { CountingClock } from '../../io/driver/counting-clock.js';
 
 function stage() {
@@ -8,17 +8,17 @@ function stage() {
   const counting = new CountingClock(clock);
   const full = { now: false };
   const told: number[] = [];
-  const held = new HeldCallers({ clock: counting, isFull: () => full.now, drained: () => told.push(clock.now()) });
+  const held = new BlockedCallers({ clock: counting, isFull: () => full.now, drained: () => told.push(clock.now()) });
   const gone: number[] = [];
   const hold = (count: number): void => {
-    for (let i = 0; i < count; i++) held.hold().then(() => gone.push(i), console.error);
+    for (let i = 0; i < count; i++) held.wait().then(() => gone.push(i), console.error);
   };
   return { clock, counting, full, held, gone, hold, told };
 }
 
 it('does not block callers when no call has been refused', async () => {
   const { counting, held } = stage();
-  await held.hold();
+  await held.wait();
   expect(counting.total).toBe(0);
 });
 
@@ -79,7 +79,7 @@ it('emits `drained` once, and only after a refusal', () => {
 it('close() rejects blocked callers, and stops all timers and notifications', async () => {
   const { counting, held, told } = stage();
   held.refused();
-  const waiting = held.hold();
+  const waiting = held.wait();
   held.close(new Error('over'));
   await expect(waiting).rejects.toThrow('over');
   held.refused();
@@ -92,7 +92,7 @@ it('releases the next caller in place of an aborted caller', async () => {
   const { clock, held, gone, hold } = stage();
   held.refused();
   const controller = new AbortController();
-  const givenUp = held.hold({ signal: controller.signal });
+  const givenUp = held.wait({ signal: controller.signal });
   hold(1);
   controller.abort('enough');
   await expect(givenUp).rejects.toBe('enough');
@@ -110,7 +110,7 @@ it('arms no timer for a refusal after close()', () => {
 it('close() rejects every blocked caller', async () => {
   const { held } = stage();
   held.refused();
-  const ends = Promise.allSettled([1, 2, 3].map(() => held.hold()));
+  const ends = Promise.allSettled([1, 2, 3].map(() => held.wait()));
   held.close('over');
   expect(await ends).toMatchObject([{ reason: 'over' }, { reason: 'over' }, { reason: 'over' }]);
 });

@@ -13,8 +13,8 @@ export const overlapMutants: readonly Mutant[] = [
     name: 'a server that knows of its removal campaigns',
     suite: 'test/replication/raft/overlapping-changes.test.ts',
     file: 'replication/consensus/leader-log/state.ts',
-    find: 'const open = configurationIndex(state) > state.commitIndex;',
-    replace: 'const open = configurationIndex(state) >= state.commitIndex;',
+    find: 'const isUncommitted = configurationIndex(state) > state.commitIndex;',
+    replace: 'const isUncommitted = configurationIndex(state) >= state.commitIndex;',
   },
   {
     name: 'a checkpoint claims entries that an earlier checkpoint discarded',
@@ -69,8 +69,8 @@ export const overlapMutants: readonly Mutant[] = [
   {
     name: 'every new leader appends the first command again',
     suite: 'test/replication/raft/first-command.test.ts',
-    file: 'replication/consensus/leader-log/office.ts',
-    find: 'state.firstCommand && isNew(state.log)',
+    file: 'replication/consensus/leader-log/leader.ts',
+    find: 'state.firstCommand && neverHadCommands(state.log)',
     replace: 'state.firstCommand',
   },
   {

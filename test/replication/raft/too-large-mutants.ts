@@ -44,15 +44,15 @@ export const tooLargeMutants: readonly Mutant[] = [
     name: 'a leader keeps leading although no follower can receive its entry',
     suite,
     file: 'replication/consensus/leader-log/rules.ts',
-    find: "  if (turn.heldUp && state.role === 'leader') giveWay(server);\n",
+    find: "  if (turn.blockedBySize && state.role === 'leader') stepDownIfBlocked(server);\n",
     replace: '',
   },
   {
     name: 'a leader steps down for followers that cannot form a quorum',
     suite,
     file,
-    find: '  if (!isQuorum(quorum, new Set(next.map(({ id }) => id)))) return;\n',
-    replace: '  if (next.length === 0) return;\n',
+    find: '  if (!isQuorum(quorum, new Set(blocked.map(({ id }) => id)))) return;\n',
+    replace: '  if (blocked.length === 0) return;\n',
   },
   {
     name: "keeps a follower's old size limit after it reconnects",

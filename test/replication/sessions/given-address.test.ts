@@ -14,7 +14,7 @@ function start(address: string | null) {
   const failDial = async (ms = 250): Promise<string | null> => {
     Object.assign(peer, { connected: false, problem: { message: `nothing listens at ${peer.address}` } });
     await clock.run(ms);
-    addresses.missed('a');
+    addresses.markUnreachable('a');
     return peer.address;
   };
   return { clock, peer, addresses, failDial };
@@ -26,7 +26,7 @@ describe('RouteAddresses', () => {
       const { peer, addresses } = start('given');
       peer.connected = connected;
       addresses.learn('a', 'logged');
-      addresses.missed('a');
+      addresses.markUnreachable('a');
       expect(peer.address).toBe('given');
     }
   });
@@ -42,10 +42,10 @@ describe('RouteAddresses', () => {
     addresses.learn('a', 'logged');
     await failDial();
     await clock.run(4999);
-    addresses.missed('a');
+    addresses.markUnreachable('a');
     expect(peer.address).toBe('logged');
     await clock.run(1);
-    addresses.missed('a');
+    addresses.markUnreachable('a');
     expect(peer.address).toBe('given');
   });
 

@@ -3,7 +3,7 @@ import { openRequests, type ReplicatedLog } from '../../../src/entries/host.js';
 import { LeaderRoute, serveClients } from '../../../src/entries/host/sessions.js';
 import { NotLeaderError } from '../../../src/entries/raft.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
-import { LeaderNews, QUESTION_MS } from '../../../src/replication/sessions/leader-news.js';
+import { LeaderNotifier, LEADER_POLL_MS } from '../../../src/replication/sessions/leader-notifier.js';
 import { SilentNetwork } from '../state/silent-network.js';
 
 /** A log whose leader the test sets. */
@@ -27,7 +27,7 @@ function fakeLog(id: string, leader: string | null) {
 describe('LeaderNotifier', () => {
   function start(leader: string | null) {
     const [clock, log] = [new VirtualClock(), fakeLog('a', leader)];
-    const news = new LeaderNews(log as unknown as ReplicatedLog, clock, 2);
+    const news = new LeaderNotifier(log as unknown as ReplicatedLog, clock, 2);
     log.on('leader', () => news.leaderChanged());
     return { clock, log, news };
   }
@@ -50,7 +50,7 @@ describe('LeaderNotifier', () => {
     const { clock, news } = start(null);
     const waiting = Promise.all([news.answer({ $leader: null }), news.answer({ $leader: null })]);
     await expect(news.answer({ $leader: null })).rejects.toMatchObject({ code: 'overloaded' });
-    await clock.run(QUESTION_MS);
+    await clock.run(LEADER_POLL_MS);
     expect(await waiting).toEqual([{ leader: null }, { leader: null }]);
   });
 });
@@ -108,6 +108,6 @@ describe('a `LeaderRoute` waiting for a response', () => {
 it('a member reports the new leader if leadership changes during its confirming read', async () => {
   const log = fakeLog('a', 'b');
   log.read = async () => log.elect('c');
-  const news = new LeaderNews(log as unknown as ReplicatedLog, new VirtualClock(), 2);
+  const news = new LeaderNotifier(log as unknown as ReplicatedLog, new VirtualClock(), 2);
   expect(await news.answer({ $leader: 'a' })).toEqual({ leader: 'c' });
 });

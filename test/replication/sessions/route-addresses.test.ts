@@ -21,7 +21,7 @@ it('an unusable learned address throws only if no address was configured', async
   const { clock, peer, addresses } = start('ws://given');
   addresses.learn('a', 'told:4000');
   await clock.run(5000);
-  addresses.missed('a');
+  addresses.markUnreachable('a');
   expect(peer.address).toBe('ws://given');
   expect(() => start(null).addresses.learn('a', 'told:4000')).toThrow('not a WebSocket address');
 });

@@ -7,7 +7,7 @@ import { cut } from './ledger.js';
 
 it("a session table's rules, limits, time and sessions survive a snapshot round trip", async () => {
   const table = new SessionTable();
-  table.follow(2);
+  table.upgradeRules(2);
   Object.assign(table.time, { nowMs: 5000, cutAtMs: 4000, refused: { usedAtMs: 3000, aheadMs: -10, furthestMs: 20 } });
   const spare = { ...newSession(7, 'a', { usedAtMs: 4500, aheadMs: 30, furthestMs: 70 }), isSpare: true };
   table.add(spare);

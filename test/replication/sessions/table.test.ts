@@ -1,17 +1,18 @@
 import { describe, expect, it } from 'vitest';
 import { DEFAULT_LIMITS } from '../../../src/replication/sessions/limits.js';
-import { Remembered } from '../../../src/replication/sessions/remembered.js';
+import { CachedResult } from '../../../src/replication/sessions/cached-result.js';
 import { encodeTable } from '../../../src/replication/sessions/table-codec.js';
 import { acknowledge, SessionTable } from '../../../src/replication/sessions/table.js';
 
 /** A full table of three sessions, each with the results 2, 3 and 9. */
 function fullTable(): SessionTable {
   const table = new SessionTable();
-  table.follow(2);
-  table.limit({ ...DEFAULT_LIMITS, maxSessions: 3 });
+  table.upgradeRules(2);
+  table.setLimits({ ...DEFAULT_LIMITS, maxSessions: 3 });
   for (const number of [1, 2, 3]) {
     const { results } = table.open(1000 * number, `client-${number}`, number)!;
-    for (const sequence of [2, 3, 9]) results.set(sequence, Remembered.of(sequence, sequence, Uint8Array.of(number)));
+    for (const sequence of [2, 3, 9])
+      results.set(sequence, CachedResult.fromSnapshot(sequence, sequence, Uint8Array.of(number)));
   }
   table.touch(4321, 1);
   return table;

@@ -5,7 +5,7 @@ import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vites
 import { defineState, map } from '../../../src/entries/state.js';
 import { connect, openMember, type ConnectedClient, type Member } from '../../../src/entries/state/node.js';
 import { fetchBackup } from '../../../src/replication/state/node/backup.js';
-import { BACKUP_IDLE_MS, BackupServer, MOST_BACKUPS } from '../../../src/replication/state/node/backup-server.js';
+import { BACKUP_IDLE_MS, BackupServer, MAX_BACKUPS } from '../../../src/replication/state/node/backup-server.js';
 import { VirtualClock } from '../../../src/tools/testing/virtual-clock.js';
 
 const state = defineState(
@@ -57,7 +57,7 @@ describe('client.backUp', () => {
   });
 
   it('cleans up on both client and member when aborted', async () => {
-    for (let i = 0; i <= MOST_BACKUPS; i++) {
+    for (let i = 0; i <= MAX_BACKUPS; i++) {
       const end = new AbortController();
       const options = { signal: end.signal, onProgress: () => end.abort('enough') };
       await expect(client.backUp(join(folder, 'half'), options)).rejects.toBe('enough');
@@ -84,7 +84,7 @@ describe('BackupServer', () => {
 
   it('rejects a backup beyond `MAX_BACKUPS` with `overloaded`', async () => {
     const { begin } = opened();
-    for (let i = 0; i < MOST_BACKUPS; i++) await begin();
+    for (let i = 0; i < MAX_BACKUPS; i++) await begin();
     await expect(begin()).rejects.toMatchObject({ code: 'overloaded' });
   });
 

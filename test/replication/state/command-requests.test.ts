@@ -4,7 +4,7 @@ import { RequestError } from '../../../src/entries/host.js';
 import { isWorthRepeating } from '../../../src/entries/host/sessions.js';
 import { counter, defineState, openClient } from '../../../src/entries/state.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
-import { noBatches } from '../../../src/replication/sessions/leader-route.js';
+import { noBatchesError } from '../../../src/replication/sessions/leader-route.js';
 import { commandsIn, encodeBatch, isBatch } from '../../../src/replication/state/batch.js';
 import { CommandRequests } from '../../../src/replication/state/command-requests.js';
 import { openStateRequests } from '../../../src/replication/state/service.js';
@@ -94,7 +94,7 @@ describe('when a batch does not work', () => {
 
   it.each([
     ['an older member cannot read it', () => Promise.resolve({ type: 'refused', code: 'malformed' })],
-    ['the log takes none', () => Promise.reject(noBatches())],
+    ['the log takes none', () => Promise.reject(noBatchesError())],
   ])('commands go one by one for ten seconds if %s', async (_, answerBatch) => {
     const { clock, requests, two } = open(answerBatch);
     expect(await two()).toEqual([{ type: 'done' }, { type: 'done' }]);

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
-import { Effects } from '../../../src/replication/state/calls/comparison.js';
+import { CommandEffects } from '../../../src/replication/state/calls/comparison.js';
 
 it('the newest 1000 effects are kept for comparing, and an answer that is not a list differs in nothing', () => {
-  const effects = new Effects();
-  for (let index = 1; index <= 1001; index++) effects.note(index, 'add', Uint8Array.of(1));
+  const effects = new CommandEffects();
+  for (let index = 1; index <= 1001; index++) effects.record(index, 'add', Uint8Array.of(1));
   expect([effects.all.length, effects.all[0]![0], effects.firstDifferingFrom(null)]).toEqual([1000, 2, undefined]);
 });

@@ -1,10 +1,10 @@
 import { expect, it, vi } from 'vitest';
 import { VirtualClock } from '../../../src/entries/testing.js';
-import { Comparison, Effects } from '../../../src/replication/state/calls/comparison.js';
+import { EffectComparison, CommandEffects } from '../../../src/replication/state/calls/comparison.js';
 
 function effectsWith(...values: number[]) {
-  const effects = new Effects();
-  for (const [at, value] of values.entries()) effects.note(at + 1, `command${at + 1}`, Uint8Array.of(value));
+  const effects = new CommandEffects();
+  for (const [at, value] of values.entries()) effects.record(at + 1, `command${at + 1}`, Uint8Array.of(value));
   return effects;
 }
 
@@ -16,16 +16,16 @@ it('keeps the newest thousand effects', () => {
 it('warns once of each member that differs, with the first such command, though another is away', async () => {
   const clock = new VirtualClock();
   const effects = effectsWith(1, 2, 3);
-  const theirs: Record<string, Effects> = {
+  const theirs: Record<string, CommandEffects> = {
     c: effectsWith(1, 0, 0),
     d: effectsWith(1, 2, 3, 4),
     e: effectsWith(1, 2, 3, 0),
   };
   const warn = vi.fn();
   const effectsOf = async (id: string) => theirs[id]?.all ?? Promise.reject(new Error('away'));
-  const comparison = new Comparison({ effects, clock, warn, others: () => [...'bcde'], effectsOf });
+  const comparison = new EffectComparison({ effects, clock, warn, others: () => [...'bcde'], effectsOf });
   await clock.run(2001);
-  effects.note(4, 'command4', Uint8Array.of(4));
+  effects.record(4, 'command4', Uint8Array.of(4));
   await clock.run(2001);
   expect(comparison.problems.map(({ member, message }) => `${member} ${message.slice(0, 8)}`)).toEqual([
     'c command2',

@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
 import { defineState, map, queue } from '../../../src/entries/state.js';
-import { keptValue } from '../../../src/replication/state/collections/kept-value.js';
+import { copyForStorage } from '../../../src/replication/state/collections/stored-value.js';
 import { StateLog } from './state-log.js';
 
-describe('keptValue', () => {
+describe('copyForStorage', () => {
   it('gives each of many bytes a place of its own, in little more memory than they take', () => {
     const lengths = Array.from({ length: 300 }, (_, i) => 4 * i);
-    const kept = lengths.map((length, i) => keptValue(new Uint8Array(length).fill(i)));
+    const kept = lengths.map((length, i) => copyForStorage(new Uint8Array(length).fill(i)));
     for (const [i, bytes] of kept.entries()) {
       expect(Buffer.compare(bytes, new Uint8Array(lengths[i]!).fill(i))).toBe(0);
       expect(bytes.buffer.byteLength).toBeLessThanOrEqual(Math.max(1024, bytes.length));

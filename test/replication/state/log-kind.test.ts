@@ -9,7 +9,7 @@ it.each([
   [1, [{ name: 'old' }], false],
 ])('data of version %i with the undeclared collections %j may go back to calls: %s', (version, foreign, goesBack) => {
   const machine = { contents: { store: { agenda: {}, foreign } } };
-  expect(new LogKind(machine as never, { others: [] } as never, true).goesBack(version)).toBe(goesBack);
+  expect(new LogKind(machine as never, { others: [] } as never, true).shouldSwitchBack(version)).toBe(goesBack);
 });
 
 it('a changeover takes snapshots until one includes it', async () => {

@@ -9,7 +9,7 @@ import { stamped } from '../../../src/replication/state/calls/stamp.js';
 import { encodeCall } from '../../../src/replication/state/command.js';
 import type { StateMachineOptions } from '../../../src/replication/state/machine.js';
 import { UPDATES } from '../../../src/replication/state/programs.js';
-import { VOID } from '../../../src/replication/state/updates/update-log.js';
+import { NOT_APPLIED } from '../../../src/replication/state/updates/update-log.js';
 import { StateLog } from './state-log.js';
 
 /** From before any test has run a command. */
@@ -330,7 +330,7 @@ describe('a command of a session that comes again', () => {
     log.call(UPDATES);
     const data = stampedBatch(encodeBatch([command(1), command(2)]), 0);
     expect(log.machine.apply([{ index: ++log.index, data }])).toEqual([
-      [{ type: 'result', result: { value: 'ran' } }, VOID],
+      [{ type: 'result', result: { value: 'ran' } }, NOT_APPLIED],
     ]);
   });
 });

@@ -22,7 +22,10 @@ function announced(programs: readonly Partial<ProgramFacts>[], voters = programs
   const peers = { id: 'observer', all, voters: all.slice(0, voters), lack: () => false } as unknown as Peers;
   const kind = new LogKind(machine, peers, false);
   const versions = new Versions({ id: peers.id, definition, machine, kind, peers, revertTo: undefined });
-  return { serving: versions.serving.join(''), migrations: all.map((id) => versions.migrationOf(id) ?? '-').join('') };
+  return {
+    serving: versions.serving.join(''),
+    migrations: all.map((id) => versions.migrationTarget(id) ?? '-').join(''),
+  };
 }
 
 const running = (versions: string) => Array.from(versions, (version) => ({ version: Number(version) }));

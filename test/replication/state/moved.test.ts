@@ -1,9 +1,9 @@
 import { expect, it, vi } from 'vitest';
 import { VirtualClock } from '../../../src/entries/testing.js';
-import type { Redirect } from '../../../src/io/driver/member-addresses.js';
-import { apartFromOriginal, moveTo, toGiven } from '../../../src/replication/state/node/moved.js';
+import type { AddressRedirect } from '../../../src/io/driver/member-addresses.js';
+import { isolateFromOriginal, moveTo, preferConfigured } from '../../../src/replication/state/node/moved.js';
 
-const dialed = (redirect: Redirect, stored: Record<string, string>) =>
+const dialed = (redirect: AddressRedirect, stored: Record<string, string>) =>
   redirect(Object.entries(stored).map(([id, address]) => ({ id, address }))).map(({ address }) => address);
 
 const OLD = { a: 'old:1', b: 'old:2', c: 'old:3' };
@@ -25,7 +25,7 @@ it.each([
   ['it is not a member yet', { id: 'd', members: { ...NEW, d: 'new:4' } }, OLD, 0],
 ])('chooses whom to dial without moved when %s', (_, options, expected, warnings) => {
   const log = vi.fn();
-  const redirect = apartFromOriginal({ id: 'a', log, ...options }, { setAddress() {} }, resolve);
+  const redirect = isolateFromOriginal({ id: 'a', log, ...options }, { setAddress() {} }, resolve);
   expect(dialed(redirect, OLD)).toEqual(Object.values(expected));
   expect(dialed(redirect, { ...OLD, b: 'later:2' })).toEqual([expected.a, 'later:2', expected.c]);
   expect(log).toHaveBeenCalledTimes(warnings);
@@ -38,7 +38,7 @@ it.each([
   ['unknown:2', null],
 ])('dials an unlisted member only if the list names the same servers: %s', async (b, c) => {
   const setAddress = vi.fn();
-  const redirect = apartFromOriginal({ id: 'a', members: { a: 'alias:1', b }, log() {} }, { setAddress }, resolve);
+  const redirect = isolateFromOriginal({ id: 'a', members: { a: 'alias:1', b }, log() {} }, { setAddress }, resolve);
   dialed(redirect, OLD);
   await new VirtualClock().run(1);
   expect(dialed(redirect, OLD)).toEqual(['alias:1', b, c]);
@@ -47,7 +47,7 @@ it.each([
 
 it('does not warn a lone member of its new address', () => {
   const log = vi.fn();
-  dialed(apartFromOriginal({ id: 'a', members: NEW, log }, { setAddress() {} }, resolve), { a: OLD.a });
+  dialed(isolateFromOriginal({ id: 'a', members: NEW, log }, { setAddress() {} }, resolve), { a: OLD.a });
   expect(log).not.toHaveBeenCalled();
 });
 
@@ -62,11 +62,11 @@ it('uses the given address of each member until a log with a leader has it', asy
   const unstored = new Map(Object.entries(NEW));
   const moving = moveTo(unstored, member as never, { clock, report() {} });
   await clock.run(251);
-  expect(dialed(toGiven(unstored), OLD)).toEqual(Object.values(NEW));
+  expect(dialed(preferConfigured(unstored), OLD)).toEqual(Object.values(NEW));
   status.leader = 'b';
   await clock.run(250);
   await moving.close();
-  expect(dialed(toGiven(unstored), OLD)).toEqual([NEW.a, OLD.b, NEW.c]);
+  expect(dialed(preferConfigured(unstored), OLD)).toEqual([NEW.a, OLD.b, NEW.c]);
 });
 
 it.each([

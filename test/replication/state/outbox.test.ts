@@ -2,11 +2,11 @@ import { expect, it, vi } from 'vitest';
 import { QuorateError } from '../../../src/entries/core.js';
 import type { Answer } from '../../../src/replication/state/call-result.js';
 import { Outbox } from '../../../src/replication/state/updates/outbox.js';
-import { decodePart, type Part } from '../../../src/replication/state/updates/update.js';
+import { decodePart, type UpdatePart } from '../../../src/replication/state/updates/update.js';
 
 /** Sends an update in parts of 1000 bytes, of which three fit into the window. */
 function sending(bytes: number) {
-  const sent: (Part & { resolve(answer: Answer): void; reject(reason: unknown): void })[] = [];
+  const sent: (UpdatePart & { resolve(answer: Answer): void; reject(reason: unknown): void })[] = [];
   const sizes = { partBytes: 1000, windowBytes: 3000 };
   const failed = vi.fn();
   const propose = (entry: Uint8Array) =>
@@ -29,7 +29,7 @@ it.each([
 it('each committed part makes room for exactly one more', async () => {
   const { outbox, sent } = sending(100_000);
   for (let done = 0; done < 100; done++) {
-    expect([sent.length, outbox.hasRoom]).toEqual([Math.min(done + 3, 100), done >= 97]);
+    expect([sent.length, outbox.hasCapacity]).toEqual([Math.min(done + 3, 100), done >= 97]);
     sent[done]!.resolve({ type: 'done' });
     await Promise.resolve();
   }
@@ -57,7 +57,7 @@ it.each([
 it('has no room while its window is full, though no part waits', () => {
   const { outbox, sizes } = sending(3000);
   sizes.windowBytes = 3009;
-  expect(outbox.hasRoom).toBe(false);
+  expect(outbox.hasCapacity).toBe(false);
 });
 
 it('keeps its part size, and passes the error on, when even a tiny part is too large', async () => {

@@ -343,7 +343,7 @@ describe('with more expired entries than one update deletes', () => {
     const pair = await Pair.start();
     await pair.run(call('fill', 'early', 900, 99), call('fill', 'k', 900, 100), call('put', 'live', 1, 101), ...more);
     pair.clock.advance(100);
-    return { pair, stored: () => pair.members[1]!.machine.contents.store.agenda.size };
+    return { pair, stored: () => pair.members[1]!.machine.contents.store.scheduler.size };
   }
 
   it('a command is in the first update, and neither it nor a later query sees them', async () => {

@@ -3,7 +3,7 @@ import { mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { openFileJournal } from '../../../src/entries/storage/file.js';
-import { checkName, forgetFormerRun, readyAsVoter } from '../../../src/replication/state/node/rejoin.js';
+import { checkClusterName, removeOldIncarnation, readyAsVoter } from '../../../src/replication/state/node/rejoin.js';
 import { VirtualClock } from '../../../src/tools/testing/virtual-clock.js';
 
 /** Member b returns with a journal of so many entries, beside a file of the user. */
@@ -28,7 +28,7 @@ const gone = { member: 'b', reason: 'unreachable' };
 
 it('removes the former member and its journal, and no other file', async () => {
   const { member, cluster, journal, directory } = await returning(gone);
-  await forgetFormerRun(member, journal);
+  await removeOldIncarnation(member, journal);
   expect(cluster.changeMembers).toHaveBeenCalledExactlyOnceWith({ type: 'remove', member: 'b' });
   expect(await readdir(directory)).toEqual(['notes.txt']);
 });
@@ -38,21 +38,21 @@ it.each([
   ['another group', gone, [1, 2]],
 ])('removes nothing and says "%s"', async (message, problem, indexes) => {
   const { member, cluster, journal } = await returning(problem, indexes);
-  await expect(forgetFormerRun(member, journal)).rejects.toThrow(message);
+  await expect(removeOldIncarnation(member, journal)).rejects.toThrow(message);
   expect(cluster.changeMembers).not.toHaveBeenCalled();
 });
 
 it('needs the cluster at the start only if it has no journal', async () => {
   const { member, cluster, directory } = await returning(gone);
   cluster.clusterStatus.mockRejectedValue(new Error('down'));
-  await checkName(member, directory);
-  await expect(checkName(member, join(directory, 'new'))).rejects.toThrow('down');
+  await checkClusterName(member, directory);
+  await expect(checkClusterName(member, join(directory, 'new'))).rejects.toThrow('down');
 });
 
 it('changes no members if the cluster has removed it already', async () => {
   const { member, cluster, journal, directory } = await returning(gone);
   cluster.clusterStatus.mockResolvedValue({ members: [{ id: 'a' }, { id: 'c' }], problems: [] });
-  await forgetFormerRun(member, journal);
+  await removeOldIncarnation(member, journal);
   expect(cluster.changeMembers).not.toHaveBeenCalled();
   expect(await readdir(directory)).toEqual(['notes.txt']);
 });

@@ -1,6 +1,6 @@
 import { expect, it, vi } from 'vitest';
 import { VirtualClock } from '../../../src/entries/testing.js';
-import { Rollback } from '../../../src/replication/state/rollback.js';
+import { RollbackGuard } from '../../../src/replication/state/rollback-guard.js';
 
 function open() {
   const options = {
@@ -11,14 +11,14 @@ function open() {
     poll: vi.fn(async () => ['b', 'c']),
     changed: vi.fn(),
   };
-  return { ...options, rollback: new Rollback(options) };
+  return { ...options, rollback: new RollbackGuard(options) };
 }
 
 it('answers count for three seconds from the start of their poll', async () => {
   const { rollback, clock, isWanted, poll } = open();
   isWanted.mockReturnValueOnce(false);
   poll.mockImplementation(() => clock.run(2999).then(() => ['b']));
-  await rollback.look();
+  await rollback.check();
   expect(rollback.confirmed).toEqual(['b']);
   await clock.run(1);
   expect(rollback.confirmed).toEqual([]);
@@ -28,7 +28,7 @@ it('a member that starts among older ones refuses, but only once it has caught u
   const { rollback, catchUp, changed } = open();
   catchUp.mockRejectedValueOnce(new Error('no leader'));
   for (const isRefused of [false, true, true]) {
-    await rollback.look();
+    await rollback.check();
     expect([rollback.isRefused, rollback.confirmed]).toEqual([isRefused, []]);
   }
   expect(changed).toHaveBeenCalledOnce();
@@ -37,7 +37,7 @@ it('a member that starts among older ones refuses, but only once it has caught u
 it('one poll runs at a time', async () => {
   const { rollback, isWanted, poll } = open();
   isWanted.mockReturnValueOnce(false);
-  await Promise.all([rollback.look(), rollback.look(), rollback.look()]);
+  await Promise.all([rollback.check(), rollback.check(), rollback.check()]);
   expect(poll).toHaveBeenCalledOnce();
 });
 
@@ -45,9 +45,9 @@ it('a majority can go back after an earlier change of voters', async () => {
   const { rollback, isWanted, voters } = open();
   isWanted.mockReturnValue(false);
   voters.mockReturnValueOnce(['a', 'b', 'replaced']);
-  await rollback.look();
-  await rollback.look();
+  await rollback.check();
+  await rollback.check();
   isWanted.mockReturnValue(true);
-  await rollback.look();
+  await rollback.check();
   expect([rollback.isRefused, rollback.confirmed]).toEqual([false, ['b', 'c']]);
 });

@@ -1,6 +1,6 @@
 import { Readable } from 'node:stream';
 import { expect, it, vi } from 'vitest';
-import { onNodeFailure, tellNodeFailure } from '../../../src/replication/log/node-failure.js';
+import { onNodeFailure, notifyNodeFailure } from '../../../src/replication/log/node-failure.js';
 import { internalsOf } from '../../../src/replication/log/node-internals.js';
 import type { CommittedCommand } from '../../../src/replication/log/state-machine.js';
 import { guestNode, SharedMachine } from '../../../src/replication/state/shared-log.js';
@@ -50,7 +50,7 @@ it('tells a guest the cluster id and the failure of its node', () => {
   const view = guestNode(node as never, 1, async () => {});
   const failed = vi.fn();
   onNodeFailure(view, failed);
-  tellNodeFailure(node);
+  notifyNodeFailure(node);
   expect(internalsOf({ ...view }).clusterId).toBe('id');
   expect(failed).toHaveBeenCalledOnce();
 });

@@ -23,7 +23,7 @@ describe('SortedKeys', () => {
     const property = fc.property(given, steps, (first, steps) => {
       const keys = new SortedKeys(ascending(first));
       for (const [one, changes] of steps) {
-        const at = keys.placeOf(one);
+        const at = keys.lowerBound(one);
         expect(at).toBe(placeAmong(keys.keys, one));
         if (changes && keys.keys[at] !== one) keys.insertKey(at, one);
         else if (at % 2 === 0 && at < keys.keys.length) keys.removeKey(at);
@@ -35,6 +35,6 @@ describe('SortedKeys', () => {
   it('finds keys that come in their order, and those between them that begin alike', () => {
     const all = ascending(Array.from({ length: 200 }, (_, i) => `${i % 4}aaaaaaa${i}`));
     const keys = new SortedKeys(all.filter((_, at) => at % 3 > 0));
-    for (const one of [...all, ...all.toReversed()]) expect(keys.placeOf(one)).toBe(placeAmong(keys.keys, one));
+    for (const one of [...all, ...all.toReversed()]) expect(keys.lowerBound(one)).toBe(placeAmong(keys.keys, one));
   });
 });

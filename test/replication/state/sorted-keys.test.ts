@@ -7,14 +7,14 @@ it.each(['', 'sixsix'])('finds keys with wide letters behind "%s" while keys com
   const sorted = new SortedKeys([...all]);
   const sought = ['', 'pr', ...all, 'prf', 'zz', ...all.map((key) => `${key}b`)];
   const check = () =>
-    expect(sought.map((key) => sorted.placeOf(key))).toEqual(
+    expect(sought.map((key) => sorted.lowerBound(key))).toEqual(
       sought.map((key) => sorted.keys.filter((other) => other < key).length),
     );
   for (const key of ['preb', 'zebra', 'alpha']) {
     check();
     sorted.removeKey(7);
     check();
-    sorted.insertKey(sorted.placeOf(key), key);
+    sorted.insertKey(sorted.lowerBound(key), key);
   }
   check();
 });

@@ -14,7 +14,7 @@ type Command = (state: CommandState<typeof collections>) => unknown;
 function run(command: Command) {
   const warn = vi.fn();
   const store = new Store(defineState(collections, { run: (state) => void command(state) }), warn);
-  store.agenda.isAvailable = true;
+  store.scheduler.isAvailable = true;
   return { store, warn, result: store.run({ name: 'run', args: [] }, 1, 1000) };
 }
 
@@ -42,7 +42,7 @@ it('a restore from a backup reaches each part, with its own collections', () => 
 
 it('a scheduled call drops the arguments that were left out at its end', () => {
   const { store } = run(({ later }) => later.add('run', [1, null, undefined] as never, { delayMs: 5 }));
-  expect(store.changes.during(() => store.agenda.takeNext())?.args).toEqual([1, null]);
+  expect(store.changes.during(() => store.scheduler.takeNext())?.args).toEqual([1, null]);
 });
 
 it('bytes that are changed in place are kept beside other fields', () => {

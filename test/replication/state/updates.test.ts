@@ -8,7 +8,7 @@ import { VirtualClock } from '../../../src/entries/testing.js';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
 import { stamped } from '../../../src/replication/state/calls/stamp.js';
 import { encodeCall } from '../../../src/replication/state/command.js';
-import { BEGINNING, encodePart } from '../../../src/replication/state/updates/update.js';
+import { EPOCH_START, encodePart } from '../../../src/replication/state/updates/update.js';
 import { budget } from '../../support/budget.js';
 import { ids, logs, StateCluster } from './cluster.js';
 import { collections, store } from './mixed-store.js';
@@ -140,7 +140,7 @@ describe('an entry changes nothing', () => {
 
   it('when another primary has begun since', async () => {
     const { one, next, propose } = await added();
-    await propose(BEGINNING);
+    await propose(EPOCH_START);
     await propose(next({ sequence: 1 }));
     expect(await one.state.add()).toBe(4);
   });
@@ -163,7 +163,7 @@ it.each(['$propose', '$run', '$slow'])('a client cannot ask for %s, as members d
   const cluster = await StateCluster.start(store);
   const client = cluster.client(store);
   await cluster.settled(client.state.add());
-  const body = { $propose: BEGINNING, $run: [], $slow: 1000 }[name];
+  const body = { $propose: EPOCH_START, $run: [], $slow: 1000 }[name];
   expect(await cluster.rejection(client.ask({ [name]: body }))).toMatchObject({ code: 'not-served' });
 });
 

@@ -96,7 +96,7 @@ describe('a migration that throws', () => {
   });
 
   it('is tried by one member only beside quorate 0.2, which would not take its turn', async () => {
-    using lack = vi.spyOn(Peers.prototype, 'lack');
+    using lack = vi.spyOn(Peers.prototype, 'anyLacks');
     lack.mockImplementation((feature) => feature === 'migration-turns');
     const migrate = vi.fn(broken.migrate);
     await using cluster = await booked({ onError() {} });

@@ -194,9 +194,9 @@ it('probes the member once a period until the last of several watches ends', asy
     maxWatches: 3,
     reporting: {},
     ask: async (request, { signal }) => (request === READ ? probes++ : pauseInBackground(clock, 60_000, signal)),
-    asked: () => 'a',
-    news: () => new AbortController().signal,
-    repeated: (_, ask) => ask(),
+    currentMember: () => 'a',
+    routeChanged: () => new AbortController().signal,
+    withRetries: (_, ask) => ask(),
   });
   const open = ['a', 'b', 'c'].map((key) => watches.open('get', [key]));
   const reads = open.map((watch) => watch.next());

@@ -21,9 +21,9 @@ function open() {
     maxWatches: 3,
     reporting: {},
     ask,
-    asked: () => 'a',
-    news: () => new AbortController().signal,
-    repeated: (_, attempt) => attempt(),
+    currentMember: () => 'a',
+    routeChanged: () => new AbortController().signal,
+    withRetries: (_, attempt) => attempt(),
   });
   onTestFinished(() => watches.close());
   return { clock, ask, watches };

@@ -27,8 +27,8 @@ const zooKeeperBugs: readonly Mutant[] = [
     ],
     [
       'ZOOKEEPER-2959: counts learners in discovery',
-      "  if (!voterIds(zab).includes(from)) return;\n  if (role === 'elected') noteEpoch(zab, from, acceptedEpoch);",
-      "  if (role === 'elected' && !voterIds(zab).includes(from)) proposeEpoch(zab, acceptedEpoch, false);\n  else if (role === 'elected') noteEpoch(zab, from, acceptedEpoch);",
+      "  if (!voterIds(zab).includes(from)) return;\n  if (role === 'elected') recordEpoch(zab, from, acceptedEpoch);",
+      "  if (role === 'elected' && !voterIds(zab).includes(from)) proposeEpoch(zab, acceptedEpoch, false);\n  else if (role === 'elected') recordEpoch(zab, from, acceptedEpoch);",
     ],
   ]),
   ...planted('zab/state', 'synchronisation', [
@@ -38,7 +38,7 @@ const zooKeeperBugs: readonly Mutant[] = [
       '{ state: { log, currentTerm } }: Zab): Zxid {\n  return { epoch: currentTerm,',
     ],
   ]),
-  ...planted(`${LOG}/following`, 'synchronisation', [
+  ...planted(`${LOG}/follower`, 'synchronisation', [
     [
       'ZOOKEEPER-3911: acknowledges NEWLEADER before the history is durable',
       'reply, durableAfter(state, matchIndex));',
@@ -46,7 +46,7 @@ const zooKeeperBugs: readonly Mutant[] = [
     ],
     [
       'like ZOOKEEPER-4785: takes the writes of a history that was cut off for those of the new one',
-      '    forgetUnstoredFrom(state, index);\n',
+      '    dropUnstoredFrom(state, index);\n',
       '',
     ],
     [
@@ -73,8 +73,8 @@ const zooKeeperBugs: readonly Mutant[] = [
     ],
     [
       'ZOOKEEPER-2872: acknowledges a snapshot before it is durable',
-      'answerLeader(server, install, false);',
-      'answerLeader(server, install, install.finishing);',
+      'replyToLeader(server, install, false);',
+      'replyToLeader(server, install, install.finishing);',
     ],
     [
       'like ZOOKEEPER-3642: takes the rest of a snapshot for the whole',
@@ -85,8 +85,8 @@ const zooKeeperBugs: readonly Mutant[] = [
   ...planted(`${LOG}/replication`, 'synchronisation', [
     [
       'ZOOKEEPER-2418: a DIFF skips what is on the disk only',
-      'if (peer.nextIndex < memoryFrom(log)) return readLog(server, peer);',
-      'peer.nextIndex = Math.max(peer.nextIndex, memoryFrom(log));',
+      'if (peer.nextIndex < firstIndexInMemory(log)) return readLog(server, peer);',
+      'peer.nextIndex = Math.max(peer.nextIndex, firstIndexInMemory(log));',
     ],
   ]),
   ...planted(`${LOG}/state`, 'synchronisation', [
@@ -176,7 +176,7 @@ const discoveryBugs: readonly Mutant[] = [
     ['promises without knowing any members', '!mayVote(zab) || ', ''],
     [
       'promises to a history from before it joined',
-      ' || isOfThePast(zab, { lastLogTerm: epoch, lastLogIndex: index })',
+      ' || endsBeforeJoin(zab, { lastLogTerm: epoch, lastLogIndex: index })',
       '',
     ],
     ['promises while a lease holds', '  if (leaderIsAlive(zab) && !isHandover) return;\n', ''],
@@ -199,12 +199,12 @@ const electionBugs: readonly Mutant[] = [
   ...planted('zab/state', 'election', [
     [
       'orders histories by their length alone',
-      'one.epoch === other.epoch ? one.index > other.index : one.epoch > other.epoch',
-      'one.index > other.index',
+      'a.epoch === b.epoch ? a.index > b.index : a.epoch > b.epoch',
+      'a.index > b.index',
     ],
   ]),
   ...planted('zab/election', 'election', [
-    ['prefers a greater id to a longer history', '!isAhead(other, one) && ', ''],
+    ['prefers a greater id to a longer history', '!isAhead(b, a) && ', ''],
     ['looks as a learner', 'isEligible(zab) && ', ''],
     ['looks while its disk hangs', '!diskStalled(zab) && ', ''],
     ['joins a round after its removal', ' && zab.state.timers.election !== Infinity', ''],
@@ -214,7 +214,7 @@ const electionBugs: readonly Mutant[] = [
     ['keeps its tally for another vote', '{ [zab.options.id]: true }', '{ ...state.votes, [zab.options.id]: true }'],
     ['decides for a better vote when the wait for the old one ends', '  state.election.decideAt = Infinity;\n', ''],
     ['counts the votes of an earlier round', 'if (round < state.election.round) return', 'if (false) return'],
-    ['stays in its round', '  if (round > state.election.round) look(zab, round);\n', ''],
+    ['stays in its round', '  if (round > state.election.round) lookForLeader(zab, round);\n', ''],
     ['believes others about its own history', ' || leader === options.id;', ';'],
     ['notes the votes of strangers', '  if (!voterIds(zab).includes(from)) return;\n', ''],
     ['counts any vote as its own', '||= leader === state.election.vote!.leader', '= true'],
@@ -233,7 +233,7 @@ const electionBugs: readonly Mutant[] = [
       "state.role === 'joining' ? state.election.vote!.leader : null",
       'null',
     ],
-    ['never leads as the only server that hears a majority', '  if (hasFailedTwice) return claim(zab);\n', ''],
+    ['never leads as the only server that hears a majority', '  if (hasFailedTwice) return claimVictory(zab);\n', ''],
   ]),
 ];
 

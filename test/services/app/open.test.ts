@@ -6,7 +6,7 @@ import { counter, defineState } from '../../../src/entries/state.js';
 import { VirtualClock } from '../../../src/tools/testing/virtual-clock.js';
 import { partsOf } from '../../../src/services/app/create-app.js';
 import { requireProtection } from '../../../src/services/app/node/cluster.js';
-import { readAppUrl } from '../../../src/services/app/node/place.js';
+import { readAppUrl } from '../../../src/services/app/node/location.js';
 import { temporaryDirectory } from '../../io/storage/temporary-place.js';
 import { freePorts } from '../../e2e/process/free-ports.js';
 import { doubling, expectSharedParts, expectSharedSagas, RULE, RUNNING } from './all-parts.js';

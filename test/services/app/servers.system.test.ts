@@ -6,7 +6,7 @@ import { Mutex } from '../../../src/entries/coordination.js';
 import { connectPostgres } from '../../../src/entries/coordination/postgres.js';
 import { sqlStore } from '../../../src/entries/coordination/sql.js';
 import { postgresDatabase } from '../../../src/entries/sql.js';
-import { notLoaded } from '../../../src/base/core/optional-package.js';
+import { missingPackageError } from '../../../src/base/core/optional-package.js';
 import { drivers } from '../../../src/services/app/node/databases.js';
 import { isThorough } from '../../support/budget.js';
 import { isInstalled } from '../../support/servers/installed.js';
@@ -53,7 +53,7 @@ describe.runIf(isInstalled('postgres'))('an app on PostgreSQL', () => {
     const first = vi.spyOn(drivers['postgres:']!, 'postgres');
     onTestFinished(() => first.mockRestore());
     if (name === 'pg')
-      first.mockRejectedValue(notLoaded('postgres', 'it', new Error("Cannot find package 'postgres'")));
+      first.mockRejectedValue(missingPackageError('postgres', 'it', new Error("Cannot find package 'postgres'")));
     await expectAllParts(`${url}?prefix=by_${name}`);
     await expect.poll(connections).toBe(0);
   });

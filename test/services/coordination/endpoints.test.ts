@@ -22,10 +22,10 @@ it.each([
   ['timeout', ['a'], [false]],
 ])('a request that is given up with %s is not repeated, and ends the watches at %j: %j', async (code, urls, ended) => {
   const endpoints = new Endpoints(urls);
-  const watches = urls.map((url) => endpoints.untilSilent(url));
+  const watches = urls.map((url) => endpoints.unresponsiveSignal(url));
   const attempt = vi.fn(() => Promise.reject(away));
   await expect(endpoints.ask(true, AbortSignal.abort(new QuorateError(code, '')), attempt)).rejects.toBe(away);
   expect(attempt).toHaveBeenCalledOnce();
   expect(watches.map(({ aborted }) => aborted)).toEqual(ended);
-  expect(endpoints.untilSilent('a').aborted).toBe(false);
+  expect(endpoints.unresponsiveSignal('a').aborted).toBe(false);
 });

@@ -1,20 +1,20 @@
 import { expect, it } from 'vitest';
 import { storeState } from '../../../src/services/coordination/embedded/state.js';
-import { LocalLine, MOST_WAITERS } from '../../../src/services/coordination/recipes/local-line.js';
-import { Turns } from '../../../src/services/coordination/recipes/tasks/turns.js';
+import { LocalLockQueue, MAX_WAITERS } from '../../../src/services/coordination/recipes/local-queue.js';
+import { PositionAllocator } from '../../../src/services/coordination/recipes/tasks/positions.js';
 import { StateLog } from '../../replication/state/state-log.js';
 import { Owners } from './owners.js';
 
 it('the waiters of one process are refused beyond their limit', async () => {
-  const line = LocalLine.of(new Owners().open(), 'job');
+  const line = LocalLockQueue.of(new Owners().open(), 'job');
   const { signal } = new AbortController();
   const enter = () => line.enter(false, signal, () => new Promise(() => {}));
-  for (let n = 0; n <= MOST_WAITERS; n++) void enter();
+  for (let n = 0; n <= MAX_WAITERS; n++) void enter();
   await expect(enter()).rejects.toMatchObject({ code: 'overloaded' });
 });
 
 it('the order of tasks delays a task by ten seconds at most', () => {
-  const turns = new Turns();
+  const turns = new PositionAllocator();
   for (let n = 0; n < 161_000; n++) turns.take(5);
   expect(turns.take(5).due).toBe(10_005);
 });

@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
 import { VirtualClock } from '../../../src/entries/testing.js';
-import { Lookout } from '../../../src/services/coordination/lookout.js';
+import { RevisionPoller } from '../../../src/services/coordination/revision-poller.js';
 
 describe('a lookout', () => {
   const start = (look: () => Promise<bigint>) => {
     const clock = new VirtualClock();
-    const lookout = new Lookout({ clock, pollMs: 100, look });
+    const lookout = new RevisionPoller({ clock, pollMs: 100, readRevision: look });
     const told: string[] = [];
     const wait = (prefix: string, since = 1n, signal = new AbortController().signal): void => {
       const tell = (how: string) => () => void told.push(`${prefix} ${how}`);

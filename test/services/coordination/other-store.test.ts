@@ -1,7 +1,7 @@
 import { describe, expect, it, vi } from 'vitest';
 import { connectPostgres } from '../../../src/entries/coordination/postgres.js';
 import { sqlStore } from '../../../src/entries/coordination/sql.js';
-import { createUnlessOtherStore } from '../../../src/services/coordination/other-store.js';
+import { createAndWarnOfOtherStore } from '../../../src/services/coordination/other-store.js';
 import { mockDatabase } from '../../io/sql/mock-database.js';
 
 const ROW = { encoding: 'UTF8', format: 1, incarnation: '1', revision: '5' };
@@ -40,6 +40,6 @@ it.each([
   const query = () => Promise.reject(Object.assign(new Error('no catalog'), { code }));
   const opening = { opener: 'sqlStore', table: 'store_head', isNamed: false, query } as const;
   let outcome = '';
-  await createUnlessOtherStore(opening, async () => void (outcome = 'created')).catch(() => (outcome = 'failed'));
+  await createAndWarnOfOtherStore(opening, async () => void (outcome = 'created')).catch(() => (outcome = 'failed'));
   expect(outcome).toBe(expected);
 });

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { Mutex, Semaphore } from '../../../src/entries/coordination.js';
 import { QuorateError } from '../../../src/entries/core.js';
-import { readAnswer } from '../../../src/services/coordination/etcd/answers.js';
+import { readAnswer } from '../../../src/services/coordination/etcd/responses.js';
 import { Owners } from './owners.js';
 import { short, type Wait, waits } from './outages-fixtures.js';
 

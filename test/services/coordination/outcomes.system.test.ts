@@ -7,7 +7,7 @@ import { connectPostgres } from '../../../src/entries/coordination/postgres.js';
 import { connectRedis } from '../../../src/entries/coordination/redis.js';
 import { connectZooKeeper } from '../../../src/entries/coordination/zookeeper.js';
 import type { Clock } from '../../../src/entries/core.js';
-import { Follower } from '../../../src/tools/testing/conformance/store-bench.js';
+import { WatchRecorder } from '../../../src/tools/testing/conformance/store-fixture.js';
 import { Relay } from '../../support/relay.js';
 import { MIN_TTL_MS, startConsul } from '../../support/servers/consul.js';
 import { startEtcd } from '../../support/servers/etcd.js';
@@ -112,7 +112,7 @@ function testOutcomes({ start, connect, afterRestart }: Engine): void {
     const behind = await connect(relay.port);
     const session = await behind.openSession({ ttlMs: 10_000 });
     await behind.put('cut/mine', '', { session });
-    const follower = new Follower(behind.watch('cut/'));
+    const follower = new WatchRecorder(behind.watch('cut/'));
     await follower.until(() => follower.state.has('cut/mine'), 'the first listing');
     relay.cut();
     await store.put('cut/meanwhile', '');

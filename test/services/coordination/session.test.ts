@@ -5,7 +5,7 @@ import { busyClock } from '../../support/busy-clock.js';
 import { EngineCalls } from '../../../src/io/client/engine-calls.js';
 import { Owners } from './owners.js';
 import { QuorateError } from '../../../src/entries/core.js';
-import { renewedAt } from '../../../src/services/coordination/session.js';
+import { renewEarly } from '../../../src/services/coordination/session.js';
 
 describe('a session', () => {
   it('is valid for its time from when a renewal was sent, however late the answer came', async () => {
@@ -140,7 +140,7 @@ it.each([
   'a late session counts from the time that its engine names, or not at all: the renewal %s',
   async (_, renew, time) => {
     const session = { id: 'a', ttlMs: 3000, renew, countedAt: () => 40, end: async () => {} };
-    expect(await renewedAt(session, new Owners().clock)).toBe(time);
+    expect(await renewEarly(session, new Owners().clock)).toBe(time);
   },
 );
 

@@ -2,7 +2,7 @@ import { expect } from 'vitest';
 import type { CoordinationStore } from '../../../src/entries/coordination.js';
 import { storeCases, type ConformanceCase, type StoreSetup } from '../../../src/entries/testing.js';
 import { countKeys } from '../../../src/services/coordination/create-store.js';
-import { StoreBench } from '../../../src/tools/testing/conformance/store-bench.js';
+import { StoreFixture } from '../../../src/tools/testing/conformance/store-fixture.js';
 
 const LASTING = { ttlMs: 60_000 };
 
@@ -11,7 +11,7 @@ export async function keysOf(store: CoordinationStore, prefix = '', limit?: numb
   return (await store.list(prefix, limit === undefined ? {} : { limit })).entries.map(({ key }) => key);
 }
 
-const ownCases: Readonly<Record<string, (store: CoordinationStore, bench: StoreBench) => Promise<void>>> = {
+const ownCases: Readonly<Record<string, (store: CoordinationStore, bench: StoreFixture) => Promise<void>>> = {
   async 'ends all keys of one session among three, by the last write of each key'(store) {
     const first = await store.openSession(LASTING);
     const second = await store.openSession(LASTING);
@@ -77,7 +77,7 @@ const ownCases: Readonly<Record<string, (store: CoordinationStore, bench: StoreB
 
   async 'reports a write of the same value, and a key in a new folder'(store, bench) {
     await store.put('a/1', 'same');
-    const follower = await bench.follow(store, 'a/');
+    const follower = await bench.watch(store, 'a/');
     const revision = await store.put('a/1', 'same');
     await follower.until(() => follower.events.length === 2, 'the same value');
     await store.put('a/b/c', '');
@@ -91,7 +91,7 @@ export function allStoreCases(setup: StoreSetup): readonly ConformanceCase[] {
   const own = Object.entries(ownCases).map(([name, check]) => ({
     name,
     async run(): Promise<void> {
-      const bench = new StoreBench(await setup.place(), setup);
+      const bench = new StoreFixture(await setup.place(), setup);
       await check(await bench.open(), bench).finally(() => bench.end());
     },
   }));

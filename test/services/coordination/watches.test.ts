@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { deferred } from '../../../src/base/waiting/index.js';
 import { createStore, unavailableError, type WatchEvent } from '../../../src/entries/coordination.js';
-import { Follower } from '../../../src/tools/testing/conformance/store-bench.js';
+import { WatchRecorder } from '../../../src/tools/testing/conformance/store-fixture.js';
 import { Owners } from './owners.js';
 
 function shown(event: WatchEvent): string {
@@ -20,7 +20,7 @@ it('a watch reports the writes around its first listing once each', async () => 
       return listing;
     },
   });
-  const follower = new Follower(store.watch(''));
+  const follower = new WatchRecorder(store.watch(''));
   await owners.run(100);
   expect(follower.events.map(shown)).toEqual(['resync 2', 'put c 3', 'put d 4']);
 });
@@ -33,7 +33,7 @@ it('a watch that polls reports changes by their revisions, and lists again once 
   const store = createStore(engine);
   const poll = (): Promise<void> => (change.resolve(), owners.run(100));
   for (const key of ['x', 'y', 'z']) await store.put(key, '');
-  const follower = new Follower(store.watch(''));
+  const follower = new WatchRecorder(store.watch(''));
   await poll();
   for (const key of ['x', 'z']) await store.delete(key);
   for (const key of ['b', 'c', 'a']) await store.put(key, '');

@@ -1,16 +1,16 @@
 import { expect, it, vi } from 'vitest';
-import { inRounds } from '../../../src/services/engine-client/operate.js';
+import { countInBatches } from '../../../src/services/engine-client/operate.js';
 import { range } from '../jobs/world.js';
 
 it('counts each name once and in order, over several rounds', async () => {
-  expect(await inRounds(range(9).map(String), new AbortController().signal, async (name) => Number(name))).toEqual(
-    range(9),
-  );
+  expect(
+    await countInBatches(range(9).map(String), new AbortController().signal, async (name) => Number(name)),
+  ).toEqual(range(9));
 });
 
 it('starts no further round after an abort', async () => {
   const caller = new AbortController();
   const count = vi.fn(async () => caller.abort(new Error('left')));
-  await expect(inRounds(range(9).map(String), caller.signal, count)).rejects.toThrow('left');
+  await expect(countInBatches(range(9).map(String), caller.signal, count)).rejects.toThrow('left');
   expect(count).toHaveBeenCalledTimes(4);
 });

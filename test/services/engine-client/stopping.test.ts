@@ -1,11 +1,11 @@
 import { expect, it, vi } from 'vitest';
-import { stopping } from '../../../src/services/engine-client/node/stopping.js';
+import { closeOnSignals } from '../../../src/services/engine-client/node/close-on-signals.js';
 
 it('listens for signals only if it is asked to, and until it is closed', async () => {
   const before = process.listenerCount('SIGTERM');
   const close = vi.fn(async () => {});
-  stopping({ close }, {});
-  const part = stopping({ close }, { stopOnSignals: true });
+  closeOnSignals({ close }, {});
+  const part = closeOnSignals({ close }, { stopOnSignals: true });
   const during = process.listenerCount('SIGTERM');
   await part.close();
   expect(during).toBeGreaterThan(0);

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { checkLabel, encode } from '../../../src/services/engine-client/texts.js';
+import { checkLabel, encode } from '../../../src/services/engine-client/strings.js';
 
 it.each([
   ['a', 255],

@@ -79,9 +79,9 @@ it('says unknown when the time of a caller ends after its job was sent', async (
 it('has no room while 100,000 jobs wait, and has it again once they have left', async () => {
   const { clock, adder } = open(never);
   const leaving = adder.add(new Array<NewJob>(99_999).fill(newJob('a')), Promise.reject(new Error('invalid')));
-  adder.checkRoom();
+  adder.checkCapacity();
   const last = adder.add(newJobs(1), Promise.reject(new Error('invalid')));
-  expect(() => adder.checkRoom()).toThrow(/unsent jobs/);
+  expect(() => adder.checkCapacity()).toThrow(/unsent jobs/);
   await Promise.allSettled([leaving, last, clock.run(0)]);
-  adder.checkRoom();
+  adder.checkCapacity();
 });

@@ -12,10 +12,10 @@ describe('add', () => {
     const { model, clock } = new World();
     const adder = new Adder(new Link('Jobs', overlay(model, { add: async () => [] }), { clock }));
     const jobs = newJobs(1000);
-    const sent = range(100).map(() => (adder.checkRoom(), adder.add(jobs, Promise.resolve())));
-    expect(() => adder.checkRoom()).toThrow(expect.objectContaining({ code: 'overloaded' }));
+    const sent = range(100).map(() => (adder.checkCapacity(), adder.add(jobs, Promise.resolve())));
+    expect(() => adder.checkCapacity()).toThrow(expect.objectContaining({ code: 'overloaded' }));
     await drive(clock, Promise.all(sent));
-    expect(() => adder.checkRoom()).not.toThrow();
+    expect(() => adder.checkCapacity()).not.toThrow();
   });
 });
 

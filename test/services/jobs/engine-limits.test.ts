@@ -3,7 +3,7 @@ import type { JobEngine } from '../../../src/entries/jobs.js';
 import { memoryJobs } from '../../../src/entries/jobs/embedded.js';
 import { sqlJobs } from '../../../src/entries/jobs/sql.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
-import { idsOf, JobBench, numbers } from '../../../src/tools/testing/conformance/job-bench.js';
+import { idsOf, JobFixture, numbers } from '../../../src/tools/testing/conformance/job-fixture.js';
 import { sqliteAt } from './sql/bench.js';
 
 /** The third of these passes the size of an answer. */
@@ -14,14 +14,15 @@ describe.each<[string, (clock: VirtualClock) => JobEngine]>([
   ['SQLite', (clock) => sqlJobs({ database: sqliteAt(clock) }).engine],
 ])('%s', (_, open) => {
   let clock: VirtualClock;
-  let bench: JobBench;
+  let bench: JobFixture;
   beforeEach(() => {
     clock = new VirtualClock(0, 1.8e12);
     const engine = open(clock);
-    bench = new JobBench(engine, engine, 'q', { clock, patienceMs: 0 });
+    bench = new JobFixture(engine, engine, 'q', { clock, timeoutMs: 0 });
     return () => engine.close();
   });
-  const start = async (claim: Parameters<JobBench['claim']>[0] = {}) => idsOf((await bench.claim(claim)).jobs).join('');
+  const start = async (claim: Parameters<JobFixture['claim']>[0] = {}) =>
+    idsOf((await bench.claim(claim)).jobs).join('');
 
   it('ends a page and a claim with the job that passes the size of an answer', async () => {
     await bench.add(...numbers(3).map((id) => ({ id, input: LARGE })), '3', '4');

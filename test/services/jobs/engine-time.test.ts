@@ -3,7 +3,7 @@ import type { Claim, JobEngine } from '../../../src/entries/jobs.js';
 import { memoryJobs } from '../../../src/entries/jobs/embedded.js';
 import { sqlJobs } from '../../../src/entries/jobs/sql.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
-import { idsOf, JobBench, numbers, type Held } from '../../../src/tools/testing/conformance/job-bench.js';
+import { idsOf, JobFixture, numbers, type ClaimedTestJob } from '../../../src/tools/testing/conformance/job-fixture.js';
 import { ModelEngine } from './model-engine.js';
 import { sqliteAt } from './sql/bench.js';
 
@@ -13,21 +13,21 @@ describe.each<[string, (clock: VirtualClock) => JobEngine]>([
   ['SQLite', (clock) => sqlJobs({ database: sqliteAt(clock) }).engine],
 ])('%s, to the millisecond,', (name, open) => {
   let clock: VirtualClock;
-  let bench: JobBench;
+  let bench: JobFixture;
   beforeEach(() => {
     clock = new VirtualClock(0, 1.8e12 + 123);
     const engine = open(clock);
-    bench = new JobBench(engine, engine, 'q', { clock, patienceMs: 0 });
+    bench = new JobFixture(engine, engine, 'q', { clock, timeoutMs: 0 });
     return () => engine.close();
   });
 
   /** Checks that a job starts after this time and no sooner, and that a claim says so. */
-  async function startsIn(ms: number, id: string, claim: Partial<Claim> = {}): Promise<Held> {
+  async function startsIn(ms: number, id: string, claim: Partial<Claim> = {}): Promise<ClaimedTestJob> {
     expect(await bench.claim(claim)).toEqual({ jobs: [], nextInMs: ms });
     clock.advance(ms - 1);
     expect(await bench.claim(claim)).toEqual({ jobs: [], nextInMs: 1 });
     clock.advance(1);
-    return bench.next(id, claim);
+    return bench.claimNext(id, claim);
   }
 
   it('starts delayed jobs, whatever their priorities and keys', async () => {
@@ -43,7 +43,7 @@ describe.each<[string, (clock: VirtualClock) => JobEngine]>([
 
   it('counts the delay of each retry from its failure', async () => {
     await bench.add('a');
-    let job = await bench.next('a');
+    let job = await bench.claimNext('a');
     for (const delayMs of [71, 13, 997]) {
       clock.advance(29);
       await bench.settle(job, { type: 'retry', delayMs });
@@ -54,7 +54,7 @@ describe.each<[string, (clock: VirtualClock) => JobEngine]>([
 
   it('counts a lease from the claim, from a renewal and from a repeat of the claim', async () => {
     await bench.add('a');
-    await bench.next('a', { ttlMs: 101 });
+    await bench.claimNext('a', { ttlMs: 101 });
     const second = await startsIn(101, 'a', { ttlMs: 307 });
     clock.advance(53);
     await bench.settle(second, { type: 'renew', ttlMs: 509 });
@@ -66,7 +66,7 @@ describe.each<[string, (clock: VirtualClock) => JobEngine]>([
 
   it('gives a repeated claim no job of another claim', async () => {
     const held = [];
-    for (const id of ['a', 'b', 'c']) held.push(await bench.add(id).then(() => bench.next(id)));
+    for (const id of ['a', 'b', 'c']) held.push(await bench.add(id).then(() => bench.claimNext(id)));
     for (const { id, claim } of held)
       expect(idsOf((await bench.claim({ id: claim, isRepeat: true })).jobs)).toEqual([id]);
   });
@@ -87,7 +87,7 @@ describe.each<[string, (clock: VirtualClock) => JobEngine]>([
     it('counts the attempts after a lost lease', async () => {
       const claim = { ttlMs: 5, limits: { [name]: { limit: 1, windowMs: 103 } } };
       await bench.add({ id: 'a', key: 'k' });
-      await bench.next('a', claim);
+      await bench.claimNext('a', claim);
       for (const attempts of [2, 3]) {
         clock.advance(5);
         expect(await startsIn(98, 'a', claim)).toMatchObject({ attempts });
@@ -98,7 +98,7 @@ describe.each<[string, (clock: VirtualClock) => JobEngine]>([
   it('says how many swept jobs were cancelled', async () => {
     const onCancelled = vi.fn();
     await bench.add('a');
-    await bench.finish(await bench.only(['a']), 'dead');
+    await bench.finish(await bench.claimOnly(['a']), 'dead');
     await bench.add('b');
     await bench.engine.cancel?.('q', ['b'], 'dead');
     await bench.engine.sweep('q', { state: 'dead', maxAgeMs: 0, maxCount: 0 }, { onCancelled });
@@ -107,7 +107,7 @@ describe.each<[string, (clock: VirtualClock) => JobEngine]>([
 
   it.each(['done', 'dead'] as const)('sweeps %s jobs by the time since they ended', async (state) => {
     await bench.add('a', 'b', 'c');
-    for (const job of await bench.only(['c', 'a', 'b'])) {
+    for (const job of await bench.claimOnly(['c', 'a', 'b'])) {
       clock.advance(1009);
       await bench.finish([job], state);
     }

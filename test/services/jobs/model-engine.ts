@@ -1,6 +1,6 @@
 import { ClosedError, type Clock } from '../../../src/entries/core.js';
 import type * as Seam from '../../../src/entries/jobs.js';
-import { MAX_ANSWER_BYTES, MAX_BATCH, queueFull } from '../../../src/services/jobs/engine.js';
+import { MAX_RESPONSE_BYTES, MAX_BATCH, queueFull } from '../../../src/services/jobs/engine.js';
 
 type Mutable<Value> = { -readonly [Name in keyof Value]: Value[Name] };
 
@@ -36,7 +36,7 @@ function bytesOf(item: object): number {
 
 /** The items up to the one that passes the limit on answers. */
 function fitting<Item extends object>(items: readonly Item[]): Item[] {
-  let room = MAX_ANSWER_BYTES;
+  let room = MAX_RESPONSE_BYTES;
   return items.filter((item) => room >= 0 && Number.isFinite((room -= bytesOf(item))));
 }
 
@@ -151,7 +151,7 @@ export class ModelEngine implements Seam.JobEngine {
         ),
       );
     const jobs: Seam.Claimed['jobs'][number][] = [];
-    let room = MAX_ANSWER_BYTES;
+    let room = MAX_RESPONSE_BYTES;
     const inOrder = () =>
       this.#free(queue, keyConcurrency).sort((a, b) => b.job.priority - a.job.priority || sinceOf(a) - sinceOf(b));
     const leased = running();

@@ -1,11 +1,11 @@
 import { describe, expect, it, vi } from 'vitest';
 import { Jobs, type JobEngine, type NewJob } from '../../../src/entries/jobs.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
-import { changeJobs, knownQueue, retryDead } from '../../../src/services/jobs/operate.js';
+import { changeJobs, requireQueue, retryDead } from '../../../src/services/jobs/operate.js';
 import { examineQueues } from '../../../src/services/jobs/problems.js';
 import { ModelEngine } from './model-engine.js';
 import { away, never, range, World } from './world.js';
-import { rulesOf } from '../../../src/services/jobs/rules.js';
+import { resolveQueueRules } from '../../../src/services/jobs/rules.js';
 
 it('runs a parent with the results of its children, after a retry of one', async () => {
   const [clock, onError] = [new VirtualClock(), vi.fn()];
@@ -289,7 +289,7 @@ it.each([
     dead: { maxAgeMs: 30 * 86_400_000, maxCount: 2 ** 31 - 1 },
   };
   expected[state][limit] = 7;
-  expect(rulesOf('q', { keep: { [state]: { [limit]: 7 } } }).keep).toEqual(expected);
+  expect(resolveQueueRules('q', { keep: { [state]: { [limit]: 7 } } }).keep).toEqual(expected);
 });
 
 describe('a parent', () => {
@@ -333,10 +333,10 @@ describe('a parent', () => {
 it('finds a queue by its jobs when the list of queues is cut', async () => {
   const jobs = new World().open({ queues: async () => range(1000).map(String) });
   await jobs.queue('late').add(1);
-  expect((await knownQueue(jobs, 'late')).name).toBe('late');
-  await expect(knownQueue(jobs, 'misspelt')).rejects.toMatchObject({ code: 'not-found' });
+  expect((await requireQueue(jobs, 'late')).name).toBe('late');
+  await expect(requireQueue(jobs, 'misspelt')).rejects.toMatchObject({ code: 'not-found' });
 });
 
 it('does not cut a long backoffMs by the default of maxBackoffMs', () => {
-  expect(rulesOf('q', { backoffMs: 900_000 }).maxBackoffMs).toBe(900_000);
+  expect(resolveQueueRules('q', { backoffMs: 900_000 }).maxBackoffMs).toBe(900_000);
 });

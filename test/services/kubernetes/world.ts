@@ -1,7 +1,7 @@
 import { seededRandom } from '../../../src/base/core/random.js';
 import { LeaseElection, LeaseMutex, type LeaseOptions } from '../../../src/entries/kubernetes.js';
 import { VirtualClock } from '../../../src/tools/testing/virtual-clock.js';
-import { KubernetesClient, type ApiAnswer, type ApiRequest } from '../../../src/traffic/kubernetes/client.js';
+import { KubernetesClient, type ApiResponse, type ApiRequest } from '../../../src/traffic/kubernetes/client.js';
 import type { Clock } from '../../../src/entries/core.js';
 import { SimulatedProcess } from '../coordination/simulated-process.js';
 import { LeaseServer, refusal, type Answer, type LeaseObject, type Method } from './api-server.js';
@@ -28,7 +28,7 @@ export const forbidden = (verb: string): Answer =>
 
 /** The real client, on a function that plays the network. */
 export function clientOn(clock: Clock, exchange: (request: ApiRequest) => Promise<Answer>): KubernetesClient {
-  async function send(request: ApiRequest): Promise<ApiAnswer> {
+  async function send(request: ApiRequest): Promise<ApiResponse> {
     const { status, body } = await exchange(request);
     async function* pieces(): AsyncGenerator<Uint8Array> {
       yield new TextEncoder().encode(JSON.stringify(body));

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { obeyForce } from '../../../src/services/primary-backup/forced.js';
+import { applyForcedPromotion } from '../../../src/services/primary-backup/forced-promotion.js';
 import { Cluster } from './script.js';
 
 it.each([
@@ -11,6 +11,6 @@ it.each([
   const state = cluster.state('b');
   state.notedCommit = 2;
   state.store.record = { ...cluster.record, forced: cluster.record.epoch + offset };
-  obeyForce(state);
+  applyForcedPromotion(state);
   expect(state.notedCommit).toBe(notedCommit);
 });

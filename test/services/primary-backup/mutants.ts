@@ -21,14 +21,14 @@ export const primaryBackupMutants: readonly Mutant[] = [
     [
       'in-sync',
       'waits only for the old set while the record changes',
-      'and(quorumBy(record), quorumBy(next))',
-      'quorumBy(record)',
+      'and(quorumOfRecord(record), quorumOfRecord(next))',
+      'quorumOfRecord(record)',
     ],
     [
       'in-sync',
       'waits only for the new set while the record changes',
-      'and(quorumBy(record), quorumBy(next))',
-      'quorumBy(next)',
+      'and(quorumOfRecord(record), quorumOfRecord(next))',
+      'quorumOfRecord(next)',
     ],
     [
       'in-sync',
@@ -39,15 +39,15 @@ export const primaryBackupMutants: readonly Mutant[] = [
     [
       'in-sync',
       'gives a write up that may still take place',
-      'office.isUnsure || office.repairRound > 0 ||',
-      'office.repairRound > 0 ||',
+      'primary.isUnsure || primary.repairRound > 0 ||',
+      'primary.repairRound > 0 ||',
     ],
     ['in-sync', 'chooses another record while one is being written', ' || state.store.request?.isWrite === true', ''],
     [
       'in-sync',
       'waits for a set that it cannot write',
-      'state.store.hasFailed ? office.record : wantedRecord(member, office)',
-      'wantedRecord(member, office)',
+      'state.store.hasFailed ? primary.record : desiredRecord(member, primary)',
+      'desiredRecord(member, primary)',
     ],
     [
       'in-sync',
@@ -66,13 +66,13 @@ export const primaryBackupMutants: readonly Mutant[] = [
     ['in-sync', 'counts its own pause as lag', 'lag.since + pausedMs', 'lag.since'],
     ['in-sync', 'adds a backup that has left', 'now < lag.goneUntil || ', ''],
     ['in-sync', 'adds a backup that is far behind', 'keepsUp && isClose', 'keepsUp'],
-    ['in-sync', 'takes backups out where any k will do', 'keepsUp || isByCount(options)', 'keepsUp'],
+    ['in-sync', 'takes backups out where any k will do', 'keepsUp || usesAckCount(options)', 'keepsUp'],
     ['in-sync', 'goes below minInSync', '...(isEnough && { inSync, copies })', 'inSync, copies'],
     ['in-sync', 'asks for more copies than voters are left', 'record.copies, backups.length + 1)', 'record.copies)'],
     ['in-sync', 'drops the last backup of a primary that is being removed', 'isVoter(member) || copies > 1', 'true'],
-    ['in-sync', 'removes a primary without a successor', 'stays(own) || record.copies > 1', 'true'],
-    ['in-sync', 'removes a voter that the record names', 'id === own || stays(id)', 'true'],
-    ['in-sync', 'removes a voter that the next record may name', 'return next === null && ', 'return '],
+    ['in-sync', 'removes a primary without a successor', 'stays(selfId) || record.copies > 1', 'true'],
+    ['in-sync', 'removes a voter that the record names', 'id === selfId || stays(id)', 'true'],
+    ['in-sync', 'removes a voter that the next record may name', 'next === null && record.inSync', 'record.inSync'],
     ['in-sync', 'ends an epoch one entry late', 'later.index - 1', 'later.index'],
     ['in-sync', 'keeps the oldest ends', 'all.slice(-MAX_ENDS)', 'all.slice(0, MAX_ENDS)'],
     [
@@ -81,7 +81,7 @@ export const primaryBackupMutants: readonly Mutant[] = [
       '    if (!isOwn) return becomeFollower(member, record.epoch, null);\n',
       '',
     ],
-    ['in-sync', 'repairs the store without asking its backups', '  office.repairRound = state.round + 1;\n', ''],
+    ['in-sync', 'repairs the store without asking its backups', '  primary.repairRound = state.round + 1;\n', ''],
     ['rules', 'takes a read of the old revision for the end of a write', ' && answer.revision !== revision', ''],
     [
       'rules',
@@ -98,7 +98,7 @@ export const primaryBackupMutants: readonly Mutant[] = [
     [
       'rules',
       'waits for a backup that has said that it leaves',
-      '      if (office !== null) noteGone(member, office, from);\n',
+      '      if (primary !== null) markGone(member, primary, from);\n',
       '',
     ],
     ['promotion', 'founds a cluster again that has run', "currentTerm > 1 ? 'noRecord' : null", 'null'],
@@ -121,13 +121,13 @@ export const primaryBackupMutants: readonly Mutant[] = [
     [
       'promotion',
       'takes a handover for force',
-      "if (cause === 'force') return claim",
-      "if (cause === 'force' || cause === 'handover') return claim",
+      "if (cause === 'force') return claimEpoch",
+      "if (cause === 'force' || cause === 'handover') return claimEpoch",
     ],
     [
       'promotion',
       'fails over by itself though that is to be manual',
-      "  if (cause === 'timeout' && isHeldBack) return endPromotion(member, 'primaryAlive');\n",
+      "  if (cause === 'timeout' && needsManualFailover) return endPromotion(member, 'primaryAlive');\n",
       '',
     ],
     [
@@ -151,7 +151,7 @@ export const primaryBackupMutants: readonly Mutant[] = [
       'state.currentTerm + 1',
     ],
     ['promotion', 'claims an epoch with a disk that hangs', 'isBusy(member) || !Number', '!Number'],
-    ['promotion', 'keeps the ends of another history after force', 'ends: kept', 'ends'],
+    ['promotion', 'keeps the ends of another history after force', 'ends: earlierEnds', 'ends'],
     ['promotion', 'leads in an epoch that is over', ' || record.epoch <= state.currentTerm', ''],
     [
       'promotion',
@@ -183,7 +183,7 @@ export const primaryBackupMutants: readonly Mutant[] = [
   ]),
   ...foundBy('old-data.system', [
     ['promotion', 'leads without an entry that another member has committed', 'reported !== undefined &&', 'false &&'],
-    ['record', 'overlooks an older record of the same epoch', '(one.changes ?? 0) < (other.changes ?? 0)', 'false'],
+    ['record', 'overlooks an older record of the same epoch', '(a.changes ?? 0) < (b.changes ?? 0)', 'false'],
   ]),
   ...foundBy('asynchronous', [
     ['asynchronous', 'applies on top of lost entries', '  if (state.mustRewind) return 0;\n', ''],
@@ -204,11 +204,11 @@ export const primaryBackupMutants: readonly Mutant[] = [
     ],
     ['asynchronous', 'forgets in a restart that it was the primary', 'votedFor === id', 'false'],
     ['asynchronous', 'takes itself for a former primary after any restart', 'votedFor === id && ', ''],
-    ['rules', 'forgets a loss in a second crash', '  beforeHardState: noteAcknowledged,\n', ''],
+    ['rules', 'forgets a loss in a second crash', '  beforeHardState: saveAcknowledged,\n', ''],
     [
       'asynchronous',
       'does not wait for the record to say where its epoch ended',
-      '  if (end === undefined && !knowsEnds(state)) return;\n',
+      '  if (end === undefined && !knowsEpochEnds(state)) return;\n',
       '',
     ],
     ['asynchronous', 'reports an empty range', 'end >= index', 'end > index'],

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { deferred } from '../../../src/base/waiting/index.js';
-import { CLUSTER_NOTE } from '../../../src/replication/log/cluster-id.js';
+import { CLUSTER_ID_KEY } from '../../../src/replication/log/cluster-id.js';
 import { errorLike, KEY, onlyStaleLeft, startSynchronous } from './node-cluster.js';
 import { Cluster, HEARTBEAT, TIMEOUT } from './script.js';
 
@@ -201,7 +201,7 @@ it.each([
     const cluster = Cluster.led('ab');
     cluster.stop('a');
     cluster.register.put({ ...cluster.record, cluster: before });
-    cluster.state('b').acquaintances[CLUSTER_NOTE] = note;
+    cluster.state('b').acquaintances[CLUSTER_ID_KEY] = note;
     cluster.promote('b');
     expect(cluster.writes[0]!.record.cluster).toBe(after);
   },

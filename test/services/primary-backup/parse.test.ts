@@ -5,7 +5,13 @@ import {
   type EpochRecord,
   type FailoverMessage,
 } from '../../../src/entries/primary-backup.js';
-import { formatRecord, isOlder, isSame, MAX_ENDS, parseRecord } from '../../../src/services/primary-backup/record.js';
+import {
+  formatRecord,
+  isOlderRecord,
+  isSameRecord,
+  MAX_ENDS,
+  parseRecord,
+} from '../../../src/services/primary-backup/record.js';
 
 const MESSAGES: readonly FailoverMessage[] = [
   { type: 'poll', id: 1, lastLogTerm: 2, lastLogIndex: 3 },
@@ -55,7 +61,7 @@ describe('the epoch record', () => {
     const full: Required<EpochRecord> = { ...RECORD, changes: 5, forced: 2, cluster: 'c'.repeat(32) };
     expect(parseRecord(formatRecord(full))).toEqual(full);
     for (const field of ['changes', 'forced', 'cluster'])
-      expect(isSame(full, { ...full, [field]: undefined }), field).toBe(false);
+      expect(isSameRecord(full, { ...full, [field]: undefined }), field).toBe(false);
   });
 
   it('is ordered by `epoch` and then by `changes` after a round trip', () => {
@@ -63,12 +69,12 @@ describe('the epoch record', () => {
       parseRecord(formatRecord({ ...RECORD, ...fields }))!,
     );
     for (const [i, record] of records.entries())
-      expect(records.filter((other) => isOlder(other, record))).toEqual(records.slice(0, i));
+      expect(records.filter((other) => isOlderRecord(other, record))).toEqual(records.slice(0, i));
   });
 
   it('is compared by value, regardless of key order', () => {
-    expect(isSame(RECORD, { ...RECORD, start: { index: 9, term: 3 } })).toBe(true);
-    expect([isSame(RECORD, { ...RECORD, copies: 1 }), isSame(RECORD, null)]).toEqual([false, false]);
+    expect(isSameRecord(RECORD, { ...RECORD, start: { index: 9, term: 3 } })).toBe(true);
+    expect([isSameRecord(RECORD, { ...RECORD, copies: 1 }), isSameRecord(RECORD, null)]).toEqual([false, false]);
   });
 
   it('holds at most MAX_ENDS epoch ends', () => {

@@ -155,9 +155,9 @@ class PrimaryBackupCluster extends LogCluster {
     this.simulation.after(afterMs, () => {
       const stoppable = host as unknown as Pick<
         SimulatedNode<never, never, never, never, never, never, never>,
-        'suffer'
+        'applyFault'
       >;
-      if (host.up && host.application === application) stoppable.suffer({ type: 'crash', node, downMs });
+      if (host.up && host.application === application) stoppable.applyFault({ type: 'crash', node, downMs });
     });
   }
 

@@ -4,7 +4,7 @@ import type { Row } from '../../../src/entries/sql.js';
 import type { Sample } from '../../../src/services/replicas/observation.js';
 import { mysqlProbe } from '../../../src/services/replicas/probes/mysql.js';
 import { Routing } from '../../../src/services/replicas/routing.js';
-import { NOTHING_SEEN } from '../../../src/services/replicas/session-entries.js';
+import { EMPTY_HISTORY } from '../../../src/services/replicas/session-entries.js';
 import { MAX_SAMPLES, Topology } from '../../../src/services/replicas/topology.js';
 
 const [FIRST, SECOND] = ['3e11fa47-71ca-11e1-9e33-c80aa9429562', '8a94f357-aab4-11df-86ab-c80aa9429563'];
@@ -82,7 +82,7 @@ describe('a MariaDB cluster', () => {
     await see('a', 'writable', '0-1-5');
     await see('c', 'read-only', '0-1-5');
     const routing = new Routing(topology, { balancer: new RoundRobin([]), maxFallbacks: 1, maxLagMs: 1, nearMs: 1 });
-    const seen = { ...NOTHING_SEEN, marks: [{ log: '0', writer: '2', index: 6 }] };
+    const seen = { ...EMPTY_HISTORY, marks: [{ log: '0', writer: '2', index: 6 }] };
     expect(() => routing.choose({ startedAt: 0, seen, maxAgeMs: Infinity }, false)).toThrow(
       expect.objectContaining({ code }),
     );
@@ -170,7 +170,7 @@ it('a write is reported lost once all servers were polled, even if an unrelated 
   const routing = new Routing(topology, { balancer: new RoundRobin([]), maxFallbacks: 1, maxLagMs: 1, nearMs: 1 });
   const need = {
     startedAt: 0,
-    seen: { ...NOTHING_SEEN, marks: [{ log: '0', writer: '2', index: 6 }] },
+    seen: { ...EMPTY_HISTORY, marks: [{ log: '0', writer: '2', index: 6 }] },
     maxAgeMs: Infinity,
   };
   expect(routing.choose(need, false)).toBeUndefined();

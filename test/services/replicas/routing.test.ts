@@ -1,14 +1,20 @@
 import { describe, expect, it } from 'vitest';
 import { PowerOfTwoChoices } from '../../../src/entries/balancer.js';
-import type { Mark, Sample } from '../../../src/services/replicas/observation.js';
+import type { LogMark, Sample } from '../../../src/services/replicas/observation.js';
 import { Routing } from '../../../src/services/replicas/routing.js';
-import { NOTHING_SEEN, SessionEntries, sessionOf, type Seen } from '../../../src/services/replicas/session-entries.js';
+import {
+  EMPTY_HISTORY,
+  SessionEntries,
+  sessionOf,
+  type SessionHistory,
+} from '../../../src/services/replicas/session-entries.js';
 import { Topology } from '../../../src/services/replicas/topology.js';
 
 /** Positions in the logs 0, 1 and so on, as in the replication domains of MariaDB. */
-const marksAt = (...indexes: number[]): Mark[] => indexes.map((index, log) => ({ log: `${log}`, writer: '1', index }));
+const marksAt = (...indexes: number[]): LogMark[] =>
+  indexes.map((index, log) => ({ log: `${log}`, writer: '1', index }));
 
-function sampleOf(writer: string, sentAt: number, position: Mark[]): Sample {
+function sampleOf(writer: string, sentAt: number, position: LogMark[]): Sample {
   const isWritable = writer === '1';
   return {
     isWritable,
@@ -25,13 +31,13 @@ function sampleOf(writer: string, sentAt: number, position: Mark[]): Sample {
  * Routes a read that starts at time 300. The replica has everything that the primary had at time 100, and has kept up
  * since in two of three logs.
  */
-function serverFor(seen: Partial<Seen>, maxAgeMs = Infinity, maxLagMs = Infinity): string | undefined {
+function serverFor(seen: Partial<SessionHistory>, maxAgeMs = Infinity, maxLagMs = Infinity): string | undefined {
   const topology = new Topology(['primary', 'replica']);
   topology.observe('primary', sampleOf('1', 100, marksAt(10, 20, 30)));
   topology.observe('primary', sampleOf('1', 200, marksAt(15, 25, 35)));
   topology.observe('replica', sampleOf('2', 210, marksAt(15, 24, 35)));
   const routing = new Routing(topology, { balancer: new PowerOfTwoChoices([]), maxFallbacks: 1, maxLagMs, nearMs: 0 });
-  return routing.choose({ startedAt: 300, seen: { ...NOTHING_SEEN, ...seen }, maxAgeMs }, false)?.node;
+  return routing.choose({ startedAt: 300, seen: { ...EMPTY_HISTORY, ...seen }, maxAgeMs }, false)?.node;
 }
 
 describe('Routing.choose', () => {

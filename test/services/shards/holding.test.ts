@@ -2,12 +2,12 @@ import { describe, expect, it, vi } from 'vitest';
 import { QuorateError } from '../../../src/base/core/errors.js';
 import { deferred } from '../../../src/base/waiting/index.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
-import { Holding } from '../../../src/services/shards/holding.js';
+import { ShardOwnership } from '../../../src/services/shards/ownership.js';
 
 function hold(run: () => unknown = () => {}) {
   const session = new AbortController();
   const rules = { run, drainMs: 100, clock: new VirtualClock(), report: vi.fn(), failed: vi.fn() };
-  const holding = new Holding(
+  const holding = new ShardOwnership(
     { shard: 1, key: 'k', token: 1n },
     { signal: session.signal, requireValid: () => {} } as never,
     rules,

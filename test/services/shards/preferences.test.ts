@@ -4,7 +4,7 @@ import { QuorateError } from '../../../src/entries/core.js';
 import type { OwnedShard } from '../../../src/entries/shards.js';
 import { storeGroups, type GroupMember } from '../../../src/entries/stream.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
-import { Failures } from '../../../src/services/shards/failures.js';
+import { ShardFailures } from '../../../src/services/shards/failures.js';
 import { planPreferred, type Preferences } from '../../../src/services/shards/plan.js';
 import { infoOf } from '../stream/samples.js';
 import { World } from './world.js';
@@ -14,7 +14,7 @@ const fail = () => Promise.reject(new Error('no disk'));
 describe('failures', () => {
   function open() {
     const clock = new VirtualClock();
-    const failures = new Failures(clock);
+    const failures = new ShardFailures(clock);
     return (gaps: number[], shard = 1): number => {
       for (const gap of gaps) {
         clock.advance(gap);

@@ -1,7 +1,7 @@
 import { describe, expect, it, vi } from 'vitest';
 import { ClosedError, type Clock } from '../../../src/entries/core.js';
 import { FinalError, storeGroups, type StreamEngine } from '../../../src/entries/stream.js';
-import { rulesOf } from '../../../src/services/stream/groups/rules.js';
+import { resolveConsumerRules } from '../../../src/services/stream/groups/rules.js';
 import { Owners } from '../coordination/owners.js';
 import { away, never, range } from '../jobs/world.js';
 import { failing, filled } from './filled.js';
@@ -524,11 +524,11 @@ describe('operating', () => {
   });
 
   it('refuses a table without a database', () => {
-    expect(() => rulesOf({ table: 'positions' }, 'id')).toThrow('database');
+    expect(() => resolveConsumerRules({ table: 'positions' }, 'id')).toThrow('database');
   });
 
   it('does not cut a first pause that is above the default of the longest', () => {
-    expect(rulesOf({ backoffMs: 90_000 }, 'id').maxBackoffMs).toBe(90_000);
+    expect(resolveConsumerRules({ backoffMs: 90_000 }, 'id').maxBackoffMs).toBe(90_000);
   });
 
   it.each(['', 'a.b', 'a/b', 'g'.repeat(49), 7])('refuses the group name %j', (name) => {

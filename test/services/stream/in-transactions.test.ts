@@ -1,7 +1,7 @@
 import { expect, it, vi } from 'vitest';
 import { QuorateError } from '../../../src/entries/core.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
-import { Batching } from '../../../src/services/stream/groups/batching.js';
+import { BatchLimiter } from '../../../src/services/stream/groups/batch-limiter.js';
 import { handleInTransactions } from '../../../src/services/stream/groups/in-transactions.js';
 import { infoOf } from './samples.js';
 import type { StoredOffset } from '../../../src/services/stream/groups/position-table.js';
@@ -18,7 +18,7 @@ function open(death: string | null = null, offsets = [3, 5, 8]) {
   const judge = vi.fn((_record: unknown, attempts: number): object => ({ death: attempts }));
   const page = { records: offsets.map((offset) => ({ offset })), next: 11 };
   const report = vi.fn();
-  const batching = new Batching(clock, report);
+  const batching = new BatchLimiter(clock, report);
   const run = {
     assignment: { partition: 0, seek: null, requireValid() {} },
     source: {
@@ -152,7 +152,7 @@ it.each([
     work().then(() => table.database.transaction(work)),
   );
   expect(await end()).toEqual(['3 to 5', '5 8 to 11']);
-  expect([batching.limit, batching.extend({})]).toEqual([limit, true]);
+  expect([batching.limit, batching.tryExtend({})]).toEqual([limit, true]);
 });
 
 it('a deadlock is blamed on a record only when there are no batches', async () => {
@@ -171,8 +171,8 @@ it('a late conflict does not change the limit of batches, which lasts ten minute
   batching.lower(1);
   batching.lower(Infinity);
   clock.advance(599_999);
-  expect(batching.extend(first)).toBe(false);
+  expect(batching.tryExtend(first)).toBe(false);
   clock.advance(1);
   batching.lower(Infinity);
-  expect([first, {}, first].map((partition) => batching.extend(partition))).toEqual([true, false, true]);
+  expect([first, {}, first].map((partition) => batching.tryExtend(partition))).toEqual([true, false, true]);
 });

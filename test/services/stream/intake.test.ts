@@ -1,18 +1,18 @@
 import { expect, it, vi } from 'vitest';
 import { deferred } from '../../../src/base/waiting/index.js';
-import { Intake } from '../../../src/services/stream/groups/intake.js';
+import { ReadLimiter } from '../../../src/services/stream/groups/read-limiter.js';
 import { nextTurn } from '../../support/next-turn.js';
 import { away, range } from '../jobs/world.js';
 
 const { signal } = new AbortController();
 
 it('a consumer reads eight pages at once, also after reads that failed or were given up', async () => {
-  const intake = new Intake(() => true);
+  const intake = new ReadLimiter(() => true);
   for (const _ of range(3)) {
     const answer = deferred();
     const leaving = new AbortController();
     const read = vi.fn(() => answer.promise);
-    const reads = Promise.allSettled(range(11).map((at) => intake.inTurn(at === 9 ? leaving.signal : signal, read)));
+    const reads = Promise.allSettled(range(11).map((at) => intake.schedule(at === 9 ? leaving.signal : signal, read)));
     leaving.abort();
     await nextTurn();
     expect(read).toHaveBeenCalledTimes(8);
@@ -23,12 +23,12 @@ it('a consumer reads eight pages at once, also after reads that failed or were g
 });
 
 it.each([true, false])('a consumer that holds 16 MiB reads on only if it is idle (busy: %s)', async (isBusy) => {
-  const intake = new Intake(() => isBusy);
+  const intake = new ReadLimiter(() => isBusy);
   const half = 'x'.repeat(2 ** 19);
   const page = [{ id: '', key: null, data: half, headers: { half }, offset: 0, time: 0, version: null }];
   const releases = range(16).map(() => intake.hold(page));
   const read = vi.fn(async () => {});
-  void intake.inTurn(signal, read);
+  void intake.schedule(signal, read);
   await nextTurn();
   expect(read).toHaveBeenCalledTimes(isBusy ? 0 : 1);
   releases[7]!();

@@ -69,7 +69,7 @@ it.each([
 ])('with records intact until 5, goes back from %i to %i', async (from, to) => {
   const { run } = open();
   run.advance(from);
-  await run.goBack();
+  await run.rewind();
   expect(run.offset).toBe(to);
 });
 
@@ -82,7 +82,7 @@ it('knows the record before a position, also of a finished page', async () => {
 
 it('takes a record for lost if it has moved or is out of range, but not in an outage', async () => {
   const { log, run } = open();
-  const has = () => run.has({ offset: 3, id: 'a' });
+  const has = () => run.serverHas({ offset: 3, id: 'a' });
   log.read
     .mockResolvedValueOnce({ records: [{ offset: 4, id: 'a' }] })
     .mockRejectedValueOnce(new QuorateError('trimmed', 'gone'))

@@ -3,8 +3,8 @@ import { describe, expect, it, vi } from 'vitest';
 import { RetryLaterError } from '../../../src/entries/jobs.js';
 import { sqliteDatabase } from '../../../src/entries/sql.js';
 import { Projection, type DeliveryIn, type GroupEngine } from '../../../src/entries/stream.js';
-import { Crashes } from '../../../src/services/stream/groups/crashes.js';
-import type { Note } from '../../../src/services/stream/groups/handover.js';
+import { CrashDetector } from '../../../src/services/stream/groups/crash-detector.js';
+import type { CommitMetadata } from '../../../src/services/stream/groups/offset-committer.js';
 import { resume } from '../../../src/services/stream/groups/resume.js';
 import { never, range } from '../jobs/world.js';
 import { filled } from './filled.js';
@@ -214,7 +214,7 @@ describe('a database that goes back', () => {
     });
   });
 
-  it.each<[number, Note, number, number[][]]>([
+  it.each<[number, CommitMetadata, number, number[][]]>([
     [9, { at: 8 }, 3, [[8, 9]]],
     [8, { at: 8 }, 8, [[3, 8]]],
     [9, { at: 2 }, 9, [[3, 9]]],
@@ -303,10 +303,10 @@ describe('a record that crashes its process', () => {
     },
   );
 
-  function open(note: Note) {
+  function open(note: CommitMetadata) {
     const { clock } = new World();
     const save = vi.fn(async () => {});
-    const crashes = new Crashes({ clock } as never, note, save);
+    const crashes = new CrashDetector({ clock } as never, note, save);
     const begin = (ageMs: number) => crashes.begin({ records: [{ time: clock.wall() - ageMs }], end: 9 } as never);
     return { clock, save, crashes, begin };
   }

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { memoryStreams } from '../../../src/entries/stream.js';
 import { RECLAIM_MS } from '../../../src/services/stream/embedded/service.js';
-import { hasRoomFor } from '../../../src/services/stream/stream-count.js';
+import { canCreateStream } from '../../../src/services/stream/stream-count.js';
 import { bareMember, LAYOUT } from './embedded/bare-member.js';
 
 const names = (count: number, suffix = '') => Array.from({ length: count }, (_, n) => `${n}${suffix}`);
@@ -12,7 +12,7 @@ it.each([
   [1000, 0, [false, true]],
 ])('counts %i streams and %i of dead letters apart', (own, dead, expected) => {
   const streams = new Map([...names(own), ...names(dead, '.g.dead')].map((name) => [name, null]));
-  expect(['s', 's.g.dead'].map((name) => hasRoomFor(name, streams))).toEqual(expected);
+  expect(['s', 's.g.dead'].map((name) => canCreateStream(name, streams))).toEqual(expected);
 });
 
 it('has room for dead letters in a full memory engine', async () => {
@@ -22,7 +22,7 @@ it('has room for dead letters in a full memory engine', async () => {
 });
 
 it('has room for dead letters on full members, once all of them read format 2', async () => {
-  const { clock, engine, info, machine, outdated, node } = await bareMember();
+  const { clock, engine, info, machine, outdatedMembers: outdated, node } = await bareMember();
   for (const name of names(999)) machine.state.streams.set(name, machine.state.find(info));
   await expect(engine.open({ ...LAYOUT, name: 'more' })).rejects.toThrow('there may be 1000 streams;');
   outdated.mockReturnValue(['b']);

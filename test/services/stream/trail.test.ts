@@ -1,5 +1,5 @@
 import { expect, it, vi } from 'vitest';
-import { Trail } from '../../../src/services/stream/trail.js';
+import { TruncationCheck } from '../../../src/services/stream/truncation-check.js';
 import { infoOf, recordOf } from './samples.js';
 
 /** A partition of 200 records in pages of two. Those from `lostFrom` on were written again, with the same ids. */
@@ -17,7 +17,7 @@ const pagesOf =
   });
 
 async function trailOf(from: number, to: number) {
-  const trail = new Trail({ caps: { reusesOffsets: true } } as never, infoOf());
+  const trail = new TruncationCheck({ caps: { reusesOffsets: true } } as never, infoOf());
   for (let next = from; next < to;) ({ next } = await trail.read(1, next, pagesOf()));
   return trail;
 }

@@ -60,8 +60,8 @@ export const branchesMutants: readonly Mutant[] = [
     name: 'a branch that was cancelled early works late',
     suite: xa,
     file: 'services/transaction/finish.ts',
-    find: "enterAtOnce(fence, cancel, ['empty'])",
-    replace: 'enterAtOnce(fence, cancel, [])',
+    find: "tryEnterFence(fence, cancel, ['empty'])",
+    replace: 'tryEnterFence(fence, cancel, [])',
   },
   {
     name: 'what triggers do during an undo stays',
@@ -116,8 +116,8 @@ export const branchesMutants: readonly Mutant[] = [
     name: 'an undo changes rows that share a part of the key',
     suite: at,
     file: 'services/transaction/at/fragments.ts',
-    find: "columns.map(of).join(' AND ')",
-    replace: "columns.map(of).join(' OR ')",
+    find: "columns.map(format).join(' AND ')",
+    replace: "columns.map(format).join(' OR ')",
   },
   {
     name: 'the end of a branch frees the rows of other transactions',
@@ -137,7 +137,7 @@ export const branchesMutants: readonly Mutant[] = [
     name: 'an undo does not look for lost triggers',
     suite: 'test/services/transaction/at/schema-watch.test.ts',
     file: 'services/transaction/at/schema-watch.ts',
-    find: 'doubts.push(...(await this.#lostTriggers(query)));',
+    find: 'warnings.push(...(await this.#lostTriggers(query)));',
     replace: '',
   },
 ];

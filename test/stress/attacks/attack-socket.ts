@@ -1,7 +1,7 @@
 import { connect, type Socket } from 'node:net';
 import { connect as connectSecurely, type ConnectionOptions } from 'node:tls';
 import { WebSocket } from 'ws';
-import { inMessages } from '../../../src/io/transport/websocket/message.js';
+import { sendInParts } from '../../../src/io/transport/websocket/message.js';
 
 /** A connection of an attack. Nothing fails: what comes after its end is lost. */
 export interface AttackSocket {
@@ -86,7 +86,7 @@ class UpgradedSocket implements AttackSocket {
     const socket = this.#socket;
     if (socket.readyState !== WebSocket.OPEN || bytes.length === 0) return;
     const sent = new Promise<void>((resolve) =>
-      inMessages(bytes, (part, last) => (last ? socket.send(part, () => resolve()) : socket.send(part))),
+      sendInParts(bytes, (part, last) => (last ? socket.send(part, () => resolve()) : socket.send(part))),
     );
     await Promise.race([this.closed, sent]);
   }

@@ -1,4 +1,4 @@
-import { KNOWN_MS } from '../../../src/services/stream/engine.js';
+import { DEDUPE_WINDOW_MS } from '../../../src/services/stream/engine.js';
 import type { Contents } from './history.js';
 
 /** The items of one delivery: so few that the shop is sometimes sold out. */
@@ -26,7 +26,7 @@ export async function readSales(records: AsyncIterable<{ data: Sale; time: numbe
   const sales: Sale[] = [];
   const publishedAt = new Map<string, number>();
   for await (const { data, time } of records) {
-    if (time - (publishedAt.get(data.order) ?? time) < KNOWN_MS) sales.push(data);
+    if (time - (publishedAt.get(data.order) ?? time) < DEDUPE_WINDOW_MS) sales.push(data);
     publishedAt.set(data.order, time);
   }
   return sales;

@@ -1,7 +1,7 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, it, vi } from 'vitest';
-import { withEngine, type EnginePlace } from '../../../src/tools/cli/engines.js';
+import { withEngine, type EngineLocation } from '../../../src/tools/cli/engines.js';
 import { natsOptions, urlOf } from '../../../src/tools/cli/store/connect.js';
 import { temporaryDirectory } from '../../io/storage/temporary-place.js';
 
@@ -12,7 +12,7 @@ async function fileWith(text: string): Promise<string> {
 }
 
 /** Runs a failing command on mock engines, and returns what happened, in order. */
-async function stepsAt(place: EnginePlace): Promise<unknown[]> {
+async function stepsAt(place: EngineLocation): Promise<unknown[]> {
   const steps: unknown[] = [];
   const open = (name: string, options: unknown): AsyncDisposable => {
     steps.push({ [name]: options });
@@ -21,7 +21,7 @@ async function stepsAt(place: EnginePlace): Promise<unknown[]> {
   await withEngine(
     place,
     {
-      kept: 'queues',
+      noun: 'queues',
       tables: ['usual', 'jobs'],
       sql: ({ prefix }) => open('sql', prefix),
       members: (options) => Promise.resolve(open('members', options)),

@@ -14,7 +14,7 @@ it('a command uses a database only if it has the tables of its prefix, and close
     [Symbol.asyncDispose]: async () => void events.push(`closed ${prefix}`),
   });
   const engines = {
-    kept: 'queues',
+    noun: 'queues',
     tables: ['usual', 'jobs'] as const,
     sql,
     app: vi.fn(),

@@ -7,7 +7,7 @@ import type { CoordinationStore } from '../../../src/services/coordination/store
 import type { Queue } from '../../../src/services/jobs/queue.js';
 import { moveJobs } from '../../../src/tools/cli/move/jobs.js';
 import { copyKeys } from '../../../src/tools/cli/move/keys.js';
-import { Remarks, tellReport } from '../../../src/tools/cli/move/report.js';
+import { Remarks, printMoveReport } from '../../../src/tools/cli/move/report.js';
 
 /** Each remark as its names and the first words of its reason. */
 const brief = (remarks: Remarks) =>
@@ -194,6 +194,6 @@ it('a report names 20 of what is left, and counts the rest', () => {
   const report = { counts: {}, summary: 'moved', left: new Remarks(), notes: new Remarks() };
   for (let n = 1; n <= 23; n++) report.left.add('is dead', String(n));
   const out = vi.fn();
-  expect(tellReport(report, false, { out, error: out })).toBe(1);
+  expect(printMoveReport(report, false, { out, error: out })).toBe(1);
   expect(out.mock.calls.join()).toMatch(/^moved\nLEFT 1, 2, .*, 20 and 3 more: is dead\n$/);
 });

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { parseStoreCommand } from '../../../src/tools/cli/store/arguments.js';
 import type { StartCommand } from '../../../src/tools/cli/store/cluster-arguments.js';
-import { asPod } from '../../../src/tools/cli/store/stateful-set.js';
+import { resolvePod } from '../../../src/tools/cli/store/stateful-set.js';
 
 const START = 'cluster start --id a --directory d';
 const POD = 'cluster start --directory d --stateful-set';
@@ -71,7 +71,7 @@ it.each([
 
 it('a pod finds its id and the founders, and keeps its secret', async () => {
   const call = parseStoreCommand(`${POD} app.test --secret-file s`.split(' '), {}) as StartCommand;
-  expect(await asPod({ ...call, statefulSet: { ...call.statefulSet, pod: 'app-4' } })).toMatchObject({
+  expect(await resolvePod({ ...call, statefulSet: { ...call.statefulSet, pod: 'app-4' } })).toMatchObject({
     id: 'app-4',
     store: { secretFile: 's', members: { 'app-2': 'app-2.app.test:4100', 'app-4': 'app-4.app.test:4100' } },
   });

@@ -2,15 +2,15 @@ import { expect, it } from 'vitest';
 import { memoryStore } from '../../../src/entries/coordination.js';
 import { runCommand } from '../../../src/tools/cli/run.js';
 import { eventText } from '../../../src/tools/cli/store/keys.js';
-import { asText, withoutControlCodes } from '../../../src/tools/cli/terminal.js';
+import { escapeControls, withoutControlCodes } from '../../../src/tools/cli/terminal.js';
 import { table } from '../../../src/tools/cli/text.js';
 
 it('writes out control codes, line breaks and changes of direction, and leaves other text alone', () => {
-  expect(asText('a\x1b[2J\x07\x7f\x9b\r\n\t\u202e\u2028')).toBe(
+  expect(escapeControls('a\x1b[2J\x07\x7f\x9b\r\n\t\u202e\u2028')).toBe(
     String.raw`a\u001b[2J\u0007\u007f\u009b\r\n\t\u202e\u2028`,
   );
   const plain = String.raw`é 日本 👩‍💻 "C:\new"`;
-  expect(asText(plain)).toBe(plain);
+  expect(escapeControls(plain)).toBe(plain);
 });
 
 it('keeps the values of JSON on a terminal', () => {
@@ -36,9 +36,9 @@ it('gives each event of a watch one line', async () => {
   await store.put('a\nb', 'c\td');
   const entry = (await store.get('a\nb'))!;
   const { key, revision } = entry;
-  expect(eventText({ type: 'put', entry }, asText)).toBe('put\ta\\nb\tc\\td\n');
-  expect(eventText({ type: 'delete', key, revision }, asText)).toBe('delete\ta\\nb\n');
-  expect(eventText({ type: 'resync', entries: [entry], revision }, asText)).toBe('is\ta\\nb\tc\\td\n');
+  expect(eventText({ type: 'put', entry }, escapeControls)).toBe('put\ta\\nb\tc\\td\n');
+  expect(eventText({ type: 'delete', key, revision }, escapeControls)).toBe('delete\ta\\nb\n');
+  expect(eventText({ type: 'resync', entries: [entry], revision }, escapeControls)).toBe('is\ta\\nb\tc\\td\n');
 });
 
 it('lets a value in an error neither steer the terminal nor begin a line', async () => {

@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
 import { jobText, queuesText, schedulesText } from '../../../src/tools/cli/jobs/text.js';
-import { cell, reportText } from '../../../src/tools/cli/text.js';
+import { truncateCell, reportText } from '../../../src/tools/cli/text.js';
 
 it('a cell has 60 characters at most', () => {
-  expect([60, 61].map((length) => cell('x'.repeat(length)))).toEqual(['x'.repeat(60), `${'x'.repeat(59)}…`]);
+  expect([60, 61].map((length) => truncateCell('x'.repeat(length)))).toEqual(['x'.repeat(60), `${'x'.repeat(59)}…`]);
 });
 
 it('the report of a journal says where a write was interrupted', () => {

@@ -2,8 +2,8 @@ import { beforeAll, beforeEach, expect, it } from 'vitest';
 import { isQuorateError } from '../../../src/entries/core.js';
 import { TransactionTable } from '../../../src/entries/transaction.js';
 import { runCommand } from '../../../src/tools/cli/run.js';
-import { drivers, openByFirst } from '../../../src/services/app/node/databases.js';
-import { FOR_ONE_COMMAND } from '../../../src/tools/cli/transactions/load.js';
+import { drivers, openWithFirstDriver } from '../../../src/services/app/node/databases.js';
+import { CLI_POOL_SETTINGS } from '../../../src/tools/cli/transactions/load.js';
 import type { DatabasesHere } from '../../services/transaction/databases.js';
 
 export async function quorate(...args: readonly string[]): Promise<{ code: number; out: string; error: string }> {
@@ -111,7 +111,7 @@ export function transactionCommandCases(here: DatabasesHere): void {
   /** Two drivers of SQLite in one process must not share a file. */
   async function addressFor(driver: string): Promise<string> {
     if (driver !== 'node:sqlite') return address;
-    const { database, close } = await openByFirst(drivers['sqlite:']!, address, FOR_ONE_COMMAND);
+    const { database, close } = await openWithFirstDriver(drivers['sqlite:']!, address, CLI_POOL_SETTINGS);
     await database.connection((query) => query(`VACUUM INTO '${address.slice('sqlite:'.length)}-copy'`));
     await close();
     return `${address}-copy`;
@@ -122,7 +122,11 @@ export function transactionCommandCases(here: DatabasesHere): void {
     const missing: string[] = [];
     for (const [name, open] of Object.entries(drivers[scheme]!)) {
       try {
-        const { database, close } = await openByFirst({ [name]: open }, await addressFor(name), FOR_ONE_COMMAND);
+        const { database, close } = await openWithFirstDriver(
+          { [name]: open },
+          await addressFor(name),
+          CLI_POOL_SETTINGS,
+        );
         expect(await new TransactionTable(database).list()).toHaveLength(2);
         await close();
       } catch (error) {

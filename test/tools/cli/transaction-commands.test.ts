@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import Sqlite from 'libsql';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { notLoaded } from '../../../src/base/core/optional-package.js';
+import { missingPackageError } from '../../../src/base/core/optional-package.js';
 import { openMember } from '../../../src/entries/state/node.js';
 import {
   replicatedTransactions,
@@ -13,8 +13,8 @@ import {
   TransactionTable,
 } from '../../../src/entries/transaction.js';
 import { parseTransactionCommand } from '../../../src/tools/cli/transactions/arguments.js';
-import { openByFirst } from '../../../src/services/app/node/databases.js';
-import { FOR_ONE_COMMAND } from '../../../src/tools/cli/transactions/load.js';
+import { openWithFirstDriver } from '../../../src/services/app/node/databases.js';
+import { CLI_POOL_SETTINGS } from '../../../src/tools/cli/transactions/load.js';
 import { historyText, outcomeText } from '../../../src/tools/cli/transactions/text.js';
 import { freePorts } from '../../e2e/process/free-ports.js';
 import { onSqlite } from '../../services/transaction/databases.js';
@@ -67,9 +67,9 @@ describe('quorate transactions', () => {
 
   it('names the driver that is missing', async () => {
     const missing = (name: string) => () =>
-      Promise.reject(notLoaded(name, 'a test', new Error(`Cannot find package '${name}'`)));
+      Promise.reject(missingPackageError(name, 'a test', new Error(`Cannot find package '${name}'`)));
     await expect(
-      openByFirst({ one: missing('one'), two: missing('two') }, 'one:', FOR_ONE_COMMAND),
+      openWithFirstDriver({ one: missing('one'), two: missing('two') }, 'one:', CLI_POOL_SETTINGS),
     ).rejects.toMatchObject({
       code: 'missing-package',
       message: 'this database needs the package one or two; install it beside quorate: npm install one',
@@ -110,10 +110,12 @@ it.each(['oracle://ann:hidden@bank/x', 'oracle://bank/x?password=hidden', 'host=
 );
 
 it.each([
-  [notLoaded('one', 'a test', new Error('wrong processor')), 'loading it failed: wrong processor'],
+  [missingPackageError('one', 'a test', new Error('wrong processor')), 'loading it failed: wrong processor'],
   [Object.assign(new Error('one://ann:hidden@'), { code: 'ERR_INVALID_URL' }), '--database is not a valid address'],
 ])('does not call a driver missing that fails with %s', async (failure, message) => {
-  await expect(openByFirst({ one: () => Promise.reject(failure) }, 'one:', FOR_ONE_COMMAND)).rejects.toThrow(message);
+  await expect(openWithFirstDriver({ one: () => Promise.reject(failure) }, 'one:', CLI_POOL_SETTINGS)).rejects.toThrow(
+    message,
+  );
 });
 
 it.each([

@@ -1,5 +1,5 @@
 import { expect, it, onTestFinished } from 'vitest';
-import { Absences } from '../../../src/tools/inspect/absences.js';
+import { AbsenceTracker } from '../../../src/tools/inspect/absence-tracker.js';
 import { VirtualClock } from '../../../src/tools/testing/virtual-clock.js';
 
 /** The node `a`, whose status a test sets for some seconds at a time. */
@@ -8,9 +8,9 @@ function watch(peers?: object[]) {
   let changed = (): object => ({});
   const status = () => ({ id: 'a', leader: 'a', addresses: { a: null, b: null, c: null }, ...changed() }) as never;
   const transport = peers ? { status: () => ({ peers }) as never } : null;
-  const absences = new Absences({ node: { status }, transport, clock });
+  const absences = new AbsenceTracker({ node: { status }, transport, clock });
   const events: string[] = [];
-  const stop = absences.follow(({ name }) => events.push(name));
+  const stop = absences.subscribe(({ name }) => events.push(name));
   onTestFinished(stop);
   const during = (ms: number, more: () => object): Promise<unknown> => {
     changed = more;

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { and, choose, flexible, or, weighted } from '../../../src/entries/quorum.js';
-import { howManyMayFail, viewOf, type LogStatus } from '../../../src/tools/inspect/cluster.js';
+import { howManyMayFail, clusterViewOf, type LogStatus } from '../../../src/tools/inspect/cluster.js';
 import { readLogStatus } from '../../../src/tools/inspect/log-status.js';
 
 it.each([
@@ -28,44 +28,44 @@ const away = (member: string): object => ({
 });
 
 it('says that all is well', () => {
-  const view = viewOf('log', says('a', 'b'), [says('b', 'b'), says('c', 'b')]);
+  const view = clusterViewOf('log', says('a', 'b'), [says('b', 'b'), says('c', 'b')]);
   expect(view).toMatchObject({ level: 'well', leader: 'b', mayFail: 1 });
   expect(view.verdict).toBe('All is well, and 1 more member may fail.');
 });
 
 it('warns of a clock that differs, and counts its member as well', () => {
   const problems = [{ member: 'c', reason: 'clock-differs', message: 'its clock is ahead', remedy: 'set it' }];
-  const view = viewOf('log', says('a', 'a', { problems }), [says('b', 'a'), says('c', 'a')]);
+  const view = clusterViewOf('log', says('a', 'a', { problems }), [says('b', 'a'), says('c', 'a')]);
   expect(view).toMatchObject({ level: 'warning', mayFail: 1 });
   expect(view.members[2]).toMatchObject({ state: 'well', problem: { message: 'its clock is ahead' } });
 });
 
 it('warns of damaged records on a follower, and counts it as well', () => {
   const problems = [{ member: 'c', reason: 'journal-corrupt', message: 'lost', remedy: 'trim', isRunning: true }];
-  const view = viewOf('log', says('a', 'a'), [says('b', 'a'), says('c', 'a', { problems })]);
+  const view = clusterViewOf('log', says('a', 'a'), [says('b', 'a'), says('c', 'a', { problems })]);
   expect(view).toMatchObject({ verdict: 'The cluster works, but some records are damaged.', mayFail: 1 });
 });
 
 it('counts a member as well that runs in spite of its problem', () => {
   const problems = [{ member: 'c', reason: 'other-cluster', message: 'it drops packets', remedy: '', isRunning: true }];
-  const view = viewOf('log', says('a', 'a'), [says('b', 'a'), says('c', 'a', { problems })]);
+  const view = clusterViewOf('log', says('a', 'a'), [says('b', 'a'), says('c', 'a', { problems })]);
   expect(view).toMatchObject({ level: 'warning', mayFail: 1 });
 });
 
 it('shows a member that does not advance as behind, and does not count on it', () => {
   const problems = [{ member: 'c', reason: 'not-answering', message: 'it is stuck', remedy: '', isRunning: true }];
-  const view = viewOf('log', says('a', 'a', { problems }), [says('b', 'a'), says('c', 'a')]);
+  const view = clusterViewOf('log', says('a', 'a', { problems }), [says('b', 'a'), says('c', 'a')]);
   expect(view).toMatchObject({ mayFail: 0, members: [{}, {}, { state: 'behind' }] });
 });
 
 it('says of two members that both are needed', () => {
   const two = { members: ['a', 'b'], addresses: { a: 'a:1', b: 'b:1' } };
-  const view = viewOf('log', says('a', 'a', two), [says('b', 'a', two)]);
+  const view = clusterViewOf('log', says('a', 'a', two), [says('b', 'a', two)]);
   expect(view.verdict).toBe('All is well, but the cluster stops if one member fails.');
 });
 
 it('names who is away, as the leader sees it, also to a follower that sees nothing', () => {
-  const view = viewOf('log', says('a', 'b'), [says('b', 'b', away('c'))]);
+  const view = clusterViewOf('log', says('a', 'b'), [says('b', 'b', away('c'))]);
   expect(view).toMatchObject({ level: 'warning', mayFail: 0 });
   expect(view.verdict).toBe('The cluster works without c, but stops if one more fails.');
   expect(view.members.find(({ id }) => id === 'c')).toMatchObject({
@@ -75,7 +75,7 @@ it('names who is away, as the leader sees it, also to a follower that sees nothi
 });
 
 it('says that the cluster stands still while no member leads', () => {
-  const view = viewOf('log', says('a', null), [says('b', null), says('c', null)]);
+  const view = clusterViewOf('log', says('a', null), [says('b', null), says('c', null)]);
   expect(view).toMatchObject({ level: 'down', leader: null, mayFail: 0 });
   expect(view.verdict).toBe('The cluster is down: there is no leader.');
 });
@@ -85,14 +85,14 @@ it('says that the cluster stands still without a majority', () => {
     ...members.slice(1).map((member) => ({ member, message: 'away' })),
     { member: 'a', reason: 'no-majority' },
   ];
-  expect(viewOf('log', says('a', null, { problems }), []).verdict).toBe(
+  expect(clusterViewOf('log', says('a', null, { problems }), []).verdict).toBe(
     'The cluster is down: only 1 of 3 voting members is well.',
   );
 });
 
 it('believes the most members about who leads, and that one itself above all', () => {
-  expect(viewOf('log', says('a', 'a'), [says('b', 'c'), says('c', 'c')]).leader).toBe('c');
-  expect(viewOf('log', says('a', 'c'), [says('b', 'c'), says('c', null)]).leader).toBeNull();
+  expect(clusterViewOf('log', says('a', 'a'), [says('b', 'c'), says('c', 'c')]).leader).toBe('c');
+  expect(clusterViewOf('log', says('a', 'c'), [says('b', 'c'), says('c', null)]).leader).toBeNull();
 });
 
 it('does not count a member that is sent a snapshot', () => {
@@ -100,7 +100,7 @@ it('does not count a member that is sent a snapshot', () => {
     { id: 'a', lag: 0, flow: 'replicate' },
     { id: 'c', lag: 9000, flow: 'snapshot' },
   ];
-  const view = viewOf('log', says('b', 'b', { peers }), [says('a', 'b'), says('c', 'b')]);
+  const view = clusterViewOf('log', says('b', 'b', { peers }), [says('a', 'b'), says('c', 'b')]);
   expect(view).toMatchObject({ level: 'warning', mayFail: 0 });
   expect(view.members.map(({ id, state, lag }) => [id, state, lag])).toEqual([
     ['a', 'well', 0],
@@ -110,7 +110,7 @@ it('does not count a member that is sent a snapshot', () => {
 });
 
 it('warns while the members change', () => {
-  expect(viewOf('log', says('a', 'a', { joint: true }), [])).toMatchObject({ level: 'warning', mayFail: 0 });
+  expect(clusterViewOf('log', says('a', 'a', { joint: true }), [])).toMatchObject({ level: 'warning', mayFail: 0 });
 });
 
 it('does not stumble over what another member or version sends', () => {
@@ -128,7 +128,7 @@ it('says since when a member is away, by the earliest time that is known, and on
   });
   const [first, later] = ['2026-01-01T10:00:00.000Z', '2026-01-01T11:00:00.000Z'];
   const sinceOf = (more: object): unknown =>
-    viewOf('log', noting('a', first, {}), [noting('b', later, more)]).members[2]!.awaySince;
+    clusterViewOf('log', noting('a', first, {}), [noting('b', later, more)]).members[2]!.awaySince;
   expect([sinceOf(away('c')), sinceOf({})]).toEqual([first, undefined]);
 });
 
@@ -136,7 +136,7 @@ it.each([
   ['not-a-member', 'is not a member'],
   ['failed', 'has failed'],
 ])('takes no member for well when the only one that answers says %s', (reason, is) => {
-  const view = viewOf('log', says('a', 'b', { problems: [{ member: 'a', reason }] }), []);
+  const view = clusterViewOf('log', says('a', 'b', { problems: [{ member: 'a', reason }] }), []);
   expect(view).toMatchObject({ level: 'down', leader: null, mayFail: 0 });
   expect(view.verdict).toContain(`a ${is} and cannot see the cluster.`);
   expect(view.members.slice(1)).toMatchObject([
@@ -147,7 +147,7 @@ it.each([
 
 it('shows on the page of a removed member what a member sees', () => {
   const removed = says('d', null, { problems: [{ member: 'd', reason: 'not-a-member' }] });
-  const view = viewOf('log', removed, [says('a', null, away('c')), says('b', null, away('c'))]);
+  const view = clusterViewOf('log', removed, [says('a', null, away('c')), says('b', null, away('c'))]);
   expect(view.members.map(({ state }) => state)).toEqual(['well', 'well', 'away']);
   expect(view.verdict).toBe('d is not a member. The cluster is down: there is no leader.');
 });
@@ -158,17 +158,17 @@ it.each([
   [800, null, 'All is well, and 1 more member may fail.'],
 ])('judges a store that holds %i of %s bytes', (bytes, maxBytes, verdict) => {
   const store = { keys: 3, bytes, maxBytes };
-  expect(viewOf('log', says('a', 'b'), [{ ...says('b', 'b'), store }])).toMatchObject({ store, verdict });
+  expect(clusterViewOf('log', says('a', 'b'), [{ ...says('b', 'b'), store }])).toMatchObject({ store, verdict });
 });
 
 it('learners do not count towards how many members may fail', () => {
   const status = { id: 'a', leader: 'a', members: ['a', 'b', 'c'], learners: ['d'] };
-  expect(viewOf('log', readLogStatus({ log: { status } }, 'log')!, []).mayFail).toBe(1);
+  expect(clusterViewOf('log', readLogStatus({ log: { status } }, 'log')!, []).mayFail).toBe(1);
 });
 
 it('says that half of the voters are no majority, whatever the learners do', () => {
   const problems = ['c', 'd'].map((member) => ({ member, reason: 'not-listening' }));
-  const view = viewOf('log', says('a', 'a', { members: [...members, 'd'], learners: ['e'], problems }), []);
+  const view = clusterViewOf('log', says('a', 'a', { members: [...members, 'd'], learners: ['e'], problems }), []);
   expect(view.verdict).toBe('The cluster is down: only 2 of 4 voting members are well.');
 });
 
@@ -177,16 +177,16 @@ it.each([
   ['c', 1],
 ])('with a and b in sync and %s away, %i more may fail', (gone, mayFail) => {
   const primary = { ...says('a', 'a', away(gone)), inSync: { members: ['a', 'b'], mayFail: 1 } };
-  expect(viewOf('log', primary, [])).toMatchObject({ level: 'warning', mayFail });
+  expect(clusterViewOf('log', primary, [])).toMatchObject({ level: 'warning', mayFail });
 });
 
 it('warns on the page of a removed member, though the cluster is well', () => {
   const removed = says('d', null, { problems: [{ member: 'd', reason: 'not-a-member' }] });
-  expect(viewOf('log', removed, [says('a', 'a')]).level).toBe('warning');
+  expect(clusterViewOf('log', removed, [says('a', 'a')]).level).toBe('warning');
 });
 
 it('needs no majority of backups, and shows those that are not in sync as behind', () => {
-  expect(viewOf('log', says('a', 'a', { inSync: ['a'], mayFail: 0 }), [])).toMatchObject({
+  expect(clusterViewOf('log', says('a', 'a', { inSync: ['a'], mayFail: 0 }), [])).toMatchObject({
     level: 'warning',
     members: [{ state: 'well' }, { state: 'behind' }, { state: 'behind' }],
   });
@@ -197,11 +197,11 @@ it.each([
   ['b', 'without b'],
 ])('says that a primary which finds %s unreachable works %s', (member, verdict) => {
   const primary = says('a', 'a', { inSync: members, mayFail: 0, problems: [{ member, reason: 'unreachable' }] });
-  expect(viewOf('log', primary, [])).toMatchObject({ mayFail: 0, verdict: expect.stringContaining(verdict) });
+  expect(clusterViewOf('log', primary, [])).toMatchObject({ mayFail: 0, verdict: expect.stringContaining(verdict) });
 });
 
 it('does not count a member for which an entry is too large', () => {
-  expect(viewOf('log', says('a', 'a', { peers: [{ id: 'c', tooLargeIndex: 7 }] }), []).mayFail).toBe(0);
+  expect(clusterViewOf('log', says('a', 'a', { peers: [{ id: 'c', tooLargeIndex: 7 }] }), []).mayFail).toBe(0);
 });
 
 it('reads what is valid of the times, peers and sizes that a member sends', () => {
@@ -224,5 +224,5 @@ it.each([
 ])('judges by quorums of %s, case %#', (_, phase2, missing, level, mayFail) => {
   const problems = Array.from(missing, (member) => ({ member, reason: 'not-listening' }));
   const own = says('a', 'a', { problems, quorums: flexible({ phase2 }) });
-  expect(viewOf('log', own, [])).toMatchObject({ level, mayFail });
+  expect(clusterViewOf('log', own, [])).toMatchObject({ level, mayFail });
 });

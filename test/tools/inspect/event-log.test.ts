@@ -1,10 +1,10 @@
 import { expect, it } from 'vitest';
 import { VirtualClock } from '../../../src/entries/testing.js';
 import { EventStreams, MAX_STREAMS } from '../../../src/tools/inspect/event-streams.js';
-import { EventLog, KEPT_EVENTS, readEvents, SHARED_EVENTS } from '../../../src/tools/inspect/events.js';
+import { EventLog, MAX_RETAINED_EVENTS, readEvents, SHARED_EVENTS } from '../../../src/tools/inspect/events.js';
 
 const EVENT = { name: 'changed', message: 'it changed' };
-const LAST = KEPT_EVENTS + 37;
+const LAST = MAX_RETAINED_EVENTS + 37;
 
 function fullLog(): EventLog {
   const log = new EventLog(new VirtualClock());
@@ -51,7 +51,7 @@ it('a long message is cut', () => {
 
 it('a stream whose reader has already left ends after all kept events', async () => {
   const body = new EventStreams(fullLog(), new VirtualClock()).open(0, AbortSignal.abort());
-  expect((await new Response(body).text()).match(/^id: /gm)).toHaveLength(KEPT_EVENTS);
+  expect((await new Response(body).text()).match(/^id: /gm)).toHaveLength(MAX_RETAINED_EVENTS);
 });
 
 it('a cancelled stream frees its place, and is not written to again', async () => {

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { inspect, type Inspection, type Part, type PartEvent } from '../../../src/entries/inspect.js';
 import { MAX_QUEUED, MAX_STREAMS } from '../../../src/tools/inspect/event-streams.js';
-import { KEPT_EVENTS } from '../../../src/tools/inspect/events.js';
+import { MAX_RETAINED_EVENTS } from '../../../src/tools/inspect/events.js';
 import { VirtualTime } from '../../support/virtual-time.js';
 import { ask } from './ask.js';
 
@@ -75,9 +75,9 @@ it('goes on giving signs of life while nothing happens', async () => {
 it('keeps the last events only', async () => {
   const { part, tell } = telling();
   const inspection = inspect({ part });
-  for (let i = 0; i <= KEPT_EVENTS; i++) tell('one');
+  for (let i = 0; i <= MAX_RETAINED_EVENTS; i++) tell('one');
   const events = (await ask(inspection, '/events')).json;
-  expect([events.length, events[0].id]).toEqual([KEPT_EVENTS, 2]);
+  expect([events.length, events[0].id]).toEqual([MAX_RETAINED_EVENTS, 2]);
 });
 
 it('ends the stream of a reader that is too slow, which can come back with the last event that it has', async () => {

@@ -275,7 +275,7 @@ describe('a log of your own', () => {
     expect(node.transferLeadership.mock.lastCall![0]).toBe('c');
   });
 
-  const partOf = (node: object, more = {}) => logKind.complete(Object.assign(node, more), new VirtualClock())!;
+  const partOf = (node: object, more = {}) => logKind.extend(Object.assign(node, more), new VirtualClock())!;
   const { signal } = new AbortController();
 
   it('is ready as a pod once it has its role, even that of a learner', async () => {
@@ -348,13 +348,13 @@ it('shows a service whose entry is not JSON', async () => {
 });
 
 it('gives no verdict on a fleet that has not read its store', () => {
-  expect(supervisorKind.complete({ status: () => null, deploy() {} }, new VirtualClock())!.verdict!()).toBeNull();
+  expect(supervisorKind.extend({ status: () => null, deploy() {} }, new VirtualClock())!.verdict!()).toBeNull();
 });
 
 it('shows 500 members of a group, tells who has failed, and is not live after its own failure', () => {
   const methods = { join() {}, leave() {}, setMetadata() {}, members: () => Array(501).fill({}) };
   const group = Object.assign(new EventEmitter(), methods, { status: () => ({ failed: new Error('broken') }) });
-  const part = membershipKind.complete(group, new VirtualClock())!;
+  const part = membershipKind.extend(group, new VirtualClock())!;
   const listener = vi.fn();
   part.events!(listener);
   group.emit('failed', { name: 'b' });

@@ -100,7 +100,7 @@ it('says the version of the package that each member runs', async () => {
 it('removes a member that the majority needs only by force', async () => {
   const cluster = await StateCluster.start(state);
   const member = cluster.leader!;
-  const command = logKind.complete(member, cluster.clock)!.commands!['remove-member']!;
+  const command = logKind.extend(member, cluster.clock)!.commands!['remove-member']!;
   const [dead, id] = [...cluster.replicas.keys()].filter((other) => other !== member.transport.id);
   await cluster.crash(dead!);
   const remove = (more: object): Promise<unknown> =>

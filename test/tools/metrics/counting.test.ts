@@ -1,15 +1,15 @@
 import { expect, it, vi } from 'vitest';
 import { QuorateError } from '../../../src/entries/core.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
-import { keepCounting } from '../../../src/tools/metrics/collectors/counting.js';
+import { countInBackground } from '../../../src/tools/metrics/collectors/counting.js';
 
 async function counting() {
   const clock = new VirtualClock();
   const end = new AbortController();
   const count = vi.fn(() => Promise.resolve({ at: clock.now() }));
   const onError = vi.fn();
-  const read = keepCounting(
-    { call: 'test', what: 'jobs', engine: 'mock', count },
+  const read = countInBackground(
+    { call: 'test', label: 'jobs', engine: 'mock', count },
     { clock, onError, everyMs: 70, signal: end.signal },
   );
   await clock.run(3);

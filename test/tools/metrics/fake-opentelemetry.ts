@@ -1,4 +1,4 @@
-import type { UsedApi } from '../../../src/tools/metrics/opentelemetry/api.js';
+import type { OtelApi } from '../../../src/tools/metrics/opentelemetry/api.js';
 
 const SHARED = Symbol.for('opentelemetry.js.api.1');
 
@@ -16,7 +16,7 @@ export class FakeOpenTelemetry {
   readonly #callbacks = new Map<string, () => void>();
   #active: Context = {};
 
-  readonly api: UsedApi = {
+  readonly api: OtelApi = {
     metrics: {
       getMeterProvider: () => this.#provider,
       getMeter: () => ({

@@ -9,7 +9,7 @@ import {
   type AgentOptions,
   type ProgramStatus,
 } from '../../../src/entries/supervisor.js';
-import { remainsOf } from '../../../src/tools/supervisor/run/processes.js';
+import { processTreeOf } from '../../../src/tools/supervisor/run/processes.js';
 
 /** Agents of the tests of a file, each of which ends with its programs. */
 export class Agents {
@@ -72,5 +72,5 @@ export function outputOf(run: string): string {
 export function leftOf(run: string): number {
   const [boot = '', pid, ...fields] = readFileSync(join(run, 'process'), 'utf8').split(' ');
   const startTicks = fields[fields.indexOf('(sh)') + 20]!;
-  return remainsOf({ boot, pid: Number(pid), startTicks }, `QUORATE_RUN=${run}`).length;
+  return processTreeOf({ boot, pid: Number(pid), startTicks }, `QUORATE_RUN=${run}`).length;
 }

@@ -1,10 +1,10 @@
 import { expect, it } from 'vitest';
 import {
-  confirmed,
+  confirmChange,
   firstRecord,
   keyOf,
   startOf,
-  withWanted,
+  withTarget,
   type ChangeMember,
 } from '../../../src/tools/supervisor/rollout/changes.js';
 
@@ -42,16 +42,16 @@ it.each([
   [{ isReady: false, isAway: true }, '0'],
   [{ isReady: false, cannotWait: true }, '0'],
 ])('a member with %j begins with change %s', (facts, b) => {
-  expect(withWanted(FIRST, NEW, members(facts)).versions).toEqual({ a: '0', b, c: '0' });
+  expect(withTarget(FIRST, NEW, members(facts)).versions).toEqual({ a: '0', b, c: '0' });
 });
 
 it('the first version restarts nothing once another is deployed', () => {
-  expect(withWanted(FIRST, { ...NEW, isDeployed: true }, members()).rollout).toBeNull();
+  expect(withTarget(FIRST, { ...NEW, isDeployed: true }, members()).rollout).toBeNull();
 });
 
 it('a change that is under way does not begin again', () => {
-  const record = withWanted(FIRST, NEW, members());
-  expect(withWanted(record, NEW, members())).toEqual(record);
+  const record = withTarget(FIRST, NEW, members());
+  expect(withTarget(record, NEW, members())).toEqual(record);
 });
 
 it.each([
@@ -61,22 +61,22 @@ it.each([
   ['0', { isAway: true }, '1'],
   ['0', { cannotWait: true }, '1'],
 ])('when the last member has change %s and %j, the way back leads to change %s', (b, facts, base) => {
-  const record = { ...withWanted(FIRST, NEW, members()), versions: { a: '1', b, c: '1' } };
-  expect(confirmed(record, members(facts)).deployed).toBe(base);
-  const next = withWanted(record, { ...NEW, starts: { web: { ...OLD, version: '3' } } }, members(facts));
+  const record = { ...withTarget(FIRST, NEW, members()), versions: { a: '1', b, c: '1' } };
+  expect(confirmChange(record, members(facts)).deployed).toBe(base);
+  const next = withTarget(record, { ...NEW, starts: { web: { ...OLD, version: '3' } } }, members(facts));
   expect(next.rollout).toMatchObject({ to: '2', from: { a: base, b: base, c: base } });
 });
 
 it('a change is not confirmed while all its members are away', () => {
-  const record = withWanted(FIRST, NEW, members());
+  const record = withTarget(FIRST, NEW, members());
   const away = members().map((member) => ({ ...member, isAway: true }));
-  expect(confirmed(record, away)).toBe(record);
+  expect(confirmChange(record, away)).toBe(record);
 });
 
 it('a member that still has the wanted options takes part in the next try, and keeps its way back', () => {
-  const begun = withWanted(FIRST, NEW, members());
+  const begun = withTarget(FIRST, NEW, members());
   const record = { ...begun, versions: { a: '1' }, rollout: { ...begun.rollout!, phase: 'reverted' as const } };
-  expect(withWanted(record, NEW, members())).toMatchObject({
+  expect(withTarget(record, NEW, members())).toMatchObject({
     versions: { a: '2', b: '0' },
     rollout: { from: { a: '0' } },
   });

@@ -4,7 +4,7 @@ import { inspect } from 'node:util';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { Mailbox, readJson } from '../../../src/tools/supervisor/agent/state-files.js';
 import { NOTIFY_VARIABLE, notifySupervisor, parseNotice } from '../../../src/tools/supervisor/notify.js';
-import { startedAs } from '../../../src/tools/supervisor/run/launch.js';
+import { readClaim } from '../../../src/tools/supervisor/run/launch.js';
 import { limitOutput, RunFolders } from '../../../src/tools/supervisor/run/run-folders.js';
 import { Agents } from './agents.js';
 
@@ -112,9 +112,9 @@ it('a run has no process until its line is whole', () => {
   const run = agents.folder();
   const start = `boot 7 (sh) S ${'1 '.repeat(18)}12`;
   writeFileSync(join(run, 'process'), start);
-  expect(startedAs(run)).toBeNull();
+  expect(readClaim(run)).toBeNull();
   writeFileSync(join(run, 'process'), `${start}34 0\n`);
-  expect(startedAs(run)).toEqual({ boot: 'boot', pid: 7, startTicks: '1234' });
+  expect(readClaim(run)).toEqual({ boot: 'boot', pid: 7, startTicks: '1234' });
 });
 
 it('a status of several lines is told as one', () => {

@@ -1,7 +1,7 @@
 import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 import { describe, expect, it } from 'vitest';
-import { parseStat, remainsOf } from '../../../src/tools/supervisor/run/processes.js';
+import { parseStat, processTreeOf } from '../../../src/tools/supervisor/run/processes.js';
 
 /** A line of `/proc/PID/stat`. */
 function stat(name: string, state = 'S'): string {
@@ -43,7 +43,7 @@ describe('the remains of a process', () => {
     });
     syncBuiltinESMExports();
     try {
-      return remainsOf({ pid: BASE, startTicks: '22', boot }, 'RUN=1').map(({ pid }) => pid - BASE);
+      return processTreeOf({ pid: BASE, startTicks: '22', boot }, 'RUN=1').map(({ pid }) => pid - BASE);
     } finally {
       Object.assign(fs, { readdirSync, readFileSync });
       syncBuiltinESMExports();

@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
-import { growingWaits } from '../../../src/tools/supervisor/restarts/growing-waits.js';
+import { createRestartBackoff } from '../../../src/tools/supervisor/restarts/restart-backoff.js';
 import { Intensity } from '../../../src/tools/supervisor/restarts/intensity.js';
 import { Supervision, type SupervisionRules } from '../../../src/tools/supervisor/restarts/supervision.js';
 
 const CRASH = { code: 1, signal: null };
 
-function waitsOf(options: Parameters<typeof growingWaits>[0], count: number): number[] {
-  const waits = growingWaits(options);
+function waitsOf(options: Parameters<typeof createRestartBackoff>[0], count: number): number[] {
+  const waits = createRestartBackoff(options);
   return Array.from({ length: count }, (_, i) => waits(i + 1));
 }
 
@@ -28,12 +28,12 @@ describe('waits before a restart', () => {
   });
 
   it('end their calculation also where they do not grow, after any number of restarts', () => {
-    expect(growingWaits({ firstMs: 1, factor: 1.5 })(1e9)).toBe(1);
-    expect(growingWaits({ factor: 1 })(1e9)).toBe(1000);
+    expect(createRestartBackoff({ firstMs: 1, factor: 1.5 })(1e9)).toBe(1);
+    expect(createRestartBackoff({ factor: 1 })(1e9)).toBe(1000);
   });
 
   it.each([{ firstMs: 0 }, { factor: 0.5 }, { firstMs: 10, maxMs: 9 }, { atOnce: -1 }])('refuse %j', (options) => {
-    expect(() => growingWaits(options)).toThrow(/^waits\./);
+    expect(() => createRestartBackoff(options)).toThrow(/^waits\./);
   });
 });
 
@@ -55,7 +55,7 @@ class Trial {
   now = 0;
 
   constructor(rules: Partial<SupervisionRules> = {}, restart: 'permanent' | 'transient' | 'temporary' = 'permanent') {
-    const waits = growingWaits({ atOnce: 0 });
+    const waits = createRestartBackoff({ atOnce: 0 });
     this.supervision = new Supervision({ strategy: 'one', waits, resetMs: 60_000, giveUp: undefined, ...rules });
     this.supervision.set(
       ['a', 'b', 'c'].map((name) => ({ name, restart })),
@@ -152,7 +152,7 @@ describe('a supervision', () => {
   });
 
   it('slows down a program that always ends three seconds after its start, also when it ran for a day before', () => {
-    const trial = new Trial({ waits: growingWaits({ firstMs: 10_000, maxMs: 300_000 }) });
+    const trial = new Trial({ waits: createRestartBackoff({ firstMs: 10_000, maxMs: 300_000 }) });
     trial.settle();
     trial.wait(86_400_000);
     const waits = Array.from({ length: 5 }, () => {

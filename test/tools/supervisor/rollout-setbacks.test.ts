@@ -46,7 +46,7 @@ it.each(['a', 'b', 'c'])('crashes of %s undo an upgrade that has reached all mem
 
 it('each member goes back to the version that it had', () => {
   const rollout = begin();
-  rollout.goBack('aborted', 0);
+  rollout.rollBack('aborted', 0);
   const steps = ['abc', 'bc', 'c'].flatMap((upgraded) => rollout.next(members(upgraded), 0));
   expect(steps.map(({ name, version }) => [name, version])).toEqual(Object.entries(FROM));
 });
@@ -60,7 +60,7 @@ it.each([
   ['ends', '', 'reverted', false],
 ])('a rollback %s after readyMs if a member stays unready and %j are left', (_, left, phase, isStuck) => {
   const rollout = begin();
-  rollout.goBack('aborted', 1000);
+  rollout.rollBack('aborted', 1000);
   const states = [1299, 1300].map((now) => {
     rollout.next(members(left, 'a'), now);
     return [rollout.record.phase, rollout.isStuckAt(now)];

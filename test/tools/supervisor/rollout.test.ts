@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import {
   checkRollout,
-  howManyAtOnce,
+  batchSize,
   judge,
-  moreMayFail,
+  failureTolerance,
   Rollout,
   type Measure,
   type RolloutMember,
@@ -35,7 +35,7 @@ describe('how many more members may fail', () => {
     [2, 2, 1],
     [1, 2, 0],
   ])('with %i of %i ready: %i', (ready, count, spare) => {
-    expect(moreMayFail(Array.from({ length: count }, (_, i) => ({ isReady: i < ready })))).toBe(spare);
+    expect(failureTolerance(Array.from({ length: count }, (_, i) => ({ isReady: i < ready })))).toBe(spare);
   });
 });
 
@@ -109,12 +109,12 @@ describe('a rollout', () => {
   it('goes back when a gate says bad a minute after all were upgraded', () => {
     const trial = new Trial(true);
     const after = (seconds: number): string => {
-      trial.rollout.measured('good');
+      trial.rollout.recordVerdict('good');
       return trial.after(seconds);
     };
     const steps = [after(0), after(0), after(60), after(0), after(10), after(0), after(60)];
     expect(steps.filter((step) => step.includes('='))).toEqual(['a=2', 'c=2', 'b=2']);
-    trial.rollout.measured('bad');
+    trial.rollout.recordVerdict('bad');
     expect([trial.after(0), trial.after(0), trial.after(0), trial.after(0)]).toEqual(['a=1', 'c=1', 'b=1', 'reverted']);
     expect(trial.rollout.record.reason).toBe('the gate reported that it is bad');
   });
@@ -123,7 +123,7 @@ describe('a rollout', () => {
     const trial = new Trial(true);
     trial.after(0);
     for (let i = 0; i < 100; i++) {
-      trial.rollout.measured('unknown');
+      trial.rollout.recordVerdict('unknown');
       expect(trial.after(60)).toBe('the gate, which cannot say yet whether it is good');
     }
     expect(trial.rollout.record.phase).toBe('forward');
@@ -132,11 +132,11 @@ describe('a rollout', () => {
   it('counts only the time in which the gate says good', () => {
     const trial = new Trial(true);
     trial.after(0);
-    trial.rollout.measured('good');
+    trial.rollout.recordVerdict('good');
     trial.after(0);
-    trial.rollout.measured('unknown');
+    trial.rollout.recordVerdict('unknown');
     trial.after(59);
-    trial.rollout.measured('good');
+    trial.rollout.recordVerdict('good');
     expect(trial.after(1)).toBe('a to run well for 60000 ms');
     expect(trial.after(60)).toBe('c=2');
   });
@@ -144,7 +144,7 @@ describe('a rollout', () => {
   it('is shown as stuck when nothing has changed for ten minutes', () => {
     const trial = new Trial(true);
     trial.after(0);
-    trial.rollout.measured('unknown');
+    trial.rollout.recordVerdict('unknown');
     trial.after(599);
     expect(trial.rollout.isStuckAt(trial.now)).toBe(false);
     trial.after(1);
@@ -163,7 +163,7 @@ describe('a rollout', () => {
     const trial = new Trial();
     trial.change('d', { ...trial.members.a!, name: 'd', isReady: false });
     expect(trial.after(0)).toBe('d=2');
-    trial.rollout.goBack('an operator aborted it', trial.now);
+    trial.rollout.rollBack('an operator aborted it', trial.now);
     expect(trial.after(0)).toBe('d=1');
   });
 
@@ -191,7 +191,7 @@ describe('a rollout', () => {
   it('keeps a majority also on its way back', () => {
     const trial = new Trial();
     for (const seconds of [0, 0, 60, 0, 10]) trial.after(seconds);
-    trial.rollout.goBack('an operator aborted it', trial.now);
+    trial.rollout.rollBack('an operator aborted it', trial.now);
     expect(trial.after(0, false)).toBe('a=1');
     expect(trial.after(0)).toBe('a to be ready, before c can be stopped');
   });
@@ -202,7 +202,7 @@ describe('a rollout', () => {
     trial.after(0);
     trial.after(0);
     trial.after(60); // c
-    trial.rollout.goBack('an operator aborted it', trial.now);
+    trial.rollout.rollBack('an operator aborted it', trial.now);
     expect(trial.after(0, false)).toBe('a=1');
     expect(trial.after(29)).toBe('a to be ready, before c can be stopped');
     expect(trial.after(1)).toBe('c=1');
@@ -220,7 +220,7 @@ describe('a rollout', () => {
   it('is shown as reverted once it was aborted and undone, and not as progressing', () => {
     const trial = new Trial();
     trial.after(0);
-    trial.rollout.goBack('an operator aborted it', trial.now);
+    trial.rollout.rollBack('an operator aborted it', trial.now);
     trial.after(0);
     trial.after(0);
     expect(trial.rollout.record.phase).toBe('reverted');
@@ -266,7 +266,7 @@ describe('maxUnavailable', () => {
   }
 
   it('rounds 25% of 1 3 4 5 10 down as Kubernetes does, and takes 1 for 0', () => {
-    expect([1, 3, 4, 5, 10].map((members) => howManyAtOnce('25%', members))).toEqual([1, 1, 1, 1, 2]);
+    expect([1, 3, 4, 5, 10].map((members) => batchSize('25%', members))).toEqual([1, 1, 1, 1, 2]);
   });
 
   it.each([
@@ -299,7 +299,7 @@ describe('maxUnavailable', () => {
   it('holds on the way back', () => {
     const trial = trialOf('defg', 2);
     stepsOf(trial);
-    trial.rollout.goBack('an operator aborted it', trial.now);
+    trial.rollout.rollBack('an operator aborted it', trial.now);
     expect(stepsOf(trial)).toBe('ac de fg b');
   });
 

@@ -7,8 +7,8 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { systemClock } from '../../../src/base/core/system.js';
 import { checkPrograms, type ProgramOptions } from '../../../src/tools/supervisor/agent/options.js';
 import { SupervisedProgram } from '../../../src/tools/supervisor/agent/supervised-program.js';
-import { claimOf, launch, NOT_CLAIMED } from '../../../src/tools/supervisor/run/launch.js';
-import { remainsOf } from '../../../src/tools/supervisor/run/processes.js';
+import { resolveClaim, launch, NOT_CLAIMED } from '../../../src/tools/supervisor/run/launch.js';
+import { processTreeOf } from '../../../src/tools/supervisor/run/processes.js';
 import { Agents, outputOf, shell } from './agents.js';
 
 const agents = new Agents();
@@ -40,17 +40,17 @@ describe('a supervised program', () => {
     await once(server, 'listening');
     const program = supervised({ ready: `http://127.0.0.1:${(server.address() as AddressInfo).port}/` });
     const stop = await start(program);
-    await expect.poll(() => program.look(OUTPUT_BYTES), PATIENT).toBe(true);
+    await expect.poll(() => program.poll(OUTPUT_BYTES), PATIENT).toBe(true);
     await stop();
     await start(program);
-    expect(program.look(OUTPUT_BYTES)).toBe(false);
+    expect(program.poll(OUTPUT_BYTES)).toBe(false);
   });
 
   it('does not lead once it has ended', async () => {
     const program = supervised({});
     const stop = await start(program);
     writeFileSync(join(program.run!.directory, 'notice'), 'LEADER=1\n');
-    program.look(OUTPUT_BYTES);
+    program.poll(OUTPUT_BYTES);
     expect(program.notice.leader).toBe(true);
     await stop();
     expect(program.notice.leader).toBe(false);
@@ -59,9 +59,9 @@ describe('a supervised program', () => {
   it('is ready by its start only until it says that it is not', async () => {
     const program = supervised({ ready: 'started' });
     await start(program);
-    expect(program.look(OUTPUT_BYTES)).toBe(true);
+    expect(program.poll(OUTPUT_BYTES)).toBe(true);
     writeFileSync(join(program.run!.directory, 'notice'), 'READY=0\n');
-    expect(program.look(OUTPUT_BYTES)).toBe(false);
+    expect(program.poll(OUTPUT_BYTES)).toBe(false);
   });
 
   it('is outdated when it should run in another folder', async () => {
@@ -85,14 +85,14 @@ describe('a supervised program', () => {
     const program = supervised({});
     await start(program);
     const id = program.run!.id!;
-    expect(remainsOf(id, 'NO=mark')).toHaveLength(1);
-    expect(remainsOf({ ...id, boot: 'another start of the machine' }, 'NO=mark')).toEqual([]);
+    expect(processTreeOf(id, 'NO=mark')).toHaveLength(1);
+    expect(processTreeOf({ ...id, boot: 'another start of the machine' }, 'NO=mark')).toEqual([]);
   });
 });
 
 it('a run that the next agent found without a process never starts', async () => {
   const directory = agents.folder();
-  expect(claimOf(directory)).toBeNull();
+  expect(resolveClaim(directory)).toBeNull();
   const child = launch({ directory, command: ['true'], cwd: directory, env: {} });
   expect(await once(child, 'exit')).toEqual([NOT_CLAIMED, null]);
 });

@@ -43,7 +43,7 @@ it('a run goes on after a hold that fails, and the next agent knows it from othe
   await expect.poll(() => run.id, { interval: 2 }).not.toBeNull();
   const id = run.id!;
   expect(() =>
-    run.hold(() => {
+    run.suspendDuring(() => {
       throw new Error('full');
     }),
   ).toThrow('full');

@@ -4,7 +4,7 @@ import { syncBuiltinESMExports } from 'node:module';
 import { join } from 'node:path';
 import { expect, it, vi } from 'vitest';
 import { VirtualClock } from '../../../src/entries/testing.js';
-import { whileHolding } from '../../../src/tools/supervisor/run/holding.js';
+import { whileSuspended } from '../../../src/tools/supervisor/run/suspend.js';
 import { readProcess, signalAll } from '../../../src/tools/supervisor/run/processes.js';
 import { Run } from '../../../src/tools/supervisor/run/run.js';
 import { Agents } from './agents.js';
@@ -102,7 +102,7 @@ it.each([
 ])('a hold %s', (_, state, group, targets) => {
   const { states, kill, guard, spawn } = mockSystem();
   states.set(B, state);
-  whileHolding(processes(), group, () => expect(kill.mock.calls.splice(0)).toEqual(sent('SIGSTOP', targets)));
+  whileSuspended(processes(), group, () => expect(kill.mock.calls.splice(0)).toEqual(sent('SIGSTOP', targets)));
   expect(kill.mock.calls).toEqual(sent('SIGCONT', targets));
   expect(spawn.mock.lastCall![1].slice(3)).toEqual(targets.map(String));
   expect(guard.kill.mock.calls).toEqual([['SIGKILL']]);
@@ -115,6 +115,6 @@ it.each([
 ])('a hold waits for a thread in state %s at most %i times', (state, waits) => {
   mockSystem().states.set(C, state);
   const wait = vi.spyOn(Atomics, 'wait').mockReturnValue('timed-out');
-  whileHolding(processes(), A, () => {});
+  whileSuspended(processes(), A, () => {});
   expect(wait).toHaveBeenCalledTimes(waits);
 });

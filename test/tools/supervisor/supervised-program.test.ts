@@ -55,7 +55,7 @@ it.each([
 it('a program that has ended does not lead, and the next agent knows how it ended', async () => {
   const { program, write, open } = started();
   write('notice', 'LEADER=1');
-  program.look(100);
+  program.poll(100);
   await program.ended();
   expect([program.notice.leader, program.run]).toEqual([false, null]);
   const next = open();
@@ -66,7 +66,7 @@ it.each(['started', 'message'])('a program that is ready by %s follows its notic
   const { program, write } = started({ ready });
   const looks = ['', 'READY=1', 'READY=0'].map((text) => {
     write('notice', text);
-    return program.look(100);
+    return program.poll(100);
   });
   expect(looks).toEqual([ready === 'started', true, false]);
 });
@@ -77,19 +77,19 @@ it('a program is ready by the last answer of its address, and not by one for the
   for (const status of [200, 302, 503, 204]) {
     fetch.mockResolvedValue(new Response(null, { status }));
     await clock.run(500);
-    program.look(100);
+    program.poll(100);
     await clock.run(1);
-    expect(program.look(100)).toBe(status < 300);
+    expect(program.poll(100)).toBe(status < 300);
   }
   program.start('7', null, 3);
-  expect(program.look(100)).toBe(false);
+  expect(program.poll(100)).toBe(false);
 });
 
 it('the output of a program is cut only above its limit', () => {
   const { program, write } = started();
   write('output', '12345');
   const sizes = [5, 4].map((limit) => {
-    program.look(limit);
+    program.poll(limit);
     return statSync(join(program.run!.directory, 'output')).size;
   });
   expect(sizes).toEqual([5, 0]);
@@ -117,17 +117,17 @@ it.each([
 ])('a program is asked once at a time, and is not ready if its URL %s', async (problem, answer) => {
   const fetch = vi.spyOn(globalThis, 'fetch').mockImplementation(answer);
   const { program, clock } = started({ ready: 'http://mock.invalid' });
-  program.look(100);
-  program.look(100);
+  program.poll(100);
+  program.poll(100);
   await clock.run(5000);
   expect(fetch.mock.calls).toMatchObject([['http://mock.invalid', { redirect: 'manual' }]]);
-  expect([program.look(100), program.says]).toEqual([false, `its ready URL ${problem}`]);
+  expect([program.poll(100), program.statusText]).toEqual([false, `its ready URL ${problem}`]);
 });
 
 it('a program is not ready before it has a process, and ends even if its folder is gone', async () => {
   const { program } = started();
   Object.assign(program.run!, { id: null });
-  expect(program.look(100)).toBe(false);
+  expect(program.poll(100)).toBe(false);
   rmSync(program.run!.directory, { recursive: true });
   expect(await program.ended()).toMatchObject({ code: 3 });
 });

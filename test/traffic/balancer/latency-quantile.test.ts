@@ -2,14 +2,14 @@ import { describe, expect, it } from 'vitest';
 import { seededRandom } from 'quorate/core';
 import { LatencyQuantile, PeakEwma, type Balancer } from 'quorate/balancer';
 import { VirtualClock } from 'quorate/testing';
-import { learnQuantile } from '../../../src/traffic/balancer/latency-quantile.js';
+import { updateQuantile } from '../../../src/traffic/balancer/latency-quantile.js';
 import { budget } from '../../support/budget.js';
 import { latencySuite } from './latency-suite.js';
 
 latencySuite(
   'LatencyQuantile',
   (nodes, options) => new LatencyQuantile(nodes, options),
-  (known, latency, elapsed, decayMs) => learnQuantile(known, latency, Math.exp(-elapsed / decayMs), 0.95),
+  (known, latency, elapsed, decayMs) => updateQuantile(known, latency, Math.exp(-elapsed / decayMs), 0.95),
 );
 
 /** Each distribution is defined by its inverse CDF. */
@@ -34,7 +34,7 @@ describe('the estimate of a quantile', () => {
       const random = seededRandom(seed);
       const estimate = { latency: 0, requests: 0 };
       for (let i = 0; i < 5000; i++) {
-        learnQuantile(estimate, inverse(random()), 1, quantile);
+        updateQuantile(estimate, inverse(random()), 1, quantile);
         if (i >= 3000 && i % 20 === 0) errors.push(Math.log(estimate.latency / inverse(quantile)));
       }
     }
@@ -52,8 +52,8 @@ describe('the estimate of a quantile', () => {
     const large = { latency: 0, requests: 0 };
     for (let i = 0; i < 1000; i++) {
       const latency = -Math.log(1 - random());
-      learnQuantile(small, latency, 1, 0.95);
-      learnQuantile(large, latency * 2 ** 20, 1, 0.95);
+      updateQuantile(small, latency, 1, 0.95);
+      updateQuantile(large, latency * 2 ** 20, 1, 0.95);
       expect(large.latency).toBe(small.latency * 2 ** 20);
     }
   });
@@ -61,7 +61,7 @@ describe('the estimate of a quantile', () => {
   it('equals the latency when all samples are equal', () => {
     const estimate = { latency: 0, requests: 0 };
     for (let i = 0; i < 1000; i++) {
-      learnQuantile(estimate, 7, 1, 0.95);
+      updateQuantile(estimate, 7, 1, 0.95);
       expect(estimate.latency).toBe(7);
     }
   });
@@ -75,20 +75,20 @@ describe('the estimate of a quantile', () => {
       const requestsUntil = (scale: number, reached: () => boolean): number => {
         for (let i = 0; ; i++) {
           if (reached()) return i;
-          learnQuantile(estimate, scale * latency(), 1, 0.95);
+          updateQuantile(estimate, scale * latency(), 1, 0.95);
         }
       };
-      for (let i = 0; i < 2000; i++) learnQuantile(estimate, latency(), 1, 0.95);
+      for (let i = 0; i < 2000; i++) updateQuantile(estimate, latency(), 1, 0.95);
       expect(requestsUntil(10, () => estimate.latency > 10)).toBeLessThan(60);
-      for (let i = 0; i < 2000; i++) learnQuantile(estimate, 10 * latency(), 1, 0.95);
+      for (let i = 0; i < 2000; i++) updateQuantile(estimate, 10 * latency(), 1, 0.95);
       expect(requestsUntil(1, () => estimate.latency < 2)).toBeLessThan(1000);
     },
   );
 
   it('jumps to the new sample once the old estimate has decayed', () => {
     const estimate = { latency: 0, requests: 0 };
-    for (let i = 0; i < 1000; i++) learnQuantile(estimate, 1000, 1, 0.95);
-    learnQuantile(estimate, 10, 1e-4, 0.95);
+    for (let i = 0; i < 1000; i++) updateQuantile(estimate, 1000, 1, 0.95);
+    updateQuantile(estimate, 10, 1e-4, 0.95);
     expect(estimate.latency).toBe(10);
   });
 });

@@ -1,19 +1,19 @@
 import { expect, it, vi } from 'vitest';
 import { VirtualClock } from 'quorate/testing';
-import { Deletes } from '../../../src/traffic/cache/fleet/deletes.js';
+import { Invalidator } from '../../../src/traffic/cache/fleet/invalidator.js';
 
 function open() {
   const tell = vi.fn(async (_member: string, _keys: readonly string[] | null) => {});
-  const deletes = new Deletes({ clock: new VirtualClock(), random: undefined, tell, onError() {} });
-  deletes.list(['b']);
+  const deletes = new Invalidator({ clock: new VirtualClock(), random: undefined, sendDelete: tell, onError() {} });
+  deletes.setMembers(['b']);
   return { deletes, tell, sentKeys: () => tell.mock.calls.map(([, keys]) => keys) };
 }
 
 it('sends a missed clear to a member that rejoins', () => {
   const { deletes, sentKeys } = open();
-  deletes.list([]);
+  deletes.setMembers([]);
   deletes.record(null);
-  deletes.list(['b']);
+  deletes.setMembers(['b']);
   expect(sentKeys()).toEqual([null]);
 });
 
@@ -21,8 +21,8 @@ it('resends an unacknowledged delete to a member that rejoins', async () => {
   const { deletes, tell, sentKeys } = open();
   tell.mockRejectedValueOnce(new Error('unreachable'));
   deletes.record('k');
-  await deletes.tell('b', new Set(['k']));
-  deletes.list([]);
-  deletes.list(['b']);
+  await deletes.sendDelete('b', new Set(['k']));
+  deletes.setMembers([]);
+  deletes.setMembers(['b']);
   expect(sentKeys()).toEqual([['k'], ['k']]);
 });

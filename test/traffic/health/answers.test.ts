@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { warnOnce } from '../../../src/base/core/report.js';
-import { checkRandom, failureIn, resultReader } from '../../../src/traffic/health/answers.js';
+import { checkRandom, failureIn, resultReader } from '../../../src/traffic/health/check-results.js';
 import { catchWarnings } from '../../support/warnings.js';
 
 it('treats a `false` result as a failure only after a check has passed once', () => {

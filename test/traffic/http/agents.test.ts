@@ -7,9 +7,9 @@ function setUp() {
   const clock = new VirtualClock();
   const agents = new Agents({ clock, tls: undefined, connectTimeoutMs: 9, idleTimeoutMs: 70, maxHeaderBytes: 99 });
   const socket = new Socket();
-  agents.keep(socket, 70);
+  agents.markIdle(socket, 70);
   clock.advance(30);
-  agents.use(socket);
+  agents.markBusy(socket);
   return { clock, agents, socket };
 }
 
@@ -22,7 +22,7 @@ describe('a reused connection', () => {
 
   it('gets a full idle timeout once it is idle again', () => {
     const { clock, agents, socket } = setUp();
-    agents.keep(socket, 70);
+    agents.markIdle(socket, 70);
     clock.advance(69);
     expect(socket.destroyed).toBe(false);
     clock.advance(2);
@@ -32,7 +32,7 @@ describe('a reused connection', () => {
   it('is neither destroyed nor returned to the pool when the agents close', () => {
     const { agents, socket } = setUp();
     agents.close();
-    expect([socket.destroyed, agents.keep(socket, 70)]).toEqual([false, false]);
+    expect([socket.destroyed, agents.markIdle(socket, 70)]).toEqual([false, false]);
   });
 });
 

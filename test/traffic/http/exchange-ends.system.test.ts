@@ -3,7 +3,7 @@ import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http
 import { connect, constants, createServer } from 'node:http2';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { fetchListener, reverseProxy } from '../../../src/entries/http/node.js';
-import { hasLeft } from '../../../src/traffic/http/node/outgoing.js';
+import { hasDisconnected } from '../../../src/traffic/http/node/outgoing.js';
 import { spinUntil } from '../../support/until.js';
 import { listen, send, serveListener } from './serve-listener.js';
 
@@ -122,5 +122,5 @@ it.each([
   { req: { httpVersionMajor: 2 }, stream: { destroyed: true } },
   { req: { httpVersionMajor: 1, socket: { destroyed: true } } },
 ])('detects a disconnected client before the response has closed: %j', (response) => {
-  expect(hasLeft(response as never)).toBe(true);
+  expect(hasDisconnected(response as never)).toBe(true);
 });

@@ -1,10 +1,16 @@
 import type { IncomingMessage } from 'node:http';
 import { describe, expect, it, vi } from 'vitest';
-import { answerHead, awaitsContinue, withSetCookies, writeInformation } from '../../../src/traffic/http/node/answer.js';
-import { changesOption, trailersOf } from '../../../src/traffic/http/node/fields.js';
+import {
+  parseResponseHead,
+  awaitsContinue,
+  withSetCookies,
+  writeInformation,
+} from '../../../src/traffic/http/node/response-head.js';
+import { parseHeaderOption, trailersOf } from '../../../src/traffic/http/node/fields.js';
 import { requestHead } from '../../../src/traffic/http/node/request.js';
 
-const head = (rawHeaders: string[], statusCode = 200) => answerHead({ statusCode, rawHeaders } as IncomingMessage);
+const head = (rawHeaders: string[], statusCode = 200) =>
+  parseResponseHead({ statusCode, rawHeaders } as IncomingMessage);
 
 describe('a proxied response head', () => {
   it('drops the headers named in any Connection header', () => {
@@ -57,13 +63,21 @@ it('a trailer with an invalid name is dropped', () => {
 });
 
 it('`requestHeaders` cannot set Expect', () => {
-  expect(() => changesOption('requestHeaders', { Expect: '100-continue' })).toThrow('managed by the proxy');
+  expect(() => parseHeaderOption('requestHeaders', { Expect: '100-continue' })).toThrow('managed by the proxy');
 });
 
 it("the Cookie header is dropped if it holds only the proxy's cookie", () => {
   const request = { url: '/', headers: { cookie: 'server=a' } } as IncomingMessage;
   const client = { address: '192.0.2.1', proto: 'http', isTrusted: false } as const;
-  const options = { client, host: 'a', preserveHost: true, forwarded: false, cookie: '', changes: undefined, own: [] };
+  const options = {
+    client,
+    host: 'a',
+    preserveHost: true,
+    forwarded: false,
+    cookie: '',
+    changes: undefined,
+    hopFields: [],
+  };
   expect(requestHead(request, undefined, options).fields).not.toContain('cookie');
 });
 

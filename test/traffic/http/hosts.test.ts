@@ -1,21 +1,21 @@
 import { expect, it } from 'vitest';
-import { Hosts } from '../../../src/traffic/http/hosts.js';
+import { AllowedHosts } from '../../../src/traffic/http/allowed-hosts.js';
 
 const loopback = ['LOCALHOST:80', '[::1]:80', 'localhost', 'shop.localhost:4180', '127.0.0.1:4180', '10.0.0.7'];
 
 it.each(loopback)('allows requests for %s by default', (host) => {
-  expect(new Hosts().allow(host)).toBe(true);
+  expect(new AllowedHosts().allow(host)).toBe(true);
 });
 
 it.each([
   ...['localhost.a.example', '127.0.0.1.a.example', 'a.example:80', 'alocalhost'],
   ...['', 'a@localhost', 'localhost/', 'localhost:', 'localhost:123456', '[::1', 'local host'],
 ])('refuses requests for "%s"', (host) => {
-  expect(new Hosts().allow(host)).toBe(false);
+  expect(new AllowedHosts().allow(host)).toBe(false);
 });
 
 it('allows requests for the configured host names, on any port', () => {
-  const hosts = new Hosts(['Ops.example.com']);
+  const hosts = new AllowedHosts(['Ops.example.com']);
   expect(['ops.example.com', 'OPS.example.com:8443', 'a.ops.example.com'].map((host) => hosts.allow(host))).toEqual([
     true,
     true,
@@ -24,9 +24,9 @@ it('allows requests for the configured host names, on any port', () => {
 });
 
 it.each(['ops.example.com:80', 'https://ops.example.com', '', 7])('refuses %j as a host name', (name) => {
-  expect(() => new Hosts([name as string])).toThrow('a host name without a port');
+  expect(() => new AllowedHosts([name as string])).toThrow('a host name without a port');
 });
 
 it.each(['[:::]', '1.2.3.999', 'localhost:99999'])('refuses requests for %s, which is not a valid URL host', (host) => {
-  expect(new Hosts().allow(host)).toBe(false);
+  expect(new AllowedHosts().allow(host)).toBe(false);
 });

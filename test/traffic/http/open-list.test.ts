@@ -5,7 +5,7 @@ import { OpenList } from '../../../src/traffic/http/node/open-list.js';
 it('an OpenList behaves like a Set under random adds and deletes', () => {
   fc.assert(
     fc.property(fc.array(fc.tuple(fc.nat(5), fc.boolean()), { size: 'medium' }), (steps) => {
-      const items = Array.from({ length: 6 }, (_, id) => ({ id, place: 0 }));
+      const items = Array.from({ length: 6 }, (_, id) => ({ id, index: 0 }));
       const [list, set] = [new OpenList<(typeof items)[number]>(), new Set<object>()];
       for (const [id, adds] of steps) {
         const item = items[id]!;

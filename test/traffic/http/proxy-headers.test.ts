@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { type IncomingHttpHeaders, type IncomingMessage, type RequestListener } from 'node:http';
 import { describe, expect, it } from 'vitest';
 import type { HeaderChanges } from 'quorate/http/node';
-import { requestBody, requestHead } from '../../../src/traffic/http/node/request.js';
+import { bodyFramingOf, requestHead } from '../../../src/traffic/http/node/request.js';
 import { SmallServer } from '../health/node/small-server.js';
 import { answerTo, prepare, ProxyBench, saying, utf8 } from './proxy-bench.js';
 import { OK } from './proxy-headers-fixtures.js';
@@ -217,12 +217,12 @@ describe('request validation behind a lenient parser', () => {
     forwarded: true,
     cookie: undefined,
     changes: undefined,
-    own: [],
+    hopFields: [],
   };
   const headOf = (parts: { method?: string; url?: string; headers?: object }): string => {
     const rawHeaders = Object.entries(parts.headers ?? {}).flat() as string[];
     const request = { method: 'GET', url: '/', headers: {}, rawHeaders, ...parts } as IncomingMessage;
-    const { method, path, fields } = requestHead(request, requestBody(request), options);
+    const { method, path, fields } = requestHead(request, bodyFramingOf(request), options);
     return [method, path, ...fields].join(' ');
   };
 

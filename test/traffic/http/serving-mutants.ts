@@ -15,7 +15,7 @@ export const servingMutants: readonly Mutant[] = [
     name: "Express 4's placeholder is mistaken for the body",
     suite: 'test/traffic/http/fetch-listener-bodies.test.ts',
     file: 'traffic/http/node/parsed-body.ts',
-    find: 'isStandIn ? undefined : text',
+    find: 'isPlaceholder ? undefined : text',
     replace: 'text',
   },
   {

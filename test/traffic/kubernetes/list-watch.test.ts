@@ -1,6 +1,6 @@
 import { getEventListeners } from 'node:events';
 import { describe, expect, it } from 'vitest';
-import { isOfBackground } from '../../../src/base/waiting/index.js';
+import { isBackgroundSignal } from '../../../src/base/waiting/index.js';
 import { kubernetesEndpoints } from '../../../src/entries/kubernetes.js';
 import { nextTurn } from '../../support/next-turn.js';
 import { follow } from './bench.js';
@@ -285,7 +285,7 @@ describe('an endpoint source', () => {
     const { api, clock } = await follow(ONE);
     api.watch.end();
     await clock.run(800);
-    expect(api.requests.map(({ signal }) => isOfBackground(signal))).toEqual([false, true, true, true]);
+    expect(api.requests.map(({ signal }) => isBackgroundSignal(signal))).toEqual([false, true, true, true]);
   });
 
   describe.each<[string, MockApi['answer']]>([

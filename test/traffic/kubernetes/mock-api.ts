@@ -4,7 +4,7 @@ import { onAbort, unlessAborted } from '../../../src/base/waiting/index.js';
 import { VirtualClock } from '../../../src/tools/testing/virtual-clock.js';
 import {
   KubernetesClient,
-  type ApiAnswer,
+  type ApiResponse,
   type ApiRequest,
   type ClientSettings,
 } from '../../../src/traffic/kubernetes/client.js';
@@ -105,7 +105,7 @@ export class MockApi {
     return nextTurn();
   }
 
-  async #receive(request: ApiRequest): Promise<ApiAnswer> {
+  async #receive(request: ApiRequest): Promise<ApiResponse> {
     const query = Object.fromEntries(new URLSearchParams(request.path.split('?')[1]));
     const seen = { ...request, at: this.clock.now(), isWatch: 'watch' in query, query };
     this.requests.push(seen);

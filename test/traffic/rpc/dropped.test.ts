@@ -2,7 +2,7 @@ import { beforeEach, expect, it } from 'vitest';
 import { forgetWarnings } from '../../../src/base/core/report.js';
 import { answerMetadata, implement, RequestError, type CallContext } from '../../../src/entries/rpc.js';
 import { withMetadata } from '../../../src/traffic/rpc/header-metadata.js';
-import { passOn } from '../../../src/traffic/rpc/metadata.js';
+import { propagateMetadata } from '../../../src/traffic/rpc/metadata.js';
 import { catchWarnings } from '../../support/warnings.js';
 import { echo, messages, scene, streamOf } from './connect/scene.js';
 import { dial, send, serve } from './grpc/scene.js';
@@ -39,7 +39,7 @@ it('warns about a metadata name that gRPC reserves', () => {
 
 it('warns about global metadata that cannot be propagated', () => {
   const warnings = catchWarnings();
-  passOn({ local: 'é', 'global-plain': 'e', 'global-tenant': 'é' }, {});
+  propagateMetadata({ local: 'é', 'global-plain': 'e', 'global-tenant': 'é' }, {});
   expect(warnings).toMatchObject(naming('global-tenant'));
 });
 

@@ -6,7 +6,7 @@ import { envelope } from '../../../src/traffic/rpc/envelopes.js';
 import { ConnectCall } from '../../../src/traffic/rpc/http/connect/call.js';
 import { PlainCall } from '../../../src/traffic/rpc/http/plain-call.js';
 import { CallLimit } from '../../../src/traffic/rpc/http/serving.js';
-import { InputRoom, Memory } from '../../../src/traffic/rpc/memory.js';
+import { InputQuota, MessageMemory } from '../../../src/traffic/rpc/memory.js';
 import { openBody, scene } from './connect/scene.js';
 import { MemoryCalls } from './grpc/memory-calls.js';
 
@@ -21,7 +21,7 @@ function setUp(Call: typeof PlainCall | typeof ConnectCall) {
   const one = vi.fn(text);
   const report = vi.fn();
   const { server } = scene({ one, down: (bytes) => times(3, () => text(bytes)) }, {}, { clock, log() {} });
-  const memory = new Memory(clock, 4 * LARGE);
+  const memory = new MessageMemory(clock, 4 * LARGE);
   const calls = new CallLimit({});
   const settings = { server, prefix: '', maxBodyBytes: LARGE, challenge: 'Bearer', memory, report, calls };
   const send = (name: string, body: unknown, more = {}, signal?: AbortSignal) => {
@@ -152,7 +152,7 @@ describe.each([
 describe('a compressed message', () => {
   it('waits for room only if it is large once decompressed', async () => {
     const { one, memory, send } = setUp(ConnectCall);
-    const others = times(4, () => new InputRoom(memory, {}, () => {}));
+    const others = times(4, () => new InputQuota(memory, {}, () => {}));
     for (const room of others) await room.growTo(LARGE);
     const post = (bytes: number) => send('one', gzipSync('3'.padEnd(bytes)), { 'content-encoding': 'gzip' });
     const large = times(3, () => post(65_537));

@@ -50,7 +50,7 @@ describe('a body', () => {
     const clock = new VirtualClock();
     const writer = new BodyWriter(clock, () => {});
     for (let i = 0; i < 3; i++) {
-      writer.touch(EMPTY_LINE);
+      writer.keepAlive(EMPTY_LINE);
       await clock.run(0);
     }
     writer.end();

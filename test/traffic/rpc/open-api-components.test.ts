@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { Components, schemaNamed } from '../../../src/traffic/rpc/http/open-api/components.js';
+import { Components, schemaRef } from '../../../src/traffic/rpc/http/open-api/components.js';
 
 it('three different schemas of one name are each kept once', () => {
   const components = new Components({});
@@ -7,7 +7,7 @@ it('three different schemas of one name are each kept once', () => {
   const references = [...types, ...types].map((type) => components.add('item', { type }));
   const names = Object.keys(components.all());
   expect(Object.values(components.all())).toEqual(types.map((type) => ({ type })));
-  expect(references).toEqual([...names, ...names].map(schemaNamed));
+  expect(references).toEqual([...names, ...names].map(schemaRef));
 });
 
 it('references follow their definition from tuples, unions, records and conditions', () => {
@@ -29,5 +29,5 @@ it('references follow their definition from tuples, unions, records and conditio
 it('a schema may refer to itself by its $id', () => {
   const components = new Components({});
   components.add('tree', { $id: 'Tree', items: { $ref: 'Tree' } });
-  expect(components.all()).toEqual({ tree: { items: schemaNamed('tree') } });
+  expect(components.all()).toEqual({ tree: { items: schemaRef('tree') } });
 });

@@ -5,7 +5,7 @@ import { ConnectionLimits, RetryBudget } from '../../../src/entries/balancer/lay
 import type { Clock } from '../../../src/entries/core.js';
 import { RequestError } from '../../../src/entries/host.js';
 import { defineService, implement, method, rpcServer, type, type CallContext } from '../../../src/entries/rpc.js';
-import { Servers } from '../../../src/traffic/rpc/servers.js';
+import { RpcServerList } from '../../../src/traffic/rpc/servers.js';
 import { catchWarnings } from '../../support/warnings.js';
 import { math } from './math-service.js';
 import { Scene } from './scene.js';
@@ -346,7 +346,7 @@ it('a client gives its transport the address of each server', async () => {
 it('each server that has left gets calls again after 15 seconds', () => {
   const { clock } = new Scene();
   const balancer = new RoundRobin();
-  const servers = new Servers(
+  const servers = new RpcServerList(
     { servers: ['a', 'b', 'c'] },
     { check: (_, id) => id as string, replace() {} },
     balancer,
@@ -356,9 +356,9 @@ it('each server that has left gets calls again after 15 seconds', () => {
     clock.advance(ms);
     return new Set([1, 2, 3].map(() => balancer.pick().node));
   };
-  servers.leaves('a');
+  servers.avoid('a');
   clock.advance(10);
-  servers.leaves('b');
+  servers.avoid('b');
   expect([14_989, 1, 10].map(pickedAfter)).toEqual([new Set('c'), new Set('ac'), new Set('abc')]);
 });
 

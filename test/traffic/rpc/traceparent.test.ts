@@ -1,6 +1,11 @@
 import { describe, expect, it } from 'vitest';
-import { passOn, type Metadata } from '../../../src/traffic/rpc/metadata.js';
-import { formatTraceparent, parseTraceparent, randomId, takeParent } from '../../../src/traffic/rpc/trace-context.js';
+import { propagateMetadata, type Metadata } from '../../../src/traffic/rpc/metadata.js';
+import {
+  formatTraceparent,
+  parseTraceparent,
+  randomId,
+  extractParent,
+} from '../../../src/traffic/rpc/trace-context.js';
 import { tracing } from '../../../src/traffic/rpc/middleware/tracing.js';
 
 const ids = `${'0af7651916cd43dd8448eb211c80319c'}-${'b7ad6b7169203331'}`;
@@ -47,8 +52,8 @@ describe('tracestate', () => {
   /** What `tracing` keeps, and what goes on without it. */
   const kept = (metadata: Metadata): unknown[] => {
     const onward: Metadata = {};
-    passOn(metadata, onward);
-    takeParent(metadata);
+    propagateMetadata(metadata, onward);
+    extractParent(metadata);
     return [metadata.tracestate, onward.tracestate];
   };
 
@@ -80,7 +85,7 @@ describe('tracestate', () => {
 
 it('a call with its own traceparent takes no part of the outer trace', () => {
   const own = { traceparent: `00-${ids}-00` };
-  passOn({ traceparent: `00-${ids}-01`, tracestate: 'a=1' }, own);
+  propagateMetadata({ traceparent: `00-${ids}-01`, tracestate: 'a=1' }, own);
   expect(own).toEqual({ traceparent: `00-${ids}-00` });
 });
 

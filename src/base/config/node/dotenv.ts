@@ -3,10 +3,10 @@ import { LineError } from './lines.js';
 /** Matches `NAME=`, with an optional `export`. */
 const NAME = /^[^\S\n]*(?:export[^\S\n]+)?([\w.-]+)[^\S\n]*=[^\S\n]*/;
 /** Matches the rest of a line if it has only whitespace or a comment. */
-const REST = /^[^\S\n]*(?:#[^\n]*)?(?:\n|$)/;
+const LINE_END = /^[^\S\n]*(?:#[^\n]*)?(?:\n|$)/;
 
 /** A variable in a `.env` file, with its line number. */
-export interface WrittenVariable {
+export interface DotenvVariable {
   readonly name: string;
   readonly text: string;
   readonly line: number;
@@ -18,22 +18,22 @@ export interface WrittenVariable {
  * Reads `.env` files as dotenv and Node.js do: `#` begins a comment, `"a\nb"` has two lines, and `$B` stays as it is. Where the two
  * differ, it refuses the file.
  */
-export function parseDotenv(text: string): WrittenVariable[] {
-  const variables: WrittenVariable[] = [];
+export function parseDotenv(text: string): DotenvVariable[] {
+  const variables: DotenvVariable[] = [];
   let line = 1;
-  for (let left = text; left !== '';) {
-    const [blank = ''] = REST.exec(left) ?? [];
+  for (let remaining = text; remaining !== '';) {
+    const [blank = ''] = LINE_END.exec(remaining) ?? [];
     if (blank !== '') {
-      left = left.slice(blank.length);
+      remaining = remaining.slice(blank.length);
       line++;
       continue;
     }
-    const [start, name] = NAME.exec(left) ?? [];
+    const [start, name] = NAME.exec(remaining) ?? [];
     if (start === undefined || name === undefined) throw new LineError(line, 'a line is not of the form NAME=value');
-    const { value, length } = valueOf(left.slice(start.length), line);
-    variables.push({ name, text: value, line, isLiteral: left[start.length] === "'" });
-    line += left.slice(0, start.length + length).split('\n').length - 1;
-    left = left.slice(start.length + length);
+    const { value, length } = parseValue(remaining.slice(start.length), line);
+    variables.push({ name, text: value, line, isLiteral: remaining[start.length] === "'" });
+    line += remaining.slice(0, start.length + length).split('\n').length - 1;
+    remaining = remaining.slice(start.length + length);
   }
   return variables;
 }
@@ -42,13 +42,13 @@ export function parseDotenv(text: string): WrittenVariable[] {
  * Converts a variable's value to the reference syntax of settings. Single-quoted values are literal. Elsewhere `$NAME`
  * expands only if that variable is set, because it may be part of a password.
  */
-export function templateOf({ text, isLiteral }: WrittenVariable): string {
+export function templateOf({ text, isLiteral }: DotenvVariable): string {
   if (isLiteral) return text.replaceAll('${', () => '$${');
   return text.replace(/(?<![$\\])\$([A-Z][A-Z\d_]*)\b/g, (bare, name: string) => `\${${name}-${bare}}`);
 }
 
 /** A warning for a value that Compose, dotenv and Node.js read differently. */
-export function doubtOf({ text, isLiteral }: WrittenVariable): string | undefined {
+export function ambiguityWarning({ text, isLiteral }: DotenvVariable): string | undefined {
   if (isLiteral)
     return /\$\$\{|\$\{.+\}/.test(text)
       ? 'single quotes keep ${ as it is; use double quotes, with ${NAME} for a reference or $${ for the text ${'
@@ -59,7 +59,7 @@ export function doubtOf({ text, isLiteral }: WrittenVariable): string | undefine
 }
 
 /** Parses the value at the start of `text`. Also returns the number of characters consumed. */
-function valueOf(text: string, line: number): { readonly value: string; readonly length: number } {
+function parseValue(text: string, line: number): { readonly value: string; readonly length: number } {
   const quote = text[0] ?? '';
   if (quote === '' || !'"\'`'.includes(quote)) {
     const [whole = ''] = /^[^\n]*\n?/.exec(text) ?? [];
@@ -69,7 +69,7 @@ function valueOf(text: string, line: number): { readonly value: string; readonly
   if (end < 0) throw new LineError(line, `a string lacks its closing ${quote}`);
   const value = text.slice(1, end);
   if (quote === '"' && value.endsWith('\\')) throw new LineError(line, 'a string contains \\": use single quotes');
-  const rest = REST.exec(text.slice(end + 1));
+  const rest = LINE_END.exec(text.slice(end + 1));
   if (rest === null) throw new LineError(line, `unexpected text after the closing ${quote}`);
   return { value: quote === '"' ? value.replaceAll('\\n', '\n') : value, length: end + 1 + rest[0].length };
 }

@@ -7,10 +7,10 @@ import { checkBoolean, checkOptionKeys } from '../../core/options.js';
 import { reasonOf } from '../../core/reason.js';
 import { ConfigError } from '../config-error.js';
 import type { ConfigLayer, ConfigSource, ConfigSourceListener } from '../source.js';
-import { collect } from '../tree.js';
-import { doubtOf, parseDotenv, templateOf } from './dotenv.js';
+import { groupByName } from '../tree.js';
+import { ambiguityWarning, parseDotenv, templateOf } from './dotenv.js';
 import { parseJson } from './json.js';
-import { explained, LineError, type ParsedFile } from './lines.js';
+import { withLikelyCause, LineError, type ParsedFile } from './lines.js';
 import { readTextFile } from './text-file.js';
 import { parseToml } from './toml.js';
 import { checkVariables, settingsOf, type VariablesOptions } from './variables.js';
@@ -65,7 +65,7 @@ export function file(path: string | URL, options: FileOptions = {}): ConfigSourc
   const variables = checkVariables({ prefix: '', ...options });
   const isOptional = checkBoolean('optional', options.optional ?? false);
   const format = options.format ?? formatOf(name);
-  const watches = new Set<FileWatch>();
+  const watches = new Set<FileWatcher>();
   return {
     name,
     async read() {
@@ -73,30 +73,30 @@ export function file(path: string | URL, options: FileOptions = {}): ConfigSourc
         for (const watch of watches) await watch.renew();
         const text = await readTextFile(name, MAX_BYTES);
         // A full disk can leave an empty file. Accepting it would reset all its settings.
-        if (text.trim() === '') throw refused(name, 'the file is empty; if that is intended, add a comment to it');
+        if (text.trim() === '') throw fileError(name, 'the file is empty; if that is intended, add a comment to it');
         const { lineOf, doubts, ...layer } = await parseText(text, format, variables).catch((error: unknown) => {
-          throw error instanceof LineError ? explained(error, text) : error;
+          throw error instanceof LineError ? withLikelyCause(error, text) : error;
         });
         const placeOf = (at: readonly string[]): string | undefined => {
           const line = lineOf(at);
           return line === undefined ? undefined : `${name}:${line}`;
         };
-        const warnings = doubts.flatMap((doubt) =>
-          doubt.message === undefined ? [] : `${name}:${doubt.line}: ${doubt.message}`,
+        const warnings = doubts.flatMap((warning) =>
+          warning.message === undefined ? [] : `${name}:${warning.line}: ${warning.message}`,
         );
         return { ...layer, placeOf, warnings } as ConfigLayer;
       } catch (error) {
         const isMissing = (error as { readonly code?: unknown }).code === 'ENOENT';
         if (isMissing && isOptional) return { values: {} };
-        if (isMissing) throw refused(name, 'the file does not exist; create it, or pass optional: true');
-        if (isQuorateError(error, 'too-large')) throw refused(name, `the file has more than ${MAX_BYTES} bytes`);
-        if (isQuorateError(error, 'malformed')) throw refused(name, reasonOf(error.cause));
-        if (error instanceof LineError) throw refused(`${name}:${error.line}`, error.message);
+        if (isMissing) throw fileError(name, 'the file does not exist; create it, or pass optional: true');
+        if (isQuorateError(error, 'too-large')) throw fileError(name, `the file has more than ${MAX_BYTES} bytes`);
+        if (isQuorateError(error, 'malformed')) throw fileError(name, reasonOf(error.cause));
+        if (error instanceof LineError) throw fileError(`${name}:${error.line}`, error.message);
         throw error;
       }
     },
     watch(listener) {
-      const watch = new FileWatch(name, listener);
+      const watch = new FileWatcher(name, listener);
       watches.add(watch);
       return () => {
         watches.delete(watch);
@@ -113,7 +113,7 @@ function formatOf(name: string): ConfigFormat {
   throw new InvalidOptionError('path', name, `a file that ends in ${Object.keys(FORMATS).join(', ')}; or pass format`);
 }
 
-function refused(place: string, message: string): ConfigError {
+function fileError(place: string, message: string): ConfigError {
   return new ConfigError([{ setting: '', message, place }]);
 }
 
@@ -126,27 +126,30 @@ const PARSERS = { json: parseJson, yaml: parseYaml, toml: parseToml };
 
 /** `$$` and `$NAME`, which Compose would replace, before any comment. */
 const BARE_DOLLAR = /^(?!\s*\/\/)[^#]*\$(?:\$(?![${])|[A-Z][A-Z\d_]+\b)/;
-const DOLLAR_STAYS = 'a $ without { is not replaced; write ${NAME} for a variable, and pass passwords in variables';
+const BARE_DOLLAR_WARNING =
+  'a $ without { is not replaced; write ${NAME} for a variable, and pass passwords in variables';
 
 async function parseText(text: string, format: ConfigFormat, options: VariablesOptions): Promise<ParsedLayer> {
   if (format !== 'env') {
     const doubts = text
       .split('\n')
-      .flatMap((line, i) => (BARE_DOLLAR.test(line) ? { line: i + 1, message: DOLLAR_STAYS } : []));
+      .flatMap((line, i) => (BARE_DOLLAR.test(line) ? { line: i + 1, message: BARE_DOLLAR_WARNING } : []));
     return { ...(await PARSERS[format](text)), doubts };
   }
-  const written = parseDotenv(text);
-  const definitions = collect(written.map((one) => [one.name, { template: templateOf(one), line: one.line }]));
+  const parsed = parseDotenv(text);
+  const definitions = groupByName(
+    parsed.map((variable) => [variable.name, { template: templateOf(variable), line: variable.line }]),
+  );
   const { values, variableOf } = settingsOf(
-    Object.fromEntries(written.map((one) => [one.name, templateOf(one)])),
+    Object.fromEntries(parsed.map((variable) => [variable.name, templateOf(variable)])),
     options,
   );
   return {
     values,
-    variables: Object.fromEntries(written.map(({ name, text }) => [name, text])),
+    variables: Object.fromEntries(parsed.map(({ name, text }) => [name, text])),
     definitions,
     variableOf,
-    doubts: written.map((one) => ({ line: one.line, message: doubtOf(one) })),
+    doubts: parsed.map((variable) => ({ line: variable.line, message: ambiguityWarning(variable) })),
     lineOf: (path) => definitions.get(variableOf(path) ?? '')?.at(-1)?.line,
   };
 }
@@ -159,7 +162,7 @@ const MAX_LINKS = 40;
  * tools swap symbolic links. All events in these folders are reported; the caller rereads the file to see whether it
  * changed.
  */
-export class FileWatch {
+export class FileWatcher {
   readonly #path: string;
   readonly #listener: ConfigSourceListener;
   /** Keyed by path and inode, so that a replaced folder gets a new watcher. */
@@ -177,12 +180,12 @@ export class FileWatch {
     for (let i = 0; i < MAX_LINKS && !this.#isClosed; i++) {
       const folders = await foldersOf(this.#path);
       if (i === 0) this.#unwatch(); // a new folder may have the inode number of a deleted one, whose watcher is dead
-      if (!this.#follow(folders)) return;
+      if (!this.#syncWatchers(folders)) return;
     }
   }
 
   /** Watches these folders and no others; returns whether there were new ones. */
-  #follow(folders: ReadonlyMap<string, string>): boolean {
+  #syncWatchers(folders: ReadonlyMap<string, string>): boolean {
     if (this.#isClosed) return false;
     const opened = Array.from(folders).filter(([key, folder]) => !this.#watchers.has(key) && this.#open(key, folder));
     for (const [key, watcher] of this.#watchers) {
@@ -233,7 +236,7 @@ async function foldersOf(path: string): Promise<ReadonlyMap<string, string>> {
   const folders = new Map<string, string>();
   let target = path;
   for (let i = 0; i < MAX_LINKS; i++) {
-    const end = await follow(target);
+    const end = await walkToLink(target);
     const folder = dirname(end.at);
     const found = await stat(folder).catch(() => null);
     if (found !== null) folders.set(`${folder} ${found.dev}:${found.ino}`, folder);
@@ -244,7 +247,7 @@ async function foldersOf(path: string): Promise<ReadonlyMap<string, string>> {
 }
 
 /** Walks a path up to its first symbolic link, its first missing component, or its end. */
-async function follow(path: string): Promise<{ readonly at: string; readonly target: string | null }> {
+async function walkToLink(path: string): Promise<{ readonly at: string; readonly target: string | null }> {
   const { root } = parse(path);
   const names = path.slice(root.length).split(sep);
   let at = root;

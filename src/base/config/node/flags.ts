@@ -15,30 +15,30 @@ const FLAG = /^--(?!-)([^=]+)(?:=([^]*))?$/;
  * @param args - by default, the arguments of the process
  */
 export function flags(args: readonly string[] = process.argv.slice(2)): ConfigSource {
-  const given = checkList('args', args, 'arguments');
-  const values = parse(given);
+  const checkedArgs = checkList('args', args, 'arguments');
+  const values = parse(checkedArgs);
   const placeOf = (path: readonly string[]): string | undefined =>
     valueAt(values, path) === undefined ? undefined : `--${path.join('.')}`;
   return { name: 'flags', read: () => ({ values, placeOf }) };
 }
 
 function parse(args: readonly string[]): ConfigValues {
-  const found = new Map<string, (string | boolean)[]>();
+  const valuesByName = new Map<string, (string | boolean)[]>();
   const end = args.includes('--') ? args.indexOf('--') : args.length;
   for (let i = 0; i < end; i++) {
     const [, name, text] = FLAG.exec(args[i]!) ?? [];
     if (name === undefined) continue;
     const next = i + 1 < end ? args[i + 1]! : '--';
-    const isAlone = text === undefined && /^-(?![\d.])/.test(next);
-    const isOff = isAlone && name.startsWith('no-');
-    const value = text ?? (isAlone ? !isOff : next);
-    if (text === undefined && !isAlone) i++;
-    const key = isOff ? name.slice('no-'.length) : name;
-    found.set(key, [...(found.get(key) ?? []), value]);
+    const hasNoValue = text === undefined && /^-(?![\d.])/.test(next);
+    const isNegated = hasNoValue && name.startsWith('no-');
+    const value = text ?? (hasNoValue ? !isNegated : next);
+    if (text === undefined && !hasNoValue) i++;
+    const key = isNegated ? name.slice('no-'.length) : name;
+    valuesByName.set(key, [...(valuesByName.get(key) ?? []), value]);
   }
-  const each = Array.from(found, ([name, values]) => {
+  const groups = Array.from(valuesByName, ([name, values]) => {
     const value: unknown = values.length === 1 ? values[0] : values;
     return name.split('.').reduceRight<unknown>((inner, part) => Object.fromEntries([[part, inner]]), value);
   });
-  return merge([{}, ...each]) as ConfigValues;
+  return merge([{}, ...groups]) as ConfigValues;
 }

@@ -1,9 +1,9 @@
 import type { Path } from '../tree.js';
-import { checkWritten, LineError, Lines, type ParsedFile } from './lines.js';
+import { checkNumberLiteral, LineError, LineIndex, type ParsedFile } from './lines.js';
 
 const MAX_DEPTH = 100;
 /** Whitespace, line comments and block comments. */
-const GAP = /(?:\s+|\/\/[^\n]*|\/\*[^]*?\*\/)*/y;
+const TRIVIA = /(?:\s+|\/\/[^\n]*|\/\*[^]*?\*\/)*/y;
 const STRING = /"(?:[^"\\\n]|\\.)*"/y;
 const WORD = /[-+.\w]+/y;
 
@@ -14,65 +14,65 @@ export function parseJson(text: string): ParsedFile {
 
 class JsonReader {
   readonly #text: string;
-  readonly #lines = new Lines();
-  #at = 0;
+  readonly #lines = new LineIndex();
+  #offset = 0;
   /** The line number at offset `#countedTo`. Cached, so that each newline is counted once. */
   #line = 1;
-  #counted = 0;
+  #countedTo = 0;
 
   constructor(text: string) {
     this.#text = text;
   }
 
   read(): ParsedFile {
-    const values = this.#value([]);
-    if (this.#next() !== undefined) this.#fail('unexpected text after the end; look for an extra } or a second value');
+    const values = this.#readValue([]);
+    if (this.#peek() !== undefined) this.#fail('unexpected text after the end; look for an extra } or a second value');
     return { values, lineOf: (path) => this.#lines.get(path) };
   }
 
   #fail(message: string): never {
-    throw new LineError(this.#lineHere(), message);
+    throw new LineError(this.#currentLine(), message);
   }
 
-  #lineHere(): number {
-    for (; this.#counted < this.#at; this.#counted++) if (this.#text[this.#counted] === '\n') this.#line++;
+  #currentLine(): number {
+    for (; this.#countedTo < this.#offset; this.#countedTo++) if (this.#text[this.#countedTo] === '\n') this.#line++;
     return this.#line;
   }
 
   /** Consumes and returns a match at the current offset; an empty string if there is no match. */
-  #take(pattern: RegExp): string {
-    pattern.lastIndex = this.#at;
+  #consume(pattern: RegExp): string {
+    pattern.lastIndex = this.#offset;
     const [found = ''] = pattern.exec(this.#text) ?? [];
-    this.#at += found.length;
+    this.#offset += found.length;
     return found;
   }
 
   /** Skips whitespace and comments, and returns the next character without consuming it. */
-  #next(): string | undefined {
-    this.#take(GAP);
-    return this.#text[this.#at];
+  #peek(): string | undefined {
+    this.#consume(TRIVIA);
+    return this.#text[this.#offset];
   }
 
-  #value(path: Path): unknown {
+  #readValue(path: Path): unknown {
     if (path.length > MAX_DEPTH) this.#fail(`values are nested more than ${MAX_DEPTH} levels deep`);
-    const sign = this.#next();
-    this.#lines.set(path, this.#lineHere());
-    if (sign === '{') return this.#group(path);
-    if (sign === '[') return this.#list(path);
-    if (sign === '"') return this.#string();
-    const word = this.#take(WORD);
-    if (/^-?[\d.]/.test(word)) checkWritten(word, this.#lineHere());
+    const char = this.#peek();
+    this.#lines.set(path, this.#currentLine());
+    if (char === '{') return this.#readObject(path);
+    if (char === '[') return this.#readArray(path);
+    if (char === '"') return this.#readString();
+    const word = this.#consume(WORD);
+    if (/^-?[\d.]/.test(word)) checkNumberLiteral(word, this.#currentLine());
     try {
       return JSON.parse(word) as unknown;
     } catch {
       return this.#fail(
-        sign === undefined ? 'the file ends too early' : 'a value is missing, or a string lacks its double quotes',
+        char === undefined ? 'the file ends too early' : 'a value is missing, or a string lacks its double quotes',
       );
     }
   }
 
-  #string(): string {
-    const found = this.#take(STRING);
+  #readString(): string {
+    const found = this.#consume(STRING);
     try {
       return JSON.parse(found.replaceAll('\t', '\\t')) as string;
     } catch {
@@ -82,34 +82,34 @@ class JsonReader {
     }
   }
 
-  #group(path: Path): unknown {
+  #readObject(path: Path): unknown {
     const parts = new Map<string, unknown>();
-    this.#items('}', () => {
-      if (this.#next() !== '"') this.#fail('a name must be in double quotes');
-      const name = this.#string();
+    this.#readItems('}', () => {
+      if (this.#peek() !== '"') this.#fail('a name must be in double quotes');
+      const name = this.#readString();
       if (parts.has(name)) this.#fail('a name appears twice: remove one');
-      if (this.#next() !== ':') this.#fail('a colon is missing after a name');
-      this.#at++;
-      parts.set(name, this.#value([...path, name]));
+      if (this.#peek() !== ':') this.#fail('a colon is missing after a name');
+      this.#offset++;
+      parts.set(name, this.#readValue([...path, name]));
     });
     return Object.fromEntries(parts);
   }
 
-  #list(path: Path): unknown[] {
+  #readArray(path: Path): unknown[] {
     const items: unknown[] = [];
-    this.#items(']', () => items.push(this.#value([...path, `${items.length}`])));
+    this.#readItems(']', () => items.push(this.#readValue([...path, `${items.length}`])));
     return items;
   }
 
   /** Reads comma-separated items up to the closing bracket `end`. */
-  #items(end: string, readItem: () => void): void {
-    this.#at++;
-    while (this.#next() !== end) {
+  #readItems(end: string, readItem: () => void): void {
+    this.#offset++;
+    while (this.#peek() !== end) {
       readItem();
-      const sign = this.#next();
-      if (sign === ',') this.#at++;
-      else if (sign !== end) this.#fail(`a comma or ${end} is missing`);
+      const char = this.#peek();
+      if (char === ',') this.#offset++;
+      else if (char !== end) this.#fail(`a comma or ${end} is missing`);
     }
-    this.#at++;
+    this.#offset++;
   }
 }

@@ -1,6 +1,6 @@
 import type * as Toml from 'smol-toml';
 import type * as Yaml from 'yaml';
-import { exportsOf, notLoaded, olderThan } from '../../core/optional-package.js';
+import { exportsOf, missingPackageError, outdatedVersionError } from '../../core/optional-package.js';
 
 export type { Node as YamlNode, Pair as YamlPair } from 'yaml';
 
@@ -8,10 +8,10 @@ export type { Node as YamlNode, Pair as YamlPair } from 'yaml';
 export async function loadYaml(): Promise<typeof Yaml> {
   try {
     const yaml = exportsOf(await import('yaml'));
-    if (typeof yaml.LineCounter !== 'function') throw olderThan('yaml', '2');
+    if (typeof yaml.LineCounter !== 'function') throw outdatedVersionError('yaml', '2');
     return yaml;
   } catch (cause) {
-    throw notLoaded('yaml', 'a YAML file', cause);
+    throw missingPackageError('yaml', 'a YAML file', cause);
   }
 }
 
@@ -19,6 +19,6 @@ export async function loadToml(): Promise<typeof Toml> {
   try {
     return exportsOf(await import('smol-toml'));
   } catch (cause) {
-    throw notLoaded('smol-toml', 'a TOML file', cause);
+    throw missingPackageError('smol-toml', 'a TOML file', cause);
   }
 }

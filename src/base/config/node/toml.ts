@@ -1,6 +1,6 @@
-import { unlessThrown } from '../../core/returned.js';
+import { tryOrUndefined } from '../../core/callback-results.js';
 import { isGroup, type Path } from '../tree.js';
-import { LineError, Lines, type ParsedFile } from './lines.js';
+import { LineError, LineIndex, type ParsedFile } from './lines.js';
 import { loadToml } from './load.js';
 
 type Parse = (text: string) => unknown;
@@ -9,13 +9,13 @@ type Parse = (text: string) => unknown;
 export async function parseToml(text: string): Promise<ParsedFile> {
   const { parse, TomlError } = await loadToml();
   try {
-    let lines: Lines | undefined;
+    let lines: LineIndex | undefined;
     return { values: parse(text), lineOf: (path) => (lines ??= linesOf(text, parse)).get(path) };
   } catch (error) {
     if (!(error instanceof TomlError)) throw error;
     // Keep only the first line of the message. The rest quotes the file.
-    const [what = ''] = error.message.replace(/^Invalid TOML document: /, '').split('\n');
-    throw new LineError(error.line, what);
+    const [summary = ''] = error.message.replace(/^Invalid TOML document: /, '').split('\n');
+    throw new LineError(error.line, summary);
   }
 }
 
@@ -26,38 +26,38 @@ const MAX_SEARCH = 10_000_000;
  * Finds the line number of each setting, for error messages. The parser reports no positions, so this reparses the file
  * one statement at a time. O(file size), or more with multi-line statements.
  */
-function linesOf(text: string, parse: Parse): Lines {
-  const found = new Lines();
-  const note = (path: Path, value: unknown, line: number): void => {
-    if (found.get(path) === undefined) found.set(path, line);
+function linesOf(text: string, parse: Parse): LineIndex {
+  const index = new LineIndex();
+  const record = (path: Path, value: unknown, line: number): void => {
+    if (index.get(path) === undefined) index.set(path, line);
     if (!isGroup(value) && !Array.isArray(value)) return;
-    for (const [name, part] of Object.entries(value)) note([...path, name], part, line);
+    for (const [name, part] of Object.entries(value)) record([...path, name], part, line);
   };
   const lines = text.split('\n');
   const counts = new Map<string, number>();
   let table: Path = [];
-  let left = MAX_SEARCH;
-  for (let first = 0, last = 0; last < lines.length && left > 0; last++) {
+  let budget = MAX_SEARCH;
+  for (let first = 0, last = 0; last < lines.length && budget > 0; last++) {
     const statement = lines.slice(first, last + 1).join('\n');
-    left -= statement.length;
-    const said = parsed(statement, parse);
-    if (said === undefined) continue; // the statement continues on the next line
+    budget -= statement.length;
+    const values = tryParse(statement, parse);
+    if (values === undefined) continue; // the statement continues on the next line
     const isTable = /^\s*\[/.test(statement);
-    if (isTable) table = tableOf(said, /^\s*\[\[/.test(statement), counts);
-    note(table, isTable ? null : said, first + 1);
+    if (isTable) table = tableOf(values, /^\s*\[\[/.test(statement), counts);
+    record(table, isTable ? null : values, first + 1);
     first = last + 1;
   }
-  return found;
+  return index;
 }
 
-function parsed(statement: string, parse: Parse): unknown {
-  return unlessThrown(() => parse(statement));
+function tryParse(statement: string, parse: Parse): unknown {
+  return tryOrUndefined(() => parse(statement));
 }
 
 /** The path that a table header selects. `[a.b]` selects a table, and `[[a.b]]` a new item of an array. */
-function tableOf(said: unknown, isItem: boolean, counts: Map<string, number>): Path {
+function tableOf(header: unknown, isItem: boolean, counts: Map<string, number>): Path {
   const path: string[] = [];
-  for (let [part] = entriesOf(said); part !== undefined; [part] = entriesOf(part[1])) {
+  for (let [part] = entriesOf(header); part !== undefined; [part] = entriesOf(part[1])) {
     path.push(part[0]);
     const key = JSON.stringify(path);
     if (isItem && Array.isArray(part[1])) counts.set(key, (counts.get(key) ?? -1) + 1);

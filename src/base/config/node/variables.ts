@@ -2,7 +2,7 @@ import { InvalidOptionError } from '../../core/errors.js';
 import { checkOptionKeys, checkOptions, checkRecord } from '../../core/options.js';
 import { ConfigError } from '../config-error.js';
 import type { ConfigSource, ConfigValues } from '../source.js';
-import { isGroup, keyOf, type Path } from '../tree.js';
+import { isGroup, pathKey, type Path } from '../tree.js';
 
 /** Which variables are settings. */
 export interface VariablesOptions {
@@ -44,16 +44,16 @@ export function settingsOf(
   { prefix, names = {} }: VariablesOptions,
 ): SettingVariables {
   const values = newGroup();
-  const found = new Map<string, string>();
+  const variableByPath = new Map<string, string>();
   for (const [variable, text] of Object.entries(variables)) {
     const path = pathOf(variable, prefix, names);
     if (text === undefined || path === null) continue;
-    found.set(keyOf(path), variable);
-    if (put(values, path, text)) continue;
+    variableByPath.set(pathKey(path), variable);
+    if (setIfAbsent(values, path, text)) continue;
     const message = 'is set twice, or both as a value and as an object; remove one of the variables';
     throw new ConfigError([{ setting: path.join('.'), message, place: variable }]);
   }
-  return { values, variableOf: (path) => found.get(keyOf(path)) };
+  return { values, variableOf: (path) => variableByPath.get(pathKey(path)) };
 }
 
 /** Has no prototype, so that names such as `constructor` are ordinary keys. */
@@ -62,10 +62,10 @@ function newGroup(): Record<string, unknown> {
 }
 
 /** Sets the value at a path. Returns false if that conflicts with an existing value. */
-function put(group: Record<string, unknown>, [name = '', ...rest]: Path, value: string): boolean {
+function setIfAbsent(group: Record<string, unknown>, [name = '', ...rest]: Path, value: string): boolean {
   if (rest.length > 0) {
     const inner = (group[name] ??= newGroup());
-    return isGroup(inner) && put(inner, rest, value);
+    return isGroup(inner) && setIfAbsent(inner, rest, value);
   }
   if (name in group) return false;
   group[name] = value;
@@ -105,8 +105,10 @@ export function environment(options: EnvironmentOptions = {}): ConfigSource {
       const variables = { ...(options.variables ?? process.env) };
       const { prefix, names = {} } = checked;
       const links = prefix === undefined ? new Set() : serviceLinks(variables, prefix);
-      const own = Object.entries(variables).filter(([name]) => !links.has(name) || Object.hasOwn(names, name));
-      const { values, variableOf } = settingsOf(Object.fromEntries(own), checked);
+      const userVariables = Object.entries(variables).filter(
+        ([name]) => !links.has(name) || Object.hasOwn(names, name),
+      );
+      const { values, variableOf } = settingsOf(Object.fromEntries(userVariables), checked);
       return { values, placeOf: variableOf, variableOf, variables };
     },
   };
@@ -121,18 +123,18 @@ const ADDRESS = /^(.+)_PORT_(\d+)_(?:TCP|UDP|SCTP)_ADDR$/;
  */
 function serviceLinks(variables: Readonly<Record<string, string | undefined>>, prefix: string): ReadonlySet<string> {
   const links = new Set<string>();
-  const own = Object.entries(variables).filter(([name]) => name.startsWith(prefix));
+  const prefixed = Object.entries(variables).filter(([name]) => name.startsWith(prefix));
   const ports = new Set<string>();
-  for (const [name, host] of own) {
+  for (const [name, host] of prefixed) {
     const [, service, port] = ADDRESS.exec(name) ?? [];
     if (service === undefined) continue;
     const link = name.slice(0, -'_ADDR'.length);
-    for (const end of ['', '_PROTO', '_PORT', '_ADDR']) links.add(`${link}${end}`);
+    for (const suffix of ['', '_PROTO', '_PORT', '_ADDR']) links.add(`${link}${suffix}`);
     if (variables[`${service}_PORT`] === variables[link]) links.add(`${service}_PORT`);
     if (variables[`${service}_SERVICE_HOST`] === host) links.add(`${service}_SERVICE_HOST`);
     ports.add(`${service}=${port}`);
   }
-  for (const [name, text] of own)
+  for (const [name, text] of prefixed)
     for (const { index } of name.matchAll(/_SERVICE_PORT/g))
       if (ports.has(`${name.slice(0, index)}=${text}`)) links.add(name);
   return links;

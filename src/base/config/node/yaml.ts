@@ -1,10 +1,10 @@
 import type { Path } from '../tree.js';
-import { checkWritten, LineError, Lines, ODD_SPACE, type ParsedFile } from './lines.js';
+import { checkNumberLiteral, LineError, LineIndex, NO_BREAK_SPACE, type ParsedFile } from './lines.js';
 import { loadYaml, type YamlNode, type YamlPair } from './load.js';
 
 const NO_SETTING = 'a line is not a setting such as port: 80; there must be a space after the colon';
 /** Our own messages for the parser's error codes. The parser's messages may quote the file, and so leak secrets. */
-const MISTAKES: Readonly<Record<string, string>> = {
+const ERROR_MESSAGES: Readonly<Record<string, string>> = {
   TAB_AS_INDENT: 'a line is indented with a tab: use spaces',
   BAD_INDENT: 'a line is indented differently from its neighbours, or an earlier bracket is not closed',
   MISSING_CHAR: 'a quote, a bracket, a comma or a colon is missing',
@@ -13,7 +13,7 @@ const MISTAKES: Readonly<Record<string, string>> = {
   MULTILINE_IMPLICIT_KEY: NO_SETTING,
   BAD_DQ_ESCAPE: 'a string has an invalid escape: write \\\\ for a backslash, or use single quotes',
 };
-const SPECIAL = 'a value begins with a special character of YAML, such as ! * & @ %: put it in quotes';
+const SPECIAL_CHARACTER = 'a value begins with a special character of YAML, such as ! * & @ %: put it in quotes';
 
 /** Parses YAML 1.2 with merge keys (`<<`). A key without a value counts as not set. */
 export async function parseYaml(text: string): Promise<ParsedFile> {
@@ -23,15 +23,16 @@ export async function parseYaml(text: string): Promise<ParsedFile> {
   const options = { merge: true, uniqueKeys: false, prettyErrors: false, lineCounter: counter };
   const document = parseDocument(text, { ...options, logLevel: 'error' });
   const lineAt = (offset: number): number => counter.linePos(offset).line;
-  const [mistake] = [...document.errors, ...document.warnings];
-  if (mistake !== undefined) throw new LineError(lineAt(mistake.pos[0]), MISTAKES[mistake.code] ?? SPECIAL);
+  const [problem] = [...document.errors, ...document.warnings];
+  if (problem !== undefined)
+    throw new LineError(lineAt(problem.pos[0]), ERROR_MESSAGES[problem.code] ?? SPECIAL_CHARACTER);
 
   const { contents } = document;
   if (isScalar(contents) && typeof contents.value === 'string') {
     throw new LineError(lineAt(contents.range?.[0] ?? 0), NO_SETTING);
   }
 
-  const lines = new Lines();
+  const lines = new LineIndex();
   const empty: Path[] = [];
   const isEmpty = (node: unknown): boolean =>
     node === null ||
@@ -45,7 +46,7 @@ export async function parseYaml(text: string): Promise<ParsedFile> {
         const name = isScalar(key) ? key.value : key;
         if (names.has(name)) throw new LineError(lineAt(key.range?.[0] ?? 0), 'a name appears twice: remove one');
         names.add(name);
-        if (isScalar(key) && [key.source?.at(0), key.source?.at(-1)].some((sign = '') => ODD_SPACE.test(sign)))
+        if (isScalar(key) && [key.source?.at(0), key.source?.at(-1)].some((char = '') => NO_BREAK_SPACE.test(char)))
           throw new LineError(lineAt(key.range?.[0] ?? 0), 'it is at the start or end of a name');
         const child = [...path, isScalar(key) ? String(key.value) : String(key)];
         lines.set(child, lineAt(key.range?.[0] ?? 0));
@@ -56,9 +57,9 @@ export async function parseYaml(text: string): Promise<ParsedFile> {
     } else if (isSeq(node)) {
       node.items.forEach((item, i) => walk(item, [...path, `${i}`]));
     } else if (isAlias(node) && node.resolve(document) === undefined) {
-      throw new LineError(lineAt(node.range?.[0] ?? 0), SPECIAL);
+      throw new LineError(lineAt(node.range?.[0] ?? 0), SPECIAL_CHARACTER);
     } else if (isScalar(node) && typeof node.value === 'number') {
-      checkWritten(node.source ?? '', lineAt(node.range?.[0] ?? 0));
+      checkNumberLiteral(node.source ?? '', lineAt(node.range?.[0] ?? 0));
     }
   };
   walk(contents, []);

@@ -1,9 +1,9 @@
 /** The level of a vertex that is not in the level graph. */
-const NONE = -1;
+const NO_LEVEL = -1;
 
 // Each arc takes four consecutive array elements, and is identified by its offset. TWIN holds the offset of the reverse
 // arc. The arcs from one vertex are contiguous, so searches read memory sequentially.
-const ARC = 4;
+const ARC_SIZE = 4;
 const TO = 0;
 const TWIN = 1;
 const CAPACITY = 2;
@@ -23,7 +23,7 @@ export class FlowNetwork {
   readonly #arcOf: Int32Array;
   /** The offset of each vertex's first arc. Its arcs end where the next vertex's arcs begin. */
   readonly #first: Int32Array;
-  #count = 0;
+  #edgeCount = 0;
 
   readonly #distance: Float64Array;
   readonly #level: Int32Array;
@@ -33,7 +33,7 @@ export class FlowNetwork {
   constructor(vertices: number, edges: number) {
     this.#vertices = vertices;
     this.#edges = new Int32Array(4 * edges);
-    this.#arcs = new Int32Array(2 * ARC * edges);
+    this.#arcs = new Int32Array(2 * ARC_SIZE * edges);
     this.#arcOf = new Int32Array(edges);
     this.#first = new Int32Array(vertices + 1);
     this.#level = new Int32Array(vertices);
@@ -43,9 +43,9 @@ export class FlowNetwork {
   }
 
   /** Adds an edge and returns its index. Do not exceed the edge count passed to the constructor. */
-  edge(from: number, to: number, capacity: number, cost: number): number {
-    this.#edges.set([from, to, capacity, cost], 4 * this.#count);
-    return this.#count++;
+  addEdge(from: number, to: number, capacity: number, cost: number): number {
+    this.#edges.set([from, to, capacity, cost], 4 * this.#edgeCount);
+    return this.#edgeCount++;
   }
 
   /** How much flows through an edge after `run`. */
@@ -55,30 +55,30 @@ export class FlowNetwork {
 
   /** Computes the minimum-cost maximum flow, and returns its value. */
   run(source: number, sink: number): number {
-    this.#connect();
+    this.#buildArcs();
     let sent = 0;
-    while (this.#measure(source, sink)) {
-      while (this.#layer(source, sink)) sent += this.#fill(source, sink);
+    while (this.#findDistances(source, sink)) {
+      while (this.#buildLevels(source, sink)) sent += this.#pushBlockingFlow(source, sink);
     }
     return sent;
   }
 
   /** Builds the residual graph, with the arcs grouped by source vertex. */
-  #connect(): void {
-    const edges = this.#edges.subarray(0, 4 * this.#count);
+  #buildArcs(): void {
+    const edges = this.#edges.subarray(0, 4 * this.#edgeCount);
     const first = this.#first.fill(0);
     for (let edge = 0; edge < edges.length; edge += 4) {
-      first[edges[edge]! + 1]! += ARC;
-      first[edges[edge + 1]! + 1]! += ARC;
+      first[edges[edge]! + 1]! += ARC_SIZE;
+      first[edges[edge + 1]! + 1]! += ARC_SIZE;
     }
     for (let vertex = 0; vertex < this.#vertices; vertex++) first[vertex + 1]! += first[vertex]!;
     const end = first.slice();
     for (let edge = 0; edge < edges.length; edge += 4) {
       const [from, to, capacity, cost] = [edges[edge]!, edges[edge + 1]!, edges[edge + 2]!, edges[edge + 3]!];
       const arc = end[from]!;
-      end[from]! += ARC;
+      end[from]! += ARC_SIZE;
       const twin = end[to]!;
-      end[to]! += ARC;
+      end[to]! += ARC_SIZE;
       this.#setArc(arc, to, twin, capacity, cost);
       this.#setArc(twin, from, arc, 0, -cost);
       this.#arcOf[edge / 4] = arc;
@@ -96,26 +96,26 @@ export class FlowNetwork {
    * Computes shortest distances with Bellman-Ford, since reverse arcs have negative costs. Returns whether the sink is
    * reachable.
    */
-  #measure(source: number, sink: number): boolean {
+  #findDistances(source: number, sink: number): boolean {
     const [arcs, first] = [this.#arcs, this.#first];
     const distance = this.#distance.fill(Infinity);
     const queue = this.#queue;
-    const waiting = new Uint8Array(this.#vertices);
+    const inQueue = new Uint8Array(this.#vertices);
     distance[source] = 0;
     queue[0] = source;
     // A vertex is never in the queue twice, so the ring buffer cannot overflow.
     for (let head = 0, length = 1; length > 0; length--) {
-      const at = queue[head]!;
+      const vertex = queue[head]!;
       head = head + 1 === this.#vertices ? 0 : head + 1;
-      waiting[at] = 0;
-      for (let arc = first[at]!, end = first[at + 1]!; arc < end; arc += ARC) {
+      inQueue[vertex] = 0;
+      for (let arc = first[vertex]!, end = first[vertex + 1]!; arc < end; arc += ARC_SIZE) {
         if (arcs[arc + CAPACITY] === 0) continue;
         const to = arcs[arc + TO]!;
-        const cost = distance[at]! + arcs[arc + COST]!;
+        const cost = distance[vertex]! + arcs[arc + COST]!;
         if (cost >= distance[to]!) continue;
         distance[to] = cost;
-        if (waiting[to] === 1) continue;
-        waiting[to] = 1;
+        if (inQueue[to] === 1) continue;
+        inQueue[to] = 1;
         queue[(head + length++ - 1) % this.#vertices] = to;
       }
     }
@@ -125,57 +125,57 @@ export class FlowNetwork {
   /**
    * Builds the level graph by breadth-first search along shortest paths. Returns whether the sink is still reachable.
    */
-  #layer(source: number, sink: number): boolean {
+  #buildLevels(source: number, sink: number): boolean {
     const [arcs, first] = [this.#arcs, this.#first];
-    const level = this.#level.fill(NONE);
+    const level = this.#level.fill(NO_LEVEL);
     const queue = this.#queue;
     level[source] = 0;
     queue[0] = source;
-    for (let head = 0, tail = 1; head < tail && level[sink] === NONE; head++) {
-      const at = queue[head]!;
-      for (let arc = first[at]!, end = first[at + 1]!; arc < end; arc += ARC) {
+    for (let head = 0, tail = 1; head < tail && level[sink] === NO_LEVEL; head++) {
+      const vertex = queue[head]!;
+      for (let arc = first[vertex]!, end = first[vertex + 1]!; arc < end; arc += ARC_SIZE) {
         const to = arcs[arc + TO]!;
-        if (level[to] !== NONE || !this.#isShortest(at, arc)) continue;
-        level[to] = level[at]! + 1;
+        if (level[to] !== NO_LEVEL || !this.#isShortest(vertex, arc)) continue;
+        level[to] = level[vertex]! + 1;
         queue[tail++] = to;
       }
     }
-    return level[sink] !== NONE;
+    return level[sink] !== NO_LEVEL;
   }
 
   /** Augments paths in the level graph until none is left. Returns the added flow. */
-  #fill(source: number, sink: number): number {
+  #pushBlockingFlow(source: number, sink: number): number {
     this.#current.set(this.#first.subarray(0, this.#vertices));
     const path: number[] = [];
     let sent = 0;
-    for (let at = source; ;) {
-      if (at === sink) {
-        sent += this.#send(path);
+    for (let vertex = source; ;) {
+      if (vertex === sink) {
+        sent += this.#augment(path);
         path.length = 0;
-        at = source;
+        vertex = source;
       }
-      const arc = this.#nextArc(at);
-      if (arc < this.#first[at + 1]!) {
+      const arc = this.#nextArc(vertex);
+      if (arc < this.#first[vertex + 1]!) {
         path.push(arc);
-        at = this.#arcs[arc + TO]!;
-      } else if (at === source) {
+        vertex = this.#arcs[arc + TO]!;
+      } else if (vertex === source) {
         return sent;
       } else {
-        this.#level[at] = NONE; // a dead end
-        at = this.#arcs[this.#arcs[path.pop()! + TWIN]! + TO]!;
+        this.#level[vertex] = NO_LEVEL; // a dead end
+        vertex = this.#arcs[this.#arcs[path.pop()! + TWIN]! + TO]!;
       }
     }
   }
 
   /** The next usable arc from a vertex to the next level; the end of its arcs if there is none. */
-  #nextArc(at: number): number {
-    const end = this.#first[at + 1]!;
-    let arc = this.#current[at]!;
+  #nextArc(vertex: number): number {
+    const end = this.#first[vertex + 1]!;
+    let arc = this.#current[vertex]!;
     while (arc < end) {
-      if (this.#level[this.#arcs[arc + TO]!] === this.#level[at]! + 1 && this.#isShortest(at, arc)) break;
-      arc += ARC;
+      if (this.#level[this.#arcs[arc + TO]!] === this.#level[vertex]! + 1 && this.#isShortest(vertex, arc)) break;
+      arc += ARC_SIZE;
     }
-    return (this.#current[at] = arc);
+    return (this.#current[vertex] = arc);
   }
 
   #isShortest(from: number, arc: number): boolean {
@@ -184,7 +184,7 @@ export class FlowNetwork {
     return this.#distance[arcs[arc + TO]!] === this.#distance[from]! + arcs[arc + COST]!;
   }
 
-  #send(path: readonly number[]): number {
+  #augment(path: readonly number[]): number {
     const amount = path.reduce((least, arc) => Math.min(least, this.#arcs[arc + CAPACITY]!), Infinity);
     for (const arc of path) {
       this.#arcs[arc + CAPACITY]! -= amount;

@@ -13,19 +13,19 @@ export interface Move {
 
 /** The moves from `before` to `after`. Each leaving node is paired with a joining one. */
 export function movesBetween(shard: number, before: readonly string[], after: readonly string[]): Move[] {
-  const going = before.filter((node) => !after.includes(node));
-  const coming = after.filter((node) => !before.includes(node));
-  return Array.from({ length: Math.max(going.length, coming.length) }, (_, i) => ({
+  const leaving = before.filter((node) => !after.includes(node));
+  const joining = after.filter((node) => !before.includes(node));
+  return Array.from({ length: Math.max(leaving.length, joining.length) }, (_, i) => ({
     shard,
-    from: going[i] ?? null,
-    to: coming[i] ?? null,
+    from: leaving[i] ?? null,
+    to: joining[i] ?? null,
   }));
 }
 
 /**
  * The nodes of a shard after a move. The new node takes the old node's position in the list. @throws InvalidOptionError
  */
-export function afterMove(nodes: readonly string[], { shard, from, to }: Move): string[] {
+export function applyMove(nodes: readonly string[], { shard, from, to }: Move): string[] {
   if (to !== null && nodes.includes(to))
     throw new InvalidOptionError('to', to, `a node that does not hold shard ${shard} already`);
   if (from === null) return to === null ? [...nodes] : [...nodes, to];

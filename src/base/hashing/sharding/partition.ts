@@ -101,7 +101,7 @@ export class RangePartition {
 
   indexOfId(id: number): number | undefined {
     if (this.#isLookedUp) {
-      this.#indexes ??= new Map(this.ids.map((own, index) => [own, index]));
+      this.#indexes ??= new Map(this.ids.map((shardId, index) => [shardId, index]));
       return this.#indexes.get(id);
     }
     this.#isLookedUp = true;

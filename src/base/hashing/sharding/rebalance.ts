@@ -9,7 +9,7 @@ import { MAX_REPLICAS } from './shard-map-json.js';
 import { checkMap, type ShardMap } from './shard-map.js';
 
 /** The maximum number of shard-node pairs to consider. Each takes about 70 bytes during planning. */
-const MAX_PLACES = 2 ** 22;
+const MAX_PAIRS = 2 ** 22;
 
 /** Options of {@link rebalance}. */
 export interface RebalanceOptions {
@@ -56,27 +56,27 @@ export function planMoves(from: ShardMap, to: ShardMap): Move[] {
 export function rebalance(map: ShardMap, nodes: NodesLike, options: RebalanceOptions = {}): Move[] {
   checkOptions('options', options);
   checkFewKeys('rebalance', options, 'replicas zoneOf');
-  const present = checkMap('map', map).shards.reduce((most, shard) => Math.max(most, shard.nodes.length), 1);
-  const replicas = checkNumber('replicas', options.replicas ?? present, { min: 1, max: MAX_REPLICAS });
-  const places = placesOf(nodes, options.zoneOf);
-  if (places.length < replicas)
+  const currentReplicas = checkMap('map', map).shards.reduce((most, shard) => Math.max(most, shard.nodes.length), 1);
+  const replicas = checkNumber('replicas', options.replicas ?? currentReplicas, { min: 1, max: MAX_REPLICAS });
+  const targetNodes = targetNodesOf(nodes, options.zoneOf);
+  if (targetNodes.length < replicas)
     throw new InvalidOptionError(
       'replicas',
       replicas,
-      `at most ${places.length}, the number of nodes with a weight above 0`,
+      `at most ${targetNodes.length}, the number of nodes with a weight above 0`,
     );
-  const targets = new Placement(map, replicas, places).targets();
+  const targets = new PlacementSolver(map, replicas, targetNodes).targets();
   return map.shards.flatMap(({ id, nodes: before }, i) => movesBetween(id, before, targets[i]!));
 }
 
-interface Place {
+interface TargetNode {
   readonly node: string;
   readonly weight: number;
   readonly zone: string;
 }
 
 /** The nodes with a positive weight, sorted by name. Without `zoneOf`, all nodes are in one zone. */
-function placesOf(nodes: NodesLike, zoneOf: (node: string) => string = () => ''): Place[] {
+function targetNodesOf(nodes: NodesLike, zoneOf: (node: string) => string = () => ''): TargetNode[] {
   checkFunction('zoneOf', zoneOf);
   const weights = new Map(checkNodes(nodes));
   const names = [...weights.keys()].filter((name) => weights.get(name)! > 0).sort();
@@ -89,101 +89,103 @@ function checkZone(node: string, zone: string): string {
 }
 
 /** A shard's candidate nodes, and the network edge that leads to each. */
-interface Links {
+interface ShardEdges {
   /** The indexes of the candidate nodes. */
   readonly places: number[];
   readonly edges: number[];
 }
 
 /** Solves replica placement as a minimum-cost flow: source → shard → shard in a zone → node → sink. */
-class Placement {
+class PlacementSolver {
   readonly #map: ShardMap;
   readonly #replicas: number;
-  readonly #places: readonly Place[];
+  readonly #nodes: readonly TargetNode[];
   readonly #zones: readonly Zone[];
   readonly #shares: readonly number[];
 
-  constructor(map: ShardMap, replicas: number, places: readonly Place[]) {
+  constructor(map: ShardMap, replicas: number, nodes: readonly TargetNode[]) {
     this.#map = map;
     this.#replicas = replicas;
-    this.#places = places;
-    this.#zones = zonesOf(places, replicas);
+    this.#nodes = nodes;
+    this.#zones = zonesOf(nodes, replicas);
     this.#shares = this.#fairShares();
   }
 
   /** Returns the planned nodes of each shard. */
   targets(): string[][] {
     const { shards } = this.#map;
-    if (shards.length * this.#places.length <= MAX_PLACES) return this.#place(allChoices(shards.length, this.#zones))!;
-    this.#requireRoom(shards.length * Math.min(this.#replicas + 1, this.#places.length)); // fail early: each shard has more candidates than replicas
-    const numbers = new Map(this.#places.map(({ node }, place) => [node, place]));
-    const holders = shards.map(({ nodes }) => nodes.map((node) => numbers.get(node)).filter((n) => n !== undefined));
-    const field = { holders, zones: this.#zones, shares: this.#shares, replicas: this.#replicas };
+    if (shards.length * this.#nodes.length <= MAX_PAIRS) return this.#solve(allCandidates(shards.length, this.#zones))!;
+    this.#checkPairCount(shards.length * Math.min(this.#replicas + 1, this.#nodes.length)); // fail early: each shard has more candidates than replicas
+    const indexByName = new Map(this.#nodes.map(({ node }, nodeIndex) => [node, nodeIndex]));
+    const holders = shards.map(({ nodes }) =>
+      nodes.map((node) => indexByName.get(node)).filter((n) => n !== undefined),
+    );
+    const input = { holders, zones: this.#zones, shares: this.#shares, replicas: this.#replicas };
     for (let breadth = 2; ; breadth *= 2) {
-      const targets = this.#place(someChoices(field, breadth));
+      const targets = this.#solve(sampleCandidates(input, breadth));
       if (targets !== null) return targets;
     }
   }
 
   /** Chooses each shard's nodes from its candidates. Returns null if the candidates allow no fair plan. */
-  #place(choices: readonly Choices[]): string[][] | null {
-    const network = this.#networkFor(choices);
-    const { links, optional } = this.#connect(network, choices);
-    const total = choices.length * this.#replicas;
+  #solve(candidates: readonly Candidates[]): string[][] | null {
+    const network = this.#networkFor(candidates);
+    const { links, optional } = this.#connect(network, candidates);
+    const total = candidates.length * this.#replicas;
     // The fair shares form a fractional flow, so an integral flow exists if every node is a candidate.
-    const needed = sum(this.#shares.map(Math.floor)) + choices.length * sum(this.#zones.map(({ min }) => min));
+    const needed = sum(this.#shares.map(Math.floor)) + candidates.length * sum(this.#zones.map(({ min }) => min));
     if (network.run(0, 1) < total || sum(optional.map((edge) => network.flow(edge))) > 2 * total - needed) return null;
-    return links.map((ofShard, shard) => {
-      const chosen = ofShard.places.filter((_, i) => network.flow(ofShard.edges[i]!) > 0).sort((a, b) => a - b);
-      const nodes = chosen.map((place) => this.#places[place]!.node);
+    return links.map((shardEdges, shard) => {
+      const chosen = shardEdges.places.filter((_, i) => network.flow(shardEdges.edges[i]!) > 0).sort((a, b) => a - b);
+      const nodes = chosen.map((nodeIndex) => this.#nodes[nodeIndex]!.node);
       const first = shard % this.#replicas; // rotate the list to spread the primaries, which come first
       return [...nodes.slice(first), ...nodes.slice(0, first)];
     });
   }
 
-  #networkFor(choices: readonly Choices[]): FlowNetwork {
-    const [shards, places] = [choices.length, this.#places.length];
-    const pools = sum(choices.map(({ size }) => size));
-    const pairs = sum(choices.map((zones) => sum(Array.from(zones.values(), ({ length }) => length))));
-    this.#requireRoom(pairs);
-    return new FlowNetwork(2 + shards + pools + places, shards + 2 * pools + pairs + 2 * places);
+  #networkFor(candidates: readonly Candidates[]): FlowNetwork {
+    const [shards, nodeCount] = [candidates.length, this.#nodes.length];
+    const pools = sum(candidates.map(({ size }) => size));
+    const pairs = sum(candidates.map((zones) => sum(Array.from(zones.values(), ({ length }) => length))));
+    this.#checkPairCount(pairs);
+    return new FlowNetwork(2 + shards + pools + nodeCount, shards + 2 * pools + pairs + 2 * nodeCount);
   }
 
   /** Throws if there are too many shard-node pairs to plan with. */
-  #requireRoom(pairs: number): void {
-    if (pairs <= MAX_PLACES) return;
-    const allowed = `lower for ${this.#map.shards.length} shards on ${this.#places.length} nodes; or use fewer shards`;
+  #checkPairCount(pairs: number): void {
+    if (pairs <= MAX_PAIRS) return;
+    const allowed = `lower for ${this.#map.shards.length} shards on ${this.#nodes.length} nodes; or use fewer shards`;
     throw new InvalidOptionError('replicas', this.#replicas, allowed);
   }
 
   /** Adds all edges. Returns each shard's edges to nodes, and the edges for capacity above the minimum. */
-  #connect(network: FlowNetwork, choices: readonly Choices[]): { links: Links[]; optional: number[] } {
+  #connect(network: FlowNetwork, candidates: readonly Candidates[]): { links: ShardEdges[]; optional: number[] } {
     const { shards } = this.#map;
     /** The cost of an optional edge. It exceeds that of all copies, so minimum shares are filled first. */
     const cost = shards.length * this.#replicas + 1;
     const optional: number[] = [];
     let pool = 2 + shards.length;
-    const firstPlace = pool + sum(choices.map(({ size }) => size));
-    this.#shares.forEach((share, place) => {
+    const firstNode = pool + sum(candidates.map(({ size }) => size));
+    this.#shares.forEach((share, nodeIndex) => {
       const least = Math.floor(share);
-      network.edge(firstPlace + place, 1, least, 0);
-      optional.push(network.edge(firstPlace + place, 1, Math.ceil(share) - least, cost));
+      network.addEdge(firstNode + nodeIndex, 1, least, 0);
+      optional.push(network.addEdge(firstNode + nodeIndex, 1, Math.ceil(share) - least, cost));
     });
     const links = shards.map(({ nodes }, shard) => {
-      const ofShard: Links = { places: [], edges: [] };
-      network.edge(0, 2 + shard, this.#replicas, 0);
-      for (const [zone, places] of choices[shard]!) {
+      const shardEdges: ShardEdges = { places: [], edges: [] };
+      network.addEdge(0, 2 + shard, this.#replicas, 0);
+      for (const [zone, nodeIndexes] of candidates[shard]!) {
         const { min, max } = this.#zones[zone]!;
-        if (min > 0) network.edge(2 + shard, pool, min, 0);
-        if (max > min) optional.push(network.edge(2 + shard, pool, max - min, cost));
-        for (const place of places) {
-          const copy = nodes.includes(this.#places[place]!.node) ? 0 : 1;
-          ofShard.places.push(place);
-          ofShard.edges.push(network.edge(pool, firstPlace + place, 1, copy));
+        if (min > 0) network.addEdge(2 + shard, pool, min, 0);
+        if (max > min) optional.push(network.addEdge(2 + shard, pool, max - min, cost));
+        for (const nodeIndex of nodeIndexes) {
+          const copyCost = nodes.includes(this.#nodes[nodeIndex]!.node) ? 0 : 1;
+          shardEdges.places.push(nodeIndex);
+          shardEdges.edges.push(network.addEdge(pool, firstNode + nodeIndex, 1, copyCost));
         }
         pool++;
       }
-      return ofShard;
+      return shardEdges;
     });
     return { links, optional };
   }
@@ -191,22 +193,23 @@ class Placement {
   /** Each node's fair number of replicas, which may be fractional. */
   #fairShares(): number[] {
     const shards = this.#map.shards.length;
-    const weightOf = (places: readonly number[]): number => sum(places.map((place) => this.#places[place]!.weight));
+    const weightOf = (places: readonly number[]): number =>
+      sum(places.map((nodeIndex) => this.#nodes[nodeIndex]!.weight));
     const zoneShares = fairShares(
       shards * this.#replicas,
       this.#zones.map(({ places, min, max }) => ({ weight: weightOf(places), min: min * shards, max: max * shards })),
     );
     const shares: number[] = [];
     this.#zones.forEach(({ places }, zone) => {
-      const claims = places.map((place) => ({ weight: this.#places[place]!.weight, min: 0, max: shards }));
+      const claims = places.map((nodeIndex) => ({ weight: this.#nodes[nodeIndex]!.weight, min: 0, max: shards }));
       fairShares(zoneShares[zone]!, claims).forEach((share, i) => (shares[places[i]!] = share));
     });
     return shares;
   }
 }
 
-function zonesOf(places: readonly Place[], replicas: number): Zone[] {
-  const members = [...grouped(places.keys(), (place) => places[place]!.zone).values()];
+function zonesOf(nodes: readonly TargetNode[], replicas: number): Zone[] {
+  const members = [...grouped(nodes.keys(), (nodeIndex) => nodes[nodeIndex]!.zone).values()];
   const sizes = members.map((inZone) => inZone.length);
   const limits = zoneLimits(replicas, sizes);
   return members.map((inZone, i) => ({ places: inZone, ...limits[i]! }));
@@ -232,16 +235,16 @@ export function fairShares(amount: number, claims: readonly Claim[]): number[] {
   let left = amount;
   while (open.length > 0) {
     const level = left / open.reduce((sum, i) => sum + claims[i]!.weight, 0);
-    let tooMuch = 0;
+    let excess = 0;
     for (const i of open) {
       const { weight, min, max } = claims[i]!;
       shares[i] = Math.min(max, Math.max(min, weight * level));
-      tooMuch += shares[i] - weight * level;
+      excess += shares[i] - weight * level;
     }
     // If clamping added to the total, fix the claims at their minimum; otherwise those at their maximum.
     open = open.filter((i) => {
       const over = shares[i]! - claims[i]!.weight * level;
-      const settled = tooMuch > TOLERANCE ? over > 0 : tooMuch < -TOLERANCE ? over < 0 : true;
+      const settled = excess > TOLERANCE ? over > 0 : excess < -TOLERANCE ? over < 0 : true;
       if (settled) left -= shares[i]!;
       return !settled;
     });
@@ -279,16 +282,17 @@ export interface Zone {
 }
 
 /** A shard's candidate nodes, keyed by zone index, in the order in which they are tried. */
-export type Choices = ReadonlyMap<number, readonly number[]>;
+export type Candidates = ReadonlyMap<number, readonly number[]>;
 
 /** Makes every node a candidate, in a different order for each shard. */
-function allChoices(shards: number, zones: readonly Zone[]): Choices[] {
-  const choicesOf = (shard: number): Choices => new Map(zones.map(({ places }, i) => [i, inTurn(places, shard)]));
-  return Array.from({ length: shards }, (_, shard) => choicesOf(shard));
+function allCandidates(shards: number, zones: readonly Zone[]): Candidates[] {
+  const candidatesOf = (shard: number): Candidates =>
+    new Map(zones.map(({ places }, i) => [i, orderForShard(places, shard)]));
+  return Array.from({ length: shards }, (_, shard) => candidatesOf(shard));
 }
 
-/** The input of {@link someChoices}. */
-export interface Field {
+/** The input of {@link sampleCandidates}. */
+export interface PlacementInput {
   /** For each shard, the indexes of the nodes that currently hold it. */
   readonly holders: readonly (readonly number[])[];
   readonly zones: readonly Zone[];
@@ -298,7 +302,7 @@ export interface Field {
 }
 
 /** The total number of extra candidates for shards that lack replicas. */
-const ROOM = 2 ** 20;
+const EXTRA_CANDIDATES = 2 ** 20;
 
 /**
  * Candidate nodes for each shard: its holders, and a few from several zones. Each node is offered more shards than it
@@ -307,35 +311,35 @@ const ROOM = 2 ** 20;
  *
  * @param breadth - the number of spare candidates
  */
-function someChoices({ holders, zones, shares, replicas }: Field, breadth: number): Choices[] {
+function sampleCandidates({ holders, zones, shares, replicas }: PlacementInput, breadth: number): Candidates[] {
   const shards = holders.length;
   const zoneOf = new Uint32Array(shares.length);
-  zones.forEach(({ places }, zone) => places.forEach((place) => (zoneOf[place] = zone)));
-  const numbers = [...zones.keys()];
+  zones.forEach(({ places }, zone) => places.forEach((nodeIndex) => (zoneOf[nodeIndex] = zone)));
+  const zoneIndexes = [...zones.keys()];
   const all = [...shares.keys()];
-  const room = Math.floor(ROOM / holders.filter((held) => held.length < replicas).length);
-  const lacking = Float64Array.from(shares);
-  const chosen = holders.map((held, shard) => {
-    for (const place of held) lacking[place]!--;
-    const missing = Math.max(0, replicas - held.length);
-    const few = inTurn(numbers, shard, replicas + breadth).flatMap((zone) =>
-      inTurn(zones[zone]!.places, shard, Math.min(missing, zones[zone]!.max) + breadth),
+  const extraPerShard = Math.floor(EXTRA_CANDIDATES / holders.filter((current) => current.length < replicas).length);
+  const deficits = Float64Array.from(shares);
+  const chosen = holders.map((current, shard) => {
+    for (const nodeIndex of current) deficits[nodeIndex]!--;
+    const missing = Math.max(0, replicas - current.length);
+    const sample = orderForShard(zoneIndexes, shard, replicas + breadth).flatMap((zone) =>
+      orderForShard(zones[zone]!.places, shard, Math.min(missing, zones[zone]!.max) + breadth),
     );
-    return new Set([...held, ...few, ...(missing > 0 ? inTurn(all, shard, room) : [])]);
+    return new Set([...current, ...sample, ...(missing > 0 ? orderForShard(all, shard, extraPerShard) : [])]);
   });
-  lacking.forEach((share, place) => {
+  deficits.forEach((share, nodeIndex) => {
     const count = Math.min(shards, Math.ceil((Math.max(0, share) * breadth) / 2) + breadth);
     // Offer the node to evenly spaced shards, with a different start for each node.
-    for (let i = 0; i < count; i++) chosen[(place + Math.floor((i * shards) / count)) % shards]!.add(place);
+    for (let i = 0; i < count; i++) chosen[(nodeIndex + Math.floor((i * shards) / count)) % shards]!.add(nodeIndex);
   });
-  return chosen.map((places) => grouped(places, (place) => zoneOf[place]!));
+  return chosen.map((places) => grouped(places, (nodeIndex) => zoneOf[nodeIndex]!));
 }
 
 /**
  * Orders items differently for each shard. Ties go to the first edges, so with one order a node would share all its
  * shards with the same few nodes, which would take all its load when it fails.
  */
-function inTurn(items: readonly number[], shard: number, wanted = items.length): number[] {
+function orderForShard(items: readonly number[], shard: number, wanted = items.length): number[] {
   const count = items.length;
   let step = 1 + (Math.floor(shard / count) % count);
   while (commonDivisor(step, count) > 1) step = (step + 1) % count;

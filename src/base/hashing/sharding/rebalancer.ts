@@ -34,7 +34,7 @@ export interface RebalancerStatus {
   readonly abandoned: readonly Move[];
 }
 
-interface OpenMove {
+interface PendingMove {
   readonly move: Move;
   step: MoveStep;
   attempts: number;
@@ -53,9 +53,9 @@ interface OpenMove {
  */
 export class Rebalancer {
   readonly #limits: Required<RebalancerOptions>;
-  readonly #running = new Map<string, OpenMove>();
+  readonly #running = new Map<string, PendingMove>();
   readonly #abandoned: Move[] = [];
-  readonly #waiting: OpenMove[];
+  readonly #waiting: PendingMove[];
   #finished = 0;
   #map: ShardMap;
 
@@ -89,17 +89,17 @@ export class Rebalancer {
     const busy = this.#busyNodes();
     const started: MoveStep[] = [];
     for (let at = 0; at < this.#waiting.length && this.#running.size < this.#limits.maxConcurrentMoves;) {
-      const open = this.#waiting[at]!;
-      const nodes = nodesOf(open.move);
+      const pending = this.#waiting[at]!;
+      const nodes = nodesOf(pending.move);
       if (nodes.some((node) => (busy.get(node) ?? 0) >= this.#limits.maxMovesPerNode)) {
         at++;
         continue;
       }
       for (const node of nodes) busy.set(node, (busy.get(node) ?? 0) + 1);
       this.#waiting.splice(at, 1);
-      open.attempts++;
-      this.#running.set(keyOf(open.step), open);
-      started.push(open.step);
+      pending.attempts++;
+      this.#running.set(keyOf(pending.step), pending);
+      started.push(pending.step);
     }
     return started;
   }
@@ -110,8 +110,8 @@ export class Rebalancer {
    * @throws InvalidOptionError for a step that is not running
    */
   finished(step: MoveStep): ShardMap {
-    const open = this.#stop(step);
-    const { move } = open;
+    const pending = this.#stop(step);
+    const { move } = pending;
     if (step.type === 'remove') {
       this.#map = this.#map.move({ ...move, to: null });
       this.#finished++;
@@ -131,9 +131,9 @@ export class Rebalancer {
    * @throws InvalidOptionError for a step that is not running
    */
   failed(step: MoveStep): void {
-    const open = this.#stop(step);
-    if (open.attempts < this.#limits.maxAttempts) this.#waiting.push(open);
-    else this.#abandoned.push(open.move);
+    const pending = this.#stop(step);
+    if (pending.attempts < this.#limits.maxAttempts) this.#waiting.push(pending);
+    else this.#abandoned.push(pending.move);
   }
 
   /** The waiting, running, finished and abandoned moves. */
@@ -146,12 +146,12 @@ export class Rebalancer {
     };
   }
 
-  #stop(step: MoveStep): OpenMove {
+  #stop(step: MoveStep): PendingMove {
     const key = keyOf(step);
-    const open = this.#running.get(key);
-    if (open === undefined) throw new InvalidOptionError('step', key, 'a step from next() that is still running');
+    const pending = this.#running.get(key);
+    if (pending === undefined) throw new InvalidOptionError('step', key, 'a step from next() that is still running');
     this.#running.delete(key);
-    return open;
+    return pending;
   }
 
   #busyNodes(): Map<string, number> {
@@ -178,20 +178,20 @@ function firstStep(move: Move): MoveStep | null {
 }
 
 /** The next map, with the new replica right after the one that it replaces, or at the end. */
-function withReplica(map: ShardMap, shard: number, node: string, successorOf: string | null): ShardMap {
+function withReplica(map: ShardMap, shard: number, node: string, replacedNode: string | null): ShardMap {
   const nodes = [...map.shard(shard)!.nodes];
-  nodes.splice(successorOf === null ? nodes.length : nodes.indexOf(successorOf) + 1, 0, node);
+  nodes.splice(replacedNode === null ? nodes.length : nodes.indexOf(replacedNode) + 1, 0, node);
   return map.assign(shard, nodes);
 }
 
 /** Moves run in any order, so none may depend on another. */
 function checkMoves(map: ShardMap, moves: readonly Move[]): void {
   map.move(moves);
-  const named = new Set<string>();
+  const seen = new Set<string>();
   for (const move of moves)
     for (const node of nodesOf(move)) {
       const key = `${move.shard} ${node}`;
-      if (named.has(key)) throw new InvalidOptionError('moves', key, 'a list with at most one move per shard and node');
-      named.add(key);
+      if (seen.has(key)) throw new InvalidOptionError('moves', key, 'a list with at most one move per shard and node');
+      seen.add(key);
     }
 }

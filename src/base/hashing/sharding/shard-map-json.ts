@@ -59,26 +59,26 @@ export function formatShardMap({ epoch, partition, replicas }: ShardMapParts): S
 
 /** Validates untrusted input; unknown fields are ignored. @throws MalformedError */
 export function parseShardMap(value: unknown): ShardMapParts {
-  const map = record(value, 'a shard map');
-  const epoch = integer(map.epoch, 'epoch', 1, MAX_EPOCH);
-  const nodes = list(map.nodes, 'nodes', 0, MAX_NODES);
+  const map = parseObject(value, 'a shard map');
+  const epoch = parseInteger(map.epoch, 'epoch', 1, MAX_EPOCH);
+  const nodes = parseList(map.nodes, 'nodes', 0, MAX_NODES);
   nodes.forEach((node, i) => isNodeName(node) || fail(`nodes[${i}]`, `a name of 1 to ${MAX_NODE_LENGTH} characters`));
   if (new Set(nodes).size < nodes.length) fail('nodes', 'a list without duplicates');
   const names = nodes as string[];
-  const shards = list(map.shards, 'shards', 1, MAX_SHARDS);
+  const shards = parseList(map.shards, 'shards', 1, MAX_SHARDS);
   if (map.by === 'hash') {
-    const partition = new HashPartition(shards.length, integer(map.seed, 'seed', 0, 2 ** 32 - 1));
+    const partition = new HashPartition(shards.length, parseInteger(map.seed, 'seed', 0, 2 ** 32 - 1));
     return { epoch, partition, replicas: shards.map((shard, i) => parseReplicas(shard, `shards[${i}]`, names)) };
   }
   if (map.by !== 'range') return fail('by', '"hash" or "range"');
-  const records = shards.map((shard, i) => record(shard, `shards[${i}]`));
-  const partition = parseRanges(records, integer(map.nextId, 'nextId', 1, MAX_EPOCH));
+  const records = shards.map((shard, i) => parseObject(shard, `shards[${i}]`));
+  const partition = parseRanges(records, parseInteger(map.nextId, 'nextId', 1, MAX_EPOCH));
   const replicas = records.map((shard, i) => parseReplicas(shard.nodes, `shards[${i}].nodes`, names));
   return { epoch, partition, replicas };
 }
 
 function parseRanges(shards: readonly Record<string, unknown>[], nextId: number): RangePartition {
-  const ids = shards.map(({ id }, i) => integer(id, `shards[${i}].id`, 0, nextId - 1));
+  const ids = shards.map(({ id }, i) => parseInteger(id, `shards[${i}].id`, 0, nextId - 1));
   if (new Set(ids).size < ids.length) fail('shards', 'a list without duplicate ids');
   const starts: string[] = [];
   for (const [i, { start }] of shards.entries()) {
@@ -89,28 +89,28 @@ function parseRanges(shards: readonly Record<string, unknown>[], nextId: number)
   return new RangePartition(starts, ids, nextId);
 }
 
-function parseReplicas(value: unknown, what: string, nodes: readonly string[]): string[] {
-  const numbers = list(value, what, 0, MAX_REPLICAS);
-  const names = numbers.map((number) => nodes[integer(number, `a node of ${what}`, 0, nodes.length - 1)]!);
-  return new Set(names).size === names.length ? names : fail(what, 'a list without duplicates');
+function parseReplicas(value: unknown, field: string, nodes: readonly string[]): string[] {
+  const numbers = parseList(value, field, 0, MAX_REPLICAS);
+  const names = numbers.map((number) => nodes[parseInteger(number, `a node of ${field}`, 0, nodes.length - 1)]!);
+  return new Set(names).size === names.length ? names : fail(field, 'a list without duplicates');
 }
 
-function record(value: unknown, what: string): Record<string, unknown> {
+function parseObject(value: unknown, field: string): Record<string, unknown> {
   if (typeof value === 'object' && value !== null && !Array.isArray(value)) return value as Record<string, unknown>;
-  return fail(what, 'an object');
+  return fail(field, 'an object');
 }
 
-function list(value: unknown, what: string, min: number, max: number): readonly unknown[] {
+function parseList(value: unknown, field: string, min: number, max: number): readonly unknown[] {
   return Array.isArray(value) && value.length >= min && value.length <= max
     ? Array.from<unknown>(value) // fills holes, which `forEach` and `map` would skip
-    : fail(what, `a list of ${min} to ${max} items`);
+    : fail(field, `a list of ${min} to ${max} items`);
 }
 
-function integer(value: unknown, what: string, min: number, max: number): number {
+function parseInteger(value: unknown, field: string, min: number, max: number): number {
   const fits = typeof value === 'number' && Number.isInteger(value) && value >= min && value <= max;
-  return fits ? value : fail(what, `a whole number from ${min} to ${max}`);
+  return fits ? value : fail(field, `a whole number from ${min} to ${max}`);
 }
 
-function fail(what: string, allowed: string): never {
-  throw new MalformedError(`${what} must be ${allowed}`);
+function fail(field: string, allowed: string): never {
+  throw new MalformedError(`${field} must be ${allowed}`);
 }

@@ -1,7 +1,7 @@
 import { InvalidOptionError } from '../../core/errors.js';
 import { checkFunction, checkList, checkNumber, checkFewKeys } from '../../core/options.js';
 import type { KeyLike } from '../key.js';
-import { afterMove, type Move } from './move.js';
+import { applyMove, type Move } from './move.js';
 import {
   checkSplitKey,
   compareKeys,
@@ -162,7 +162,7 @@ export class ShardMap {
     const changed = new Map<number, readonly string[]>();
     for (const move of moves.flat()) {
       const index = this.#indexOf('shard', move.shard);
-      changed.set(index, afterMove(changed.get(index) ?? this.shards[index]!.nodes, move));
+      changed.set(index, applyMove(changed.get(index) ?? this.shards[index]!.nodes, move));
     }
     return this.#withNodes(changed);
   }
@@ -185,7 +185,7 @@ export class ShardMap {
       throw new InvalidOptionError('at', at, `a key within shard ${id}, after its first key`);
     const left = freezeShard({ ...shard, range: { start: range.start, end: at } });
     const right = freezeShard({ ...shard, id: ranges.nextId, range: { start: at, end: range.end } });
-    return this.#next(this.shards.toSpliced(index, 1, left, right), ranges.split(index, at));
+    return this.#nextEpoch(this.shards.toSpliced(index, 1, left, right), ranges.split(index, at));
   }
 
   /**
@@ -200,11 +200,12 @@ export class ShardMap {
     const ranges = this.#ranges();
     const [left, right] = [this.shards[index]!, this.shards[index + 1]];
     if (right === undefined) throw new InvalidOptionError('id', id, 'a shard other than the last');
-    const together = left.nodes.length === right.nodes.length && left.nodes.every((node) => right.nodes.includes(node));
-    if (!together)
+    const hasSameNodes =
+      left.nodes.length === right.nodes.length && left.nodes.every((node) => right.nodes.includes(node));
+    if (!hasSameNodes)
       throw new InvalidOptionError('id', id, `a shard on the same nodes as shard ${right.id}; move the replicas first`);
     const merged = freezeShard({ ...left, range: { start: left.range!.start, end: right.range!.end } });
-    return this.#next(this.shards.toSpliced(index, 2, merged), ranges.merge(index));
+    return this.#nextEpoch(this.shards.toSpliced(index, 2, merged), ranges.merge(index));
   }
 
   /**
@@ -230,10 +231,10 @@ export class ShardMap {
     const shards = [...this.shards];
     for (const [index, nodes] of changed)
       shards[index] = freezeShard({ ...shards[index]!, nodes: checkReplicas(nodes) });
-    return this.#next(shards);
+    return this.#nextEpoch(shards);
   }
 
-  #next(shards: Shard[], partition = this.#partition): ShardMap {
+  #nextEpoch(shards: Shard[], partition = this.#partition): ShardMap {
     return new ShardMap(this.epoch + 1, partition, Object.freeze(shards));
   }
 }

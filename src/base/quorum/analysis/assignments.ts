@@ -1,14 +1,14 @@
 import { QuorateError } from '../../core/errors.js';
 import type { NodeId } from '../../core/node-id.js';
-import { Remainders, type Remainder } from '../remainder.js';
+import { PartialEvaluator, type PartialState } from '../partial-evaluator.js';
 import { isSystem, type Part, type QuorumSystem } from '../system.js';
-import { namesOnce } from './failures.js';
+import { hasDisjointParts } from './failures.js';
 
 /** The maximum number of distinct states in one step of the dynamic program. */
 const MAX_STATES = 50_000;
 /** The work limit in copied numbers (a few seconds), and the fixed cost of a step. */
 const MAX_COPIED = 300_000_000;
-const STEP = 50;
+const STEP_COST = 50;
 /** Limits on the weight sums that `measureParts` visits in total, and holds in memory at once. */
 const MAX_SUMS = 50_000_000;
 const MAX_SUMS_AT_ONCE = 1_000_000;
@@ -18,7 +18,7 @@ const MAX_SUMS_AT_ONCE = 1_000_000;
  * same result can then be counted together. `either` of a member's up value and its down value must equal `empty`, so
  * that undecided members do not affect the result.
  */
-export interface Measure {
+export interface SetMeasure {
   /** Returns the number for one member that is up or down. */
   of(member: NodeId, up: boolean): number;
   /** Combines the numbers of two groups that share no member ("and"). */
@@ -32,7 +32,7 @@ export interface Measure {
 }
 
 /** The measure of all sets of members that contain a quorum, and of all that contain none. */
-export interface Measured {
+export interface MeasureTotals {
   readonly quorum: number;
   readonly none: number;
 }
@@ -45,8 +45,10 @@ export interface Measured {
  *
  * @throws QuorateError with code `quorums-too-complex` when that takes too many steps
  */
-export function measureSets(system: QuorumSystem, measure: Measure): Measured {
-  return namesOnce(system) ? measureParts(system, measure, { left: MAX_SUMS }) : measureAssignments(system, measure);
+export function measureSets(system: QuorumSystem, measure: SetMeasure): MeasureTotals {
+  return hasDisjointParts(system)
+    ? measureParts(system, measure, { left: MAX_SUMS })
+    : measureAssignments(system, measure);
 }
 
 /** How many steps may still be taken. */
@@ -54,16 +56,16 @@ interface Budget {
   left: number;
 }
 
-function measureParts(part: Part, measure: Measure, budget: Budget): Measured {
+function measureParts(part: Part, measure: SetMeasure, budget: Budget): MeasureTotals {
   if (!isSystem(part)) return { quorum: measure.of(part, true), none: measure.of(part, false) };
   const { threshold, parts, weights } = part;
-  let open = weights.reduce((sum, weight) => sum + weight, 0);
+  let remainingWeight = weights.reduce((sum, weight) => sum + weight, 0);
   let [quorum, none] = [measure.none, measure.none];
   // The undecided states, sorted by the weight that is satisfied so far.
   let states: Sums = { sums: [], values: [] };
   const add = (into: Sums, sum: number, value: number): void => {
     if (sum >= threshold) quorum = measure.either(quorum, value);
-    else if (sum + open < threshold) none = measure.either(none, value);
+    else if (sum + remainingWeight < threshold) none = measure.either(none, value);
     else if (into.sums.at(-1) === sum) into.values.push(measure.either(into.values.pop()!, value));
     else {
       into.sums.push(sum);
@@ -73,11 +75,11 @@ function measureParts(part: Part, measure: Measure, budget: Budget): Measured {
   add(states, 0, measure.empty);
   for (const [i, inner] of parts.entries()) {
     if (states.sums.length === 0) break;
-    const own = measureParts(inner, measure, budget);
-    open -= weights[i]!;
+    const innerTotals = measureParts(inner, measure, budget);
+    remainingWeight -= weights[i]!;
     const next: Sums = { sums: [], values: [] };
-    eachSum(states, weights[i]!, (sum, value, isSatisfied) =>
-      add(next, sum, measure.both(value, isSatisfied ? own.quorum : own.none)),
+    forEachSum(states, weights[i]!, (sum, value, isSatisfied) =>
+      add(next, sum, measure.both(value, isSatisfied ? innerTotals.quorum : innerTotals.none)),
     );
     states = next;
     budget.left -= states.sums.length;
@@ -92,44 +94,44 @@ interface Sums {
 }
 
 /** Visits each sum both without and with `weight` added, in ascending order. */
-function eachSum(
+function forEachSum(
   { sums, values }: Sums,
   weight: number,
-  take: (sum: number, value: number, isSatisfied: boolean) => void,
+  visit: (sum: number, value: number, isSatisfied: boolean) => void,
 ): void {
-  for (let without = 0, having = 0; having < sums.length;) {
-    if (without < sums.length && sums[without]! <= sums[having]! + weight) {
-      take(sums[without]!, values[without]!, false);
-      without++;
+  for (let i = 0, j = 0; j < sums.length;) {
+    if (i < sums.length && sums[i]! <= sums[j]! + weight) {
+      visit(sums[i]!, values[i]!, false);
+      i++;
     } else {
-      take(sums[having]! + weight, values[having]!, true);
-      having++;
+      visit(sums[j]! + weight, values[j]!, true);
+      j++;
     }
   }
 }
 
-function measureAssignments(system: QuorumSystem, measure: Measure): Measured {
-  const remainders = new Remainders(system);
+function measureAssignments(system: QuorumSystem, measure: SetMeasure): MeasureTotals {
+  const evaluator = new PartialEvaluator(system);
   const decided = new Map([
     ['+', measure.none],
     ['-', measure.none],
   ]);
-  let states = new Map<string, { readonly remainder: Remainder; readonly value: number }>();
+  let states = new Map<string, { readonly remainder: PartialState; readonly value: number }>();
   let copied = 0;
-  const add = (into: typeof states, remainder: Remainder, value: number): void => {
+  const add = (into: typeof states, remainder: PartialState, value: number): void => {
     const { key } = remainder;
-    const same = decided.get(key) ?? into.get(key)?.value ?? measure.none;
-    const all = measure.either(same, value);
-    if (decided.has(key)) decided.set(key, all);
-    else into.set(key, { remainder, value: all });
-    if (into.size > MAX_STATES || (copied += STEP + remainder.weights.length) > MAX_COPIED) throw tooComplex();
+    const previous = decided.get(key) ?? into.get(key)?.value ?? measure.none;
+    const combined = measure.either(previous, value);
+    if (decided.has(key)) decided.set(key, combined);
+    else into.set(key, { remainder, value: combined });
+    if (into.size > MAX_STATES || (copied += STEP_COST + remainder.weights.length) > MAX_COPIED) throw tooComplex();
   };
-  add(states, remainders.start, measure.empty);
+  add(states, evaluator.start, measure.empty);
   for (const member of system.members) {
     const next: typeof states = new Map();
     for (const { remainder, value } of states.values())
       for (const up of [true, false])
-        add(next, remainders.with(remainder, member, up), measure.both(value, measure.of(member, up)));
+        add(next, evaluator.assign(remainder, member, up), measure.both(value, measure.of(member, up)));
     states = next;
   }
   return { quorum: decided.get('+')!, none: decided.get('-')! };

@@ -4,7 +4,7 @@ import { isPair, type ReadWriteSystem } from '../pairs.js';
 import { joint } from '../systems.js';
 import { isSystem, type QuorumSystem } from '../system.js';
 import { measureSets } from './assignments.js';
-import { fatalFailures, namesOnce } from './failures.js';
+import { fatalFailures, hasDisjointParts } from './failures.js';
 
 /**
  * How many members can fail, in the worst case, while a quorum remains. For a read/write pair, it is the lower of the
@@ -22,14 +22,14 @@ export function resilience(system: QuorumSystem | ReadWriteSystem): number {
   // If every part is required, the weakest part decides, even if parts share members.
   if (threshold === parts.length && weights.every((weight) => weight === 1))
     return Math.min(...parts.map((part) => (isSystem(part) ? resilience(part) : 0)));
-  if (namesOnce(system)) {
+  if (hasDisjointParts(system)) {
     const { length } = system.members;
     const failures = fatalFailures(system, new Array<number>(length).fill(1), length);
     return failures > length ? Infinity : failures - 1;
   }
   const { none } = measureSets(system, {
     of: (_member, up) => (up ? 0 : 1),
-    both: (one, other) => one + other,
+    both: (a, b) => a + b,
     either: Math.min,
     empty: 0,
     none: Infinity,
@@ -56,15 +56,15 @@ export function failureProbability(
   if (typeof probability !== 'number')
     checkRecord('probability', probability, 'a number, or an object with one for each member');
   const range = { min: 0, max: 1, integer: false };
-  const of = new Map<NodeId, number>();
+  const probabilities = new Map<NodeId, number>();
   for (const member of system.members) {
-    const own = typeof probability === 'number' ? probability : probability[member];
-    of.set(member, checkNumber(`probability of ${member}`, own, range));
+    const value = typeof probability === 'number' ? probability : probability[member];
+    probabilities.set(member, checkNumber(`probability of ${member}`, value, range));
   }
   const { none } = measureSets(system, {
-    of: (member, up) => (up ? 1 - of.get(member)! : of.get(member)!),
-    both: (one, other) => one * other,
-    either: (one, other) => one + other,
+    of: (member, up) => (up ? 1 - probabilities.get(member)! : probabilities.get(member)!),
+    both: (a, b) => a * b,
+    either: (a, b) => a + b,
     empty: 1,
     none: 0,
   });

@@ -1,7 +1,7 @@
 import { isSystem, type QuorumSystem } from '../system.js';
 
 /** Whether each member appears only once in the system, so that all parts are disjoint. */
-export function namesOnce(system: QuorumSystem): boolean {
+export function hasDisjointParts(system: QuorumSystem): boolean {
   const count = ({ parts }: QuorumSystem): number =>
     parts.reduce((sum, part) => sum + (isSystem(part) ? count(part) : 1), 0);
   return count(system) === system.members.length;
@@ -11,28 +11,29 @@ export function namesOnce(system: QuorumSystem): boolean {
  * The fewest failures that leave the live members (value 1) without a quorum; `maxFailures + 1` if more are needed.
  * Requires that each member appears only once. O(parts * maxFailures).
  */
-export function fatalFailures({ program }: QuorumSystem, values: ArrayLike<number>, most: number): number {
+export function fatalFailures({ program }: QuorumSystem, values: ArrayLike<number>, maxFailures: number): number {
   // The failures needed to stop each system, in the postfix order of `program`.
   const needed: number[] = [];
   for (let at = 0; at < program.length;) {
     const threshold = program[at++]!;
     const parts = program[at++]!;
-    const inner = program[at++]!;
-    const weighed = program[at++]!;
-    const first = needed.length - inner;
+    const nestedCount = program[at++]!;
+    const weightCount = program[at++]!;
+    const first = needed.length - nestedCount;
     let total = 0;
     // A knapsack table: the most weight that each number of failures can remove.
-    const lost = new Array<number>(most + 1).fill(0);
+    const lost = new Array<number>(maxFailures + 1).fill(0);
     for (let i = 0; i < parts; i++) {
-      const failures = i < inner ? needed[first + i]! : values[program[at + i]!]!;
-      const weight = weighed ? program[at + parts + i]! : 1;
+      const failures = i < nestedCount ? needed[first + i]! : values[program[at + i]!]!;
+      const weight = weightCount ? program[at + parts + i]! : 1;
       total += weight;
-      for (let all = most; all >= failures; all--) lost[all] = Math.max(lost[all]!, lost[all - failures]! + weight);
+      for (let budget = maxFailures; budget >= failures; budget--)
+        lost[budget] = Math.max(lost[budget]!, lost[budget - failures]! + weight);
     }
-    at += parts + weighed;
+    at += parts + weightCount;
     needed.length = first;
     let failures = 0;
-    while (failures <= most && total - lost[failures]! >= threshold) failures++;
+    while (failures <= maxFailures && total - lost[failures]! >= threshold) failures++;
     needed.push(failures);
   }
   return needed[0]!;

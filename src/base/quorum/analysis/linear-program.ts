@@ -50,16 +50,16 @@ export async function minimizeCost(columns: readonly Column[], rows: readonly Ro
   const program = { columns, rows };
   let best: { readonly values: number[]; readonly cost: number } | null = null;
   let bound = -Infinity;
-  let contradictions = 0;
+  let infeasibleCount = 0;
   for (const { precision, tolerance } of ATTEMPTS) {
     const values = solvePrimal(yalps, program, precision);
-    if (values === null && best === null && ++contradictions === 2) return null;
+    if (values === null && best === null && ++infeasibleCount === 2) return null;
     if (values !== null && isFeasible(program, values, tolerance)) {
       const cost = columns.reduce((sum, column, i) => sum + column.cost * values[i]!, 0);
       if (best === null || cost < best.cost) best = { values, cost };
     }
     if (best === null) continue;
-    bound = Math.max(bound, boundOf(yalps, program, precision, best.cost));
+    bound = Math.max(bound, dualBound(yalps, program, precision, best.cost));
     if (best.cost - bound <= tolerance * Math.max(best.cost, 1e-3)) return best.values;
   }
   const remedy = 'use fewer members, or make their capacities more similar';
@@ -102,7 +102,7 @@ function isFeasible({ columns, rows }: Program, values: readonly number[], toler
  * bound if no column costs less than its priced coefficients. Any shortfall is subtracted, so the bound holds even if
  * the solver's prices are inexact.
  */
-function boundOf({ solve }: Yalps, { columns, rows }: Program, precision: number, cost: number): number {
+function dualBound({ solve }: Yalps, { columns, rows }: Program, precision: number, cost: number): number {
   // The price of a `max` row is never positive, but solver variables are never negative, so flip its sign.
   const sign = rows.map((row) => ('equal' in row ? 1 : -1));
   const limits = rows.map((row) => ('equal' in row ? row.equal : row.max));
@@ -122,22 +122,22 @@ function boundOf({ solve }: Yalps, { columns, rows }: Program, precision: number
   const price = rows.map(() => 0);
   for (const [row, value] of variables) price[row] = sign[row]! * Math.max(0, value);
   const worth = limits.reduce((sum, limit, row) => sum + price[row]! * limit, 0);
-  return worth - lackOf({ columns, rows }, price, cost);
+  return worth - maxShortfall({ columns, rows }, price, cost);
 }
 
 /** The largest total shortfall of the columns at these prices, in solutions that cost at most `cost`. */
-function lackOf({ columns, rows }: Program, price: readonly number[], cost: number): number {
-  const most = rows.map(() => 0);
-  let lack = 0;
+function maxShortfall({ columns, rows }: Program, price: readonly number[], cost: number): number {
+  const maxByRow = rows.map(() => 0);
+  let total = 0;
   for (const column of columns) {
     const worth = column.coefficients.reduce((sum, [row, value]) => sum + price[row]! * value, 0);
-    const lacks = worth - column.cost;
-    if (lacks <= 0) continue;
+    const shortfall = worth - column.cost;
+    if (shortfall <= 0) continue;
     // The columns of an equality row sum to 1, so only their largest shortfall counts. Other columns are bounded by
     // their cost or by `atMost`.
-    const only = column.coefficients.find(([row]) => 'equal' in rows[row]!);
-    if (only !== undefined) most[only[0]] = Math.max(most[only[0]]!, lacks);
-    else lack += lacks * (column.cost > 0 ? cost / column.cost : column.atMost);
+    const equality = column.coefficients.find(([row]) => 'equal' in rows[row]!);
+    if (equality !== undefined) maxByRow[equality[0]] = Math.max(maxByRow[equality[0]]!, shortfall);
+    else total += shortfall * (column.cost > 0 ? cost / column.cost : column.atMost);
   }
-  return most.reduce((sum, one) => sum + one, lack);
+  return maxByRow.reduce((sum, value) => sum + value, total);
 }

@@ -1,5 +1,5 @@
 import type { solve } from 'yalps';
-import { exportsOf, notLoaded } from '../../core/optional-package.js';
+import { exportsOf, missingPackageError } from '../../core/optional-package.js';
 
 /** The subset of `yalps` that this library uses. */
 export interface Yalps {
@@ -15,6 +15,6 @@ export async function loadYalps(): Promise<Yalps> {
   try {
     return exportsOf(await import('yalps'));
   } catch (cause) {
-    throw notLoaded('yalps', 'an optimal strategy', cause);
+    throw missingPackageError('yalps', 'an optimal strategy', cause);
   }
 }

@@ -3,8 +3,8 @@ import { checkNumber, checkOptionKeys } from '../../core/options.js';
 import { minimize } from '../intersection.js';
 import { hasReached } from '../reached.js';
 import { checkSystem, isSystem, type Part, type QuorumSystem } from '../system.js';
-import { fatalFailures, namesOnce } from './failures.js';
-import { compareSets, DEFAULT_LIMIT, named, tooMany, Work, type Positions } from './sets.js';
+import { fatalFailures, hasDisjointParts } from './failures.js';
+import { compareSets, DEFAULT_LIMIT, membersAt, tooManyQuorums, StepBudget, type Positions } from './sets.js';
 
 /** Options of {@link minimalQuorums}. */
 export interface MinimalQuorumsOptions {
@@ -36,18 +36,18 @@ export function minimalQuorums(system: QuorumSystem, options: MinimalQuorumsOpti
   const failures = checkNumber('resilience', options.resilience ?? 0, range);
   const limit = checkNumber('limit', options.limit ?? DEFAULT_LIMIT, { min: 1 });
   const sets = failures === 0 ? minimalSets(system, limit) : resilientSets(system, failures, limit);
-  return sets.map((set) => named(members, set));
+  return sets.map((set) => membersAt(members, set));
 }
 
 /** The minimal quorums as positions in `members`. */
 export function minimalSets(system: QuorumSystem, limit: number): Positions[] {
   const positions = new Map(system.members.map((member, i) => [member, i]));
-  const work = new Work(limit);
-  const candidates = candidatesOf(system, positions, limit, work);
+  const budget = new StepBudget(limit);
+  const candidates = candidatesOf(system, positions, limit, budget);
   const unique = new Map(candidates.map((set) => [set.join(), set]));
   const values = new Float64Array(system.members.length);
   const isMinimal = (set: Positions): boolean => {
-    work.add(2 * set.length * system.program.length);
+    budget.spend(2 * set.length * system.program.length);
     values.fill(0);
     for (const i of set) values[i] = 1;
     return set.every((i) => {
@@ -61,7 +61,7 @@ export function minimalSets(system: QuorumSystem, limit: number): Positions[] {
 }
 
 /** The cost, in steps, of adding one member to a sorted set and to its key. */
-const STEPS_A_MEMBER = 50;
+const STEPS_PER_MEMBER = 50;
 
 /** A set of members that satisfies some of the parts, and the total weight of those parts. */
 interface Combination {
@@ -74,25 +74,30 @@ interface Combination {
  * occur only if a member is named twice or a part is empty. Parts are added one at a time, and duplicates are dropped
  * after each.
  */
-function candidatesOf(part: Part, positions: ReadonlyMap<NodeId, number>, limit: number, work: Work): Positions[] {
+function candidatesOf(
+  part: Part,
+  positions: ReadonlyMap<NodeId, number>,
+  limit: number,
+  budget: StepBudget,
+): Positions[] {
   if (!isSystem(part)) return [[positions.get(part)!]];
   const { threshold, parts, weights } = part;
   // Add the heaviest parts first. The part that reaches the threshold is then the lightest, so no part is redundant.
   const order = weights.map((_, i) => i).sort((a, b) => weights[b]! - weights[a]!);
-  const choices = order.map((i) => candidatesOf(parts[i]!, positions, limit, work));
-  const left = new Array<number>(order.length + 1).fill(0);
-  for (let at = order.length - 1; at >= 0; at--) left[at] = left[at + 1]! + weights[order[at]!]!;
+  const choices = order.map((i) => candidatesOf(parts[i]!, positions, limit, budget));
+  const remainingWeight = new Array<number>(order.length + 1).fill(0);
+  for (let at = order.length - 1; at >= 0; at--) remainingWeight[at] = remainingWeight[at + 1]! + weights[order[at]!]!;
   const found = new Map<string, Positions>();
   let partial = new Map<string, Combination>([['', { set: [], weight: 0 }]]);
   for (const [at, i] of order.entries()) {
     const next = new Map<string, Combination>();
     const add = (set: Positions, weight: number): void => {
-      if (weight + left[at + 1]! < threshold) return;
-      work.add(STEPS_A_MEMBER * set.length);
+      if (weight + remainingWeight[at + 1]! < threshold) return;
+      budget.spend(STEPS_PER_MEMBER * set.length);
       const key = set.join();
       if (weight >= threshold) found.set(key, set);
       else if (weight >= (next.get(key)?.weight ?? 0)) next.set(key, { set, weight });
-      if (next.size > limit || found.size > limit) throw tooMany(limit);
+      if (next.size > limit || found.size > limit) throw tooManyQuorums(limit);
     };
     for (const { set, weight } of partial.values()) {
       for (const choice of choices[at]!) add(union(set, choice), weight + weights[i]!);
@@ -103,8 +108,8 @@ function candidatesOf(part: Part, positions: ReadonlyMap<NodeId, number>, limit:
   return threshold === 0 ? [[]] : [...found.values()];
 }
 
-function union(one: Positions, other: Positions): Positions {
-  return [...new Set([...one, ...other])].sort((a, b) => a - b);
+function union(a: Positions, b: Positions): Positions {
+  return [...new Set([...a, ...b])].sort((a, b) => a - b);
 }
 
 /**
@@ -113,8 +118,8 @@ function union(one: Positions, other: Positions): Positions {
  * @throws QuorateError with code `quorums-too-many`
  */
 export function resilientSets(system: QuorumSystem, failures: number, limit: number): Positions[] {
-  const survives = survivalOf(system, failures, new Work(limit));
-  return setsThat(system, survives, limit);
+  const survives = createResilienceTest(system, failures, new StepBudget(limit));
+  return minimalSetsWhere(system, survives, limit);
 }
 
 /**
@@ -125,15 +130,15 @@ export function fastResilientSets(
   system: QuorumSystem,
   { failures, latenciesMs, limit }: { failures: number; latenciesMs: readonly number[]; limit: number },
 ): Positions[] {
-  const survives = survivalOf(system, failures, new Work(limit));
+  const survives = createResilienceTest(system, failures, new StepBudget(limit));
   const found = new Map<string, Positions>();
   for (const withinMs of new Set(latenciesMs)) {
     const answersInTime = (values: Float64Array): boolean => {
       const fast = values.map((value, i) => (latenciesMs[i]! <= withinMs ? value : 0));
       return hasReached(system, fast, 1) && survives(values);
     };
-    for (const set of setsThat(system, answersInTime, limit)) found.set(set.join(), set);
-    if (found.size > limit) throw tooMany(limit);
+    for (const set of minimalSetsWhere(system, answersInTime, limit)) found.set(set.join(), set);
+    if (found.size > limit) throw tooManyQuorums(limit);
   }
   return [...found.values()].sort(compareSets);
 }
@@ -142,35 +147,39 @@ export function fastResilientSets(
  * Creates a predicate: whether the live members (value 1) remain a quorum after any `failures` of them fail. The
  * predicate leaves `values` unchanged.
  */
-function survivalOf(system: QuorumSystem, failures: number, work: Work): (values: Float64Array) => boolean {
+function createResilienceTest(
+  system: QuorumSystem,
+  failures: number,
+  budget: StepBudget,
+): (values: Float64Array) => boolean {
   const { members, program } = system;
   const isQuorum = (values: Float64Array): boolean => {
-    work.add(2 * program.length);
+    budget.spend(2 * program.length);
     return hasReached(system, values, 1);
   };
-  const survives = (values: Float64Array, left: number): boolean => {
+  const survives = (values: Float64Array, failuresLeft: number): boolean => {
     if (!isQuorum(values)) return false;
-    if (left === 0) return true;
+    if (failuresLeft === 0) return true;
     // A fatal set of failures intersects every quorum, so it is enough to try the members of one minimal quorum.
-    work.add(2 * members.length * program.length);
+    budget.spend(2 * members.length * program.length);
     const present = members.filter((_, i) => values[i] === 1);
     return minimize(system, present).every((member) => {
       const i = members.indexOf(member);
       values[i] = 0;
-      const rest = survives(values, left - 1);
+      const rest = survives(values, failuresLeft - 1);
       values[i] = 1;
       return rest;
     });
   };
-  if (failures === 0 || !namesOnce(system)) return (values) => survives(values, failures);
+  if (failures === 0 || !hasDisjointParts(system)) return (values) => survives(values, failures);
   return (values) => {
-    work.add(5 * program.length * (failures + 1));
+    budget.spend(5 * program.length * (failures + 1));
     return fatalFailures(system, values, failures) > failures;
   };
 }
 
 /** The minimal sets of members that satisfy a monotone predicate. */
-function setsThat(system: QuorumSystem, holds: (values: Float64Array) => boolean, limit: number): Positions[] {
+function minimalSetsWhere(system: QuorumSystem, holds: (values: Float64Array) => boolean, limit: number): Positions[] {
   const { length } = system.members;
   const found: Positions[] = [];
   const values = new Float64Array(length).fill(1);
@@ -182,8 +191,11 @@ function setsThat(system: QuorumSystem, holds: (values: Float64Array) => boolean
       values[from] = 0;
       visit(from + 1, chosen);
       values[from] = 1;
-    } else if (chosen.every((left) => !holdsOnly(chosen.filter((i) => i !== left))) && found.push(chosen) > limit) {
-      throw tooMany(limit);
+    } else if (
+      chosen.every((omitted) => !holdsOnly(chosen.filter((i) => i !== omitted))) &&
+      found.push(chosen) > limit
+    ) {
+      throw tooManyQuorums(limit);
     }
   };
   const holdsOnly = (set: Positions): boolean => {

@@ -25,7 +25,7 @@ export class NoStrategyError extends QuorateError {
 /** @throws InvalidOptionError; NoStrategyError if even the set of all members cannot survive this many failures */
 export function requireResilience(system: QuorumSystem | ReadWriteSystem, failures: number): number {
   checkNumber('resilience', failures, { min: 0 });
-  const most = failures === 0 ? 0 : resilience(system);
-  if (failures <= most) return failures;
-  throw new NoStrategyError('resilience', `resilience is ${failures}; it must be at most ${most} in this system`);
+  const max = failures === 0 ? 0 : resilience(system);
+  if (failures <= max) return failures;
+  throw new NoStrategyError('resilience', `resilience is ${failures}; it must be at most ${max} in this system`);
 }

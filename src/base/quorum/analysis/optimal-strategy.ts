@@ -7,7 +7,7 @@ import { minimizeCost, type Column, type Row } from './linear-program.js';
 import { checkCapacity, checkLatencyMs, quorumLatencyMs, type Capacity, type MembersFigures } from './members.js';
 import { fastResilientSets, minimalSets, resilientSets } from './minimal-quorums.js';
 import { NoStrategyError, requireResilience, type Measure } from './no-strategy.js';
-import { named } from './sets.js';
+import { membersAt } from './sets.js';
 import {
   checkReadFraction,
   meanFraction,
@@ -71,7 +71,7 @@ export async function optimalStrategy(options: OptimalStrategyOptions): Promise<
   const problem = checkProblem(options);
   const { optimize = 'load' } = options;
   const strategy = await findStrategy(problem, optimize, problem.limits);
-  return strategy ?? explain(problem);
+  return strategy ?? throwNoStrategy(problem);
 }
 
 /**
@@ -121,11 +121,11 @@ function checkProblem(options: OptimalStrategyOptions): Problem {
  * @throws NoStrategyError that names a limit that cannot be met even alone, with the best possible value, or else all
  *   limits
  */
-async function explain(problem: Problem): Promise<never> {
+async function throwNoStrategy(problem: Problem): Promise<never> {
   const { limits, workloads } = problem;
   const readFraction = workloads.map(({ fraction, probability }) => [fraction, probability] as const);
-  const asked = MEASURES.filter((measure) => limits[measure] !== undefined);
-  for (const measure of asked) {
+  const limitedMeasures = MEASURES.filter((measure) => limits[measure] !== undefined);
+  for (const measure of limitedMeasures) {
     const strategy = (await findStrategy(problem, measure, {}))!;
     const least = {
       load: () => strategy.load(readFraction),
@@ -135,7 +135,7 @@ async function explain(problem: Problem): Promise<never> {
     if (least <= limits[measure]! * (1 + 1e-9)) continue;
     throw new NoStrategyError(measure, `limits.${measure} is ${limits[measure]}; it must be at least ${least}`);
   }
-  const together = asked.map((measure) => `limits.${measure} ${limits[measure]}`).join(' and ');
+  const together = limitedMeasures.map((measure) => `limits.${measure} ${limits[measure]}`).join(' and ');
   throw new NoStrategyError(null, `no strategy meets ${together} together; raise one of them`);
 }
 
@@ -155,7 +155,7 @@ interface Problem {
 }
 
 /** The quorums for one kind of request, such as reads. A strategy's probabilities sum to 1 for each kind. */
-interface Kind {
+interface RequestKind {
   readonly system: QuorumSystem;
   readonly quorums: readonly (readonly NodeId[])[];
   /** The fraction of all requests that are of this kind. */
@@ -172,10 +172,10 @@ interface MeasuredColumn extends Pick<Column, 'coefficients'> {
 /** The strategy that minimizes one measure, or null if no strategy meets the limits. */
 async function findStrategy(problem: Problem, optimize: Measure, limits: Problem['limits']): Promise<Strategy | null> {
   const kinds = kindsOf(problem);
-  const { columns, rows } = programOf(problem, kinds, optimize === 'load' || limits.load !== undefined);
+  const { columns, rows } = buildProgram(problem, kinds, optimize === 'load' || limits.load !== undefined);
   const unit = unitsOf(problem);
-  const given = Object.entries(limits).filter(([measure]) => limits[measure as Measure] !== undefined);
-  const limited = given.map(([measure, max], i) => ({
+  const definedLimits = Object.entries(limits).filter(([measure]) => limits[measure as Measure] !== undefined);
+  const limited = definedLimits.map(([measure, max], i) => ({
     measure: measure as Measure,
     row: rows.length + i,
     max: max / unit[measure as Measure],
@@ -195,10 +195,10 @@ async function findStrategy(problem: Problem, optimize: Measure, limits: Problem
   return new Strategy({ system, members, reads: reads!, ...(writes === undefined ? {} : { writes }) });
 }
 
-function kindsOf({ system, workloads, ...problem }: Problem): Kind[] {
+function kindsOf({ system, workloads, ...problem }: Problem): RequestKind[] {
   const reads = meanFraction(workloads);
-  const kind = (of: QuorumSystem, share: number, loadAt: Kind['loadAt']): Kind => {
-    return { system: of, quorums: quorumsOf(of, problem), share, loadAt };
+  const kind = (quorumSystem: QuorumSystem, share: number, loadAt: RequestKind['loadAt']): RequestKind => {
+    return { system: quorumSystem, quorums: quorumsOf(quorumSystem, problem), share, loadAt };
   };
   if (isPair(system)) {
     return [
@@ -215,10 +215,10 @@ function quorumsOf(
   { failures, maxQuorums: limit, latenciesMs: latencies }: Pick<Problem, 'failures' | 'maxQuorums' | 'latenciesMs'>,
 ): NodeId[][] {
   const { members } = system;
-  if (failures === 0) return minimalSets(system, limit).map((set) => named(members, set));
-  if (latencies === null) return resilientSets(system, failures, limit).map((set) => named(members, set));
+  if (failures === 0) return minimalSets(system, limit).map((set) => membersAt(members, set));
+  if (latencies === null) return resilientSets(system, failures, limit).map((set) => membersAt(members, set));
   const latenciesMs = members.map((member) => latencies.get(member)!);
-  return fastResilientSets(system, { failures, latenciesMs, limit }).map((set) => named(members, set));
+  return fastResilientSets(system, { failures, latenciesMs, limit }).map((set) => membersAt(members, set));
 }
 
 /** The scale of each measure in the linear program, chosen to keep the coefficients near 1. */
@@ -233,9 +233,9 @@ function unitsOf({ capacities, latenciesMs }: Problem): Record<Measure, number> 
  * fraction. The rows require that each kind's probabilities sum to 1, and that no member exceeds the maximum load.
  * Loads are omitted unless `hasLoads` is true.
  */
-function programOf(
+function buildProgram(
   problem: Problem,
-  kinds: readonly Kind[],
+  kinds: readonly RequestKind[],
   hasLoads: boolean,
 ): { columns: MeasuredColumn[]; rows: Row[] } {
   const { ids, capacities, latenciesMs } = problem;

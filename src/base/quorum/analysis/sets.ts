@@ -8,39 +8,39 @@ export type Positions = readonly number[];
 export const DEFAULT_LIMIT = 100_000;
 
 /** Orders sets lexicographically. */
-export function compareSets(one: Positions, other: Positions): number {
-  for (let i = 0; i < one.length && i < other.length; i++) if (one[i] !== other[i]) return one[i]! - other[i]!;
-  return one.length - other.length;
+export function compareSets(a: Positions, b: Positions): number {
+  for (let i = 0; i < a.length && i < b.length; i++) if (a[i] !== b[i]) return a[i]! - b[i]!;
+  return a.length - b.length;
 }
 
 /** The members at these positions. */
-export function named(members: readonly NodeId[], set: Positions): NodeId[] {
+export function membersAt(members: readonly NodeId[], set: Positions): NodeId[] {
   return set.map((i) => members[i]!);
 }
 
 /** Creates the error for a system with more than `limit` quorums. */
-export function tooMany(limit: number): QuorateError {
+export function tooManyQuorums(limit: number): QuorateError {
   const remedy = 'raise the limit, use fewer members, or nest them in groups';
   return new QuorateError('quorums-too-many', `the system has more than ${limit} quorums; ${remedy}`);
 }
 
 /** The step budget per quorum. A step takes about a nanosecond, so a search gives up after a few seconds. */
-const STEPS_EACH = 20_000;
+const STEPS_PER_QUORUM = 20_000;
 
 /** Counts and limits the steps of a search, since a few large quorums can cost as much as many small ones. */
-export class Work {
+export class StepBudget {
   readonly #limit: number;
-  #left: number;
+  #remaining: number;
 
   constructor(limit: number) {
     this.#limit = limit;
-    this.#left = STEPS_EACH * Math.max(limit, DEFAULT_LIMIT);
+    this.#remaining = STEPS_PER_QUORUM * Math.max(limit, DEFAULT_LIMIT);
   }
 
   /** @throws QuorateError with code `quorums-too-many` if the budget is exhausted */
-  add(steps: number): void {
-    this.#left -= steps;
-    if (this.#left >= 0) return;
+  spend(steps: number): void {
+    this.#remaining -= steps;
+    if (this.#remaining >= 0) return;
     const remedy = 'use fewer members, nest them in groups, or raise the limit';
     const message = `listing up to ${this.#limit} quorums of this system takes too long; ${remedy}`;
     throw new QuorateError('quorums-too-many', message);

@@ -65,7 +65,7 @@ export interface PartialQuorums {
 const MAX_MEMBERS = 1_000_000_000;
 
 /** The limit on trials times members. Sampling this many takes minutes. */
-const MAX_DRAWN = 1_000_000_000;
+const MAX_SAMPLES = 1_000_000_000;
 
 /** @throws InvalidOptionError */
 function checkCounts({ members, read, write }: PartialQuorums): void {
@@ -88,9 +88,9 @@ export function staleProbability(options: PartialQuorums & { readonly versions?:
   const { members, read, write } = options;
   const versions = checkNumber('versions', options.versions ?? 1, { min: 1 });
   // The probability is symmetric in R and W, so loop over the smaller one.
-  const [few, many] = read < write ? [read, write] : [write, read];
+  const [smaller, larger] = read < write ? [read, write] : [write, read];
   let misses = 1;
-  for (let i = 0; i < few && misses > 0; i++) misses *= Math.max(0, members - many - i) / (members - i);
+  for (let i = 0; i < smaller && misses > 0; i++) misses *= Math.max(0, members - larger - i) / (members - i);
   return misses ** versions;
 }
 
@@ -146,8 +146,8 @@ export function sampleStaleness(options: StalenessOptions): Staleness {
   checkOptionKeys('sampleStaleness', options, 'members read write delays random trials');
   checkCounts(options);
   const trials = checkNumber('trials', options.trials ?? 100_000, { min: 1, max: 100_000_000 });
-  checkNumber('trials times members', trials * options.members, { min: 1, max: MAX_DRAWN });
-  const sorted = Float64Array.from({ length: trials }, () => visibleFrom(options)).sort();
+  checkNumber('trials times members', trials * options.members, { min: 1, max: MAX_SAMPLES });
+  const sorted = Float64Array.from({ length: trials }, () => sampleVisibility(options)).sort();
   return {
     visibleProbability: (afterMs) => countUpTo(sorted, checkMs('afterMs', afterMs)) / trials,
     visibleAfterMs: (probability) => {
@@ -161,15 +161,15 @@ export function sampleStaleness(options: StalenessOptions): Staleness {
  * Samples one write and one read. Returns the earliest time after the acknowledgement at which the read can begin and
  * still see the write. Negative if the write is visible before it is acknowledged.
  */
-function visibleFrom({ members, read, write, delays, random }: StalenessOptions): number {
+function sampleVisibility({ members, read, write, delays, random }: StalenessOptions): number {
   const acknowledged: number[] = [];
   const reads: { readonly answered: number; readonly from: number }[] = [];
   const draw = (kind: keyof MessageDelays): number => checkMs(`the result of delays.${kind}`, delays[kind](random));
   for (let i = 0; i < members; i++) {
     const arrival = draw('write');
     acknowledged.push(arrival + draw('acknowledge'));
-    const asked = draw('read');
-    reads.push({ answered: asked + draw('respond'), from: arrival - asked });
+    const requestDelay = draw('read');
+    reads.push({ answered: requestDelay + draw('respond'), from: arrival - requestDelay });
   }
   const done = acknowledged.sort((a, b) => a - b)[write - 1]!;
   // The order of the responses does not depend on when the read begins.
@@ -193,11 +193,11 @@ function countUpTo(sorted: Float64Array, limit: number): number {
 
 /** Message delays on LinkedIn's machines with SSDs, as fitted by Bailis et al. (2012). */
 export function linkedInSsd(): MessageDelays {
-  const any = mixture([
+  const delay = mixture([
     [0.9122, pareto(0.235, 10)],
     [0.0878, exponential(1.66)],
   ]);
-  return { write: any, acknowledge: any, read: any, respond: any };
+  return { write: delay, acknowledge: delay, read: delay, respond: delay };
 }
 
 /** Like {@link linkedInSsd}, but writes go to spinning disks. */

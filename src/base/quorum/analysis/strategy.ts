@@ -88,8 +88,8 @@ export class Strategy {
     checkRecord('members', members, 'an object with the capacity and latency of each member');
     if (writes === undefined && this.#isPair)
       throw new InvalidOptionError('writes', writes, 'given when the system is a read/write pair');
-    this.reads = normalized('reads', this.system.read, reads);
-    this.writes = writes === undefined ? this.reads : normalized('writes', this.system.write, writes);
+    this.reads = normalizeWeights('reads', this.system.read, reads);
+    this.writes = writes === undefined ? this.reads : normalizeWeights('writes', this.system.write, writes);
     this.#members = members;
     for (const member of new Set([...this.system.read.members, ...this.system.write.members])) {
       const share = { read: shareOf(member, this.reads), write: shareOf(member, this.writes) };
@@ -181,18 +181,18 @@ export class Strategy {
   /** The mean of `metric` over all requests. Skips reads or writes if their fraction is 0. */
   #mean(
     readFraction: ReadFraction | undefined,
-    of: (system: QuorumSystem, quorum: readonly NodeId[]) => number,
+    metric: (system: QuorumSystem, quorum: readonly NodeId[]) => number,
   ): number {
     const fraction = meanFraction(this.#workloads(readFraction));
     const { read, write } = this.system;
     const mean = (system: QuorumSystem, picked: readonly PickedQuorum[]): number =>
-      picked.reduce((sum, { quorum, probability }) => sum + probability * of(system, quorum), 0);
+      picked.reduce((sum, { quorum, probability }) => sum + probability * metric(system, quorum), 0);
     const reads = fraction > 0 ? fraction * mean(read, this.reads) : 0;
     return reads + (fraction < 1 ? (1 - fraction) * mean(write, this.writes) : 0);
   }
 }
 
-function normalized(option: string, system: QuorumSystem, quorums: WeightedQuorums): PickedQuorum[] {
+function normalizeWeights(option: string, system: QuorumSystem, quorums: WeightedQuorums): PickedQuorum[] {
   for (const [quorum, weight] of quorums) {
     const text = `{${quorum.join(', ')}}`;
     checkNumber(`weight of ${text}`, weight, { min: 0, integer: false });

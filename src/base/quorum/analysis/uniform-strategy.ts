@@ -24,7 +24,14 @@ export function uniformStrategy(options: UniformStrategyOptions): Strategy {
   const { system, members = {} } = checkOptionKeys('uniformStrategy', options, 'system members resilience limit');
   const search = pickOptions(options, 'resilience limit');
   requireResilience(system, options.resilience ?? 0);
-  const all = (of: QuorumSystem): WeightedQuorums => minimalQuorums(of, search).map((quorum) => [quorum, 1]);
-  if (isPair(system)) return new Strategy({ system, reads: all(system.read), writes: all(system.write), members });
-  return new Strategy({ system, reads: all(system), members });
+  const equallyWeighted = (quorumSystem: QuorumSystem): WeightedQuorums =>
+    minimalQuorums(quorumSystem, search).map((quorum) => [quorum, 1]);
+  if (isPair(system))
+    return new Strategy({
+      system,
+      reads: equallyWeighted(system.read),
+      writes: equallyWeighted(system.write),
+      members,
+    });
+  return new Strategy({ system, reads: equallyWeighted(system), members });
 }

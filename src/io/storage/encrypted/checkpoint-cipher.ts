@@ -3,11 +3,11 @@ import { checkBytes, copyBytes, joinBytes } from '../../../base/core/bytes.js';
 import { QuorateError } from '../../../base/core/errors.js';
 import type { CheckpointPiece } from '../../../base/core/journal.js';
 import { SEALED } from '../../../base/core/sealed.js';
-import { damaged, needsKey, NONCE_BYTES, TAG_BYTES } from './format.js';
+import { decryptionError, needsKey, NONCE_BYTES, TAG_BYTES } from './format.js';
 import { KEY_ID_BYTES, SALT_BYTES, type Keyring } from './keyring.js';
 
 const PURPOSE = 'quorate journal checkpoint';
-const HEAD_BYTES = SEALED.length + KEY_ID_BYTES + SALT_BYTES;
+const HEADER_BYTES = SEALED.length + KEY_ID_BYTES + SALT_BYTES;
 /** The plaintext size of a frame, the unit of encryption and therefore of reading. */
 const FRAME_BYTES = 64 * 1024;
 const SEALED_FRAME_BYTES = FRAME_BYTES + TAG_BYTES;
@@ -18,7 +18,7 @@ interface Frame {
 }
 
 /** Reads a chunk of a checkpoint, starting at an offset. */
-export type ReadPiece = (offset: number, maxBytes: number) => Promise<CheckpointPiece | null>;
+export type ReadChunk = (offset: number, maxBytes: number) => Promise<CheckpointPiece | null>;
 
 /**
  * Encrypts checkpoints in frames. Each nonce holds the frame number and a last-frame flag, so frames cannot be dropped,
@@ -45,7 +45,7 @@ export class CheckpointCipher {
 
   /** @throws QuorateError with code `journal-key`, `journal-plain` or `journal-damaged` */
   async *open(group: string, chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void, void> {
-    const { head, rest } = await split(chunks);
+    const { head, rest } = await splitHeader(chunks);
     if (!this.#needsKey(group, head)) {
       if (head.length > 0) yield head;
       yield* rest;
@@ -53,51 +53,51 @@ export class CheckpointCipher {
     }
     let number = 0;
     for await (const frame of framesOf(rest, SEALED_FRAME_BYTES)) {
-      const opened = this.#openFrame(group, head, frame, number++);
-      if (opened.length > 0) yield opened;
+      const plaintext = this.#openFrame(group, head, frame, number++);
+      if (plaintext.length > 0) yield plaintext;
     }
   }
 
   /** Returns a decrypted chunk of a checkpoint. `read` supplies the stored bytes. */
-  async piece(group: string, read: ReadPiece, offset: number, maxBytes: number): Promise<CheckpointPiece | null> {
-    const start = await read(0, HEAD_BYTES);
+  async readChunk(group: string, read: ReadChunk, offset: number, maxBytes: number): Promise<CheckpointPiece | null> {
+    const start = await read(0, HEADER_BYTES);
     if (start === null) return null;
     const { sequence, size: sealedSize, data: head } = start;
     if (!this.#needsKey(group, head)) return read(offset, maxBytes);
-    const frames = Math.ceil((sealedSize - HEAD_BYTES) / SEALED_FRAME_BYTES);
-    const size = sealedSize - HEAD_BYTES - frames * TAG_BYTES;
-    if (frames === 0 || size < 0) throw damaged(`checkpoint of group ${group}`);
+    const frames = Math.ceil((sealedSize - HEADER_BYTES) / SEALED_FRAME_BYTES);
+    const size = sealedSize - HEADER_BYTES - frames * TAG_BYTES;
+    if (frames === 0 || size < 0) throw decryptionError(`checkpoint of group ${group}`);
     const from = Math.min(offset, size);
     const to = Math.min(from + maxBytes, size);
     const first = Math.min(Math.floor(from / FRAME_BYTES), frames - 1);
-    const opened: Uint8Array[] = [];
+    const plaintext: Uint8Array[] = [];
     for (let number = first; number === first || number * FRAME_BYTES < to; number++) {
-      const begin = HEAD_BYTES + number * SEALED_FRAME_BYTES;
-      const frame = await readAll(read, begin, Math.min(SEALED_FRAME_BYTES, sealedSize - begin), sequence);
-      if (frame === null) return this.piece(group, read, offset, maxBytes); // the checkpoint was replaced
-      opened.push(this.#openFrame(group, head, { frame, isLast: number === frames - 1 }, number));
+      const begin = HEADER_BYTES + number * SEALED_FRAME_BYTES;
+      const frame = await readExactly(read, begin, Math.min(SEALED_FRAME_BYTES, sealedSize - begin), sequence);
+      if (frame === null) return this.readChunk(group, read, offset, maxBytes); // the checkpoint was replaced
+      plaintext.push(this.#openFrame(group, head, { frame, isLast: number === frames - 1 }, number));
     }
     const skipped = first * FRAME_BYTES;
-    return { sequence, size, offset: from, data: joinBytes(opened).subarray(from - skipped, to - skipped) };
+    return { sequence, size, offset: from, data: joinBytes(plaintext).subarray(from - skipped, to - skipped) };
   }
 
   #needsKey(group: string, head: Uint8Array): boolean {
     const what = `checkpoint of group ${group}`;
-    if (!needsKey(head, this.#keys, what, head.length >= HEAD_BYTES)) return false;
-    if (head.length < HEAD_BYTES) throw damaged(what);
+    if (!needsKey(head, this.#keys, what, head.length >= HEADER_BYTES)) return false;
+    if (head.length < HEADER_BYTES) throw decryptionError(what);
     return true;
   }
 
   #openFrame(group: string, head: Uint8Array, { frame, isLast }: Frame, number: number): Uint8Array {
     const what = `checkpoint of group ${group}`;
     const key = this.#keys.find(PURPOSE, head.subarray(SEALED.length));
-    if (frame.length < TAG_BYTES) throw damaged(what);
+    if (frame.length < TAG_BYTES) throw decryptionError(what);
     const decipher = createDecipheriv('aes-256-gcm', key, nonceOf(number, isLast));
     decipher.setAAD(Buffer.from(group, 'latin1')).setAuthTag(frame.subarray(-TAG_BYTES));
     try {
       return joinBytes([decipher.update(frame.subarray(0, -TAG_BYTES)), decipher.final()]);
     } catch (error) {
-      throw damaged(what, error);
+      throw decryptionError(what, error);
     }
   }
 }
@@ -110,62 +110,67 @@ function nonceOf(number: number, isLast: boolean): Buffer {
 }
 
 /** Reads exactly `bytes` bytes of a checkpoint. Returns null if a newer checkpoint has replaced it. */
-async function readAll(read: ReadPiece, offset: number, bytes: number, sequence: number): Promise<Uint8Array | null> {
+async function readExactly(
+  read: ReadChunk,
+  offset: number,
+  bytes: number,
+  sequence: number,
+): Promise<Uint8Array | null> {
   const parts: Uint8Array[] = [];
-  for (let have = 0; have < bytes;) {
-    const piece = await read(offset + have, bytes - have);
-    if (piece === null || piece.sequence !== sequence) return null;
-    if (piece.data.length === 0)
+  for (let total = 0; total < bytes;) {
+    const chunk = await read(offset + total, bytes - total);
+    if (chunk === null || chunk.sequence !== sequence) return null;
+    if (chunk.data.length === 0)
       throw new QuorateError('journal-damaged', 'A checkpoint is shorter than its recorded size');
-    parts.push(piece.data);
-    have += piece.data.length;
+    parts.push(chunk.data);
+    total += chunk.data.length;
   }
   return parts.length === 1 ? parts[0]! : joinBytes(parts);
 }
 
 /** Splits a stream into frames of `length` bytes. Always yields a final frame, which may be shorter or empty. */
 async function* framesOf(chunks: AsyncIterable<Uint8Array>, length: number): AsyncGenerator<Frame, void, void> {
-  let held: Uint8Array[] = [];
-  let have = 0;
+  let buffered: Uint8Array[] = [];
+  let total = 0;
   for await (const chunk of chunks) {
-    have += checkBytes('a chunk', chunk).length;
-    held.push(have <= length ? copyBytes(chunk) : chunk); // the source may reuse its buffer for the next chunk
-    if (have <= length) continue;
-    const bytes = joinBytes(held);
+    total += checkBytes('a chunk', chunk).length;
+    buffered.push(total <= length ? copyBytes(chunk) : chunk); // the source may reuse its buffer for the next chunk
+    if (total <= length) continue;
+    const bytes = joinBytes(buffered);
     let start = 0;
-    for (; have - start > length; start += length)
+    for (; total - start > length; start += length)
       yield { frame: bytes.subarray(start, start + length), isLast: false };
-    held = [bytes.slice(start)];
-    have -= start;
+    buffered = [bytes.slice(start)];
+    total -= start;
   }
-  yield { frame: joinBytes(held), isLast: true };
+  yield { frame: joinBytes(buffered), isLast: true };
 }
 
 /** Reads a checkpoint's header, which identifies its key. */
-export async function headOf(chunks: AsyncIterable<Uint8Array>): Promise<Uint8Array> {
-  const { head, rest } = await split(chunks);
+export async function readHeader(chunks: AsyncIterable<Uint8Array>): Promise<Uint8Array> {
+  const { head, rest } = await splitHeader(chunks);
   for await (const _ of rest) break;
   return head;
 }
 
 /** Splits a stream into the header and the remaining chunks. */
-async function split(
+async function splitHeader(
   chunks: AsyncIterable<Uint8Array>,
 ): Promise<{ head: Uint8Array; rest: AsyncIterable<Uint8Array> }> {
   const iterator = chunks[Symbol.asyncIterator]() as AsyncIterator<Uint8Array, void>;
   let bytes: Uint8Array = new Uint8Array();
-  while (bytes.length < HEAD_BYTES) {
+  while (bytes.length < HEADER_BYTES) {
     const next = await iterator.next();
     if (next.done === true) break;
     bytes = joinBytes([bytes, next.value]);
   }
   async function* rest(): AsyncGenerator<Uint8Array, void, void> {
     try {
-      if (bytes.length > HEAD_BYTES) yield bytes.subarray(HEAD_BYTES);
+      if (bytes.length > HEADER_BYTES) yield bytes.subarray(HEADER_BYTES);
       yield* { [Symbol.asyncIterator]: () => iterator };
     } finally {
       await iterator.return?.();
     }
   }
-  return { head: bytes.subarray(0, HEAD_BYTES), rest: rest() };
+  return { head: bytes.subarray(0, HEADER_BYTES), rest: rest() };
 }

@@ -10,9 +10,9 @@ import type {
 import { checkList } from '../../../base/core/options.js';
 import { checkCheckpoint, checkCheckpointRead, checkRead, checkRecord } from '../check-records.js';
 import type { FileJournal, FileJournalStatus } from '../file/file-journal.js';
-import { headOf } from './checkpoint-cipher.js';
+import { readHeader } from './checkpoint-cipher.js';
 import { Ciphers } from './decrypt.js';
-import { keyNameIn } from './format.js';
+import { keyIdOf } from './format.js';
 import type { EncryptionOptions } from './keyring.js';
 
 /**
@@ -71,11 +71,11 @@ export class EncryptedJournal implements Journal {
    * whole journal.
    */
   async keysInUse(): Promise<string[]> {
-    const found = new Set<string>();
+    const keyIds = new Set<string>();
     for await (const item of this.#journal.replay()) {
-      found.add(keyNameIn(item.type === 'record' ? item.record.data : await headOf(item.chunks)));
+      keyIds.add(keyIdOf(item.type === 'record' ? item.record.data : await readHeader(item.chunks)));
     }
-    return [...found].sort();
+    return [...keyIds].sort();
   }
 
   append(records: readonly JournalRecord[]): Promise<void> {
@@ -91,19 +91,19 @@ export class EncryptedJournal implements Journal {
 
   async read(group: string, from: number, to: number, options: ReadOptions = {}): Promise<JournalRecord[]> {
     const { maxBytes, signal } = checkRead(group, from, to, options);
-    const found: JournalRecord[] = [];
+    const records: JournalRecord[] = [];
     // Ciphertext is longer than plaintext, so a single read returns fewer records than fit into `maxBytes`.
-    for (let next = from, left = maxBytes; left >= 0 && (next <= to || found.length === 0);) {
-      const stored = await this.#journal.read(group, next, to, { maxBytes: left, signal });
+    for (let next = from, remainingBytes = maxBytes; remainingBytes >= 0 && (next <= to || records.length === 0);) {
+      const stored = await this.#journal.read(group, next, to, { maxBytes: remainingBytes, signal });
       for (const record of stored.map((sealed) => this.#ciphers.records.open(sealed))) {
-        left -= record.data.length;
-        if (found.length > 0 && left < 0) return found;
-        found.push(record);
+        remainingBytes -= record.data.length;
+        if (records.length > 0 && remainingBytes < 0) return records;
+        records.push(record);
         next = record.index + 1;
       }
       if (stored.length === 0) break;
     }
-    return found;
+    return records;
   }
 
   replay(options?: ReplayOptions): AsyncIterable<ReplayItem> {
@@ -125,7 +125,7 @@ export class EncryptedJournal implements Journal {
     checkCheckpointRead(group, offset, maxBytes);
     const read = (at: number, bytes: number): Promise<CheckpointPiece | null> =>
       this.#journal.readCheckpoint(group, at, bytes);
-    return this.#ciphers.checkpoints.piece(group, read, offset, maxBytes);
+    return this.#ciphers.checkpoints.readChunk(group, read, offset, maxBytes);
   }
 
   /** Closes the wrapped journal. */

@@ -35,13 +35,13 @@ function looksRandom(head: Uint8Array): boolean {
 }
 
 /** The id of the key that encrypted the data, or `plain`. */
-export function keyNameIn(data: Uint8Array): string {
+export function keyIdOf(data: Uint8Array): string {
   if (!isSealed(data)) return 'plain';
   return Buffer.from(data.subarray(SEALED.length, SEALED.length + KEY_ID_BYTES)).toString('hex');
 }
 
 /** The error for data that fails to decrypt. */
-export function damaged(what: string, cause?: unknown): QuorateError {
+export function decryptionError(what: string, cause?: unknown): QuorateError {
   const message = `The ${what} cannot be decrypted with its key: it was changed, or swapped with other data. Treat the journal as damaged`;
   return new QuorateError('journal-damaged', message, { cause });
 }

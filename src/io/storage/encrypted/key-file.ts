@@ -16,10 +16,10 @@ export async function readKeyFile(path: string): Promise<Uint8Array[]> {
     const trimmed = line.trim();
     if (trimmed === '' || trimmed.startsWith('#')) continue;
     const key = parseKey(trimmed);
-    if (key === null) throw wrong(`line ${i + 1} of ${path}`, `${trimmed.length} characters`);
+    if (key === null) throw invalidKeyError(`line ${i + 1} of ${path}`, `${trimmed.length} characters`);
     keys.push(key);
   }
-  if (keys.length === 0) throw wrong(path, 'without keys');
+  if (keys.length === 0) throw invalidKeyError(path, 'without keys');
   return keys;
 }
 
@@ -29,7 +29,7 @@ function parseKey(text: string): Uint8Array | null {
   return key?.length === KEY_BYTES ? Uint8Array.from(key) : null;
 }
 
-function wrong(where: string, found: string): InvalidOptionError {
+function invalidKeyError(where: string, found: string): InvalidOptionError {
   const allowed = `${KEY_BYTES} random bytes in hexadecimal digits or base64, as openssl rand -hex ${KEY_BYTES} makes them`;
   return new InvalidOptionError(where, found, allowed);
 }

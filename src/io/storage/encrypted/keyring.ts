@@ -83,20 +83,20 @@ export class Keyring {
    */
   find(purpose: string, head: Uint8Array): Buffer {
     const name = purpose + latin1(head);
-    const known = this.#derived.get(name);
-    if (known !== undefined) return known;
+    const cached = this.#derived.get(name);
+    if (cached !== undefined) return cached;
     const key = this.#keys.get(name.slice(purpose.length, purpose.length + KEY_ID_BYTES));
-    if (key === undefined) throw this.#missing(head);
+    if (key === undefined) throw this.#missingKeyError(head);
     const derived = Buffer.from(hkdfSync('sha256', key, head.subarray(KEY_ID_BYTES), purpose, KEY_BYTES));
     if (this.#derived.size === MAX_DERIVED) this.#derived.clear();
     this.#derived.set(name, derived);
     return derived;
   }
 
-  #missing(head: Uint8Array): QuorateError {
+  #missingKeyError(head: Uint8Array): QuorateError {
     const id = Buffer.from(head.subarray(0, KEY_ID_BYTES)).toString('hex');
-    const here = [...this.#keys.values()].map(keyId).join(', ');
-    const message = `The journal needs the key ${id}, but was given only ${here}: add the missing key after the newest key, and keep it while keysInUse() lists it`;
+    const availableIds = [...this.#keys.values()].map(keyId).join(', ');
+    const message = `The journal needs the key ${id}, but was given only ${availableIds}: add the missing key after the newest key, and keep it while keysInUse() lists it`;
     return new QuorateError('journal-key', message);
   }
 }

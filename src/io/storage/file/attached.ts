@@ -16,12 +16,12 @@ export interface SourceFile extends Pick<OpenFile, 'read'> {
 }
 
 /** Opens the record files stored next to a frozen journal. */
-export async function attachedTo({ layer, directory }: Store): Promise<SourceFile[]> {
-  const fileOf = async (name: string): Promise<SourceFile> => {
+export async function openAttachedFiles({ layer, directory }: Store): Promise<SourceFile[]> {
+  const openFile = async (name: string): Promise<SourceFile> => {
     const file = await layer.open(join(directory, name), 'read');
     return { name, bytes: await file.size(), read: (target, position) => file.read(target, position) };
   };
-  return Promise.all((await layer.list(directory)).filter(isAttached).map(fileOf));
+  return Promise.all((await layer.list(directory)).filter(isAttached).map(openFile));
 }
 
 /**
@@ -31,17 +31,17 @@ export async function attachedTo({ layer, directory }: Store): Promise<SourceFil
  * @throws JournalError with code `journal-missing-file` or `journal-corrupt`
  */
 export async function verifyAttached(directory: string, attached: readonly SourceFile[]): Promise<boolean> {
-  const found = new Map(attached.map((file) => [file.name, file]));
-  const manifest = await readManifest(directory, found);
+  const filesByName = new Map(attached.map((file) => [file.name, file]));
+  const manifest = await readManifest(directory, filesByName);
   for (const file of manifest ?? []) {
     const path = join(directory, file.name);
-    const source = found.get(file.name);
+    const source = filesByName.get(file.name);
     if (source === undefined) {
       const message = `${path} is missing: the last snapshot has ${file.to - file.start} bytes of records in it. ${REMEDY}`;
       throw new JournalError('journal-missing-file', message, { path });
     }
     const [first] = await findDamage(file, { from: file.start, to: file.to }, (at, length) => read(source, at, length));
-    if (first !== undefined) throw corrupt(path, first.from - file.from);
+    if (first !== undefined) throw corruptError(path, first.from - file.from);
   }
   return manifest !== undefined;
 }
@@ -49,15 +49,15 @@ export async function verifyAttached(directory: string, attached: readonly Sourc
 /** Reads the newest valid manifest. If the newest file is incomplete, the previous manifest still exists. */
 async function readManifest(
   directory: string,
-  found: ReadonlyMap<string, SourceFile>,
+  filesByName: ReadonlyMap<string, SourceFile>,
 ): Promise<RecordFile[] | undefined> {
-  const names = manifestsIn([...found.keys()]);
+  const names = manifestsIn([...filesByName.keys()]);
   for (const name of names) {
-    const file = found.get(name)!;
+    const file = filesByName.get(name)!;
     const manifest = decodeManifest(await read(file, 0, file.bytes));
     if (manifest !== undefined) return manifest;
   }
-  if (names.length > 0) throw corrupt(join(directory, names[0]!), 0);
+  if (names.length > 0) throw corruptError(join(directory, names[0]!), 0);
   return undefined;
 }
 
@@ -66,7 +66,7 @@ async function read(file: SourceFile, at: number, length: number): Promise<Uint8
   return bytes.subarray(0, await file.read(bytes, at));
 }
 
-function corrupt(path: string, offset: number): JournalError {
+function corruptError(path: string, offset: number): JournalError {
   const message = `${path} is corrupt at byte ${offset}: a checksum is wrong, or the file ends too early. ${REMEDY}`;
   return new JournalError('journal-corrupt', message, { path, offset });
 }

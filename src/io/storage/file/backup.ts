@@ -3,13 +3,13 @@ import { basename, dirname, join } from 'node:path';
 import type { ReplayItem } from '../../../base/core/journal.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import { manifestsIn } from '../../driver/record-files.js';
-import { attachedTo, type SourceFile } from './attached.js';
+import { openAttachedFiles, type SourceFile } from './attached.js';
 import { corruption, unusableDirectory } from './errors.js';
 import type { FileLayer, OpenFile } from './file-layer.js';
 import {
   inspectFileJournal,
   openFrozenJournal,
-  report,
+  buildReport,
   reportWithRecords,
   withFrozenJournal,
   type JournalReport,
@@ -49,7 +49,7 @@ export async function backUp(directory: string, target: string, layer: FileLayer
       throw unusableDirectory(store.directory, 'it is a backup itself; copy it like any other directory');
     }
     const { groups } = await reportWithRecords(store, files);
-    return writeBackup(await sourceOf(store), groups, to, layer);
+    return writeBackup(await backupSourceOf(store), groups, to, layer);
   });
 }
 
@@ -59,10 +59,10 @@ export async function backUpTruncated(directory: string, target: string): Promis
   return withFrozenJournal(
     checkDirectory('directory', directory),
     async (store, frozen) => {
-      const { metadata, files } = await sourceOf(store);
+      const { metadata, files } = await backupSourceOf(store);
       const manifests = manifestsIn(frozen.names); // without manifests, record files are not verified
       const source = { metadata, files: files.filter(({ name }) => !manifests.includes(name)) };
-      return writeBackup(source, (await report(store, frozen)).groups, to, nodeFileLayer);
+      return writeBackup(source, (await buildReport(store, frozen)).groups, to, nodeFileLayer);
     },
     { acceptTruncated: true },
   );
@@ -75,7 +75,7 @@ export interface BackupSource {
 }
 
 /** Collects the files to back up from a journal whose segments have been verified. */
-export async function sourceOf(store: Store): Promise<BackupSource> {
+export async function backupSourceOf(store: Store): Promise<BackupSource> {
   const fileOf = (path: string, file: OpenFile, bytes: number): SourceFile => ({
     name: basename(path),
     bytes,
@@ -87,13 +87,13 @@ export async function sourceOf(store: Store): Promise<BackupSource> {
   for (const { checkpoint } of store.groups.values()) {
     if (checkpoint !== undefined) files.push(fileOf(checkpoint.path, checkpoint.file, await checkpoint.file.size()));
   }
-  return { metadata: store.finalMetadata(), files: [...files, ...(await attachedTo(store))] };
+  return { metadata: store.finalMetadata(), files: [...files, ...(await openAttachedFiles(store))] };
 }
 
 /** Copies a backup's attached files into the directory of a journal that is bootstrapped from the backup. */
 export function copyAttached(backup: string, to: string, layer: FileLayer): Promise<void> {
   return withFrozenJournal(checkDirectory('directory', backup), async (store) => {
-    const files = await attachedTo(store);
+    const files = await openAttachedFiles(store);
     for (const file of files) await copyFile(layer, file, join(to, file.name));
     if (files.length > 0) await layer.syncDirectory(to, 'segment-directory');
   });
@@ -106,11 +106,11 @@ export async function writeBackup(
   to: string,
   layer: FileLayer,
 ): Promise<JournalReport> {
-  const created = await makeEmpty(to);
+  const created = await ensureEmptyDirectory(to);
   try {
     await copyJournal(source, to, layer);
-    const found = await inspectFileJournal(to);
-    if (JSON.stringify(found.groups) === JSON.stringify(expected)) return found;
+    const actual = await inspectFileJournal(to);
+    if (JSON.stringify(actual.groups) === JSON.stringify(expected)) return actual;
     throw corruption(to, 0, 'the copy differs from the original');
   } catch (error) {
     await removeCopy(to, created);
@@ -154,7 +154,7 @@ export async function openJournalBackup(directory: string): Promise<JournalBacku
 }
 
 /** Creates a directory, or checks that it is empty. Resolves to whether it was created. */
-async function makeEmpty(directory: string): Promise<boolean> {
+async function ensureEmptyDirectory(directory: string): Promise<boolean> {
   try {
     const created = await nodeFileLayer.makeDirectory(directory);
     if (!created && (await nodeFileLayer.list(directory)).length > 0) {

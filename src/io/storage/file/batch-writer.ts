@@ -5,7 +5,7 @@ import { checkRecords } from '../check-records.js';
 import { Batch } from './batch.js';
 import type { FileJournalLimits } from './options.js';
 import { frameSize } from './record-format.js';
-import { encodeSegmentHeader, Segment, segmentPath, ZEROS_BYTES } from './segment.js';
+import { encodeSegmentHeader, Segment, segmentPath, PREALLOCATED_BYTES } from './segment.js';
 import type { Store } from './store.js';
 
 /**
@@ -15,7 +15,7 @@ import type { Store } from './store.js';
 const MAX_BATCH_BYTES = 2 * 1024 * 1024;
 
 /** Histogram buckets from 0.1 ms (a good disk) to 8 s. From 1 ms up they match etcd's buckets. */
-const SYNC_LIMITS_SECONDS = doubling(0.000125, 17);
+const SYNC_BUCKETS_SECONDS = doubling(0.000125, 17);
 
 /**
  * Group commit: records appended during a write are collected in a batch, which the next write and fsync make durable
@@ -29,11 +29,11 @@ export class BatchWriter {
   /** A written batch, kept for reuse. */
   #spare: Batch | undefined;
   /** The batch that is being written. */
-  #underWay: Batch | undefined;
+  #inFlight: Batch | undefined;
   /** Resolves when nothing is left to write; undefined while the writer is idle. */
   #running: Promise<void> | undefined;
   /** How long the disk took to write batches and make them durable. */
-  readonly syncSeconds = new Histogram(SYNC_LIMITS_SECONDS);
+  readonly syncSeconds = new Histogram(SYNC_BUCKETS_SECONDS);
 
   constructor(store: Store, limits: FileJournalLimits) {
     this.#store = store;
@@ -56,7 +56,7 @@ export class BatchWriter {
     checkRecords(records, (group) => this.#store.group(group));
     this.#reserve(records);
     if (records.length === 0) return this.drained(this.end);
-    for (const [i, record] of records.entries()) this.#take(record, i > 0);
+    for (const [i, record] of records.entries()) this.#enqueue(record, i > 0);
     this.#running ??= this.#run();
     return this.#filling.finished.promise;
   }
@@ -75,7 +75,7 @@ export class BatchWriter {
   abandon(): void {
     const { failure, refusal } = this.#store;
     for (const batch of this.#batches) {
-      const mayBeStored = batch === this.#underWay || batch.continues;
+      const mayBeStored = batch === this.#inFlight || batch.continues;
       if (batch.length > 0) batch.finish(mayBeStored ? failure : refusal); // an empty batch has no waiters
     }
   }
@@ -101,7 +101,7 @@ export class BatchWriter {
       count++;
       if (group.refusal === undefined && group.queuedBytes <= maxQueuedBytes) continue;
       for (const counted of records.slice(0, count)) this.#store.group(counted.group).queuedBytes -= frameSize(counted);
-      throw this.#refuse(records, group.refusal ?? refusal(records, record.group, maxQueuedBytes));
+      throw this.#refuse(records, group.refusal ?? quotaError(records, record.group, maxQueuedBytes));
     }
   }
 
@@ -111,14 +111,14 @@ export class BatchWriter {
    */
   #refuse(records: readonly JournalRecord[], error: Error): Error {
     const groups = records.map((record) => this.#store.group(record.group));
-    for (const refused of groups) refused.refusal = error;
+    for (const group of groups) group.refusal = error;
     queueMicrotask(() => {
-      for (const refused of groups) refused.refusal = undefined;
+      for (const group of groups) group.refusal = undefined;
     });
     return error;
   }
 
-  #take(record: JournalRecord, continues: boolean): void {
+  #enqueue(record: JournalRecord, continues: boolean): void {
     const group = this.#store.group(record.group);
     const { length, end } = this.#filling;
     if (length > 0 && length + frameSize(record) > MAX_BATCH_BYTES) this.#beginBatch(end, continues);
@@ -135,9 +135,9 @@ export class BatchWriter {
     for (let batch = this.#batches[0]!; batch.length > 0; batch = this.#batches[0]!) {
       if (this.#store.failure !== undefined) break;
       if (batch === this.#filling) this.#beginBatch(batch.end);
-      this.#underWay = batch;
+      this.#inFlight = batch;
       await this.#commit(batch);
-      this.#underWay = undefined;
+      this.#inFlight = undefined;
       this.#batches.shift();
       this.#spare = batch;
     }
@@ -154,7 +154,7 @@ export class BatchWriter {
     const { clock } = this.#limits;
     const begunAt = clock.now();
     try {
-      batch.place(await (isFull ? this.#beginSegment(path, batch) : this.#extend(last, batch)));
+      batch.publish(await (isFull ? this.#beginSegment(path, batch) : this.#extend(last, batch)));
       this.syncSeconds.add((clock.now() - begunAt) / 1000);
       batch.finish();
     } catch (error) {
@@ -174,9 +174,9 @@ export class BatchWriter {
   #write(segment: Segment, batch: Batch): Promise<void> {
     const offset = segment.offsetOf(batch.start);
     const end = offset + batch.length;
-    const room = this.#limits.segmentBytes - end;
-    const bringsZeros = end > segment.size && batch.length <= ZEROS_BYTES && room > 0; // only if a similar batch would fit
-    const bytes = bringsZeros ? batch.withZeros(Math.min(ZEROS_BYTES, room)) : batch.bytes;
+    const freeBytes = this.#limits.segmentBytes - end;
+    const shouldPad = end > segment.size && batch.length <= PREALLOCATED_BYTES && freeBytes > 0; // only if a similar batch would fit
+    const bytes = shouldPad ? batch.withZeros(Math.min(PREALLOCATED_BYTES, freeBytes)) : batch.bytes;
     segment.size = Math.max(segment.size, offset + bytes.length);
     return segment.file.write(bytes, offset);
   }
@@ -204,9 +204,9 @@ export class BatchWriter {
 }
 
 /** The error for an append that exceeds a group's queue quota. */
-function refusal(records: readonly JournalRecord[], group: string, maxQueuedBytes: number): Error {
-  const own = records.filter((record) => record.group === group);
-  const bytes = own.reduce((sum, record) => sum + frameSize(record), 0);
+function quotaError(records: readonly JournalRecord[], group: string, maxQueuedBytes: number): Error {
+  const groupRecords = records.filter((record) => record.group === group);
+  const bytes = groupRecords.reduce((sum, record) => sum + frameSize(record), 0);
   if (bytes <= maxQueuedBytes) return new OverloadedError(`the queue of group ${group} in the journal`, maxQueuedBytes);
   return new InvalidOptionError('records', `${bytes} bytes`, `at most maxQueuedBytes (${maxQueuedBytes}) in one call`);
 }

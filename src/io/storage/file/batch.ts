@@ -5,7 +5,7 @@ import { encodeFrame, frameSize } from './record-format.js';
 import type { Segment } from './segment.js';
 
 const INITIAL_BYTES = 64 * 1024;
-const LARGEST_KEPT_BYTES = 4 * 1024 * 1024;
+const MAX_RETAINED_BYTES = 4 * 1024 * 1024;
 
 /** The data needed to index a record once it is durable. */
 interface Frame {
@@ -51,23 +51,23 @@ export class Batch {
     this.#frames = [];
     this.finished = deferred();
     this.finished.promise.catch(() => undefined); // an append that spans batches awaits only the last
-    if (this.#buffer.length > LARGEST_KEPT_BYTES) this.#buffer = Buffer.allocUnsafeSlow(INITIAL_BYTES);
+    if (this.#buffer.length > MAX_RETAINED_BYTES) this.#buffer = Buffer.allocUnsafeSlow(INITIAL_BYTES);
   }
 
   /** Adds a record that has already been validated. */
   add(record: JournalRecord, group: GroupState, salt: number): void {
     this.#reserve(this.length + frameSize(record));
-    const place = { position: this.end, batchStart: this.start, salt };
-    const size = encodeFrame(this.#buffer, this.length, record, place);
+    const location = { position: this.end, batchStart: this.start, salt };
+    const size = encodeFrame(this.#buffer, this.length, record, location);
     this.length += size;
     this.#frames.push({ group, index: record.index, size });
   }
 
   /** Makes the frames visible to readers, once they are durable in `segment`. */
-  place(segment: Segment): void {
+  publish(segment: Segment): void {
     let position = this.start;
     for (const { group, index, size } of this.#frames) {
-      if (index === 0) group.loose.put(group.loose.last + 1, position, size);
+      if (index === 0) group.unindexed.put(group.unindexed.last + 1, position, size);
       else group.entries.put(index, position, size);
       group.queuedBytes -= size;
       position += size;

@@ -21,7 +21,7 @@ const NAME = /^checkpoint-(\d{10})-([a-z0-9_%-]+)$/;
 const nextTurn = (): Promise<void> => new Promise((resolve) => soon(systemClock, resolve));
 
 /** The metadata in a checkpoint file's footer. */
-export interface CheckpointFacts {
+export interface CheckpointFooter {
   readonly group: string;
   /** 1 for the first checkpoint of the group. */
   readonly sequence: number;
@@ -41,7 +41,7 @@ export interface CheckpointFacts {
 }
 
 /** The footer as stored in the file. From format 2 on, it includes the format number. */
-interface StoredFacts extends Omit<CheckpointFacts, 'carry'> {
+interface StoredFooter extends Omit<CheckpointFooter, 'carry'> {
   readonly format?: number;
   readonly carry: readonly string[];
 }
@@ -51,24 +51,24 @@ interface StoredFacts extends Omit<CheckpointFacts, 'carry'> {
  * length, its CRC-32 and `QJCP`.
  */
 export class CheckpointFile extends SharedFile {
-  readonly facts: CheckpointFacts;
+  readonly footer: CheckpointFooter;
 
-  constructor(path: string, facts: CheckpointFacts, file: OpenFile) {
+  constructor(path: string, footer: CheckpointFooter, file: OpenFile) {
     super(path, file);
-    this.facts = facts;
+    this.footer = footer;
   }
 
   /** Yields the first items of a replay: the checkpoint, then its carried records. */
   *items(signal: AbortSignal | undefined): Generator<ReplayItem> {
-    const { group, carry } = this.facts;
+    const { group, carry } = this.footer;
     signal?.throwIfAborted();
     yield { type: 'checkpoint', group, chunks: this.chunks(signal) };
     for (const data of carry) yield { type: 'record', record: { group, index: 0, data } };
   }
 
   /** Reads and verifies a chunk of the data. */
-  async piece(offset: number, maxBytes: number): Promise<CheckpointPiece> {
-    const { sequence, size } = this.facts;
+  async readChunk(offset: number, maxBytes: number): Promise<CheckpointPiece> {
+    const { sequence, size } = this.footer;
     const start = Math.min(offset, size);
     const end = Math.min(start + maxBytes, size);
     const firstBlock = Math.floor(start / BLOCK_BYTES);
@@ -78,7 +78,7 @@ export class CheckpointFile extends SharedFile {
     await this.read(bytes, blocksStart);
     for (let at = 0; at < bytes.length; at += BLOCK_BYTES) {
       const actual = crc32(bytes.subarray(at, at + BLOCK_BYTES));
-      const expected = this.facts.blocks[firstBlock + at / BLOCK_BYTES];
+      const expected = this.footer.blocks[firstBlock + at / BLOCK_BYTES];
       if (actual !== expected) throw corruption(this.path, blocksStart + at, 'a block of the checkpoint is damaged');
     }
     return { sequence, offset: start, size, data: new Uint8Array(bytes.buffer, start - blocksStart, end - start) };
@@ -87,11 +87,11 @@ export class CheckpointFile extends SharedFile {
   /** Yields all data, verified, one block per event loop turn, so that processing it does not block other work. */
   async *chunks(signal?: AbortSignal): AsyncIterable<Uint8Array> {
     this.retain();
-    let next = this.piece(0, BATCH_BYTES);
+    let next = this.readChunk(0, BATCH_BYTES);
     try {
-      for (let offset = 0; offset < this.facts.size; offset += BATCH_BYTES) {
+      for (let offset = 0; offset < this.footer.size; offset += BATCH_BYTES) {
         const { data } = await next;
-        if (offset + BATCH_BYTES < this.facts.size) next = this.piece(offset + BATCH_BYTES, BATCH_BYTES);
+        if (offset + BATCH_BYTES < this.footer.size) next = this.readChunk(offset + BATCH_BYTES, BATCH_BYTES);
         next.catch(() => undefined); // the error surfaces when `next` is awaited
         for (let at = 0; at < data.length; at += BLOCK_BYTES) {
           signal?.throwIfAborted();
@@ -134,11 +134,11 @@ export class CheckpointDataWriter {
   }
 
   /** Writes the remaining data and the footer. The caller must sync the file. */
-  async finish(facts: Omit<CheckpointFacts, 'size' | 'blocks'>, format: number): Promise<CheckpointFacts> {
+  async finish(footer: Omit<CheckpointFooter, 'size' | 'blocks'>, format: number): Promise<CheckpointFooter> {
     const rest = this.#filled % BLOCK_BYTES;
     if (rest > 0) this.#blocks.push(crc32(this.#batch.subarray(this.#filled - rest, this.#filled)));
     if (this.#filled > 0) await this.#flush();
-    const complete = { ...facts, size: this.#written, blocks: this.#blocks };
+    const complete = { ...footer, size: this.#written, blocks: this.#blocks };
     await this.#file.write(encodeFooter(complete, format), complete.size);
     return complete;
   }
@@ -170,19 +170,19 @@ export function parseCheckpointName(name: string): { readonly group: string; rea
 export async function openCheckpoint(layer: FileLayer, path: string): Promise<CheckpointFile> {
   const file = await layer.open(path, 'read');
   try {
-    const facts = await readFooter(file, path);
-    if (path !== checkpointPath(dirname(path), facts.group, facts.sequence))
+    const footer = await readFooter(file, path);
+    if (path !== checkpointPath(dirname(path), footer.group, footer.sequence))
       throw corruption(path, 0, 'it was renamed');
-    return new CheckpointFile(path, facts, file);
+    return new CheckpointFile(path, footer, file);
   } catch (error) {
     await file.close();
     throw error;
   }
 }
 
-function encodeFooter(facts: CheckpointFacts, format: number): Buffer {
-  const carry = facts.carry.map((data) => Buffer.from(data).toString('base64'));
-  const json = Buffer.from(JSON.stringify({ ...(format > 1 && { format }), ...facts, carry }));
+function encodeFooter(footer: CheckpointFooter, format: number): Buffer {
+  const carry = footer.carry.map((data) => Buffer.from(data).toString('base64'));
+  const json = Buffer.from(JSON.stringify({ ...(format > 1 && { format }), ...footer, carry }));
   const trailer = Buffer.alloc(TRAILER_BYTES);
   trailer.writeUInt32LE(json.length, 0);
   trailer.writeUInt32LE(crc32(json), 4);
@@ -190,7 +190,7 @@ function encodeFooter(facts: CheckpointFacts, format: number): Buffer {
   return Buffer.concat([json, trailer]);
 }
 
-async function readFooter(file: OpenFile, path: string): Promise<CheckpointFacts> {
+async function readFooter(file: OpenFile, path: string): Promise<CheckpointFooter> {
   const trailerStart = (await file.size()) - TRAILER_BYTES;
   const trailer = Buffer.alloc(TRAILER_BYTES);
   if (trailerStart < 0) throw corruption(path, 0, 'the checkpoint is too short');
@@ -204,9 +204,9 @@ async function readFooter(file: OpenFile, path: string): Promise<CheckpointFacts
   await file.read(json, jsonStart);
   if (crc32(json) !== trailer.readUInt32LE(4))
     throw corruption(path, jsonStart, 'the metadata of the checkpoint is damaged');
-  const facts = JSON.parse(json.toString()) as StoredFacts;
-  checkFormat(path, facts.format ?? 1);
-  if (facts.size !== jsonStart)
+  const footer = JSON.parse(json.toString()) as StoredFooter;
+  checkFormat(path, footer.format ?? 1);
+  if (footer.size !== jsonStart)
     throw corruption(path, jsonStart, 'the size of the checkpoint does not match its metadata');
-  return { ...facts, carry: facts.carry.map((data) => new Uint8Array(Buffer.from(data, 'base64'))) };
+  return { ...footer, carry: footer.carry.map((data) => new Uint8Array(Buffer.from(data, 'base64'))) };
 }

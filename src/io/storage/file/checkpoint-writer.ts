@@ -3,11 +3,11 @@ import { checkBytes } from '../../../base/core/bytes.js';
 import type { CheckpointOptions } from '../../../base/core/journal.js';
 import { Interruptible } from '../../../base/waiting/index.js';
 import type { BatchWriter } from './batch-writer.js';
-import { CheckpointDataWriter, CheckpointFile, checkpointPath, type CheckpointFacts } from './checkpoint-file.js';
+import { CheckpointDataWriter, CheckpointFile, checkpointPath, type CheckpointFooter } from './checkpoint-file.js';
 import type { OpenFile } from './file-layer.js';
 import type { GroupState } from './group-state.js';
 import { METADATA_NAME, TEMPORARY_SUFFIX, writeMetadata } from './metadata.js';
-import { askForCheckpoints, reclaim } from './reclaim.js';
+import { requestCheckpoints, reclaim } from './reclaim.js';
 import type { Store } from './store.js';
 
 /** The checkpoint metadata that is fixed at the time of the call. */
@@ -29,7 +29,7 @@ export class CheckpointWriter {
   /** One per running checkpoint. Lets `stop` interrupt the wait for the next chunk. */
   readonly #sources = new Set<Interruptible>();
   /** The reason passed to `stop`. Once set, checkpoints no longer wait for chunks. */
-  #stopped: Error | undefined;
+  #stopReason: Error | undefined;
   /** Serializes space reclamation, which rewrites the metadata and modifies the segment list. */
   #reclaiming: Promise<void> = Promise.resolve();
 
@@ -43,7 +43,7 @@ export class CheckpointWriter {
     const plan: Plan = {
       group,
       options,
-      sequence: (group.checkpoint?.facts.sequence ?? 0) + 1,
+      sequence: (group.checkpoint?.footer.sequence ?? 0) + 1,
       boundary: this.#batches.end,
       next: Math.max(group.next, options.keepFrom),
     };
@@ -54,7 +54,7 @@ export class CheckpointWriter {
 
   /** Aborts checkpoints that are waiting for chunks, and resolves when no checkpoint is in progress. */
   async stop(reason: Error): Promise<void> {
-    this.#stopped = reason;
+    this.#stopReason = reason;
     for (const source of this.#sources) source.end(reason);
     await Promise.allSettled(this.#running);
   }
@@ -65,8 +65,8 @@ export class CheckpointWriter {
     const file = await store.change(() => store.layer.open(path + TEMPORARY_SUFFIX, 'create'));
     let old: CheckpointFile | undefined;
     try {
-      const facts = await this.#fill(file, plan, chunks);
-      const checkpoint = new CheckpointFile(path, facts, file);
+      const footer = await this.#writeFile(file, plan, chunks);
+      const checkpoint = new CheckpointFile(path, footer, file);
       old = await store.change(() => this.#commit(plan.group, checkpoint, plan.options.keepFrom), path);
     } catch (error) {
       // Nothing has changed, unless the journal is poisoned. In that case, reopening it reveals the outcome.
@@ -74,19 +74,19 @@ export class CheckpointWriter {
       throw error;
     }
     await this.#reclaim(old);
-    askForCheckpoints(store, plan.group);
+    requestCheckpoints(store, plan.group);
   }
 
   /** Writes and syncs the whole file under its temporary name. */
-  async #fill(file: OpenFile, plan: Plan, chunks: AsyncIterable<Uint8Array>): Promise<CheckpointFacts> {
+  async #writeFile(file: OpenFile, plan: Plan, chunks: AsyncIterable<Uint8Array>): Promise<CheckpointFooter> {
     const data = new CheckpointDataWriter(file);
     await this.#copy(chunks, data);
     // The footer describes all earlier appends as durable, so wait for them.
     await this.#batches.drained(plan.boundary);
     return this.#store.change(async () => {
-      const facts = await data.finish(factsOf(plan), this.#store.metadata.format);
+      const footer = await data.finish(footerOf(plan), this.#store.metadata.format);
       await file.sync('checkpoint-file');
-      return facts;
+      return footer;
     });
   }
 
@@ -95,7 +95,7 @@ export class CheckpointWriter {
     const iterator = Symbol.asyncIterator in chunks ? chunks[Symbol.asyncIterator]() : chunks[Symbol.iterator]();
     const source = new Interruptible();
     this.#sources.add(source);
-    if (this.#stopped !== undefined) source.end(this.#stopped);
+    if (this.#stopReason !== undefined) source.end(this.#stopReason);
     try {
       for (;;) {
         const next = await source.wait(() => iterator.next());
@@ -118,10 +118,10 @@ export class CheckpointWriter {
     await layer.rename(checkpoint.path + TEMPORARY_SUFFIX, checkpoint.path);
     await layer.syncDirectory(directory, 'checkpoint-directory');
     const old = group.checkpoint;
-    const { boundary, next } = checkpoint.facts;
+    const { boundary, next } = checkpoint.footer;
     group.checkpoint = checkpoint;
     group.entries.drop(keepFrom, boundary);
-    group.loose.drop(Infinity, boundary);
+    group.unindexed.drop(Infinity, boundary);
     if (group.lastEntryPosition < boundary) group.next = next ?? Infinity;
     await old?.release();
     return old;
@@ -142,7 +142,7 @@ export class CheckpointWriter {
 }
 
 /** Builds the footer. It keeps the entries from `keepFrom` on that were appended before the call and still exist. */
-function factsOf(plan: Plan): Omit<CheckpointFacts, 'size' | 'blocks'> {
+function footerOf(plan: Plan): Omit<CheckpointFooter, 'size' | 'blocks'> {
   const { group, options, sequence, boundary } = plan;
   const { entries } = group;
   const last = entries.first + entries.countBefore(boundary) - 1;

@@ -28,23 +28,23 @@ export async function isTornWrite(segment: Segment, range: ScanRange): Promise<b
     first ??= frame;
   }
   if (first !== undefined) {
-    return lacksSector(segment, from, segment.offsetOf(first.position), segment.offsetOf(first.batchStart));
+    return hasZeroedSector(segment, from, segment.offsetOf(first.position), segment.offsetOf(first.batchStart));
   }
   let size = 0;
   for await (const claimed of claimedFrames(segment, range)) {
     if (claimed.batchStart > range.from) return false;
     size ||= claimed.size;
   }
-  return lacksPart(segment, from, from + (size || FRAME_HEADER_BYTES));
+  return hasUnwrittenBytes(segment, from, from + (size || FRAME_HEADER_BYTES));
 }
 
 /**
  * Whether part of a byte range in the last file was never written: the file is too short, a sector reads as zeros, or
  * the file is all zeros from some point in the range.
  */
-export async function lacksPart(segment: Segment, from: number, to: number): Promise<boolean> {
+export async function hasUnwrittenBytes(segment: Segment, from: number, to: number): Promise<boolean> {
   const size = await segment.file.size();
-  return to > size || (await lacksSector(segment, from, to, from)) || (await isBlank(segment, to - 1, size));
+  return to > size || (await hasZeroedSector(segment, from, to, from)) || (await isBlank(segment, to - 1, size));
 }
 
 /** All valid frames from a position on, wherever they begin. */
@@ -93,11 +93,11 @@ async function* claimedFrames(
 /**
  * Whether a sector that overlaps the range reads as zeros, ignoring bytes before `batchOffset`, where the batch starts.
  */
-async function lacksSector(segment: Segment, from: number, to: number, begin: number): Promise<boolean> {
+async function hasZeroedSector(segment: Segment, from: number, to: number, batchOffset: number): Promise<boolean> {
   const sector = Buffer.alloc(SECTOR_BYTES);
   for (let start = Math.floor(from / SECTOR_BYTES) * SECTOR_BYTES; start < to; start += SECTOR_BYTES) {
     const read = await segment.read(sector, start);
-    if (sector.subarray(Math.max(0, begin - start), read).every((byte) => byte === 0)) return true;
+    if (sector.subarray(Math.max(0, batchOffset - start), read).every((byte) => byte === 0)) return true;
   }
   return false;
 }

@@ -1,7 +1,7 @@
 import { countWhile } from '../../../base/collections/search.js';
 
 const MISSING = -1;
-const SMALLEST_CAPACITY = 16;
+const MIN_CAPACITY = 16;
 
 /**
  * Maps a group's log indexes to journal positions, using twelve bytes per entry. Indexes are contiguous and positions
@@ -40,15 +40,15 @@ export class EntryTable {
   }
 
   /** Whether an entry with this index would leave no gap. */
-  takes(index: number): boolean {
+  accepts(index: number): boolean {
     return this.#count === 0 || index <= this.last + 1;
   }
 
   /** Adds an entry at index `last + 1` or lower. A lower index discards that entry and all later entries. */
   put(index: number, position: number, size: number): void {
     if (this.#count === 0 || index < this.#first) this.reserve(index, index - 1);
-    else if (index <= this.last) this.#cut(index - this.#first);
-    if (this.#start + this.#count === this.#positions.length) this.#move(this.#count * 2);
+    else if (index <= this.last) this.#truncate(index - this.#first);
+    if (this.#start + this.#count === this.#positions.length) this.#reallocate(this.#count * 2);
     this.#count += 1;
     this.fill(index, position, size);
   }
@@ -59,7 +59,7 @@ export class EntryTable {
     this.#start = 0;
     this.#count = last - first + 1;
     this.#shared = false;
-    const capacity = Math.max(SMALLEST_CAPACITY, this.#count);
+    const capacity = Math.max(MIN_CAPACITY, this.#count);
     this.#positions = new Float64Array(capacity).fill(MISSING, 0, this.#count);
     this.#sizes = new Uint32Array(capacity);
   }
@@ -85,7 +85,7 @@ export class EntryTable {
     this.#first += dropped;
     this.#start += dropped;
     this.#count -= dropped;
-    if (this.#count < this.#positions.length / 4) this.#move(this.#count * 2);
+    if (this.#count < this.#positions.length / 4) this.#reallocate(this.#count * 2);
   }
 
   /** How many entries lie before a position. O(log n). */
@@ -111,18 +111,18 @@ export class EntryTable {
     return copy;
   }
 
-  #cut(count: number): void {
-    if (this.#shared) this.#move(this.#positions.length);
+  #truncate(count: number): void {
+    if (this.#shared) this.#reallocate(this.#positions.length);
     this.#count = count;
   }
 
-  #move(capacity: number): void {
+  #reallocate(capacity: number): void {
     const positions = this.#positions.subarray(this.#start, this.#start + this.#count);
     const sizes = this.#sizes.subarray(this.#start, this.#start + this.#count);
-    const room = Math.max(SMALLEST_CAPACITY, capacity, this.#count);
-    this.#positions = new Float64Array(room);
+    const newCapacity = Math.max(MIN_CAPACITY, capacity, this.#count);
+    this.#positions = new Float64Array(newCapacity);
     this.#positions.set(positions);
-    this.#sizes = new Uint32Array(room);
+    this.#sizes = new Uint32Array(newCapacity);
     this.#sizes.set(sizes);
     this.#start = 0;
     this.#shared = false;

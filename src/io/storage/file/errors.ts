@@ -65,7 +65,7 @@ export class JournalError extends QuorateError {
  * The remedy for a journal that lost data. Restoring an older copy is unsafe: it lacks votes and acknowledged entries
  * that other members rely on.
  */
-const LOST =
+const DATA_LOSS_REMEDY =
   'Nothing was changed. Keep the directory as it is and check the disk. Do not put an older copy in its place: the ' +
   'cluster could then lose acknowledged writes. While a majority of the members is up, let this member rejoin ' +
   'on an empty directory; if the majority is lost, start a new cluster from a backup (quorate journal restore). ' +
@@ -75,14 +75,14 @@ const LOST =
  * The error for corrupt data. It never suggests discarding data: only an operator knows whether other members have a
  * copy.
  */
-export function corruption(path: string, offset: number, what: string, cause?: unknown): JournalError {
-  const message = `${path} is corrupt at byte ${offset}: ${what}. ${LOST}`;
+export function corruption(path: string, offset: number, problem: string, cause?: unknown): JournalError {
+  const message = `${path} is corrupt at byte ${offset}: ${problem}. ${DATA_LOSS_REMEDY}`;
   return new JournalError('journal-corrupt', message, { path, offset, cause });
 }
 
 /** The error for a file that is missing, although other files show that it should exist. */
-export function missingFile(path: string, how: string): JournalError {
-  const message = `${path} is missing: ${how}. If it was moved away, put the same file back. ${LOST}`;
+export function missingFile(path: string, reason: string): JournalError {
+  const message = `${path} is missing: ${reason}. If it was moved away, put the same file back. ${DATA_LOSS_REMEDY}`;
   return new JournalError('journal-missing-file', message, { path });
 }
 

@@ -14,10 +14,10 @@ import { checkCheckpoint, checkCheckpointRead, checkRead, checkReplay } from '..
 import { BatchWriter } from './batch-writer.js';
 import { CheckpointWriter } from './checkpoint-writer.js';
 import type { FileJournalLimits } from './options.js';
-import { readEntries } from './place-reader.js';
+import { readEntries } from './record-reader.js';
 import { replay, replayGroup } from './replay.js';
 import type { Store } from './store.js';
-import { stalled } from './system-failure.js';
+import { stalledError } from './system-failure.js';
 
 /** The current size of a file journal. */
 export interface FileJournalStatus {
@@ -61,7 +61,7 @@ export class FileJournal implements Journal {
   /** The groups that hold data. A log with only its first entry has none: any start writes that entry. @internal */
   groupsWithData(): string[] {
     const used = [...this.#store.groups.values()].filter(
-      ({ checkpoint, entries, loose }) =>
+      ({ checkpoint, entries, unindexed: loose }) =>
         checkpoint !== undefined || entries.last > 1 || (entries.last === 0 && loose.last >= loose.first),
     );
     return used.map(({ name }) => name);
@@ -90,7 +90,7 @@ export class FileJournal implements Journal {
    */
   append(records: readonly JournalRecord[]): Promise<void> {
     try {
-      this.#refuse();
+      this.#checkUsable();
       return this.#batches.append(records);
     } catch (error) {
       return Promise.reject(error);
@@ -99,7 +99,7 @@ export class FileJournal implements Journal {
 
   /** Reads durable entries. The data of the records of one call may share memory. O(bytes read). */
   async read(group: string, from: number, to: number, options: ReadOptions = {}): Promise<JournalRecord[]> {
-    this.#refuse();
+    this.#checkUsable();
     const { maxBytes, signal } = checkRead(group, from, to, options);
     const state = this.#store.groups.get(group);
     if (state === undefined) return [];
@@ -112,7 +112,7 @@ export class FileJournal implements Journal {
    */
   replay(options: ReplayOptions = {}): AsyncGenerator<ReplayItem, void, void> {
     const { group, signal } = checkReplay(options);
-    const checked = { signal, refuse: () => this.#refuse() };
+    const checked = { signal, refuse: () => this.#checkUsable() };
     return group === undefined ? replay(this.#store, checked) : replayGroup(this.#store, group, checked);
   }
 
@@ -123,7 +123,7 @@ export class FileJournal implements Journal {
    * checkpoint; whatever `chunks` throws; ClosedError; the JournalErrors of {@link FileJournal.append}
    */
   async checkpoint(group: string, chunks: AsyncIterable<Uint8Array>, options: CheckpointOptions): Promise<void> {
-    this.#refuse();
+    this.#checkUsable();
     checkCheckpoint(group, chunks, options);
     const state = this.#store.group(group);
     if (state.checkpointing) {
@@ -148,13 +148,13 @@ export class FileJournal implements Journal {
 
   /** A verified chunk of the current checkpoint; null when there is none. */
   async readCheckpoint(group: string, offset: number, maxBytes: number): Promise<CheckpointPiece | null> {
-    this.#refuse();
+    this.#checkUsable();
     checkCheckpointRead(group, offset, maxBytes);
     const checkpoint = this.#store.groups.get(group)?.checkpoint;
     if (checkpoint === undefined) return null;
     checkpoint.retain();
     try {
-      return await checkpoint.piece(offset, maxBytes);
+      return await checkpoint.readChunk(offset, maxBytes);
     } finally {
       await checkpoint.release();
     }
@@ -184,7 +184,7 @@ export class FileJournal implements Journal {
     const { clock, closeTimeoutMs } = this.#limits;
     const released = this.#release().then(() => true);
     if (await waitAtMost({ clock, timeoutMs: closeTimeoutMs }, released)) return;
-    const failure = this.#store.fail(stalled(this.#store.directory, closeTimeoutMs));
+    const failure = this.#store.fail(stalledError(this.#store.directory, closeTimeoutMs));
     this.#batches.abandon();
     throw failure;
   }
@@ -197,7 +197,7 @@ export class FileJournal implements Journal {
     await this.#unlock();
   }
 
-  #refuse(): void {
+  #checkUsable(): void {
     if (this.#closing !== undefined) throw new ClosedError('The journal');
     if (this.#store.refusal !== undefined) throw this.#store.refusal;
   }

@@ -17,7 +17,7 @@ export const FORMAT = 1;
  * @throws JournalError `journal-mismatch`
  */
 export function checkFormat(path: string, format: number): void {
-  if (isKnown(format)) return;
+  if (isKnownFormat(format)) return;
   const message =
     `${path} has format ${format}, and this version of quorate reads format ${NEWEST_FORMAT}: a newer version of quorate wrote it. ` +
     'Nothing was changed. Start that version again, or a later one';
@@ -25,6 +25,6 @@ export function checkFormat(path: string, format: number): void {
 }
 
 /** Whether this version can read the format. */
-export function isKnown(format: number): boolean {
+export function isKnownFormat(format: number): boolean {
   return format >= 1 && format <= NEWEST_FORMAT;
 }

@@ -5,11 +5,11 @@ import { JournalError, missingFile, unusableDirectory } from './errors.js';
 import type { FileLayer, OpenFile } from './file-layer.js';
 import { BACKUP_NAME, METADATA_NAME } from './metadata.js';
 import { readFully } from './node-file-layer.js';
-import { isAttached, isOfJournal } from './recovery.js';
-import { ZEROS_BYTES } from './segment.js';
+import { isAttached, isJournalFile } from './recovery.js';
+import { PREALLOCATED_BYTES } from './segment.js';
 
 /** Only a checkpoint forces a retry. Checkpoints are rare, so the second attempt nearly always succeeds. */
-const ATTEMPTS = 20;
+const MAX_ATTEMPTS = 20;
 
 const PAGE_BYTES = 4096;
 
@@ -21,7 +21,7 @@ export interface DirectoryAccess {
   inode(path: string): Promise<number | undefined>;
 }
 
-const system: DirectoryAccess = {
+const nodeAccess: DirectoryAccess = {
   list: (directory) => readdir(directory),
   open: (path) => open(path, constants.O_RDONLY),
   inode: async (path) => (await stat(path).catch(() => undefined))?.ino,
@@ -43,7 +43,7 @@ export interface FrozenFiles {
   readonly names: readonly string[];
   readonly layer: FileLayer;
   /** The ranges that recovery would truncate, left by a crash or by a write in progress. */
-  readonly cut: readonly { readonly path: string; readonly offset: number; readonly bytes: number }[];
+  readonly truncations: readonly { readonly path: string; readonly offset: number; readonly bytes: number }[];
   close(): Promise<void>;
 }
 
@@ -57,21 +57,21 @@ export interface FrozenFiles {
  *   `journal-missing-file` if the metadata file is missing, `journal-locked` if the journal changes during every
  *   attempt
  */
-export async function freeze(directory: string, access: DirectoryAccess = system): Promise<FrozenFiles> {
+export async function freeze(directory: string, access: DirectoryAccess = nodeAccess): Promise<FrozenFiles> {
   const files = new Map<string, FileHandle>();
   try {
-    for (let attempt = 0; attempt < ATTEMPTS; attempt += 1) {
+    for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt += 1) {
       // Attached files stay open, since opening thousands may take longer than the interval between checkpoints.
       for (const name of files.keys()) if (!isAttached(name)) await release(files, name);
       // Open the metadata before the listing, so that it cannot refer to a segment that is newer than the list.
       await openAll(directory, new Set([METADATA_NAME]), files, access);
-      const isWanted = (name: string): boolean => name === BACKUP_NAME || isOfJournal(name) || isAttached(name);
+      const isWanted = (name: string): boolean => name === BACKUP_NAME || isJournalFile(name) || isAttached(name);
       const names = new Set((await access.list(directory)).filter(isWanted));
       for (const name of files.keys()) if (!names.has(name)) await release(files, name);
-      const frozen = (await openAll(directory, names, files, access)) && (await takeStock(directory, files, access));
+      const frozen = (await openAll(directory, names, files, access)) && (await captureFiles(directory, files, access));
       if (frozen) return requireMetadata(directory, frozen);
     }
-    const message = `The journal in ${directory} changed during each of ${ATTEMPTS} attempts to read it: try again`;
+    const message = `The journal in ${directory} changed during each of ${MAX_ATTEMPTS} attempts to read it: try again`;
     throw new JournalError('journal-locked', message, { path: directory });
   } catch (error) {
     await closeAll(files.values());
@@ -104,7 +104,7 @@ async function openAll(
  * Captures the files' current sizes. Returns undefined if a file was replaced, a journal file was removed, or a new
  * checkpoint appeared.
  */
-async function takeStock(
+async function captureFiles(
   directory: string,
   files: Map<string, FileHandle>,
   access: DirectoryAccess,
@@ -116,8 +116,8 @@ async function takeStock(
   const attachedLast = [...files].sort(([a], [b]) => Number(isAttached(a)) - Number(isAttached(b)));
   for (const [name, handle] of attachedLast) {
     const { ino, size } = await handle.stat();
-    const inPlace = (await access.inode(join(directory, name))) ?? (isAttached(name) ? ino : undefined);
-    if (ino !== inPlace) return void (await release(files, name));
+    const currentInode = (await access.inode(join(directory, name))) ?? (isAttached(name) ? ino : undefined);
+    if (ino !== currentInode) return void (await release(files, name));
     frozen.set(name, { handle, size, tail: await readTail(handle, isAttached(name) ? 0 : size) });
   }
   return frozenFiles(frozen);
@@ -125,7 +125,7 @@ async function takeStock(
 
 /** Reads pages backwards, so that the copy never includes a write without the writes before it. */
 async function readTail(handle: FileHandle, size: number): Promise<Buffer> {
-  const tail = Buffer.alloc(Math.min(size, ZEROS_BYTES));
+  const tail = Buffer.alloc(Math.min(size, PREALLOCATED_BYTES));
   const start = size - tail.length;
   for (let end = size; end > start;) {
     const from = Math.max(start, Math.floor((end - 1) / PAGE_BYTES) * PAGE_BYTES);
@@ -155,33 +155,33 @@ function requireMetadata(directory: string, frozen: FrozenFiles): FrozenFiles {
 }
 
 function frozenFiles(files: ReadonlyMap<string, FrozenFile>): FrozenFiles {
-  const cut: FrozenFiles['cut'][number][] = [];
-  const nothing = async (): Promise<void> => undefined;
+  const truncations: FrozenFiles['truncations'][number][] = [];
+  const noop = async (): Promise<void> => undefined;
   const openFrozen = async (path: string): Promise<OpenFile> => {
     const file = files.get(basename(path));
     if (file === undefined) throw Object.assign(new Error(`ENOENT: ${path}`), { code: 'ENOENT' });
     const { size, tail } = file;
     return {
       read: (target, position) => readFrozen(file, target, position),
-      write: nothing,
+      write: noop,
       truncate: async (offset) => {
         const isBlank = tail.subarray(Math.max(0, offset - size + tail.length)).every((byte) => byte === 0);
-        if (size - offset > tail.length || !isBlank) cut.push({ path, offset, bytes: size - offset });
+        if (size - offset > tail.length || !isBlank) truncations.push({ path, offset, bytes: size - offset });
       },
       size: async () => size,
       isLinked: async () => true,
-      sync: nothing,
-      close: nothing,
+      sync: noop,
+      close: noop,
     };
   };
   const layer: FileLayer = {
     makeDirectory: async () => false,
     list: async () => [...files.keys()],
     open: openFrozen,
-    rename: nothing,
-    remove: nothing,
-    syncDirectory: nothing,
-    lock: async () => nothing,
+    rename: noop,
+    remove: noop,
+    syncDirectory: noop,
+    lock: async () => noop,
   };
-  return { names: [...files.keys()], cut, layer, close: () => closeAll(files.values()) };
+  return { names: [...files.keys()], truncations, layer, close: () => closeAll(files.values()) };
 }

@@ -7,7 +7,7 @@ export class GroupState {
   /** The durable log entries. */
   readonly entries = new EntryTable();
   /** The durable records with index 0 that no checkpoint has superseded, numbered in append order. */
-  readonly loose = new EntryTable();
+  readonly unindexed = new EntryTable();
   /** The highest index allowed for the next entry, counting appends in flight; Infinity if any index is allowed. */
   next = 1;
   /** The tentative value of {@link GroupState.next} while an append is being validated. */
@@ -30,6 +30,6 @@ export class GroupState {
 
   /** The checkpoint supersedes records with index 0 before this position. */
   get boundary(): number {
-    return this.checkpoint?.facts.boundary ?? 0;
+    return this.checkpoint?.footer.boundary ?? 0;
   }
 }

@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { attachedTo, verifyAttached } from './attached.js';
+import { openAttachedFiles, verifyAttached } from './attached.js';
 import { freeze, type FrozenFiles } from './frozen-files.js';
 import { BACKUP_NAME, METADATA_NAME, readMetadata } from './metadata.js';
 import { checkDirectory } from './options.js';
@@ -56,8 +56,8 @@ export async function inspectFileJournal(directory: string): Promise<JournalRepo
 
 /** Like {@link buildReport}, but also verifies the attached record files. */
 export async function reportWithRecords(store: Store, files: FrozenFiles): Promise<JournalReport> {
-  const journal = await report(store, files);
-  const attached = await attachedTo(store);
+  const journal = await buildReport(store, files);
+  const attached = await openAttachedFiles(store);
   if (attached.length === 0) return journal;
   const bytes = attached.reduce((sum, file) => sum + file.bytes, 0);
   const isVerified = await verifyAttached(store.directory, attached);
@@ -112,8 +112,11 @@ export async function load(
 }
 
 /** Summarizes a journal whose segments have been verified, and verifies its checkpoints. */
-export async function report(store: Store, { cut }: Pick<FrozenFiles, 'cut'>): Promise<JournalReport> {
-  const others = await countOthers(store);
+export async function buildReport(
+  store: Store,
+  { truncations }: Pick<FrozenFiles, 'truncations'>,
+): Promise<JournalReport> {
+  const unindexedCounts = await countUnindexed(store);
   const { cluster, node, takenAt = null } = store.metadata;
   const groups = [...store.groups.values()].map(({ name, entries, checkpoint }): JournalGroupReport => {
     const empty = entries.last < entries.first;
@@ -121,19 +124,19 @@ export async function report(store: Store, { cut }: Pick<FrozenFiles, 'cut'>): P
       group: name,
       firstIndex: empty ? 0 : entries.first,
       lastIndex: empty ? 0 : entries.last,
-      otherRecords: others.get(name) ?? 0,
+      otherRecords: unindexedCounts.get(name) ?? 0,
       checkpoint:
-        checkpoint === undefined ? null : { sequence: checkpoint.facts.sequence, bytes: checkpoint.facts.size },
+        checkpoint === undefined ? null : { sequence: checkpoint.footer.sequence, bytes: checkpoint.footer.size },
     };
   });
   const bytes = store.segments.reduce((sum, segment) => sum + segment.fileBytes, 0);
   const checkpointBytes = groups.reduce((sum, { checkpoint }) => sum + (checkpoint?.bytes ?? 0), 0);
-  const unfinished = cut.at(-1) ?? null;
+  const unfinished = truncations.at(-1) ?? null;
   return { directory: store.directory, cluster, node, takenAt, groups, bytes: bytes + checkpointBytes, unfinished };
 }
 
 /** How many records with index 0 each group has. Reads checkpoints too, which verifies them. */
-async function countOthers(store: Store): Promise<Map<string, number>> {
+async function countUnindexed(store: Store): Promise<Map<string, number>> {
   const counts = new Map<string, number>();
   for await (const item of replay(store)) {
     if (item.type === 'checkpoint') {

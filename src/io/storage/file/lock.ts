@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { chmod, constants, mkdir, open, readdir, rename, rm, rmdir, type FileHandle } from 'node:fs/promises';
 import { connect, createServer, type Server } from 'node:net';
 import { join, relative } from 'node:path';
-import { unlessThrown } from '../../../base/core/returned.js';
+import { tryOrUndefined } from '../../../base/core/callback-results.js';
 import { JournalError, unusableDirectory } from './errors.js';
 import { NO_SOCKETS, openFailure } from './system-failure.js';
 
@@ -38,8 +38,8 @@ export async function lockDirectory(directory: string): Promise<() => Promise<vo
   };
   try {
     await listen(server, socketPath(directory, handle, `claim-${name}`), directory);
-    await showClaim(directory, name);
-    await refuseWhenHeld(directory, handle, `lock-${name}`);
+    await publishClaim(directory, name);
+    await checkNotHeld(directory, handle, `lock-${name}`);
     return release;
   } catch (error) {
     await release();
@@ -53,7 +53,7 @@ export async function lockDirectory(directory: string): Promise<() => Promise<vo
  * Renames the socket to its published name, and lets all users probe it; the directory's permissions control access.
  * Fails if another claimant has removed the unpublished socket as stale.
  */
-async function showClaim(directory: string, name: string): Promise<void> {
+async function publishClaim(directory: string, name: string): Promise<void> {
   try {
     await chmod(join(directory, `claim-${name}`), 0o666);
     await rename(join(directory, `claim-${name}`), join(directory, `lock-${name}`));
@@ -65,16 +65,16 @@ async function showClaim(directory: string, name: string): Promise<void> {
 }
 
 /** Throws if another lock socket answers. Removes stale sockets. */
-async function refuseWhenHeld(directory: string, handle: FileHandle, own: string): Promise<void> {
+async function checkNotHeld(directory: string, handle: FileHandle, ownName: string): Promise<void> {
   for (const name of await readdir(directory)) {
-    if (name === own || !LOCK_NAME.test(name)) continue;
-    const state = name.startsWith('lock-') ? await askHolder(socketPath(directory, handle, name)) : 'gone';
-    if (state !== 'gone') throw held(directory, name, state);
+    if (name === ownName || !LOCK_NAME.test(name)) continue;
+    const state = name.startsWith('lock-') ? await probeLock(socketPath(directory, handle, name)) : 'gone';
+    if (state !== 'gone') throw lockHeldError(directory, name, state);
     await rm(join(directory, name), { force: true });
   }
 }
 
-function held(directory: string, name: string, state: 'there' | 'hidden'): JournalError {
+function lockHeldError(directory: string, name: string, state: 'there' | 'hidden'): JournalError {
   const id = name.split('-')[1];
   if (state === 'there') {
     const message =
@@ -115,7 +115,7 @@ export async function listenFailure(directory: string, error: NodeJS.ErrnoExcept
 }
 
 /** Checks whether a process listens on the socket. An inconclusive result, such as a full backlog, counts as yes. */
-function askHolder(path: string): Promise<'there' | 'gone' | 'hidden'> {
+function probeLock(path: string): Promise<'there' | 'gone' | 'hidden'> {
   return new Promise((resolve) => {
     const socket = connect(path);
     socket.once('connect', () => {
@@ -146,5 +146,5 @@ function isShort(path: string): boolean {
 
 /** Makes a path relative to the working directory. Returns it unchanged if the working directory was removed. */
 function fromWorkingDirectory(path: string): string {
-  return unlessThrown(() => relative(process.cwd(), path)) ?? path;
+  return tryOrUndefined(() => relative(process.cwd(), path)) ?? path;
 }

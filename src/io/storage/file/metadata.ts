@@ -4,7 +4,7 @@ import { readText } from '../../../base/core/text.js';
 import { crc32 } from './crc32.js';
 import { corruption, JournalError } from './errors.js';
 import type { FileLayer } from './file-layer.js';
-import { checkFormat, FORMAT, isKnown } from './format.js';
+import { checkFormat, FORMAT, isKnownFormat } from './format.js';
 
 /** The name of the metadata file, which identifies the journal's owner. */
 export const METADATA_NAME = 'journal.json';
@@ -89,9 +89,9 @@ export async function readMetadata(layer: FileLayer, path: string): Promise<Meta
 }
 
 /** Checks that the journal belongs to the cluster and node that open it. @throws JournalError `journal-mismatch` */
-export function checkOwner(path: string, { cluster, node }: Metadata, given: JournalIdentity): void {
-  if (cluster !== given.cluster) throw mismatch(path, 'cluster', cluster, given.cluster);
-  if (node !== given.node) throw mismatch(path, 'node', node, given.node);
+export function checkOwner(path: string, { cluster, node }: Metadata, expected: JournalIdentity): void {
+  if (cluster !== expected.cluster) throw mismatch(path, 'cluster', cluster, expected.cluster);
+  if (node !== expected.node) throw mismatch(path, 'node', node, expected.node);
 }
 
 /** Protects the salt: with a corrupt salt, all records would look like a torn write and be truncated. */
@@ -102,14 +102,14 @@ function checksumOf(metadata: Metadata): number {
 function isMetadata(value: unknown): value is Metadata & { readonly checksum?: unknown } {
   if (typeof value !== 'object' || value === null) return false;
   const { format, salt, checkpoints } = value as Partial<Metadata>;
-  if (typeof format !== 'number' || !isKnown(format)) return typeof format === 'number'; // unknown formats may have any fields
+  if (typeof format !== 'number' || !isKnownFormat(format)) return typeof format === 'number'; // unknown formats may have any fields
   return typeof salt === 'number' && typeof checkpoints === 'object' && checkpoints !== null;
 }
 
-function mismatch(path: string, what: keyof JournalIdentity, stored: unknown, given: unknown): JournalError {
-  const option = `${what === 'cluster' ? '--cluster' : '--id'} ${JSON.stringify(stored)}`;
+function mismatch(path: string, field: keyof JournalIdentity, stored: unknown, expected: unknown): JournalError {
+  const option = `${field === 'cluster' ? '--cluster' : '--id'} ${JSON.stringify(stored)}`;
   const message =
-    `The journal belongs to ${what} ${JSON.stringify(stored)}, but was opened for ${JSON.stringify(given)} (${path}). ` +
+    `The journal belongs to ${field} ${JSON.stringify(stored)}, but was opened for ${JSON.stringify(expected)} (${path}). ` +
     `Check the mounts and the configuration: open the journal with its original name (on the command line ${option}), or use the directory of this member`;
   return new JournalError('journal-mismatch', message, { path });
 }

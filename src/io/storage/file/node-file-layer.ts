@@ -115,7 +115,7 @@ class NodeFile implements OpenFile {
   // commit.
   async isLinked(): Promise<boolean> {
     const { fd } = this.#handle;
-    return hasItsName(fd) || fstatSync(fd).nlink > 0;
+    return isLinkedInProc(fd) || fstatSync(fd).nlink > 0;
   }
 
   // fdatasync suffices: it covers the size, and no other property of a file is ever read.
@@ -139,7 +139,7 @@ class NodeFile implements OpenFile {
  * Checks through /proc that an open file has not been deleted. `fstat` would work too, but it reads the change time;
  * since Linux 6.13 the next write must then store a new timestamp, which makes it 10% slower.
  */
-function hasItsName(fd: number): boolean {
+function isLinkedInProc(fd: number): boolean {
   try {
     return process.platform === 'linux' && !readlinkSync(`/proc/self/fd/${fd}`).endsWith(' (deleted)');
   } catch {

@@ -12,7 +12,7 @@ import {
   type Metadata,
 } from './metadata.js';
 import { checkFileJournalOptions, type CheckedFileJournalOptions, type FileJournalOptions } from './options.js';
-import { isOfJournal, recover } from './recovery.js';
+import { isJournalFile, recover } from './recovery.js';
 import { Store } from './store.js';
 import { openFailure } from './system-failure.js';
 
@@ -29,10 +29,10 @@ import { openFailure } from './system-failure.js';
 export async function openFileJournal(options: FileJournalOptions): Promise<FileJournal> {
   const checked = checkFileJournalOptions(Object(options) as FileJournalOptions);
   const { directory, fileLayer: layer } = checked;
-  await usingDirectory(directory, () => layer.makeDirectory(directory));
-  const unlock = await usingDirectory(directory, () => layer.lock(directory));
+  await withOpenErrors(directory, () => layer.makeDirectory(directory));
+  const unlock = await withOpenErrors(directory, () => layer.lock(directory));
   try {
-    const store = await usingDirectory(directory, () => openStore(checked));
+    const store = await withOpenErrors(directory, () => openStore(checked));
     return new FileJournal(store, checked, unlock);
   } catch (error) {
     await unlock();
@@ -42,13 +42,13 @@ export async function openFileJournal(options: FileJournalOptions): Promise<File
 
 async function openStore(options: CheckedFileJournalOptions): Promise<Store> {
   const { directory, fileLayer: layer } = options;
-  const all = await layer.list(directory);
-  if (all.includes(BACKUP_NAME)) throw backupOpened(directory);
-  const names = all.filter(isOfJournal);
-  const unfinished = all.filter(
-    (name) => name.endsWith(TEMPORARY_SUFFIX) && isOfJournal(name.replace(TEMPORARY_SUFFIX, '')),
+  const allNames = await layer.list(directory);
+  if (allNames.includes(BACKUP_NAME)) throw backupOpenedError(directory);
+  const names = allNames.filter(isJournalFile);
+  const unfinished = allNames.filter(
+    (name) => name.endsWith(TEMPORARY_SUFFIX) && isJournalFile(name.replace(TEMPORARY_SUFFIX, '')),
   );
-  const store = new Store(layer, directory, await identify(options, names));
+  const store = new Store(layer, directory, await loadOrCreateMetadata(options, names));
   try {
     await recover(store, names, unfinished);
     return store;
@@ -58,7 +58,7 @@ async function openStore(options: CheckedFileJournalOptions): Promise<Store> {
   }
 }
 
-async function identify(options: CheckedFileJournalOptions, names: readonly string[]): Promise<Metadata> {
+async function loadOrCreateMetadata(options: CheckedFileJournalOptions, names: readonly string[]): Promise<Metadata> {
   const { directory, fileLayer: layer } = options;
   const path = join(directory, METADATA_NAME);
   if (names.includes(METADATA_NAME)) {
@@ -74,14 +74,14 @@ async function identify(options: CheckedFileJournalOptions, names: readonly stri
   return metadata;
 }
 
-function backupOpened(directory: string): JournalError {
+function backupOpenedError(directory: string): JournalError {
   const message =
     `${directory} is a backup of a journal, and no member may be started on one: it lacks the writes acknowledged ` +
     'since. To start a new cluster from it, run quorate journal restore';
   return new JournalError('journal-backup', message, { path: directory });
 }
 
-async function usingDirectory<T>(directory: string, operation: () => Promise<T>): Promise<T> {
+async function withOpenErrors<T>(directory: string, operation: () => Promise<T>): Promise<T> {
   try {
     return await operation();
   } catch (error) {

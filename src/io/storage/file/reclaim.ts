@@ -23,24 +23,25 @@ export async function reclaim(store: Store): Promise<void> {
  * After a checkpoint of one group, requests a checkpoint from each other group where that would free more bytes than it
  * writes. Otherwise each small write of a quiet group would keep a whole segment of a busy group on the disk.
  */
-export function askForCheckpoints(store: Store, done: GroupState): void {
-  done.wantedCheckpoint = null;
+export function requestCheckpoints(store: Store, checkpointedGroup: GroupState): void {
+  checkpointedGroup.wantedCheckpoint = null;
   const groups = [...store.groups.values()];
   if (groups.length === 1) return;
   const sparse = store.segments.slice(0, -1).filter((segment) => isSparse(groups, segment));
-  for (const group of groups) if (group !== done) group.wantedCheckpoint = checkpointToFree(group, sparse);
+  for (const group of groups) if (group !== checkpointedGroup) group.wantedCheckpoint = checkpointToFree(group, sparse);
 }
 
 function isSparse(groups: readonly GroupState[], { base, end }: Segment): boolean {
   let needed = 0;
-  for (const { entries, loose } of groups) needed += entries.bytesBetween(base, end) + loose.bytesBetween(base, end);
+  for (const { entries, unindexed } of groups)
+    needed += entries.bytesBetween(base, end) + unindexed.bytesBetween(base, end);
   return needed < SPARSE_SHARE * (end - base);
 }
 
 function checkpointToFree(group: GroupState, sparse: readonly Segment[]): GroupState['wantedCheckpoint'] {
   const pinned = sparse.filter((segment) => isNeeded([group], segment));
   const bytes = pinned.reduce((sum, segment) => sum + segment.fileBytes, 0);
-  if (pinned.length < MIN_PINNED_SEGMENTS || bytes < (group.checkpoint?.facts.size ?? 0)) return null;
+  if (pinned.length < MIN_PINNED_SEGMENTS || bytes < (group.checkpoint?.footer.size ?? 0)) return null;
   return { keepFrom: group.entries.first + group.entries.countBefore(pinned.at(-1)!.end) };
 }
 
@@ -55,7 +56,7 @@ function unneededRuns(store: Store): Segment[][] {
 
 function isNeeded(groups: Iterable<GroupState>, segment: Segment): boolean {
   for (const group of groups) {
-    for (const table of [group.entries, group.loose]) {
+    for (const table of [group.entries, group.unindexed]) {
       if (table.countBefore(segment.end) > table.countBefore(segment.base)) return true;
     }
   }

@@ -52,20 +52,20 @@ export function encodeFrame(
   target: Buffer,
   offset: number,
   record: JournalRecord,
-  place: { readonly position: number; readonly batchStart: number; readonly salt: number },
+  location: { readonly position: number; readonly batchStart: number; readonly salt: number },
 ): number {
   const { group, index, data } = record;
   const size = frameSize(record);
   headerView.setUint32(4, data.length, true);
-  headerView.setUint32(8, place.position - place.batchStart, true);
-  headerView.setFloat64(12, place.position, true);
+  headerView.setUint32(8, location.position - location.batchStart, true);
+  headerView.setFloat64(12, location.position, true);
   headerView.setFloat64(20, index, true);
   headerBytes[28] = group.length;
   target.set(headerBytes, offset);
   for (let at = 0; at < group.length; at++) target[offset + FRAME_HEADER_BYTES + at] = group.charCodeAt(at);
   target.set(data, offset + FRAME_HEADER_BYTES + group.length);
   const checked = new Uint8Array(target.buffer, target.byteOffset + offset + 4, size - 4);
-  target.writeUInt32LE(crc32(checked, place.salt), offset);
+  target.writeUInt32LE(crc32(checked, location.salt), offset);
   return size;
 }
 

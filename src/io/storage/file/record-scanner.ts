@@ -21,15 +21,15 @@ export class RecordScanner {
   readonly #segment: Segment;
   readonly #end: number;
   readonly #salt: number;
-  #memory = Buffer.alloc(0);
+  #buffer = Buffer.alloc(0);
   /** The part of the buffer that holds data. */
-  #window = this.#memory;
+  #window = this.#buffer;
   /** Where in the window the next frame begins. */
-  #at = 0;
+  #offset = 0;
   #position: number;
-  #wanted = 0;
+  #neededBytes = 0;
   /** How many bytes the last fill requested for the next frame; 0 if a frame has been returned since. */
-  #tried = 0;
+  #lastFillBytes = 0;
 
   constructor(segment: Segment, range: ScanRange) {
     this.#segment = segment;
@@ -46,39 +46,39 @@ export class RecordScanner {
   /** Returns the next frame, `more` (call {@link RecordScanner.fill} first), `end`, or `bad` (no valid frame here). */
   next(): Frame | 'more' | 'end' | 'bad' {
     if (this.#position === this.#end) return 'end';
-    const available = this.#window.length - this.#at;
+    const available = this.#window.length - this.#offset;
     if (available < FRAME_HEADER_BYTES) return this.#need(FRAME_HEADER_BYTES);
-    const size = claimedSize(this.#window, this.#at, this.#position);
+    const size = claimedSize(this.#window, this.#offset, this.#position);
     if (size === 0) return 'bad';
     if (available < size) return this.#need(size);
-    const frame = decodeFrame(this.#window, this.#at, size, { position: this.#position, salt: this.#salt });
+    const frame = decodeFrame(this.#window, this.#offset, size, { position: this.#position, salt: this.#salt });
     if (frame === undefined) return 'bad';
-    this.#at += size;
+    this.#offset += size;
     this.#position += size;
-    this.#tried = 0;
+    this.#lastFillBytes = 0;
     return frame;
   }
 
   /** The record of the frame that {@link RecordScanner.next} returned last, with a copy of its data. */
   record(frame: Frame): JournalRecord {
-    const { group, index, data } = recordOf(frame, this.#window, this.#at - frame.size);
+    const { group, index, data } = recordOf(frame, this.#window, this.#offset - frame.size);
     return { group, index, data: data.slice() };
   }
 
   /** Refills the window from the current position, growing it if the next frame needs more space. */
   async fill(): Promise<void> {
-    const size = Math.min(Math.max(WINDOW_BYTES, this.#wanted), this.#end - this.#position);
-    if (this.#memory.length < size) this.#memory = Buffer.allocUnsafeSlow(size);
-    const read = await this.#segment.read(this.#memory.subarray(0, size), this.#segment.offsetOf(this.#position));
-    this.#window = this.#memory.subarray(0, read);
-    this.#at = 0;
-    this.#tried = size;
+    const size = Math.min(Math.max(WINDOW_BYTES, this.#neededBytes), this.#end - this.#position);
+    if (this.#buffer.length < size) this.#buffer = Buffer.allocUnsafeSlow(size);
+    const read = await this.#segment.read(this.#buffer.subarray(0, size), this.#segment.offsetOf(this.#position));
+    this.#window = this.#buffer.subarray(0, read);
+    this.#offset = 0;
+    this.#lastFillBytes = size;
   }
 
   #need(size: number): 'more' | 'bad' {
     // The second condition prevents an endless loop if the file has shrunk.
-    if (this.#position + size > this.#end || this.#tried >= size) return 'bad';
-    this.#wanted = size;
+    if (this.#position + size > this.#end || this.#lastFillBytes >= size) return 'bad';
+    this.#neededBytes = size;
     return 'more';
   }
 }

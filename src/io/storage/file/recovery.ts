@@ -1,6 +1,6 @@
 import { basename, join } from 'node:path';
 import { checkpointPath, openCheckpoint, parseCheckpointName } from './checkpoint-file.js';
-import { isTornWrite, lacksPart } from './damage.js';
+import { isTornWrite, hasUnwrittenBytes } from './damage.js';
 import { corruption, missingFile } from './errors.js';
 import type { GroupState } from './group-state.js';
 import { METADATA_NAME } from './metadata.js';
@@ -41,11 +41,11 @@ export async function recover(
   for (const group of store.groups.values()) checkGroup(store, group);
   await checkEnd(store);
   for (const name of [...unfinished, ...superseded]) await store.layer.remove(join(store.directory, name));
-  if (last?.stub === false) await settleTail(last, batchStart, store.metadata.format);
+  if (last?.stub === false) await repairTail(last, batchStart, store.metadata.format);
 }
 
 /** Whether a file belongs to the journal. Other files in the directory are left alone. */
-export function isOfJournal(name: string): boolean {
+export function isJournalFile(name: string): boolean {
   return name === METADATA_NAME || segmentBase(name) !== undefined || parseCheckpointName(name) !== undefined;
 }
 
@@ -73,8 +73,8 @@ async function loadCheckpoints(store: Store, names: readonly string[]): Promise<
   requireCheckpoints(store, newest);
   for (const { name } of newest.values()) {
     const checkpoint = await openCheckpoint(store.layer, join(store.directory, name));
-    const { first, last, next } = checkpoint.facts;
-    const group = store.group(checkpoint.facts.group);
+    const { first, last, next } = checkpoint.footer;
+    const group = store.group(checkpoint.footer.group);
     group.checkpoint = checkpoint;
     group.entries.reserve(first, last);
     group.next = next ?? Infinity;
@@ -107,7 +107,7 @@ async function loadSegments(store: Store, names: readonly string[]): Promise<str
       superseded.push(basename(path));
       continue;
     }
-    if (base !== expected) throw await brokenChain(store, previous, path, base);
+    if (base !== expected) throw await brokenChainError(store, previous, path, base);
     const segment = await openSegment(store, base, base === bases.at(-1));
     store.segments.push(segment);
     expected = segment.end;
@@ -118,7 +118,12 @@ async function loadSegments(store: Store, names: readonly string[]): Promise<str
 /**
  * The error for segments that are not contiguous: the previous segment has the wrong length, or a segment is missing.
  */
-async function brokenChain(store: Store, previous: Segment | undefined, path: string, base: number): Promise<Error> {
+async function brokenChainError(
+  store: Store,
+  previous: Segment | undefined,
+  path: string,
+  base: number,
+): Promise<Error> {
   const expected = previous?.end ?? 0;
   const missing = missingFile(segmentPath(store.directory, expected), `the next segment there is ${basename(path)}`);
   if (previous === undefined) return missing;
@@ -156,7 +161,8 @@ async function openSegment(store: Store, base: number, isLast: boolean): Promise
  */
 async function dropTornHeader(store: Store, segment: Segment, isLast: boolean): Promise<void> {
   const range = { from: segment.base, end: segment.end, salt: store.salt };
-  const isTorn = isLast && (await lacksPart(segment, 0, SEGMENT_HEADER_BYTES)) && (await isTornWrite(segment, range));
+  const isTorn =
+    isLast && (await hasUnwrittenBytes(segment, 0, SEGMENT_HEADER_BYTES)) && (await isTornWrite(segment, range));
   if (!isTorn) throw corruption(segment.path, 0, 'its header is damaged');
   segment.end = segment.base;
 }
@@ -172,7 +178,7 @@ async function loadFrames(store: Store, segment: Segment, isLast: boolean): Prom
     } else if (next === 'more') {
       await scanner.fill();
     } else {
-      placeFrame(store, segment, next);
+      indexFrame(store, segment, next);
       batchStart = next.batchStart;
     }
   }
@@ -185,16 +191,16 @@ async function loadFrames(store: Store, segment: Segment, isLast: boolean): Prom
  * an entry at the same or a lower index. So an entry without its predecessor is dead too. Before a checkpoint's
  * boundary, the last frame for each kept index is the live one.
  */
-function placeFrame(store: Store, segment: Segment, frame: Frame): void {
+function indexFrame(store: Store, segment: Segment, frame: Frame): void {
   const { index, position, size } = frame;
   const group = store.group(frame.group);
   if (index === 0) {
-    if (position >= group.boundary) group.loose.put(group.loose.last + 1, position, size);
+    if (position >= group.boundary) group.unindexed.put(group.unindexed.last + 1, position, size);
   } else if (position < group.boundary) {
-    const { first, last } = group.checkpoint!.facts;
+    const { first, last } = group.checkpoint!.footer;
     if (index >= first && index <= last) group.entries.fill(index, position, size);
   } else if (index <= group.next) {
-    if (group.entries.takes(index)) group.entries.put(index, position, size);
+    if (group.entries.accepts(index)) group.entries.put(index, position, size);
     group.next = index + 1;
   } else if (!store.segments.some((other) => other.stub)) {
     throw corruption(segment.path, segment.offsetOf(position), `the entry before entry ${index} is missing`);
@@ -204,8 +210,8 @@ function placeFrame(store: Store, segment: Segment, frame: Frame): void {
 async function dropTornTail(store: Store, segment: Segment, position: number, isLast: boolean): Promise<void> {
   const range = { from: position, end: segment.end, salt: store.salt };
   if (!isLast || !(await isTornWrite(segment, range))) {
-    const what = 'a record there is damaged or has an unknown format, and a crash cannot have caused this';
-    throw corruption(segment.path, segment.offsetOf(position), what);
+    const problem = 'a record there is damaged or has an unknown format, and a crash cannot have caused this';
+    throw corruption(segment.path, segment.offsetOf(position), problem);
   }
   segment.end = position;
 }
@@ -215,7 +221,7 @@ async function dropTornTail(store: Store, segment: Segment, position: number, is
  * pages clean that never reached the disk, so a sync alone would do nothing. Only the last batch can be affected, since
  * nothing is written after a failure.
  */
-async function settleTail(segment: Segment, batchStart: number, format: number): Promise<void> {
+async function repairTail(segment: Segment, batchStart: number, format: number): Promise<void> {
   const end = segment.offsetOf(segment.end);
   if ((await segment.file.size()) !== end) await segment.file.truncate(end);
   if (segment.end === segment.base) await segment.file.write(encodeSegmentHeader(format, segment.base), 0);
@@ -235,22 +241,22 @@ async function checkEnd({ metadata, segments, directory, end }: Store): Promise<
   const { minEnd = 0, takenAt } = metadata;
   if (end >= minEnd) return;
   const when = takenAt === undefined ? 'it was last closed' : 'this backup was taken';
-  const what = `the journal ends at position ${end}, but reached ${minEnd} when ${when}`;
-  const rescue = 'If no other copy exists, "quorate journal backup --accept-truncated" saves what is left';
+  const problem = `the journal ends at position ${end}, but reached ${minEnd} when ${when}`;
+  const remedy = 'If no other copy exists, "quorate journal backup --accept-truncated" saves what is left';
   const next = segmentPath(directory, end);
   const last = segments.at(-1);
-  if (last === undefined || last.stub) throw missingFile(next, `${what}. ${rescue}`);
+  if (last === undefined || last.stub) throw missingFile(next, `${problem}. ${remedy}`);
   const looksWhole = last.end > last.base && (await last.file.size()) === last.fileBytes;
   const why = looksWhole ? `was truncated, or ${basename(next)} is missing` : 'was truncated or damaged';
-  throw corruption(last.path, last.fileBytes, `${what}. This file ${why}. ${rescue}`);
+  throw corruption(last.path, last.fileBytes, `${problem}. This file ${why}. ${remedy}`);
 }
 
 function checkGroup(store: Store, group: GroupState): void {
   if (group.checkpoint === undefined) return;
-  const { path, facts } = group.checkpoint;
-  if (facts.boundary > store.end) {
-    const behind = segmentPath(store.directory, store.end);
-    throw missingFile(behind, `${basename(path)} needs the records up to position ${facts.boundary}`);
+  const { path, footer } = group.checkpoint;
+  if (footer.boundary > store.end) {
+    const nextSegmentPath = segmentPath(store.directory, store.end);
+    throw missingFile(nextSegmentPath, `${basename(path)} needs the records up to position ${footer.boundary}`);
   }
   const missing = group.entries.firstMissing();
   if (missing >= 0) throw corruption(path, 0, `it needs entry ${missing}, which is not in the journal`);

@@ -70,17 +70,17 @@ export async function backUpRegularly(options: RegularBackupsOptions): Promise<v
   const keep = checkNumber('keep', options.keep ?? 7, { min: 1 });
   const clock = checkClock(options.clock);
   const onFailure = checkFunction('onFailure', options.onFailure ?? reporter(options, 'a backup failed'));
-  const last = timeOf((await backupsIn(target)).at(-1) ?? '');
+  const last = timeOf((await listCompleteBackups(target)).at(-1) ?? '');
   const age = clock.wall() - last;
   let waitMs = age >= 0 && age < everyMs ? everyMs - age : 0;
-  const once = { directory, target, keep, ...(check !== undefined && { check }) };
+  const settings = { directory, target, keep, ...(check !== undefined && { check }) };
   const release = holdProcess(clock);
   try {
     for (;;) {
       if (waitMs > 0) await pauseInBackground(clock, waitMs, signal);
       if (signal.aborted) return;
       const began = clock.now();
-      const report = await backUpOnce(once, clock.wall()).catch((error: unknown) => void onFailure(error));
+      const report = await backUpOnce(settings, clock.wall()).catch((error: unknown) => void onFailure(error));
       if (report !== undefined) onBackup?.(report);
       waitMs = report === undefined ? everyMs / 10 : everyMs - (clock.now() - began);
     }
@@ -89,20 +89,20 @@ export async function backUpRegularly(options: RegularBackupsOptions): Promise<v
   }
 }
 
-type Once = Pick<RegularBackupsOptions, 'directory' | 'target' | 'check'> & { readonly keep: number };
+type BackupSettings = Pick<RegularBackupsOptions, 'directory' | 'target' | 'check'> & { readonly keep: number };
 
-async function backUpOnce({ directory, target, keep, check }: Once, wall: number): Promise<JournalReport> {
-  const last = timeOf((await backupsIn(target)).at(-1) ?? '');
+async function backUpOnce({ directory, target, keep, check }: BackupSettings, wall: number): Promise<JournalReport> {
+  const last = timeOf((await listCompleteBackups(target)).at(-1) ?? '');
   await removeInterrupted(target);
   // Backups are ordered by name, so keep names increasing even if the clock was set back.
   const path = join(target, nameOf(Number.isNaN(last) ? wall : Math.max(wall, last + 1)));
   const report = await backupFileJournal(directory, path);
-  if (check !== undefined) await tryOut(path, check);
+  if (check !== undefined) await checkOrRemove(path, check);
   await removeOld(target, keep, report);
   return report;
 }
 
-async function tryOut(path: string, check: (backup: JournalBackup) => Promise<unknown>): Promise<void> {
+async function checkOrRemove(path: string, check: (backup: JournalBackup) => Promise<unknown>): Promise<void> {
   try {
     await using backup = await openJournalBackup(path);
     await check(backup);
@@ -113,10 +113,10 @@ async function tryOut(path: string, check: (backup: JournalBackup) => Promise<un
 }
 
 /** The names of complete backups, the oldest first. */
-async function backupsIn(target: string): Promise<string[]> {
+async function listCompleteBackups(target: string): Promise<string[]> {
   try {
     await nodeFileLayer.makeDirectory(target);
-    const names = await namesIn(target);
+    const names = await listAllBackups(target);
     const marks = await Promise.allSettled(names.map((name) => stat(join(target, name, BACKUP_NAME))));
     return names.filter((_, i) => marks[i]!.status === 'fulfilled'); // an interrupted backup lacks that file
   } catch (error) {
@@ -125,7 +125,7 @@ async function backupsIn(target: string): Promise<string[]> {
 }
 
 /** The names of all backups, complete or not, the oldest first. */
-async function namesIn(target: string): Promise<string[]> {
+async function listAllBackups(target: string): Promise<string[]> {
   return (await readdir(target)).filter((name) => !Number.isNaN(timeOf(name))).sort();
 }
 
@@ -134,7 +134,7 @@ async function namesIn(target: string): Promise<string[]> {
  * directories.
  */
 async function removeInterrupted(target: string): Promise<void> {
-  for (const name of await namesIn(target)) {
+  for (const name of await listAllBackups(target)) {
     const files = await readdir(join(target, name)).catch(() => null);
     if (files?.includes(BACKUP_NAME) === false) await rm(join(target, name), { recursive: true });
   }
@@ -145,8 +145,8 @@ async function removeInterrupted(target: string): Promise<void> {
  * too.
  */
 async function removeOld(target: string, keep: number, { records }: JournalReport): Promise<void> {
-  const oldest = (await backupsIn(target)).slice(-keep)[0]!;
-  const names = (await namesIn(target)).filter((name) => name < oldest);
+  const oldest = (await listCompleteBackups(target)).slice(-keep)[0]!;
+  const names = (await listAllBackups(target)).filter((name) => name < oldest);
   for (const name of names) {
     const path = join(target, name);
     if (records?.isVerified === true || manifestsIn(await readdir(path).catch(() => [])).length === 0)

@@ -2,7 +2,7 @@ import type { ReplayItem } from '../../../base/core/journal.js';
 import type { EntryTable } from './entry-table.js';
 import { corruption } from './errors.js';
 import type { GroupState } from './group-state.js';
-import { readPlaces, type Place } from './place-reader.js';
+import { readRecordsAt, type RecordLocation } from './record-reader.js';
 import type { Frame } from './record-format.js';
 import { RecordScanner } from './record-scanner.js';
 import { retainAll } from './shared-file.js';
@@ -72,12 +72,12 @@ export async function* replayGroup(
   const group = store.groups.get(name);
   if (group === undefined) return;
   const { checkpoint } = group;
-  const places = inOrder(group.entries.snapshot(), group.loose.snapshot());
+  const locations = mergeLocations(group.entries.snapshot(), group.unindexed.snapshot());
   const segments = store.segments.filter((segment) => !segment.stub);
   const release = retainAll(checkpoint === undefined ? segments : [...segments, checkpoint]);
   try {
     yield* checkpoint?.items(signal) ?? [];
-    for await (const records of readPlaces(segments, places, store.salt, signal)) {
+    for await (const records of readRecordsAt(segments, locations, store.salt, signal)) {
       for (const { index, data } of records) {
         yield { type: 'record', record: { group: name, index, data: data.slice() } };
       }
@@ -88,12 +88,12 @@ export async function* replayGroup(
 }
 
 /** Merges the record locations of both tables in append order. */
-function* inOrder(entries: EntryTable, loose: EntryTable): Generator<Place> {
-  let [entry, other] = [entries.first, loose.first];
-  while (entry <= entries.last || other <= loose.last) {
+function* mergeLocations(entries: EntryTable, unindexed: EntryTable): Generator<RecordLocation> {
+  let [entry, other] = [entries.first, unindexed.first];
+  while (entry <= entries.last || other <= unindexed.last) {
     const isEntry =
-      other > loose.last || (entry <= entries.last && entries.positionOf(entry) < loose.positionOf(other));
-    const [table, index] = isEntry ? [entries, entry++] : [loose, other++];
+      other > unindexed.last || (entry <= entries.last && entries.positionOf(entry) < unindexed.positionOf(other));
+    const [table, index] = isEntry ? [entries, entry++] : [unindexed, other++];
     yield { position: table.positionOf(index), size: table.sizeOf(index) };
   }
 }

@@ -18,7 +18,7 @@ export const SEGMENT_HEADER_BYTES = 28;
  * How many zero bytes are preallocated after the last segment's frames. Extending a file costs the file system an extra
  * write, while overwriting zeros does not.
  */
-export const ZEROS_BYTES = 64 * 1024;
+export const PREALLOCATED_BYTES = 64 * 1024;
 
 const MAGIC = 0x47534a51;
 const NAME = /^segment-(\d{16})$/;

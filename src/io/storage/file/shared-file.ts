@@ -8,7 +8,7 @@ import type { OpenFile } from './file-layer.js';
 export class SharedFile {
   readonly path: string;
   readonly file: OpenFile;
-  #users = 1;
+  #refCount = 1;
 
   constructor(path: string, file: OpenFile) {
     this.path = path;
@@ -26,13 +26,13 @@ export class SharedFile {
 
   /** Adds a reference. The creator holds the first reference. */
   retain(): void {
-    this.#users += 1;
+    this.#refCount += 1;
   }
 
   /** Drops a reference, and closes the file if it was the last. Call it once per reference. */
   async release(): Promise<void> {
-    this.#users -= 1;
-    if (this.#users === 0) await this.file.close();
+    this.#refCount -= 1;
+    if (this.#refCount === 0) await this.file.close();
   }
 }
 

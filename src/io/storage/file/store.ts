@@ -5,7 +5,7 @@ import { GroupState } from './group-state.js';
 import { METADATA_NAME, readMetadata, writeMetadata, type Metadata } from './metadata.js';
 import type { Segment } from './segment.js';
 import type { SharedFile } from './shared-file.js';
-import { neverBegun, writeFailure } from './system-failure.js';
+import { alreadyFailedError, writeFailure } from './system-failure.js';
 
 /** The state shared by the components of an open file journal. */
 export class Store {
@@ -36,7 +36,7 @@ export class Store {
 
   /** The error for calls that a failed journal has not started. */
   get refusal(): JournalError | undefined {
-    return this.#failure && neverBegun(this.#failure);
+    return this.#failure && alreadyFailedError(this.#failure);
   }
 
   /** The position after the last durable frame. */
@@ -46,8 +46,8 @@ export class Store {
 
   /** Returns a group's state, creating it if necessary. */
   group(name: string): GroupState {
-    const known = this.groups.get(name);
-    if (known !== undefined) return known;
+    const existing = this.groups.get(name);
+    if (existing !== undefined) return existing;
     const group = new GroupState(name);
     this.groups.set(name, group);
     return group;
@@ -60,10 +60,10 @@ export class Store {
 
   /** The metadata with the checkpoints that the groups have now. */
   currentMetadata(): Metadata {
-    const known = [...this.groups.values()].flatMap(({ name, checkpoint }): [string, number][] =>
-      checkpoint === undefined ? [] : [[name, checkpoint.facts.sequence]],
+    const sequences = [...this.groups.values()].flatMap(({ name, checkpoint }): [string, number][] =>
+      checkpoint === undefined ? [] : [[name, checkpoint.footer.sequence]],
     );
-    return { ...this.metadata, checkpoints: Object.fromEntries(known) };
+    return { ...this.metadata, checkpoints: Object.fromEntries(sequences) };
   }
 
   /** The current metadata with the journal's length, for a close or a backup. */

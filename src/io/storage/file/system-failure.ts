@@ -54,7 +54,7 @@ const DIRECTORY_REASONS: Readonly<Record<string, string>> = {
   EOPNOTSUPP: NO_SOCKETS,
 };
 
-const NOW_GONE: Explanation = {
+const FILE_REMOVED: Explanation = {
   code: 'journal-missing-file',
   reason: 'the file or its directory was removed while the journal was open',
   remedy: 'bring it back, because a member of Raft or Paxos must not run after losing data',
@@ -75,15 +75,15 @@ const UNEXPLAINED: Explanation = {
 export function writeFailure(path: string, cause: unknown): JournalError {
   if (cause instanceof JournalError) return cause;
   const code = codeOf(cause);
-  const explained = code === 'ENOENT' ? NOW_GONE : (EXPLANATIONS[code] ?? UNEXPLAINED);
+  const explanation = code === 'ENOENT' ? FILE_REMOVED : (EXPLANATIONS[code] ?? UNEXPLAINED);
   const message =
-    `Writing to the journal failed at ${path}: ${explained.reason} (${reasonOf(cause)}). Pending writes may be ` +
-    `stored or not, and the journal accepts no more writes: ${explained.remedy}, then close it and open it again, as a restart does`;
-  return new JournalError(explained.code, message, { path, cause, outcome: 'unknown' });
+    `Writing to the journal failed at ${path}: ${explanation.reason} (${reasonOf(cause)}). Pending writes may be ` +
+    `stored or not, and the journal accepts no more writes: ${explanation.remedy}, then close it and open it again, as a restart does`;
+  return new JournalError(explanation.code, message, { path, cause, outcome: 'unknown' });
 }
 
 /** The error for a call that stored nothing, because the journal had already failed. */
-export function neverBegun({ code, message, path, cause }: JournalError): JournalError {
+export function alreadyFailedError({ code, message, path, cause }: JournalError): JournalError {
   return new JournalError(code, `Nothing of this call was stored: the journal had already failed. ${message}`, {
     path,
     cause,
@@ -93,11 +93,11 @@ export function neverBegun({ code, message, path, cause }: JournalError): Journa
 /** Wraps a system error that occurs while a journal is being opened. A `QuorateError` passes through. */
 export function openFailure(directory: string, cause: unknown): Error {
   if (isQuorateError(cause)) return cause;
-  const explained = EXPLANATIONS[codeOf(cause)];
-  if (explained === undefined) {
+  const explanation = EXPLANATIONS[codeOf(cause)];
+  if (explanation === undefined) {
     return unusableDirectory(directory, DIRECTORY_REASONS[codeOf(cause)] ?? reasonOf(cause), cause);
   }
-  const { code, reason, remedy } = explained;
+  const { code, reason, remedy } = explanation;
   const message = `The journal in ${directory} cannot be opened: ${reason} (${reasonOf(cause)}); ${remedy}`;
   return new JournalError(code, message, { path: directory, cause });
 }
@@ -109,16 +109,16 @@ export function openFailure(directory: string, cause: unknown): Error {
  */
 export function copyFailure(what: string, directory: string, error: unknown): Error {
   const cause = error instanceof JournalError && error.code !== 'journal-read' ? error.cause : error;
-  const explained = EXPLANATIONS[codeOf(cause)];
-  if (explained === undefined) return openFailure(directory, error);
-  const { code, reason, remedy } = explained;
-  const found = `${what} cannot be written to ${directory}: ${reason} (${reasonOf(cause)})`;
-  const message = `${found}. Nothing of it was kept: ${remedy}, or choose another directory, and try again`;
+  const explanation = EXPLANATIONS[codeOf(cause)];
+  if (explanation === undefined) return openFailure(directory, error);
+  const { code, reason, remedy } = explanation;
+  const problem = `${what} cannot be written to ${directory}: ${reason} (${reasonOf(cause)})`;
+  const message = `${problem}. Nothing of it was kept: ${remedy}, or choose another directory, and try again`;
   return new JournalError(code, message, { path: directory, cause });
 }
 
 /** The error for a `close` that timed out waiting for the disk. */
-export function stalled(path: string, timeoutMs: number): JournalError {
+export function stalledError(path: string, timeoutMs: number): JournalError {
   const message =
     `The disk under ${path} has not answered for ${timeoutMs} ms while the journal was closing. Whether pending writes ` +
     'are stored is unknown. The directory stays locked until the disk answers or this process ends, because a late ' +

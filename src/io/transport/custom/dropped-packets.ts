@@ -1,7 +1,7 @@
 import { QuorateError } from '../../../base/core/errors.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import type { Report } from '../../../base/core/report.js';
-import { isPromise } from '../../../base/core/returned.js';
+import { isPromise } from '../../../base/core/callback-results.js';
 import type { PeerProblem } from '../../../base/core/transport.js';
 import { bytesIn, isFormat, type Packet } from './packet.js';
 
@@ -36,16 +36,16 @@ export class DroppedPackets {
     this.#accepted++;
   }
 
-  dropped(kind: DropKind, problem: PeerProblem): void {
+  recordDrop(kind: DropKind, problem: PeerProblem): void {
     const at = performance.now();
-    const isNews = at - (this.#last.get(kind)?.at ?? -Infinity) >= REMEMBERED_MS;
+    const shouldReport = at - (this.#last.get(kind)?.at ?? -Infinity) >= REMEMBERED_MS;
     this.#last.set(kind, { problem, at, accepted: this.#accepted });
-    if (isNews) this.#report(new QuorateError(CODES[kind], `${problem.message}; ${problem.remedy}`));
+    if (shouldReport) this.#report(new QuorateError(CODES[kind], `${problem.message}; ${problem.remedy}`));
   }
 }
 
 /** `receive` got a value that is not a packet. The message never quotes the value, which may hold secrets. */
-export function damaged(id: NodeId, value: unknown): PeerProblem {
+export function damagedProblem(id: NodeId, value: unknown): PeerProblem {
   const [found, remedy] = damageOf(value);
   return { reason: 'refused', message: `packets reach ${id} damaged: receive got ${found}`, remedy };
 }
@@ -70,20 +70,20 @@ function damageOf(value: unknown): [found: string, remedy: string] {
 }
 
 /** The codec cannot read the message in a packet. */
-export function unreadable({ from, to, channel }: Packet): PeerProblem {
+export function unreadableProblem({ from, to, channel }: Packet): PeerProblem {
   const message = `packets of ${from} on channel ${channel} reach ${to} damaged, or in another codec`;
   return { reason: 'refused', message, remedy: 'carry packets unchanged, and give all nodes the same codecs' };
 }
 
 /** The sender has a higher size limit than this node. */
-export function oversized({ from, to, body }: Packet, maxBytes: number): PeerProblem {
+export function oversizedProblem({ from, to, body }: Packet, maxBytes: number): PeerProblem {
   const message = `${to} drops a message of ${body.length} bytes from ${from}, since its limit is ${maxBytes}`;
   return { reason: 'refused', message, remedy: 'give all nodes the same maxMessageBytes' };
 }
 
 /** The sender belongs to a cluster other than `localCluster`. */
-export function foreign({ from, to, cluster = null }: Packet, own: string | null): PeerProblem {
-  const message = `${to} of ${describe(own)} drops packets from ${from} of ${describe(cluster)}`;
+export function otherClusterProblem({ from, to, cluster = null }: Packet, localCluster: string | null): PeerProblem {
+  const message = `${to} of ${describe(localCluster)} drops packets from ${from} of ${describe(cluster)}`;
   const remedy =
     'give each cluster its own topics or addresses, and all its nodes the same option cluster; ' +
     'to name a running cluster, deploy cluster: [null, name], then [name, null], then name';

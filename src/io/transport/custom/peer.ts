@@ -4,7 +4,7 @@ import { RECENT_MS, REMEMBERED_MS } from './dropped-packets.js';
 import type { SendFailure } from './send-failure.js';
 
 /** A 413 for a smaller message sets no limit, because half of that size would be too small for log entries. */
-const LEAST_REFUSED_BYTES = 10_000;
+const MIN_REFUSED_BYTES = 10_000;
 
 /**
  * How many consecutive 413s establish a limit. A single 413 may be temporary, or come from only one of several
@@ -13,7 +13,7 @@ const LEAST_REFUSED_BYTES = 10_000;
 const REFUSALS_FOR_LIMIT = 3;
 
 /** The message size and time of a failed send. */
-interface Failed {
+interface FailedSend {
   readonly bytes: number;
   readonly at: number;
 }
@@ -27,12 +27,12 @@ export class Peer {
   /** Whether the last send to the peer failed. */
   isDown = false;
   /** The last failure of a series, with the smallest size in that series. */
-  #failure: (Failed & { readonly problem: PeerProblem; readonly isReported: boolean }) | null = null;
+  #failure: (FailedSend & { readonly problem: PeerProblem; readonly isReported: boolean }) | null = null;
   /**
    * The inferred size limit: the smallest size refused, a size likely to be accepted, and the count of consecutive
    * refusals.
    */
-  #limit: (Failed & { readonly advisedBytes: number; readonly refusals: number }) | null = null;
+  #limit: (FailedSend & { readonly advisedBytes: number; readonly refusals: number }) | null = null;
   #largestSent = 0;
 
   constructor(id: NodeId) {
@@ -62,7 +62,7 @@ export class Peer {
     return this.#limit !== null && performance.now() - this.#limit.at < REMEMBERED_MS ? this.#limit.refusals : 0;
   }
 
-  succeeded(bytes: number): void {
+  recordSuccess(bytes: number): void {
     this.isDown = false;
     this.#largestSent = Math.max(this.#largestSent, bytes);
     if (this.#failure !== null && bytes >= this.#failure.bytes) this.#failure = null;
@@ -70,21 +70,21 @@ export class Peer {
   }
 
   /** Returns whether to report the failure: it is the first of its series, or the first unexpected one. */
-  failed(bytes: number, { problem, isExpected, isTooLarge }: SendFailure): boolean {
-    const before = this.problem === undefined ? null : this.#failure;
-    const wasReported = before?.isReported === true;
-    const isNews = before === null || (!isExpected && !wasReported);
+  recordFailure(bytes: number, { problem, isExpected, isTooLarge }: SendFailure): boolean {
+    const previous = this.problem === undefined ? null : this.#failure;
+    const wasReported = previous?.isReported === true;
+    const shouldReport = previous === null || (!isExpected && !wasReported);
     const isKnownLimit = isTooLarge && this.#limit !== null;
     this.counts.dropped++;
     this.isDown = !isTooLarge;
     this.#failure = {
       problem,
-      bytes: Math.min(bytes, before?.bytes ?? bytes),
+      bytes: Math.min(bytes, previous?.bytes ?? bytes),
       at: performance.now(),
       isReported: wasReported || !isExpected,
     };
-    if (isTooLarge && bytes >= LEAST_REFUSED_BYTES) this.#lowerLimit(bytes);
-    return isNews && !isKnownLimit;
+    if (isTooLarge && bytes >= MIN_REFUSED_BYTES) this.#lowerLimit(bytes);
+    return shouldReport && !isKnownLimit;
   }
 
   #lowerLimit(refusedBytes: number): void {

@@ -33,8 +33,8 @@ const DECLARE_LIMIT = 'set maxMessageBytes of createTransport 1000 bytes below t
 export function failureOfError(error: unknown): SendFailure {
   const isTooLarge = statusIn((error as { readonly response?: unknown } | null)?.response) === TOO_LARGE;
   const isExpected = isTemporary(error);
-  const usualRemedy = isExpected ? CHECK_PEER : `${CHECK_PEER}; if only large packets fail, set maxMessageBytes`;
-  const remedy = isTooLarge ? DECLARE_LIMIT : usualRemedy;
+  const defaultRemedy = isExpected ? CHECK_PEER : `${CHECK_PEER}; if only large packets fail, set maxMessageBytes`;
+  const remedy = isTooLarge ? DECLARE_LIMIT : defaultRemedy;
   return {
     error,
     problem: { reason: 'unreachable', message: reasonWithCauses(error), remedy },
@@ -51,8 +51,8 @@ export function failureOfResult(result: unknown, to: NodeId, packetBytes: number
   const isTooLarge = status === TOO_LARGE;
   const isExpected = TEMPORARY.includes(status);
   const message = `a packet of ${packetBytes} bytes for ${to} was refused with HTTP status ${status}`;
-  const usualRemedy = isExpected ? CHECK_PEER : CHECK_ROUTE;
-  const remedy = isTooLarge ? DECLARE_LIMIT : usualRemedy;
+  const defaultRemedy = isExpected ? CHECK_PEER : CHECK_ROUTE;
+  const remedy = isTooLarge ? DECLARE_LIMIT : defaultRemedy;
   const error = new QuorateError(isTooLarge ? 'too-large' : 'unreachable', `${message}; ${remedy}`);
   return {
     error,

@@ -14,7 +14,14 @@ import { Channels } from '../channels.js';
 import { CodecPort } from '../codec-port.js';
 import { Counters } from '../counters.js';
 import type { Port, PortHost } from '../port.js';
-import { damaged, DroppedPackets, foreign, oversized, unreadable, type DropKind } from './dropped-packets.js';
+import {
+  damagedProblem,
+  DroppedPackets,
+  otherClusterProblem,
+  oversizedProblem,
+  unreadableProblem,
+  type DropKind,
+} from './dropped-packets.js';
 import { checkAddress, type CheckedOptions } from './options.js';
 import { bytesIn, encodePacket, parsePacket } from './packet.js';
 import { Peer } from './peer.js';
@@ -34,10 +41,10 @@ export interface CustomTransport extends Transport {
 }
 
 /** How many peers are remembered. Packets can name any number of senders. */
-const MOST_PEERS = 4096;
+const MAX_PEERS = 4096;
 
 /** The minimum size charged for a queued packet, since each holds a pending `send` call. */
-const LEAST_BYTES = 4096;
+const MIN_CHARGED_BYTES = 4096;
 
 /** The channels of one node, and its peers. */
 export class CustomNode implements CustomTransport, PortHost {
@@ -83,17 +90,18 @@ export class CustomNode implements CustomTransport, PortHost {
     const { clusters, maxMessageBytes } = this.#options;
     const bytes = bytesIn(value);
     const packet = bytes === null ? null : parsePacket(copyBytes(bytes));
-    if (packet === null) return this.#drop('malformed', damaged(this.id, value));
+    if (packet === null) return this.#drop('malformed', damagedProblem(this.id, value));
     if (packet.to !== this.id) return this.#refused.add('unexpected-id');
-    if (!clusters.includes(packet.cluster ?? null)) return this.#drop('cluster', foreign(packet, clusters[0] ?? null));
-    if (packet.body.length > maxMessageBytes) return this.#drop('too-large', oversized(packet, maxMessageBytes));
+    if (!clusters.includes(packet.cluster ?? null))
+      return this.#drop('cluster', otherClusterProblem(packet, clusters[0] ?? null));
+    if (packet.body.length > maxMessageBytes) return this.#drop('too-large', oversizedProblem(packet, maxMessageBytes));
     const port = this.channels.listening(packet.channel);
     if (port === null) return;
     let message: unknown;
     try {
       message = port.codec.decode(packet.body);
     } catch {
-      return this.#drop('malformed', unreadable(packet));
+      return this.#drop('malformed', unreadableProblem(packet));
     }
     this.#dropped.accepted();
     const peer = this.#peer(packet.from);
@@ -104,7 +112,7 @@ export class CustomNode implements CustomTransport, PortHost {
 
   #drop(kind: DropKind, problem: PeerProblem): void {
     this.#refused.add(kind);
-    this.#dropped.dropped(kind, problem);
+    this.#dropped.recordDrop(kind, problem);
   }
 
   status(): TransportStatus {
@@ -168,13 +176,13 @@ export class CustomNode implements CustomTransport, PortHost {
     }
     const replyTo = this.#options.address ?? '';
     const packet = encodePacket({ cluster: clusters[0] ?? null, from: this.id, replyTo, to, channel: port.name, body });
-    void this.#carry(packet, body.length, peer, address);
+    void this.#sendPacket(packet, body.length, peer, address);
     return null;
   }
 
-  async #carry(packet: Uint8Array<ArrayBuffer>, messageBytes: number, peer: Peer, address: string): Promise<void> {
+  async #sendPacket(packet: Uint8Array<ArrayBuffer>, messageBytes: number, peer: Peer, address: string): Promise<void> {
     const packetBytes = packet.length; // `send` may transfer the packet, which empties it
-    const queuedBytes = Math.max(packetBytes, LEAST_BYTES);
+    const queuedBytes = Math.max(packetBytes, MIN_CHARGED_BYTES);
     peer.counts.sent++;
     peer.counts.queuedBytes += queuedBytes;
     await Promise.resolve(); // delivery may be synchronous, but listeners must not run inside `send`
@@ -185,9 +193,9 @@ export class CustomNode implements CustomTransport, PortHost {
       failure = failureOfError(error);
     }
     peer.counts.queuedBytes -= queuedBytes;
-    if (failure === null) return peer.succeeded(messageBytes);
-    const isNews = peer.failed(messageBytes, failure);
-    if (isNews && this.#closing === null) this.#options.reportProblem(failure.error, failure.isExpected);
+    if (failure === null) return peer.recordSuccess(messageBytes);
+    const shouldReport = peer.recordFailure(messageBytes, failure);
+    if (shouldReport && this.#closing === null) this.#options.reportProblem(failure.error, failure.isExpected);
   }
 
   /** `undefined` for a node that cannot be reached. */
@@ -198,9 +206,9 @@ export class CustomNode implements CustomTransport, PortHost {
   }
 
   #peer(id: NodeId): Peer {
-    const known = this.#peers.use(id);
-    if (known !== undefined) return known;
-    if (this.#peers.size === MOST_PEERS) this.#peers.delete(this.#peers.first!.id);
+    const existing = this.#peers.use(id);
+    if (existing !== undefined) return existing;
+    if (this.#peers.size === MAX_PEERS) this.#peers.delete(this.#peers.first!.id);
     const peer = new Peer(id);
     this.#peers.set(id, peer);
     return peer;

@@ -1,6 +1,6 @@
 import { createHmac } from 'node:crypto';
 import { InvalidOptionError, OverloadedError } from '../../../base/core/errors.js';
-import { bareSecret, checkSecret, checkSecrets } from '../secrets.js';
+import { trimSecret, checkSecret, checkSecrets } from '../secrets.js';
 import type { Secret } from '../stream/prover.js';
 
 /** How many keys may be accepted at once: the current key, the next key, and some that old members may still use. */
@@ -98,8 +98,8 @@ export class Keys implements Keyring {
   use(id: string): void {
     const key = this.find(id);
     if (key === undefined) {
-      const known = this.#keys.map((other) => other.id).join(', ');
-      throw new InvalidOptionError('id', id, `the id of a key that was added: ${known}`);
+      const knownIds = this.#keys.map((other) => other.id).join(', ');
+      throw new InvalidOptionError('id', id, `the id of a key that was added: ${knownIds}`);
     }
     this.#keys = [key, ...this.#keys.filter((other) => other !== key)];
   }
@@ -112,7 +112,7 @@ export class Keys implements Keyring {
 }
 
 function keyOf(secret: unknown): Key {
-  const bare = bareSecret(checkSecret(secret));
-  const derive = (what: string): Buffer => createHmac('sha256', bare).update(`${PURPOSE} ${what}`).digest();
+  const bare = trimSecret(checkSecret(secret));
+  const derive = (label: string): Buffer => createHmac('sha256', bare).update(`${PURPOSE} ${label}`).digest();
   return { id: derive('id').toString('hex', 0, KEY_ID_BYTES), material: derive('key') };
 }

@@ -2,13 +2,13 @@ import { MAX_NODE_ID_LENGTH, type NodeId } from '../../../base/core/node-id.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { MAX_CHANNEL_NAME_LENGTH } from '../port.js';
 import { warnOfUnsetSecret } from '../secrets.js';
-import { milliseconds } from '../stream/options.js';
+import { checkMilliseconds } from '../stream/options.js';
 import type { Secret } from '../stream/prover.js';
 import { namesBytes } from '../udp/datagram.js';
 import {
   checkUdpOptions,
   DATAGRAM_KEYS,
-  LEAST_MESSAGE_BYTES,
+  MIN_MESSAGE_BYTES,
   type CheckedOptions,
   type UdpTransportOptions,
 } from '../udp/options.js';
@@ -73,18 +73,18 @@ export function checkGossipOptions(options: GossipTransportOptions): CheckedGoss
   warnOfUnsetSecret(options);
   const keyring = secret === undefined ? null : new Keys(secret);
   const longestChannel = 'x'.repeat(MAX_CHANNEL_NAME_LENGTH);
-  const least = largestOverhead(udp.cluster, udp.id, longestChannel, keyring !== null) + LEAST_MESSAGE_BYTES;
+  const minBytes = largestOverhead(udp.cluster, udp.id, longestChannel, keyring !== null) + MIN_MESSAGE_BYTES;
   return {
     ...udp,
     keyring,
-    maxDatagramBytes: checkNumber('maxDatagramBytes', udp.maxDatagramBytes, { min: least }),
+    maxDatagramBytes: checkNumber('maxDatagramBytes', udp.maxDatagramBytes, { min: minBytes }),
     maxMessageBytes: checkNumber('maxMessageBytes', options.maxMessageBytes ?? 8 << 20, {
       min: udp.maxDatagramBytes,
       max: 1 << 30,
     }),
     maxConnections: checkNumber('maxConnections', options.maxConnections ?? 256, { min: 1 }),
-    idleTimeoutMs: milliseconds('idleTimeoutMs', options.idleTimeoutMs ?? 5000, 1),
-    handshakeTimeoutMs: milliseconds('handshakeTimeoutMs', options.handshakeTimeoutMs ?? 5000, 1),
+    idleTimeoutMs: checkMilliseconds('idleTimeoutMs', options.idleTimeoutMs ?? 5000, 1),
+    handshakeTimeoutMs: checkMilliseconds('handshakeTimeoutMs', options.handshakeTimeoutMs ?? 5000, 1),
   };
 }
 

@@ -4,7 +4,7 @@ import { systemClock } from '../../../base/core/system.js';
 import { FrameParser, LENGTH_BYTES } from '../stream/frame.js';
 
 /** Receives the events of a {@link PacketSocket}. */
-export interface PacketSocketUser {
+export interface PacketSocketListener {
   /** Called with each complete frame. */
   frame(socket: PacketSocket, bytes: Buffer): void;
   /** Called when the peer announces a frame that is empty or too large. */
@@ -22,22 +22,22 @@ export class PacketSocket {
   peer: NodeId | null = null;
   readonly #socket: Socket;
   readonly #parser: FrameParser;
-  readonly #user: PacketSocketUser;
+  readonly #listener: PacketSocketListener;
   #canSend = true;
 
   /**
    * @param socket - must have `allowHalfOpen` set
    * @param maxFrameBytes - the initial limit on incoming frames
    */
-  constructor(socket: Socket, maxFrameBytes: number, user: PacketSocketUser) {
+  constructor(socket: Socket, maxFrameBytes: number, listener: PacketSocketListener) {
     this.#socket = socket;
-    this.#user = user;
+    this.#listener = listener;
     this.#parser = new FrameParser(maxFrameBytes, {
       frame: (bytes) => {
-        user.frame(this, Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length));
+        listener.frame(this, Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length));
         return !socket.destroyed;
       },
-      badLength: () => user.badLength(this),
+      badLength: () => listener.badLength(this),
     });
     socket.on('data', (chunk) => this.#parser.push(chunk));
     socket.on('end', () => this.end());
@@ -98,6 +98,6 @@ export class PacketSocket {
 
   #stop(): void {
     this.#canSend = false;
-    this.#user.ended(this);
+    this.#listener.ended(this);
   }
 }

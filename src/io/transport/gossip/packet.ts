@@ -1,6 +1,12 @@
 import { isNodeId } from '../../../base/core/node-id.js';
 import { isChannelName } from '../port.js';
-import { namesBytes, readAddressed, writeAddressed, type Addressed, type Names } from '../udp/datagram.js';
+import {
+  namesBytes,
+  readAddressed,
+  writeAddressed,
+  type AddressedMessage,
+  type RoutingNames,
+} from '../udp/datagram.js';
 
 /** The packet type. A `question` asks for the receiver's node id. A `greeting` is the first packet on a connection. */
 export type PacketKind = 'message' | 'greeting' | 'question' | 'answer';
@@ -8,12 +14,12 @@ export type PacketKind = 'message' | 'greeting' | 'question' | 'answer';
 const KINDS: readonly PacketKind[] = ['message', 'greeting', 'question', 'answer'];
 
 /** A packet's header. Only messages have a channel, and only questions have no receiver. */
-export interface PacketHeader extends Names {
+export interface PacketHeader extends RoutingNames {
   readonly kind: PacketKind;
 }
 
 /** A parsed packet. */
-export type Packet = PacketHeader & Addressed;
+export type Packet = PacketHeader & AddressedMessage;
 
 /**
  * Encodes a packet. The format is the same for datagrams and connections:

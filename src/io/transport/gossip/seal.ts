@@ -13,8 +13,8 @@ export const SEAL_BYTES = HEADER_BYTES + TAG_BYTES;
 const ALGORITHM = 'aes-256-gcm';
 
 /** A sender's encryption state: its unique derived key and its nonce counter. */
-interface Sending {
-  readonly by: Key;
+interface SenderState {
+  readonly primaryKey: Key;
   readonly salt: Buffer;
   readonly key: Buffer;
   counter: number;
@@ -36,7 +36,7 @@ interface Sending {
  */
 export class Sealer {
   readonly #keyring: Keys;
-  #sending: Sending | null = null;
+  #sender: SenderState | null = null;
 
   constructor(keyring: Keys) {
     this.#keyring = keyring;
@@ -44,14 +44,14 @@ export class Sealer {
 
   /** Encrypts `bytes`. `prefix` precedes them in the clear, but is authenticated too. */
   seal(prefix: Uint8Array, bytes: Uint8Array): Buffer {
-    const sending = this.#prepare();
+    const sender = this.#prepare();
     const sealed = Buffer.allocUnsafe(prefix.length + SEAL_BYTES + bytes.length);
     sealed.set(prefix);
     let at = prefix.length;
-    at += sealed.write(sending.by.id, at, 'hex');
-    at += sending.salt.copy(sealed, at);
-    at = sealed.writeUIntBE(sending.counter++, at, COUNTER_BYTES);
-    const cipher = createCipheriv(ALGORITHM, sending.key, nonceAt(sealed, at - COUNTER_BYTES));
+    at += sealed.write(sender.primaryKey.id, at, 'hex');
+    at += sender.salt.copy(sealed, at);
+    at = sealed.writeUIntBE(sender.counter++, at, COUNTER_BYTES);
+    const cipher = createCipheriv(ALGORITHM, sender.key, nonceAt(sealed, at - COUNTER_BYTES));
     cipher.setAAD(sealed.subarray(0, at));
     sealed.set(cipher.update(bytes), at);
     cipher.final();
@@ -86,13 +86,13 @@ export class Sealer {
     }
   }
 
-  #prepare(): Sending {
-    const by = this.#keyring.primary;
-    if (this.#sending?.by !== by) {
+  #prepare(): SenderState {
+    const primaryKey = this.#keyring.primary;
+    if (this.#sender?.primaryKey !== primaryKey) {
       const salt = randomBytes(SALT_BYTES);
-      this.#sending = { by, salt, key: derive(by, salt), counter: 0 };
+      this.#sender = { primaryKey, salt, key: derive(primaryKey, salt), counter: 0 };
     }
-    return this.#sending;
+    return this.#sender;
   }
 }
 

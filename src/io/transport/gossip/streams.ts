@@ -18,7 +18,7 @@ const CLOSE_GRACE_MS = 200;
 type StreamLimits = CheckedGossipOptions & { readonly maxFrameBytes: number };
 
 /** The transport callbacks that {@link Streams} needs. */
-export interface StreamsUser {
+export interface StreamsOwner {
   /** Returns the encoded greeting that starts a connection. */
   greet(to: NodeId): Buffer;
   /** Decodes and authenticates a packet. If it is rejected, counts the reason and returns `null`. */
@@ -28,7 +28,7 @@ export interface StreamsUser {
 }
 
 /** A connection that this node dialled. */
-interface Dialed {
+interface DialedConnection {
   readonly socket: PacketSocket;
   readonly to: Endpoint;
 }
@@ -41,21 +41,21 @@ export class Streams {
   readonly #server: Server;
   readonly #limits: StreamLimits;
   readonly #refused: Counters;
-  readonly #user: StreamsUser;
-  readonly #all = new Set<PacketSocket>();
-  readonly #dialed = new Map<NodeId, Dialed>();
+  readonly #owner: StreamsOwner;
+  readonly #sockets = new Set<PacketSocket>();
+  readonly #dialed = new Map<NodeId, DialedConnection>();
   /** The newest incoming connection of each peer, by the id that it claims. */
   readonly #accepted = new Map<NodeId, PacketSocket>();
   /** Connections whose greeting has not arrived, the oldest first. */
-  readonly #strangers = new Set<PacketSocket>();
+  readonly #unidentified = new Set<PacketSocket>();
   #acceptedCount = 0;
 
   /** @param server - a server that is already listening, created with `allowHalfOpen` */
-  constructor(server: Server, limits: StreamLimits, refused: Counters, user: StreamsUser) {
+  constructor(server: Server, limits: StreamLimits, refused: Counters, owner: StreamsOwner) {
     this.#server = server;
     this.#limits = limits;
     this.#refused = refused;
-    this.#user = user;
+    this.#owner = owner;
     server.on('connection', (socket: Socket) => this.#accept(socket));
     server.on('error', () => refused.add('accept-failed')); // e.g. too many open files; the server keeps listening
   }
@@ -81,7 +81,7 @@ export class Streams {
   /** Closes all connections after trying to send what is queued. Resolves when the port is free. */
   async close(): Promise<void> {
     const unbound = new Promise((resolve) => this.#server.close(resolve));
-    await Promise.all(Array.from(this.#all, (socket) => socket.close(CLOSE_GRACE_MS)));
+    await Promise.all(Array.from(this.#sockets, (socket) => socket.close(CLOSE_GRACE_MS)));
     await unbound;
   }
 
@@ -106,7 +106,7 @@ export class Streams {
     socket.closeAfter(handshakeTimeoutMs);
     connection.once('connect', () => socket.closeAfter(idleTimeoutMs));
     this.#dialed.set(id, { socket, to });
-    socket.send(this.#user.greet(id), () => {});
+    socket.send(this.#owner.greet(id), () => {});
     return socket;
   }
 
@@ -123,19 +123,19 @@ export class Streams {
   #accept(connection: Socket): void {
     if (this.#acceptedCount >= this.#limits.maxConnections) {
       this.#refused.add('too-many-connections');
-      const [oldest] = this.#strangers;
+      const [oldest] = this.#unidentified;
       if (oldest === undefined) {
         connection.destroy();
         return;
       }
-      this.#strangers.delete(oldest);
+      this.#unidentified.delete(oldest);
       oldest.destroy();
     }
     this.#acceptedCount++;
     connection.once('close', () => this.#acceptedCount--);
     connection.setNoDelay(true);
     const socket = this.#add(connection, MAX_GREETING_BYTES);
-    this.#strangers.add(socket);
+    this.#unidentified.add(socket);
     socket.closeAfter(this.#limits.handshakeTimeoutMs);
   }
 
@@ -143,27 +143,27 @@ export class Streams {
     const socket = new PacketSocket(connection, maxFrameBytes, {
       frame: (from, bytes) => this.#receive(from, bytes),
       badLength: (from) => this.#refuse(from, 'bad-frame-length'),
-      ended: (ended) => this.#forget(ended),
+      ended: (ended) => this.#unregister(ended),
     });
-    this.#all.add(socket);
+    this.#sockets.add(socket);
     connection.once('close', () => {
-      this.#all.delete(socket);
-      this.#strangers.delete(socket);
+      this.#sockets.delete(socket);
+      this.#unidentified.delete(socket);
     });
     return socket;
   }
 
   #receive(socket: PacketSocket, bytes: Buffer): void {
-    const packet = this.#user.open(bytes);
+    const packet = this.#owner.open(bytes);
     if (packet === null) socket.destroy();
-    else if (socket.peer === null) this.#greeted(socket, packet);
+    else if (socket.peer === null) this.#onGreeting(socket, packet);
     else if (packet.kind !== 'message' || packet.from !== socket.peer) this.#refuse(socket, 'malformed');
-    else this.#user.deliver(packet);
+    else this.#owner.deliver(packet);
   }
 
-  #greeted(socket: PacketSocket, { kind, from }: Packet): void {
+  #onGreeting(socket: PacketSocket, { kind, from }: Packet): void {
     if (kind !== 'greeting') return this.#refuse(socket, 'malformed');
-    this.#strangers.delete(socket);
+    this.#unidentified.delete(socket);
     socket.peer = from;
     socket.maxFrameBytes = this.#limits.maxFrameBytes;
     socket.closeAfter(2 * this.#limits.idleTimeoutMs); // the side that dialled closes first
@@ -176,7 +176,7 @@ export class Streams {
   }
 
   /** Stops routing packets to a socket that can no longer send. */
-  #forget(socket: PacketSocket): void {
+  #unregister(socket: PacketSocket): void {
     const { peer } = socket;
     if (peer === null) return;
     if (this.#dialed.get(peer)?.socket === socket) this.#dialed.delete(peer);

@@ -15,8 +15,8 @@ import { Envelope } from './envelope.js';
 import type { Keyring } from './keyring.js';
 import { largestOverhead, type CheckedGossipOptions } from './options.js';
 import { encodePacket, parsePacket, type Packet, type PacketKind } from './packet.js';
-import { Questions } from './questions.js';
-import { Streams, type StreamsUser } from './streams.js';
+import { IdentityProbes } from './identity-probes.js';
+import { Streams, type StreamsOwner } from './streams.js';
 
 /** A transport for large groups, made by `openGossipTransport`. */
 export interface GossipTransport extends Transport {
@@ -44,13 +44,13 @@ class GossipPort extends CodecPort {
 const EMPTY = new Uint8Array(0);
 
 /** Sends small messages as datagrams, and makes connections when they are needed. */
-export class GossipNode extends DatagramNode<GossipPort> implements GossipTransport, StreamsUser {
+export class GossipNode extends DatagramNode<GossipPort> implements GossipTransport, StreamsOwner {
   readonly keyring: Keyring | null;
   readonly #options: CheckedGossipOptions;
   readonly #envelope: Envelope;
   readonly #bound: BoundSocket;
   readonly #streams: Streams;
-  readonly #questions: Questions;
+  readonly #probes: IdentityProbes;
 
   /** @param server - a TCP server that listens on the same port as the UDP socket */
   constructor(options: CheckedGossipOptions, bound: BoundSocket, server: Server) {
@@ -63,7 +63,7 @@ export class GossipNode extends DatagramNode<GossipPort> implements GossipTransp
     const maxFrameBytes = maxMessageBytes + largestOverhead(options.cluster, id, 'x'.repeat(64), true);
     this.#streams = new Streams(server, { ...options, maxFrameBytes }, this.refused, this);
     server.on('error', options.report);
-    this.#questions = new Questions(id, (to, body) => this.#post(to, this.#pack('question', '', '', body)));
+    this.#probes = new IdentityProbes(id, (to, body) => this.#post(to, this.#pack('question', '', '', body)));
   }
 
   override channel(name: string, options: ChannelOptions = {}): Channel {
@@ -75,21 +75,21 @@ export class GossipNode extends DatagramNode<GossipPort> implements GossipTransp
 
   async identify(address: string, options: { readonly signal?: AbortSignal } = {}): Promise<NodeId> {
     checkSignal(checkOptionKeys('identify', options, 'signal').signal);
-    const target = new Target(parseAddress('address', address), this.#bound.resolving);
+    const target = new Target(parseAddress('address', address), this.#bound.resolver);
     if (!this.isOpen) throw new ClosedError('the transport');
-    return this.#questions.who(target, options.signal);
+    return this.#probes.identify(target, options.signal);
   }
 
   resolverOf(address: string): (() => Promise<readonly string[]>) | undefined {
-    const told = parseAddress('address', address);
-    if (isIP(told.host) > 0) return undefined;
-    const target = new Target(told, this.#bound.resolving);
+    const hostPort = parseAddress('address', address);
+    if (isIP(hostPort.host) > 0) return undefined;
+    const target = new Target(hostPort, this.#bound.resolver);
     return () => target.addresses();
   }
 
   protected override async release(): Promise<void> {
     await Promise.resolve(); // yield, so that the transport is marked closed before any callback runs
-    this.#questions.close();
+    this.#probes.close();
     await this.#streams.close();
     await super.release();
   }
@@ -118,9 +118,9 @@ export class GossipNode extends DatagramNode<GossipPort> implements GossipTransp
     if (packet === null) return;
     const { kind, body } = packet;
     if (kind === 'message') return this.accept(packet, from);
-    if (kind === 'answer') return this.#questions.answered(packet.from, body);
+    if (kind === 'answer') return this.#probes.onAnswer(packet.from, body);
     if (kind !== 'question') return this.refused.add('malformed');
-    const answer = this.#questions.answer(body);
+    const answer = this.#probes.answer(body);
     if (answer !== null) this.#post(from, this.#pack('answer', packet.from, '', answer));
   }
 
@@ -152,8 +152,8 @@ export class GossipNode extends DatagramNode<GossipPort> implements GossipTransp
 
   protected makePort(name: string): GossipPort {
     const { id, cluster, keyring, maxDatagramBytes, maxMessageBytes } = this.#options;
-    const room = maxDatagramBytes - largestOverhead(cluster, id, name, keyring !== null);
-    const supports = { ordered: false, maxBytes: maxMessageBytes, maxDatagramBytes: room };
+    const maxPayloadBytes = maxDatagramBytes - largestOverhead(cluster, id, name, keyring !== null);
+    const supports = { ordered: false, maxBytes: maxMessageBytes, maxDatagramBytes: maxPayloadBytes };
     return new GossipPort(name, supports, this, this.#options);
   }
 }

@@ -12,7 +12,7 @@ import type {
 import { Channels } from '../channels.js';
 import { Counters } from '../counters.js';
 import { Port, type PortHost } from '../port.js';
-import { Outbox, type Parcel } from './outbox.js';
+import { Outbox, type MemoryPacket } from './outbox.js';
 
 /** The state shared by all nodes of a `MemoryNetwork`. */
 export interface MemoryNetworkCore {
@@ -29,7 +29,7 @@ export interface MemoryNetworkCore {
 interface MemoryPeer {
   readonly outbox: Outbox;
   /** The peer instance last reported to listeners as connected; `null` if it was reported as disconnected. */
-  seen: MemoryNode | null;
+  reportedNode: MemoryNode | null;
   sent: number;
   received: number;
   dropped: number;
@@ -107,50 +107,50 @@ export class MemoryNode implements Transport, PortHost {
     return this.#linked(to) ? Math.min(this.maxMessageBytes, this.#network.nodes.get(to)!.maxMessageBytes) : undefined;
   }
 
-  #add(outbox: Outbox, to: NodeId, parcel: Parcel): DropReason | null {
+  #add(outbox: Outbox, to: NodeId, packet: MemoryPacket): DropReason | null {
     const maxBytes = this.maxBytesTo(to);
     if (maxBytes === undefined) return this.#open ? 'unreachable' : 'closed';
-    if (maxBytes !== Number.POSITIVE_INFINITY && (parcel.content as Uint8Array).length > maxBytes) return 'too-large';
-    return outbox.add(parcel) ? null : 'queue-full';
+    if (maxBytes !== Number.POSITIVE_INFINITY && (packet.content as Uint8Array).length > maxBytes) return 'too-large';
+    return outbox.add(packet) ? null : 'queue-full';
   }
 
   *connectedPeers(): Iterable<NodeId> {
-    for (const [id, peer] of this.#peers) if (peer.seen !== null) yield id;
+    for (const [id, peer] of this.#peers) if (peer.reportedNode !== null) yield id;
   }
 
   /**
    * Handles a possible link change. Drops messages in flight on a broken link, and notifies listeners in a microtask.
    */
   linkChanged(id: NodeId): void {
-    const peer = this.#peers.get(id) ?? this.#meet(id);
+    const peer = this.#peers.get(id) ?? this.#addPeer(id);
     if (!this.#linked(id)) peer.outbox.clear();
     queueMicrotask(() => {
-      const now = this.#linked(id) ? this.#network.nodes.get(id)! : null;
+      const currentNode = this.#linked(id) ? this.#network.nodes.get(id)! : null;
       if (this.#peers.get(id) !== peer) return;
       if (!this.#network.nodes.has(id)) this.#peers.delete(id);
-      if (peer.seen === now) return;
-      if (peer.seen !== null) this.channels.notify(id, false); // a restarted peer is first reported as down
-      peer.seen = now;
-      if (now !== null) this.channels.notify(id, true);
+      if (peer.reportedNode === currentNode) return;
+      if (peer.reportedNode !== null) this.channels.notify(id, false); // a restarted peer is first reported as down
+      peer.reportedNode = currentNode;
+      if (currentNode !== null) this.channels.notify(id, true);
     });
   }
 
-  #meet(id: NodeId): MemoryPeer {
-    const deliver = (parcel: Parcel): void => this.#network.nodes.get(id)?.receive(this.id, parcel);
+  #addPeer(id: NodeId): MemoryPeer {
+    const deliver = (packet: MemoryPacket): void => this.#network.nodes.get(id)?.receive(this.id, packet);
     const outbox = new Outbox(this.#network, deliver);
-    const peer: MemoryPeer = { outbox, seen: null, sent: 0, received: 0, dropped: 0 };
+    const peer: MemoryPeer = { outbox, reportedNode: null, sent: 0, received: 0, dropped: 0 };
     this.#peers.set(id, peer);
     return peer;
   }
 
   /** Receives a message from another node of the network. */
-  receive(from: NodeId, parcel: Parcel): void {
-    const port = this.channels.listening(parcel.channel);
+  receive(from: NodeId, packet: MemoryPacket): void {
+    const port = this.channels.listening(packet.channel);
     if (port === null) return;
-    let message = parcel.content;
+    let message = packet.content;
     try {
       const codec = port.codec ?? this.#network.codec;
-      if (codec !== null) message = codec.decode(parcel.content as Uint8Array);
+      if (codec !== null) message = codec.decode(packet.content as Uint8Array);
     } catch {
       this.#refused.add('malformed');
       return;
@@ -170,7 +170,15 @@ export class MemoryNode implements Transport, PortHost {
   #peerStatus(id: NodeId, peer: MemoryPeer): PeerStatus {
     const { sent, received, dropped, outbox } = peer;
     const node = this.#network.nodes.get(id);
-    const known = node === undefined ? {} : { features: node.features };
-    return { id, connected: this.#linked(id), ...known, sent, received, dropped, queuedBytes: outbox.queuedBytes };
+    const featureFields = node === undefined ? {} : { features: node.features };
+    return {
+      id,
+      connected: this.#linked(id),
+      ...featureFields,
+      sent,
+      received,
+      dropped,
+      queuedBytes: outbox.queuedBytes,
+    };
   }
 }

@@ -2,7 +2,7 @@ import { isBytes } from '../../../base/core/bytes.js';
 import type { MemoryNetworkCore } from './node.js';
 
 /** A message in flight. Its content is encoded if the network has a codec. */
-export interface Parcel {
+export interface MemoryPacket {
   readonly channel: string;
   readonly content: unknown;
 }
@@ -13,13 +13,13 @@ export interface Parcel {
  */
 export class Outbox {
   readonly #network: MemoryNetworkCore;
-  readonly #deliver: (parcel: Parcel) => void;
-  #waiting: Waiting[] = [];
+  readonly #deliver: (packet: MemoryPacket) => void;
+  #queue: QueuedPacket[] = [];
   /** How many messages at the front of the queue have been delivered. They are removed in bulk. */
-  #arrived = 0;
+  #delivered = 0;
   #scheduled = false;
 
-  constructor(network: MemoryNetworkCore, deliver: (parcel: Parcel) => void) {
+  constructor(network: MemoryNetworkCore, deliver: (packet: MemoryPacket) => void) {
     this.#network = network;
     this.#deliver = deliver;
   }
@@ -27,58 +27,58 @@ export class Outbox {
   /** Encoded bytes in flight; 0 when the network has no codec. */
   get queuedBytes(): number {
     let bytes = 0;
-    for (let i = this.#arrived; i < this.#waiting.length; i++) {
-      const { content } = this.#waiting[i]!.parcel;
+    for (let i = this.#delivered; i < this.#queue.length; i++) {
+      const { content } = this.#queue[i]!.packet;
       if (isBytes(content)) bytes += content.length;
     }
     return bytes;
   }
 
   /** Queues a message. Returns false if too many messages are in flight. */
-  add(parcel: Parcel): boolean {
+  add(packet: MemoryPacket): boolean {
     const { latencyMs, clock, maxQueuedMessages } = this.#network;
-    if (this.#waiting.length - this.#arrived >= maxQueuedMessages) return false;
-    this.#waiting.push({ parcel, dueAt: latencyMs > 0 ? clock!.now() + latencyMs : 0 });
+    if (this.#queue.length - this.#delivered >= maxQueuedMessages) return false;
+    this.#queue.push({ packet, dueAt: latencyMs > 0 ? clock!.now() + latencyMs : 0 });
     this.#schedule();
     return true;
   }
 
   /** Drops all messages in flight. */
   clear(): void {
-    this.#waiting = [];
-    this.#arrived = 0;
+    this.#queue = [];
+    this.#delivered = 0;
   }
 
   #schedule(): void {
-    const first = this.#waiting[this.#arrived];
+    const first = this.#queue[this.#delivered];
     if (this.#scheduled || first === undefined) return;
     this.#scheduled = true;
     const { latencyMs, clock } = this.#network;
-    if (latencyMs === 0) queueMicrotask(() => this.#arrive(0));
-    else clock!.after(first.dueAt - clock!.now(), () => this.#arrive(clock!.now()));
+    if (latencyMs === 0) queueMicrotask(() => this.#deliverDue(0));
+    else clock!.after(first.dueAt - clock!.now(), () => this.#deliverDue(clock!.now()));
   }
 
   /**
    * Delivers the due messages, and stops if a listener disconnects the link. Messages sent meanwhile wait for the next
    * round.
    */
-  #arrive(now: number): void {
+  #deliverDue(now: number): void {
     this.#scheduled = false;
-    const waiting = this.#waiting;
-    const end = waiting.length;
-    while (this.#waiting === waiting && this.#arrived < end && waiting[this.#arrived]!.dueAt <= now) {
-      this.#deliver(waiting[this.#arrived++]!.parcel);
+    const queue = this.#queue;
+    const end = queue.length;
+    while (this.#queue === queue && this.#delivered < end && queue[this.#delivered]!.dueAt <= now) {
+      this.#deliver(queue[this.#delivered++]!.packet);
     }
-    if (this.#arrived * 2 >= this.#waiting.length) {
-      this.#waiting.splice(0, this.#arrived);
-      this.#arrived = 0;
+    if (this.#delivered * 2 >= this.#queue.length) {
+      this.#queue.splice(0, this.#delivered);
+      this.#delivered = 0;
     }
     this.#schedule();
   }
 }
 
-interface Waiting {
-  readonly parcel: Parcel;
+interface QueuedPacket {
+  readonly packet: MemoryPacket;
   /** The delivery time on the network's clock; 0 without latency. */
   readonly dueAt: number;
 }

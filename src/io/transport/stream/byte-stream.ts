@@ -56,7 +56,7 @@ export interface ByteStreamListener {
   /**
    * Called with received bytes. If `isBorrowed`, the memory is reused after this call; otherwise it is never modified.
    */
-  data(chunk: Uint8Array, isLent?: boolean): void;
+  data(chunk: Uint8Array, isBorrowed?: boolean): void;
   /**
    * Called exactly once, as the last event. `error` is `null` after a clean close. `refusal` is set if the stream
    * rejected the peer.
@@ -65,7 +65,7 @@ export interface ByteStreamListener {
 }
 
 /** Creates a node's streams, by dialing and by listening. */
-export interface StreamEdge {
+export interface StreamConnector {
   /** The address at which peers dial this node; `null` if it only dials. */
   readonly address: string | null;
   /**

@@ -10,7 +10,7 @@ export class NumberedPort extends CodecPort {
 }
 
 /** A channel name announced by the peer, with the cached local channel that last listened to it. */
-export interface Inbound {
+export interface InboundChannel {
   readonly name: string;
   port: NumberedPort | null;
 }

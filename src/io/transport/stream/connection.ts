@@ -5,12 +5,12 @@ import type { DropReason } from '../../../base/core/transport.js';
 import { onDeadline } from '../../../base/waiting/index.js';
 import { isChannelName } from '../port.js';
 import type { ByteStream, PeerCertificate } from './byte-stream.js';
-import type { Inbound } from './channel-numbers.js';
+import type { InboundChannel } from './channel-numbers.js';
 import { FrameParser, LENGTH_BYTES } from './frame.js';
 import { Handshake, type HandshakeSelf } from './handshake.js';
 import { encodeRefusal, MAX_HELLO_BYTES, type Hello } from './hello.js';
 import { Liveness } from './liveness.js';
-import type { Pulse } from './pulse.js';
+import type { Ticker } from './ticker.js';
 import { ConnectionRefusedError, type RefusalReason } from './refusal.js';
 import { SendBuffer } from './send-buffer.js';
 
@@ -18,13 +18,13 @@ import { SendBuffer } from './send-buffer.js';
  * Flush after this many messages without waiting for the end of the turn, so that the peer can start on them. If all
  * were sent together, client and server would alternate, each idle half of the time.
  */
-const HEAD_START_MESSAGES = 32;
+const EARLY_FLUSH_MESSAGES = 32;
 
 /** The first byte of a control frame, such as a hello or a channel name. */
 const CONTROL = 0;
 
 /** The bodies of the keep-alive frames (feature `ping`). They are encoded as names for the unused channel 0. */
-const SIGN_OF_LIFE = Uint8Array.of(0);
+const PONG = Uint8Array.of(0);
 const PING = Uint8Array.of(0, 0);
 
 /** The first two bytes of a TLS alert or handshake record, in any TLS version. */
@@ -33,15 +33,15 @@ const TLS_RECORDS = [0x1503, 0x1603];
 /** The transport callbacks of a {@link Connection}. */
 export interface ConnectionOwner {
   /** The shared timer for liveness checks on open connections. */
-  readonly pulse: Pulse;
+  readonly ticker: Ticker;
   /**
    * Called when a dialed connection becomes writable, and after each pong before the handshake. Send a hello or a ping.
    */
   connected(connection: Connection): void;
   /** Called with each frame that arrives before `open`. Respond with `sendControl`, `open` or `refuse`. */
-  greeted(connection: Connection, body: Uint8Array): void;
+  handshakeFrame(connection: Connection, body: Uint8Array): void;
   /** Called with each incoming message. */
-  message(connection: Connection, channel: Inbound, body: Uint8Array): void;
+  message(connection: Connection, channel: InboundChannel, body: Uint8Array): void;
   /** Called when {@link Connection.isSilent} changes. */
   livenessChanged(connection: Connection): void;
   /** Called exactly once, as the last event. `refusal` is set if this side refused the connection. */
@@ -71,7 +71,7 @@ export class Connection {
   /** Whether the stream ever became writable, even if the handshake did not finish. */
   wasConnected = false;
   /** The number of pongs received before the connection was open. */
-  answers = 0;
+  pongCount = 0;
   /** When the connection opened, in monotonic milliseconds. */
   openedAt = 0;
   /** The peer's address and, if known, its id. For logs and error messages. */
@@ -88,16 +88,16 @@ export class Connection {
   #streamClosed = false;
   readonly #stopAwaitingHello: Cancel;
   #filling = new SendBuffer();
-  #resting = new SendBuffer();
+  #flushing = new SendBuffer();
   #writing = false;
   #flushScheduled = false;
   /** How many messages wait for a write. */
-  #gathered = 0;
+  #queuedMessages = 0;
   /** `null` until the connection is open. */
   #liveness: Liveness | null = null;
   /** The channel names announced to the peer, by channel number. */
   readonly #announced: string[] = [];
-  readonly #inbound: (Inbound | undefined)[] = [];
+  readonly #inbound: (InboundChannel | undefined)[] = [];
 
   constructor(
     stream: ByteStream,
@@ -112,7 +112,7 @@ export class Connection {
     this.#limits = self;
     this.remote = dialed ?? stream.remote;
     this.#parser = new FrameParser(MAX_HELLO_BYTES, {
-      frame: (bytes) => this.#frame(bytes),
+      frame: (bytes) => this.#onFrame(bytes),
       badLength: (length) => this.#badLength(length),
     });
     this.#stopAwaitingHello = onDeadline(systemClock, self.handshakeTimeoutMs, () =>
@@ -124,13 +124,13 @@ export class Connection {
           this.wasConnected = true;
           owner.connected(this);
         },
-        data: (chunk, isLent) => {
-          this.#parser.push(chunk, isLent);
-          this.#liveness?.received(this.#parser.heldBytes > 0);
+        data: (chunk, isBorrowed) => {
+          this.#parser.push(chunk, isBorrowed);
+          this.#liveness?.received(this.#parser.bufferedBytes > 0);
         },
         closed: (error, refusal) => {
           this.#streamClosed = true;
-          if (refusal === undefined) this.error = error ?? this.#hangUp();
+          if (refusal === undefined) this.error = error ?? this.#hangUpError();
           this.#settle(refusal === undefined ? null : this.#refusal(refusal.reason, refusal.detail, error));
           resolve();
         },
@@ -150,11 +150,11 @@ export class Connection {
 
   /** Bytes that were accepted for sending and have not been handed to the system. */
   get queuedBytes(): number {
-    return this.#filling.used + (this.#writing ? this.#resting.used : 0);
+    return this.#filling.used + (this.#writing ? this.#flushing.used : 0);
   }
 
   /** Whether the other side answers pings. */
-  get knowsPing(): boolean {
+  get supportsPing(): boolean {
     return this.hello?.features.includes('ping') === true;
   }
 
@@ -165,12 +165,12 @@ export class Connection {
 
   /** Pings the peer. Before the connection is open, call this only if the peer is known to support `ping`. */
   ping(): void {
-    if (this.#liveness === null) this.#sayAlive(true);
-    else this.#liveness.ask();
+    if (this.#liveness === null) this.#sendKeepAlive(true);
+    else this.#liveness.ping();
   }
 
   /** Records evidence that the remote machine is reachable. */
-  reached(): void {
+  markReachable(): void {
     this.#liveness?.received(false);
   }
 
@@ -189,8 +189,8 @@ export class Connection {
     this.#parser.maxFrameBytes = this.#limits.maxFrameBytes;
     this.#stopAwaitingHello();
     const { silenceTimeoutMs } = this.#limits;
-    this.#liveness = new Liveness(this.#owner.pulse, this.knowsPing, silenceTimeoutMs, {
-      sayAlive: (isPing) => this.#sayAlive(isPing),
+    this.#liveness = new Liveness(this.#owner.ticker, this.supportsPing, silenceTimeoutMs, {
+      sendKeepAlive: (isPing) => this.#sendKeepAlive(isPing),
       changed: () => this.#owner.livenessChanged(this),
       lost: (silentMs) => this.refuse('silent', `it sent nothing for ${silentMs} ms, not even an answer to a ping`),
     });
@@ -215,7 +215,7 @@ export class Connection {
     if (this.#announced[channel] !== name) this.#announce(channel, name);
     this.#filling.append(channel, body);
     this.#liveness?.sent();
-    if (++this.#gathered === HEAD_START_MESSAGES) this.#flush();
+    if (++this.#queuedMessages === EARLY_FLUSH_MESSAGES) this.#flush();
     else this.#scheduleFlush();
     return null;
   }
@@ -226,11 +226,11 @@ export class Connection {
   }
 
   /** Like `refuse`, but first sends the reason to the peer, which is waiting for a reply to its hello. */
-  refuseAloud(reason: RefusalReason, detail: string): void {
+  refuseAndNotify(reason: RefusalReason, detail: string): void {
     if (this.ended) return;
     this.sendControl(encodeRefusal(reason));
     this.#settle(this.#refusal(reason, detail));
-    this.#closeSoon(this.#limits.closeGraceMs);
+    this.#closeGracefully(this.#limits.closeGraceMs);
   }
 
   /** Ends the connection at once; what is queued is lost. */
@@ -244,7 +244,7 @@ export class Connection {
       this.#end(null);
     } else {
       this.#settle(null);
-      this.#closeSoon(graceMs);
+      this.#closeGracefully(graceMs);
     }
     await this.closed;
   }
@@ -254,7 +254,7 @@ export class Connection {
   }
 
   /** Explains a connection that the peer closed before it sent any data. */
-  #hangUp(): Error | null {
+  #hangUpError(): Error | null {
     if (this.ended || this.hello !== null) return null;
     return Object.assign(new Error('the other side hung up before its hello'), { code: 'ECONNRESET' });
   }
@@ -289,29 +289,29 @@ export class Connection {
     this.#flushScheduled = false;
     if (this.#writing || this.#streamClosed || this.#filling.used === 0) return;
     const buffer = this.#filling;
-    this.#gathered = 0;
-    this.#filling = this.#resting;
-    this.#resting = buffer;
+    this.#queuedMessages = 0;
+    this.#filling = this.#flushing;
+    this.#flushing = buffer;
     this.#writing = true;
-    this.#stream.write(buffer.view(), this.#written);
+    this.#stream.write(buffer.view(), this.#onWritten);
   };
 
-  readonly #written = (): void => {
-    this.#resting.clear();
+  readonly #onWritten = (): void => {
+    this.#flushing.clear();
     this.#writing = false;
     this.#flush();
   };
 
-  #frame(bytes: Uint8Array): boolean {
+  #onFrame(bytes: Uint8Array): boolean {
     if (this.ended) return false;
     const channel = bytes[0]!;
     if (channel === CONTROL && bytes[1] === 0 && (bytes.length === 2 || (bytes.length === 3 && bytes[2] === 0))) {
-      this.#alive(bytes.length === 3);
+      this.#onKeepAlive(bytes.length === 3);
     } else if (this.hello === null) {
-      if (channel === CONTROL) this.#owner.greeted(this, bytes.subarray(1));
+      if (channel === CONTROL) this.#owner.handshakeFrame(this, bytes.subarray(1));
       else this.refuse('malformed', 'its first frame is not a hello');
     } else if (channel === CONTROL) {
-      this.#name(bytes);
+      this.#onChannelName(bytes);
     } else {
       const inbound = this.#inbound[channel];
       if (inbound === undefined) this.refuse('malformed', 'a message came on a channel that has no name');
@@ -324,18 +324,18 @@ export class Connection {
    * Skips a pong while data is queued: it would arrive no sooner, and a peer that pings without reading could fill
    * memory.
    */
-  #sayAlive(isPing: boolean): void {
-    if (isPing || this.queuedBytes === 0) this.sendControl(isPing ? PING : SIGN_OF_LIFE);
+  #sendKeepAlive(isPing: boolean): void {
+    if (isPing || this.queuedBytes === 0) this.sendControl(isPing ? PING : PONG);
   }
 
-  #alive(isPing: boolean): void {
-    if (isPing) this.#sayAlive(false);
+  #onKeepAlive(isPing: boolean): void {
+    if (isPing) this.#sendKeepAlive(false);
     if (isPing || this.hello !== null || this.dialed === null) return;
-    this.answers++;
+    this.pongCount++;
     this.#owner.connected(this);
   }
 
-  #name(bytes: Uint8Array): void {
+  #onChannelName(bytes: Uint8Array): void {
     const channel = bytes[1] ?? 0;
     const name = bytes.length <= 256 ? String.fromCharCode(...bytes.subarray(2)) : '';
     if (channel === 0 || !isChannelName(name)) this.refuse('malformed', 'the name of a channel is wrong');
@@ -357,7 +357,7 @@ export class Connection {
   }
 
   /** Flushes the queue even if a write is in flight, half-closes the stream, and destroys it after `graceMs`. */
-  #closeSoon(graceMs: number): void {
+  #closeGracefully(graceMs: number): void {
     const stream = this.#stream;
     if (this.#filling.used > 0) stream.write(this.#filling.view(), () => {});
     this.#filling = new SendBuffer();

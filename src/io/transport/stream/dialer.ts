@@ -12,10 +12,10 @@ import type { CheckedStreamOptions } from './options.js';
  */
 export async function keepDialing(
   attempt: () => Promise<'again' | 'stop'>,
-  pace: Pick<CheckedStreamOptions, 'reconnectMinMs' | 'reconnectMaxMs'>,
+  limits: Pick<CheckedStreamOptions, 'reconnectMinMs' | 'reconnectMaxMs'>,
   signal: AbortSignal,
 ): Promise<void> {
-  const backOff = { backoffMs: pace.reconnectMinMs, maxBackoffMs: pace.reconnectMaxMs };
+  const backOff = { backoffMs: limits.reconnectMinMs, maxBackoffMs: limits.reconnectMaxMs };
   const options: Options = {
     retries: Number.POSITIVE_INFINITY,
     factor: 1,

@@ -4,7 +4,7 @@ import { copyBytes } from '../../../base/core/bytes.js';
 export const LENGTH_BYTES = 4;
 
 /** The maximum initial allocation for a frame that spans chunks. The buffer grows only as data actually arrives. */
-const FIRST_PIECE_BYTES = 1 << 17;
+const INITIAL_BUFFER_BYTES = 1 << 17;
 
 /** Receives the output of a {@link FrameParser}. */
 export interface FrameSink {
@@ -25,7 +25,7 @@ export class FrameParser {
   readonly #sink: FrameSink;
   /** The start of a frame that is not complete, length included; empty when there is none. */
   #partial: Uint8Array = EMPTY;
-  #have = 0;
+  #bufferedBytes = 0;
   #stopped = false;
 
   constructor(maxFrameBytes: number, sink: FrameSink) {
@@ -34,8 +34,8 @@ export class FrameParser {
   }
 
   /** The number of bytes buffered for an incomplete frame. */
-  get heldBytes(): number {
-    return this.#have;
+  get bufferedBytes(): number {
+    return this.#bufferedBytes;
   }
 
   /**
@@ -43,54 +43,59 @@ export class FrameParser {
    *
    * @param isBorrowed - whether the chunk's memory is reused after this call, in which case frames are copied
    */
-  push(chunk: Uint8Array, isLent = false): void {
+  push(chunk: Uint8Array, isBorrowed = false): void {
     if (this.#stopped) return;
-    let at = this.#have > 0 ? this.#continuePartial(chunk) : 0;
-    while (!this.#stopped && chunk.length - at >= LENGTH_BYTES) {
-      const length = readLength(chunk, at);
+    let offset = this.#bufferedBytes > 0 ? this.#continuePartial(chunk) : 0;
+    while (!this.#stopped && chunk.length - offset >= LENGTH_BYTES) {
+      const length = readLength(chunk, offset);
       if (!this.#accept(length)) return;
-      const end = at + LENGTH_BYTES + length;
+      const end = offset + LENGTH_BYTES + length;
       if (end > chunk.length) break;
-      if (isLent) return this.push(copyBytes(chunk.subarray(at)));
-      this.#hand(chunk, at + LENGTH_BYTES, end);
-      at = end;
+      if (isBorrowed) return this.push(copyBytes(chunk.subarray(offset)));
+      this.#emit(chunk, offset + LENGTH_BYTES, end);
+      offset = end;
     }
-    const left = chunk.length - at;
+    const left = chunk.length - offset;
     if (this.#stopped || left === 0) return;
-    this.#gather(chunk, at, chunk.length, left < LENGTH_BYTES ? LENGTH_BYTES : LENGTH_BYTES + readLength(chunk, at));
+    this.#append(
+      chunk,
+      offset,
+      chunk.length,
+      left < LENGTH_BYTES ? LENGTH_BYTES : LENGTH_BYTES + readLength(chunk, offset),
+    );
   }
 
   /** Continues the incomplete frame, and returns how many bytes of the chunk were consumed. */
   #continuePartial(chunk: Uint8Array): number {
-    let at = 0;
-    if (this.#have < LENGTH_BYTES) {
-      at = Math.min(LENGTH_BYTES - this.#have, chunk.length);
-      this.#gather(chunk, 0, at, LENGTH_BYTES);
-      if (this.#have < LENGTH_BYTES) return at;
+    let offset = 0;
+    if (this.#bufferedBytes < LENGTH_BYTES) {
+      offset = Math.min(LENGTH_BYTES - this.#bufferedBytes, chunk.length);
+      this.#append(chunk, 0, offset, LENGTH_BYTES);
+      if (this.#bufferedBytes < LENGTH_BYTES) return offset;
     }
     const length = readLength(this.#partial, 0);
     if (!this.#accept(length)) return chunk.length;
-    const end = Math.min(at + LENGTH_BYTES + length - this.#have, chunk.length);
-    this.#gather(chunk, at, end, LENGTH_BYTES + length);
-    if (this.#have === LENGTH_BYTES + length) {
+    const end = Math.min(offset + LENGTH_BYTES + length - this.#bufferedBytes, chunk.length);
+    this.#append(chunk, offset, end, LENGTH_BYTES + length);
+    if (this.#bufferedBytes === LENGTH_BYTES + length) {
       const frame = this.#partial;
       this.#partial = EMPTY;
-      this.#have = 0;
-      this.#hand(frame, LENGTH_BYTES, LENGTH_BYTES + length);
+      this.#bufferedBytes = 0;
+      this.#emit(frame, LENGTH_BYTES, LENGTH_BYTES + length);
     }
     return end;
   }
 
   /** @param totalBytes - the frame's full length, as far as it is known */
-  #gather(chunk: Uint8Array, start: number, end: number, whole: number): void {
-    const need = this.#have + end - start;
+  #append(chunk: Uint8Array, start: number, end: number, totalBytes: number): void {
+    const need = this.#bufferedBytes + end - start;
     if (need > this.#partial.length) {
-      const grown = new Uint8Array(Math.min(whole, Math.max(need, 2 * this.#have, FIRST_PIECE_BYTES)));
-      grown.set(this.#partial.subarray(0, this.#have));
+      const grown = new Uint8Array(Math.min(totalBytes, Math.max(need, 2 * this.#bufferedBytes, INITIAL_BUFFER_BYTES)));
+      grown.set(this.#partial.subarray(0, this.#bufferedBytes));
       this.#partial = grown;
     }
-    this.#partial.set(chunk.subarray(start, end), this.#have);
-    this.#have = need;
+    this.#partial.set(chunk.subarray(start, end), this.#bufferedBytes);
+    this.#bufferedBytes = need;
   }
 
   #accept(length: number): boolean {
@@ -104,7 +109,7 @@ export class FrameParser {
    * Emits a plain Uint8Array view even if the chunk is a Buffer, so that decoded bytes have the type that the codec
    * promises.
    */
-  #hand(bytes: Uint8Array, start: number, end: number): void {
+  #emit(bytes: Uint8Array, start: number, end: number): void {
     if (!this.#sink.frame(new Uint8Array(bytes.buffer, bytes.byteOffset + start, end - start))) this.#stopped = true;
   }
 }
@@ -112,15 +117,15 @@ export class FrameParser {
 const EMPTY = new Uint8Array(0);
 
 /** Reads 32 bits, big-endian. */
-export function readLength(bytes: Uint8Array, at: number): number {
-  return bytes[at]! * 0x100_0000 + ((bytes[at + 1]! << 16) | (bytes[at + 2]! << 8) | bytes[at + 3]!);
+export function readLength(bytes: Uint8Array, offset: number): number {
+  return bytes[offset]! * 0x100_0000 + ((bytes[offset + 1]! << 16) | (bytes[offset + 2]! << 8) | bytes[offset + 3]!);
 }
 
 /** Writes 32 bits, big-endian, and returns the next offset. */
-export function writeLength(bytes: Uint8Array, at: number, value: number): number {
-  bytes[at++] = value >>> 24;
-  bytes[at++] = value >>> 16;
-  bytes[at++] = value >>> 8;
-  bytes[at++] = value;
-  return at;
+export function writeLength(bytes: Uint8Array, offset: number, value: number): number {
+  bytes[offset++] = value >>> 24;
+  bytes[offset++] = value >>> 16;
+  bytes[offset++] = value >>> 8;
+  bytes[offset++] = value;
+  return offset;
 }

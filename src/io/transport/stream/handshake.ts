@@ -4,7 +4,7 @@ import {
   encodeHello,
   encodeProof,
   encodeWelcome,
-  findForeigner,
+  findIncompatibility,
   isSameDomain,
   NONCE_BYTES,
   parseHandshakeFrame,
@@ -43,7 +43,7 @@ export interface Refusal {
   readonly detail: string;
   readonly cause?: unknown;
   /** Whether the other side waits for an answer, which can then carry the reason. */
-  readonly aloud: boolean;
+  readonly notifyPeer: boolean;
 }
 
 /**
@@ -62,15 +62,15 @@ export class Handshake {
   /** Whether the peer has everything that it needs to accept the connection. */
   offered = false;
   /** The id that the peer claims, if it is proven or this side has no way to verify it. For logs. */
-  believed: NodeId | null = null;
+  claimedId: NodeId | null = null;
   /** The reason that the peer gave for refusing this node. Untrusted. */
   refusal: string | null = null;
   readonly #self: HandshakeSelf;
   readonly #dialed: NodeId | null;
   readonly #certificate: () => PeerCertificate | null;
   #expected: HandshakeFrame['type'] | 'nothing' = 'hello';
-  #mine: Uint8Array | null = null;
-  #theirs: Hello | null = null;
+  #localHello: Uint8Array | null = null;
+  #remoteHello: Hello | null = null;
   #transcript: Transcript | null = null;
 
   /**
@@ -85,14 +85,14 @@ export class Handshake {
 
   /** The first frame of the side that dialed. */
   start(dialed: NodeId): Uint8Array {
-    this.#mine = this.#hello(dialed);
+    this.#localHello = this.#hello(dialed);
     this.offered = this.#self.prover === null;
-    return this.#mine;
+    return this.#localHello;
   }
 
   /** The frame with which the acceptor completes the handshake, after the verdict `accepted`. */
   acceptance(): Uint8Array {
-    return this.#self.prover === null ? this.#hello(this.#theirs!.id) : encodeWelcome();
+    return this.#self.prover === null ? this.#hello(this.#remoteHello!.id) : encodeWelcome();
   }
 
   /** Handles a frame from the peer. Returns a promise only if a proof must be computed. Never rejects. */
@@ -103,43 +103,43 @@ export class Handshake {
     try {
       frame = parseHandshakeFrame(body);
     } catch (cause) {
-      return { type: 'refused', reason: 'malformed', detail: 'its hello is malformed', cause, aloud: false };
+      return { type: 'refused', reason: 'malformed', detail: 'its hello is malformed', cause, notifyPeer: false };
     }
     if (frame.type === 'refused') {
       this.refusal = frame.reason;
       return this.#refuse('refused-by-peer', `the reason it gave is: ${frame.reason}`, false);
     }
     if (frame.type !== expected) return this.#refuse('malformed', `it sent ${frame.type} out of turn`, false);
-    if (frame.type === 'welcome') return { type: 'accepted', hello: this.#theirs! };
-    const verdict = frame.type === 'hello' ? this.#greeted(frame.hello, body) : this.#proven(frame.proof);
+    if (frame.type === 'welcome') return { type: 'accepted', hello: this.#remoteHello! };
+    const verdict = frame.type === 'hello' ? this.#onHello(frame.hello, body) : this.#onProof(frame.proof);
     if (!(verdict instanceof Promise)) return verdict;
     const refusal = (): Refusal => this.#refuse('unauthenticated', 'this node cannot compute the proof of the secret');
     return verdict.catch((cause: unknown) => ({ ...refusal(), cause }));
   }
 
-  #greeted(hello: Hello, body: Uint8Array): Verdict | Promise<Verdict> {
-    this.#theirs = hello;
+  #onHello(hello: Hello, body: Uint8Array): Verdict | Promise<Verdict> {
+    this.#remoteHello = hello;
     const { prover } = this.#self;
     const certificate = this.#certificate();
-    if (prover === null && certificate === null) this.believed = hello.id;
+    if (prover === null && certificate === null) this.claimedId = hello.id;
     const mismatch =
-      findForeigner({ version: PROTOCOL_VERSION, cluster: this.#self.cluster }, hello) ??
+      findIncompatibility({ version: PROTOCOL_VERSION, cluster: this.#self.cluster }, hello) ??
       findMismatch(this.#self, hello, this.#dialed) ??
-      findStranger(hello.id, certificate) ??
+      findCertificateMismatch(hello.id, certificate) ??
       compareSecrets(prover !== null, hello.nonce !== null);
     if (mismatch !== null) return this.#refuse(mismatch.reason, mismatch.detail);
     if (prover === null) return { type: 'accepted', hello };
     this.#expected = 'proof';
     if (this.#dialed !== null) {
-      this.#transcript = { dialer: this.#mine!, acceptor: body };
+      this.#transcript = { dialer: this.#localHello!, acceptor: body };
       return { type: 'continue', send: [] };
     }
-    this.#mine = this.#hello(hello.id);
-    this.#transcript = { dialer: body, acceptor: this.#mine };
-    return this.#prove(prover, 'acceptor', [this.#mine]);
+    this.#localHello = this.#hello(hello.id);
+    this.#transcript = { dialer: body, acceptor: this.#localHello };
+    return this.#prove(prover, 'acceptor', [this.#localHello]);
   }
 
-  async #proven(proof: Uint8Array): Promise<Verdict> {
+  async #onProof(proof: Uint8Array): Promise<Verdict> {
     const prover = this.#self.prover!;
     if (!(await prover.verify(this.#dialed === null ? 'dialer' : 'acceptor', this.#transcript!, proof))) {
       return this.#refuse(
@@ -147,7 +147,7 @@ export class Handshake {
         'its proof is wrong: it has another secret, or replays a recorded handshake',
       );
     }
-    if (this.#dialed === null) return { type: 'accepted', hello: this.#theirs! };
+    if (this.#dialed === null) return { type: 'accepted', hello: this.#remoteHello! };
     const verdict = await this.#prove(prover, 'dialer', []);
     this.#expected = 'welcome';
     this.offered = true;
@@ -178,29 +178,33 @@ export class Handshake {
   /**
    * A dialer is always sent the reason. An acceptor without a secret has already accepted, so it only sees a hang-up.
    */
-  #refuse(reason: RefusalReason, detail: string, aloud = this.#dialed === null || this.#self.prover !== null): Refusal {
-    return { type: 'refused', reason, detail, aloud };
+  #refuse(
+    reason: RefusalReason,
+    detail: string,
+    notifyPeer = this.#dialed === null || this.#self.prover !== null,
+  ): Refusal {
+    return { type: 'refused', reason, detail, notifyPeer };
   }
 }
 
 /** Compares the hello of the other side with this side's: why it must be refused, or `null`. */
-function findMismatch(mine: HandshakeSelf, theirs: Hello, dialed: NodeId | null): StreamRefusal | null {
-  if (mine.domain && theirs.domain && !isSameDomain(mine.domain, theirs.domain)) {
-    const found = `it is a pod of ${JSON.stringify(theirs.domain)}, and this is one of "${mine.domain}"`;
-    return { reason: 'unexpected-id', detail: `${found}; to move a set, restart all its pods` };
+function findMismatch(local: HandshakeSelf, remote: Hello, dialed: NodeId | null): StreamRefusal | null {
+  if (local.domain && remote.domain && !isSameDomain(local.domain, remote.domain)) {
+    const problem = `it is a pod of ${JSON.stringify(remote.domain)}, and this is one of "${local.domain}"`;
+    return { reason: 'unexpected-id', detail: `${problem}; to move a set, restart all its pods` };
   }
-  if (theirs.id === mine.id) return { reason: 'own-id', detail: `it has the id of this node, ${mine.id}` };
-  if (dialed !== null && theirs.id !== dialed) {
-    return { reason: 'unexpected-id', detail: `${dialed} was expected there, and ${theirs.id} answered` };
+  if (remote.id === local.id) return { reason: 'own-id', detail: `it has the id of this node, ${local.id}` };
+  if (dialed !== null && remote.id !== dialed) {
+    return { reason: 'unexpected-id', detail: `${dialed} was expected there, and ${remote.id} answered` };
   }
-  if (theirs.to !== mine.id) {
-    return { reason: 'unexpected-id', detail: `${theirs.id} expected ${theirs.to} here, and this is ${mine.id}` };
+  if (remote.to !== local.id) {
+    return { reason: 'unexpected-id', detail: `${remote.id} expected ${remote.to} here, and this is ${local.id}` };
   }
   return null;
 }
 
 /** Returns a refusal if the peer's certificate is invalid or does not name the claimed id; otherwise `null`. */
-export function findStranger(id: NodeId, certificate: PeerCertificate | null): StreamRefusal | null {
+export function findCertificateMismatch(id: NodeId, certificate: PeerCertificate | null): StreamRefusal | null {
   if (certificate === null) return null;
   if (certificate.problem !== null) return { reason: 'certificate', detail: certificate.problem };
   const { ids, hosts } = certificate.names;
@@ -217,8 +221,8 @@ export function namesNode({ ids, hosts }: CertificateNames, id: NodeId): boolean
   return [id, id.replace(CLIENT_SUFFIX, '')].some((name) => ids.includes(name) || hosts.includes(name.toLowerCase()));
 }
 
-function compareSecrets(mine: boolean, theirs: boolean): StreamRefusal | null {
-  if (mine === theirs) return null;
-  const detail = mine ? 'it has no secret, and this node has one' : 'it has a secret, and this node has none';
+function compareSecrets(local: boolean, remote: boolean): StreamRefusal | null {
+  if (local === remote) return null;
+  const detail = local ? 'it has no secret, and this node has one' : 'it has a secret, and this node has none';
   return { reason: 'unauthenticated', detail: `${detail}; give all nodes of the cluster the same secret` };
 }

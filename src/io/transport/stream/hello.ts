@@ -96,9 +96,10 @@ export function parseHandshakeFrame(body: Uint8Array): HandshakeFrame {
 
 function parseHello(fields: Record<string, unknown>): Hello {
   const { version, cluster, id, incarnation, to, maxFrameBytes, nonce, features = [], domain } = fields;
-  const named = isWhole(version) && isLabel(cluster) && isNodeId(id) && isLabel(incarnation) && isNodeId(to);
-  const proven = nonce === undefined || isBytes(nonce, NONCE_BYTES);
-  if (!named || !isWhole(maxFrameBytes) || !proven || !areFeatures(features)) {
+  const hasValidNames =
+    isPositiveInteger(version) && isLabel(cluster) && isNodeId(id) && isLabel(incarnation) && isNodeId(to);
+  const hasValidNonce = nonce === undefined || isBytes(nonce, NONCE_BYTES);
+  if (!hasValidNames || !isPositiveInteger(maxFrameBytes) || !hasValidNonce || !areFeatures(features)) {
     throw new MalformedError('a field of the hello is missing or invalid');
   }
   return {
@@ -115,12 +116,15 @@ function parseHello(fields: Record<string, unknown>): Hello {
 }
 
 /** Why the other side is refused when it has another version or cluster; otherwise `null`. */
-export function findForeigner(mine: Pick<Hello, 'version' | 'cluster'>, theirs: typeof mine): StreamRefusal | null {
-  if (theirs.version !== mine.version) {
-    return { reason: 'version', detail: `it speaks version ${theirs.version}, this node ${mine.version}` };
+export function findIncompatibility(
+  local: Pick<Hello, 'version' | 'cluster'>,
+  remote: typeof local,
+): StreamRefusal | null {
+  if (remote.version !== local.version) {
+    return { reason: 'version', detail: `it speaks version ${remote.version}, this node ${local.version}` };
   }
-  if (theirs.cluster !== mine.cluster) {
-    const names = `${JSON.stringify(theirs.cluster)}, this node to ${JSON.stringify(mine.cluster)}`;
+  if (remote.cluster !== local.cluster) {
+    const names = `${JSON.stringify(remote.cluster)}, this node to ${JSON.stringify(local.cluster)}`;
     return { reason: 'cluster', detail: `it belongs to cluster ${names}` };
   }
   return null;
@@ -141,7 +145,7 @@ function isLabel(value: unknown): value is string {
 }
 
 /** Whether an untrusted value is a positive safe integer. */
-export function isWhole(value: unknown): value is number {
+export function isPositiveInteger(value: unknown): value is number {
   return typeof value === 'number' && Number.isSafeInteger(value) && value > 0;
 }
 

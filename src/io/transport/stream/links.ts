@@ -6,33 +6,33 @@ import { systemClock } from '../../../base/core/system.js';
 import type { PeerProblem } from '../../../base/core/transport.js';
 import { onAbort, onDeadline } from '../../../base/waiting/index.js';
 import { Counters } from '../counters.js';
-import type { ByteStream, StreamEdge } from './byte-stream.js';
-import type { Inbound } from './channel-numbers.js';
+import type { ByteStream, StreamConnector } from './byte-stream.js';
+import type { InboundChannel } from './channel-numbers.js';
 import { Connection, type ConnectionOwner } from './connection.js';
 import { keepDialing } from './dialer.js';
-import { findStranger, type Verdict } from './handshake.js';
+import { findCertificateMismatch, type Verdict } from './handshake.js';
 import type { Hello } from './hello.js';
 import type { CheckedStreamOptions } from './options.js';
-import { keepsPresent, Peer, whileDialing } from './peer.js';
-import { needsRepair, problemOfDial, problemOfRefusal, SAME_ID } from './problem.js';
-import { Pulse } from './pulse.js';
+import { keepsCurrent, Peer, resolveDialRace } from './peer.js';
+import { isMisconfiguration, problemOfDial, problemOfRefusal, SAME_ID } from './problem.js';
+import { Ticker } from './ticker.js';
 import { ConnectionRefusedError } from './refusal.js';
-import { Told } from './told.js';
+import { LogThrottle } from './log-throttle.js';
 
 /**
  * How many pongs a new connection needs before it replaces a silent connection. By the second pong, a peer that was
  * only busy will also have answered on the old connection.
  */
-const ANSWERS = 2;
+const PONGS_TO_REPLACE = 2;
 
 /** The connect timeout, as a multiple of the last connect time, and its lower bound. */
-const PATIENCE = 4;
-const LEAST_PATIENCE_MS = 250;
+const CONNECT_TIMEOUT_FACTOR = 4;
+const MIN_CONNECT_TIMEOUT_MS = 250;
 
 /** Receives the events of {@link Links}. */
-export interface LinksUser {
+export interface LinksListener {
   /** Called with each incoming message. */
-  message(peer: Peer, channel: Inbound, body: Uint8Array): void;
+  message(peer: Peer, channel: InboundChannel, body: Uint8Array): void;
   /** Called when a peer connects or disconnects. */
   notify(id: NodeId, up: boolean): void;
 }
@@ -41,45 +41,45 @@ export interface LinksUser {
 export class Links implements ConnectionOwner {
   readonly peers = new Map<NodeId, Peer>();
   readonly refused = new Counters();
-  readonly pulse = new Pulse();
+  readonly ticker = new Ticker();
   readonly #options: CheckedStreamOptions;
-  readonly #edge: StreamEdge;
-  readonly #user: LinksUser;
-  readonly #told = new Told();
+  readonly #connector: StreamConnector;
+  readonly #listener: LinksListener;
+  readonly #logThrottle = new LogThrottle();
   readonly #connections = new Set<Connection>();
   /** Incoming connections that have not finished their handshake, the oldest first. */
-  readonly #strangers = new Set<Connection>();
+  readonly #unidentified = new Set<Connection>();
   /**
    * Peers that have gone silent. When any peer connects, the network may have recovered, so these are redialed at once.
    */
-  readonly #outOfReach = new Set<Peer>();
-  #accepted = 0;
+  readonly #silentPeers = new Set<Peer>();
+  #acceptedCount = 0;
   #closed = false;
   #stopPinging: Cancel | undefined;
 
-  constructor(options: CheckedStreamOptions, edge: StreamEdge, user: LinksUser) {
+  constructor(options: CheckedStreamOptions, connector: StreamConnector, listener: LinksListener) {
     this.#options = options;
-    this.#edge = edge;
-    this.#user = user;
+    this.#connector = connector;
+    this.#listener = listener;
     if (options.pingIntervalMs > 0) this.#pingRegularly(options.pingIntervalMs);
   }
 
   /** Accepts an incoming stream. */
   accept(stream: ByteStream): void {
-    const full = this.#accepted >= this.#options.maxConnections;
-    if (this.#closed || (full && !this.#makeRoom())) {
+    const full = this.#acceptedCount >= this.#options.maxConnections;
+    if (this.#closed || (full && !this.#evictUnidentified())) {
       stream.destroy();
-      const detail = `${this.#accepted} connections are open, which is the limit`;
+      const detail = `${this.#acceptedCount} connections are open, which is the limit`;
       this.#report(new ConnectionRefusedError('too-many-connections', stream.remote, detail), stream.host, true);
       return;
     }
-    this.#accepted++;
+    this.#acceptedCount++;
     const connection = new Connection(stream, null, this.#options, this);
     this.#connections.add(connection);
-    this.#strangers.add(connection);
+    this.#unidentified.add(connection);
     void connection.closed.then(() => {
-      this.#accepted--;
-      this.#strangers.delete(connection);
+      this.#acceptedCount--;
+      this.#unidentified.delete(connection);
     });
   }
 
@@ -88,10 +88,10 @@ export class Links implements ConnectionOwner {
    * one. Real peers identify themselves at once, so unidentified clients can lock a peer out only by opening
    * `maxConnections` connections while its hello is in flight.
    */
-  #makeRoom(): boolean {
-    const [oldest] = this.#strangers;
+  #evictUnidentified(): boolean {
+    const [oldest] = this.#unidentified;
     if (oldest === undefined) return false;
-    this.#strangers.delete(oldest);
+    this.#unidentified.delete(oldest);
     oldest.refuse('too-many-connections', 'its handshake was unfinished, and a newer connection took its place');
     oldest.destroy(); // even if it was already refused and is still closing
     return true;
@@ -120,7 +120,7 @@ export class Links implements ConnectionOwner {
     for (const peer of this.peers.values()) peer.dialing?.abort();
     const { closeGraceMs } = this.#options;
     await Promise.all(Array.from(this.#connections, (connection) => connection.close(closeGraceMs)));
-    this.pulse.stop();
+    this.ticker.stop();
   }
 
   // The ConnectionOwner methods, which connections call.
@@ -128,49 +128,49 @@ export class Links implements ConnectionOwner {
   connected(connection: Connection): void {
     const { dialed } = connection;
     if (dialed === null) return;
-    const stranger = findStranger(dialed, connection.certificate);
+    const mismatch = findCertificateMismatch(dialed, connection.certificate);
     const peer = this.peers.get(dialed);
-    if (peer?.attempt === connection && connection.answers === 0) peer.connectMs = performance.now() - peer.dialedAt;
-    if (stranger !== null) connection.refuse(stranger.reason, stranger.detail); // before sending any hello
-    else if (!peer?.connection || peer.hasMoved || connection.answers >= ANSWERS) {
+    if (peer?.attempt === connection && connection.pongCount === 0) peer.connectMs = performance.now() - peer.dialedAt;
+    if (mismatch !== null) connection.refuse(mismatch.reason, mismatch.detail); // before sending any hello
+    else if (!peer?.connection || peer.hasMoved || connection.pongCount >= PONGS_TO_REPLACE) {
       connection.sendControl(connection.handshake.start(dialed));
-    } else if (peer.connection.knowsPing) connection.ping();
-    else peer.connection.reached(); // the only sign of life from a peer without `ping`
+    } else if (peer.connection.supportsPing) connection.ping();
+    else peer.connection.markReachable(); // the only sign of life from a peer without `ping`
   }
 
   livenessChanged(connection: Connection): void {
     const peer = this.peers.get(connection.hello!.id);
     if (peer?.connection !== connection) return;
-    if (connection.isSilent) this.#outOfReach.add(peer);
-    else this.#outOfReach.delete(peer);
+    if (connection.isSilent) this.#silentPeers.add(peer);
+    else this.#silentPeers.delete(peer);
     this.#redial(peer);
   }
 
-  greeted(connection: Connection, body: Uint8Array): void {
+  handshakeFrame(connection: Connection, body: Uint8Array): void {
     const verdict = connection.handshake.receive(body);
-    if (verdict instanceof Promise) void verdict.then((later) => this.#carryOut(connection, later));
-    else this.#carryOut(connection, verdict);
+    if (verdict instanceof Promise) void verdict.then((result) => this.#applyVerdict(connection, result));
+    else this.#applyVerdict(connection, verdict);
   }
 
-  message(connection: Connection, channel: Inbound, body: Uint8Array): void {
-    this.#user.message(this.peers.get(connection.hello!.id)!, channel, body);
+  message(connection: Connection, channel: InboundChannel, body: Uint8Array): void {
+    this.#listener.message(this.peers.get(connection.hello!.id)!, channel, body);
   }
 
   ended(connection: Connection, refusal: ConnectionRefusedError | null): void {
     this.#connections.delete(connection);
     const problem = refusal && problemOfRefusal(refusal, connection.handshake.refusal);
-    const isStranger = connection.dialed === null && connection.hello === null;
+    const isUnidentified = connection.dialed === null && connection.hello === null;
     // Throttle by host if the id is unverified, so that forged ids cannot evict other entries.
-    const who = connection.dialed ?? connection.handshake.believed ?? connection.host;
-    if (refusal !== null) this.#report(refusal, who, isStranger || !needsRepair(problem));
-    if (connection.hello !== null) this.#lost(connection, connection.hello.id);
+    const source = connection.dialed ?? connection.handshake.claimedId ?? connection.host;
+    if (refusal !== null) this.#report(refusal, source, isUnidentified || !isMisconfiguration(problem));
+    if (connection.hello !== null) this.#onLost(connection, connection.hello.id);
     else if (connection.dialed !== null) this.#attemptFailed(connection, connection.dialed);
-    this.#noteProblem(connection, problem);
+    this.#recordProblem(connection, problem);
   }
 
   /** Records a disconnected peer's latest problem, whichever side dialed. */
-  #noteProblem({ hello, dialed, handshake }: Connection, problem: PeerProblem | null): void {
-    const peer = this.peers.get(hello?.id ?? dialed ?? handshake.believed ?? '');
+  #recordProblem({ hello, dialed, handshake }: Connection, problem: PeerProblem | null): void {
+    const peer = this.peers.get(hello?.id ?? dialed ?? handshake.claimedId ?? '');
     if (peer?.connection === null && problem !== null) peer.problem = problem;
   }
 
@@ -183,32 +183,33 @@ export class Links implements ConnectionOwner {
 
   // Connection lifecycle.
 
-  #lost(connection: Connection, id: NodeId): void {
+  #onLost(connection: Connection, id: NodeId): void {
     const peer = this.peers.get(id);
     if (peer?.connection !== connection) return;
     peer.connection = null;
-    this.#user.notify(id, false);
-    this.#tend(peer);
+    this.#listener.notify(id, false);
+    this.#reconcile(peer);
   }
 
   #attemptFailed(connection: Connection, id: NodeId): void {
     const peer = this.peers.get(id);
     if (peer?.attempt !== connection) return;
     peer.attempt = null;
-    const held = peer.held;
-    peer.held = null;
-    if (held !== null && !held.connection.ended && !this.#closed) this.#adopt(peer, held.connection, held.hello);
+    const standby = peer.standby;
+    peer.standby = null;
+    if (standby !== null && !standby.connection.ended && !this.#closed)
+      this.#adopt(peer, standby.connection, standby.hello);
   }
 
   #redial(peer: Peer): void {
     peer.dialing?.abort();
     peer.dialing = null;
-    this.#tend(peer);
+    this.#reconcile(peer);
   }
 
   /** Dials a disconnected peer that has an address, and removes a peer that has neither an address nor a connection. */
-  #tend(peer: Peer): void {
-    if (peer.isReached || this.#closed) return;
+  #reconcile(peer: Peer): void {
+    if (peer.isResponsive || this.#closed) return;
     if (peer.address === null) {
       if (peer.connection === null && this.peers.get(peer.id) === peer) this.peers.delete(peer.id);
       return;
@@ -219,45 +220,46 @@ export class Links implements ConnectionOwner {
     void keepDialing(() => this.#dial(peer, dialing.signal), this.#options, dialing.signal).then(() => {
       if (peer.dialing !== dialing) return;
       peer.dialing = null;
-      this.#tend(peer);
+      this.#reconcile(peer);
     });
   }
 
   /** One attempt of `keepDialing`: dials, and waits until the connection closes. */
   async #dial(peer: Peer, signal: AbortSignal): Promise<'again' | 'stop'> {
-    if (peer.isReached || peer.address === null) return 'stop';
+    if (peer.isResponsive || peer.address === null) return 'stop';
     peer.dialedAt = performance.now();
     const startedAt = peer.dialedAt;
     const stream = this.#beginDial(peer.address, peer.id);
     const connection = new Connection(stream, peer.id, this.#options, this);
     peer.attempt = connection;
     this.#connections.add(connection);
-    const patienceMs = this.#patienceWith(peer);
-    const bePatient = onDeadline(systemClock, patienceMs, () => {
-      if (stream.isUnanswered === true) connection.refuse('handshake-timeout', `no answer within ${patienceMs} ms`);
+    const connectTimeoutMs = this.#connectTimeoutFor(peer);
+    const cancelTimeout = onDeadline(systemClock, connectTimeoutMs, () => {
+      if (stream.isUnanswered === true)
+        connection.refuse('handshake-timeout', `no answer within ${connectTimeoutMs} ms`);
     });
     await untilClosed(connection, signal);
-    bePatient();
-    if (!signal.aborted && !connection.wasConnected) this.#unreachable(peer, connection.error);
-    if (peer.isReached) return 'stop';
+    cancelTimeout();
+    if (!signal.aborted && !connection.wasConnected) this.#onUnreachable(peer, connection.error);
+    if (peer.isResponsive) return 'stop';
     const why = connection.error === null ? '' : ` (${reasonOf(connection.error)})`;
-    const where = `cannot connect to ${connection.remote}${why}; retrying`;
-    const error = new QuorateError('dial-failed', where, { cause: connection.error ?? undefined });
+    const message = `cannot connect to ${connection.remote}${why}; retrying`;
+    const error = new QuorateError('dial-failed', message, { cause: connection.error ?? undefined });
     if (connection.error !== null && !signal.aborted) {
-      this.#noteProblem(connection, problemOfDial(connection.error, peer.address));
-      this.#tell(error, peer.id, error.code, true);
+      this.#recordProblem(connection, problemOfDial(connection.error, peer.address));
+      this.#reportOnce(error, peer.id, error.code, true);
     }
-    if (performance.now() - startedAt >= Math.min(patienceMs, this.#options.reconnectMaxMs)) return 'again';
+    if (performance.now() - startedAt >= Math.min(connectTimeoutMs, this.#options.reconnectMaxMs)) return 'again';
     throw error;
   }
 
   /** Reports a dial that throws synchronously. No stream exists to report it, and retries will fail too. */
   #beginDial(address: string, id: NodeId): ByteStream {
     try {
-      return this.#edge.dial(address, id);
+      return this.#connector.dial(address, id);
     } catch (cause) {
       const error = new QuorateError('dial-failed', `cannot dial ${id} (${reasonOf(cause)}); retrying`, { cause });
-      this.#tell(error, id, error.code, false);
+      this.#reportOnce(error, id, error.code, false);
       throw error;
     }
   }
@@ -266,24 +268,27 @@ export class Links implements ConnectionOwner {
    * The connect timeout for a peer. TCP waits a second before it resends a SYN, so after an outage a nearby peer is
    * reached sooner by redialing.
    */
-  #patienceWith({ connectMs }: Peer): number {
+  #connectTimeoutFor({ connectMs }: Peer): number {
     const { handshakeTimeoutMs } = this.#options;
     if (connectMs === null) return handshakeTimeoutMs;
-    return Math.min(handshakeTimeoutMs, Math.max(LEAST_PATIENCE_MS, Math.ceil(PATIENCE * connectMs)));
+    return Math.min(
+      handshakeTimeoutMs,
+      Math.max(MIN_CONNECT_TIMEOUT_MS, Math.ceil(CONNECT_TIMEOUT_FACTOR * connectMs)),
+    );
   }
 
   /** A silent peer without `ping` support is judged by whether its machine answers a new dial. */
-  #unreachable({ connection }: Peer, error: (Error & { readonly code?: string }) | null): void {
-    if (connection === null || connection.knowsPing) return;
-    if (error?.code === 'ECONNREFUSED') connection.reached();
+  #onUnreachable({ connection }: Peer, error: (Error & { readonly code?: string }) | null): void {
+    if (connection === null || connection.supportsPing) return;
+    if (error?.code === 'ECONNREFUSED') connection.markReachable();
     else connection.refuse('silent', 'it is silent, and cannot be reached again');
   }
 
-  #carryOut(connection: Connection, verdict: Verdict): void {
+  #applyVerdict(connection: Connection, verdict: Verdict): void {
     if (connection.ended) return; // closed while a proof was being computed
     if (verdict.type === 'continue') for (const body of verdict.send) connection.sendControl(body);
     else if (verdict.type === 'accepted') this.#decide(connection, verdict.hello);
-    else if (verdict.aloud) connection.refuseAloud(verdict.reason, verdict.detail);
+    else if (verdict.notifyPeer) connection.refuseAndNotify(verdict.reason, verdict.detail);
     else connection.refuse(verdict.reason, verdict.detail, verdict.cause);
   }
 
@@ -292,40 +297,40 @@ export class Links implements ConnectionOwner {
    */
   #decide(connection: Connection, hello: Hello): void {
     const peer = this.peers.get(hello.id) ?? new Peer(hello.id);
-    if (peer.connection !== null && this.#keepsPresent(peer.connection, connection, hello)) {
+    if (peer.connection !== null && this.#keepsCurrent(peer.connection, connection, hello)) {
       this.#refuseDuplicate(connection);
     } else if (peer.attempt === null || peer.attempt === connection) {
       this.#adopt(peer, connection, hello);
-    } else if (whileDialing(this.#options.id, peer.id, peer.attempt.handshake.offered) === 'take') {
+    } else if (resolveDialRace(this.#options.id, peer.id, peer.attempt.handshake.offered) === 'take') {
       this.#adopt(peer, connection, hello);
     } else {
-      if (peer.held !== null) this.#refuseDuplicate(peer.held.connection);
-      peer.held = { connection, hello };
+      if (peer.standby !== null) this.#refuseDuplicate(peer.standby.connection);
+      peer.standby = { connection, hello };
     }
   }
 
   /** Makes this the peer's connection, and closes all other connections and attempts for that peer. */
   #adopt(peer: Peer, connection: Connection, hello: Hello): void {
-    const { attempt, held, connection: present } = peer;
+    const { attempt, standby, connection: current } = peer;
     peer.attempt = null;
-    peer.held = null;
+    peer.standby = null;
     peer.connection = null;
     if (attempt !== connection) attempt?.destroy();
-    if (held !== null && held.connection !== connection) this.#refuseDuplicate(held.connection);
-    if (present !== null) this.#user.notify(peer.id, false); // messages in flight on the old connection are lost
-    present?.destroy();
+    if (standby !== null && standby.connection !== connection) this.#refuseDuplicate(standby.connection);
+    if (current !== null) this.#listener.notify(peer.id, false); // messages in flight on the old connection are lost
+    current?.destroy();
     this.peers.set(peer.id, peer);
-    this.#strangers.delete(connection);
+    this.#unidentified.delete(connection);
     peer.connection = connection;
     peer.features = hello.features;
     const isNewClash = peer.connectedAs(hello.incarnation, performance.now());
     peer.hasMoved = false;
     connection.open(hello, performance.now());
     if (connection.dialed === null) connection.sendControl(connection.handshake.acceptance());
-    this.#told.connected(hello.id);
-    this.#told.connected(connection.host);
-    this.#user.notify(peer.id, true);
-    this.#networkIsBack(peer);
+    this.#logThrottle.connected(hello.id);
+    this.#logThrottle.connected(connection.host);
+    this.#listener.notify(peer.id, true);
+    this.#redialSilentPeers(peer);
     // `ready()` reports the clash for a peer with an address. No call waits for a client, so report its clash here.
     if (isNewClash && peer.address === null)
       this.#options.reportProblem(
@@ -335,20 +340,20 @@ export class Links implements ConnectionOwner {
   }
 
   /** Redials each silent peer once per outage, so that other peers reconnecting does not increase the dial rate. */
-  #networkIsBack(reached: Peer): void {
-    this.#outOfReach.delete(reached);
-    for (const peer of this.#outOfReach) {
-      this.#outOfReach.delete(peer);
+  #redialSilentPeers(reached: Peer): void {
+    this.#silentPeers.delete(reached);
+    for (const peer of this.#silentPeers) {
+      this.#silentPeers.delete(peer);
       if (peer.attempt?.wasConnected !== true) this.#redial(peer);
     }
   }
 
-  #keepsPresent(present: Connection, next: Connection, hello: Hello): boolean {
+  #keepsCurrent(current: Connection, next: Connection, hello: Hello): boolean {
     const dialerOf = ({ dialed }: Connection): NodeId => (dialed === null ? hello.id : this.#options.id);
-    return keepsPresent(
-      { dialer: dialerOf(present), incarnation: present.hello!.incarnation },
+    return keepsCurrent(
+      { dialer: dialerOf(current), incarnation: current.hello!.incarnation },
       { dialer: dialerOf(next), incarnation: hello.incarnation },
-      performance.now() - present.openedAt,
+      performance.now() - current.openedAt,
       this.#options.handshakeTimeoutMs,
     );
   }
@@ -356,18 +361,18 @@ export class Links implements ConnectionOwner {
   /** Sends the reason only to a dialer. An acceptor without a secret has already accepted, and only sees a hang-up. */
   #refuseDuplicate(connection: Connection): void {
     const detail = 'both sides dialed at once, and the other connection is kept';
-    if (connection.dialed === null) connection.refuseAloud('duplicate', detail);
+    if (connection.dialed === null) connection.refuseAndNotify('duplicate', detail);
     else connection.refuse('duplicate', detail);
   }
 
-  #report(refusal: ConnectionRefusedError, who: string, isExpected: boolean): void {
+  #report(refusal: ConnectionRefusedError, source: string, isExpected: boolean): void {
     this.refused.add(refusal.reason);
-    if (refusal.reason !== 'duplicate') this.#tell(refusal, who, refusal.reason, isExpected);
+    if (refusal.reason !== 'duplicate') this.#reportOnce(refusal, source, refusal.reason, isExpected);
   }
 
   /** Reports each problem once per peer, so that a peer that keeps redialing does not flood the log. */
-  #tell(error: QuorateError, who: string, reason: string, isExpected: boolean): void {
-    if (this.#told.isNews(who, reason)) this.#options.reportProblem(error, isExpected);
+  #reportOnce(error: QuorateError, source: string, reason: string, isExpected: boolean): void {
+    if (this.#logThrottle.shouldReport(source, reason)) this.#options.reportProblem(error, isExpected);
   }
 }
 

@@ -1,13 +1,13 @@
-import { BEAT_MS, type Beating, type Pulse } from './pulse.js';
+import { TICK_MS, type TickListener, type Ticker } from './ticker.js';
 
 /** The ticks without incoming data before the peer is pinged, and before it counts as silent. */
-const ASK_BEATS = 2;
-const SILENT_BEATS = 4;
+const PING_TICKS = 2;
+const SILENT_TICKS = 4;
 
 /** The callbacks of the connection that a {@link Liveness} monitors. */
-export interface LivenessUser {
+export interface LivenessListener {
   /** Sends a ping, which requests a reply, or else a plain keep-alive. */
-  sayAlive(isPing: boolean): void;
+  sendKeepAlive(isPing: boolean): void;
   /** Called when `isSilent` changes. */
   changed(): void;
   /** Called when the silence timeout expires. */
@@ -21,32 +21,32 @@ export interface LivenessUser {
  * Peers on the first version do not answer pings, and may simply have nothing to send. They count as silent later, and
  * are never reported as lost.
  */
-export class Liveness implements Beating {
-  readonly #pulse: Pulse;
-  readonly #knowsPing: boolean;
-  readonly #timeoutBeats: number;
-  readonly #user: LivenessUser;
+export class Liveness implements TickListener {
+  readonly #ticker: Ticker;
+  readonly #supportsPing: boolean;
+  readonly #timeoutTicks: number;
+  readonly #listener: LivenessListener;
   /** The ticks since the oldest unanswered send; `null` if data has arrived since the last send. */
-  #silence: number | null = null;
+  #unansweredTicks: number | null = null;
   /** Whether a keep-alive was sent since the last tick. */
-  #said = false;
+  #sentKeepAlive = false;
 
-  constructor(pulse: Pulse, knowsPing: boolean, timeoutMs: number, user: LivenessUser) {
-    this.#pulse = pulse;
-    this.#knowsPing = knowsPing;
-    this.#timeoutBeats = Math.ceil(timeoutMs / BEAT_MS);
-    this.#user = user;
+  constructor(ticker: Ticker, supportsPing: boolean, timeoutMs: number, listener: LivenessListener) {
+    this.#ticker = ticker;
+    this.#supportsPing = supportsPing;
+    this.#timeoutTicks = Math.ceil(timeoutMs / TICK_MS);
+    this.#listener = listener;
   }
 
   get isSilent(): boolean {
-    return this.#silence !== null && this.#silence >= this.#silentBeats;
+    return this.#unansweredTicks !== null && this.#unansweredTicks >= this.#silentTicks;
   }
 
   /** Records that data was sent. */
   sent(): void {
-    if (this.#silence !== null) return;
-    this.#silence = 0;
-    this.#pulse.add(this);
+    if (this.#unansweredTicks !== null) return;
+    this.#unansweredTicks = 0;
+    this.#ticker.add(this);
   }
 
   /**
@@ -54,40 +54,41 @@ export class Liveness implements Beating {
    *
    * @param isMidFrame - whether it ends inside a frame, which may be delaying the peer's ping
    */
-  received(isPart: boolean): void {
+  received(isMidFrame: boolean): void {
     const wasSilent = this.isSilent;
-    this.#silence = null;
-    if (isPart && !this.#said && this.#knowsPing) {
-      this.#said = true;
-      this.#user.sayAlive(false);
-      this.#pulse.add(this);
+    this.#unansweredTicks = null;
+    if (isMidFrame && !this.#sentKeepAlive && this.#supportsPing) {
+      this.#sentKeepAlive = true;
+      this.#listener.sendKeepAlive(false);
+      this.#ticker.add(this);
     }
-    if (wasSilent) this.#user.changed();
+    if (wasSilent) this.#listener.changed();
   }
 
   /** Pings the peer, to check a connection that may be idle. */
-  ask(): void {
-    if (!this.#knowsPing) return;
-    this.#user.sayAlive(true);
+  ping(): void {
+    if (!this.#supportsPing) return;
+    this.#listener.sendKeepAlive(true);
     this.sent();
   }
 
   /** Stops monitoring. */
   end(): void {
-    this.#silence = null;
+    this.#unansweredTicks = null;
   }
 
-  beat(): boolean {
-    this.#said = false;
-    if (this.#silence === null) return false;
-    this.#silence++;
-    if (this.#silence === ASK_BEATS && this.#knowsPing) this.#user.sayAlive(true);
-    if (this.#silence === this.#silentBeats) this.#user.changed();
-    if (this.#silence === this.#timeoutBeats && this.#knowsPing) this.#user.lost(this.#silence * BEAT_MS);
+  tick(): boolean {
+    this.#sentKeepAlive = false;
+    if (this.#unansweredTicks === null) return false;
+    this.#unansweredTicks++;
+    if (this.#unansweredTicks === PING_TICKS && this.#supportsPing) this.#listener.sendKeepAlive(true);
+    if (this.#unansweredTicks === this.#silentTicks) this.#listener.changed();
+    if (this.#unansweredTicks === this.#timeoutTicks && this.#supportsPing)
+      this.#listener.lost(this.#unansweredTicks * TICK_MS);
     return true;
   }
 
-  get #silentBeats(): number {
-    return this.#knowsPing ? SILENT_BEATS : this.#timeoutBeats;
+  get #silentTicks(): number {
+    return this.#supportsPing ? SILENT_TICKS : this.#timeoutTicks;
   }
 }

@@ -3,12 +3,12 @@ import { checkNodeId, type NodeId } from '../../../base/core/node-id.js';
 import { checkOptionKeys } from '../../../base/core/options.js';
 import { systemClock } from '../../../base/core/system.js';
 import type { Channel, ChannelOptions, DropReason, Transport, TransportStatus } from '../../../base/core/transport.js';
-import { checkSignal, WaitingCalls, whileHeld } from '../../../base/waiting/index.js';
+import { checkSignal, WaitingCalls, holdProcessUntil } from '../../../base/waiting/index.js';
 import { Channels } from '../channels.js';
 import type { Port, PortHost } from '../port.js';
-import type { StreamEdge } from './byte-stream.js';
-import { ChannelNumbers, NumberedPort, type Inbound } from './channel-numbers.js';
-import { Links, type LinksUser } from './links.js';
+import type { StreamConnector } from './byte-stream.js';
+import { ChannelNumbers, NumberedPort, type InboundChannel } from './channel-numbers.js';
+import { Links, type LinksListener } from './links.js';
 import type { CheckedStreamOptions } from './options.js';
 import type { Peer } from './peer.js';
 
@@ -25,24 +25,24 @@ export interface StreamTransport extends Transport {
 }
 
 /** A node's stream transport: routes messages between its channels and its peer connections. */
-export class StreamNode implements StreamTransport, PortHost, LinksUser {
+export class StreamNode implements StreamTransport, PortHost, LinksListener {
   readonly id: NodeId;
   readonly address: string | null;
   readonly channels: Channels<NumberedPort>;
   readonly #numbers = new ChannelNumbers();
-  readonly #edge: StreamEdge;
+  readonly #connector: StreamConnector;
   readonly #links: Links;
   readonly #waiters = new WaitingCalls();
   #closing: Promise<void> | null = null;
 
-  constructor(options: CheckedStreamOptions, edge: StreamEdge) {
+  constructor(options: CheckedStreamOptions, connector: StreamConnector) {
     this.id = options.id;
-    this.address = edge.address;
-    this.#edge = edge;
-    this.#links = new Links(options, edge, this);
+    this.address = connector.address;
+    this.#connector = connector;
+    this.#links = new Links(options, connector, this);
     const supports = { ordered: true, maxBytes: options.maxFrameBytes - 1 };
     this.channels = new Channels(this.#links.refused, (name) => new NumberedPort(name, supports, this, options));
-    edge.listen(
+    connector.listen(
       (stream) => this.#links.accept(stream),
       (error) => {
         this.#links.refused.add('accept-failed'); // e.g. too many open files; the server keeps listening
@@ -60,7 +60,7 @@ export class StreamNode implements StreamTransport, PortHost, LinksUser {
 
   setAddress(id: NodeId, address: string | null): void {
     checkNodeId('id', id);
-    const target = address === null ? null : this.#edge.checkAddress('address', address);
+    const target = address === null ? null : this.#connector.checkAddress('address', address);
     if (this.#closing === null && id !== this.id) this.#links.setTarget(id, target);
   }
 
@@ -82,7 +82,7 @@ export class StreamNode implements StreamTransport, PortHost, LinksUser {
   }
 
   close(): Promise<void> {
-    this.#closing ??= whileHeld(systemClock, this.#close());
+    this.#closing ??= holdProcessUntil(systemClock, this.#close());
     return this.#closing;
   }
 
@@ -116,7 +116,7 @@ export class StreamNode implements StreamTransport, PortHost, LinksUser {
 
   // The LinksListener methods.
 
-  message(peer: Peer, inbound: Inbound, body: Uint8Array): void {
+  message(peer: Peer, inbound: InboundChannel, body: Uint8Array): void {
     const port = inbound.port?.hasListener === true ? inbound.port : this.channels.listening(inbound.name);
     inbound.port = port;
     if (port === null) return;
@@ -139,7 +139,7 @@ export class StreamNode implements StreamTransport, PortHost, LinksUser {
 
   async #close(): Promise<void> {
     await Promise.resolve(); // yield, so that `#closing` is set before any listener runs
-    const unbound = this.#edge.close();
+    const unbound = this.#connector.close();
     await this.#links.close();
     this.#waiters.rejectAll(new ClosedError('the transport'));
     await unbound;

@@ -3,10 +3,10 @@ import { InvalidOptionError, type QuorateError } from '../../../base/core/errors
 import { checkNodeId, type NodeId } from '../../../base/core/node-id.js';
 import { checkNumber, checkOptions, defaultUpTo } from '../../../base/core/options.js';
 import type { ReportOptions } from '../../../base/core/report.js';
-import { systemLabel } from '../../../base/core/system.js';
+import { systemRandomId } from '../../../base/core/system.js';
 import type { Codecs } from '../codec-port.js';
 import { checkAddresses, checkCodecs, checkConnectionReports, type Reports } from '../options.js';
-import type { StreamEdge } from './byte-stream.js';
+import type { StreamConnector } from './byte-stream.js';
 import { MAX_LABEL_LENGTH } from './hello.js';
 import { createProver, type Prover, type Secret } from './prover.js';
 
@@ -125,7 +125,8 @@ export const STREAM_KEYS = `id cluster addresses incarnation codec codecs maxFra
   onConnectionProblem onRefused onError log`;
 
 /** Validated {@link StreamTransportOptions}, with defaults filled in. */
-export interface CheckedStreamOptions extends Codecs, Reports, Required<Pick<StreamTransportOptions, Plain>> {
+export interface CheckedStreamOptions
+  extends Codecs, Reports, Required<Pick<StreamTransportOptions, PassThroughOption>> {
   readonly addresses: ReadonlyMap<NodeId, string>;
   readonly prover: Prover | null;
   /** The DNS domain, if this node is a pod of a StatefulSet. */
@@ -133,14 +134,18 @@ export interface CheckedStreamOptions extends Codecs, Reports, Required<Pick<Str
 }
 
 /** The options whose type is unchanged by validation. */
-type Plain = 'id' | 'cluster' | 'incarnation' | Extract<keyof StreamTransportOptions, `max${string}` | `${string}Ms`>;
+type PassThroughOption =
+  | 'id'
+  | 'cluster'
+  | 'incarnation'
+  | Extract<keyof StreamTransportOptions, `max${string}` | `${string}Ms`>;
 
 const LONGEST_TIMER_MS = 0x7fff_ffff;
 
 /** @throws InvalidOptionError */
 export function checkStreamOptions(
   options: StreamTransportOptions,
-  checkAddress: StreamEdge['checkAddress'],
+  checkAddress: StreamConnector['checkAddress'],
   pingIntervalMs = 0,
 ): CheckedStreamOptions {
   checkOptions('options', options, 'an object with an id and a cluster');
@@ -151,7 +156,7 @@ export function checkStreamOptions(
     id: checkNodeId('id', options.id),
     cluster: checkLabel('cluster', options.cluster),
     addresses: checkAddresses(options.id, options.addresses, checkAddress),
-    incarnation: checkLabel('incarnation', options.incarnation ?? systemLabel()),
+    incarnation: checkLabel('incarnation', options.incarnation ?? systemRandomId()),
     ...checkCodecs(options),
     maxFrameBytes,
     // Must hold one maximum-size frame, plus its length prefix and channel name.
@@ -159,19 +164,19 @@ export function checkStreamOptions(
       min: maxFrameBytes + 256,
     }),
     maxConnections: checkNumber('maxConnections', options.maxConnections ?? 1024, { min: 1 }),
-    handshakeTimeoutMs: milliseconds('handshakeTimeoutMs', options.handshakeTimeoutMs ?? 2000, 1),
-    reconnectMinMs: milliseconds('reconnectMinMs', reconnectMinMs, 1),
-    reconnectMaxMs: milliseconds('reconnectMaxMs', reconnectMaxMs, reconnectMinMs),
-    silenceTimeoutMs: milliseconds('silenceTimeoutMs', options.silenceTimeoutMs ?? 5000, 1000),
-    pingIntervalMs: milliseconds('pingIntervalMs', options.pingIntervalMs ?? pingIntervalMs, 0),
-    closeGraceMs: milliseconds('closeGraceMs', options.closeGraceMs ?? 200, 0),
+    handshakeTimeoutMs: checkMilliseconds('handshakeTimeoutMs', options.handshakeTimeoutMs ?? 2000, 1),
+    reconnectMinMs: checkMilliseconds('reconnectMinMs', reconnectMinMs, 1),
+    reconnectMaxMs: checkMilliseconds('reconnectMaxMs', reconnectMaxMs, reconnectMinMs),
+    silenceTimeoutMs: checkMilliseconds('silenceTimeoutMs', options.silenceTimeoutMs ?? 5000, 1000),
+    pingIntervalMs: checkMilliseconds('pingIntervalMs', options.pingIntervalMs ?? pingIntervalMs, 0),
+    closeGraceMs: checkMilliseconds('closeGraceMs', options.closeGraceMs ?? 200, 0),
     prover: createProver(options.secret),
     ...checkConnectionReports(options),
   };
 }
 
 /** Validates a timer duration in whole milliseconds. @throws InvalidOptionError */
-export function milliseconds(name: string, value: number, min: number): number {
+export function checkMilliseconds(name: string, value: number, min: number): number {
   return checkNumber(name, value, { min, max: LONGEST_TIMER_MS });
 }
 

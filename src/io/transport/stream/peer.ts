@@ -7,7 +7,7 @@ import { SAME_ID } from './problem.js';
 /**
  * How long an id clash stays reported. Two processes with the same id replace each other's connection within this time.
  */
-const RIVALRY_MS = 10_000;
+const ID_CLASH_MS = 10_000;
 
 /** The transport's state for one peer: at most one open connection, and any attempts to open one. */
 export class Peer {
@@ -27,16 +27,16 @@ export class Peer {
   /** The connection that this side is dialing and that is not open yet. */
   attempt: Connection | null = null;
   /** An incoming connection that waits for the outcome of `attempt`. */
-  held: { readonly connection: Connection; readonly hello: Hello } | null = null;
+  standby: { readonly connection: Connection; readonly hello: Hello } | null = null;
   /** The features that the peer announced when it last connected; `null` if it never connected. */
   features: readonly string[] | null = null;
   /** The latest problem while the peer was disconnected. */
   problem: PeerProblem | null = null;
   /** The incarnation that connected last, and the incarnation that it replaced. */
-  #run: string | null = null;
-  #formerRun: string | null = null;
+  #incarnation: string | null = null;
+  #previousIncarnation: string | null = null;
   /** When a replaced incarnation last reconnected, in monotonic milliseconds. */
-  #rivalryAt = Number.NEGATIVE_INFINITY;
+  #clashAt = Number.NEGATIVE_INFINITY;
   sent = 0;
   received = 0;
   dropped = 0;
@@ -48,7 +48,7 @@ export class Peer {
   }
 
   /** Whether the peer is connected and not silent. */
-  get isReached(): boolean {
+  get isResponsive(): boolean {
     return this.connection !== null && !this.connection.isSilent;
   }
 
@@ -56,19 +56,19 @@ export class Peer {
    * Records the incarnation that connected. If a replaced incarnation returns, two processes share the id. Returns
    * whether such a clash has just begun.
    */
-  connectedAs(run: string, now: number): boolean {
+  connectedAs(incarnation: string, now: number): boolean {
     this.problem = null;
-    if (run === this.#run) return false;
-    const isNewClash = run === this.#formerRun && now - this.#rivalryAt >= RIVALRY_MS;
-    if (run === this.#formerRun) this.#rivalryAt = now;
-    this.#formerRun = this.#run;
-    this.#run = run;
+    if (incarnation === this.#incarnation) return false;
+    const isNewClash = incarnation === this.#previousIncarnation && now - this.#clashAt >= ID_CLASH_MS;
+    if (incarnation === this.#previousIncarnation) this.#clashAt = now;
+    this.#previousIncarnation = this.#incarnation;
+    this.#incarnation = incarnation;
     return isNewClash;
   }
 
   /** @param now - monotonic milliseconds */
   status(now: number): PeerStatus {
-    const problem = now - this.#rivalryAt < RIVALRY_MS ? SAME_ID : this.problem;
+    const problem = now - this.#clashAt < ID_CLASH_MS ? SAME_ID : this.problem;
     return {
       id: this.id,
       address: this.address,
@@ -86,7 +86,7 @@ export class Peer {
 }
 
 /** One of two competing connections between the same pair of nodes. */
-export interface Rival {
+export interface CompetingConnection {
   /** The node that dialed the connection. */
   readonly dialer: NodeId;
   /** The peer's incarnation on this connection. */
@@ -101,9 +101,15 @@ export interface Rival {
  * @param ageMs - how long the current connection has been open
  * @param windowMs - the maximum age at which the dials count as simultaneous: the longest that a dial can take
  */
-export function keepsPresent(present: Rival, next: Rival, ageMs: number, windowMs: number): boolean {
-  const atOnce = present.dialer !== next.dialer && present.incarnation === next.incarnation && ageMs <= windowMs;
-  return atOnce && present.dialer < next.dialer;
+export function keepsCurrent(
+  current: CompetingConnection,
+  next: CompetingConnection,
+  ageMs: number,
+  windowMs: number,
+): boolean {
+  const isSimultaneous =
+    current.dialer !== next.dialer && current.incarnation === next.incarnation && ageMs <= windowMs;
+  return isSimultaneous && current.dialer < next.dialer;
 }
 
 /**
@@ -113,6 +119,6 @@ export function keepsPresent(present: Rival, next: Rival, ageMs: number, windowM
  * - `wait`: the peer may already have accepted our connection, which wins because our id is smaller.
  * - `take`: the peer has the smaller id, or cannot have accepted our connection yet, so abandoning it is harmless.
  */
-export function whileDialing(own: NodeId, peer: NodeId, offered: boolean): 'wait' | 'take' {
-  return own < peer && offered ? 'wait' : 'take';
+export function resolveDialRace(localId: NodeId, peer: NodeId, offered: boolean): 'wait' | 'take' {
+  return localId < peer && offered ? 'wait' : 'take';
 }

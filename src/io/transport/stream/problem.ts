@@ -59,17 +59,20 @@ export function problemOfDial(error: Error & { readonly code?: string }, address
  *
  * @param peerReason - the reason that the peer sent, if it refused this node
  */
-export function problemOfRefusal({ reason, detail }: ConnectionRefusedError, given: string | null): PeerProblem | null {
-  if ((given ?? reason) === 'duplicate') return null;
-  const [kind, meaning] = REFUSALS.get(given ?? reason) ?? ['refused', detail];
-  return problem(kind, given === null ? detail : meaning);
+export function problemOfRefusal(
+  { reason, detail }: ConnectionRefusedError,
+  peerReason: string | null,
+): PeerProblem | null {
+  if ((peerReason ?? reason) === 'duplicate') return null;
+  const [kind, meaning] = REFUSALS.get(peerReason ?? reason) ?? ['refused', detail];
+  return problem(kind, peerReason === null ? detail : meaning);
 }
 
 /**
  * Whether a problem indicates a misconfiguration. A peer that is silent or at its connection limit may recover by
  * itself.
  */
-export function needsRepair(problem: PeerProblem | null): boolean {
+export function isMisconfiguration(problem: PeerProblem | null): boolean {
   return problem !== null && problem.reason !== 'no-answer' && problem.reason !== 'refused';
 }
 

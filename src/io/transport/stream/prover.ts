@@ -1,6 +1,6 @@
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { encoder } from '../../../base/core/utf8.js';
-import { checkSecrets, otherForms } from '../secrets.js';
+import { checkSecrets, secretVariants } from '../secrets.js';
 
 /** The side of a connection that a proof is for. A proof for one side is not valid for the other. */
 export type Role = 'dialer' | 'acceptor';
@@ -37,12 +37,12 @@ export function createProver(option: Secret | readonly Secret[] | undefined): Pr
   const subtle = platformCrypto();
   const importer = (secrets: readonly Uint8Array<ArrayBuffer>[]): (() => Promise<CryptoKey[]>) => {
     let imported: Promise<CryptoKey[]> | null = null;
-    const one = (bytes: Uint8Array<ArrayBuffer>): Promise<CryptoKey> =>
+    const importKey = (bytes: Uint8Array<ArrayBuffer>): Promise<CryptoKey> =>
       subtle.importKey('raw', bytes, HMAC, false, ['sign', 'verify']);
-    return () => (imported ??= Promise.all(secrets.map(one)));
+    return () => (imported ??= Promise.all(secrets.map(importKey)));
   };
   const keys = importer(checked);
-  const others = importer(checked.flatMap(otherForms));
+  const variantKeys = importer(checked.flatMap(secretVariants));
   return {
     async sign(role, transcript) {
       const [first] = await keys();
@@ -50,9 +50,11 @@ export function createProver(option: Secret | readonly Secret[] | undefined): Pr
     },
     async verify(role, transcript, proof) {
       const bytes = signedBytes(role, transcript);
-      const fits = async (some: readonly CryptoKey[]): Promise<boolean> =>
-        (await Promise.all(some.map((key) => subtle.verify('HMAC', key, new Uint8Array(proof), bytes)))).includes(true);
-      return (await fits(await keys())) || (await fits(await others()));
+      const matchesAny = async (candidates: readonly CryptoKey[]): Promise<boolean> =>
+        (await Promise.all(candidates.map((key) => subtle.verify('HMAC', key, new Uint8Array(proof), bytes)))).includes(
+          true,
+        );
+      return (await matchesAny(await keys())) || (await matchesAny(await variantKeys()));
     },
   };
 }

@@ -1,16 +1,16 @@
 import { LENGTH_BYTES, writeLength } from './frame.js';
 
-const FIRST_BYTES = 4096;
+const INITIAL_BYTES = 4096;
 
 /** A larger buffer is released after sending, so that one burst does not hold memory permanently. */
-const KEPT_BYTES = 1 << 20;
+const MAX_RETAINED_BYTES = 1 << 20;
 
 /**
  * A growable, reusable buffer of outgoing frames. Each connection alternates between two: one fills while the other is
  * being written.
  */
 export class SendBuffer {
-  #bytes = new Uint8Array(FIRST_BYTES);
+  #bytes = new Uint8Array(INITIAL_BYTES);
   #used = 0;
 
   /** The number of buffered bytes. */
@@ -35,7 +35,7 @@ export class SendBuffer {
   /** Empties the buffer, and keeps its memory unless it is large. */
   clear(): void {
     this.#used = 0;
-    if (this.#bytes.length > KEPT_BYTES) this.#bytes = new Uint8Array(FIRST_BYTES);
+    if (this.#bytes.length > MAX_RETAINED_BYTES) this.#bytes = new Uint8Array(INITIAL_BYTES);
   }
 
   #reserve(length: number): number {

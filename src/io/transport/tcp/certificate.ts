@@ -1,6 +1,6 @@
 import type { X509Certificate } from 'node:crypto';
 import type { TLSSocket } from 'node:tls';
-import { unlessThrown } from '../../../base/core/returned.js';
+import { tryOrUndefined } from '../../../base/core/callback-results.js';
 import type { CertificateNames, PeerCertificate, StreamRefusal } from '../stream/byte-stream.js';
 
 /** What precedes a node id in a subject alternative name that is a URI. */
@@ -15,7 +15,7 @@ const ALTERNATIVE_NAME = /(\w+(?: \w+)*):("(?:[^"\\]|\\.)*"|[^",]*)(?:, |$)/gy;
  */
 export function namesIn(certificate: X509Certificate): CertificateNames {
   // Node.js 26 throws for a name that it cannot format.
-  return unlessThrown(() => readNames(certificate)) ?? { ids: [], hosts: [] };
+  return tryOrUndefined(() => readNames(certificate)) ?? { ids: [], hosts: [] };
 }
 
 function readNames(certificate: X509Certificate): CertificateNames {

@@ -4,7 +4,7 @@ import { checkOptionKeys } from '../../../base/core/options.js';
 import { warnOfUnsetSecret } from '../secrets.js';
 import {
   checkStreamOptions,
-  milliseconds,
+  checkMilliseconds,
   STREAM_KEYS,
   type CheckedStreamOptions,
   type StreamTransportOptions,
@@ -61,6 +61,6 @@ export function checkTcpOptions(options: TcpTransportOptions): CheckedTcpOptions
     stream,
     listen,
     tls: tls === undefined ? null : checkTls(id, tls, listen !== null),
-    keepAliveMs: milliseconds('keepAliveMs', options.keepAliveMs ?? 10_000, 0),
+    keepAliveMs: checkMilliseconds('keepAliveMs', options.keepAliveMs ?? 10_000, 0),
   };
 }

@@ -1,5 +1,5 @@
 import { InvalidOptionError } from '../../../base/core/errors.js';
-import type { StreamEdge } from '../stream/byte-stream.js';
+import type { StreamConnector } from '../stream/byte-stream.js';
 import { StreamNode, type StreamTransport } from '../stream/node.js';
 import type { CheckedStreamOptions } from '../stream/options.js';
 import { checkTls, type CheckedTls, type TlsOptions } from './tls-options.js';
@@ -16,7 +16,7 @@ export interface SecureTransport extends StreamTransport {
 }
 
 /** A connector that uses TLS if the `tls` option is set. */
-export interface SecureEdge extends StreamEdge {
+export interface SecureConnector extends StreamConnector {
   /** Uses new certificates for future connections. {@link checkTls} has already validated them. */
   renew(tls: CheckedTls): void;
 }
@@ -31,20 +31,20 @@ export interface SecureOptions {
 
 /** A stream transport that can renew its TLS certificates. */
 export class SecureNode extends StreamNode implements SecureTransport {
-  readonly #secure: SecureOptions;
-  readonly #edge: SecureEdge;
+  readonly #options: SecureOptions;
+  readonly #connector: SecureConnector;
 
-  constructor(options: SecureOptions, edge: SecureEdge) {
-    super(options.stream, edge);
-    this.#secure = options;
-    this.#edge = edge;
+  constructor(options: SecureOptions, connector: SecureConnector) {
+    super(options.stream, connector);
+    this.#options = options;
+    this.#connector = connector;
   }
 
   renewTls(tls: TlsOptions): void {
-    const { tls: present, listen } = this.#secure;
-    if (present === null)
+    const { tls: current, listen } = this.#options;
+    if (current === null)
       throw new InvalidOptionError('tls', tls, 'left out, because the transport was opened without TLS');
-    const { clientCertificates } = present;
-    this.#edge.renew(checkTls(this.id, { ...tls, clientCertificates }, listen !== null));
+    const { clientCertificates } = current;
+    this.#connector.renew(checkTls(this.id, { ...tls, clientCertificates }, listen !== null));
   }
 }

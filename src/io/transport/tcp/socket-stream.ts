@@ -5,14 +5,14 @@ import type { ByteStream, ByteStreamListener, PeerCertificate } from '../stream/
 import { peerCertificate, refusalByTls } from './certificate.js';
 
 /** The read buffer that all outgoing sockets without TLS share. */
-let memory: Uint8Array | undefined;
+let sharedReadBuffer: Uint8Array | undefined;
 
 /** A socket, plain or with TLS, as a {@link ByteStream}. */
 export class SocketStream implements ByteStream {
   readonly remote: string;
   readonly host: string;
   readonly #socket: Socket;
-  readonly #certified: boolean;
+  readonly #requiresCertificate: boolean;
   #certificate: PeerCertificate | null = null;
   #listener: ByteStreamListener | null = null;
 
@@ -20,13 +20,13 @@ export class SocketStream implements ByteStream {
    * Dials without TLS, reading into a shared buffer, so a frame that spans reads is allocated once instead of twice.
    * Node.js does not offer this for accepted sockets.
    */
-  static dial(where: TcpNetConnectOpts, keepAliveMs: number): SocketStream {
-    const buffer = (memory ??= new Uint8Array(65_536));
+  static dial(endpoint: TcpNetConnectOpts, keepAliveMs: number): SocketStream {
+    const buffer = (sharedReadBuffer ??= new Uint8Array(65_536));
     const callback = (length: number): boolean => {
       stream.#listener?.data(buffer.subarray(0, length), true);
       return true;
     };
-    const stream = new SocketStream(connect({ ...where, onread: { buffer, callback } }), keepAliveMs, false);
+    const stream = new SocketStream(connect({ ...endpoint, onread: { buffer, callback } }), keepAliveMs, false);
     return stream;
   }
 
@@ -34,9 +34,9 @@ export class SocketStream implements ByteStream {
    * @param keepAliveMs - how long the socket may be silent before the system probes it; 0 never probes
    * @param requiresCertificate - whether the other side must show a certificate
    */
-  constructor(socket: Socket, keepAliveMs: number, certified: boolean) {
+  constructor(socket: Socket, keepAliveMs: number, requiresCertificate: boolean) {
     this.#socket = socket;
-    this.#certified = certified;
+    this.#requiresCertificate = requiresCertificate;
     this.host = socket.remoteAddress ?? 'unknown';
     this.remote = formatAddress(this.host, socket.remotePort ?? 0);
     socket.on('error', () => {}); // `close` follows, and reports the error
@@ -50,7 +50,7 @@ export class SocketStream implements ByteStream {
 
   get certificate(): PeerCertificate | null {
     // Cached, because on the dialing side Node.js 20 returns the certificate only once.
-    if (this.#certified) this.#certificate ??= peerCertificate(this.#socket as TLSSocket);
+    if (this.#requiresCertificate) this.#certificate ??= peerCertificate(this.#socket as TLSSocket);
     return this.#certificate;
   }
 
@@ -84,6 +84,6 @@ export function keepAlive(socket: Socket, keepAliveMs: number): void {
  * How long Node.js tries each address of a host: a quarter of the timeout, since its default of 250 ms is too short for
  * distant peers.
  */
-export function patienceFor(handshakeTimeoutMs: number): { autoSelectFamilyAttemptTimeout: number } {
+export function attemptTimeoutOption(handshakeTimeoutMs: number): { autoSelectFamilyAttemptTimeout: number } {
   return { autoSelectFamilyAttemptTimeout: Math.max(250, Math.floor(handshakeTimeoutMs / 4)) };
 }

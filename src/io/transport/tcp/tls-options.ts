@@ -4,7 +4,7 @@ import { isBytes } from '../../../base/core/bytes.js';
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { isNodeId, type NodeId } from '../../../base/core/node-id.js';
 import { checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { pemText } from '../../../base/core/pem.js';
+import { normalizePem } from '../../../base/core/pem.js';
 import { namesNode } from '../stream/handshake.js';
 import { namesIn } from './certificate.js';
 
@@ -67,16 +67,16 @@ export function checkTls(id: NodeId, tls: TlsOptions, listens: boolean): Checked
     const allowed = `a certificate that names this node: DNS:${id} or URI:quorate:${id}`;
     throw new InvalidOptionError('tls.cert', named, allowed);
   }
-  return { clientCertificates, context: usable({ ...context, cert: cert.text, key: key.text }) };
+  return { clientCertificates, context: checkSecureContext({ ...context, cert: cert.text, key: key.text }) };
 }
 
 /** The id of a client, prefixed with a name from its certificate if it has one. @throws InvalidOptionError */
 export function clientId(uuid: string, tls: TlsOptions | undefined): NodeId {
-  const own = `client-${uuid}`;
-  if (tls?.cert === undefined) return own;
-  const { ids, hosts } = namesIn(certificates('tls.cert', tls.cert).first);
+  const baseId = `client-${uuid}`;
+  if (tls?.cert === undefined) return baseId;
+  const { ids, hosts } = namesIn(parseCertificates('tls.cert', tls.cert).first);
   const names = [...ids, ...hosts];
-  const id = names.map((name) => `${name}/${own}`).find(isNodeId);
+  const id = names.map((name) => `${name}/${baseId}`).find(isNodeId);
   if (id !== undefined) return id;
   const allowed = 'a certificate with a name of at most 84 ASCII characters without spaces, such as DNS:web';
   throw new InvalidOptionError('tls.cert', `for ${names.join(', ') || 'nobody'}`, allowed);
@@ -92,19 +92,19 @@ export function withClientId<
 }
 
 /** Validates `tls.ca`, and returns it as PEM strings. @throws InvalidOptionError */
-export function checkAuthorities(given: Pem | readonly Pem[]): string[] {
-  const ca = [given].flat().map((pem) => certificates('tls.ca', pem).text);
+export function checkAuthorities(authorities: Pem | readonly Pem[]): string[] {
+  const ca = [authorities].flat().map((pem) => parseCertificates('tls.ca', pem).text);
   if (ca.length === 0) throw new InvalidOptionError('tls.ca', 'an empty list', 'at least one certificate in PEM form');
   return ca;
 }
 
 /** The options `tls.cert` and `tls.key`, which must belong together. @throws InvalidOptionError */
 export function checkIdentity(tls: { readonly cert?: unknown; readonly key?: unknown }): {
-  readonly cert: ReturnType<typeof certificates>;
-  readonly key: ReturnType<typeof privateKey>;
+  readonly cert: ReturnType<typeof parseCertificates>;
+  readonly key: ReturnType<typeof parsePrivateKey>;
 } {
-  const cert = certificates('tls.cert', tls.cert);
-  const key = privateKey(tls.key);
+  const cert = parseCertificates('tls.cert', tls.cert);
+  const key = parsePrivateKey(tls.key);
   if (!cert.first.checkPrivateKey(key.parsed)) {
     throw new InvalidOptionError('tls.key', 'another key', 'the private key of the first certificate in tls.cert');
   }
@@ -112,7 +112,7 @@ export function checkIdentity(tls: { readonly cert?: unknown; readonly key?: unk
 }
 
 /** Fails early on settings that OpenSSL rejects, such as keys that are too short. */
-export function usable<Context extends SecureContextOptions>(context: Context): Context {
+export function checkSecureContext<Context extends SecureContextOptions>(context: Context): Context {
   try {
     createSecureContext(context);
     return context;
@@ -123,7 +123,7 @@ export function usable<Context extends SecureContextOptions>(context: Context): 
 }
 
 /** Parses one or more concatenated PEM certificates. */
-function certificates(option: string, pem: unknown): { readonly text: string; readonly first: X509Certificate } {
+function parseCertificates(option: string, pem: unknown): { readonly text: string; readonly first: X509Certificate } {
   const text = textOf(option, pem, 'a certificate in PEM form');
   const parts = text.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? [];
   try {
@@ -135,7 +135,7 @@ function certificates(option: string, pem: unknown): { readonly text: string; re
   throw new InvalidOptionError(option, faultOf(text), 'a certificate in PEM form: -----BEGIN CERTIFICATE-----');
 }
 
-function privateKey(pem: unknown): { readonly text: string; readonly parsed: KeyObject } {
+function parsePrivateKey(pem: unknown): { readonly text: string; readonly parsed: KeyObject } {
   const text = textOf('tls.key', pem, 'the private key of tls.cert in PEM form');
   try {
     return { text, parsed: createPrivateKey(text) };
@@ -147,7 +147,7 @@ function privateKey(pem: unknown): { readonly text: string; readonly parsed: Key
 
 function textOf(option: string, pem: unknown, allowed: string): string {
   if (typeof pem !== 'string' && !isBytes(pem)) throw new InvalidOptionError(option, pem, allowed);
-  return pemText(pem);
+  return normalizePem(pem);
 }
 
 function faultOf(text: string): string {

@@ -1,6 +1,6 @@
 import { createHmac, createSecretKey, timingSafeEqual, type KeyObject } from 'node:crypto';
 import { systemNow } from '../../../base/core/system.js';
-import { otherForms } from '../secrets.js';
+import { secretVariants } from '../secrets.js';
 import { TAG_BYTES } from './datagram.js';
 
 /** Domain separation for the key, so that these tags are useless in another protocol that shares the secret. */
@@ -17,7 +17,7 @@ const TRY_AGAIN_MS = 1000;
 export class Authenticator {
   readonly #keys: [KeyObject, ...KeyObject[]];
   /** Keys for the secrets' variants (see `secretVariants`) that no datagram has used yet. */
-  readonly #others: KeyObject[];
+  readonly #variantKeys: KeyObject[];
   readonly #now: () => number;
   #tryAt = Number.NEGATIVE_INFINITY;
 
@@ -25,7 +25,7 @@ export class Authenticator {
   constructor(secrets: readonly [Uint8Array, ...Uint8Array[]], now: () => number = systemNow) {
     const [first, ...others] = secrets;
     this.#keys = [keyOf(first), ...others.map(keyOf)];
-    this.#others = secrets.flatMap(otherForms).map(keyOf);
+    this.#variantKeys = secrets.flatMap(secretVariants).map(keyOf);
     this.#now = now;
   }
 
@@ -39,15 +39,15 @@ export class Authenticator {
   verify(datagram: Uint8Array): boolean {
     const end = datagram.length - TAG_BYTES;
     const [content, tag] = [datagram.subarray(0, end), datagram.subarray(end)];
-    const fits = (key: KeyObject): boolean => timingSafeEqual(tagOf(key, content), tag);
-    return this.#keys.some(fits) || this.#tryOthers(fits);
+    const matches = (key: KeyObject): boolean => timingSafeEqual(tagOf(key, content), tag);
+    return this.#keys.some(matches) || this.#tryVariants(matches);
   }
 
-  #tryOthers(fits: (key: KeyObject) => boolean): boolean {
+  #tryVariants(matches: (key: KeyObject) => boolean): boolean {
     if (this.#now() < this.#tryAt) return false;
-    const found = this.#others.findIndex(fits);
+    const found = this.#variantKeys.findIndex(matches);
     if (found < 0) this.#tryAt = this.#now() + TRY_AGAIN_MS;
-    else this.#keys.push(...this.#others.splice(found, 1));
+    else this.#keys.push(...this.#variantKeys.splice(found, 1));
     return found >= 0;
   }
 }

@@ -6,11 +6,11 @@ import { Channels } from '../channels.js';
 import type { CodecPort } from '../codec-port.js';
 import { Counters } from '../counters.js';
 import type { Port, PortHost } from '../port.js';
-import type { Addressed } from './datagram.js';
+import type { AddressedMessage } from './datagram.js';
 import type { CheckedOptions } from './options.js';
 import { PeerTable, type UdpPeer } from './peers.js';
 import type { BoundSocket } from './socket.js';
-import type { Endpoint, Resolving } from './target.js';
+import type { Endpoint, AddressResolver } from './target.js';
 
 /** The base class of the UDP and gossip transports: the channels and peers of one node, and a socket for datagrams. */
 export abstract class DatagramNode<NodePort extends CodecPort> implements Transport, PortHost {
@@ -20,18 +20,18 @@ export abstract class DatagramNode<NodePort extends CodecPort> implements Transp
   protected readonly refused = new Counters();
   readonly #options: Omit<CheckedOptions, 'secrets'>;
   readonly #socket: Socket;
-  readonly #resolving: Resolving;
+  readonly #resolver: AddressResolver;
   readonly #peers: PeerTable;
   /** The bytes passed to the OS but not yet sent. */
   #queuedBytes = 0;
   #closing: Promise<void> | null = null;
 
-  constructor(options: Omit<CheckedOptions, 'secrets'>, { socket, address, resolving }: BoundSocket) {
+  constructor(options: Omit<CheckedOptions, 'secrets'>, { socket, address, resolver }: BoundSocket) {
     this.id = options.id;
     this.address = address;
     this.#options = options;
     this.#socket = socket;
-    this.#resolving = resolving;
+    this.#resolver = resolver;
     this.channels = new Channels(this.refused, (name) => this.makePort(name));
     this.#peers = new PeerTable(options.maxLearnedPeers, () => this.refused.add('peer-evicted'));
     socket.on('message', (bytes, from) => this.isOpen && this.receive(bytes, from));
@@ -39,7 +39,7 @@ export abstract class DatagramNode<NodePort extends CodecPort> implements Transp
       this.refused.add('receive-failed'); // affects one datagram; the socket stays open
       options.report(error);
     });
-    for (const [peer, told] of options.addresses) this.#peers.tellAddress(peer, told, resolving);
+    for (const [peer, hostPort] of options.addresses) this.#peers.setAddress(peer, hostPort, resolver);
   }
 
   channel(name: string, options?: ChannelOptions): Channel {
@@ -50,15 +50,15 @@ export abstract class DatagramNode<NodePort extends CodecPort> implements Transp
 
   setAddress(id: NodeId, address: string | null): void {
     checkNodeId('id', id);
-    const told = address === null ? null : parseAddress('address', address);
-    if (this.isOpen && id !== this.id) this.#peers.tellAddress(id, told, this.#resolving);
+    const hostPort = address === null ? null : parseAddress('address', address);
+    if (this.isOpen && id !== this.id) this.#peers.setAddress(id, hostPort, this.#resolver);
   }
 
   status(): TransportStatus {
-    const heardSince = performance.now() - this.#options.heardWithinMs;
+    const seenSince = performance.now() - this.#options.heardWithinMs;
     return {
       address: this.isOpen ? this.address : null,
-      peers: Array.from(this.#peers, (peer) => peer.status(heardSince)),
+      peers: Array.from(this.#peers, (peer) => peer.status(seenSince)),
       refused: this.refused.toRecord(),
     };
   }
@@ -88,8 +88,8 @@ export abstract class DatagramNode<NodePort extends CodecPort> implements Transp
 
   /** The local limit, since peers do not announce theirs. */
   maxBytesTo(to: NodeId, port: Port): number | undefined {
-    const known = this.isOpen && (this.#peers.get(to)?.endpoint() ?? null) !== null;
-    return known ? port.supports.maxBytes : undefined;
+    const isReachable = this.isOpen && (this.#peers.get(to)?.endpoint() ?? null) !== null;
+    return isReachable ? port.supports.maxBytes : undefined;
   }
 
   // Hooks and helpers for subclasses.
@@ -126,8 +126,8 @@ export abstract class DatagramNode<NodePort extends CodecPort> implements Transp
   }
 
   /** Decodes a message and hands it to its channel. @param source - where it came from, if it was a datagram */
-  protected accept({ from, channel, body }: Addressed, source: Endpoint | null): void {
-    const peer = this.#peers.heard(from, source, performance.now());
+  protected accept({ from, channel, body }: AddressedMessage, source: Endpoint | null): void {
+    const peer = this.#peers.markSeen(from, source, performance.now());
     const port = this.channels.listening(channel);
     if (port === null) return;
     let message: unknown;

@@ -15,7 +15,7 @@ const LENGTHS_BYTES = 4;
 const TAGGED = 1;
 
 /** The routing fields of a datagram or gossip packet. */
-export interface Names {
+export interface RoutingNames {
   readonly cluster: string;
   readonly from: NodeId;
   readonly to: NodeId;
@@ -23,21 +23,21 @@ export interface Names {
 }
 
 /** The routing fields and the encoded message, which is a view of the received bytes. */
-export interface Addressed extends Names {
+export interface AddressedMessage extends RoutingNames {
   readonly body: Uint8Array;
 }
 
 /** The header of a datagram. */
-export interface Header extends Names {
+export interface Header extends RoutingNames {
   /** Whether the last {@link TAG_BYTES} bytes are a tag. */
   readonly tagged: boolean;
 }
 
 /** A parsed datagram. */
-export type Datagram = Header & Addressed;
+export type Datagram = Header & AddressedMessage;
 
 /** The encoded size of the names, including their length bytes. */
-export function namesBytes({ cluster, from, to, channel }: Names): number {
+export function namesBytes({ cluster, from, to, channel }: RoutingNames): number {
   return LENGTHS_BYTES + Buffer.byteLength(cluster) + from.length + to.length + channel.length;
 }
 
@@ -71,13 +71,20 @@ export function parseDatagram(bytes: Buffer): Datagram | 'version' | 'malformed'
   if (bytes.length === 0) return 'malformed';
   if (bytes[0] !== DATAGRAM_VERSION) return 'version';
   const tagged = bytes[1] === TAGGED;
-  const read = tagged || bytes[1] === 0 ? readAddressed(bytes, 2, bytes.length - (tagged ? TAG_BYTES : 0)) : null;
-  if (read === null || !isNodeId(read.to) || !isChannelName(read.channel)) return 'malformed';
-  return { cluster: read.cluster, from: read.from, to: read.to, channel: read.channel, tagged, body: read.body };
+  const parsed = tagged || bytes[1] === 0 ? readAddressed(bytes, 2, bytes.length - (tagged ? TAG_BYTES : 0)) : null;
+  if (parsed === null || !isNodeId(parsed.to) || !isChannelName(parsed.channel)) return 'malformed';
+  return {
+    cluster: parsed.cluster,
+    from: parsed.from,
+    to: parsed.to,
+    channel: parsed.channel,
+    tagged,
+    body: parsed.body,
+  };
 }
 
 /** Writes the lengths of the names, the names and the body, from `start` on. */
-export function writeAddressed(bytes: Buffer, start: number, names: Names, body: Uint8Array): void {
+export function writeAddressed(bytes: Buffer, start: number, names: RoutingNames, body: Uint8Array): void {
   let at = start + LENGTHS_BYTES;
   at += bytes[start] = bytes.write(names.cluster, at, 'utf8');
   at += bytes[start + 1] = bytes.write(names.from, at, 'latin1');
@@ -90,7 +97,7 @@ export function writeAddressed(bytes: Buffer, start: number, names: Names, body:
  * Parses the names and body, validating each length before use. The caller must validate the receiver and channel
  * names.
  */
-export function readAddressed(bytes: Buffer, start: number, end: number): Addressed | null {
+export function readAddressed(bytes: Buffer, start: number, end: number): AddressedMessage | null {
   const clusterAt = start + LENGTHS_BYTES;
   if (clusterAt > end) return null;
   const fromAt = clusterAt + bytes[start]!;

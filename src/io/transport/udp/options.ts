@@ -122,7 +122,7 @@ export interface CheckedOptions extends Codecs, Reports, LogOptions {
 const LARGEST_DATAGRAM = 65_507;
 
 /** The minimum payload that `maxDatagramBytes` must leave for the message. */
-export const LEAST_MESSAGE_BYTES = 64;
+export const MIN_MESSAGE_BYTES = 64;
 
 /** @throws InvalidOptionError */
 export function checkUdpOptions(options: UdpTransportOptions): CheckedOptions {
@@ -132,9 +132,9 @@ export function checkUdpOptions(options: UdpTransportOptions): CheckedOptions {
   warnOfUnsetSecret(options);
   const secrets = options.secret === undefined ? null : checkSecrets(options.secret);
   const longestChannel = 'x'.repeat(MAX_CHANNEL_NAME_LENGTH);
-  const most = largestOverhead(cluster, id, longestChannel, secrets !== null);
+  const maxOverhead = largestOverhead(cluster, id, longestChannel, secrets !== null);
   const maxDatagramBytes = checkNumber('maxDatagramBytes', options.maxDatagramBytes ?? 1200, {
-    min: most + LEAST_MESSAGE_BYTES,
+    min: maxOverhead + MIN_MESSAGE_BYTES,
     max: LARGEST_DATAGRAM,
   });
   const listen = checkOptionKeys('listen', options.listen, 'host port');

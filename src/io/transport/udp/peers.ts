@@ -2,7 +2,7 @@ import { LinkedMap } from '../../../base/collections/linked-map.js';
 import { formatAddress, type HostPort } from '../../../base/core/address.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import type { PeerStatus } from '../../../base/core/transport.js';
-import { Target, type Endpoint, type Resolving } from './target.js';
+import { Target, type Endpoint, type AddressResolver } from './target.js';
 
 /** The transport's state for one peer. */
 export class UdpPeer {
@@ -12,7 +12,7 @@ export class UdpPeer {
   /** The source address of the peer's last valid datagram. */
   source: Endpoint | null = null;
   /** When the peer's last valid message arrived, in monotonic milliseconds. */
-  heardAt = Number.NEGATIVE_INFINITY;
+  lastSeenAt = Number.NEGATIVE_INFINITY;
   sent = 0;
   received = 0;
   dropped = 0;
@@ -30,10 +30,10 @@ export class UdpPeer {
   }
 
   /** @param seenSince - the peer counts as connected if it was seen at or after this time */
-  status(heardSince: number): PeerStatus {
+  status(seenSince: number): PeerStatus {
     const { id, target, sent, received, dropped, sentBytes, receivedBytes, queuedBytes } = this;
-    const address = target === null ? null : formatAddress(target.told.host, target.told.port);
-    const connected = this.heardAt >= heardSince;
+    const address = target === null ? null : formatAddress(target.hostPort.host, target.hostPort.port);
+    const connected = this.lastSeenAt >= seenSince;
     return { id, address, connected, sent, received, dropped, sentBytes, receivedBytes, queuedBytes };
   }
 }
@@ -44,43 +44,43 @@ export class UdpPeer {
  */
 export class PeerTable {
   readonly #maxLearned: number;
-  readonly #evicted: () => void;
-  readonly #told = new Map<NodeId, UdpPeer>();
+  readonly #onEvicted: () => void;
+  readonly #configured = new Map<NodeId, UdpPeer>();
   /** Learned peers, least recently seen first. */
   readonly #learned = new LinkedMap<NodeId, UdpPeer>();
 
   /** @param onEvicted - called for each evicted peer */
-  constructor(maxLearned: number, evicted: () => void) {
+  constructor(maxLearned: number, onEvicted: () => void) {
     this.#maxLearned = maxLearned;
-    this.#evicted = evicted;
+    this.#onEvicted = onEvicted;
   }
 
   *[Symbol.iterator](): Iterator<UdpPeer> {
-    yield* this.#told.values();
+    yield* this.#configured.values();
     yield* this.#learned.values();
   }
 
   get(id: NodeId): UdpPeer | undefined {
-    return this.#told.get(id) ?? this.#learned.get(id);
+    return this.#configured.get(id) ?? this.#learned.get(id);
   }
 
   /** Like `setTarget`, but takes a host and port. Does nothing if the address is unchanged. */
-  tellAddress(id: NodeId, told: HostPort | null, resolving: Resolving): void {
-    const known = this.get(id)?.target?.told;
-    if (told !== null && known?.host === told.host && known.port === told.port) return;
-    this.tell(id, told === null ? null : new Target(told, resolving));
+  setAddress(id: NodeId, hostPort: HostPort | null, resolver: AddressResolver): void {
+    const current = this.get(id)?.target?.hostPort;
+    if (hostPort !== null && current?.host === hostPort.host && current.port === hostPort.port) return;
+    this.setTarget(id, hostPort === null ? null : new Target(hostPort, resolver));
   }
 
   /**
    * Sets a peer's configured address. With `null`, falls back to its learned address, or removes the peer if it has
    * none.
    */
-  tell(id: NodeId, target: Target | null): void {
+  setTarget(id: NodeId, target: Target | null): void {
     const peer = this.get(id) ?? new UdpPeer(id);
     peer.target = target;
-    this.#told.delete(id);
+    this.#configured.delete(id);
     this.#learned.delete(id);
-    if (target !== null) this.#told.set(id, peer);
+    if (target !== null) this.#configured.set(id, peer);
     else if (peer.source !== null) this.#learn(peer);
   }
 
@@ -89,15 +89,15 @@ export class PeerTable {
    *
    * @param from - the datagram's source; `null` if the message came over a connection, which gives no reply address
    */
-  heard(id: NodeId, from: Endpoint | null, now: number): UdpPeer {
-    const told = this.#told.get(id);
-    const peer = told ?? this.#learned.get(id) ?? new UdpPeer(id);
-    peer.heardAt = now;
+  markSeen(id: NodeId, from: Endpoint | null, now: number): UdpPeer {
+    const configured = this.#configured.get(id);
+    const peer = configured ?? this.#learned.get(id) ?? new UdpPeer(id);
+    peer.lastSeenAt = now;
     const { source } = peer;
     if (from !== null && (source?.port !== from.port || source.address !== from.address)) {
       peer.source = { address: from.address, port: from.port };
     }
-    if (told === undefined) this.#learn(peer);
+    if (configured === undefined) this.#learn(peer);
     return peer;
   }
 
@@ -105,6 +105,6 @@ export class PeerTable {
     this.#learned.set(peer.id, peer); // moves it to the end
     if (this.#learned.size <= this.#maxLearned) return;
     this.#learned.delete(this.#learned.first!.id);
-    this.#evicted();
+    this.#onEvicted();
   }
 }

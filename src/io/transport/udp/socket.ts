@@ -5,7 +5,7 @@ import { isIPv6 } from 'node:net';
 import { formatAddress } from '../../../base/core/address.js';
 import { listenError } from '../tcp/address.js';
 import type { CheckedOptions } from './options.js';
-import type { Resolving } from './target.js';
+import type { AddressResolver } from './target.js';
 
 /** A bound UDP socket. */
 export interface BoundSocket {
@@ -13,7 +13,7 @@ export interface BoundSocket {
   /** The bound address, as `host:port`. */
   readonly address: string;
   /** Resolves peer addresses for this socket's IP version. */
-  readonly resolving: Resolving;
+  readonly resolver: AddressResolver;
 }
 
 /**
@@ -39,7 +39,7 @@ export async function bindSocket(options: Omit<CheckedOptions, 'secrets'>): Prom
     throw listenError(error, listen);
   });
   const { address, port } = socket.address();
-  const resolving = {
+  const resolver = {
     ipv6,
     mapped: address === '::',
     lookup: addressesOf,
@@ -47,7 +47,7 @@ export async function bindSocket(options: Omit<CheckedOptions, 'secrets'>): Prom
     resolveEveryMs,
     failed,
   };
-  return { socket, address: formatAddress(address, port), resolving };
+  return { socket, address: formatAddress(address, port), resolver };
 }
 
 async function addressesOf(name: string): Promise<string[]> {

@@ -9,7 +9,7 @@ export interface Endpoint {
 }
 
 /** The DNS lookup, clock and socket settings that a {@link Target} needs. */
-export interface Resolving {
+export interface AddressResolver {
   /** Whether the socket uses IPv6. */
   readonly ipv6: boolean;
   /** Whether the socket also reaches IPv4-mapped addresses, as it does when bound to `::`. */
@@ -33,71 +33,72 @@ export const RETRY_MS = 1000;
  * meanwhile. There is no timer, and only one lookup runs at a time.
  */
 export class Target {
-  readonly told: HostPort;
-  readonly #resolving: Resolving;
-  #known: Endpoint | null = null;
-  #lookAgainAt = Number.POSITIVE_INFINITY;
+  readonly hostPort: HostPort;
+  readonly #resolver: AddressResolver;
+  #endpoint: Endpoint | null = null;
+  #nextLookupAt = Number.POSITIVE_INFINITY;
   #isFailing = false;
   #hosts: readonly string[] = [];
-  #looking: Promise<void> | null = null;
+  #pendingLookup: Promise<void> | null = null;
 
-  constructor(told: HostPort, resolving: Resolving) {
-    this.told = told;
-    this.#resolving = resolving;
-    if (isIPv4(told.host) || isIPv6(told.host)) this.#know([told.host], 'is of another IP version than the socket');
-    else this.#look();
+  constructor(hostPort: HostPort, resolver: AddressResolver) {
+    this.hostPort = hostPort;
+    this.#resolver = resolver;
+    if (isIPv4(hostPort.host) || isIPv6(hostPort.host))
+      this.#selectAddress([hostPort.host], 'is of another IP version than the socket');
+    else this.#lookUp();
   }
 
   /** Where to send now; `null` while that is not known. */
   endpoint(): Endpoint | null {
-    if (this.#lookAgainAt !== Number.POSITIVE_INFINITY && this.#resolving.now() >= this.#lookAgainAt) this.#look();
-    return this.#known;
+    if (this.#nextLookupAt !== Number.POSITIVE_INFINITY && this.#resolver.now() >= this.#nextLookupAt) this.#lookUp();
+    return this.#endpoint;
   }
 
   /** Looks a name up now. Resolves with each `host:port` that the socket reaches, or the last known ones on failure. */
   async addresses(): Promise<string[]> {
-    if (this.#looking === null) this.#look();
-    await this.#looking;
-    return this.#hosts.map((host) => formatAddress(host, this.told.port));
+    if (this.#pendingLookup === null) this.#lookUp();
+    await this.#pendingLookup;
+    return this.#hosts.map((host) => formatAddress(host, this.hostPort.port));
   }
 
-  #look(): void {
-    this.#lookAgainAt = Number.POSITIVE_INFINITY; // prevents concurrent lookups
-    const { lookup, now, resolveEveryMs } = this.#resolving;
-    this.#looking = lookup(this.told.host).then(
+  #lookUp(): void {
+    this.#nextLookupAt = Number.POSITIVE_INFINITY; // prevents concurrent lookups
+    const { lookup, now, resolveEveryMs } = this.#resolver;
+    this.#pendingLookup = lookup(this.hostPort.host).then(
       (addresses) => {
-        this.#looking = null;
-        const known = this.#know(addresses, 'has no address that the socket reaches');
-        this.#lookAgainAt = now() + (known ? resolveEveryMs : RETRY_MS);
+        this.#pendingLookup = null;
+        const isResolved = this.#selectAddress(addresses, 'has no address that the socket reaches');
+        this.#nextLookupAt = now() + (isResolved ? resolveEveryMs : RETRY_MS);
       },
       (cause: unknown) => {
-        this.#looking = null;
-        this.#lookAgainAt = now() + RETRY_MS;
+        this.#pendingLookup = null;
+        this.#nextLookupAt = now() + RETRY_MS;
         this.#fail('was not found; the last known address is used until a lookup succeeds', cause);
       },
     );
   }
 
   /** Selects the first address that the socket can reach; an IPv6 socket prefers IPv6. Returns whether there is one. */
-  #know(addresses: readonly string[], otherwise: string): boolean {
-    const { ipv6, mapped } = this.#resolving;
+  #selectAddress(addresses: readonly string[], failureReason: string): boolean {
+    const { ipv6, mapped } = this.#resolver;
     const v4 = addresses.find((address) => isIPv4(address));
     const v6 = addresses.find((address) => isIPv6(address));
-    const found = ipv6 ? (v6 ?? (mapped && v4 ? `::ffff:${v4}` : undefined)) : v4;
-    if (found === undefined) {
+    const selected = ipv6 ? (v6 ?? (mapped && v4 ? `::ffff:${v4}` : undefined)) : v4;
+    if (selected === undefined) {
       const remedy = ipv6 ? '::, which serves both versions' : 'an IPv6 address (:: serves both versions)';
-      this.#fail(`${otherwise}; listen on ${remedy}`);
+      this.#fail(`${failureReason}; listen on ${remedy}`);
       return false;
     }
-    if (found !== this.#known?.address) this.#known = { address: found, port: this.told.port };
-    this.#hosts = addresses.filter(found === v6 ? isIPv6 : isIPv4);
+    if (selected !== this.#endpoint?.address) this.#endpoint = { address: selected, port: this.hostPort.port };
+    this.#hosts = addresses.filter(selected === v6 ? isIPv6 : isIPv4);
     this.#isFailing = false;
     return true;
   }
 
   #fail(why: string, cause?: unknown): void {
-    const error = new QuorateError('address-unresolved', `${this.told.host} ${why}`, { cause });
-    this.#resolving.failed(error, this.#isFailing);
+    const error = new QuorateError('address-unresolved', `${this.hostPort.host} ${why}`, { cause });
+    this.#resolver.failed(error, this.#isFailing);
     this.#isFailing = true;
   }
 }

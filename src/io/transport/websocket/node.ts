@@ -1,6 +1,6 @@
 import { withClientId } from '../tcp/tls-options.js';
 import { Acceptor } from './node/acceptor.js';
-import { WebSocketEdge } from './node/edge.js';
+import { WebSocketConnector } from './node/connector.js';
 import { loadWs } from './node/load-ws.js';
 import { checkWebSocketOptions, type WebSocketNodeTransportOptions } from './node/options.js';
 import { WebSocketNode, type WebSocketTransport } from './node/transport.js';
@@ -21,5 +21,5 @@ export async function openWebSocketTransport(
 ): Promise<WebSocketTransport> {
   const checked = checkWebSocketOptions(withClientId(options));
   const ws = await loadWs();
-  return new WebSocketNode(checked, new WebSocketEdge(checked, ws, await Acceptor.open(checked, ws)));
+  return new WebSocketNode(checked, new WebSocketConnector(checked, ws, await Acceptor.open(checked, ws)));
 }

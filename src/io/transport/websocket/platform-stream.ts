@@ -1,7 +1,7 @@
 import type { Cancel } from '../../../base/core/clock.js';
 import { systemClock } from '../../../base/core/system.js';
 import type { ByteStream, ByteStreamListener, StreamRefusal } from '../stream/byte-stream.js';
-import { inMessages, MAX_MESSAGE_BYTES } from './message.js';
+import { sendInParts, MAX_MESSAGE_BYTES } from './message.js';
 
 /** The part of `WebSocket` that the transport uses. Browsers, Node.js 22 and the package `ws` all provide it. */
 export interface PlatformWebSocket {
@@ -24,10 +24,10 @@ export interface PlatformWebSocket {
 export type WebSocketConstructor = new (url: string) => PlatformWebSocket;
 
 /** Above this `bufferedAmount`, further data waits in the transport's queue, which is counted and limited. */
-const ENOUGH_WAITING_BYTES = 256 * 1024;
+const HIGH_WATER_BYTES = 256 * 1024;
 
 /** How often to poll `bufferedAmount`, since there is no drain event. */
-const LOOK_AGAIN_MS = 4;
+const DRAIN_POLL_MS = 4;
 
 /** Dials a URL. Platforms throw synchronously for some URLs, such as `ws://` from an HTTPS page. */
 export function dialPlatform(WebSocket: WebSocketConstructor, url: string): ByteStream {
@@ -41,8 +41,8 @@ export function dialPlatform(WebSocket: WebSocketConstructor, url: string): Byte
 /** A stream that reports a synchronous dial failure like any other failure. */
 function failedStream(url: string, error: Error): ByteStream {
   const begin = (listener: ByteStreamListener): void => queueMicrotask(() => listener.closed(error));
-  const nothing = (): void => {};
-  return { remote: url, host: url, certificate: null, begin, write: nothing, end: nothing, destroy: nothing };
+  const noop = (): void => {};
+  return { remote: url, host: url, certificate: null, begin, write: noop, end: noop, destroy: noop };
 }
 
 /** A WebSocket of the platform as a {@link ByteStream}. */
@@ -54,7 +54,7 @@ class PlatformStream implements ByteStream {
   readonly #socket: PlatformWebSocket;
   #listener: ByteStreamListener | null = null;
   #broken = false;
-  #stopLooking: Cancel | undefined;
+  #stopPolling: Cancel | undefined;
 
   constructor(socket: PlatformWebSocket, url: string) {
     this.#socket = socket;
@@ -62,9 +62,9 @@ class PlatformStream implements ByteStream {
     this.host = url;
     socket.binaryType = 'arraybuffer';
     socket.addEventListener('open', () => this.#listener?.connected());
-    socket.addEventListener('message', ({ data }) => this.#message(data));
+    socket.addEventListener('message', ({ data }) => this.#onMessage(data));
     socket.addEventListener('error', () => (this.#broken = true));
-    socket.addEventListener('close', () => this.#closed());
+    socket.addEventListener('close', () => this.#onClosed());
   }
 
   begin(listener: ByteStreamListener): void {
@@ -74,9 +74,9 @@ class PlatformStream implements ByteStream {
   write(bytes: Uint8Array, written: () => void): void {
     if (this.#listener === null) return;
     // `send` copies its data, so `bytes` may be reused before it has been transmitted.
-    inMessages(bytes, (part) => this.#socket.send(part as Uint8Array<ArrayBuffer>));
-    if (this.#socket.bufferedAmount <= ENOUGH_WAITING_BYTES) queueMicrotask(written);
-    else this.#stopLooking = systemClock.after(LOOK_AGAIN_MS, () => this.#lookAgain(written));
+    sendInParts(bytes, (part) => this.#socket.send(part as Uint8Array<ArrayBuffer>));
+    if (this.#socket.bufferedAmount <= HIGH_WATER_BYTES) queueMicrotask(written);
+    else this.#stopPolling = systemClock.after(DRAIN_POLL_MS, () => this.#pollDrain(written));
   }
 
   end(): void {
@@ -85,17 +85,17 @@ class PlatformStream implements ByteStream {
 
   /** The platform cannot force a WebSocket to close, so it finishes closing by itself. */
   destroy(): void {
-    const listener = this.#forget();
+    const listener = this.#detachListener();
     this.#socket.close(1000); // some platforms emit `close` synchronously
     queueMicrotask(() => listener?.closed(null));
   }
 
-  #lookAgain(written: () => void): void {
-    if (this.#socket.bufferedAmount <= ENOUGH_WAITING_BYTES) written();
-    else this.#stopLooking = systemClock.after(LOOK_AGAIN_MS, () => this.#lookAgain(written));
+  #pollDrain(written: () => void): void {
+    if (this.#socket.bufferedAmount <= HIGH_WATER_BYTES) written();
+    else this.#stopPolling = systemClock.after(DRAIN_POLL_MS, () => this.#pollDrain(written));
   }
 
-  #message(data: unknown): void {
+  #onMessage(data: unknown): void {
     if (!isArrayBuffer(data)) {
       this.#refuse({ reason: 'malformed', detail: 'it sent a message that is not binary' });
     } else if (data.byteLength > MAX_MESSAGE_BYTES) {
@@ -106,20 +106,20 @@ class PlatformStream implements ByteStream {
   }
 
   #refuse(refusal: StreamRefusal): void {
-    this.#closed(refusal);
+    this.#onClosed(refusal);
     this.#socket.close(1000);
   }
 
-  #closed(refusal?: StreamRefusal): void {
+  #onClosed(refusal?: StreamRefusal): void {
     const broken = this.#broken ? new Error('the WebSocket broke, and the platform does not tell why') : null;
-    this.#forget()?.closed(broken, refusal);
+    this.#detachListener()?.closed(broken, refusal);
   }
 
   /** The listener gets no calls after this. */
-  #forget(): ByteStreamListener | null {
+  #detachListener(): ByteStreamListener | null {
     const listener = this.#listener;
     this.#listener = null;
-    this.#stopLooking?.();
+    this.#stopPolling?.();
     return listener;
   }
 }

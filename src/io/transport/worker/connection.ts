@@ -38,10 +38,10 @@ export class PortConnection {
   #ended = false;
   readonly #writer = new PacketWriter();
   /** The sizes of the message packets that the peer has not acknowledged yet, oldest first. */
-  readonly #underWay: number[] = [];
-  #underWayBytes = 0;
+  readonly #inFlight: number[] = [];
+  #inFlightBytes = 0;
   /** Received packets that are not acknowledged yet. At most as many as the peer may have in flight. */
-  #taken = 0;
+  #pendingAcks = 0;
   #flushScheduled = false;
 
   constructor(peer: NodeId, port: MessagePortLike, owner: ConnectionOwner, options: CheckedOptions) {
@@ -53,7 +53,7 @@ export class PortConnection {
       unreadable: () => this.refuse('malformed', 'it posted a message that cannot be deserialized'),
       gone: () => this.#end(null),
     });
-    this.#sayHello(false);
+    this.#sendHello(false);
   }
 
   /** Whether messages can flow. */
@@ -68,13 +68,13 @@ export class PortConnection {
 
   /** The bytes that are buffered locally or not yet acknowledged by the peer. */
   get queuedBytes(): number {
-    return this.#writer.waiting + this.#underWayBytes;
+    return this.#writer.bufferedBytes + this.#inFlightBytes;
   }
 
   status(): PeerStatus {
     const { peer: id, isOpen: connected, sent, received, dropped, queuedBytes } = this;
-    const known = this.#hello === null ? {} : { features: this.#hello.features };
-    return { id, connected, ...known, sent, received, dropped, queuedBytes };
+    const featureFields = this.#hello === null ? {} : { features: this.#hello.features };
+    return { id, connected, ...featureFields, sent, received, dropped, queuedBytes };
   }
 
   /** The largest message that both sides accept, in bytes; `undefined` while messages cannot flow. */
@@ -103,9 +103,9 @@ export class PortConnection {
   }
 
   /** Flushes the queue, sends `bye`, and closes the port. */
-  leave(): void {
+  close(): void {
     if (this.#ended) return;
-    if (this.#writer.waiting > 0) this.#port.post(this.#writer.take(this.#taken));
+    if (this.#writer.bufferedBytes > 0) this.#port.post(this.#writer.take(this.#pendingAcks));
     this.#port.post(packetOf(PacketKind.bye));
     this.#end(null);
   }
@@ -113,7 +113,7 @@ export class PortConnection {
   #receive(data: unknown): void {
     if (this.#ended) return;
     try {
-      if (isOwnBytes(data)) this.#packet(data);
+      if (isUnsharedBytes(data)) this.#onPacket(data);
       else this.refuse('malformed', 'it posted something other than bytes');
     } catch (error) {
       this.refuse('malformed', 'it posted bytes that are not a packet', error);
@@ -121,46 +121,46 @@ export class PortConnection {
   }
 
   /** @throws MalformedError */
-  #packet(bytes: Uint8Array): void {
+  #onPacket(bytes: Uint8Array): void {
     const kind = bytes[0];
-    if (kind === PacketKind.hello) this.#greet(parseHello(bytes.subarray(1)));
+    if (kind === PacketKind.hello) this.#onHello(parseHello(bytes.subarray(1)));
     else if (kind === PacketKind.bye) this.#end(null);
     else if (kind === PacketKind.refused) this.#refusedByPeer(bytes);
     else if (kind !== PacketKind.messages) this.refuse('malformed', `it posted a packet of an unknown kind, ${kind}`);
     else if (this.#hello === null) this.refuse('malformed', 'a message came before the hello');
-    else this.#messages(new PacketReader(bytes, this.#options.maxMessageBytes));
+    else this.#onMessages(new PacketReader(bytes, this.#options.maxMessageBytes));
   }
 
-  #greet(hello: Hello): void {
+  #onHello(hello: Hello): void {
     if (this.#hello !== null) {
       if (!hello.answer) this.refuse('malformed', 'it said hello twice: a port serves one connection');
       return;
     }
-    const mismatch = findMismatch(this.#myHello(true), hello);
+    const mismatch = findMismatch(this.#localHello(true), hello);
     if (mismatch !== null) return this.refuse(mismatch.reason, mismatch.detail);
     this.#hello = hello;
-    if (!hello.answer) this.#sayHello(true);
+    if (!hello.answer) this.#sendHello(true);
     this.#owner.opened(this);
   }
 
-  #messages(packet: PacketReader): void {
-    this.#acknowledged(packet.taken);
-    if (!packet.more) return;
-    while (packet.more && !this.#ended) {
+  #onMessages(packet: PacketReader): void {
+    this.#onAcknowledged(packet.ackCount);
+    if (!packet.hasMore) return;
+    while (packet.hasMore && !this.#ended) {
       const { channel, body } = packet.next();
       this.#owner.message(this, channel, body);
     }
-    this.#taken++;
+    this.#pendingAcks++;
     this.#scheduleFlush();
   }
 
   /** Frees the send window for packets that the peer has acknowledged. */
-  #acknowledged(packets: number): void {
-    if (packets > this.#underWay.length) {
-      this.refuse('malformed', `it acknowledged ${packets} of ${this.#underWay.length} pending packets`);
+  #onAcknowledged(packets: number): void {
+    if (packets > this.#inFlight.length) {
+      this.refuse('malformed', `it acknowledged ${packets} of ${this.#inFlight.length} pending packets`);
       return;
     }
-    for (const size of this.#underWay.splice(0, packets)) this.#underWayBytes -= size;
+    for (const size of this.#inFlight.splice(0, packets)) this.#inFlightBytes -= size;
     if (packets > 0) this.#scheduleFlush();
   }
 
@@ -179,22 +179,22 @@ export class PortConnection {
   readonly #flush = (): void => {
     this.#flushScheduled = false;
     if (this.#ended) return;
-    const taken = this.#taken;
-    if (this.#writer.waiting > 0 && this.#underWay.length < MAX_PACKETS) {
-      this.#underWay.push(this.#writer.waiting);
-      this.#underWayBytes += this.#writer.waiting;
-      this.#port.post(this.#writer.take(taken));
-    } else if (taken > 0) {
-      this.#port.post(acknowledgement(taken));
+    const ackCount = this.#pendingAcks;
+    if (this.#writer.bufferedBytes > 0 && this.#inFlight.length < MAX_PACKETS) {
+      this.#inFlight.push(this.#writer.bufferedBytes);
+      this.#inFlightBytes += this.#writer.bufferedBytes;
+      this.#port.post(this.#writer.take(ackCount));
+    } else if (ackCount > 0) {
+      this.#port.post(acknowledgement(ackCount));
     }
-    this.#taken = 0;
+    this.#pendingAcks = 0;
   };
 
-  #sayHello(answer: boolean): void {
-    this.#port.post(packetOf(PacketKind.hello, encodeHello(this.#myHello(answer))));
+  #sendHello(answer: boolean): void {
+    this.#port.post(packetOf(PacketKind.hello, encodeHello(this.#localHello(answer))));
   }
 
-  #myHello(answer: boolean): Hello {
+  #localHello(answer: boolean): Hello {
     const { id, cluster, maxMessageBytes } = this.#options;
     return { version: PROTOCOL_VERSION, cluster, id, to: this.peer, maxMessageBytes, answer, features: FEATURES };
   }
@@ -208,7 +208,7 @@ export class PortConnection {
 }
 
 /** Whether a value is a Uint8Array that is not backed by shared memory. Unlike `instanceof`, works across realms. */
-function isOwnBytes(value: unknown): value is Uint8Array {
+function isUnsharedBytes(value: unknown): value is Uint8Array {
   const is = (what: unknown, name: string): boolean => Object.prototype.toString.call(what) === `[object ${name}]`;
   return is(value, 'Uint8Array') && is((value as Uint8Array).buffer, 'ArrayBuffer');
 }

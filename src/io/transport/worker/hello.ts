@@ -3,7 +3,7 @@ import { MalformedError } from '../../../base/core/errors.js';
 import { isNodeId, type NodeId } from '../../../base/core/node-id.js';
 import { isClusterName } from '../cluster-name.js';
 import type { StreamRefusal } from '../stream/byte-stream.js';
-import { areFeatures, findForeigner, isWhole, MAX_HELLO_BYTES } from '../stream/hello.js';
+import { areFeatures, findIncompatibility, isPositiveInteger, MAX_HELLO_BYTES } from '../stream/hello.js';
 
 /** The version of the port protocol. */
 export const PROTOCOL_VERSION = 1;
@@ -38,22 +38,22 @@ export function parseHello(bytes: Uint8Array): Hello {
   const value = codec.decode(bytes);
   if (typeof value !== 'object' || value === null) throw new MalformedError('a hello must be an object');
   const { version, cluster, id, to, maxMessageBytes, answer, features = [] } = value as Record<string, unknown>;
-  const named = isWhole(version) && isClusterName(cluster) && isNodeId(id) && isNodeId(to);
-  if (!named || !isWhole(maxMessageBytes) || typeof answer !== 'boolean' || !areFeatures(features)) {
+  const hasValidNames = isPositiveInteger(version) && isClusterName(cluster) && isNodeId(id) && isNodeId(to);
+  if (!hasValidNames || !isPositiveInteger(maxMessageBytes) || typeof answer !== 'boolean' || !areFeatures(features)) {
     throw new MalformedError('a field of the hello is missing or invalid');
   }
   return { version, cluster, id, to, maxMessageBytes, answer, features };
 }
 
 /** Compares the hello of the other side with this side's: why it must be refused, or `null`. */
-export function findMismatch(mine: Hello, theirs: Hello): StreamRefusal | null {
-  const foreigner = findForeigner(mine, theirs);
-  if (foreigner !== null) return foreigner;
-  if (theirs.id !== mine.to) {
-    return { reason: 'unexpected-id', detail: `${mine.to} was expected at the other end, and it is ${theirs.id}` };
+export function findMismatch(local: Hello, remote: Hello): StreamRefusal | null {
+  const incompatibility = findIncompatibility(local, remote);
+  if (incompatibility !== null) return incompatibility;
+  if (remote.id !== local.to) {
+    return { reason: 'unexpected-id', detail: `${local.to} was expected at the other end, and it is ${remote.id}` };
   }
-  if (theirs.to !== mine.id) {
-    return { reason: 'unexpected-id', detail: `${theirs.id} expected ${theirs.to} here, and this is ${mine.id}` };
+  if (remote.to !== local.id) {
+    return { reason: 'unexpected-id', detail: `${remote.id} expected ${remote.to} here, and this is ${local.id}` };
   }
   return null;
 }

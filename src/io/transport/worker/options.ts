@@ -75,10 +75,10 @@ export function checkPortOptions(options: PortTransportOptions): CheckedOptions 
   };
 }
 
-function checkPorts(own: NodeId, ports: Readonly<Record<NodeId, MessagePortLike>>): Map<NodeId, MessagePortLike> {
+function checkPorts(localId: NodeId, ports: Readonly<Record<NodeId, MessagePortLike>>): Map<NodeId, MessagePortLike> {
   const checked = new Map<NodeId, MessagePortLike>();
   for (const [id, port] of checkRecord('ports', ports, 'a record of ports by the ids of nodes')) {
-    if (checkNodeId('ports', id) === own)
+    if (checkNodeId('ports', id) === localId)
       throw new InvalidOptionError(`ports.${id}`, port, 'left out, since that id is this node');
     checked.set(id, checkPort(`ports.${id}`, port));
   }

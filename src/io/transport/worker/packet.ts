@@ -14,15 +14,15 @@ export const PacketKind = {
 } as const;
 
 /** The kind byte, and a 32-bit count of the message packets received since the last acknowledgement. */
-const HEAD_BYTES = 5;
+const HEADER_BYTES = 5;
 
 /** A message's header: one byte for the length of the channel name, and four for the length of the body. */
 const LENGTHS_BYTES = 5;
 
-const FIRST_BYTES = 4096;
+const INITIAL_BYTES = 4096;
 
 /** A larger buffer is released after sending, so that one burst does not hold memory permanently. */
-const KEPT_BYTES = 1 << 20;
+const MAX_RETAINED_BYTES = 1 << 20;
 
 /** The bytes that a message takes in a packet. */
 export function packedBytes(channel: string, body: Uint8Array): number {
@@ -39,12 +39,12 @@ export function packetOf(kind: number, content: Uint8Array = new Uint8Array(0)):
 
 /** Collects outgoing messages in a growable, reusable buffer. */
 export class PacketWriter {
-  #bytes = new Uint8Array(FIRST_BYTES);
-  #used = HEAD_BYTES;
+  #bytes = new Uint8Array(INITIAL_BYTES);
+  #used = HEADER_BYTES;
 
   /** The total size of the buffered messages. */
-  get waiting(): number {
-    return this.#used - HEAD_BYTES;
+  get bufferedBytes(): number {
+    return this.#used - HEADER_BYTES;
   }
 
   /** Appends a message: the body is copied. @param channel - ASCII */
@@ -58,11 +58,11 @@ export class PacketWriter {
   }
 
   /** Moves all buffered messages into a new packet. */
-  take(taken: number): Uint8Array<ArrayBuffer> {
+  take(ackCount: number): Uint8Array<ArrayBuffer> {
     const packet = this.#bytes.slice(0, this.#used);
-    this.#used = HEAD_BYTES;
-    if (this.#bytes.length > KEPT_BYTES) this.#bytes = new Uint8Array(FIRST_BYTES);
-    return fillHead(packet, taken);
+    this.#used = HEADER_BYTES;
+    if (this.#bytes.length > MAX_RETAINED_BYTES) this.#bytes = new Uint8Array(INITIAL_BYTES);
+    return writeHeader(packet, ackCount);
   }
 
   #reserve(length: number): number {
@@ -78,29 +78,29 @@ export class PacketWriter {
 }
 
 /** A packet that carries only an acknowledgement count. */
-export function acknowledgement(taken: number): Uint8Array<ArrayBuffer> {
-  return fillHead(new Uint8Array(HEAD_BYTES), taken);
+export function acknowledgement(ackCount: number): Uint8Array<ArrayBuffer> {
+  return writeHeader(new Uint8Array(HEADER_BYTES), ackCount);
 }
 
 /** Lazily parses a packet of kind `messages`. */
 export class PacketReader {
   /** How many packets the peer acknowledges with this packet. */
-  readonly taken: number;
+  readonly ackCount: number;
   readonly #bytes: Uint8Array;
   readonly #maxMessageBytes: number;
-  #at = HEAD_BYTES;
+  #offset = HEADER_BYTES;
 
   /** @throws MalformedError */
   constructor(bytes: Uint8Array, maxMessageBytes: number) {
-    if (bytes.length < HEAD_BYTES) throw new MalformedError('a packet ends within its header');
-    this.taken = readLength(bytes, 1);
+    if (bytes.length < HEADER_BYTES) throw new MalformedError('a packet ends within its header');
+    this.ackCount = readLength(bytes, 1);
     this.#bytes = bytes;
     this.#maxMessageBytes = maxMessageBytes;
   }
 
   /** Whether there are more messages. */
-  get more(): boolean {
-    return this.#at < this.#bytes.length;
+  get hasMore(): boolean {
+    return this.#offset < this.#bytes.length;
   }
 
   /**
@@ -110,22 +110,22 @@ export class PacketReader {
    */
   next(): { readonly channel: string; readonly body: Uint8Array } {
     const bytes = this.#bytes;
-    const nameAt = this.#at + LENGTHS_BYTES;
+    const nameAt = this.#offset + LENGTHS_BYTES;
     if (nameAt > bytes.length) throw new MalformedError('a packet ends within a message');
-    const bodyAt = nameAt + bytes[this.#at]!;
-    const length = readLength(bytes, this.#at + 1);
+    const bodyAt = nameAt + bytes[this.#offset]!;
+    const length = readLength(bytes, this.#offset + 1);
     if (length > this.#maxMessageBytes) {
       throw new MalformedError(`a message has ${length} bytes; the limit is ${this.#maxMessageBytes}`);
     }
-    this.#at = bodyAt + length;
-    if (this.#at > bytes.length) throw new MalformedError('a packet ends within a message');
+    this.#offset = bodyAt + length;
+    if (this.#offset > bytes.length) throw new MalformedError('a packet ends within a message');
     const channel = String.fromCharCode(...bytes.subarray(nameAt, bodyAt));
-    return { channel, body: bytes.subarray(bodyAt, this.#at) };
+    return { channel, body: bytes.subarray(bodyAt, this.#offset) };
   }
 }
 
-function fillHead(packet: Uint8Array<ArrayBuffer>, taken: number): Uint8Array<ArrayBuffer> {
+function writeHeader(packet: Uint8Array<ArrayBuffer>, ackCount: number): Uint8Array<ArrayBuffer> {
   packet[0] = PacketKind.messages;
-  writeLength(packet, 1, taken);
+  writeLength(packet, 1, ackCount);
   return packet;
 }

@@ -63,7 +63,7 @@ export class PortNode implements PortTransport, PortHost, ConnectionOwner {
   }
 
   disconnect(id: NodeId): void {
-    this.#connections.get(id)?.leave();
+    this.#connections.get(id)?.close();
   }
 
   channel(name: string, options?: ChannelOptions): Channel {
@@ -148,7 +148,7 @@ export class PortNode implements PortTransport, PortHost, ConnectionOwner {
 
   async #close(): Promise<void> {
     await Promise.resolve(); // yield, so that `#closing` is set before any listener runs
-    for (const connection of this.#connections.values()) connection.leave();
+    for (const connection of this.#connections.values()) connection.close();
     this.#waiters.rejectAll(new ClosedError('the transport'));
   }
 }

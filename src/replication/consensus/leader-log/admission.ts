@@ -1,10 +1,10 @@
 import type { NodeId } from '../../../base/core/node-id.js';
 import { majoritySize } from '../../../base/quorum/majority.js';
-import { CLUSTER_NOTE } from '../../log/cluster-id.js';
-import { JOINED } from '../../log/new-voters.js';
-import { joiningNote } from '../../log/notes.js';
-import { knownJournal, noteAnswer } from '../admission.js';
-import { noteJoining, type Position } from '../joining.js';
+import { CLUSTER_ID_KEY } from '../../log/cluster-id.js';
+import { JOINED_IDENTITY } from '../../log/identity-announcer.js';
+import { joinMarker } from '../../log/markers.js';
+import { registerIdentity, recordIntroductionReply } from '../admission.js';
+import { recordJoinPosition, type Position } from '../joining.js';
 import { memberIdsIn, voterIdsIn } from './configuration.js';
 import { hardState, output, saveHardState, send, write, type Server } from './context.js';
 import type { Identity, Introduced, LeaderLogRecord } from './entry.js';
@@ -40,10 +40,10 @@ export function introduceTo(server: Server, id: NodeId): void {
 /** Stores the first journal identity that a member announces, and replies with that identity once it is durable. */
 export function handleIntroduction(server: Server, from: NodeId, { identity }: Introduction): void {
   if (!memberIds(server).includes(from)) return; // an initial member may be a learner by now
-  const isAnother = (server.state.acquaintances[from] ?? identity) !== identity;
-  if (isAnother && mayBeReleased(server, from)) return release(server, from, identity);
-  const note = (): number => write(server, { type: 'introduced', member: from, identity });
-  const known = knownJournal(server.state, from, identity, note);
+  const hasNewJournal = (server.state.acquaintances[from] ?? identity) !== identity;
+  if (hasNewJournal && mayRejoin(server, from)) return allowRejoin(server, from, identity);
+  const persist = (): number => write(server, { type: 'introduced', member: from, identity });
+  const known = registerIdentity(server.state, from, identity, persist);
   send(server, from, { type: 'introductionReply', identity, known }, server.state.writeCount);
 }
 
@@ -52,11 +52,11 @@ export function handleIntroduction(server: Server, from: NodeId, { identity }: I
  * a learner that has acknowledged nothing. A follower leaves the reply to the leader, unless the leader is not an
  * initial member and so receives no introduction.
  */
-function mayBeReleased(server: Server, id: NodeId): boolean {
+function mayRejoin(server: Server, id: NodeId): boolean {
   const { state } = server;
   if ([...voterIds(server), ...voterIdsIn(configurationAt(state, state.commitIndex))].includes(id)) return false;
   if (state.role === 'leader') return peerOf(server, id)?.matchIndex === 0;
-  return state.leader === null || (state.acquaintances[state.leader] ?? JOINED) !== JOINED;
+  return state.leader === null || (state.acquaintances[state.leader] ?? JOINED_IDENTITY) !== JOINED_IDENTITY;
 }
 
 /**
@@ -64,23 +64,23 @@ function mayBeReleased(server: Server, id: NodeId): boolean {
  * quorum must first answer a heartbeat that was sent after the introduction arrived: a deposed leader cannot know
  * whether the member has been a voter since.
  */
-function release(server: Server, id: NodeId, identity: string): void {
+function allowRejoin(server: Server, id: NodeId, identity: string): void {
   const { currentTerm: term, commitIndex: index, termStartIndex, round } = server.state;
   const peer = peerOf(server, id);
   if (peer === undefined) return;
   if (peer.returning?.identity !== identity) peer.returning = { identity, round };
   const isConfirmed = reachedByQuorum(server, round, (other) => other.round) > peer.returning.round;
   if (isConfirmed && index >= termStartIndex)
-    send(server, id, { type: 'introductionReply', identity, known: joiningNote(id).encode({ term, index }) });
+    send(server, id, { type: 'introductionReply', identity, known: joinMarker(id).encode({ term, index }) });
 }
 
 /** Rejoins as a new member. Adopts the leader's term, so that this server acknowledges nothing to an earlier leader. */
-function acceptRelease(server: Server, identity: string, position: Position): void {
+function rejoin(server: Server, identity: string, position: Position): void {
   const { state, options } = server;
   if (position.term > state.currentTerm) becomeFollower(server, position.term, null);
   saveHardState(server); // first, so that a torn append cannot store the admission without the term
-  noteJoining(state, options.id, position, (note) =>
-    write(server, { type: 'introduced', member: options.id, identity: note }),
+  recordJoinPosition(state, options.id, position, (encoded) =>
+    write(server, { type: 'introduced', member: options.id, identity: encoded }),
   );
   admit(server, identity);
 }
@@ -93,10 +93,10 @@ export function handleIntroductionReply(server: Server, from: NodeId, reply: Int
   const { state } = server;
   if (state.introduced || !voterIds(server).includes(from)) return;
   const denied = Object.values(state.introductions).includes(false);
-  const isKnown = noteAnswer(state, from, reply);
+  const isKnown = recordIntroductionReply(state, from, reply);
   if (isKnown === null || denied) return;
-  const released = joiningNote(server.options.id).decode(reply.known);
-  if (released !== null && !state.admitted) return acceptRelease(server, reply.identity, released);
+  const rejoinPosition = joinMarker(server.options.id).decode(reply.known);
+  if (rejoinPosition !== null && !state.admitted) return rejoin(server, reply.identity, rejoinPosition);
   if (!isKnown) return deny(server, from);
   const needed = introductionsNeeded(voterIds(server).length);
   if (Object.keys(state.introductions).length >= needed) admit(server, reply.identity);
@@ -114,9 +114,9 @@ export function hasAlwaysLedAlone({ state }: { readonly state: LeaderLogState })
 }
 
 /** Persists the encoded cluster id that the host provides. */
-export function noteCluster(server: Server, note: string): void {
-  server.state.acquaintances[CLUSTER_NOTE] = note;
-  write(server, { type: 'introduced', member: CLUSTER_NOTE, identity: note });
+export function saveClusterId(server: Server, encoded: string): void {
+  server.state.acquaintances[CLUSTER_ID_KEY] = encoded;
+  write(server, { type: 'introduced', member: CLUSTER_ID_KEY, identity: encoded });
 }
 
 /** Stops this server from taking part, because the member `by` knows it by a different journal. */
@@ -146,9 +146,9 @@ function identityRecord(identity: string, { state }: Server): Identity {
 /** The records that a checkpoint must carry: all durable state except the log entries. */
 export function carriedRecords(server: Server): LeaderLogRecord[] {
   const { identity, acquaintances } = server.state;
-  const own: LeaderLogRecord[] = identity === null ? [] : [identityRecord(identity, server)];
+  const ownIdentity: LeaderLogRecord[] = identity === null ? [] : [identityRecord(identity, server)];
   const others = Object.entries(acquaintances).map(([member, known]): Introduced => {
     return { type: 'introduced', member, identity: known };
   });
-  return [hardState(server), ...own, ...others];
+  return [hardState(server), ...ownIdentity, ...others];
 }

@@ -5,8 +5,8 @@ import { settleBacklog } from './backlog.js';
 import type { LeaderLogCommand } from './commands.js';
 import { output, saveHardState, type Server } from './context.js';
 import type { Entry } from './entry.js';
-import { compact, memoryFrom, sliceEntries, termAt } from './log.js';
-import { isHeard } from './progress.js';
+import { compact, firstIndexInMemory, sliceEntries, termAt } from './log.js';
+import { isRecentlyActive } from './progress.js';
 import { configurationAt } from './state.js';
 
 /** The highest index that the state machine may apply. */
@@ -15,17 +15,17 @@ export function appliableIndex(server: Server): number {
 }
 
 /** All servers: if commitIndex > lastApplied, apply the entries in between (figure 2). */
-export const applying: ApplyRules<Server, Entry> = /* @__PURE__ */ new ApplyRules<Server, Entry>({
+export const applyRules: ApplyRules<Server, Entry> = /* @__PURE__ */ new ApplyRules<Server, Entry>({
   committedIndex: appliableIndex,
   isInstalling: ({ state }) => state.install?.finishing === true,
   entriesFrom: (server, from) => {
     const { log } = server.state;
-    return from < memoryFrom(log)
+    return from < firstIndexInMemory(log)
       ? null
       : sliceEntries(log, from, appliableIndex(server), server.options.maxApplyBytes);
   },
   readFrom: (server, from) => {
-    const to = Math.min(appliableIndex(server), memoryFrom(server.state.log) - 1);
+    const to = Math.min(appliableIndex(server), firstIndexInMemory(server.state.log) - 1);
     const { id: reader, maxApplyBytes: maxBytes } = server.options;
     output(server, { type: 'readLog', reader, from, to, maxBytes });
   },
@@ -33,14 +33,14 @@ export const applying: ApplyRules<Server, Entry> = /* @__PURE__ */ new ApplyRule
 });
 
 /** The state machine has applied everything up to `index`. */
-export function applied(server: Server, index: number): void {
-  applying.applied(server, index);
+export function handleApplied(server: Server, index: number): void {
+  applyRules.applied(server, index);
   settleBacklog(server.state);
 }
 
 /** Records that the host took a snapshot at `index`, the last index that its state machine has applied. */
-export function snapshotTaken(server: Server, index: number): void {
-  applied(server, index);
+export function handleSnapshotTaken(server: Server, index: number): void {
+  handleApplied(server, index);
   server.state.snapshotTaken = index;
 }
 
@@ -64,26 +64,29 @@ export function storeSnapshot(server: Server): void {
     index,
     term,
     configuration: configurationAt(state, index),
-    firstIndex: keptFrom(server, index),
+    firstIndex: firstIndexToKeep(server, index),
     carry: carriedRecords(server),
   });
 }
 
-function keptFrom(server: Server, index: number): number {
+function firstIndexToKeep(server: Server, index: number): number {
   const { peers, log } = server.state;
-  const heard = peers.filter((peer) => isHeard(server, peer));
-  const needed = heard.map(({ matchIndex, snapshot }) => Math.max(matchIndex, snapshot?.index ?? 0) + 1);
+  const activePeers = peers.filter((peer) => isRecentlyActive(server, peer));
+  const needed = activePeers.map(({ matchIndex, snapshot }) => Math.max(matchIndex, snapshot?.index ?? 0) + 1);
   return firstToKeep(index, server.options, log.firstIndex, needed);
 }
 
 /** The checkpoint is durable, and entries below `firstIndex` are gone from the journal. */
-export function compacted({ state }: Server, { index, firstIndex }: LeaderLogCommand & { type: 'compacted' }): void {
+export function handleCompacted(
+  { state }: Server,
+  { index, firstIndex }: LeaderLogCommand & { type: 'compacted' },
+): void {
   state.snapshotAsked = false;
   if (index < state.log.snapshotIndex || termAt(state.log, index) === undefined) return;
   const configuration = configurationAt(state, index);
   // Entries that an earlier checkpoint dropped are gone, even if this checkpoint, requested in the meantime, would have
   // kept them.
   compact(state.log, index, Math.max(firstIndex, state.log.firstIndex));
-  const later = state.configurations.filter((known) => known.index > index);
+  const later = state.configurations.filter((item) => item.index > index);
   state.configurations = [{ index, configuration }, ...later];
 }

@@ -1,6 +1,6 @@
 import { output, type Server } from './context.js';
 import { entryBytes, type Entry } from './entry.js';
-import { entryAt, release, releaseMemory } from './log.js';
+import { entryAt, evict, evictIfOverLimit } from './log.js';
 import type { LeaderLogState } from './state.js';
 
 /*
@@ -10,7 +10,7 @@ import type { LeaderLogState } from './state.js';
  */
 
 /** A new leader starts with an empty backlog: entries of older terms do not count. */
-export function emptyBacklog(state: LeaderLogState): void {
+export function resetBacklog(state: LeaderLogState): void {
   state.backlogBytes = 0;
   state.settledIndex = state.log.lastIndex;
 }
@@ -34,11 +34,11 @@ export function settleBacklog(state: LeaderLogState): void {
  * gain. Also waits until the largest refused proposal fits, or its caller would alternate between `drained` and another
  * refusal.
  */
-export function tellDrained(server: Server): void {
+export function emitDrained(server: Server): void {
   const { state, options } = server;
   const { refusedBytes } = state;
-  const most = Math.max(0, Math.min(options.maxUncommittedBytes / 2, options.maxUncommittedBytes - refusedBytes));
-  if (state.backlogBytes > most) return;
+  const threshold = Math.max(0, Math.min(options.maxUncommittedBytes / 2, options.maxUncommittedBytes - refusedBytes));
+  if (state.backlogBytes > threshold) return;
   state.refusedBytes = 0;
   output(server, { type: 'drained' });
 }
@@ -49,10 +49,10 @@ export function tellDrained(server: Server): void {
  * half of the entries in memory, because garbage collection costs more with each live object. The other entries stay
  * until the memory limit is reached.
  */
-export function releaseSettled({ state }: Server): void {
+export function evictSettled({ state }: Server): void {
   const { role, log, peers, settledIndex, commitIndex, storedIndex, applying } = state;
   const upTo = Math.min(storedIndex, role === 'leader' ? settledIndex : commitIndex);
-  const idle = Math.min(upTo, applying, ...peers.map(({ matchIndex }) => matchIndex));
-  if (log.lastIndex - idle < log.entries.length / 2) release(log, idle);
-  releaseMemory(log, upTo);
+  const unneededUpTo = Math.min(upTo, applying, ...peers.map(({ matchIndex }) => matchIndex));
+  if (log.lastIndex - unneededUpTo < log.entries.length / 2) evict(log, unneededUpTo);
+  evictIfOverLimit(log, upTo);
 }

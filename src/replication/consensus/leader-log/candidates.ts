@@ -11,7 +11,7 @@ import { configurationBefore, configurationIndex, currentConfiguration, type Lea
 
 /** Whether this server may lead, according to its own log. */
 export function isEligible(server: Server): boolean {
-  return mayCampaign(server) && !isOfThePast(server, lastEntry(server.state));
+  return mayCampaign(server) && !endsBeforeJoin(server, lastEntry(server.state));
 }
 
 /** Whether an ineligible server without a leader should still contact the voters, to learn if it was removed. */
@@ -27,9 +27,9 @@ export function mayBeRemoved(server: Server): boolean {
  */
 export function leadIfAlone(server: Server): void {
   const { state, options } = server;
-  const isOwn = (id: NodeId): boolean => id === options.id;
-  if (state.role !== 'follower' || !state.admitted || !isVoter(server) || !voterIds(server).every(isOwn)) return;
-  if (!options.leaseReads || voterIdsIn(configurationBefore(state)).every(isOwn))
+  const isSelf = (id: NodeId): boolean => id === options.id;
+  if (state.role !== 'follower' || !state.admitted || !isVoter(server) || !voterIds(server).every(isSelf)) return;
+  if (!options.leaseReads || voterIdsIn(configurationBefore(state)).every(isSelf))
     server.protocol.campaign(server, false);
 }
 
@@ -52,7 +52,7 @@ export function lastEntry({ log }: LeaderLogState): LastEntry {
 }
 
 /** Whether a log ends before this server joined. In such a log, a voter with this server's id is a former member. */
-export function isOfThePast(
+export function endsBeforeJoin(
   { state, options }: Server,
   { lastLogTerm: term, lastLogIndex: index }: LastEntry,
 ): boolean {
@@ -62,7 +62,7 @@ export function isOfThePast(
 /** Whether the candidate's log is at least as up-to-date as this server's log (section 5.4.1). */
 export function isUpToDate(server: Server, message: LastEntry): boolean {
   const { log } = server.state;
-  if (isOfThePast(server, message)) return false;
+  if (endsBeforeJoin(server, message)) return false;
   if (message.lastLogTerm !== lastTerm(log)) return message.lastLogTerm > lastTerm(log);
   return message.lastLogIndex >= log.lastIndex;
 }

@@ -32,24 +32,24 @@ export class CheckpointReader {
 
   /** Reads a chunk of the checkpoint at `index`. Returns `null` if the journal no longer has that checkpoint. */
   async read(index: number, offset: number, maxBytes: number): Promise<{ data: Uint8Array; done: boolean } | null> {
-    const piece = await this.#journal.readCheckpoint(this.#group, offset, maxBytes);
-    if (piece === null) return null;
-    if (piece.sequence !== this.#sequence) await this.#identify();
-    if (piece.sequence !== this.#sequence || this.#index !== index) return null;
-    return { data: piece.data, done: offset + piece.data.length >= piece.size };
+    const chunk = await this.#journal.readCheckpoint(this.#group, offset, maxBytes);
+    if (chunk === null) return null;
+    if (chunk.sequence !== this.#sequence) await this.#readHeader();
+    if (chunk.sequence !== this.#sequence || this.#index !== index) return null;
+    return { data: chunk.data, done: offset + chunk.data.length >= chunk.size };
   }
 
-  async #identify(): Promise<void> {
+  async #readHeader(): Promise<void> {
     let bytes = READ_BYTES;
     for (;;) {
-      const piece = await this.#journal.readCheckpoint(this.#group, 0, bytes);
-      const header = piece === null ? undefined : snapshotHeader.decode(piece.data);
+      const chunk = await this.#journal.readCheckpoint(this.#group, 0, bytes);
+      const header = chunk === null ? undefined : snapshotHeader.decode(chunk.data);
       if (header !== undefined) {
-        this.#sequence = piece!.sequence;
+        this.#sequence = chunk!.sequence;
         this.#index = header.index;
         return;
       }
-      if (piece === null || piece.data.length >= piece.size) return;
+      if (chunk === null || chunk.data.length >= chunk.size) return;
       bytes *= 2; // a header with many long addresses
     }
   }
@@ -61,8 +61,8 @@ export class IncomingSnapshot {
   readonly index: number;
   /** Resolves when the snapshot is durable. Rejects if the snapshot is abandoned or the journal fails. */
   readonly stored: Promise<void>;
-  #offered: { readonly data: Uint8Array; readonly done: boolean } | null = null;
-  #taken: (() => void) | null = null;
+  #nextChunk: { readonly data: Uint8Array; readonly done: boolean } | null = null;
+  #onConsumed: (() => void) | null = null;
   #wakeReader: (() => void) | null = null;
   #abandoned = false;
 
@@ -76,14 +76,14 @@ export class IncomingSnapshot {
     this.index = index;
     // The local log does not contain the snapshot's last entry, so the whole log is discarded (figure 13, rule 7).
     const options = { keepFrom: Infinity, carry: encodeRecords(group, carry, protocol) };
-    this.stored = checkpoint(journal, group, this.#checked(check), options);
+    this.stored = checkpoint(journal, group, this.#validatedChunks(check), options);
     this.stored.catch(() => {}); // the node handles a rejection once it has added the first chunk
   }
 
   /** Adds the next chunk. Calls `onConsumed` once the journal has consumed the chunk. */
-  add(data: Uint8Array, done: boolean, taken: () => void): void {
-    this.#offered = { data, done };
-    this.#taken = taken;
+  add(data: Uint8Array, done: boolean, onConsumed: () => void): void {
+    this.#nextChunk = { data, done };
+    this.#onConsumed = onConsumed;
     this.#wakeReader?.();
   }
 
@@ -94,25 +94,25 @@ export class IncomingSnapshot {
   }
 
   /** If `check` throws, the journal stays unchanged. */
-  async *#checked(check: (header: SnapshotHeader) => void): AsyncGenerator<Uint8Array> {
-    const { header, rest } = await snapshotHeader.open(this.#pieces());
+  async *#validatedChunks(check: (header: SnapshotHeader) => void): AsyncGenerator<Uint8Array> {
+    const { header, rest } = await snapshotHeader.open(this.#chunks());
     check(header);
     yield* withHeader(header, rest);
   }
 
-  async *#pieces(): AsyncGenerator<Uint8Array> {
+  async *#chunks(): AsyncGenerator<Uint8Array> {
     for (;;) {
-      while (this.#offered === null && !this.#abandoned) {
+      while (this.#nextChunk === null && !this.#abandoned) {
         await new Promise<void>((resolve) => {
           this.#wakeReader = resolve;
         });
       }
       if (this.#abandoned)
         throw new QuorateError('snapshot-abandoned', 'the snapshot is no longer needed: the log has caught up');
-      const { data, done } = this.#offered!;
-      this.#offered = null;
+      const { data, done } = this.#nextChunk!;
+      this.#nextChunk = null;
       if (data.length > 0) yield data;
-      this.#taken?.();
+      this.#onConsumed?.();
       if (done) return;
     }
   }

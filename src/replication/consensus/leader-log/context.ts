@@ -1,13 +1,13 @@
 import { addEffect, NOTHING } from '../../../base/core/machine.js';
 import type { NodeId } from '../../../base/core/node-id.js';
-import type { EffectsInTheMaking } from '../turn.js';
+import type { PendingEffects } from '../turn.js';
 import type { LeaderLogOutput } from './commands.js';
 import type { Entry, HardState, LeaderLogRecord } from './entry.js';
 import { appendEntry } from './log.js';
 import type { InstallSnapshot, LeaderLogMessage } from './messages.js';
 import type { ResolvedLeaderLogOptions } from './options.js';
 import type { Protocol } from './protocol.js';
-import { currentConfiguration, noteConfiguration, type LeaderLogState } from './state.js';
+import { currentConfiguration, trackConfiguration, type LeaderLogState } from './state.js';
 
 /** The context that every rule receives: one server's protocol, options and state, and the current time. */
 export interface Server<State extends LeaderLogState = LeaderLogState, Options = ResolvedLeaderLogOptions> {
@@ -21,7 +21,7 @@ export interface Server<State extends LeaderLogState = LeaderLogState, Options =
 }
 
 /** The effects and pending work of a turn, which is all the inputs between two calls of `take`. `take` resets them. */
-export interface Turn extends EffectsInTheMaking<unknown, unknown, LeaderLogRecord> {
+export interface Turn extends PendingEffects<unknown, unknown, LeaderLogRecord> {
   /** The term or the vote changed and is not in `writes` yet. */
   hardStateChanged: boolean;
   /** Something changed that may let the leader commit. */
@@ -33,11 +33,11 @@ export interface Turn extends EffectsInTheMaking<unknown, unknown, LeaderLogReco
   /** On leaders, during `replicate`: the last batch of entries sent, for reuse with the next follower. */
   sending: readonly Entry[] | null;
   /** On leaders: whether a follower lacks an entry that is too large to send to it. */
-  heldUp: boolean;
+  blockedBySize: boolean;
   /** Whether a member reported this server's removal. Ignored if a leader contacts this server later in the turn. */
   removed: boolean;
   /** The snapshot chunk to pass to the host. */
-  piece: InstallSnapshot | null;
+  snapshotChunk: InstallSnapshot | null;
 }
 
 /** A follower's confirmation that its log matches the log of the leader of `term` up to `matchIndex`. */
@@ -56,9 +56,9 @@ export function newTurn(): Turn {
     readsChanged: false,
     ack: null,
     sending: null,
-    heldUp: false,
+    blockedBySize: false,
     removed: false,
-    piece: null,
+    snapshotChunk: null,
   };
 }
 
@@ -109,18 +109,18 @@ export function appendToLog(server: Server, entry: Entry): void {
   saveHardState(server); // the term must be durable before any entry of that term
   const { state } = server;
   appendEntry(state.log, entry);
-  noteConfiguration(state, entry);
-  if (entry.type === 'configuration') tellConfiguration(server);
+  trackConfiguration(state, entry);
+  if (entry.type === 'configuration') emitConfiguration(server);
   write(server, entry);
 }
 
 /** Reports the current configuration to the host, after a configuration entry was appended or truncated. */
-export function tellConfiguration(server: Server): void {
+export function emitConfiguration(server: Server): void {
   output(server, { type: 'configuration', configuration: currentConfiguration(server.state) });
 }
 
 /** Records that the whole log is durable once the latest write completes. One item covers all entries of a turn. */
-export function noteUnstored({ state, now }: Server): void {
+export function trackUnstored({ state, now }: Server): void {
   const { lastIndex } = state.log;
   if (lastIndex <= (state.unstored.at(-1)?.index ?? state.storedIndex)) return;
   state.unstored.push({ write: state.writeCount, index: lastIndex, at: now });

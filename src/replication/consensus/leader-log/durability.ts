@@ -13,13 +13,13 @@ export function durableAfter(state: LeaderLogState, index: number): number {
  * Forgets the pending writes of the entries from `index` on, which are about to be replaced. The completion of those
  * writes must not mark the new entries as durable.
  */
-export function forgetUnstoredFrom(state: LeaderLogState, index: number): void {
+export function dropUnstoredFrom(state: LeaderLogState, index: number): void {
   while (state.unstored.length > 0 && state.unstored.at(-1)!.index >= index) state.unstored.pop();
   state.storedIndex = Math.min(state.storedIndex, index - 1);
 }
 
 /** Handles the completion of all writes up to number `upTo`. */
-export function stored(server: Server, upTo: number): void {
+export function handleStored(server: Server, upTo: number): void {
   const { state, turn } = server;
   if (state.hardStateWrite <= upTo) state.hardStateWrite = 0;
   while (state.unstored.length > 0 && state.unstored[0]!.write <= upTo) {

@@ -6,7 +6,7 @@ import { openRequests, RequestError, type Requests } from '../../../io/requests/
 import type { RequestContext } from '../../../io/requests/serve.js';
 import { keepInCluster } from '../../log/cluster-requests.js';
 import { NotLeaderError } from '../../log/log-errors.js';
-import type { HeldCallers } from './node/held-callers.js';
+import type { BlockedCallers } from './node/blocked-callers.js';
 import type { ResolvedNodeOptions } from './node/options.js';
 
 /** The node's methods that {@link Forwarding} calls on behalf of other servers. */
@@ -24,7 +24,7 @@ const DRAINED = null;
  * The minimum number of recent proposals tracked to detect duplicates. Duplicates are assumed to arrive within this
  * window.
  */
-const REMEMBERED = 16_384;
+const DEDUP_WINDOW = 16_384;
 
 /**
  * Forwards proposals from followers to the leader, and proposes the commands that other servers forward. A proposal is
@@ -33,25 +33,25 @@ const REMEMBERED = 16_384;
 export class Forwarding {
   readonly #requests: Requests;
   readonly #timeoutMs: number;
-  readonly #held: HeldCallers;
+  readonly #blocked: BlockedCallers;
   /** The leader that refused a proposal as `overloaded`, until it accepts proposals again. */
-  #full: NodeId | null = null;
+  #overloadedLeader: NodeId | null = null;
   /** The keys of recently received proposals, in two generations. */
   #recent = new Set<string>();
   #older = new Set<string>();
 
   /** @param blocked - the local callers that were refused as `overloaded` */
-  constructor(options: ResolvedNodeOptions<unknown>, held: HeldCallers, host: ForwardingHost) {
+  constructor(options: ResolvedNodeOptions<unknown>, blocked: BlockedCallers, host: ForwardingHost) {
     const { transport, group, clock, callTimeoutMs, onError, log } = options;
     this.#timeoutMs = callTimeoutMs;
-    this.#held = held;
+    this.#blocked = blocked;
     this.#requests = openRequests(transport.channel(`${group}/forward`), {
       clock,
       onError,
       log,
       handler: (body, context) => {
         if (isBytes(body)) {
-          this.#requireNew(context);
+          this.#rejectDuplicate(context);
           return host.propose(body, context);
         }
         if (body === DRAINED) return host.drained(context).then(() => null);
@@ -80,12 +80,12 @@ export class Forwarding {
    *
    * @throws QuorateError `proposal-lost`
    */
-  #requireNew({ from, run, id }: RequestContext): void {
+  #rejectDuplicate({ from, run, id }: RequestContext): void {
     const key = `${from} ${run} ${id}`;
     if (this.#recent.has(key) || this.#older.has(key)) {
       throw new QuorateError('proposal-lost', 'the network delivered this proposal twice', { outcome: 'unknown' });
     }
-    if (this.#recent.size === REMEMBERED) {
+    if (this.#recent.size === DEDUP_WINDOW) {
       this.#older = this.#recent;
       this.#recent = new Set();
     }
@@ -93,19 +93,19 @@ export class Forwarding {
   }
 
   /** Whether `leader` is known to refuse proposals as `overloaded`. */
-  isFull(leader: NodeId | null): boolean {
-    return this.#full !== null && this.#full === leader;
+  isOverloaded(leader: NodeId | null): boolean {
+    return this.#overloadedLeader !== null && this.#overloadedLeader === leader;
   }
 
   /** Holds the local callers until the leader accepts proposals again. One request serves all callers. */
   async #awaitDrained(leader: NodeId): Promise<void> {
-    this.#held.refused();
-    if (this.isFull(leader)) return;
-    this.#full = leader;
+    this.#blocked.refused();
+    if (this.isOverloaded(leader)) return;
+    this.#overloadedLeader = leader;
     // If the request fails, the callers are released anyway, and their retries show whether the leader has capacity.
     await this.#requests.request(leader, DRAINED, { timeoutMs: this.#timeoutMs }).catch(() => {});
-    if (this.isFull(leader)) this.#full = null;
-    this.#held.drained();
+    if (this.isOverloaded(leader)) this.#overloadedLeader = null;
+    this.#blocked.drained();
   }
 
   /** Stops sending and receiving forwarded proposals. */

@@ -60,18 +60,18 @@ export function logAfterSnapshot(log: LogState, index: number, term: number): Lo
 }
 
 /** Whether no command was ever in the log. */
-export function isNew({ snapshotIndex, commandsFrom }: LogState): boolean {
+export function neverHadCommands({ snapshotIndex, commandsFrom }: LogState): boolean {
   return snapshotIndex === 0 && commandsFrom === 0;
 }
 
 /** The index of the first entry in memory; `lastIndex + 1` if no entry is in memory. */
-export function memoryFrom(log: LogState): number {
+export function firstIndexInMemory(log: LogState): number {
   return log.lastIndex - log.entries.length + 1;
 }
 
 /** The entry at `index`, which must be in memory. */
 export function entryAt(log: LogState, index: number): Entry {
-  return log.entries[index - memoryFrom(log)]!;
+  return log.entries[index - firstIndexInMemory(log)]!;
 }
 
 /** The term of the entry at `index`; 0 for index 0; `undefined` where no entry is known. */
@@ -97,8 +97,8 @@ export function firstIndexOfTerm(log: LogState, term: number): number {
 
 /** The last index with that term; `undefined` when the log has none. */
 export function lastIndexOfTerm(log: LogState, term: number): number | undefined {
-  const place = log.terms.findIndex((start) => start.term === term);
-  if (place >= 0) return (log.terms[place + 1]?.index ?? log.lastIndex + 1) - 1;
+  const position = log.terms.findIndex((start) => start.term === term);
+  if (position >= 0) return (log.terms[position + 1]?.index ?? log.lastIndex + 1) - 1;
   return term === log.snapshotTerm && log.snapshotIndex > 0 ? log.snapshotIndex : undefined;
 }
 
@@ -113,8 +113,8 @@ export function appendEntry(log: LogState, entry: Entry): void {
 
 /** Removes the entry at `index` and all later entries. */
 export function truncateFrom(log: LogState, index: number): void {
-  const gone = log.entries.splice(Math.max(0, index - memoryFrom(log)));
-  for (const entry of gone) log.bytes -= entryBytes(entry);
+  const removed = log.entries.splice(Math.max(0, index - firstIndexInMemory(log)));
+  for (const entry of removed) log.bytes -= entryBytes(entry);
   log.lastIndex = index - 1;
   if (log.commandsFrom! >= index) log.commandsFrom = 0;
   while (log.terms.length > 0 && log.terms.at(-1)!.index >= index) log.terms.pop();
@@ -125,7 +125,7 @@ export function compact(log: LogState, index: number, firstIndex: number): void 
   log.snapshotTerm = termAt(log, index)!;
   log.snapshotIndex = index;
   log.firstIndex = firstIndex;
-  release(log, firstIndex - 1);
+  evict(log, firstIndex - 1);
   const term = termAt(log, firstIndex);
   const later = log.terms.filter((start) => start.index > firstIndex);
   log.terms = term === undefined ? [] : [{ index: firstIndex, term }, ...later];
@@ -135,23 +135,23 @@ export function compact(log: LogState, index: number, firstIndex: number): void 
  * Evicts entries up to `upTo` if the log in memory exceeds `memoryBytes`. Shrinks to half of the limit at once, so that
  * the amortized cost per entry is constant.
  */
-export function releaseMemory(log: LogState, upTo: number): void {
-  if (log.bytes > log.memoryBytes) release(log, upTo, log.memoryBytes / 2);
+export function evictIfOverLimit(log: LogState, upTo: number): void {
+  if (log.bytes > log.memoryBytes) evict(log, upTo, log.memoryBytes / 2);
 }
 
 /** Evicts entries up to `upTo` from memory, oldest first, until at most `bytes` remain. */
-export function release(log: LogState, upTo: number, bytes = 0): void {
-  const least = memoryFrom(log);
+export function evict(log: LogState, upTo: number, bytes = 0): void {
+  const first = firstIndexInMemory(log);
   let count = 0;
-  for (; least + count <= upTo && log.bytes > bytes; count++) log.bytes -= entryBytes(log.entries[count]!);
+  for (; first + count <= upTo && log.bytes > bytes; count++) log.bytes -= entryBytes(log.entries[count]!);
   log.entries.splice(0, count);
 }
 
 /** The entries in memory from `from` to `to` that fit into `maxBytes`, but at least one entry. */
 export function sliceEntries(log: LogState, from: number, to: number, maxBytes: number): Entry[] {
   if (from === to) return [entryAt(log, from)]; // fast path for entries that arrive one at a time
-  const start = from - memoryFrom(log);
-  const limit = to - memoryFrom(log) + 1;
+  const start = from - firstIndexInMemory(log);
+  const limit = to - firstIndexInMemory(log) + 1;
   let bytes = 0;
   let end = start;
   while (end < limit) {

@@ -1,8 +1,8 @@
 import { NOTHING, type Effects, type Input, type Machine } from '../../../base/core/machine.js';
-import { takeEffects, takeIn, type TurnRules } from '../turn.js';
+import { takeEffects, dispatchInput, type TurnRules } from '../turn.js';
 import type { LeaderLogCommand, LeaderLogOutput } from './commands.js';
 import { newTurn, output, type Server } from './context.js';
-import { stored } from './durability.js';
+import { handleStored } from './durability.js';
 import type { LeaderLogRecord } from './entry.js';
 import type { LeaderLogMessage } from './messages.js';
 import type { ResolvedLeaderLogOptions } from './options.js';
@@ -10,7 +10,13 @@ import type { Protocol } from './protocol.js';
 import { finishTurn, peerChanged, receive, runCommand, wake } from './rules.js';
 import type { LeaderLogState } from './state.js';
 
-const RULES: TurnRules<Server, LeaderLogMessage, LeaderLogCommand> = { receive, runCommand, stored, peerChanged, wake };
+const RULES: TurnRules<Server, LeaderLogMessage, LeaderLogCommand> = {
+  receive,
+  runCommand,
+  stored: handleStored,
+  peerChanged,
+  wake,
+};
 
 /** One server as a {@link Machine}: the shared rules of a leader-based log, plus those of one protocol. */
 export abstract class LeaderLogMachine<Message, Command, Output, State extends LeaderLogState> implements Machine<
@@ -24,12 +30,12 @@ export abstract class LeaderLogMachine<Message, Command, Output, State extends L
   /** Whether `step` was called since the last `take`. If not, there are no effects: `take` leaves no work undone. */
   #stepped = false;
   /** The role, term and leader that were last reported to the host. */
-  #told: LeaderLogOutput & { readonly type: 'role' };
+  #lastRole: LeaderLogOutput & { readonly type: 'role' };
 
   /** @internal */
   protected constructor(protocol: Protocol, options: ResolvedLeaderLogOptions, state: State) {
     this.#server = { protocol, options, state, turn: newTurn(), now: 0 };
-    this.#told = roleIn(state);
+    this.#lastRole = roleOutput(state);
   }
 
   /** The next deadline. */
@@ -44,7 +50,7 @@ export abstract class LeaderLogMachine<Message, Command, Output, State extends L
   step(input: Input<Message, Command>, now: number): void {
     this.#stepped = true;
     // The cast is safe: the rules pass all other messages and commands to the protocol.
-    takeIn(this.#server, RULES, input as Input<LeaderLogMessage, LeaderLogCommand>, now);
+    dispatchInput(this.#server, RULES, input as Input<LeaderLogMessage, LeaderLogCommand>, now);
   }
 
   /** Returns the effects produced since the last call. */
@@ -52,7 +58,7 @@ export abstract class LeaderLogMachine<Message, Command, Output, State extends L
     if (!this.#stepped) return NOTHING;
     this.#stepped = false;
     finishTurn(this.#server);
-    this.#tellRole();
+    this.#emitRoleChange();
     return takeEffects(this.#server.turn) as Effects<Message, Output, LeaderLogRecord>;
   }
 
@@ -61,15 +67,15 @@ export abstract class LeaderLogMachine<Message, Command, Output, State extends L
     return this.#server.state;
   }
 
-  #tellRole(): void {
+  #emitRoleChange(): void {
     const { state } = this.#server;
-    const { role, term, leader } = this.#told;
+    const { role, term, leader } = this.#lastRole;
     if (role === state.role && term === state.currentTerm && leader === state.leader) return;
-    this.#told = roleIn(state);
-    output(this.#server, this.#told, state.hardStateWrite);
+    this.#lastRole = roleOutput(state);
+    output(this.#server, this.#lastRole, state.hardStateWrite);
   }
 }
 
-function roleIn({ role, currentTerm: term, leader }: LeaderLogState): LeaderLogOutput & { readonly type: 'role' } {
+function roleOutput({ role, currentTerm: term, leader }: LeaderLogState): LeaderLogOutput & { readonly type: 'role' } {
   return { type: 'role', role, term, leader };
 }

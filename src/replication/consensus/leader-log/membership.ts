@@ -1,7 +1,7 @@
 import type { NodeId } from '../../../base/core/node-id.js';
 import { isQuorum } from '../../../base/quorum/decide.js';
 import { idsOf } from '../../../io/driver/members.js';
-import { precedesJoining } from '../joining.js';
+import { existedAtJoin } from '../joining.js';
 import { isReachable, nextMembers, targetOf, type Membership } from '../../log/membership.js';
 import type { MembershipChange } from '../../log/replicated-log.js';
 import { configurationOf, isJoint, memberIdsIn, quorumIn } from './configuration.js';
@@ -9,11 +9,11 @@ import { output, send, type Server } from './context.js';
 import type { Configuration } from './entry.js';
 import { termAt } from './log.js';
 import type { Removed } from './messages.js';
-import { isHeard, peerOf, syncPeers } from './progress.js';
-import { appendOwn } from './replication.js';
+import { isRecentlyActive, peerOf, syncPeers } from './progress.js';
+import { appendAsLeader } from './replication.js';
 import { becomeFollower, isVoter, memberIds, refuse } from './roles.js';
 import { configurationIndex, currentConfiguration, type PendingChange } from './state.js';
-import { successor } from './transfer.js';
+import { bestSuccessor } from './transfer.js';
 
 /*
  * Cluster membership changes (section 6; thesis, chapter 4). A configuration takes effect as soon as it is in the log.
@@ -86,7 +86,7 @@ export function advanceMembership(server: Server): void {
   if (configurationIndex(state) > commitIndex || commitIndex < termStartIndex || state.transfer !== null) return;
   const hasCaughtUp = (id: NodeId): boolean =>
     change!.catchUp.some((progress) => progress.id === id && progress.done) &&
-    state.peers.some((peer) => peer.id === id && isHeard(server, peer)); // a silent voter would not help form a quorum
+    state.peers.some((peer) => peer.id === id && isRecentlyActive(server, peer)); // a silent voter would not help form a quorum
   const next = nextConfiguration(current, change, hasCaughtUp);
   if (next === null) return completeChange(server, change!);
   if (next === undefined || server.protocol.mayChangeTo?.(server, next) === false) return;
@@ -100,7 +100,7 @@ function completeChange(server: Server, { id }: PendingChange): void {
 }
 
 function appendConfiguration(server: Server, data: Configuration): void {
-  appendOwn(server, 'configuration', data);
+  appendAsLeader(server, 'configuration', data);
   syncPeers(server, server.state.log.lastIndex);
 }
 
@@ -134,7 +134,7 @@ export function configurationCommitted(server: Server): void {
   const { state } = server;
   syncPeers(server, state.log.lastIndex);
   if (isVoter(server)) return;
-  const next = successor(server);
+  const next = bestSuccessor(server);
   if (next !== undefined) send(server, next, { type: 'timeoutNow', term: state.currentTerm });
   becomeFollower(server, state.currentTerm, null);
 }
@@ -143,7 +143,7 @@ export function configurationCommitted(server: Server): void {
  * Notifies a server that is not in the committed configuration. A server that was removed while unreachable does not
  * know of its removal, and asks for votes when it returns.
  */
-export function tellRemoved(server: Server, to: NodeId): void {
+export function notifyRemoved(server: Server, to: NodeId): void {
   const { log, commitIndex: index } = server.state;
   if (configurationIndex(server.state) > index || memberIds(server).includes(to)) return;
   send(server, to, { type: 'removed', term: termAt(log, index)!, index });
@@ -156,11 +156,11 @@ export function tellRemoved(server: Server, to: NodeId): void {
  */
 export function handleRemoved(server: Server, from: NodeId, { term, index }: Removed): void {
   const { state } = server;
-  if (precedesJoining(state, server.options.id, { term, index })) return;
-  const own = configurationIndex(state);
-  const ownTerm = own > state.commitIndex ? termAt(state.log, own)! : 0;
-  const isNews = index > state.commitIndex && (term > ownTerm || (term === ownTerm && index >= own));
-  if (!isNews || state.timers.election === Infinity || !memberIds(server).includes(from)) return;
+  if (existedAtJoin(state, server.options.id, { term, index })) return;
+  const configIndex = configurationIndex(state);
+  const configTerm = configIndex > state.commitIndex ? termAt(state.log, configIndex)! : 0;
+  const isNewer = index > state.commitIndex && (term > configTerm || (term === configTerm && index >= configIndex));
+  if (!isNewer || state.timers.election === Infinity || !memberIds(server).includes(from)) return;
   becomeFollower(server, state.currentTerm, null);
   state.timers.election = Infinity;
   server.turn.removed = true;

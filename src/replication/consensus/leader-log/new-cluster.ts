@@ -4,8 +4,8 @@ import type { NodeId } from '../../../base/core/node-id.js';
 import { checkOptionKeys } from '../../../base/core/options.js';
 import { newIdentity } from '../../../io/driver/group.js';
 import { checkMembers } from '../../../io/driver/members.js';
-import { refuseSealed, refuseSealedChunks } from '../../../io/driver/replay-group.js';
-import { CLUSTER_NOTE } from '../../log/cluster-id.js';
+import { refuseEncrypted, refuseEncryptedChunks } from '../../../io/driver/replay-group.js';
+import { CLUSTER_ID_KEY } from '../../log/cluster-id.js';
 import { introductionsNeeded } from './admission.js';
 import { withHeader } from './checkpoints.js';
 import { configurationOf } from './configuration.js';
@@ -13,7 +13,7 @@ import type { Configuration, LeaderLogRecord } from './entry.js';
 import { resolveLeaderLogOptions, type LeaderLogOptions } from './options.js';
 import type { ProtocolName } from './protocol.js';
 import { decodeRecord, encodeRecord, protocolOf, snapshotHeader } from './record-codec.js';
-import { checkEnd } from './recovery.js';
+import { checkLogEnd } from './recovery.js';
 import { blankState, replay, replaySnapshot, type LeaderLogState } from './state.js';
 
 /** Records are appended to the target journal in batches of about this many bytes. */
@@ -66,12 +66,12 @@ export async function seedNewCluster(
 ): Promise<SeededGroup[]> {
   checkOptionKeys('seedNewCluster', options, 'node members');
   for await (const _ of target.replay()) throw new InvalidOptionError('target', 'a journal in use', 'an empty journal');
-  const seeding = new Seeding(target, options);
+  const seeder = new ClusterSeeder(target, options);
   for await (const item of source.replay()) {
-    if (item.type === 'record') await seeding.record(item.record);
-    else await seeding.checkpoint(item.group, item.chunks);
+    if (item.type === 'record') await seeder.record(item.record);
+    else await seeder.checkpoint(item.group, item.chunks);
   }
-  return seeding.finish();
+  return seeder.finish();
 }
 
 /**
@@ -80,11 +80,11 @@ export async function seedNewCluster(
  * @throws (as rejections) the same errors as `seedNewCluster`
  */
 export function checkSeed(source: Pick<Journal, 'replay'>): Promise<SeededGroup[]> {
-  return seedNewCluster(source, forgetful, { node: 'check', members: { check: null } });
+  return seedNewCluster(source, nullJournal, { node: 'check', members: { check: null } });
 }
 
 /** A journal that accepts every write and stores nothing. */
-const forgetful: Journal = {
+const nullJournal: Journal = {
   append: async () => {},
   read: async () => [],
   replay: async function* () {},
@@ -96,7 +96,7 @@ const forgetful: Journal = {
   [Symbol.asyncDispose]: async () => {},
 };
 
-class Seeding {
+class ClusterSeeder {
   readonly #target: Journal;
   readonly #node: NodeId;
   readonly #configuration: Configuration;
@@ -113,8 +113,8 @@ class Seeding {
 
   async checkpoint(group: string, chunks: AsyncIterable<Uint8Array>): Promise<void> {
     const { header, rest } = await snapshotHeader
-      .open(refuseSealedChunks(group, chunks))
-      .catch((error: unknown) => Promise.reject(notRaft(group, error)));
+      .open(refuseEncryptedChunks(group, chunks))
+      .catch((error: unknown) => Promise.reject(notRaftError(group, error)));
     replaySnapshot(this.#stateOf(group), header);
     const content = withHeader({ ...header, configuration: this.#configuration }, rest);
     await this.#target.checkpoint(group, content, { keepFrom: Infinity, carry: [] });
@@ -128,7 +128,7 @@ class Seeding {
     const { type } = decoded;
     if (type === 'command' || type === 'noop') await this.#append(record);
     // The cluster keeps its id, so that connected clients can continue after a restore under the same name.
-    if (type === 'introduced' && decoded.member === CLUSTER_NOTE) await this.#append(record);
+    if (type === 'introduced' && decoded.member === CLUSTER_ID_KEY) await this.#append(record);
     if (type === 'configuration') {
       await this.#append(this.#encode(group, { type: 'noop', index: decoded.index, term: decoded.term, data: null }));
     }
@@ -139,10 +139,10 @@ class Seeding {
       throw new QuorateError('empty', 'the journal is empty, so there is nothing to start a cluster from');
     const seeded: SeededGroup[] = [];
     for (const [group, state] of this.#groups) {
-      checkEnd(state);
+      checkLogEnd(state);
       const { currentTerm, log } = state;
       const term = Math.max(currentTerm, 1) + 1;
-      for (const record of this.#founding(group, term, log.lastIndex + 1))
+      for (const record of this.#bootstrapRecords(group, term, log.lastIndex + 1))
         await this.#append(this.#encode(group, record));
       const protocol = this.#protocols.get(group) ?? 'Raft';
       seeded.push({ group, lastIndex: log.lastIndex, term, ...(protocol !== 'Raft' && { protocol }) });
@@ -160,11 +160,11 @@ class Seeding {
    * vote for their older logs, and replaces that entry once it leads. In primary-backup, a backup can take over without
    * a vote, so there the other members start as learners.
    */
-  #founding(group: string, term: number, index: number): LeaderLogRecord[] {
+  #bootstrapRecords(group: string, term: number, index: number): LeaderLogRecord[] {
     const data = this.#configuration;
     const first = data.voters[0]!;
     const isFirst = first.id === this.#node;
-    const waiting =
+    const interim =
       this.#protocols.get(group) === 'primary-backup'
         ? configurationOf([first], data.voters.slice(1))
         : { ...data, outgoing: [first] };
@@ -175,7 +175,7 @@ class Seeding {
       { type: 'hardState', term, votedFor: null },
       isFirst
         ? { type: 'configuration', index, term, data }
-        : { type: 'configuration', index, term: term - 1, data: waiting },
+        : { type: 'configuration', index, term: term - 1, data: interim },
     ];
   }
 
@@ -206,15 +206,15 @@ class Seeding {
 }
 
 function decode(record: JournalRecord): LeaderLogRecord {
-  refuseSealed(record.group, record.data);
+  refuseEncrypted(record.group, record.data);
   try {
     return decodeRecord(record);
   } catch (error) {
-    throw notRaft(record.group, error);
+    throw notRaftError(record.group, error);
   }
 }
 
-function notRaft(group: string, cause: unknown): QuorateError {
+function notRaftError(group: string, cause: unknown): QuorateError {
   if (isQuorateError(cause, 'journal-key')) return cause;
   const why = cause instanceof Error ? cause.message : String(cause);
   const message = `group ${group} was not written by Raft (${why}); only journals of Raft, Zab and primary-backup can start a new cluster`;

@@ -2,7 +2,7 @@ import { InvalidOptionError } from '../../../base/core/errors.js';
 import {
   FRACTION,
   resolveLogMachineOptions,
-  type Limits,
+  type OptionRanges,
   type LogMachineOptions,
 } from '../../log/log-machine-options.js';
 
@@ -64,11 +64,11 @@ export type ResolvedLeaderLogOptions = Required<LeaderLogOptions>;
  */
 export function resolveLeaderLogOptions<Options extends LeaderLogOptions>(
   options: Options,
-  own: Required<Omit<Options, keyof LeaderLogOptions>>,
-  ownLimits: Limits<Options> = {},
+  protocolDefaults: Required<Omit<Options, keyof LeaderLogOptions>>,
+  protocolLimits: OptionRanges<Options> = {},
 ): Required<Options> {
   const defaults = {
-    ...own,
+    ...protocolDefaults,
     checkQuorum: true,
     electionPriority: 1,
     maxAppendBytes: 256 * 1024,
@@ -77,7 +77,7 @@ export function resolveLeaderLogOptions<Options extends LeaderLogOptions>(
     maxUncommittedBytes: 16 * 1024 * 1024,
     snapshotChunkBytes: 256 * 1024,
   };
-  const limits = { electionPriority: FRACTION, maxInflightAppends: { min: 1, max: 65_536 }, ...ownLimits };
+  const limits = { electionPriority: FRACTION, maxInflightAppends: { min: 1, max: 65_536 }, ...protocolLimits };
   const resolved = resolveLogMachineOptions<LeaderLogOptions>(options, defaults, limits);
   if (resolved.leaseReads && !resolved.checkQuorum) {
     throw new InvalidOptionError('leaseReads', true, 'false when checkQuorum is false');

@@ -1,7 +1,7 @@
 import { isBytes } from '../../../base/core/bytes.js';
 import { isCount } from '../../../base/core/parsing.js';
 import { parseMembers } from '../../../io/driver/members.js';
-import { bytes, count, identity, parseKind, parseList, truth, type Kinds } from '../fields.js';
+import { bytes, count, identity, parseKind, parseList, bool, type ParsersByType } from '../fields.js';
 import { parseMembership } from '../../log/membership.js';
 import { areConsecutive, type Configuration, type Entry } from './entry.js';
 import type { AppendEntries, AppendEntriesReply, LeaderLogMessage } from './messages.js';
@@ -9,11 +9,11 @@ import type { AppendEntries, AppendEntriesReply, LeaderLogMessage } from './mess
 /** The most entries that one message may carry. This library's senders stay far below the limit. */
 const MAX_ENTRIES = 1 << 20;
 
-type Given = Readonly<Record<string, unknown>>;
-type Rare = Exclude<LeaderLogMessage, AppendEntries | AppendEntriesReply>;
+type RawObject = Readonly<Record<string, unknown>>;
+type InfrequentMessage = Exclude<LeaderLogMessage, AppendEntries | AppendEntriesReply>;
 
 /** The fields of the less frequent messages. AppendEntries and its reply have dedicated parsers, for speed. */
-const KINDS: Kinds<Rare> = {
+const PARSERS: ParsersByType<InfrequentMessage> = {
   introduction: { identity },
   introductionReply: { identity, known: identity },
   installSnapshot: {
@@ -23,9 +23,9 @@ const KINDS: Kinds<Rare> = {
     configuration: parseConfiguration,
     offset: count,
     data: bytes,
-    done: truth,
+    done: bool,
   },
-  installSnapshotReply: { term: count, lastIncludedIndex: count, offset: count, installed: truth },
+  installSnapshotReply: { term: count, lastIncludedIndex: count, offset: count, installed: bool },
   timeoutNow: { term: count },
   removed: { term: count, index: count },
   readIndex: { term: count, incarnation: count, ask: count },
@@ -36,32 +36,32 @@ const KINDS: Kinds<Rare> = {
  * Parses an untrusted value into a new message object, without unknown fields. Returns `undefined` if it is not a valid
  * message.
  *
- * @param own - the protocol-specific messages
+ * @param protocolParsers - the protocol-specific messages
  */
-export function parseLogMessage<Own extends { readonly type: string }>(
+export function parseLogMessage<ProtocolMessage extends { readonly type: string }>(
   value: unknown,
-  own: Kinds<Own>,
-): LeaderLogMessage | Own | undefined {
-  const given = Object(value) as Given;
-  if (given.type === 'appendEntries') return parseAppendEntries(given);
-  if (given.type === 'appendEntriesReply') return parseAppendEntriesReply(given);
-  const message = parseKind<Rare>(value, KINDS);
-  if (message?.type !== 'installSnapshot') return message ?? parseKind<Own>(value, own);
+  protocolParsers: ParsersByType<ProtocolMessage>,
+): LeaderLogMessage | ProtocolMessage | undefined {
+  const raw = Object(value) as RawObject;
+  if (raw.type === 'appendEntries') return parseAppendEntries(raw);
+  if (raw.type === 'appendEntriesReply') return parseAppendEntriesReply(raw);
+  const message = parseKind<InfrequentMessage>(value, PARSERS);
+  if (message?.type !== 'installSnapshot') return message ?? parseKind<ProtocolMessage>(value, protocolParsers);
   return message.lastIncludedIndex > 0 && message.lastIncludedTerm <= message.term ? message : undefined;
 }
 
-function parseAppendEntries(given: Given): AppendEntries | undefined {
-  const { term, prevLogIndex, prevLogTerm, leaderCommit, round } = given;
+function parseAppendEntries(raw: RawObject): AppendEntries | undefined {
+  const { term, prevLogIndex, prevLogTerm, leaderCommit, round } = raw;
   if (!isCount(term) || !isCount(prevLogIndex) || !isCount(prevLogTerm)) return undefined;
   if (!isCount(leaderCommit) || !isCount(round)) return undefined;
-  const entries = parseList(given.entries, parseEntry, MAX_ENTRIES);
+  const entries = parseList(raw.entries, parseEntry, MAX_ENTRIES);
   if (entries === undefined || !areConsecutive(entries, prevLogIndex, prevLogTerm)) return undefined;
   if (entries.length > 0 && entries.at(-1)!.term > term) return undefined;
   return { type: 'appendEntries', term, prevLogIndex, prevLogTerm, entries, leaderCommit, round };
 }
 
-function parseAppendEntriesReply(given: Given): AppendEntriesReply | undefined {
-  const { success, term, matchIndex, round, prevLogIndex, conflictTerm, conflictIndex } = given;
+function parseAppendEntriesReply(raw: RawObject): AppendEntriesReply | undefined {
+  const { success, term, matchIndex, round, prevLogIndex, conflictTerm, conflictIndex } = raw;
   if (!isCount(term) || !isCount(round)) return undefined;
   const type = 'appendEntriesReply';
   if (success === true) return isCount(matchIndex) ? { type, success, term, matchIndex, round } : undefined;
@@ -71,7 +71,7 @@ function parseAppendEntriesReply(given: Given): AppendEntriesReply | undefined {
 }
 
 function parseEntry(value: unknown): Entry | undefined {
-  const { type, index, term, data } = Object(value) as Given;
+  const { type, index, term, data } = Object(value) as RawObject;
   if (!isCount(index) || !isCount(term) || term === 0) return undefined;
   switch (type) {
     case 'command':
@@ -89,8 +89,8 @@ function parseEntry(value: unknown): Entry | undefined {
 
 /** Parses an untrusted value. Returns `undefined` if it is not a valid configuration. */
 export function parseConfiguration(value: unknown): Configuration | undefined {
-  const { voters, outgoing, learners } = Object(value) as Given;
+  const { voters, outgoing, learners } = Object(value) as RawObject;
   const membership = parseMembership({ voters, learners: learners ?? [] });
-  const before = parseMembers(outgoing ?? []);
-  return membership && before && { voters: membership.voters, outgoing: before, learners: membership.learners };
+  const oldVoters = parseMembers(outgoing ?? []);
+  return membership && oldVoters && { voters: membership.voters, outgoing: oldVoters, learners: membership.learners };
 }

@@ -44,7 +44,7 @@ export function peerOf({ state }: Server, id: NodeId): PeerState | undefined {
 }
 
 /** Whether a follower was heard from within an election timeout. */
-export function isHeard({ options, now }: Server, { heardAt }: PeerState): boolean {
+export function isRecentlyActive({ options, now }: Server, { heardAt }: PeerState): boolean {
   return now - heardAt < options.electionTimeoutMs;
 }
 
@@ -60,7 +60,7 @@ export function startProbing(peer: PeerState): void {
  * Whether another append may be sent to a follower. One append may be in flight while probing, otherwise as many as the
  * limits allow.
  */
-export function hasRoom(peer: PeerState, options: ResolvedLeaderLogOptions): boolean {
+export function canSendAppend(peer: PeerState, options: ResolvedLeaderLogOptions): boolean {
   const { inflight, inflightBytes } = peer;
   if (inflight.length === 0) return true;
   if (peer.flow === 'probe' || inflight.length >= options.maxInflightAppends) return false;
@@ -70,7 +70,7 @@ export function hasRoom(peer: PeerState, options: ResolvedLeaderLogOptions): boo
 }
 
 /** Removes the appends up to `matchIndex` from the appends in flight. */
-export function noteArrived(peer: PeerState, matchIndex: number): void {
+export function freeInflight(peer: PeerState, matchIndex: number): void {
   while (peer.inflight.length > 0 && peer.inflight[0]! <= matchIndex) {
     peer.inflight.shift();
     peer.inflightBytes.shift();
@@ -88,24 +88,24 @@ export function majorityOf({ state }: Server): QuorumSystem {
   return quorumIn(currentConfiguration(state));
 }
 
-const numbers: number[] = [];
+const scratchValues: number[] = [];
 
 /**
  * The highest value that a quorum has reached. `peerValue` returns a peer's value. `ownValue` counts only if this
  * server is a voter.
  */
-export function reachedByQuorum(server: Server, own: number, of: (peer: PeerState) => number): number {
+export function reachedByQuorum(server: Server, ownValue: number, peerValue: (peer: PeerState) => number): number {
   const { peers } = server.state;
   const quorum = server.protocol.quorum(server);
   let next = 0; // peers and quorum members line up by id, except with learners or a joint configuration
   for (let i = 0; i < quorum.members.length; i++) {
     const id = quorum.members[i]!;
     if (id === server.options.id) {
-      numbers[i] = own;
+      scratchValues[i] = ownValue;
       continue;
     }
     if (peers[next]?.id !== id) next = peers.findIndex((peer) => peer.id === id);
-    numbers[i] = next < 0 ? 0 : of(peers[next++]!); // a quorum that is kept outside the log may name a former member
+    scratchValues[i] = next < 0 ? 0 : peerValue(peers[next++]!); // a quorum that is kept outside the log may name a former member
   }
-  return reached(quorum, numbers);
+  return reached(quorum, scratchValues);
 }

@@ -18,31 +18,31 @@ export const PROTOCOLS = ['Raft', 'Zab', 'primary-backup'] as const;
 export type ProtocolName = (typeof PROTOCOLS)[number];
 
 /** The rules that differ between Raft, Zab and primary-backup, which share the code of the replicated log. */
-export interface Protocol<Own extends Server = Server, Message = unknown, Command = unknown> {
+export interface Protocol<ProtocolServer extends Server = Server, Message = unknown, Command = unknown> {
   /** Handles a message that is not about the log. */
-  receive(server: Own, from: NodeId, message: Message): void;
+  receive(server: ProtocolServer, from: NodeId, message: Message): void;
   /** Called when no leader was heard from for an election timeout. Must set the election timer again. */
-  electionTimeout(server: Own): void;
+  electionTimeout(server: ProtocolServer): void;
   /** Tries to become leader now: as the only voter, or in a leadership transfer. Calls `becomeLeader` on success. */
-  campaign(server: Own, isHandover: boolean): void;
+  campaign(server: ProtocolServer, isHandover: boolean): void;
   /** On leaders: the members that must have an entry before it is committed, and must confirm a read. */
-  quorum(server: Own): QuorumSystem;
+  quorum(server: ProtocolServer): QuorumSystem;
   /** On leaders: how long the quorum may be silent. Default: an election timeout. */
-  maxSilenceMs?(server: Own): number;
+  maxSilenceMs?(server: ProtocolServer): number;
   /** On leaders: whether a membership change may proceed to this configuration now. Default: yes. */
-  mayChangeTo?(server: Own, next: Configuration): boolean;
+  mayChangeTo?(server: ProtocolServer, next: Configuration): boolean;
   /** The highest index that the state machine may apply. Default: the commit index. */
-  appliableIndex?(server: Own): number;
+  appliableIndex?(server: ProtocolServer): number;
   /** Whether a snapshot whose last entry has this term may be stored now. Default: it may. */
-  mayCompact?(server: Own, term: number): boolean;
+  mayCompact?(server: ProtocolServer, term: number): boolean;
   /** Called before the term and the vote are written, and so before any entry of a new term. */
-  beforeHardState?(server: Own): void;
+  beforeHardState?(server: ProtocolServer): void;
   /** Handles a command that is not about the log. */
-  runCommand?(server: Own, command: Command): void;
+  runCommand?(server: ProtocolServer, command: Command): void;
   /** The protocol's own next deadline. */
-  wakeAt?(server: Own): number;
+  wakeAt?(server: ProtocolServer): number;
   /** Called when a deadline may have been reached. */
-  wake?(server: Own): void;
+  wake?(server: ProtocolServer): void;
   /** Called after all inputs of a turn, before the entries that they committed are applied. */
-  finishTurn?(server: Own): void;
+  finishTurn?(server: ProtocolServer): void;
 }

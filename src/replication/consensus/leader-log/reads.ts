@@ -18,9 +18,8 @@ export const reads: ReadRules<Server> = /* @__PURE__ */ new ReadRules<Server>({
   },
   refuse,
   output,
-  ask: (server, leader, question) => {
-    send(server, leader, { type: 'readIndex', term: server.state.currentTerm, ...question });
+  ask: (server, leader, request) => {
+    send(server, leader, { type: 'readIndex', term: server.state.currentTerm, ...request });
   },
-  answer: (server, to, answer) =>
-    send(server, to, { type: 'readIndexReply', term: server.state.currentTerm, ...answer }),
+  answer: (server, to, reply) => send(server, to, { type: 'readIndexReply', term: server.state.currentTerm, ...reply }),
 });

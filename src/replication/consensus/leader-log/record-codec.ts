@@ -6,7 +6,7 @@ import type { JournalRecord } from '../../../base/core/journal.js';
 import { isNodeId } from '../../../base/core/node-id.js';
 import { isIdentity } from '../../../base/core/parsing.js';
 import { count, parseFields } from '../fields.js';
-import { historyField } from '../history.js';
+import { parseHistoryField } from '../history.js';
 import { decodeEntryData, encodeEntryData, kindOfEntry, typeOfEntry } from '../log-codec.js';
 import { HeaderCodec } from '../../log/snapshot-header.js';
 import { isEntry, type Entry, type LeaderLogRecord } from './entry.js';
@@ -38,7 +38,7 @@ export function encodeRecords(
   records: readonly LeaderLogRecord[],
   protocol: ProtocolName = 'Raft',
 ): JournalRecord[] {
-  const mark = KINDS * PROTOCOLS.indexOf(protocol);
+  const protocolBits = KINDS * PROTOCOLS.indexOf(protocol);
   const bodies = records.map(bodyOf);
   let length = 0;
   for (const body of bodies) length += HEADER_BYTES + body.length;
@@ -48,7 +48,7 @@ export function encodeRecords(
   return records.map((record, i) => {
     const body = bodies[i]!;
     const end = start + HEADER_BYTES + body.length;
-    bytes[start] = mark + kindOf(record);
+    bytes[start] = protocolBits + kindOf(record);
     view.setFloat64(start + 1, 'term' in record ? record.term : 0);
     bytes.set(body, start + HEADER_BYTES);
     const data = bytes.subarray(start, end);
@@ -143,5 +143,5 @@ export const snapshotHeader: HeaderCodec<SnapshotHeader> = /* @__PURE__ */ new H
     term: count,
     configuration: parseConfiguration,
   });
-  return header !== undefined && header.index > 0 ? { ...header, ...historyField(value) } : undefined;
+  return header !== undefined && header.index > 0 ? { ...header, ...parseHistoryField(value) } : undefined;
 });

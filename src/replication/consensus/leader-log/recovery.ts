@@ -1,20 +1,20 @@
 import type { Journal } from '../../../base/core/journal.js';
-import { requireOwn } from '../../../io/driver/group.js';
-import type { Founding } from '../../log/log-options.js';
+import { requireJournalOwner } from '../../../io/driver/group.js';
+import type { BootstrapOptions } from '../../log/log-options.js';
 import { otherProtocolError, recoverOwnLog } from '../own-journal.js';
 import { introductionsNeeded } from './admission.js';
-import { recallCommit } from './commit-note.js';
+import { restoreCommitMarker } from './commit-marker.js';
 import { configurationOf } from './configuration.js';
 import type { Identity, LeaderLogRecord } from './entry.js';
-import { jump } from './jump.js';
+import { jumpAfterRestore } from './index-jump.js';
 import type { ResolvedNodeOptions } from './node/options.js';
 import type { ProtocolName } from './protocol.js';
 import { decodeRecord, encodeRecords, protocolOf, snapshotHeader } from './record-codec.js';
-import { inconsistent, replay, replaySnapshot, type LeaderLogState } from './state.js';
+import { inconsistentJournalError, replay, replaySnapshot, type LeaderLogState } from './state.js';
 
 /**
  * Replays the journal into a blank state, and restores the state machine from the checkpoint. Later entries are applied
- * once they are known to be committed. The first member of a restored cluster applies them at once; see {@link jump}. A
+ * once they are known to be committed. The first member of a restored cluster applies them at once; see {@link jumpAfterRestore}. A
  * server with an empty journal becomes an initial member if `members` is given.
  *
  * @throws QuorateError with code `journal-inconsistent` or `journal-mismatch`, and any error of the journal or the
@@ -43,18 +43,18 @@ export async function recover<State extends LeaderLogState>(
       replay(state, record);
     },
   });
-  checkEnd(state);
-  recallCommit(state);
-  requireOwn(state.identity, options.tuning.id);
-  if (identity !== undefined) await jump(state, { ...options, identity, wallMs: clock.wall() });
+  checkLogEnd(state);
+  restoreCommitMarker(state);
+  requireJournalOwner(state.identity, options.tuning.id);
+  if (identity !== undefined) await jumpAfterRestore(state, { ...options, identity, wallMs: clock.wall() });
   if (options.members.length > 0) await bootstrap(journal, group, state, options);
   return state;
 }
 
 /** Checks that the log of a journal reaches its snapshot. @throws QuorateError with code `journal-inconsistent` */
-export function checkEnd({ log }: LeaderLogState): void {
+export function checkLogEnd({ log }: LeaderLogState): void {
   if (log.lastIndex >= log.snapshotIndex) return;
-  throw inconsistent(`ends at entry ${log.lastIndex}, before its snapshot at ${log.snapshotIndex}`);
+  throw inconsistentJournalError(`ends at entry ${log.lastIndex}, before its snapshot at ${log.snapshotIndex}`);
 }
 
 /** Whether a server has never been part of a cluster. */
@@ -70,10 +70,10 @@ export async function bootstrap(
   journal: Journal,
   group: string,
   state: LeaderLogState,
-  founding: Founding & { readonly protocol?: ProtocolName },
+  options: BootstrapOptions & { readonly protocol?: ProtocolName },
 ): Promise<void> {
   if (!isBlank(state)) return;
-  const { members, identity, newCluster, protocol } = founding;
+  const { members, identity, newCluster, protocol } = options;
   const introduced = introductionsNeeded(members.length) === 0;
   // The identity comes first, because a torn append may store only the first record. A server with members but no
   // identity would take part without introducing itself.

@@ -1,17 +1,17 @@
-import { fittingOf, payloadBytes } from '../entry-size.js';
-import { noteRound } from '../lease.js';
+import { entriesThatFit, payloadBytes } from '../entry-size.js';
+import { trackRound } from '../lease.js';
 import { addToBacklog, settleBacklog } from './backlog.js';
 import type { LeaderLogCommand } from './commands.js';
 import { appendToLog, output, send, type Server } from './context.js';
 import { diskStalled } from './durability.js';
 import { entryBytes, type Entry } from './entry.js';
-import { lastIndexOfTerm, memoryFrom, sliceEntries, termAt } from './log.js';
+import { lastIndexOfTerm, firstIndexInMemory, sliceEntries, termAt } from './log.js';
 import type { AppendAccepted, AppendEntriesReply, AppendRejected } from './messages.js';
-import { clearInflight, hasRoom, noteArrived, reachedByQuorum, startProbing } from './progress.js';
+import { clearInflight, canSendAppend, freeInflight, reachedByQuorum, startProbing } from './progress.js';
 import { becomeFollower, refuse } from './roles.js';
-import { beginSnapshot, continueSnapshot, missedHeartbeats } from './snapshot-sending.js';
+import { beginSnapshot, continueSnapshot, handleMissedHeartbeats } from './snapshot-sending.js';
 import type { PeerState } from './state.js';
-import { awaitSnapshot, skip } from './too-large.js';
+import { awaitSnapshot, skipOversized } from './too-large.js';
 
 const NO_ENTRIES: readonly Entry[] = [];
 
@@ -29,7 +29,7 @@ export function propose(server: Server, id: number, payloads: readonly Uint8Arra
   }
   const term = state.currentTerm;
   const first = state.log.lastIndex + 1;
-  for (const data of payloads) appendOwn(server, 'command', data);
+  for (const data of payloads) appendAsLeader(server, 'command', data);
   output(server, { type: 'accepted', id, index: first, term });
 }
 
@@ -50,7 +50,7 @@ export function proposeInOrder(
 }
 
 /** Leaders: appends an entry of the current term. */
-export function appendOwn<Kind extends Entry>(server: Server, type: Kind['type'], data: Kind['data']): void {
+export function appendAsLeader<Kind extends Entry>(server: Server, type: Kind['type'], data: Kind['data']): void {
   const { log, currentTerm: term } = server.state;
   const entry = { type, index: log.lastIndex + 1, term, data } as Kind;
   addToBacklog(server.state, entry);
@@ -75,7 +75,7 @@ export function heartbeat(server: Server): void {
 /** Sends a numbered heartbeat to each follower. The replies confirm that this server led when the round was sent. */
 export function startRound(server: Server): void {
   server.state.round++;
-  noteRound(server);
+  trackRound(server);
   for (const peer of server.state.peers) sendAppend(server, peer, NO_ENTRIES, server.state.round);
 }
 
@@ -95,22 +95,22 @@ export function replicate(server: Server): void {
 function sendEntries(server: Server, peer: PeerState): void {
   const { state, options } = server;
   const { log } = state;
-  while (peer.flow !== 'snapshot' && peer.nextIndex <= log.lastIndex && hasRoom(peer, options)) {
+  while (peer.flow !== 'snapshot' && peer.nextIndex <= log.lastIndex && canSendAppend(peer, options)) {
     if (peer.nextIndex < log.firstIndex || termAt(log, peer.nextIndex - 1) === undefined) {
       return beginSnapshot(server, peer);
     }
     if (peer.nextIndex === peer.lacks) return awaitSnapshot(server, peer);
-    if (peer.nextIndex < memoryFrom(log)) return readLog(server, peer);
-    sendFitting(server, peer, entriesToSend(server, peer.nextIndex));
+    if (peer.nextIndex < firstIndexInMemory(log)) return readLog(server, peer);
+    sendWithinLimit(server, peer, entriesToSend(server, peer.nextIndex));
   }
 }
 
-function sendFitting(server: Server, peer: PeerState, entries: readonly Entry[]): void {
-  const fitting = fittingOf(entries, peer.maxBytes ?? Infinity, entryBytes, peer.batchBytes);
+function sendWithinLimit(server: Server, peer: PeerState, entries: readonly Entry[]): void {
+  const fitting = entriesThatFit(entries, peer.maxBytes ?? Infinity, entryBytes, peer.batchBytes);
   const { index } = entries[0]!;
   if (fitting.length > 0) sendAppend(server, peer, fitting, 0);
   else if (index <= (peer.skipped ?? 0)) awaitSnapshot(server, peer);
-  else skip(peer, index);
+  else skipOversized(peer, index);
 }
 
 /** The next batch of entries. Followers with the same `nextIndex` share the array, which is never mutated. */
@@ -130,18 +130,18 @@ function entriesToSend(server: Server, from: number): readonly Entry[] {
 function readLog(server: Server, peer: PeerState): void {
   if (peer.readingLog || peer.inflight.length > 3) return;
   peer.readingLog = true;
-  const to = memoryFrom(server.state.log) - 1;
+  const to = firstIndexInMemory(server.state.log) - 1;
   const maxBytes = Math.min(server.options.maxAppendBytes, Math.max(peer.maxBytes ?? Infinity, 1));
   output(server, { type: 'readLog', reader: peer.id, from: peer.nextIndex, to, maxBytes });
 }
 
 /** Sends entries that were read from the journal, if the follower still needs them next. */
-export function logReadForPeer(server: Server, peer: PeerState, entries: readonly Entry[]): void {
+export function handleLogRead(server: Server, peer: PeerState, entries: readonly Entry[]): void {
   peer.readingLog = false;
   const first = entries[0];
   if (first === undefined || first.index !== peer.nextIndex || peer.flow === 'snapshot') return;
   if (entries.some((entry) => termAt(server.state.log, entry.index) !== entry.term)) return;
-  if (termAt(server.state.log, first.index - 1) !== undefined) sendFitting(server, peer, entries);
+  if (termAt(server.state.log, first.index - 1) !== undefined) sendWithinLimit(server, peer, entries);
 }
 
 function sendAppend(server: Server, peer: PeerState, entries: readonly Entry[], round: number): void {
@@ -180,21 +180,21 @@ function bytesOf(entries: readonly Entry[]): number {
 /** Handles a follower's reply, which has either its match index or a hint for the next probe (section 5.3). */
 export function handleAppendEntriesReply(server: Server, peer: PeerState, message: AppendEntriesReply): void {
   if (message.round > peer.round) {
-    missedHeartbeats(server, peer, message.round - peer.round - 1);
+    handleMissedHeartbeats(server, peer, message.round - peer.round - 1);
     peer.round = message.round;
     server.turn.readsChanged = true;
   }
-  if (message.success) accepted(server, peer, message);
-  else rejected(server, peer, message);
+  if (message.success) handleAccepted(server, peer, message);
+  else handleRejected(server, peer, message);
 }
 
-function accepted(server: Server, peer: PeerState, message: AppendAccepted): void {
+function handleAccepted(server: Server, peer: PeerState, message: AppendAccepted): void {
   const { matchIndex } = message;
   if (matchIndex > server.state.log.lastIndex) return; // no follower can have more of this leader's log than the leader
   if (matchIndex > peer.matchIndex) {
     peer.matchIndex = matchIndex;
     server.turn.matchChanged = true;
-    noteArrived(peer, matchIndex);
+    freeInflight(peer, matchIndex);
   }
   if (peer.flow === 'snapshot' && matchIndex + 1 >= server.state.log.firstIndex) startProbing(peer);
   if (peer.flow === 'probe' && matchIndex >= peer.nextIndex - 1) {
@@ -205,14 +205,14 @@ function accepted(server: Server, peer: PeerState, message: AppendAccepted): voi
   if (peer.nextIndex <= matchIndex) peer.nextIndex = matchIndex + 1;
 }
 
-function rejected(server: Server, peer: PeerState, message: AppendRejected): void {
+function handleRejected(server: Server, peer: PeerState, message: AppendRejected): void {
   const { prevLogIndex, conflictTerm, conflictIndex, round } = message;
   // A follower that now has fewer entries than it acknowledged has lost its journal. If the reply is merely late,
   // lowering matchIndex costs one probe.
   if (round > 0) peer.matchIndex = Math.min(peer.matchIndex, conflictIndex - 1);
   // Ignore stale rejections: only the reply to an outstanding append may move nextIndex.
-  const open = peer.flow === 'probe' ? prevLogIndex === peer.nextIndex - 1 : prevLogIndex > peer.matchIndex;
-  if (peer.flow === 'snapshot' || !open) return;
+  const isOutstanding = peer.flow === 'probe' ? prevLogIndex === peer.nextIndex - 1 : prevLogIndex > peer.matchIndex;
+  if (peer.flow === 'snapshot' || !isOutstanding) return;
   const sameTerm = lastIndexOfTerm(server.state.log, conflictTerm);
   const hint = sameTerm === undefined ? conflictIndex : sameTerm + 1;
   const nextIndex = Math.max(peer.matchIndex + 1, Math.min(hint, prevLogIndex));

@@ -34,7 +34,7 @@ export function mayCampaign(server: Server): boolean {
  * server with a lower priority waits longer, so that preferred servers start their elections first. Votes do not depend
  * on the priority.
  */
-export function drawElectionTimeout(server: Server): void {
+export function randomizeElectionTimeout(server: Server): void {
   const { electionTimeoutMs, electionPriority } = server.options;
   server.state.electionTimeout = electionTimeoutMs * (2 - electionPriority + nextRandom(server.state.random));
   resetElectionTimer(server);
@@ -53,12 +53,12 @@ export function becomeFollower(server: Server, term: number, leader: NodeId | nu
   const { state } = server;
   if (raiseTerm(state, term)) server.turn.hardStateChanged = true;
   state.leader = leader;
-  if (state.role === 'leader') leaveOffice(server);
+  if (state.role === 'leader') clearLeaderState(server);
   state.role = 'follower';
   state.votes = {};
 }
 
-function leaveOffice(server: Server): void {
+function clearLeaderState(server: Server): void {
   const { state } = server;
   for (const read of state.reads) if (read.from === null) refuse(server, read.id);
   state.reads = [];
@@ -69,7 +69,7 @@ function leaveOffice(server: Server): void {
   endChange(server);
   state.timers.heartbeat = Infinity;
   state.timers.quorum = Infinity;
-  drawElectionTimeout(server);
+  randomizeElectionTimeout(server);
 }
 
 /** Ends a membership change that is not known to be complete. If it has begun, the next leader may complete it. */
@@ -87,7 +87,7 @@ export function refuse(server: Server, id: number, reason: Refusal = 'notLeader'
 }
 
 /** Records a message from the leader of the current term. A candidate of this term has lost, and becomes a follower. */
-export function heardFromLeader(server: Server, leader: NodeId): void {
+export function recordLeaderContact(server: Server, leader: NodeId): void {
   const { state } = server;
   if (state.role !== 'follower' || state.leader !== leader) becomeFollower(server, state.currentTerm, leader);
   state.leaderContact = server.now;

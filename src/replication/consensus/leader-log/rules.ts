@@ -8,45 +8,52 @@ import {
   hasAlwaysLedAlone,
   introduce,
   introduceTo,
-  noteCluster,
+  saveClusterId,
 } from './admission.js';
-import { appliableIndex, applied, applying, compacted, snapshotTaken, storeSnapshot } from './applying.js';
-import { releaseSettled, tellDrained } from './backlog.js';
+import {
+  appliableIndex,
+  handleApplied,
+  applyRules,
+  handleCompacted,
+  handleSnapshotTaken,
+  storeSnapshot,
+} from './applying.js';
+import { evictSettled, emitDrained } from './backlog.js';
 import { handleTimeoutNow, leadIfAlone } from './candidates.js';
 import type { LeaderLogCommand } from './commands.js';
 import { configurationOf, isJoint } from './configuration.js';
-import { appendToLog, noteUnstored, output, saveHardState, send, type Server } from './context.js';
+import { appendToLog, trackUnstored, output, saveHardState, send, type Server } from './context.js';
 import type { Member } from './entry.js';
-import { handleAppendEntries, sendAcknowledgement } from './following.js';
+import { handleAppendEntries, sendAcknowledgement } from './follower.js';
 import { advanceMembership, cancelChange, changeMembers, configurationCommitted, handleRemoved } from './membership.js';
 import type { Introduction, IntroductionReply, LeaderLogMessage, Removed } from './messages.js';
-import { checkQuorum } from './office.js';
+import { checkQuorum } from './leader.js';
 import { peerOf, startProbing } from './progress.js';
 import { reads } from './reads.js';
 import {
   advanceCommit,
   handleAppendEntriesReply,
   heartbeat,
-  logReadForPeer,
+  handleLogRead,
   propose,
   proposeInOrder,
   replicate,
 } from './replication.js';
-import { becomeFollower, drawElectionTimeout, memberIds } from './roles.js';
+import { becomeFollower, randomizeElectionTimeout, memberIds } from './roles.js';
 import {
-  answerSnapshot,
+  sendSnapshotReply,
   handleInstallSnapshot,
-  handOverPiece,
-  installed,
-  installFailed,
-  snapshotReceived,
+  emitSnapshotChunk,
+  handleInstalled,
+  handleInstallFailed,
+  handleSnapshotReceived,
 } from './snapshot-receiving.js';
-import { handleInstallSnapshotReply, snapshotFailed, snapshotRead } from './snapshot-sending.js';
+import { handleInstallSnapshotReply, handleSnapshotFailed, handleSnapshotRead } from './snapshot-sending.js';
 import { configurationIndex, currentConfiguration, type PeerState } from './state.js';
-import { giveWay, limitMessages } from './too-large.js';
-import { advanceTransfer, settleTransfer, transfer, transferTimeout } from './transfer.js';
+import { stepDownIfBlocked, limitMessages } from './too-large.js';
+import { advanceTransfer, settleTransfer, startTransfer, transferTimeout } from './transfer.js';
 
-type InTerm = Exclude<LeaderLogMessage, Introduction | IntroductionReply | Removed>;
+type TermMessage = Exclude<LeaderLogMessage, Introduction | IntroductionReply | Removed>;
 
 /** Handles a message. Messages that are not about the log go to the protocol. */
 export function receive(server: Server, from: NodeId, message: LeaderLogMessage): void {
@@ -74,12 +81,12 @@ export function receive(server: Server, from: NodeId, message: LeaderLogMessage)
 }
 
 /** Rules for all servers (figure 2): first compare the terms, then handle the message. */
-function receiveInTerm(server: Server, from: NodeId, message: InTerm): void {
+function receiveInTerm(server: Server, from: NodeId, message: TermMessage): void {
   const { state } = server;
   const { type, term } = message;
   if (term < state.currentTerm) return refuseStale(server, from, message);
   if (term > state.currentTerm) {
-    if (!mayBeNew(type) && !memberIds(server).includes(from)) return;
+    if (!isLeaderRequest(type) && !memberIds(server).includes(from)) return;
     becomeFollower(server, term, null);
   }
   switch (type) {
@@ -92,19 +99,19 @@ function receiveInTerm(server: Server, from: NodeId, message: InTerm): void {
     case 'timeoutNow':
       return handleTimeoutNow(server, from);
     case 'readIndexReply':
-      return reads.handleAnswer(server, from, message);
+      return reads.handleReply(server, from, message);
     default: {
-      const peer = heardFromPeer(server, from);
+      const peer = recordPeerContact(server, from);
       if (peer === undefined) return;
       if (type === 'appendEntriesReply') return handleAppendEntriesReply(server, peer, message);
-      if (type === 'readIndex') return reads.handleQuestion(server, from, message);
+      if (type === 'readIndex') return reads.handleRequest(server, from, message);
       return handleInstallSnapshotReply(server, peer, message);
     }
   }
 }
 
 /** Whether an unknown server may send this message with a higher term: a newly added member may be the leader. */
-function mayBeNew(type: InTerm['type']): boolean {
+function isLeaderRequest(type: TermMessage['type']): boolean {
   return type === 'appendEntries' || type === 'installSnapshot';
 }
 
@@ -112,17 +119,17 @@ function mayBeNew(type: InTerm['type']): boolean {
  * Rule 1 of all receivers: rejects a request of an older term. The reply has the current term, so the sender steps
  * down. Other stale messages are dropped, since no server waits for an answer to them.
  */
-function refuseStale(server: Server, from: NodeId, message: InTerm): void {
+function refuseStale(server: Server, from: NodeId, message: TermMessage): void {
   // Do not echo the round: the sender may lead again in the current term, and must not count this reply as proof of
   // that leadership.
   if (message.type === 'appendEntries') {
-    const nowhere = { prevLogIndex: message.prevLogIndex, conflictTerm: 0, conflictIndex: 0, round: 0 };
-    send(server, from, { type: 'appendEntriesReply', success: false, term: server.state.currentTerm, ...nowhere });
+    const noHint = { prevLogIndex: message.prevLogIndex, conflictTerm: 0, conflictIndex: 0, round: 0 };
+    send(server, from, { type: 'appendEntriesReply', success: false, term: server.state.currentTerm, ...noHint });
   }
-  if (message.type === 'installSnapshot') answerSnapshot(server, from, message.lastIncludedIndex, 0, false);
+  if (message.type === 'installSnapshot') sendSnapshotReply(server, from, message.lastIncludedIndex, 0, false);
 }
 
-function heardFromPeer(server: Server, id: NodeId): PeerState | undefined {
+function recordPeerContact(server: Server, id: NodeId): PeerState | undefined {
   const peer = peerOf(server, id);
   if (peer !== undefined) peer.heardAt = server.now;
   return peer;
@@ -142,9 +149,9 @@ export function runCommand(server: Server, command: LeaderLogCommand): void {
     case 'cancelChange':
       return cancelChange(server, command.id);
     case 'transfer':
-      return transfer(server, command.id, command.to);
+      return startTransfer(server, command.id, command.to);
     case 'found':
-      return found(server, command.voters);
+      return bootstrapCluster(server, command.voters);
     case 'forgetLeader':
       return forgetLeader(server);
     case 'limit': {
@@ -152,47 +159,47 @@ export function runCommand(server: Server, command: LeaderLogCommand): void {
       return peer === undefined ? undefined : limitMessages(peer, command.maxBytes, command.batchBytes);
     }
     case 'unreachable':
-      return unreachable(server, command.peer);
+      return handleUnreachable(server, command.peer);
     case 'firstCommand':
       server.state.firstCommand = command.data;
       return;
     case 'noteCluster':
-      return noteCluster(server, command.note);
+      return saveClusterId(server, command.note);
     case 'leadIfAlone':
       return leadIfAlone(server);
     case 'snapshotFailed':
-      return snapshotFailed(peerOf(server, command.peer));
+      return handleSnapshotFailed(peerOf(server, command.peer));
     case 'applied':
-      return applied(server, command.index);
+      return handleApplied(server, command.index);
     case 'logRead': {
-      if (command.reader === server.options.id) return applying.read(server, command.entries);
+      if (command.reader === server.options.id) return applyRules.read(server, command.entries);
       const peer = peerOf(server, command.reader);
-      return peer?.readingLog === true ? logReadForPeer(server, peer, command.entries) : undefined;
+      return peer?.readingLog === true ? handleLogRead(server, peer, command.entries) : undefined;
     }
     case 'snapshot':
-      return snapshotTaken(server, command.index);
+      return handleSnapshotTaken(server, command.index);
     case 'snapshotNotTaken':
       server.state.snapshotAsked = false;
       return;
     case 'compacted':
-      return compacted(server, command);
+      return handleCompacted(server, command);
     case 'snapshotRead': {
       const peer = peerOf(server, command.to);
-      return peer === undefined ? undefined : snapshotRead(server, peer, command);
+      return peer === undefined ? undefined : handleSnapshotRead(server, peer, command);
     }
     case 'snapshotReceived':
-      return snapshotReceived(server, command.index, command.offset);
+      return handleSnapshotReceived(server, command.index, command.offset);
     case 'installed':
-      return installed(server, command.index);
+      return handleInstalled(server, command.index);
     case 'installFailed':
-      return installFailed(server, command.index);
+      return handleInstallFailed(server, command.index);
     default:
       return server.protocol.runCommand?.(server, command);
   }
 }
 
 /** Like `bootstrap`, but for a running server. Writes no identity, because the host knows which journals are new. */
-function found(server: Server, voters: readonly Member[]): void {
+function bootstrapCluster(server: Server, voters: readonly Member[]): void {
   if (server.state.log.lastIndex > 0) return;
   if (server.state.currentTerm === 0) becomeFollower(server, 1, null);
   appendToLog(server, { type: 'configuration', index: 1, term: 1, data: configurationOf(voters) });
@@ -204,7 +211,7 @@ export function peerChanged(server: Server, id: NodeId): void {
   const peer = peerOf(server, id);
   if (peer === undefined) return;
   limitMessages(peer, Infinity); // the peer may have restarted with a different size limit
-  snapshotFailed(peer);
+  handleSnapshotFailed(peer);
   if (peer.flow !== 'snapshot') startProbing(peer);
 }
 
@@ -212,9 +219,9 @@ export function peerChanged(server: Server, id: NodeId): void {
  * Handles a failed send. A follower that is already being probed is retried only with the next heartbeat: an immediate
  * probe could fail too, and cause a loop.
  */
-function unreachable(server: Server, id: NodeId): void {
+function handleUnreachable(server: Server, id: NodeId): void {
   const peer = peerOf(server, id);
-  snapshotFailed(peer);
+  handleSnapshotFailed(peer);
   if (peer?.flow === 'replicate') startProbing(peer);
 }
 
@@ -233,7 +240,7 @@ function forgetLeader(server: Server): void {
 export function wake(server: Server): void {
   const { timers } = server.state;
   if (timers.election === -Infinity) {
-    drawElectionTimeout(server);
+    randomizeElectionTimeout(server);
     if (!server.state.admitted) timers.election = Infinity;
     honourOldLease(server);
     if (server.state.identity !== null && !server.state.introduced) timers.introduction = server.now;
@@ -247,7 +254,7 @@ export function wake(server: Server): void {
 }
 
 /** The leader's work at the end of a turn that began with `commitIndex`. The leader may step down here. */
-function lead(server: Server, commitIndex: number): void {
+function finishLeaderTurn(server: Server, commitIndex: number): void {
   const { state, turn } = server;
   if (turn.readsChanged || turn.matchChanged) reads.confirm(server);
   if (state.change !== null || isJoint(currentConfiguration(state))) advanceMembership(server);
@@ -255,7 +262,7 @@ function lead(server: Server, commitIndex: number): void {
   if (state.transfer !== null) advanceTransfer(server, state.transfer);
   const configuration = configurationIndex(state);
   if (configuration > commitIndex && configuration <= state.commitIndex) configurationCommitted(server);
-  if (turn.heldUp && state.role === 'leader') giveWay(server);
+  if (turn.blockedBySize && state.role === 'leader') stepDownIfBlocked(server);
 }
 
 /** Ends a turn: does the work that is batched over all of the turn's inputs. */
@@ -264,23 +271,23 @@ export function finishTurn(server: Server): void {
   const { commitIndex } = state;
   if (state.role === 'leader' && turn.matchChanged) advanceCommit(server);
   server.protocol.finishTurn?.(server);
-  if (state.role === 'leader') lead(server, commitIndex);
-  noteUnstored(server);
+  if (state.role === 'leader') finishLeaderTurn(server, commitIndex);
+  trackUnstored(server);
   if (state.role !== 'leader') {
     if (turn.ack !== null) sendAcknowledgement(server, turn.ack);
     if (state.transfer !== null) settleTransfer(server, state.transfer);
   }
   if (state.asked.length > 0) reads.askLeader(server);
-  if (state.refusedBytes > 0) tellDrained(server);
+  if (state.refusedBytes > 0) emitDrained(server);
   turn.matchChanged = false;
   turn.readsChanged = false;
-  turn.heldUp = false;
+  turn.blockedBySize = false;
   if (turn.removed && state.timers.election === Infinity) output(server, { type: 'removed' });
   turn.removed = false;
   turn.ack = null;
-  if (state.applying < appliableIndex(server)) applying.advance(server);
+  if (state.applying < appliableIndex(server)) applyRules.advance(server);
   if (state.snapshotTaken > 0) storeSnapshot(server);
-  if (state.log.bytes > Math.min(state.log.memoryBytes, RECENT_BYTES)) releaseSettled(server);
+  if (state.log.bytes > Math.min(state.log.memoryBytes, RECENT_BYTES)) evictSettled(server);
   saveHardState(server);
-  if (turn.piece !== null) handOverPiece(server, turn.piece);
+  if (turn.snapshotChunk !== null) emitSnapshotChunk(server, turn.snapshotChunk);
 }

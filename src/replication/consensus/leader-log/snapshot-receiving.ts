@@ -3,24 +3,24 @@ import { carriedRecords } from './admission.js';
 import { output, send, type Server } from './context.js';
 import { durableAfter } from './durability.js';
 import type { InstallSnapshot } from './messages.js';
-import { heardFromLeader } from './roles.js';
+import { recordLeaderContact } from './roles.js';
 import { containsEntry, replaySnapshot, type InstallState } from './state.js';
 
 /** InstallSnapshot RPC, receiver (figure 13). Chunks arrive in order, one at a time, and the host stores them. */
 export function handleInstallSnapshot(server: Server, from: NodeId, message: InstallSnapshot): void {
-  heardFromLeader(server, from);
+  recordLeaderContact(server, from);
   const { state } = server;
   if (state.install?.finishing === true) return;
   if (coveredByLog(server, message)) {
     abandonInstall(server);
-    return answerSnapshot(server, from, message.lastIncludedIndex, 0, true);
+    return sendSnapshotReply(server, from, message.lastIncludedIndex, 0, true);
   }
   const install = currentInstall(server, from, message);
   if (install.busy) return;
-  if (message.offset !== install.offset) return answerSnapshot(server, from, install.index, install.offset, false);
+  if (message.offset !== install.offset) return sendSnapshotReply(server, from, install.index, install.offset, false);
   install.busy = true;
   install.finishing = message.done;
-  server.turn.piece = message;
+  server.turn.snapshotChunk = message;
 }
 
 /** Whether the log already has the snapshot's last entry. If so, advances the commit index and keeps the log. */
@@ -45,8 +45,8 @@ function currentInstall(server: Server, from: NodeId, message: InstallSnapshot):
  * Passes the turn's snapshot chunk to the host. This must come last in the turn: the checkpoint replaces all earlier
  * records other than entries, including this turn's records, so it must carry their contents.
  */
-export function handOverPiece(server: Server, { offset, data, done }: InstallSnapshot): void {
-  server.turn.piece = null;
+export function emitSnapshotChunk(server: Server, { offset, data, done }: InstallSnapshot): void {
+  server.turn.snapshotChunk = null;
   const { install } = server.state;
   if (install === null) return;
   const { index, term, configuration } = install;
@@ -55,16 +55,16 @@ export function handOverPiece(server: Server, { offset, data, done }: InstallSna
 }
 
 /** Acknowledges a chunk that the host has consumed. */
-export function snapshotReceived(server: Server, index: number, offset: number): void {
+export function handleSnapshotReceived(server: Server, index: number, offset: number): void {
   const { install } = server.state;
   if (install?.index !== index) return;
   install.offset = offset;
   install.busy = false;
-  answerLeader(server, install, false);
+  replyToLeader(server, install, false);
 }
 
 /** Replaces the whole log, once the snapshot is durable and the state machine is restored (rules 7 and 8). */
-export function installed(server: Server, index: number): void {
+export function handleInstalled(server: Server, index: number): void {
   const { state } = server;
   const { install } = state;
   if (install?.index !== index) return;
@@ -72,14 +72,14 @@ export function installed(server: Server, index: number): void {
   state.unstored = [];
   state.snapshotTaken = 0;
   replaySnapshot(state, install);
-  answerLeader(server, install, true);
+  replyToLeader(server, install, true);
 }
 
 /** Forgets a snapshot that the host could not store. The leader's next chunk restarts the transfer. */
-export function installFailed(server: Server, index: number): void {
+export function handleInstallFailed(server: Server, index: number): void {
   if (server.state.install?.index !== index) return;
   server.state.install = null;
-  server.turn.piece = null;
+  server.turn.snapshotChunk = null;
 }
 
 /** Abandons the incoming snapshot, if any, because entries or another snapshot have made it obsolete. */
@@ -87,16 +87,16 @@ export function abandonInstall(server: Server): void {
   if (server.state.install === null) return;
   output(server, { type: 'abandonSnapshot', index: server.state.install.index });
   server.state.install = null;
-  server.turn.piece = null;
+  server.turn.snapshotChunk = null;
 }
 
 /** Replies to the sender of the snapshot, if that server is still the leader. */
-function answerLeader(server: Server, { from, index, offset }: InstallState, complete: boolean): void {
-  if (server.state.leader === from) answerSnapshot(server, from, index, offset, complete);
+function replyToLeader(server: Server, { from, index, offset }: InstallState, complete: boolean): void {
+  if (server.state.leader === from) sendSnapshotReply(server, from, index, offset, complete);
 }
 
 /** Replies with the number of bytes received. `installed` means that everything the snapshot covers is durable here. */
-export function answerSnapshot(
+export function sendSnapshotReply(
   server: Server,
   to: NodeId,
   lastIncludedIndex: number,

@@ -19,7 +19,7 @@ export function beginSnapshot(server: Server, peer: PeerState): void {
     sentAt: server.now,
     patienceMs: server.options.electionTimeoutMs,
   };
-  readPiece(server, peer);
+  readChunk(server, peer);
 }
 
 /**
@@ -33,11 +33,11 @@ export function continueSnapshot(server: Server, peer: PeerState): void {
     if (server.now - snapshot.sentAt < snapshot.patienceMs) return;
     snapshot.patienceMs *= 2; // back off: on a slow link, each resent chunk delays the next chunk
   }
-  readPiece(server, peer);
+  readChunk(server, peer);
 }
 
 /** Resets the chunk timeout after many missed heartbeats: the follower was unreachable, not slow. */
-export function missedHeartbeats({ options }: Server, { snapshot }: PeerState, count: number): void {
+export function handleMissedHeartbeats({ options }: Server, { snapshot }: PeerState, count: number): void {
   if (snapshot !== null && count * options.heartbeatIntervalMs > options.electionTimeoutMs)
     snapshot.patienceMs = options.electionTimeoutMs;
 }
@@ -48,21 +48,21 @@ export function isSendingSnapshot({ peers }: LeaderLogState, since: number): boo
 }
 
 /** Marks a chunk that the host could not deliver, so that the next heartbeat resends it. */
-export function snapshotFailed(peer: PeerState | undefined): void {
+export function handleSnapshotFailed(peer: PeerState | undefined): void {
   if (peer?.snapshot?.step === 'sent') peer.snapshot.step = 'idle';
 }
 
-function readPiece(server: Server, peer: PeerState): void {
+function readChunk(server: Server, peer: PeerState): void {
   const { index, offset, configuration } = peer.snapshot!;
   peer.snapshot!.step = 'reading';
-  const most = Math.min(server.options.snapshotChunkBytes, Math.max(peer.batchBytes ?? peer.maxBytes ?? Infinity, 1));
+  const limit = Math.min(server.options.snapshotChunkBytes, Math.max(peer.batchBytes ?? peer.maxBytes ?? Infinity, 1));
   // The chunk and the configuration share one message.
-  const maxBytes = Math.max(Math.ceil(most / 2), most - configurationBytes(configuration));
+  const maxBytes = Math.max(Math.ceil(limit / 2), limit - configurationBytes(configuration));
   output(server, { type: 'readSnapshot', to: peer.id, index, offset, maxBytes });
 }
 
 /** Sends the follower a chunk that was read from the journal. Starts over if there is a newer checkpoint. */
-export function snapshotRead(
+export function handleSnapshotRead(
   server: Server,
   peer: PeerState,
   command: LeaderLogCommand & { type: 'snapshotRead' },
@@ -105,6 +105,6 @@ export function handleInstallSnapshotReply(server: Server, peer: PeerState, mess
     const isQuick = server.now - snapshot.sentAt < snapshot.patienceMs / 2;
     if (isQuick) snapshot.patienceMs = Math.max(server.options.electionTimeoutMs, snapshot.patienceMs / 2);
     snapshot.offset = message.offset;
-    readPiece(server, peer);
+    readChunk(server, peer);
   }
 }

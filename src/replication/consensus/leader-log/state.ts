@@ -1,11 +1,19 @@
 import { QuorateError } from '../../../base/core/errors.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import { seedRandom, streamOf } from '../../../base/core/random.js';
-import type { History } from '../history.js';
+import type { TermHistory } from '../history.js';
 import type { LogMachineState } from '../state.js';
 import { configurationOf } from './configuration.js';
 import { isEntry, type Configuration, type Entry, type Member, type LeaderLogRecord } from './entry.js';
-import { appendEntry, emptyLog, logAfterSnapshot, releaseMemory, termAt, truncateFrom, type LogState } from './log.js';
+import {
+  appendEntry,
+  emptyLog,
+  logAfterSnapshot,
+  evictIfOverLimit,
+  termAt,
+  truncateFrom,
+  type LogState,
+} from './log.js';
 import type { ResolvedLeaderLogOptions } from './options.js';
 
 /**
@@ -208,11 +216,11 @@ export interface PendingTransfer {
   readonly to: NodeId;
 }
 
-const NOBODY: Configuration = configurationOf([]);
+const EMPTY_CONFIGURATION: Configuration = configurationOf([]);
 
 /** The current configuration; empty until the first configuration is known. */
 export function currentConfiguration(state: LeaderLogState): Configuration {
-  return state.configurations.at(-1)?.configuration ?? NOBODY;
+  return state.configurations.at(-1)?.configuration ?? EMPTY_CONFIGURATION;
 }
 
 /** The index at which the current configuration took effect. */
@@ -222,8 +230,8 @@ export function configurationIndex(state: LeaderLogState): number {
 
 /** The previous configuration while the current configuration is uncommitted; otherwise an empty configuration. */
 export function configurationBefore(state: LeaderLogState): Configuration {
-  const open = configurationIndex(state) > state.commitIndex;
-  return (open ? state.configurations.at(-2)?.configuration : undefined) ?? NOBODY;
+  const isUncommitted = configurationIndex(state) > state.commitIndex;
+  return (isUncommitted ? state.configurations.at(-2)?.configuration : undefined) ?? EMPTY_CONFIGURATION;
 }
 
 /** The state of a server that has never run. It knows no members until a leader sends the configuration. */
@@ -289,7 +297,7 @@ export interface SnapshotHeader {
   readonly term: number;
   readonly configuration: Configuration;
   /** The latest terms that the snapshot covers. @internal */
-  readonly history?: History;
+  readonly history?: TermHistory;
 }
 
 /**
@@ -308,10 +316,10 @@ export function replaySnapshot(state: LeaderLogState, snapshot: SnapshotHeader):
 }
 
 /** The error for a journal that lacks entries. Restoring an older copy is not a remedy: votes would be lost. */
-export function inconsistent(found: string): QuorateError {
+export function inconsistentJournalError(problem: string): QuorateError {
   const remedy =
     'do not restart the member on this journal; replace the member with a new one, which gets the log from the others';
-  return new QuorateError('journal-inconsistent', `the journal ${found}; ${remedy}`);
+  return new QuorateError('journal-inconsistent', `the journal ${problem}; ${remedy}`);
 }
 
 /**
@@ -322,22 +330,22 @@ export function inconsistent(found: string): QuorateError {
  * @group Machine
  */
 export function replay(state: LeaderLogState, record: LeaderLogRecord): void {
-  if (!isEntry(record)) return replayFact(state, record);
+  if (!isEntry(record)) return replayMetadata(state, record);
   const { log } = state;
   if (record.index > log.lastIndex + 1) {
-    throw inconsistent(`lacks entries: ${record.index} follows ${log.lastIndex}`);
+    throw inconsistentJournalError(`lacks entries: ${record.index} follows ${log.lastIndex}`);
   }
   if (record.index <= log.lastIndex) truncateLog(state, record.index);
   // The journal may keep entries that the snapshot covers, for followers that lag slightly.
   log.firstIndex = Math.min(log.firstIndex, record.index);
   appendEntry(log, record);
-  releaseMemory(log, log.lastIndex);
+  evictIfOverLimit(log, log.lastIndex);
   raiseTerm(state, record.term);
   state.storedIndex = log.lastIndex;
-  noteConfiguration(state, record);
+  trackConfiguration(state, record);
 }
 
-function replayFact(state: LeaderLogState, record: Exclude<LeaderLogRecord, Entry>): void {
+function replayMetadata(state: LeaderLogState, record: Exclude<LeaderLogRecord, Entry>): void {
   switch (record.type) {
     case 'hardState':
       state.currentTerm = record.term;
@@ -355,11 +363,11 @@ function replayFact(state: LeaderLogState, record: Exclude<LeaderLogRecord, Entr
 
 /** The configuration in effect at `index`. A snapshot at that index must carry it. */
 export function configurationAt(state: LeaderLogState, index: number): Configuration {
-  return state.configurations.findLast((known) => known.index <= index)?.configuration ?? NOBODY;
+  return state.configurations.findLast((item) => item.index <= index)?.configuration ?? EMPTY_CONFIGURATION;
 }
 
 /** If an appended entry is a configuration, makes it the current configuration. */
-export function noteConfiguration(state: LeaderLogState, entry: Entry): void {
+export function trackConfiguration(state: LeaderLogState, entry: Entry): void {
   if (entry.type !== 'configuration' || entry.index <= state.log.snapshotIndex) return;
   state.configurations.push({ index: entry.index, configuration: entry.data });
 }
@@ -375,8 +383,9 @@ export function containsEntry({ log, commitIndex }: LeaderLogState, index: numbe
 /** Removes the entries from `index` on, and their configurations. The snapshot's configuration stays. */
 export function truncateLog(state: LeaderLogState, index: number): void {
   truncateFrom(state.log, index);
-  const gone = Math.max(index, state.log.snapshotIndex + 1);
-  while (state.configurations.length > 0 && state.configurations.at(-1)!.index >= gone) state.configurations.pop();
+  const firstRemoved = Math.max(index, state.log.snapshotIndex + 1);
+  while (state.configurations.length > 0 && state.configurations.at(-1)!.index >= firstRemoved)
+    state.configurations.pop();
 }
 
 /** Adopts `term` and clears the vote, if `term` is higher than the current term. Returns whether the term changed. */

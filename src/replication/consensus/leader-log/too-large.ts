@@ -1,7 +1,7 @@
 import { isQuorum } from '../../../base/quorum/decide.js';
 import { quorumIn } from './configuration.js';
 import { output, send, type Server } from './context.js';
-import { clearInflight, isHeard, startProbing } from './progress.js';
+import { clearInflight, isRecentlyActive, startProbing } from './progress.js';
 import { becomeFollower } from './roles.js';
 import { beginSnapshot } from './snapshot-sending.js';
 import { currentConfiguration, type PeerState } from './state.js';
@@ -24,7 +24,7 @@ export function limitMessages(peer: PeerState, maxBytes: number, batchBytes?: nu
 }
 
 /** Skips an entry that is too large to send, and probes after it: the follower may already have the entry. */
-export function skip(peer: PeerState, index: number): void {
+export function skipOversized(peer: PeerState, index: number): void {
   startProbing(peer);
   peer.skipped = index;
   peer.nextIndex = index + 1;
@@ -34,7 +34,7 @@ export function skip(peer: PeerState, index: number): void {
 export function awaitSnapshot(server: Server, peer: PeerState): void {
   const { nextIndex: index } = peer;
   if (server.state.log.snapshotIndex >= index) return beginSnapshot(server, peer);
-  server.turn.heldUp = true;
+  server.turn.blockedBySize = true;
   if (peer.lacks !== index) output(server, { type: 'tooLarge', peer: peer.id, index });
   peer.lacks = index;
   if (server.state.snapshotAsked || server.state.lastApplied < index) return;
@@ -43,7 +43,7 @@ export function awaitSnapshot(server: Server, peer: PeerState): void {
 }
 
 /** The index of the entry that a follower lacks and that is too large to send; 0 for none. */
-export function lackedBy({ lacks = 0, matchIndex }: PeerState): number {
+export function oversizedIndexOf({ lacks = 0, matchIndex }: PeerState): number {
   return matchIndex < lacks ? lacks : 0;
 }
 
@@ -51,14 +51,14 @@ export function lackedBy({ lacks = 0, matchIndex }: PeerState): number {
  * Leaders: steps down if a quorum of followers lacks an entry that is too large to send. The entry is not committed,
  * and this leader can never commit it. One of those followers can be elected, and then overwrites the entry.
  */
-export function giveWay(server: Server): void {
+export function stepDownIfBlocked(server: Server): void {
   const { state } = server;
   const quorum = quorumIn(currentConfiguration(state));
-  const next = state.peers.filter((peer) => {
-    return lackedBy(peer) > 0 && isHeard(server, peer) && quorum.members.includes(peer.id);
+  const blocked = state.peers.filter((peer) => {
+    return oversizedIndexOf(peer) > 0 && isRecentlyActive(server, peer) && quorum.members.includes(peer.id);
   });
-  if (!isQuorum(quorum, new Set(next.map(({ id }) => id)))) return;
-  const [best] = next.sort((a, b) => b.matchIndex - a.matchIndex);
+  if (!isQuorum(quorum, new Set(blocked.map(({ id }) => id)))) return;
+  const [best] = blocked.sort((a, b) => b.matchIndex - a.matchIndex);
   send(server, best!.id, { type: 'timeoutNow', term: state.currentTerm });
   becomeFollower(server, state.currentTerm, null);
 }

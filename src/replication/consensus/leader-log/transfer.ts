@@ -1,6 +1,6 @@
 import type { NodeId } from '../../../base/core/node-id.js';
 import { output, send, type Server } from './context.js';
-import { isHeard, peerOf } from './progress.js';
+import { isRecentlyActive, peerOf } from './progress.js';
 import { refuse } from './roles.js';
 import { currentConfiguration, type PendingTransfer } from './state.js';
 
@@ -11,24 +11,26 @@ import { currentConfiguration, type PendingTransfer } from './state.js';
  */
 
 /** Starts a leadership transfer. */
-export function transfer(server: Server, id: number, to: NodeId | null): void {
+export function startTransfer(server: Server, id: number, to: NodeId | null): void {
   const { state, options } = server;
   if (state.role !== 'leader') return refuse(server, id);
   if (state.transfer !== null) return refuse(server, id, 'transferring');
   if (to === options.id) return output(server, { type: 'transferred', id, leader: to });
-  const next = to ?? successor(server);
-  if (next === undefined || !isSuccessor(server, next)) return refuse(server, id, 'noSuccessor');
+  const next = to ?? bestSuccessor(server);
+  if (next === undefined || !canTakeOver(server, next)) return refuse(server, id, 'noSuccessor');
   state.transfer = { id, to: next };
   state.timers.transfer = server.now + options.electionTimeoutMs;
 }
 
 /** The responsive voter with the highest `matchIndex`. In a tie, the voter that was heard from most recently. */
-export function successor(server: Server): NodeId | undefined {
-  const able = server.state.peers.filter((peer) => isSuccessor(server, peer.id) && isHeard(server, peer));
-  return able.sort((a, b) => b.matchIndex - a.matchIndex || b.heardAt - a.heardAt)[0]?.id;
+export function bestSuccessor(server: Server): NodeId | undefined {
+  const candidates = server.state.peers.filter(
+    (peer) => canTakeOver(server, peer.id) && isRecentlyActive(server, peer),
+  );
+  return candidates.sort((a, b) => b.matchIndex - a.matchIndex || b.heardAt - a.heardAt)[0]?.id;
 }
 
-function isSuccessor(server: Server, id: NodeId): boolean {
+function canTakeOver(server: Server, id: NodeId): boolean {
   const { state, options, protocol } = server;
   if (!protocol.quorum(server).members.includes(id)) return false;
   return id !== options.id && currentConfiguration(state).voters.some((voter) => voter.id === id);
@@ -38,7 +40,7 @@ function isSuccessor(server: Server, id: NodeId): boolean {
 export function advanceTransfer(server: Server, { to }: PendingTransfer): void {
   const { state } = server;
   const peer = peerOf(server, to);
-  if (peer === undefined || peer.matchIndex < state.log.lastIndex || !isSuccessor(server, peer.id)) return;
+  if (peer === undefined || peer.matchIndex < state.log.lastIndex || !canTakeOver(server, peer.id)) return;
   state.leaseRevoked = true; // the successor may now be elected at any time, even long after the transfer timed out
   send(server, peer.id, { type: 'timeoutNow', term: state.currentTerm });
 }

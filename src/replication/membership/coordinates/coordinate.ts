@@ -28,7 +28,7 @@ export function isCoordinate(value: unknown): value is Coordinate {
 }
 
 /** The Euclidean distance, ignoring heights. */
-export function spaceBetween(a: Coordinate, b: Coordinate): number {
+export function euclideanDistance(a: Coordinate, b: Coordinate): number {
   let sum = 0;
   for (let i = 0; i < DIMENSIONS; i++) sum += (a[i]! - b[i]!) ** 2;
   return Math.sqrt(sum);
@@ -36,7 +36,7 @@ export function spaceBetween(a: Coordinate, b: Coordinate): number {
 
 /** The distance without the adjustments, which are computed from it. */
 export function rawDistance(a: Coordinate, b: Coordinate): number {
-  return spaceBetween(a, b) + a[HEIGHT]! + b[HEIGHT]!;
+  return euclideanDistance(a, b) + a[HEIGHT]! + b[HEIGHT]!;
 }
 
 /** The estimated round-trip time between two processes, in milliseconds. They need not have talked to each other. */

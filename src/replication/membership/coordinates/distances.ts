@@ -8,10 +8,10 @@ import { distance, type Coordinate } from './coordinate.js';
 import { NetworkPosition } from './position.js';
 
 /** How many coordinates are cached, for the members that answered most recently. They take a few megabytes. */
-const MAX_KNOWN = 16_384;
+const MAX_PEERS = 16_384;
 
 /** The coordinate that a member last reported. */
-interface Place {
+interface PeerCoordinate {
   readonly name: NodeId;
   readonly coordinate: Coordinate;
 }
@@ -27,20 +27,20 @@ interface Place {
 export class Distances {
   readonly #membership: Pick<Membership, 'on' | 'off' | 'locate'>;
   readonly #position: NetworkPosition;
-  readonly #known = new LinkedMap<NodeId, Place>();
+  readonly #peers = new LinkedMap<NodeId, PeerCoordinate>();
 
   /** @param random - a source of random numbers, uniform in [0, 1); by default `systemRandom` */
   constructor(membership: Pick<Membership, 'on' | 'off' | 'locate'>, random: () => number = systemRandom) {
     this.#membership = checkOptions('membership', membership, 'a Membership');
     this.#position = new NetworkPosition(random);
-    membership.on('answered', this.#answered);
+    membership.on('answered', this.#onAnswered);
     membership.locate(this.#position.coordinate);
   }
 
   /** The estimated round-trip time to a member, in milliseconds; `undefined` if its coordinates are unknown. */
   to(member: NodeId): number | undefined {
-    const there = this.#known.get(member);
-    return there && distance(this.#position.coordinate, there.coordinate);
+    const peer = this.#peers.get(member);
+    return peer && distance(this.#position.coordinate, peer.coordinate);
   }
 
   /**
@@ -48,13 +48,13 @@ export class Distances {
    * are unknown.
    */
   between(a: NodeId, b: NodeId): number | undefined {
-    const [from, to] = [this.#known.get(a), this.#known.get(b)];
+    const [from, to] = [this.#peers.get(a), this.#peers.get(b)];
     return from && to && distance(from.coordinate, to.coordinate);
   }
 
   /** Stops measuring. The current estimates stay available. */
   close(): void {
-    this.#membership.off('answered', this.#answered);
+    this.#membership.off('answered', this.#onAnswered);
   }
 
   /** Closes it: for `using`. */
@@ -62,10 +62,10 @@ export class Distances {
     this.close();
   }
 
-  readonly #answered = ({ peer, roundTripMs, coordinate }: PingAnswered): void => {
-    if (coordinate === null || !this.#position.measured(peer, roundTripMs, coordinate)) return;
-    this.#known.set(peer, { name: peer, coordinate });
-    if (this.#known.size > MAX_KNOWN) this.#known.delete(this.#known.first!.name);
+  readonly #onAnswered = ({ peer, roundTripMs, coordinate }: PingAnswered): void => {
+    if (coordinate === null || !this.#position.observe(peer, roundTripMs, coordinate)) return;
+    this.#peers.set(peer, { name: peer, coordinate });
+    if (this.#peers.size > MAX_PEERS) this.#peers.delete(this.#peers.first!.name);
     this.#membership.locate(this.#position.coordinate);
   };
 }

@@ -6,8 +6,8 @@ import type { GossipTransport } from '../../../io/transport/gossip/transport.js'
 import type { Secret } from '../../../io/transport/stream/prover.js';
 import type { QueryOptions, QueryResult } from '../broadcasts.js';
 import { Membership, type MembershipOptions } from '../membership.js';
-import { followKeys, noKeys, rotateKey, type KeyRotation } from './rotate-key.js';
-import { noSeed, READY_MS, Seeds } from './seeds.js';
+import { handleKeyQueries, noSecretError, rotateKey, type KeyRotation } from './rotate-key.js';
+import { noSeedError, READY_MS, Seeds } from './seeds.js';
 
 /** Options of {@link GroupMember.ready}. */
 export interface ReadyOptions {
@@ -40,7 +40,7 @@ export class GroupMember extends Membership {
     this.transport = options.transport;
     this.#addresses = seeds;
     this.#logging = { log: options.log };
-    if (options.transport.keyring !== null) followKeys(this, options.transport.keyring);
+    if (options.transport.keyring !== null) handleKeyQueries(this, options.transport.keyring);
     this.#seeds = new Seeds(this, options.transport, seeds);
     this.#ignoreSignals = stopsOnSignals
       ? stopOnSignals(() => this.stop(), pickOptions(options, 'onError log'))
@@ -59,7 +59,7 @@ export class GroupMember extends Membership {
     checkOptionKeys('ready', checkOptions('options', options), 'signal timeoutMs', this.#logging);
     const signal = checkSignal(options.signal);
     const timeoutMs = checkNumber('timeoutMs', options.timeoutMs ?? READY_MS, { min: 1, max: 0x7fff_ffff });
-    if (!(await this.#seeds.ready(timeoutMs, signal))) throw noSeed(this.#addresses, timeoutMs);
+    if (!(await this.#seeds.ready(timeoutMs, signal))) throw noSeedError(this.#addresses, timeoutMs);
   }
 
   /** Like {@link Membership.query}. Await `ready()` first: until then, this member knows no others to wait for. */
@@ -99,7 +99,7 @@ export class GroupMember extends Membership {
    */
   async rotateKey(secret: Secret, options?: QueryOptions): Promise<KeyRotation> {
     const { keyring } = this.transport;
-    if (keyring === null) throw noKeys();
+    if (keyring === null) throw noSecretError();
     if (this.#isJoining) await this.#waitForSeed(options);
     const rotation = await rotateKey(this, keyring, secret, options);
     const failed = this.members().flatMap(({ name, state }) => (state === 'failed' ? [name] : []));

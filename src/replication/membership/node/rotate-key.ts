@@ -27,7 +27,7 @@ export interface KeyRotation {
 }
 
 /** Answers the key rotation queries by updating this member's keyring. */
-export function followKeys(membership: Membership, keyring: Keyring): void {
+export function handleKeyQueries(membership: Membership, keyring: Keyring): void {
   const change = (name: string, act: (value: unknown) => void): void =>
     membership.answer(name, (value) => {
       try {
@@ -72,7 +72,7 @@ export async function rotateKey(
 }
 
 /** The error for a key rotation on a member that has no secret. */
-export function noKeys(): QuorateError {
+export function noSecretError(): QuorateError {
   return new QuorateError(
     'no-secret',
     'this member was opened without a secret, so it has no key to rotate; restart the group with a secret',

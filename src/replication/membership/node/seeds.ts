@@ -22,21 +22,21 @@ import { isLiving } from '../member.js';
  * The backoff before checking whether a new process is at a lost seed's address: the initial value, the maximum for a
  * lone member, and the maximum otherwise. Each member multiplies it by the group size.
  */
-const FIRST_REST_MS = 500;
-const LONGEST_REST_ALONE_MS = 2000;
-const LONGEST_REST_MS = 20_000;
+const INITIAL_BACKOFF_MS = 500;
+const MAX_BACKOFF_ALONE_MS = 2000;
+const MAX_BACKOFF_MS = 20_000;
 
 /** The timeout for probing a seed's address, and the delay before a failed join is retried. */
-const LOOK_MS = 1000;
+const PROBE_MS = 1000;
 
 /** How many addresses of one DNS name are asked at a time. */
-const MOST_RECORDS = 32;
+const MAX_RECORDS = 32;
 
 /** How long to wait for seeds by default: long enough for seeds that start together with this member. */
 export const READY_MS = 10_000;
 
 /** The result of probing a seed's address. */
-type Finding = 'nothing' | 'this process' | 'a member' | QuorateError;
+type SeedStatus = 'nothing' | 'this process' | 'a member' | QuorateError;
 
 /** A configured address. A DNS name has `resolve`, and may stand for many members. */
 interface Seed {
@@ -45,7 +45,7 @@ interface Seed {
 }
 
 /** A process that has answered. */
-interface Identified {
+interface SeedProcess {
   readonly name: NodeId;
   readonly address: string;
 }
@@ -71,10 +71,10 @@ export class Seeds {
   readonly #membership: Membership;
   readonly #transport: Pick<GossipTransport, 'id' | 'identify' | 'resolverOf'>;
   readonly #platform: Platform;
-  readonly #findings = new Map<string, Finding>();
+  readonly #statuses = new Map<string, SeedStatus>();
   readonly #waiting = new Set<Deferred<true>>();
   /** Whether `ready` was called. If so, its caller reports seeds that do not answer. */
-  #isAsked = false;
+  #wasReadyCalled = false;
 
   constructor(
     membership: Membership,
@@ -85,8 +85,8 @@ export class Seeds {
     this.#platform = platform;
     this.#membership = membership;
     this.#transport = transport;
-    for (const address of addresses) this.#findings.set(address, 'nothing');
-    for (const address of this.#findings.keys()) void this.#follow(address);
+    for (const address of addresses) this.#statuses.set(address, 'nothing');
+    for (const address of this.#statuses.keys()) void this.#follow(address);
     void this.#reportIfAlone();
   }
 
@@ -94,10 +94,10 @@ export class Seeds {
   async #reportIfAlone(): Promise<void> {
     const membership = this.#membership;
     await pauseInBackground(this.#platform.clock, READY_MS, membership.ended);
-    if (this.#isAsked || membership.ended.aborted || membership.hasLeft || membership.living > 1) return;
-    const findings = [...this.#findings.values()];
-    if (findings.includes('nothing') && !findings.includes('a member'))
-      membership.unheard(noSeed([...this.#findings.keys()], READY_MS));
+    if (this.#wasReadyCalled || membership.ended.aborted || membership.hasLeft || membership.living > 1) return;
+    const statuses = [...this.#statuses.values()];
+    if (statuses.includes('nothing') && !statuses.includes('a member'))
+      membership.unheard(noSeedError([...this.#statuses.keys()], READY_MS));
   }
 
   /**
@@ -105,17 +105,18 @@ export class Seeds {
    *
    * @throws QuorateError with code `same-id`; ClosedError; the reason of the signal
    */
-  async ready(timeoutMs: number, given?: AbortSignal): Promise<boolean> {
+  async ready(timeoutMs: number, callerSignal?: AbortSignal): Promise<boolean> {
     const { ended } = this.#membership;
     ended.throwIfAborted();
-    this.#isAsked = true;
+    this.#wasReadyCalled = true;
     const answer = deferred<true>();
     this.#waiting.add(answer);
-    this.#answer();
+    this.#settleWaiters();
     try {
       const limit = { clock: this.#platform.clock, timeoutMs };
       return (
-        (await withAnySignal([ended, given], (signal) => waitAtMost({ ...limit, signal }, answer.promise))) ?? false
+        (await withAnySignal([ended, callerSignal], (signal) => waitAtMost({ ...limit, signal }, answer.promise))) ??
+        false
       );
     } finally {
       this.#waiting.delete(answer);
@@ -124,13 +125,13 @@ export class Seeds {
 
   /** Whether a seed has answered, or all of them are this process. */
   get isReady(): boolean {
-    const findings = [...this.#findings.values()];
-    return findings.includes('a member') || findings.every((finding) => finding === 'this process');
+    const statuses = [...this.#statuses.values()];
+    return statuses.includes('a member') || statuses.every((status) => status === 'this process');
   }
 
-  #answer(): void {
+  #settleWaiters(): void {
     const { isReady } = this;
-    const error = [...this.#findings.values()].find((finding) => typeof finding === 'object');
+    const error = [...this.#statuses.values()].find((status) => typeof status === 'object');
     for (const { resolve, reject } of this.#waiting) {
       if (isReady) resolve(true);
       else if (error !== undefined) reject(error);
@@ -144,46 +145,46 @@ export class Seeds {
     while (!signal.aborted && name === null) {
       name = await this.#join(seed);
       if (name === null)
-        await this.#rest(backOffMs({ backoffMs: LOOK_MS, maxBackoffMs: LOOK_MS }, 1, this.#platform.random));
+        await this.#sleep(backOffMs({ backoffMs: PROBE_MS, maxBackoffMs: PROBE_MS }, 1, this.#platform.random));
     }
-    if (name !== null) await this.#keep(seed, name);
+    if (name !== null) await this.#stayJoined(seed, name);
   }
 
   /** Rejoins a seed whenever its member is gone, or its DNS name has gained unknown members. */
-  async #keep(seed: Seed, first: NodeId): Promise<void> {
+  async #stayJoined(seed: Seed, first: NodeId): Promise<void> {
     const signal = this.#membership.ended;
     let name = first;
-    let looks = 0;
+    let attempts = 0;
     while (!signal.aborted && (seed.resolve || name !== this.#transport.id)) {
-      if (this.#isThere(name)) {
-        looks = 0;
-        await this.#rest(LONGEST_REST_MS, () => !this.#isThere(name));
-        if (!signal.aborted && seed.resolve && this.#isThere(name)) await this.#join(seed);
+      if (this.#isLivePeer(name)) {
+        attempts = 0;
+        await this.#sleep(MAX_BACKOFF_MS, () => !this.#isLivePeer(name));
+        if (!signal.aborted && seed.resolve && this.#isLivePeer(name)) await this.#join(seed);
         continue;
       }
-      await this.#rest(this.#restMs(++looks), () => this.#membership.living === 1);
-      if (!signal.aborted && !this.#isThere(name)) name = (await this.#join(seed)) ?? name;
+      await this.#sleep(this.#backoffMs(++attempts), () => this.#membership.living === 1);
+      if (!signal.aborted && !this.#isLivePeer(name)) name = (await this.#join(seed)) ?? name;
     }
   }
 
   /** The backoff grows with the group, so that a returning seed is not probed by all members at once. */
-  #restMs(looks: number): number {
+  #backoffMs(attempts: number): number {
     const { living } = this.#membership;
-    const maxBackoffMs = living === 1 ? LONGEST_REST_ALONE_MS : LONGEST_REST_MS;
-    return living * backOffMs({ backoffMs: FIRST_REST_MS, maxBackoffMs }, looks, this.#platform.random);
+    const maxBackoffMs = living === 1 ? MAX_BACKOFF_ALONE_MS : MAX_BACKOFF_MS;
+    return living * backOffMs({ backoffMs: INITIAL_BACKOFF_MS, maxBackoffMs }, attempts, this.#platform.random);
   }
 
   /** Sleeps for `ms`. Wakes early if `shouldWake` returns `true` after a member fails or leaves. */
-  async #rest(ms: number, isOver = (): boolean => false): Promise<void> {
-    const rest = new WakeablePause(this.#platform.clock);
-    const look = (): void => void (isOver() && rest.wake());
-    this.#membership.on('failed', look).on('left', look);
-    await rest.wait(ms, this.#membership.ended);
-    this.#membership.off('failed', look).off('left', look);
+  async #sleep(ms: number, shouldWake = (): boolean => false): Promise<void> {
+    const pause = new WakeablePause(this.#platform.clock);
+    const check = (): void => void (shouldWake() && pause.wake());
+    this.#membership.on('failed', check).on('left', check);
+    await pause.wait(ms, this.#membership.ended);
+    this.#membership.off('failed', check).off('left', check);
   }
 
   /** Whether this is another member, and alive or suspected. */
-  #isThere(name: NodeId): boolean {
+  #isLivePeer(name: NodeId): boolean {
     const member = this.#membership.member(name);
     return name !== this.#transport.id && member !== undefined && isLiving(member);
   }
@@ -193,26 +194,26 @@ export class Seeds {
    * answered once, probing it has no timeout.
    */
   async #join({ address, resolve }: Seed): Promise<NodeId | null> {
-    const finding = this.#findings.get(address);
+    const status = this.#statuses.get(address);
     try {
       const found = resolve
-        ? await this.#search(await resolve(), finding === 'a member')
-        : await this.#identify(address, finding === 'nothing' ? Infinity : LOOK_MS);
+        ? await this.#search(await resolve(), status === 'a member')
+        : await this.#identify(address, status === 'nothing' ? Infinity : PROBE_MS);
       if (found === undefined || this.#membership.hasLeft) return null; // joining would undo the leave
       const { name } = found;
       if (name !== this.#transport.id) {
         await this.#membership.join({ [name]: found.address }, { signal: this.#membership.ended });
-        this.#found(address, 'a member');
-      } else if (finding !== 'a member') this.#found(address, 'this process');
+        this.#setStatus(address, 'a member');
+      } else if (status !== 'a member') this.#setStatus(address, 'this process');
       return name;
     } catch (error) {
       // Any other error means that the member was closed, or that the seed is unavailable and will be retried.
-      if (isQuorateError(error, 'same-id')) this.#found(address, error);
+      if (isQuorateError(error, 'same-id')) this.#setStatus(address, error);
       return null;
     }
   }
 
-  async #identify(address: string, timeoutMs: number): Promise<Identified> {
+  async #identify(address: string, timeoutMs: number): Promise<SeedProcess> {
     const signal = this.#membership.ended;
     const limit = { clock: this.#platform.clock, timeoutMs, signal, what: address, letsProcessEnd: true };
     return {
@@ -222,15 +223,15 @@ export class Seeds {
   }
 
   /** The first other process that answers at the addresses of a DNS name. After joining, only unknown ones count. */
-  async #search(records: readonly string[], hasJoined: boolean): Promise<Identified | undefined> {
+  async #search(records: readonly string[], hasJoined: boolean): Promise<SeedProcess | undefined> {
     const living = hasJoined ? this.#membership.members().filter(isLiving) : [];
     const known = new Set(living.map(({ address }) => address));
     const addresses = records.filter((address) => !known.has(address));
-    while (addresses.length > MOST_RECORDS) addresses.splice(Math.floor(this.#platform.random() * addresses.length), 1);
-    const other = deferred<Identified | undefined>();
+    while (addresses.length > MAX_RECORDS) addresses.splice(Math.floor(this.#platform.random() * addresses.length), 1);
+    const other = deferred<SeedProcess | undefined>();
     const answers = addresses.map(async (address) => {
-      const found = await this.#identify(address, 2 * LOOK_MS);
-      if (found.name !== this.#transport.id && !(hasJoined && this.#isThere(found.name))) other.resolve(found);
+      const found = await this.#identify(address, 2 * PROBE_MS);
+      if (found.name !== this.#transport.id && !(hasJoined && this.#isLivePeer(found.name))) other.resolve(found);
       return found;
     });
     void Promise.allSettled(answers).then(() => other.resolve(undefined));
@@ -238,17 +239,17 @@ export class Seeds {
     return (await other.promise) ?? (hasJoined ? undefined : answers[0]);
   }
 
-  #found(address: string, finding: Finding): void {
-    const isNew = typeof finding === 'object' && typeof this.#findings.get(address) !== 'object';
-    const isHeard = this.#waiting.size > 0 || this.#membership.listenerCount('conflict') > 0;
-    if (isNew && !isHeard) this.#membership.unheard(finding);
-    this.#findings.set(address, finding);
-    this.#answer();
+  #setStatus(address: string, status: SeedStatus): void {
+    const isNew = typeof status === 'object' && typeof this.#statuses.get(address) !== 'object';
+    const hasListener = this.#waiting.size > 0 || this.#membership.listenerCount('conflict') > 0;
+    if (isNew && !hasListener) this.#membership.unheard(status);
+    this.#statuses.set(address, status);
+    this.#settleWaiters();
   }
 }
 
 /** The error for seeds that have not answered. */
-export function noSeed(addresses: readonly string[], timeoutMs: number): QuorateError {
+export function noSeedError(addresses: readonly string[], timeoutMs: number): QuorateError {
   const message = `no seed answered within ${timeoutMs} ms (${addresses.join(', ')}); still retrying`;
   const remedy =
     'start a seed; if one is running, compare addresses, cluster and secret, look at its transport.status().refused, and check that no other process has this name';

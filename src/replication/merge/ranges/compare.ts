@@ -97,7 +97,7 @@ class Comparison {
     if (this.#keys.length === this.#maxKeys) return this.#close();
     switch (range.type) {
       case 'settled':
-        return this.#say(range);
+        return this.#append(range);
       case 'sum':
         return this.#compare(from, to, range);
       case 'list':
@@ -118,16 +118,16 @@ class Comparison {
     const { count } = this.#set.sum(from, to);
     if (count > 0 && count <= MAX_LISTED) {
       const hashes = Array.from(this.#set.entries(from, to));
-      return this.#say({ type: 'list', to, hashes });
+      return this.#append({ type: 'list', to, hashes });
     }
-    for (const part of this.#set.parts(from, to, PARTS)) if (!this.#say({ type: 'sum', ...part })) return false;
+    for (const part of this.#set.parts(from, to, PARTS)) if (!this.#append({ type: 'sum', ...part })) return false;
     return true;
   }
 
   #compare(from: string, to: string | null, theirs: RangeSum): boolean {
     const ours = this.#set.sum(from, to);
     const isEqual = ours.count === theirs.count && ours.high === theirs.high && ours.low === theirs.low;
-    if (isEqual) return this.#say({ type: 'settled', to });
+    if (isEqual) return this.#append({ type: 'settled', to });
     if (theirs.count > 0) return this.describe(from, to);
     return this.#settle(
       to,
@@ -160,11 +160,13 @@ class Comparison {
 
   /** Finishes a range up to `end`, and requests the hashes that this side lacks. */
   #settle(to: string | null, end: string | null, hashes: readonly RangeHash[]): boolean {
-    const isSaid = this.#say(hashes.length === 0 ? { type: 'settled', to: end } : { type: 'lacking', to: end, hashes });
-    return isSaid && (end === to || this.#close());
+    const isAppended = this.#append(
+      hashes.length === 0 ? { type: 'settled', to: end } : { type: 'lacking', to: end, hashes },
+    );
+    return isAppended && (end === to || this.#close());
   }
 
-  #say(range: Range): boolean {
+  #append(range: Range): boolean {
     return this.#writer.add(range) || this.#close();
   }
 

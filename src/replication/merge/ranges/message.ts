@@ -8,7 +8,7 @@ import { MAX_KEY_LENGTH } from './range-set.js';
 const FORMAT = 1;
 
 /** A replica's description of its entries in a range. */
-export type Statement =
+export type RangeStatement =
   /** The range needs no answer. */
   | { readonly type: 'settled' }
   | ({ readonly type: 'sum' } & RangeSum)
@@ -21,7 +21,7 @@ export type Statement =
  * A statement about a range of keys. The range begins where the previous range ends, and ends before the key `to`. `to`
  * is `null` for the last range.
  */
-export type Range = Statement & { readonly to: string | null };
+export type Range = RangeStatement & { readonly to: string | null };
 
 const TYPES = ['settled', 'sum', 'list', 'lacking'] as const;
 const HASH_BYTES = 8;
@@ -35,18 +35,18 @@ export const MIN_MESSAGE_BYTES = 8192;
 
 /** Encodes ranges into a message until it is full. */
 export class MessageWriter {
-  readonly #pieces: Uint8Array[] = [];
+  readonly #chunks: Uint8Array[] = [];
   #maxBytes: number;
   #length: number;
   /** The end of the last encoded range. Settled ranges are encoded only when another range follows. */
-  #written: string | null = '';
+  #encodedEnd: string | null = '';
   #end: string | null = '';
 
   constructor(round: number, maxBytes: number) {
     const head = new Uint8Array(1 + MAX_COUNT_BYTES);
     head[0] = FORMAT;
-    this.#pieces.push(head.subarray(0, writeCount(head, 1, round)));
-    this.#length = this.#pieces[0]!.length;
+    this.#chunks.push(head.subarray(0, writeCount(head, 1, round)));
+    this.#length = this.#chunks[0]!.length;
     this.#maxBytes = maxBytes - CLOSING_BYTES;
   }
 
@@ -59,13 +59,13 @@ export class MessageWriter {
   add(range: Range): boolean {
     if (range.type !== 'settled') {
       const settled =
-        this.#end === this.#written ? [] : [encodeRange({ type: 'settled', to: this.#end }, this.#written)];
-      const pieces = [...settled, encodeRange(range, this.#end)];
-      const length = pieces.reduce((sum, piece) => sum + piece.length, this.#length);
+        this.#end === this.#encodedEnd ? [] : [encodeRange({ type: 'settled', to: this.#end }, this.#encodedEnd)];
+      const chunks = [...settled, encodeRange(range, this.#end)];
+      const length = chunks.reduce((sum, chunk) => sum + chunk.length, this.#length);
       if (length > this.#maxBytes) return false;
-      this.#pieces.push(...pieces);
+      this.#chunks.push(...chunks);
       this.#length = length;
-      this.#written = range.to;
+      this.#encodedEnd = range.to;
     }
     this.#end = range.to;
     return true;
@@ -79,17 +79,17 @@ export class MessageWriter {
 
   /** The message; `null` when everything is settled. */
   finish(): Uint8Array | null {
-    return this.#pieces.length === 1 ? null : joinBytes(this.#pieces);
+    return this.#chunks.length === 1 ? null : joinBytes(this.#chunks);
   }
 }
 
 function encodeRange(range: Range, from: string | null): Uint8Array {
   const to = range.to ?? '';
   const hashes = range.type === 'settled' ? [] : range.type === 'sum' ? [range] : range.hashes;
-  let same = 0;
-  while (same < to.length && to[same] === from![same]) same++;
-  const bytes = new Uint8Array(3 * MAX_COUNT_BYTES + 1 + 2 * (to.length - same) + HASH_BYTES * hashes.length);
-  let at = writeText(bytes, writeCount(bytes, 0, same), to.slice(same));
+  let prefixLength = 0;
+  while (prefixLength < to.length && to[prefixLength] === from![prefixLength]) prefixLength++;
+  const bytes = new Uint8Array(3 * MAX_COUNT_BYTES + 1 + 2 * (to.length - prefixLength) + HASH_BYTES * hashes.length);
+  let at = writeText(bytes, writeCount(bytes, 0, prefixLength), to.slice(prefixLength));
   bytes[at++] = TYPES.indexOf(range.type);
   if (range.type !== 'settled') at = writeCount(bytes, at, range.type === 'sum' ? range.count : hashes.length);
   const view = new DataView(bytes.buffer);
@@ -141,10 +141,10 @@ export class MessageReader {
   }
 
   #end(from: string): string {
-    const same = this.#count(from.length);
-    const length = this.#count(2 * (MAX_KEY_LENGTH - same) + 1);
+    const prefixLength = this.#count(from.length);
+    const length = this.#count(2 * (MAX_KEY_LENGTH - prefixLength) + 1);
     const isWide = length % 2 === 1;
-    let text = from.slice(0, same);
+    let text = from.slice(0, prefixLength);
     for (let left = length >> 1; left > 0; left--) {
       const high = isWide ? this.#byte() << 8 : 0;
       text += String.fromCharCode(high | this.#byte());
@@ -152,7 +152,7 @@ export class MessageReader {
     return text;
   }
 
-  #statement(): Statement {
+  #statement(): RangeStatement {
     const type = TYPES[this.#byte()] ?? this.#fail();
     if (type === 'settled') return { type };
     const count = this.#count();

@@ -39,27 +39,32 @@ export class Page {
   }
 
   /** Replaces the hash of the entry at index `at`. */
-  change(at: number, { high, low }: RangeHash): void {
+  setHash(at: number, { high, low }: RangeHash): void {
     this.#add(high - this.#highs[at]!, low - this.#lows[at]!);
     this.#highs[at] = high;
     this.#lows[at] = low;
   }
 
   /** Moves the entries from index `at` onwards into a new page. */
-  cut(at: number): Page {
+  split(at: number): Page {
     const page = new Page();
     const { high, low } = this.sum(at, this.keys.length);
-    page.#take(this.keys.splice(at), this.#highs.splice(at), this.#lows.splice(at), { high, low });
+    page.#appendEntries(this.keys.splice(at), this.#highs.splice(at), this.#lows.splice(at), { high, low });
     this.#add(-high, -low);
     return page;
   }
 
   /** Appends the entries of the next page. */
   append(page: Page): void {
-    this.#take(page.keys, page.#highs, page.#lows, { high: page.#high, low: page.#low });
+    this.#appendEntries(page.keys, page.#highs, page.#lows, { high: page.#high, low: page.#low });
   }
 
-  #take(keys: readonly string[], highs: readonly number[], lows: readonly number[], { high, low }: RangeHash): void {
+  #appendEntries(
+    keys: readonly string[],
+    highs: readonly number[],
+    lows: readonly number[],
+    { high, low }: RangeHash,
+  ): void {
     this.keys.push(...keys);
     this.#highs.push(...highs);
     this.#lows.push(...lows);

@@ -14,7 +14,7 @@ export interface RangePart extends RangeSum {
 }
 
 /** A position between two entries: a page index, and an index within that page. */
-interface Place {
+interface Position {
   readonly page: number;
   readonly at: number;
 }
@@ -49,22 +49,22 @@ export class RangeSet {
       throw new InvalidOptionError('key', key, `a string of at most ${MAX_KEY_LENGTH} characters`);
     // Hash the key with the version, so that the sum changes when two keys swap versions.
     const entry = { key, high: hashKey32(version, hashKey32(key, 1)), low: hashKey32(version, hashKey32(key, 2)) };
-    const { page: number, at } = this.#seek(key);
-    const page = (this.#pages[number] ??= new Page());
-    if (page.keys[at] === key) return page.change(at, entry);
+    const { page: pageIndex, at } = this.#seek(key);
+    const page = (this.#pages[pageIndex] ??= new Page());
+    if (page.keys[at] === key) return page.setHash(at, entry);
     page.insert(at, entry);
     this.#size++;
-    if (page.keys.length > PAGE_ENTRIES) this.#divide(number, at);
+    if (page.keys.length > PAGE_ENTRIES) this.#splitPage(pageIndex, at);
   }
 
   /** Removes an entry, and returns whether it was there. O(log size). */
   delete(key: string): boolean {
-    const { page: number, at } = this.#seek(key);
-    const page = this.#pages[number];
+    const { page: pageIndex, at } = this.#seek(key);
+    const page = this.#pages[pageIndex];
     if (page?.keys[at] !== key) return false;
     page.remove(at);
     this.#size--;
-    if (page.keys.length < PAGE_ENTRIES / 4) this.#join(number);
+    if (page.keys.length < PAGE_ENTRIES / 4) this.#mergePage(pageIndex);
     return true;
   }
 
@@ -97,11 +97,11 @@ export class RangeSet {
     yield { ...this.#sumOf(start, end), to };
   }
 
-  #end(to: string | null): Place {
+  #end(to: string | null): Position {
     return to === null ? { page: this.#pages.length, at: 0 } : this.#seek(to);
   }
 
-  #sumOf(start: Place, end: Place): RangeSum {
+  #sumOf(start: Position, end: Position): RangeSum {
     let [count, high, low] = [0, 0, 0];
     for (let { page, at } = start; page <= end.page && page < this.#pages.length; page++, at = 0) {
       const part = this.#pages[page]!.sum(at, page === end.page ? end.at : this.#pages[page]!.keys.length);
@@ -113,23 +113,23 @@ export class RangeSet {
   }
 
   /** The position `count` entries further on. An entry must exist there. */
-  #after({ page, at }: Place, count: number): Place {
+  #after({ page, at }: Position, count: number): Position {
     let left = at + count;
     while (left >= this.#pages[page]!.keys.length) left -= this.#pages[page++]!.keys.length;
     return { page, at: left };
   }
 
   /** The shortest separator at a position: a string greater than the previous key, and not greater than the next. */
-  #boundAt({ page, at }: Place): string {
+  #boundAt({ page, at }: Position): string {
     const key = this.#pages[page]!.keys[at]!;
     const before = at > 0 ? this.#pages[page]!.keys[at - 1]! : this.#pages[page - 1]!.keys.at(-1)!;
-    let same = 0;
-    while (key[same] === before[same]) same++;
-    return key.slice(0, same + 1);
+    let prefixLength = 0;
+    while (key[prefixLength] === before[prefixLength]) prefixLength++;
+    return key.slice(0, prefixLength + 1);
   }
 
   /** The position of a key, or its insertion point. */
-  #seek(key: string): Place {
+  #seek(key: string): Position {
     let [low, high] = [0, this.#pages.length - 1];
     const last = this.#pages.at(-1)?.keys;
     if (last !== undefined && key > last.at(-1)!) return { page: high, at: last.length }; // fast path for ascending keys
@@ -149,19 +149,19 @@ export class RangeSet {
   }
 
   /** Splits an overfull page. After an append it splits at the end, so ascending keys leave full pages. */
-  #divide(number: number, at: number): void {
-    const next = this.#pages[number]!.cut(at === PAGE_ENTRIES ? PAGE_ENTRIES : PAGE_ENTRIES / 2);
-    this.#pages.splice(number + 1, 0, next);
+  #splitPage(pageIndex: number, at: number): void {
+    const next = this.#pages[pageIndex]!.split(at === PAGE_ENTRIES ? PAGE_ENTRIES : PAGE_ENTRIES / 2);
+    this.#pages.splice(pageIndex + 1, 0, next);
   }
 
   /** Merges a sparse page with a neighbour if both are small enough, to save memory. */
-  #join(number: number): void {
-    const first = Math.max(0, Math.min(number, this.#pages.length - 2));
+  #mergePage(pageIndex: number): void {
+    const first = Math.max(0, Math.min(pageIndex, this.#pages.length - 2));
     const [left, right] = [this.#pages[first]!, this.#pages[first + 1]];
     if (right !== undefined && left.keys.length + right.keys.length <= PAGE_ENTRIES / 2) {
       left.append(right);
       this.#pages.splice(first + 1, 1);
     }
-    if (this.#pages[number]?.keys.length === 0) this.#pages.splice(number, 1);
+    if (this.#pages[pageIndex]?.keys.length === 0) this.#pages.splice(pageIndex, 1);
   }
 }

@@ -5,14 +5,14 @@ import { answerComparison, beginComparison } from '../ranges/compare.js';
 import { RangeSet } from '../ranges/range-set.js';
 import { replicaOf } from '../state.js';
 import type { Entry } from '../store.js';
-import type { CatchingUp } from './catching-up.js';
+import type { DeltaCatchUp } from './catch-up.js';
 import type { MergeMessage } from './messages.js';
 import type { OutgoingDeltas } from './outgoing-deltas.js';
 import type { MergeNode } from './protocol.js';
 import { YoungRuns } from './young-runs.js';
 
 /** If two replicas differ by more events than this, they catch up first, and compare ranges for removals later. */
-const FAR_BEHIND = 1000;
+const MAX_LAG_EVENTS = 1000;
 
 /** Anti-entropy: finds lost updates by comparing the events of two replicas, then the range hashes of their entries. */
 export class Comparisons {
@@ -20,15 +20,15 @@ export class Comparisons {
   hasShared = false;
   readonly young: YoungRuns;
   readonly #node: MergeNode;
-  readonly #catchingUp: CatchingUp;
+  readonly #catchUp: DeltaCatchUp;
   readonly #deltas: OutgoingDeltas;
   readonly #limits: { readonly maxBytes: number };
   readonly #ranges = new RangeSet();
 
-  constructor(node: MergeNode, catchingUp: CatchingUp, deltas: OutgoingDeltas) {
+  constructor(node: MergeNode, catchUp: DeltaCatchUp, deltas: OutgoingDeltas) {
     this.young = new YoungRuns(node.state.run);
     this.#node = node;
-    this.#catchingUp = catchingUp;
+    this.#catchUp = catchUp;
     this.#deltas = deltas;
     this.#limits = { maxBytes: node.maxMessageBytes };
   }
@@ -55,14 +55,14 @@ export class Comparisons {
     const ranges = beginComparison(this.#ranges, this.#limits);
     const { run, question, questions } = this.#node.state;
     const answers = questions[peer];
-    const asking = {
+    const questionFields = {
       ...(question > 0 && { question }),
       ...(answers && { answers }),
       ...(wantsReply && { wantsReply }),
     };
     const age = this.young.has(run) && { isYoung: true as const };
     const { members } = this;
-    this.#node.say(peer, { type: 'compare', context, ranges, run, members, fetches: true, ...age, ...asking });
+    this.#node.send(peer, { type: 'compare', context, ranges, run, members, fetches: true, ...age, ...questionFields });
   }
 
   /**
@@ -70,7 +70,7 @@ export class Comparisons {
    * directions.
    */
   answer(from: NodeId, message: MergeMessage & { readonly type: 'compare' }, now: number): void {
-    const { store, state, say, outputAtOnce } = this.#node;
+    const { store, state, send: say, outputAtOnce } = this.#node;
     const { context, ranges, run, members, fetches, question, answers } = message;
     const theirs = decodeContext(context);
     this.hasShared ||= state.run in theirs.vector;
@@ -83,12 +83,13 @@ export class Comparisons {
     if (run !== undefined && question !== undefined) state.questions[from] = [run, question];
     outputAtOnce({ type: 'compared', peer: from, phase: message.phase, events: theirs, isCaughtUp: isEmpty(lacking) });
     if (message.wantsReply) this.begin(from);
-    const news = without(store.context, theirs);
-    if (!fetches) this.#catchingUp.askOlder(from, lacking, now, false);
-    else if (!isEmpty(lacking)) this.#catchingUp.fetchLacking(from, lacking, now);
+    const missingAtPeer = without(store.context, theirs);
+    if (!fetches) this.#catchUp.askLegacyPeer(from, lacking, now, false);
+    else if (!isEmpty(lacking)) this.#catchUp.fetchLacking(from, lacking, now);
     // A peer that supports `fetch` gets an empty delta, which prompts it to fetch the events.
-    if (!isEmpty(news)) say(from, this.#deltas.messageOf(fetches ? emptyContext() : news, store.context));
-    if (sizeOf(lacking) + sizeOf(news) <= FAR_BEHIND) this.answerRanges(from, ranges);
+    if (!isEmpty(missingAtPeer))
+      say(from, this.#deltas.messageOf(fetches ? emptyContext() : missingAtPeer, store.context));
+    if (sizeOf(lacking) + sizeOf(missingAtPeer) <= MAX_LAG_EVENTS) this.answerRanges(from, ranges);
   }
 
   /**
@@ -97,11 +98,11 @@ export class Comparisons {
    */
   answerRanges(from: NodeId, ranges: Uint8Array): void {
     const { keys, reply } = answerComparison(this.#ranges, ranges, this.#limits);
-    if (reply !== null) this.#node.say(from, { type: 'ranges', ranges: reply });
+    if (reply !== null) this.#node.send(from, { type: 'ranges', ranges: reply });
     if (keys.length === 0) return;
     const events = emptyContext();
     for (const key of keys) addDots(events, ...dotOf(key));
-    this.#node.say(from, { type: 'ask', events: encodeContext(events) });
+    this.#node.send(from, { type: 'ask', events: encodeContext(events) });
   }
 }
 

@@ -1,6 +1,6 @@
 import type { NodeId } from '../../../base/core/node-id.js';
 import type { MergeShape } from '../state.js';
-import { pathOf, type Entry, type MergeStore, type Place } from '../store.js';
+import { pathOf, type Entry, type MergeStore, type StoreNode } from '../store.js';
 import { markedRunOf, runsCountedIn } from '../types/counter.js';
 
 /**
@@ -38,7 +38,7 @@ export class CounterMarks {
    */
   sweep(): void {
     const store = this.#store;
-    const counted = new Map<Place, Set<NodeId>>();
+    const counted = new Map<StoreNode, Set<NodeId>>();
     for (const [run, marks] of this.#byRun) {
       if (marks.size > 0 && run !== this.#run && store.isKnown(run) && !store.hasEnded(run)) continue;
       for (const mark of marks) {
@@ -53,8 +53,8 @@ export class CounterMarks {
     return this.#isCounter(entry.place) ? markedRunOf(entry) : undefined;
   }
 
-  #isCounter(place: Place): boolean {
-    const path = pathOf(place);
+  #isCounter(node: StoreNode): boolean {
+    const path = pathOf(node);
     return typeof path[0] === 'string' && this.#shape[path[0]]?.counterDepth === path.length - 1;
   }
 }

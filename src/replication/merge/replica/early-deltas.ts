@@ -1,6 +1,6 @@
 import { addDots, emptyContext, type CausalContext } from '../../../base/clock/context.js';
 import type { NodeId } from '../../../base/core/node-id.js';
-import { isEmpty, runsOf } from '../events.js';
+import { isEmpty, eventRangesOf } from '../events.js';
 import type { Delta, MergeStore } from '../store.js';
 
 /** The maximum number of buffered deltas. Dropped deltas are recovered by a transfer. */
@@ -10,9 +10,9 @@ export const MAX_EARLY_DELTAS = 256;
 export const MAX_EARLY_BYTES = 32 * 1024;
 
 /** The maximum number of event ranges in the dependencies of a buffered delta. */
-export const MAX_EARLY_RUNS = 1000;
+export const MAX_EARLY_RANGES = 1000;
 
-interface Early {
+interface EarlyDelta {
   readonly from: NodeId;
   readonly after: CausalContext;
   /** `null` if the entry only records that the peer has the events in `after`. */
@@ -23,23 +23,24 @@ interface Early {
 /** Buffers deltas that arrived before their causal dependencies. */
 export class EarlyDeltas {
   readonly #store: MergeStore;
-  #waiting: Early[] = [];
+  #waiting: EarlyDelta[] = [];
 
   constructor(store: MergeStore) {
     this.#store = store;
   }
 
   add(from: NodeId, after: CausalContext, delta: Delta | null): void {
-    const fits = Array.from(runsOf(after)).length <= MAX_EARLY_RUNS;
-    const kept = fits ? { after, delta } : { after: this.#someLackingOf(after), delta: null };
-    if (this.#waiting.push({ from, ...kept, isAskedFor: false }) > MAX_EARLY_DELTAS) this.#waiting.shift();
+    const fits = Array.from(eventRangesOf(after)).length <= MAX_EARLY_RANGES;
+    const entry = fits ? { after, delta } : { after: this.#someLackingOf(after), delta: null };
+    if (this.#waiting.push({ from, ...entry, isAskedFor: false }) > MAX_EARLY_DELTAS) this.#waiting.shift();
   }
 
   /** A bounded subset of the missing events, which is enough to trigger a fetch. */
   #someLackingOf(events: CausalContext): CausalContext {
-    const some = emptyContext();
-    for (const run of Array.from(runsOf(this.#store.lackingOf(events))).slice(0, MAX_EARLY_RUNS)) addDots(some, ...run);
-    return some;
+    const subset = emptyContext();
+    for (const range of Array.from(eventRangesOf(this.#store.lackingOf(events))).slice(0, MAX_EARLY_RANGES))
+      addDots(subset, ...range);
+    return subset;
   }
 
   /** Passes each delta whose dependencies are met to `merge`. Repeats, since a merge can unblock other deltas. */

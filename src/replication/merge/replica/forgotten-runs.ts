@@ -2,13 +2,13 @@ import type { NodeId } from '../../../base/core/node-id.js';
 import type { MergeStore } from '../store.js';
 
 /** The maximum number of unknown runs, and of missing events, that are tracked at a time. */
-const MAX_ASKED = 1000;
+const MAX_PENDING = 1000;
 
 /**
  * How many reports are required from a peer on an older version, which does not echo question numbers. Up to three
  * stale reports may be in flight when a connection opens.
  */
-const REPORTS = 4;
+const REQUIRED_REPORTS = 4;
 
 /**
  * Decides whether a run named by a session token was forgotten, or is just not known here yet.
@@ -21,9 +21,9 @@ export class ForgottenRuns {
   readonly #store: MergeStore;
   readonly #ask: (question: number) => void;
   /** For each unknown run: its question number, and how often each peer has reported since. */
-  readonly #asked = new Map<NodeId, { readonly question: number; readonly reports: Map<NodeId, number> }>();
+  readonly #unknownRuns = new Map<NodeId, { readonly question: number; readonly reports: Map<NodeId, number> }>();
   /** The question number of each event that a session waits for. */
-  readonly #awaited = new Map<string, number>();
+  readonly #awaitedEvents = new Map<string, number>();
   /** The latest question that each peer has answered. */
   #answers = new Map<NodeId, number>();
   #question = 0;
@@ -36,8 +36,8 @@ export class ForgottenRuns {
   /** Whether all replicas have forgotten a run. */
   has(run: NodeId): boolean {
     if (this.#store.isForgotten(run)) return true;
-    if (!this.#store.isKnown(run) && !this.#asked.has(run) && this.#asked.size < MAX_ASKED) {
-      this.#asked.set(run, { question: ++this.#question, reports: new Map() });
+    if (!this.#store.isKnown(run) && !this.#unknownRuns.has(run) && this.#unknownRuns.size < MAX_PENDING) {
+      this.#unknownRuns.set(run, { question: ++this.#question, reports: new Map() });
       this.#ask(this.#question);
     }
     return false;
@@ -46,12 +46,12 @@ export class ForgottenRuns {
   /** Whether a missing event is lost: all listed peers have reported since a session named it, and none had it. */
   isLost(run: NodeId, count: number): boolean {
     const event = `${run} ${count}`;
-    if (!this.#awaited.has(event)) {
-      if (this.#awaited.size >= MAX_ASKED) this.#awaited.delete(this.#awaited.keys().next().value!);
-      this.#awaited.set(event, ++this.#question);
+    if (!this.#awaitedEvents.has(event)) {
+      if (this.#awaitedEvents.size >= MAX_PENDING) this.#awaitedEvents.delete(this.#awaitedEvents.keys().next().value!);
+      this.#awaitedEvents.set(event, ++this.#question);
       this.#ask(this.#question);
     }
-    return Math.min(...this.#answers.values()) >= this.#awaited.get(event)!;
+    return Math.min(...this.#answers.values()) >= this.#awaitedEvents.get(event)!;
   }
 
   setPeers(peers: readonly NodeId[]): void {
@@ -63,18 +63,18 @@ export class ForgottenRuns {
    *
    * @param answered - the latest question that the peer had received; `null` from an older version
    */
-  reported(peer: NodeId, answered: number | null, peers: readonly NodeId[]): boolean {
+  recordReport(peer: NodeId, answered: number | null, peers: readonly NodeId[]): boolean {
     if (this.#answers.has(peer)) this.#answers.set(peer, answered ?? 0);
     let isFound = false;
-    for (const [run, { question, reports }] of this.#asked) {
+    for (const [run, { question, reports }] of this.#unknownRuns) {
       if (answered === null) reports.set(peer, (reports.get(peer) ?? 0) + 1);
-      else if (answered >= question) reports.set(peer, REPORTS);
-      const isForgotten = peers.every((other) => (reports.get(other) ?? 0) >= REPORTS);
+      else if (answered >= question) reports.set(peer, REQUIRED_REPORTS);
+      const isForgotten = peers.every((other) => (reports.get(other) ?? 0) >= REQUIRED_REPORTS);
       if (isForgotten && !this.#store.isKnown(run)) {
         this.#store.forget(run);
         isFound = true;
       }
-      if (isForgotten || this.#store.isKnown(run)) this.#asked.delete(run);
+      if (isForgotten || this.#store.isKnown(run)) this.#unknownRuns.delete(run);
     }
     return isFound;
   }

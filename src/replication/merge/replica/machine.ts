@@ -11,10 +11,10 @@ import type { Input } from '../../../base/core/machine.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import { nextRandom } from '../../../base/core/random.js';
 import { decodeDelta, encodeDelta } from '../delta-codec.js';
-import { isEmpty, runsOf } from '../events.js';
+import { isEmpty, eventRangesOf } from '../events.js';
 import { neededRetirements, RETIREMENTS } from '../retired.js';
 import type { Delta, Entry, MergeStore } from '../store.js';
-import { CatchingUp } from './catching-up.js';
+import { DeltaCatchUp } from './catch-up.js';
 import { Comparisons } from './comparisons.js';
 import type { MergeMessage, MergeStatement } from './messages.js';
 import { OutgoingDeltas } from './outgoing-deltas.js';
@@ -27,7 +27,7 @@ export { initialMergeState } from './protocol.js';
 export type { MergeCommand, MergeMachineOptions, MergeMachineState, MergeOutput } from './protocol.js';
 
 /** How many former members are remembered. */
-const MAX_FORMER = 10_000;
+const MAX_FORMER_PEERS = 10_000;
 
 /**
  * Keeps the CRDTs of a replica in sync with its peers. Each change is sent to all peers immediately, with its causal
@@ -46,15 +46,15 @@ export class MergeMachine extends BaseMachine<MergeMessage, MergeCommand, MergeO
   readonly #removals: Removals;
   readonly #outgoing: OutgoingTransfers;
   readonly #deltas: OutgoingDeltas;
-  readonly #catchingUp: CatchingUp;
+  readonly #catchUp: DeltaCatchUp;
   readonly #comparisons: Comparisons;
   /**
    * Members that were removed from the list. Their messages are still accepted, since discovery drops a process before
    * its last requests finish.
    */
-  readonly #former = new Set<NodeId>();
+  readonly #formerPeers = new Set<NodeId>();
   /** The retirement count at the time when the transfers in flight began. */
-  #round: number;
+  #lastRetirements: number;
   /** Local changes made before the first peer list arrived; `null` afterwards. */
   #unsent: CausalContext | null;
 
@@ -70,13 +70,13 @@ export class MergeMachine extends BaseMachine<MergeMessage, MergeCommand, MergeO
     const node: MergeNode = {
       ...options,
       state,
-      say: (to, statement) => this.#say(to, statement),
+      send: (to, statement) => this.#sendStatement(to, statement),
       outputAtOnce: (output) => this.outputAtOnce(output),
     };
     this.#deltas = new OutgoingDeltas(node);
-    this.#catchingUp = new CatchingUp(node, (deltas) => this.#merge(deltas));
-    this.#comparisons = new Comparisons(node, this.#catchingUp, this.#deltas);
-    this.#round = this.#retirements;
+    this.#catchUp = new DeltaCatchUp(node, (deltas) => this.#merge(deltas));
+    this.#comparisons = new Comparisons(node, this.#catchUp, this.#deltas);
+    this.#lastRetirements = this.#retirements;
     this.#unsent = state.peers.length === 0 ? emptyContext() : null;
   }
 
@@ -86,7 +86,7 @@ export class MergeMachine extends BaseMachine<MergeMessage, MergeCommand, MergeO
   }
 
   /** Callbacks for the store's listener, which keep the indexes up to date. */
-  readonly indexed = {
+  readonly indexer = {
     added: (entry: Entry): void => this.#comparisons.added(entry),
     removed: (entry: Entry): void => {
       this.#comparisons.removed(entry);
@@ -109,13 +109,14 @@ export class MergeMachine extends BaseMachine<MergeMessage, MergeCommand, MergeO
     if (command.type === 'too-large') return this.#outgoing.drop(command.peer);
     if (command.type !== 'peers') return this.#askPeers(command.type);
     const before = state.peers;
-    for (const peer of before) if (!command.peers.includes(peer)) this.#former.add(peer);
-    while (this.#former.size > MAX_FORMER) this.#former.delete(this.#former.values().next().value!);
+    for (const peer of before) if (!command.peers.includes(peer)) this.#formerPeers.add(peer);
+    while (this.#formerPeers.size > MAX_FORMER_PEERS)
+      this.#formerPeers.delete(this.#formerPeers.values().next().value!);
     const { members } = this.#comparisons;
     state.peers = command.peers;
     if (this.#comparisons.members !== members) {
       Object.assign(state, { retirements: {}, questions: {} });
-      this.#catchingUp.clearEarly();
+      this.#catchUp.clearEarly();
     }
     if (this.#unsent !== null && !isEmpty(this.#unsent)) this.#deltas.publish(this.#unsent);
     this.#unsent = null;
@@ -125,7 +126,7 @@ export class MergeMachine extends BaseMachine<MergeMessage, MergeCommand, MergeO
   #askPeers(purpose: 'join' | 'leave'): void {
     for (const peer of this.#state.peers) {
       this.#comparisons.begin(peer, purpose === 'join');
-      if (purpose === 'leave') this.#catchingUp.fetch(peer);
+      if (purpose === 'leave') this.#catchUp.fetch(peer);
     }
   }
 
@@ -141,17 +142,17 @@ export class MergeMachine extends BaseMachine<MergeMessage, MergeCommand, MergeO
     if (peer !== undefined) this.#comparisons.begin(peer);
     const { compareEveryMs } = this.#options;
     this.#outgoing.tick(compareEveryMs);
-    this.#catchingUp.tick(now);
+    this.#catchUp.tick(now);
     timers.compare = now + compareEveryMs;
     this.#options.sweep?.();
     this.#publish();
   }
 
   protected override onMessage(from: NodeId, message: MergeMessage, now: number): void {
-    if (!this.#state.peers.includes(from) && !this.#former.has(from)) {
+    if (!this.#state.peers.includes(from) && !this.#formerPeers.has(from)) {
       // Reply, so that a new replica waits to be listed instead of assuming that it is alone.
       if (message.type === 'compare' && message.phase === 'starting')
-        this.#say(from, { type: 'ask', events: encodeContext(emptyContext()) });
+        this.#sendStatement(from, { type: 'ask', events: encodeContext(emptyContext()) });
       return;
     }
     try {
@@ -171,7 +172,7 @@ export class MergeMachine extends BaseMachine<MergeMessage, MergeCommand, MergeO
       if (message.type === 'compare') this.#comparisons.begin(from); // so that the peer learns that it is behind
       return false;
     }
-    return known >= neededRetirements(theirs) || this.#joinIn(from, neededRetirements(theirs));
+    return known >= neededRetirements(theirs) || this.#fastForward(from, neededRetirements(theirs));
   }
 
   /** A peer's retirement count. Older versions send it only implicitly, in the context of a comparison. */
@@ -185,7 +186,7 @@ export class MergeMachine extends BaseMachine<MergeMessage, MergeCommand, MergeO
    * Adopts the group's retirement count, unless this replica has events of other runs that the group may have
    * forgotten.
    */
-  #joinIn(from: NodeId, retirements: number): boolean {
+  #fastForward(from: NodeId, retirements: number): boolean {
     const { vector, beyond } = this.#store.context;
     const { run, isFresh } = this.#state;
     const { young, hasShared } = this.#comparisons;
@@ -205,19 +206,19 @@ export class MergeMachine extends BaseMachine<MergeMessage, MergeCommand, MergeO
     if (this.#state.isFresh && !message.isFresh) this.#state.isFresh = false;
     switch (message.type) {
       case 'delta':
-        return this.#catchingUp.takeDelta(from, message, now);
+        return this.#catchUp.onDelta(from, message, now);
       case 'compare':
         return this.#comparisons.answer(from, message, now);
       case 'ranges':
         return this.#comparisons.answerRanges(from, message.ranges);
       case 'ask':
-        return this.#deltas.tell(from, decodeContext(message.events));
+        return this.#deltas.answer(from, decodeContext(message.events));
       case 'fetch': {
         const part = this.#outgoing.partFor(from, decodeContext(message.context), message.next);
-        return this.#say(from, { type: 'part', ...part });
+        return this.#sendStatement(from, { type: 'part', ...part });
       }
       case 'part':
-        return this.#catchingUp.takePart(from, message, now);
+        return this.#catchUp.onPart(from, message, now);
     }
   }
 
@@ -236,11 +237,11 @@ export class MergeMachine extends BaseMachine<MergeMessage, MergeCommand, MergeO
     const events = emptyContext();
     let isChanged = false;
     for (const delta of deltas) {
-      const news = this.#store.lackingOf(delta.context);
+      const newEvents = this.#store.lackingOf(delta.context);
       if (this.#store.merge(delta)) isChanged = true;
-      this.#deltas.merged(news);
+      this.#deltas.recordMerged(newEvents);
       // These events never had an entry here, but may still have an entry at other replicas.
-      for (const run of runsOf(this.#store.removedOf(news))) this.#removals.add(...run);
+      for (const range of eventRangesOf(this.#store.removedOf(newEvents))) this.#removals.add(...range);
       mergeContext(events, delta.context);
     }
     if (!isChanged) return false;
@@ -253,12 +254,12 @@ export class MergeMachine extends BaseMachine<MergeMessage, MergeCommand, MergeO
   /** Ends a change. If a retirement began or ended, drops all data in flight, which could resurrect forgotten runs. */
   #endChange(events: CausalContext): void {
     this.#removals.end(events);
-    if (this.#round === this.#retirements) return;
-    this.#round = this.#retirements;
-    for (const part of [this.#removals, this.#outgoing, this.#catchingUp]) part.clear();
+    if (this.#lastRetirements === this.#retirements) return;
+    this.#lastRetirements = this.#retirements;
+    for (const part of [this.#removals, this.#outgoing, this.#catchUp]) part.clear();
   }
 
-  #say(to: NodeId, statement: MergeStatement): void {
+  #sendStatement(to: NodeId, statement: MergeStatement): void {
     this.send(to, { ...statement, retirements: this.#retirements, ...(this.#state.isFresh && { isFresh: true }) });
   }
 

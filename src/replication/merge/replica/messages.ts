@@ -8,11 +8,11 @@ export type MergeMessage = MergeStatement & {
   readonly retirements?: number;
   /** See `MergeMachineState.isFresh`. */
   readonly isFresh?: true;
-  readonly phase?: Phase;
+  readonly phase?: MergePhase;
 };
 
 /** Sent by a replica that does not have the group's values yet, or is about to leave. */
-export type Phase = 'starting' | 'closing';
+export type MergePhase = 'starting' | 'closing';
 
 export type MergeStatement =
   /** Carries changes. `rest` lists the events that did not fit, so that the receiver can request them. */
@@ -46,21 +46,21 @@ export type MergeStatement =
   /** Requests a delta for these events, which shows whether their entries still exist. */
   | { readonly type: 'ask'; readonly events: Uint8Array }
   /** Requests a transfer of all events outside `context`, or the next part of that transfer. */
-  | { readonly type: 'fetch'; readonly context: Uint8Array; readonly next?: PartName }
-  | ({ readonly type: 'part' } & Part);
+  | { readonly type: 'fetch'; readonly context: Uint8Array; readonly next?: PartId }
+  | ({ readonly type: 'part' } & TransferPart);
 
 /** The run that asked, and the number of its question. */
 export type Question = readonly [run: NodeId, number: number];
 
 /** Identifies a part of a transfer: see `transfers.ts`. */
-export interface PartName {
+export interface PartId {
   readonly transfer: string;
   /** The zero-based index of the part. */
   readonly number: number;
 }
 
 /** One part of a transfer, sent in answer to a `fetch` message. */
-export interface Part extends PartName {
+export interface TransferPart extends PartId {
   readonly isLast: boolean;
   readonly delta: Uint8Array;
   /** The events that a replica must have before it merges the parts. */
@@ -92,9 +92,9 @@ function parseStatement(value: Record<string, unknown>): MergeStatement | undefi
       return parseCompare(value);
     case 'fetch':
       if (!isBytes(context)) return undefined;
-      return isPartName(next) ? { type, context, next } : { type, context };
+      return isPartId(next) ? { type, context, next } : { type, context };
     case 'part':
-      if (!isPartName(value) || typeof isLast !== 'boolean' || !isBytes(delta) || !isBytes(after)) return undefined;
+      if (!isPartId(value) || typeof isLast !== 'boolean' || !isBytes(delta) || !isBytes(after)) return undefined;
       return { type, transfer: value.transfer, number: value.number, isLast, delta, after };
     case 'ranges':
       return isBytes(ranges) ? { type, ranges } : undefined;
@@ -121,7 +121,7 @@ function parseCompare(value: Record<string, unknown>): MergeStatement | undefine
   };
 }
 
-function isPartName(value: unknown): value is PartName {
+function isPartId(value: unknown): value is PartId {
   const { transfer, number } = (value ?? {}) as Record<string, unknown>;
   return typeof transfer === 'string' && isCount(number);
 }

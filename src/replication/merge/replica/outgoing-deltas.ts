@@ -9,7 +9,7 @@ import {
 } from '../../../base/clock/context.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import { encodeDelta } from '../delta-codec.js';
-import { common, isEmpty } from '../events.js';
+import { intersection, isEmpty } from '../events.js';
 import { RETIREMENTS } from '../retired.js';
 import type { MergeStatement } from './messages.js';
 import type { MergeNode } from './protocol.js';
@@ -29,20 +29,20 @@ export class OutgoingDeltas {
   }
 
   /** Records merged remote events as dependencies of the next local change. */
-  merged(events: CausalContext): void {
+  recordMerged(events: CausalContext): void {
     mergeContext(this.#published.causes, events);
   }
 
   /** Sends new local events to all peers. */
   publish(events: CausalContext): void {
     const message = this.messageOf(events, this.#takeCauses());
-    for (const peer of this.#node.state.peers) this.#node.say(peer, message);
+    for (const peer of this.#node.state.peers) this.#node.send(peer, message);
   }
 
   /** Answers an `ask` with a delta for the requested events that this replica has seen. */
-  tell(to: NodeId, events: CausalContext): void {
+  answer(to: NodeId, events: CausalContext): void {
     const { context } = this.#node.store;
-    if (!isEmpty(common(events, context))) this.#node.say(to, this.messageOf(events, context));
+    if (!isEmpty(intersection(events, context))) this.#node.send(to, this.messageOf(events, context));
   }
 
   /**
@@ -62,10 +62,10 @@ export class OutgoingDeltas {
     const { context } = this.#node.store;
     const { run } = this.#node.state;
     const before = this.#published;
-    const after = common(before.causes, context);
-    for (const own of [run, RETIREMENTS]) {
-      delete after.vector[own];
-      delete after.beyond[own];
+    const after = intersection(before.causes, context);
+    for (const actor of [run, RETIREMENTS]) {
+      delete after.vector[actor];
+      delete after.beyond[actor];
     }
     addDots(after, run, 1, before.count);
     const count = newestCount(context, run);

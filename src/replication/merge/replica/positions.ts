@@ -15,14 +15,14 @@ const MAX_TOKEN_BYTES = 1500;
 export class Positions {
   readonly #store: MergeStore;
   readonly #prefix: string;
-  readonly #missing: ForgottenRuns;
+  readonly #forgottenRuns: ForgottenRuns;
   readonly #writeEvent: () => void;
   #covered: VersionVector = {};
 
-  constructor(store: MergeStore, group: string, missing: ForgottenRuns, writeEvent: () => void) {
+  constructor(store: MergeStore, group: string, forgottenRuns: ForgottenRuns, writeEvent: () => void) {
     this.#store = store;
     this.#prefix = `${group}/`;
-    this.#missing = missing;
+    this.#forgottenRuns = forgottenRuns;
     this.#writeEvent = writeEvent;
   }
 
@@ -34,12 +34,12 @@ export class Positions {
       if (!shard.startsWith(this.#prefix)) continue;
       const run = shard.slice(this.#prefix.length);
       if (!Object.hasOwn(vector, run)) {
-        positions[shard] = { epoch: 0, index: this.#missing.has(run) ? Number.MAX_SAFE_INTEGER : 0 };
+        positions[shard] = { epoch: 0, index: this.#forgottenRuns.has(run) ? Number.MAX_SAFE_INTEGER : 0 };
         continue;
       }
       const position = (positions[shard] ??= { epoch: 0, index: vector[run]!, isCovered: true });
       const index = needed[shard]?.index ?? 0;
-      if (index > position.index && this.#missing.isLost(run, index)) position.isLost = true;
+      if (index > position.index && this.#forgottenRuns.isLost(run, index)) position.isLost = true;
     }
     return positions;
   }

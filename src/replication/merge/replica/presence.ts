@@ -5,7 +5,7 @@ import { systemClock } from '../../../base/core/system.js';
 import { deferred, waitAtMost } from '../../../base/waiting/index.js';
 import { isEmpty, without } from '../events.js';
 import type { MergeStore } from '../store.js';
-import type { Phase } from './messages.js';
+import type { MergePhase } from './messages.js';
 
 /** How long a starting replica listens for a running peer, before it settles for its journal or for starting peers. */
 const COLD_START_MS = 5000;
@@ -26,18 +26,18 @@ export class Presence {
   readonly #clock: Clock;
   readonly #isRestored: boolean;
   /** Peers whose values this replica got while they were starting too. */
-  readonly #starting = new Set<NodeId>();
+  readonly #startingPeers = new Set<NodeId>();
   /** Peers that are closing or unreachable. */
-  readonly #away = new Set<NodeId>();
+  readonly #unavailablePeers = new Set<NodeId>();
   readonly #waiting = new Set<() => void>();
   #peers: readonly NodeId[] = [];
   /** When a peer whose values are still missing last sent a message. */
   #quietSince = 0;
   #askedAt = -Infinity;
   #isReady = false;
-  #isOver = false;
+  #isEnded = false;
   /** The newest event of this run that a peer has confirmed. */
-  #shared = 0;
+  #confirmedCount = 0;
   /** The latest range of this run's events that changed no value. */
   #housekeeping = { after: 0, upTo: 0 };
   /** The events that no remaining peer has confirmed yet; `null` until the replica closes. */
@@ -50,14 +50,14 @@ export class Presence {
     this.#isRestored = !isEmpty(store.context);
   }
 
-  get phase(): Phase | undefined {
+  get phase(): MergePhase | undefined {
     if (!this.#checkReady()) return 'starting';
     return this.#unconfirmed === null ? undefined : 'closing';
   }
 
   /** Whether a peer has confirmed all changes that the program made here. */
   get isShared(): boolean {
-    return this.#shared >= this.#lastChange;
+    return this.#confirmedCount >= this.#lastChange;
   }
 
   get #lastChange(): number {
@@ -67,26 +67,27 @@ export class Presence {
 
   setPeers(peers: readonly NodeId[]): void {
     this.#peers = peers;
-    for (const ids of [this.#starting, this.#away]) for (const id of ids) if (!peers.includes(id)) ids.delete(id);
+    for (const ids of [this.#startingPeers, this.#unavailablePeers])
+      for (const id of ids) if (!peers.includes(id)) ids.delete(id);
     this.#wake();
   }
 
-  heard(peer: NodeId, phase: Phase | undefined): void {
-    if (!this.#starting.has(peer)) this.#quietSince = this.#clock.now();
-    if (phase === 'closing') this.lost(peer);
-    else this.#away.delete(peer);
+  onMessage(peer: NodeId, phase: MergePhase | undefined): void {
+    if (!this.#startingPeers.has(peer)) this.#quietSince = this.#clock.now();
+    if (phase === 'closing') this.onPeerLost(peer);
+    else this.#unavailablePeers.delete(peer);
   }
 
-  lost(peer: NodeId): void {
-    this.#away.add(peer);
+  onPeerLost(peer: NodeId): void {
+    this.#unavailablePeers.add(peer);
     this.#wake();
   }
 
   /** Records that a peer has these events. @param isCaughtUp - whether this replica has all of the peer's events */
-  compared(peer: NodeId, phase: Phase | undefined, events: CausalContext, isCaughtUp: boolean): void {
-    this.#shared = Math.max(this.#shared, events.vector[this.#run] ?? 0);
+  onCompared(peer: NodeId, phase: MergePhase | undefined, events: CausalContext, isCaughtUp: boolean): void {
+    this.#confirmedCount = Math.max(this.#confirmedCount, events.vector[this.#run] ?? 0);
     if (this.#unconfirmed !== null && phase !== 'closing') this.#unconfirmed = without(this.#unconfirmed, events);
-    if (isCaughtUp && phase === 'starting') this.#starting.add(peer);
+    if (isCaughtUp && phase === 'starting') this.#startingPeers.add(peer);
     else if (isCaughtUp) this.#isReady = true;
     this.#wake();
   }
@@ -100,7 +101,7 @@ export class Presence {
 
   /** Ends all waits. */
   end(): void {
-    this.#isOver = true;
+    this.#isEnded = true;
     this.#wake();
   }
 
@@ -114,7 +115,7 @@ export class Presence {
     const clock = this.#clock;
     const deadline = clock.now() + HAND_OVER_MS;
     this.#unconfirmed = copyContext(this.#store.context);
-    const isAlone = (): boolean => this.#peers.every((peer) => this.#away.has(peer));
+    const isAlone = (): boolean => this.#peers.every((peer) => this.#unavailablePeers.has(peer));
     const isDone = (): boolean =>
       isEmpty(this.#unconfirmed!) || (this.isShared && isAlone()) || clock.now() >= deadline;
     const done = this.#until(isDone, ask).then(() => true);
@@ -127,17 +128,17 @@ export class Presence {
   }
 
   #checkReady(): boolean {
-    return (this.#isReady ||= this.#peers.every((peer) => this.#starting.has(peer)));
+    return (this.#isReady ||= this.#peers.every((peer) => this.#startingPeers.has(peer)));
   }
 
   #isColdStart(): boolean {
-    return (this.#isRestored || this.#starting.size > 0) && this.#clock.now() - this.#quietSince >= COLD_START_MS;
+    return (this.#isRestored || this.#startingPeers.size > 0) && this.#clock.now() - this.#quietSince >= COLD_START_MS;
   }
 
   async #until(isDone: () => boolean, ask: () => void, signal?: AbortSignal): Promise<void> {
-    while (!this.#isOver && !isDone()) {
+    while (!this.#isEnded && !isDone()) {
       const done = deferred();
-      const check = (): void => void ((this.#isOver || isDone()) && done.resolve());
+      const check = (): void => void ((this.#isEnded || isDone()) && done.resolve());
       this.#waiting.add(check);
       this.#askedAt = this.#clock.now();
       ask();

@@ -1,13 +1,13 @@
 import { QuorateError } from '../../../base/core/errors.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 
-export function droppedError(peer: NodeId, maxBytes: number): QuorateError {
+export function droppedTransferError(peer: NodeId, maxBytes: number): QuorateError {
   const problem = `dropped the transfer from replica ${JSON.stringify(peer)}: maxIncomingBytes is ${maxBytes}, and unfinished transfers exceeded it`;
   const remedy = 'raise maxIncomingBytes if the values are that large; otherwise restart or remove that replica';
   return new QuorateError('too-large', `${problem}; ${remedy}`);
 }
 
-export function lateError(id: NodeId): QuorateError {
+export function lateWriteError(id: NodeId): QuorateError {
   const problem = `replica ${JSON.stringify(id)} was changed after it closed or failed, so the change may be lost`;
   return new QuorateError('closed', `${problem}; stop all writers before you close it`);
 }
@@ -33,7 +33,7 @@ export function unlistedError(peer: NodeId): QuorateError {
   return new QuorateError('invalid-option', `${problem}; add it with setMembers, or stop it`);
 }
 
-export function wentBackError(id: NodeId, ms: number): QuorateError {
+export function clockWentBackError(id: NodeId, ms: number): QuorateError {
   const problem = `the clock of replica ${JSON.stringify(id)} went back by ${Math.round(ms)} ms, so its last writes to registers may win against later ones`;
   return new QuorateError('clock-offset', `${problem}; synchronize the clock with NTP, and set those registers again`);
 }

@@ -2,7 +2,7 @@ import type { CausalContext } from '../../../base/clock/context.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import type { RandomState } from '../../../base/core/random.js';
 import type { MergeStore } from '../store.js';
-import type { MergeStatement, Phase, Question } from './messages.js';
+import type { MergeStatement, MergePhase, Question } from './messages.js';
 
 /** A command from the local host to a `MergeMachine`. */
 export type MergeCommand =
@@ -37,7 +37,7 @@ export type MergeOutput =
   | {
       readonly type: 'compared';
       readonly peer: NodeId;
-      readonly phase: Phase | undefined;
+      readonly phase: MergePhase | undefined;
       readonly events: CausalContext;
       readonly isCaughtUp: boolean;
     }
@@ -90,7 +90,7 @@ export interface MergeMachineOptions {
 export interface MergeNode extends MergeMachineOptions {
   readonly state: MergeMachineState;
   /** Sends a message once all earlier writes are durable. */
-  readonly say: (to: NodeId, statement: MergeStatement) => void;
+  readonly send: (to: NodeId, statement: MergeStatement) => void;
   /** Emits an output without waiting for the disk. */
   readonly outputAtOnce: (output: MergeOutput) => void;
 }

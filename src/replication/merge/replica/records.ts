@@ -7,9 +7,9 @@ import type { Delta, MergeStore } from '../store.js';
  * first few, so each part has a marker. A marker is encoded as an actor with no entries and a name that no run can
  * have, so older versions skip it.
  */
-const FIRST = '\u0001';
-const NEXT = '\u0002';
-const LAST = '\u0003';
+const FIRST_PART = '\u0001';
+const MIDDLE_PART = '\u0002';
+const LAST_PART = '\u0003';
 
 /** Marks the single-delta records of a fresh replica: see `MergeMachineState.isFresh`. */
 const FRESH = '\u0004';
@@ -17,7 +17,9 @@ const FRESH = '\u0004';
 /** Encodes deltas that were merged together as journal records, one record for each delta. */
 export function recordsOf(deltas: readonly Delta[], isFresh = false): Uint8Array[] {
   if (deltas.length === 1) return [encodeDelta(deltas[0]!, isFresh ? FRESH : undefined)];
-  return deltas.map((delta, i) => encodeDelta(delta, i === 0 ? FIRST : i < deltas.length - 1 ? NEXT : LAST));
+  return deltas.map((delta, i) =>
+    encodeDelta(delta, i === 0 ? FIRST_PART : i < deltas.length - 1 ? MIDDLE_PART : LAST_PART),
+  );
 }
 
 /**
@@ -29,16 +31,16 @@ export function replayInto(store: MergeStore): (record: Uint8Array) => void {
   return (record) => {
     const delta = decodeDelta(record);
     const mark = markOf(record);
-    if (mark !== NEXT && mark !== LAST) parts = [];
+    if (mark !== MIDDLE_PART && mark !== LAST_PART) parts = [];
     parts.push(delta);
-    if (mark !== FIRST && mark !== NEXT) for (const part of parts.splice(0)) store.merge(part);
+    if (mark !== FIRST_PART && mark !== MIDDLE_PART) for (const part of parts.splice(0)) store.merge(part);
   };
 }
 
 /** Whether a fresh replica wrote a record; `undefined` for a part of a transfer, which does not record that. */
 export function isFreshRecord(record: Uint8Array): boolean | undefined {
   const mark = markOf(record);
-  return [FIRST, NEXT, LAST].includes(mark) ? undefined : mark === FRESH;
+  return [FIRST_PART, MIDDLE_PART, LAST_PART].includes(mark) ? undefined : mark === FRESH;
 }
 
 /** The first actor id in a record, which is its marker if it has one. */

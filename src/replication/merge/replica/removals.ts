@@ -1,14 +1,14 @@
 import { addDots, emptyContext, mergeContext, newestCount, type CausalContext } from '../../../base/clock/context.js';
 import type { VersionVector } from '../../../base/clock/vector.js';
 import type { NodeId } from '../../../base/core/node-id.js';
-import { common, isEmpty, runsOf, without } from '../events.js';
+import { intersection, isEmpty, eventRangesOf, without } from '../events.js';
 import type { MergeStore } from '../store.js';
 
 /** How many ranges of removed writes are remembered: a few megabytes at most. */
 export const MAX_REMOVALS = 10_000;
 
 /** A change stores a number per actor, so this many actors count as one range towards the limit. */
-export const ACTORS_PER_RUN = 10;
+export const ACTORS_PER_RANGE = 10;
 
 interface Change {
   /** The newest event of each actor in the change. */
@@ -16,7 +16,7 @@ interface Change {
   /** The writes that the change removed or replaced. */
   readonly removed: CausalContext;
   /** The size of the change, in event ranges. */
-  readonly runs: number;
+  readonly rangeCount: number;
 }
 
 /**
@@ -26,7 +26,7 @@ interface Change {
 export class Removals {
   readonly #store: MergeStore;
   readonly #changes = new Set<Change>();
-  #runs = 0;
+  #rangeCount = 0;
   /** Removals made by events up to this version vector are not cached. */
   #floor: Record<NodeId, number> = {};
   #removed = emptyContext();
@@ -47,16 +47,19 @@ export class Removals {
     if (isEmpty(removed)) return;
     this.#removed = emptyContext();
     const newest = newestOf(events);
-    const runs = Math.max(Array.from(runsOf(removed)).length, Math.ceil(Object.keys(newest).length / ACTORS_PER_RUN));
-    this.#changes.add({ newest, removed, runs });
-    this.#runs += runs;
-    if (this.#runs > MAX_REMOVALS) this.#dropOldest();
+    const runs = Math.max(
+      Array.from(eventRangesOf(removed)).length,
+      Math.ceil(Object.keys(newest).length / ACTORS_PER_RANGE),
+    );
+    this.#changes.add({ newest, removed, rangeCount: runs });
+    this.#rangeCount += runs;
+    if (this.#rangeCount > MAX_REMOVALS) this.#dropOldest();
   }
 
   /** Forgets all changes. */
   clear(): void {
     this.#changes.clear();
-    this.#runs = 0;
+    this.#rangeCount = 0;
     this.#floor = newestOf(this.#store.context);
   }
 
@@ -69,7 +72,7 @@ export class Removals {
     const behind = Object.keys({ ...vector, ...beyond });
     const isLacking = (newest: VersionVector): boolean =>
       behind.some((actor) => (newest[actor] ?? 0) > (theirs.vector[actor] ?? 0));
-    if (isLacking(this.#floor)) return this.#store.removedOf(common(this.#store.context, theirs));
+    if (isLacking(this.#floor)) return this.#store.removedOf(intersection(this.#store.context, theirs));
     const removed = emptyContext();
     for (const change of this.#changes) if (isLacking(change.newest)) mergeContext(removed, change.removed);
     return removed;
@@ -78,9 +81,9 @@ export class Removals {
   /** Evicts a tenth at a time, since a set is slow to find its first element after many were deleted. */
   #dropOldest(): void {
     for (const change of this.#changes) {
-      if (this.#runs <= 0.9 * MAX_REMOVALS) return;
+      if (this.#rangeCount <= 0.9 * MAX_REMOVALS) return;
       this.#changes.delete(change);
-      this.#runs -= change.runs;
+      this.#rangeCount -= change.rangeCount;
       for (const actor in change.newest) this.#floor[actor] = Math.max(this.#floor[actor] ?? 0, change.newest[actor]!);
     }
   }

@@ -5,8 +5,8 @@ import type { NodeId } from '../../../base/core/node-id.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { seedRandom } from '../../../base/core/random.js';
 import type { DropReason } from '../../../base/core/transport.js';
-import { checkSignal, deferred, whileHeld, withLimit, type Deferred } from '../../../base/waiting/index.js';
-import { blocksIn } from '../../../io/driver/blocks.js';
+import { checkSignal, deferred, holdProcessUntil, withLimit, type Deferred } from '../../../base/waiting/index.js';
+import { decodeBlocks } from '../../../io/driver/blocks.js';
 import { ChannelDriver, type NodeStatus } from '../../../io/driver/channel-driver.js';
 import { reporter, warner, type Report } from '../../../base/core/report.js';
 import { Emitter, type NodeEmitter } from '../../../io/driver/emitter.js';
@@ -37,14 +37,14 @@ import {
 import { Positions } from './positions.js';
 import { Presence } from './presence.js';
 import {
-  droppedError,
-  lateError,
+  droppedTransferError,
+  lateWriteError,
   outdatedError,
   rejoinedError,
   unlistedError,
   unsentError,
   unsharedError,
-  wentBackError,
+  clockWentBackError,
 } from './problems.js';
 import { isFreshRecord, recordsOf, replayInto } from './records.js';
 
@@ -119,7 +119,7 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
   #peers: readonly NodeId[] = [];
   #flushes: Deferred[] = [];
   /** Peers to which a change could not be sent, and which have not fetched changes since. */
-  readonly #behind = new Set<NodeId>();
+  readonly #laggingPeers = new Set<NodeId>();
   #isClosing = false;
   #nextUnsentReportAt = -Infinity;
   #closed: Promise<void> | undefined;
@@ -146,19 +146,19 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
     );
     const sweep = (): void => this.#housekeep(() => this.#marks.sweep());
     const machine = new MergeMachine({ ...options, store, sweep }, this.#state);
-    replica.clockWentBack = (ms) => queueMicrotask(() => this.#report(wentBackError(transport.id, ms))); // not inside a write
+    replica.clockWentBack = (ms) => queueMicrotask(() => this.#report(clockWentBackError(transport.id, ms))); // not inside a write
     this.#checkClock = replica.checkClock;
     store.remover = replica.actor;
     store.listen({
       added: (entry) => {
-        machine.indexed.added(entry);
+        machine.indexer.added(entry);
         this.#marks.added(entry);
       },
       removed: (entry) => {
-        machine.indexed.removed(entry);
+        machine.indexer.removed(entry);
         this.#marks.removed(entry);
       },
-      written: () => this.#written(),
+      written: () => this.#onWrite(),
     });
     this.#driver = new ChannelDriver({
       clock: options.clock,
@@ -166,10 +166,10 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
       machine,
       parse: parseMergeMessage,
       gate: { stamp: (_, message) => this.#withPhase(message), admits: () => true },
-      store: this.#journal(),
+      store: this.#createWriter(),
       deliver: (output) => this.#deliver(output),
-      dropped: (to, message, reason) => this.#dropped(to, message, reason),
-      received: (from, message) => this.#received(from, message),
+      dropped: (to, message, reason) => this.#onDropped(to, message, reason),
+      received: (from, message) => this.#onReceived(from, message),
       ended: (reason) => {
         for (const { reject } of this.#flushes) reject(reason);
         this.#flushes = [];
@@ -216,7 +216,7 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
 
   #setPeers({ peers }: Pick<ResolvedMergeOptions<Shape>, 'peers'>): void {
     this.#peers = peers.map(({ id }) => id);
-    for (const id of this.#behind) if (!this.#peers.includes(id)) this.#behind.delete(id);
+    for (const id of this.#laggingPeers) if (!this.#peers.includes(id)) this.#laggingPeers.delete(id);
     this.#addresses.keep(this.#peers);
     this.#addresses.add(peers);
     for (const id of this.#peers) this.#unlisted.delete(id);
@@ -274,7 +274,7 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
     const flushed = deferred();
     this.#flushes.push(flushed);
     this.#driver.command({ type: 'flush' });
-    await whileHeld(this.#options.clock, flushed.promise);
+    await holdProcessUntil(this.#options.clock, flushed.promise);
   }
 
   /**
@@ -298,9 +298,9 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
       await flush();
     }
     const isUnshared =
-      hasPeers && !this.#presence.isShared && (hasWaited || this.#peers.every((id) => this.#behind.has(id)));
+      hasPeers && !this.#presence.isShared && (hasWaited || this.#peers.every((id) => this.#laggingPeers.has(id)));
     if (isUnshared && this.#options.journal === null) this.#report(unsharedError(this.#options.transport.id));
-    this.#behind.clear();
+    this.#laggingPeers.clear();
     this.#driver.close();
     this.#addresses.close();
   }
@@ -324,31 +324,31 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
   }
 
   /** Called for the first local change of each delta. */
-  #written(): void {
-    if (!this.#isOpen) queueMicrotask(() => this.#report(lateError(this.#options.transport.id))); // not inside a write
+  #onWrite(): void {
+    if (!this.#isOpen) queueMicrotask(() => this.#report(lateWriteError(this.#options.transport.id))); // not inside a write
     this.#driver.command({ type: 'written' });
-    this.#changed();
+    this.#notifyListeners();
   }
 
   /** Comparisons recover what an outage drops. They cannot help if the transport is closed, or a message too large. */
-  #dropped(to: NodeId, { type }: MergeMessage, reason: DropReason): void {
-    this.#presence.lost(to);
-    if (type === 'delta') this.#behind.add(to);
+  #onDropped(to: NodeId, { type }: MergeMessage, reason: DropReason): void {
+    this.#presence.onPeerLost(to);
+    if (type === 'delta') this.#laggingPeers.add(to);
     if (type === 'part' && reason === 'too-large') this.#driver.command({ type: 'too-large', peer: to });
-    const isLasting = reason === 'too-large' || (reason === 'closed' && type === 'delta' && !this.#isClosing);
+    const isPermanent = reason === 'too-large' || (reason === 'closed' && type === 'delta' && !this.#isClosing);
     const { clock, transport } = this.#options;
-    if (!isLasting || clock.now() < this.#nextUnsentReportAt) return;
+    if (!isPermanent || clock.now() < this.#nextUnsentReportAt) return;
     this.#nextUnsentReportAt = clock.now() + UNSENT_REPORT_MS;
     this.#report(unsentError(transport.id, reason));
   }
 
-  #received(from: NodeId, message: MergeMessage): void {
-    if (message.type === 'fetch' || message.type === 'ask') this.#behind.delete(from);
-    if (this.#peers.includes(from)) this.#presence.heard(from, message.phase);
-    else if (message.type === 'compare') this.#heardUnlisted(from, message.run);
+  #onReceived(from: NodeId, message: MergeMessage): void {
+    if (message.type === 'fetch' || message.type === 'ask') this.#laggingPeers.delete(from);
+    if (this.#peers.includes(from)) this.#presence.onMessage(from, message.phase);
+    else if (message.type === 'compare') this.#trackUnlisted(from, message.run);
   }
 
-  #heardUnlisted(id: NodeId, run: NodeId | undefined): void {
+  #trackUnlisted(id: NodeId, run: NodeId | undefined): void {
     const now = this.#options.clock.now();
     const known = this.#unlisted.get(id);
     if (known !== undefined && known.run === run) {
@@ -372,35 +372,35 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
         return;
       case 'dropped':
         this.#droppedTransfers++;
-        return this.#report(droppedError(output.peer, this.#options.maxIncomingBytes));
+        return this.#report(droppedTransferError(output.peer, this.#options.maxIncomingBytes));
       case 'flushed':
         return this.#flushes.shift()!.resolve();
       case 'reported':
-        if (this.#forgotten.reported(output.peer, output.answered, this.#peers)) this.#changed();
+        if (this.#forgotten.recordReport(output.peer, output.answered, this.#peers)) this.#notifyListeners();
         return;
       case 'compared':
-        return this.#presence.compared(output.peer, output.phase, output.events, output.isCaughtUp);
+        return this.#presence.onCompared(output.peer, output.phase, output.events, output.isCaughtUp);
       case 'rejoined':
         return this.#report(rejoinedError(this.#options.transport.id));
       case 'outdated':
         return this.#driver.fail(outdatedError(this.#options.transport.id));
       case 'changed':
         this.#checkClock?.(); // a remote write may have lost to a local write with a wrong timestamp
-        this.#changed();
+        this.#notifyListeners();
         tell(() => this.emit('change'));
     }
   }
 
-  #changed(): void {
+  #notifyListeners(): void {
     for (const listener of this.#listeners) listener();
   }
 
   /** Returns the function that appends changes to the journal; a no-op without a journal. */
-  #journal(): (writes: readonly Uint8Array[]) => Promise<void> {
+  #createWriter(): (writes: readonly Uint8Array[]) => Promise<void> {
     const { journal, group } = this.#options;
     const report = this.#reportError;
     if (journal === null) return async () => {};
-    const chunks = (): AsyncGenerator<Uint8Array> => recordChunks(piecesOf(this.#store, this.#state));
+    const chunks = (): AsyncGenerator<Uint8Array> => recordChunks(snapshotRecords(this.#store, this.#state));
     const checkpoints = new RecordCheckpoints({ journal, group, everyBytes: CHECKPOINT_BYTES, chunks, report });
     return (writes) => {
       const records = writes.map((data): JournalRecord => ({ group, index: 0, data }));
@@ -415,12 +415,12 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
  * Yields a snapshot of the state in chunks. The snapshot is taken at the first chunk; later changes are in the
  * following journal records.
  */
-function* piecesOf(store: MergeStore, state: MergeMachineState): Generator<Uint8Array, void, undefined> {
+function* snapshotRecords(store: MergeStore, state: MergeMachineState): Generator<Uint8Array, void, undefined> {
   const snapshot = store.snapshotOf(store.context);
   for (let rest = snapshot.context; !isEmpty(rest);) {
-    const piece = snapshot.pieceOf(rest, CHUNK_BYTES);
-    yield* recordsOf([piece.delta], state.isFresh);
-    ({ rest } = piece);
+    const chunk = snapshot.pieceOf(rest, CHUNK_BYTES);
+    yield* recordsOf([chunk.delta], state.isFresh);
+    ({ rest } = chunk);
   }
 }
 
@@ -455,7 +455,7 @@ export async function openMergeReplica<Shape extends MergeShape>(
       group,
       ({ data }) => replay(data),
       async (chunks) => {
-        for await (const data of blocksIn(chunks, 'a checkpoint of merged values')) replay(data);
+        for await (const data of decodeBlocks(chunks, 'a checkpoint of merged values')) replay(data);
       },
     );
   }

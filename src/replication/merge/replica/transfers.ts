@@ -1,9 +1,9 @@
 import { copyContext, encodeContext, mergeContext, type CausalContext } from '../../../base/clock/context.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import { decodeDelta, encodeDelta } from '../delta-codec.js';
-import { common, isEmpty, without } from '../events.js';
+import { intersection, isEmpty, without } from '../events.js';
 import type { MergeStore } from '../store.js';
-import type { Part, PartName } from './messages.js';
+import type { TransferPart, PartId } from './messages.js';
 import type { Removals } from './removals.js';
 
 /*
@@ -17,16 +17,16 @@ function maxIdleRounds(compareEveryMs: number): number {
 }
 
 /** How many resume points of a transfer are kept. In-order requests need three; delayed duplicates need a few more. */
-export const MAX_RESTS = 8;
+export const MAX_RESUME_POINTS = 8;
 
-interface Sent {
+interface OutgoingTransfer {
   readonly name: string;
   /** The events that the peer must already have. */
   readonly after: CausalContext;
-  readonly news: CausalContext;
+  readonly newEvents: CausalContext;
   readonly snapshot: MergeStore;
   /** The events that remain to be sent, by part number. Kept for the first part and the latest parts. */
-  readonly rests: Map<number, CausalContext>;
+  readonly resumePoints: Map<number, CausalContext>;
   idleRounds: number;
 }
 
@@ -36,7 +36,7 @@ export class OutgoingTransfers {
   readonly #removals: Removals;
   readonly #run: NodeId;
   readonly #maxBytes: number;
-  readonly #byPeer = new Map<NodeId, Sent>();
+  readonly #byPeer = new Map<NodeId, OutgoingTransfer>();
   #count = 0;
 
   constructor(store: MergeStore, removals: Removals, run: NodeId, maxBytes: number) {
@@ -47,39 +47,54 @@ export class OutgoingTransfers {
   }
 
   /** Builds the part that a peer requested. Falls back to the first part if it names no part, or an evicted part. */
-  partFor(peer: NodeId, theirs: CausalContext, asked: PartName | undefined): Part {
-    const known = this.#byPeer.get(peer);
-    const fits = known !== undefined && isEmpty(without(known.after, theirs)) && !isEmpty(without(known.news, theirs));
-    const sent = fits ? known : this.#begin(theirs);
-    const number = asked?.transfer === sent.name && sent.rests.has(asked.number) ? asked.number : 0;
-    const after = encodeContext(sent.after);
-    const { delta, rest } = sent.snapshot.pieceOf(sent.rests.get(number)!, this.#maxBytes - after.length);
+  partFor(peer: NodeId, theirs: CausalContext, requested: PartId | undefined): TransferPart {
+    const existing = this.#byPeer.get(peer);
+    const isReusable =
+      existing !== undefined &&
+      isEmpty(without(existing.after, theirs)) &&
+      !isEmpty(without(existing.newEvents, theirs));
+    const transfer = isReusable ? existing : this.#begin(theirs);
+    const number =
+      requested?.transfer === transfer.name && transfer.resumePoints.has(requested.number) ? requested.number : 0;
+    const after = encodeContext(transfer.after);
+    const { delta, rest } = transfer.snapshot.pieceOf(
+      transfer.resumePoints.get(number)!,
+      this.#maxBytes - after.length,
+    );
     const isLast = isEmpty(rest);
-    if (!isLast) sent.rests.set(number + 1, rest);
-    if (number > 1) sent.rests.delete(number - 1);
-    for (const old of sent.rests.keys()) {
-      if (sent.rests.size > MAX_RESTS && old !== 0 && old !== number && old !== number + 1) sent.rests.delete(old);
+    if (!isLast) transfer.resumePoints.set(number + 1, rest);
+    if (number > 1) transfer.resumePoints.delete(number - 1);
+    for (const old of transfer.resumePoints.keys()) {
+      if (transfer.resumePoints.size > MAX_RESUME_POINTS && old !== 0 && old !== number && old !== number + 1)
+        transfer.resumePoints.delete(old);
     }
-    sent.idleRounds = 0;
+    transfer.idleRounds = 0;
     if (isLast && number === 0) this.#byPeer.delete(peer);
-    else this.#byPeer.set(peer, sent);
-    return { transfer: sent.name, number, isLast, delta: encodeDelta(delta), after };
+    else this.#byPeer.set(peer, transfer);
+    return { transfer: transfer.name, number, isLast, delta: encodeDelta(delta), after };
   }
 
-  #begin(theirs: CausalContext): Sent {
+  #begin(theirs: CausalContext): OutgoingTransfer {
     const { context } = this.#store;
-    const news = without(context, theirs);
-    const events = copyContext(news);
+    const newEvents = without(context, theirs);
+    const events = copyContext(newEvents);
     mergeContext(events, this.#removals.unknownTo(theirs));
     const snapshot = this.#store.snapshotOf(events);
     const name = `${this.#run} ${++this.#count}`;
-    return { name, after: common(context, theirs), news, snapshot, rests: new Map([[0, events]]), idleRounds: 0 };
+    return {
+      name,
+      after: intersection(context, theirs),
+      newEvents,
+      snapshot,
+      resumePoints: new Map([[0, events]]),
+      idleRounds: 0,
+    };
   }
 
   /** Called once per comparison round. Drops idle transfers. */
   tick(compareEveryMs: number): void {
-    const most = maxIdleRounds(compareEveryMs);
-    for (const [peer, sent] of this.#byPeer) if (++sent.idleRounds > most) this.#byPeer.delete(peer);
+    const limit = maxIdleRounds(compareEveryMs);
+    for (const [peer, transfer] of this.#byPeer) if (++transfer.idleRounds > limit) this.#byPeer.delete(peer);
   }
 
   /** Abandons the transfer to a peer, so that the next transfer omits entries that were deleted since. */
@@ -93,12 +108,12 @@ export class OutgoingTransfers {
 }
 
 /** The approximate memory overhead of a buffered part, so that empty parts count towards the limit. */
-export const PART_BYTES = 256;
+export const PART_OVERHEAD_BYTES = 256;
 
 /** How long a peer is not asked after its transfer was dropped, in milliseconds: the next one is likely to be as large. */
 export const PAUSE_MS = 60_000;
 
-interface Received {
+interface IncomingTransfer {
   readonly name: string;
   /** Kept encoded, so that the byte limit bounds memory: decoded entries can be many times larger. */
   readonly deltas: Uint8Array[];
@@ -109,7 +124,7 @@ interface Received {
 /** The transfers from peers: at most one per peer, with one size limit for all buffered parts. */
 export class IncomingTransfers {
   readonly #maxBytes: number;
-  readonly #byPeer = new Map<NodeId, Received>();
+  readonly #byPeer = new Map<NodeId, IncomingTransfer>();
   /** The peers whose transfers were dropped, and how many rounds have ended since. */
   readonly #paused = new Map<NodeId, number>();
 
@@ -123,9 +138,9 @@ export class IncomingTransfers {
    *
    * @throws MalformedError
    */
-  add(peer: NodeId, { transfer, number, isLast, delta }: Part): readonly Uint8Array[] | null {
-    const known = this.#byPeer.get(peer);
-    const received = known?.name === transfer ? known : { name: transfer, deltas: [], bytes: 0, idleRounds: 0 };
+  add(peer: NodeId, { transfer, number, isLast, delta }: TransferPart): readonly Uint8Array[] | null {
+    const existing = this.#byPeer.get(peer);
+    const received = existing?.name === transfer ? existing : { name: transfer, deltas: [], bytes: 0, idleRounds: 0 };
     if (number !== received.deltas.length || this.isPaused(peer)) return null;
     if (isLast) {
       this.#byPeer.delete(peer);
@@ -133,7 +148,7 @@ export class IncomingTransfers {
     }
     decodeDelta(delta); // validate now, so that a corrupt part is refetched instead of failing the transfer
     received.deltas.push(new Uint8Array(delta)); // copy: a view would retain the whole message
-    received.bytes += delta.length + PART_BYTES;
+    received.bytes += delta.length + PART_OVERHEAD_BYTES;
     received.idleRounds = 0;
     this.#byPeer.set(peer, received);
     return received.deltas;
@@ -158,7 +173,7 @@ export class IncomingTransfers {
   }
 
   /** The next part expected from a peer, if a transfer is in progress. */
-  nextOf(peer: NodeId): PartName | undefined {
+  nextOf(peer: NodeId): PartId | undefined {
     const received = this.#byPeer.get(peer);
     return received && { transfer: received.name, number: received.deltas.length };
   }
@@ -169,12 +184,12 @@ export class IncomingTransfers {
       if (rounds * compareEveryMs >= PAUSE_MS) this.#paused.delete(peer);
       else this.#paused.set(peer, rounds + 1);
     }
-    const silent: NodeId[] = [];
+    const stalled: NodeId[] = [];
     for (const [peer, received] of this.#byPeer) {
       if (++received.idleRounds > maxIdleRounds(compareEveryMs)) this.#byPeer.delete(peer);
-      else if (received.idleRounds > 1) silent.push(peer);
+      else if (received.idleRounds > 1) stalled.push(peer);
     }
-    return silent;
+    return stalled;
   }
 
   /** Drops all transfers. Paused peers stay paused. */

@@ -18,7 +18,7 @@ import { valueOf, type MergeType, type Site } from './type.js';
  */
 
 /** A decoded counter entry: a replica's share, or a deletion mark on a share. */
-interface Part {
+interface CounterPart {
   readonly entry: Entry;
   /** The actor that owns the share, or the marked share. */
   readonly owner: NodeId;
@@ -29,18 +29,18 @@ interface Part {
   /** The number of the owner's latest write that this entry covers. */
   readonly count: number;
   /** The absorbed shares that are included in `total`. */
-  readonly taken: readonly Taken[];
+  readonly taken: readonly AbsorbedShare[];
 }
 
-type Share = Part & { readonly run: number };
+type Share = CounterPart & { readonly run: number };
 
 /**
  * A share that another share absorbed, in stored form: its owner, last write and remaining sum, and the write that
  * absorbed it.
  */
-type Taken = readonly [owner: NodeId, count: number, total: number, at: number];
+type AbsorbedShare = readonly [owner: NodeId, count: number, total: number, at: number];
 
-const ROUNDED = 'a merged counter exceeds the safe integers, so its value is rounded; count in larger units';
+const OVERFLOW_WARNING = 'a merged counter exceeds the safe integers, so its value is rounded; count in larger units';
 
 /** An integer that several replicas add to concurrently. No addition is lost or counted twice. */
 export class MergedCounter {
@@ -55,10 +55,11 @@ export class MergedCounter {
 
   /** The sum of what all replicas added, as far as this replica knows. O(process runs that added). */
   get value(): number {
-    const parts = new Parts(this.#site.entries);
+    const parts = new CounterParts(this.#site.entries);
     let value = 0;
-    for (const share of parts.shares.values()) value += parts.left(share);
-    if (!Number.isSafeInteger(value)) this.#site.replica.store.warnOnce(ROUNDED, 'overflow', () => ROUNDED);
+    for (const share of parts.shares.values()) value += parts.remaining(share);
+    if (!Number.isSafeInteger(value))
+      this.#site.replica.store.warnOnce(OVERFLOW_WARNING, 'overflow', () => OVERFLOW_WARNING);
     return value;
   }
 
@@ -71,12 +72,12 @@ export class MergedCounter {
   add(amount = 1): void {
     checkNumber('amount', amount, { min: this.#min });
     const { store, actor } = this.#site.replica;
-    const parts = new Parts(sinceShareOf(actor, this.#site.entries));
+    const parts = new CounterParts(sinceShareOf(actor, this.#site.entries));
     const share = parts.shares.get(actor);
-    const goesOn = share !== undefined && !parts.isRemoved(share);
-    const run = goesOn ? share.run : newestCount(store.context, actor) + 1;
+    const continuesSum = share !== undefined && !parts.isRemoved(share);
+    const run = continuesSum ? share.run : newestCount(store.context, actor) + 1;
     const replaced = parts.of(actor, (part) => part.run !== null || part.count < run);
-    const total = goesOn ? share.total + amount : amount;
+    const total = continuesSum ? share.total + amount : amount;
     if (!Number.isSafeInteger(total))
       throw new QuorateError('overflow', 'the counter would exceed the safe integers; use another key');
     this.#site.write([total, run], replaced);
@@ -100,47 +101,47 @@ export function markedRunOf(entry: Entry): NodeId | undefined {
 
 /** The runs that have a share in a counter. */
 export function runsCountedIn(entries: readonly Entry[]): Set<NodeId> {
-  const shares = Array.from(new Parts(entries).shares.values());
+  const shares = Array.from(new CounterParts(entries).shares.values());
   return new Set(shares.flatMap(({ owner, taken }) => [owner, ...taken.map(([other]) => other)]));
 }
 
 /** A counter with more entries than this caches their decoded form. */
 const MANY_ENTRIES = 32;
-const decoded = /* @__PURE__ */ new WeakMap<Entry, Part | null>();
+const decoded = /* @__PURE__ */ new WeakMap<Entry, CounterPart | null>();
 
-function parseOnce(entry: Entry): Part | null {
+function parseOnce(entry: Entry): CounterPart | null {
   let part = decoded.get(entry);
   if (part === undefined) decoded.set(entry, (part = parse(entry)));
   return part;
 }
 
 /** The decoded entries of a counter. While a replica catches up, an owner may have several entries; the newest wins. */
-class Parts {
+class CounterParts {
   readonly shares = new Map<NodeId, Share>();
-  readonly marks = new Map<NodeId, Part>();
-  readonly #all: readonly Part[];
+  readonly marks = new Map<NodeId, CounterPart>();
+  readonly #all: readonly CounterPart[];
 
   constructor(entries: readonly Entry[]) {
     this.#all = entries.map(entries.length > MANY_ENTRIES ? parseOnce : parse).filter((part) => part !== null);
     for (const part of this.#all) {
-      const newest: Map<NodeId, Part> = part.run === null ? this.marks : this.shares;
+      const newest: Map<NodeId, CounterPart> = part.run === null ? this.marks : this.shares;
       if (part.count > (newest.get(part.owner)?.count ?? 0)) newest.set(part.owner, part);
     }
   }
 
   /** The entries for one owner. */
-  of(owner: NodeId, fits: (part: Part) => boolean = () => true): Entry[] {
-    return this.#all.filter((part) => part.owner === owner && fits(part)).map(({ entry }) => entry);
+  of(owner: NodeId, matches: (part: CounterPart) => boolean = () => true): Entry[] {
+    return this.#all.filter((part) => part.owner === owner && matches(part)).map(({ entry }) => entry);
   }
 
   /** The amount that a share still contributes, after deletions. */
-  left(share: Share): number {
+  remaining(share: Share): number {
     if (this.isRemoved(share)) return 0;
     const mark = this.marks.get(share.owner);
     const removedTo = mark !== undefined && mark.count >= share.run ? mark.count : 0;
-    let left = share.total - (removedTo > 0 ? mark!.total : 0);
-    for (const other of share.taken) if (other[3] > removedTo && this.isLost(other, share)) left -= other[2];
-    return left;
+    let remaining = share.total - (removedTo > 0 ? mark!.total : 0);
+    for (const other of share.taken) if (other[3] > removedTo && this.isExcluded(other, share)) remaining -= other[2];
+    return remaining;
   }
 
   /** Whether all of a share was removed. */
@@ -149,34 +150,34 @@ class Parts {
   }
 
   /** Whether an absorbed share must be subtracted, because it was deleted concurrently or is counted elsewhere. */
-  isLost([owner, count]: Taken, by: Share): boolean {
+  isExcluded([owner, count]: AbsorbedShare, by: Share): boolean {
     return (
       this.shares.has(owner) ||
       this.isRemoved({ owner, count }) ||
-      this.#takers(owner).some((taker) => taker < by.owner)
+      this.#absorbersOf(owner).some((absorber) => absorber < by.owner)
     );
   }
 
-  #takers(owner: NodeId): NodeId[] {
+  #absorbersOf(owner: NodeId): NodeId[] {
     const all = Array.from(this.shares.values());
     return all.filter(({ taken }) => taken.some((other) => other[0] === owner)).map((share) => share.owner);
   }
 }
 
-function parse(entry: Entry): Part | null {
+function parse(entry: Entry): CounterPart | null {
   const parts = valueOf(entry);
   if (!Array.isArray(parts)) return null;
   const [total, run, last] = parts as unknown[];
   if (typeof total !== 'number' || !Number.isSafeInteger(total)) return null;
   if (isCount(run)) {
-    const taken = Array.isArray(last) ? last.filter(isTaken) : [];
+    const taken = Array.isArray(last) ? last.filter(isAbsorbedShare) : [];
     if (run === 0 || (last !== undefined && !Array.isArray(last))) return null; // a register's timestamp and value
     return { entry, owner: entry.actor, total, run, count: entry.count, taken };
   }
   return isNodeId(run) && isCount(last) ? { entry, owner: run, total, run: null, count: last, taken: [] } : null;
 }
 
-function isTaken(value: unknown): value is Taken {
+function isAbsorbedShare(value: unknown): value is AbsorbedShare {
   if (!Array.isArray(value)) return false;
   const [owner, count, total, at] = value as unknown[];
   return isNodeId(owner) && isCount(count) && Number.isSafeInteger(total) && isCount(at);
@@ -184,8 +185,8 @@ function isTaken(value: unknown): value is Taken {
 
 function clear(site: Site): void {
   const { store, actor } = site.replica;
-  const parts = new Parts(site.entries);
-  const removed = new Map<NodeId, Pick<Part, 'count' | 'total'>>();
+  const parts = new CounterParts(site.entries);
+  const removed = new Map<NodeId, Pick<CounterPart, 'count' | 'total'>>();
   for (const { taken } of parts.shares.values()) {
     for (const [owner, count, total] of taken) if (store.isKnown(owner)) removed.set(owner, { count, total });
   }
@@ -198,13 +199,13 @@ function clear(site: Site): void {
   for (const entry of parts.of(actor)) store.remove(entry);
 }
 
-function isThere(site: Site): boolean {
-  const parts = new Parts(site.entries);
+function exists(site: Site): boolean {
+  const parts = new CounterParts(site.entries);
   return Array.from(parts.shares.values()).some((share) => !parts.isRemoved(share));
 }
 
 function counterFrom(min: number): MergeType<MergedCounter> {
-  return { view: (site) => new MergedCounter(site, min), clear, isThere, counterDepth: 0 };
+  return { view: (site) => new MergedCounter(site, min), clear, isThere: exists, counterDepth: 0 };
 }
 
 const upAndDown = /* @__PURE__ */ counterFrom(Number.MIN_SAFE_INTEGER);

@@ -1,6 +1,6 @@
 import { checkBytes, copyBytes } from '../../../base/core/bytes.js';
 import { checkFunction } from '../../../base/core/options.js';
-import { checkSync } from '../../../base/core/returned.js';
+import { checkSync } from '../../../base/core/callback-results.js';
 import type { Entry } from '../store.js';
 import { plainType, type MergeType, type Site } from './type.js';
 

@@ -22,7 +22,7 @@ export class MergedMap<K extends Key, View> {
 
   /** Whether the key exists. */
   has(key: K): boolean {
-    return this.#isThere(checkKey(key));
+    return this.#exists(checkKey(key));
   }
 
   /**
@@ -30,17 +30,17 @@ export class MergedMap<K extends Key, View> {
    * existed.
    */
   delete(key: K): boolean {
-    const isThere = this.has(key);
-    if (isThere) this.#type.clear(this.#site.at(checkKey(key)));
-    return isThere;
+    const existed = this.has(key);
+    if (existed) this.#type.clear(this.#site.at(checkKey(key)));
+    return existed;
   }
 
   /** The keys at the time of the call, in no particular order. O(keys). */
   keys(): K[] {
-    return (this.#site.keys as readonly K[]).filter((key) => this.#isThere(key));
+    return (this.#site.keys as readonly K[]).filter((key) => this.#exists(key));
   }
 
-  #isThere(key: K): boolean {
+  #exists(key: K): boolean {
     const site = this.#site.at(key);
     return site.replica.store.find(site.path) !== undefined && this.#type.isThere(site);
   }

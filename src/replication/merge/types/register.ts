@@ -1,7 +1,7 @@
 import { compareHybridTimestamps, isHybridTimestamp, type HybridTimestamp } from '../../../base/clock/hybrid.js';
 import { isQuorateError } from '../../../base/core/errors.js';
 import type { Entry } from '../store.js';
-import { encodeAfter, plainType, valueOf, type MergeType, type Site } from './type.js';
+import { encodeWithPrefix, plainType, valueOf, type MergeType, type Site } from './type.js';
 
 /** A last-writer-wins register. Of two concurrent writes, the one with the later timestamp wins on all replicas. */
 export class MergedRegister<Value> {
@@ -20,7 +20,7 @@ export class MergedRegister<Value> {
   /** Sets the value, which must be plain data. @throws NotEncodableError */
   set(value: Value): void {
     const { ms, counter } = this.#stamp();
-    this.#site.writeBytes(encodeAfter([ms, counter], value));
+    this.#site.writeBytes(encodeWithPrefix([ms, counter], value));
   }
 
   /** Removes the value. A concurrent write on another replica is kept. */
@@ -45,7 +45,7 @@ export class MergedRegister<Value> {
   }
 }
 
-interface Written {
+interface RegisterWrite {
   readonly stamp: HybridTimestamp;
   readonly actor: string;
   readonly value: unknown;
@@ -55,13 +55,13 @@ interface Written {
  * The winning write: by timestamp, then by actor. Only each actor's last write counts, since its clock may have been
  * set back.
  */
-function newest(entries: readonly Entry[]): Written | undefined {
-  let last: Written | undefined;
+function newest(entries: readonly Entry[]): RegisterWrite | undefined {
+  let last: RegisterWrite | undefined;
   for (const entry of lastOfEachActor(entries)) {
-    const written = parse(entry);
-    if (written === undefined) continue;
-    const order = last === undefined ? 1 : compareHybridTimestamps(written.stamp, last.stamp);
-    if (order > 0 || (order === 0 && written.actor > last!.actor)) last = written;
+    const write = parse(entry);
+    if (write === undefined) continue;
+    const order = last === undefined ? 1 : compareHybridTimestamps(write.stamp, last.stamp);
+    if (order > 0 || (order === 0 && write.actor > last!.actor)) last = write;
   }
   return last;
 }
@@ -74,7 +74,7 @@ function lastOfEachActor(entries: readonly Entry[]): Iterable<Entry> {
   return last.values();
 }
 
-function parse(entry: Entry): Written | undefined {
+function parse(entry: Entry): RegisterWrite | undefined {
   const parts = valueOf(entry);
   if (!Array.isArray(parts)) return undefined;
   const [ms, counter, value] = parts as unknown[];

@@ -21,16 +21,16 @@ export class MergedSet<Element extends Key> implements Iterable<Element> {
 
   /** Adds a string or a number. @throws QuorateError with code `invalid-key` for an invalid element */
   add(element: Element): this {
-    this.#site.at(checkKey(element)).writeBytes(NOTHING_MORE);
+    this.#site.at(checkKey(element)).writeBytes(EMPTY_VALUE);
     return this;
   }
 
   /** Removes an element, and returns whether it was there. */
   delete(element: Element): boolean {
     const site = this.#site.at(checkKey(element));
-    const isThere = hasEntries(site);
+    const existed = hasEntries(site);
     site.clear();
-    return isThere;
+    return existed;
   }
 
   /** Whether the set contains the element. */
@@ -49,7 +49,7 @@ export class MergedSet<Element extends Key> implements Iterable<Element> {
   }
 }
 
-const NOTHING_MORE = new Uint8Array(0);
+const EMPTY_VALUE = new Uint8Array(0);
 
 const type = /* @__PURE__ */ plainType((site) => new MergedSet<Key>(site));
 

@@ -3,7 +3,7 @@ import { messagePackCodec } from '../../../base/codec/messagepack.js';
 import { QuorateError } from '../../../base/core/errors.js';
 import type { Key } from '../../../base/core/key.js';
 import type { NodeId } from '../../../base/core/node-id.js';
-import { unlessThrown } from '../../../base/core/returned.js';
+import { tryOrUndefined } from '../../../base/core/callback-results.js';
 import { MAX_DEPTH } from '../delta-codec.js';
 import { entriesBelow, type Entry, type MergeStore, type Path } from '../store.js';
 
@@ -104,13 +104,13 @@ export class Site {
   /** Removes all entries at and below this path. */
   clear(): void {
     const { store } = this.replica;
-    const place = store.find(this.path);
-    if (place !== undefined) for (const entry of Array.from(entriesBelow(place))) store.remove(entry);
+    const node = store.find(this.path);
+    if (node !== undefined) for (const entry of Array.from(entriesBelow(node))) store.remove(entry);
   }
 }
 
 /** Encodes some numbers and a user's value as one array. @throws NotEncodableError with a path within the value */
-export function encodeAfter(numbers: readonly number[], value: unknown): Uint8Array {
+export function encodeWithPrefix(numbers: readonly number[], value: unknown): Uint8Array {
   try {
     return codec.encode([...numbers, value]);
   } catch (error) {
@@ -121,7 +121,7 @@ export function encodeAfter(numbers: readonly number[], value: unknown): Uint8Ar
 
 /** Decodes an entry's value; `undefined` if it is not valid MessagePack. */
 export function valueOf({ value }: Pick<Entry, 'value'>): unknown {
-  return unlessThrown(() => codec.decode(value));
+  return tryOrUndefined(() => codec.decode(value));
 }
 
 /** Whether any entry exists at or below a path. */

@@ -1,18 +1,18 @@
 import type { NodeId } from '../../../base/core/node-id.js';
-import { isBeforeJoining, noteJoining } from '../../consensus/joining.js';
+import { isBeforeJoining, recordJoinPosition } from '../../consensus/joining.js';
 import { compareBallots, type Ballot } from '../ballot.js';
 import { accept, learn, readVotes, saveChosen, send, write, type Node } from './context.js';
 import { entryBytes, type LogEntry, type Vote } from './entry.js';
 import type { Accept, Prepare, Promised } from './messages.js';
 import { becomeFollower, isVoter, resetElectionTimer } from './roles.js';
 import { currentMembership, enterBallot, storedIndex } from './state.js';
-import { fittingFor } from './too-large.js';
+import { entriesThatFitPeer } from './too-large.js';
 import { ballotAt, entryAt, lastIndex } from './vote-log.js';
 
 const NO_ENTRIES: readonly LogEntry[] = [];
 
 /** The `reader` of journal reads made for a candidate. No node has an empty id. */
-export const CANDIDATE = '';
+export const CANDIDATE_READER = '';
 
 /** How far past the end of its log an acceptor accepts entries. A leader is not expected to leave a larger gap. */
 const MAX_GAP = 65_536;
@@ -34,30 +34,30 @@ export function handlePrepare(node: Node, from: NodeId, message: Prepare): void 
   const { ballot } = message;
   const { snapshotIndex, firstIndex, memoryFrom } = state.log;
   if (node.quorums === null) return; // this node was never a member, or has lost its journal and its promises
-  if (isOfThePast(node, Math.max(state.chosenIndex, message.from - 1))) return;
+  if (predatesJoin(node, Math.max(state.chosenIndex, message.from - 1))) return;
   if (wasRemoved(node, from, message)) return send(node, from, { type: 'truncated', ballot, snapshotIndex });
   if (refuseLower(node, from, ballot)) return;
-  const isNews = compareBallots(ballot, state.promised) > 0;
-  if (isNews && from !== state.leader && leaderIsAlive(node)) return;
+  const isHigher = compareBallots(ballot, state.promised) > 0;
+  if (isHigher && from !== state.leader && leaderIsAlive(node)) return;
   if (message.from < firstIndex) return send(node, from, { type: 'truncated', ballot, snapshotIndex });
-  if (isNews && isNeedless(node, from, message)) return;
-  if (isNews) {
+  if (isHigher && isRedundantCandidate(node, from, message)) return;
+  if (isHigher) {
     becomeFollower(node, from === state.leader ? from : null); // the current leader may start a new ballot
     promise(node, ballot);
   }
   if (message.from < memoryFrom) return readForCandidate(node, from, message);
-  tellVotes(node, from, { type: 'promised', ballot, ...votesFrom(node, message.from) });
+  sendPromise(node, from, { type: 'promised', ballot, ...votesFrom(node, message.from) });
 }
 
 /** Whether `chosenIndex` is from before this node joined. A voter with this id at that index is a former member. */
-export function isOfThePast({ state, options }: Node, chosenIndex: number): boolean {
+export function predatesJoin({ state, options }: Node, chosenIndex: number): boolean {
   return isBeforeJoining(state, options.id, { term: 0, index: chosenIndex });
 }
 
 function join(node: Node, { chosenIndex: index }: Accept): void {
   const { id: member } = node.options;
   const save = (identity: string): number => write(node, { type: 'acquaintance', member, identity });
-  noteJoining(node.state, member, { term: 0, index }, save);
+  recordJoinPosition(node.state, member, { term: 0, index }, save);
 }
 
 /**
@@ -74,7 +74,7 @@ function wasRemoved(node: Node, candidate: NodeId, { from }: Prepare): boolean {
  * campaign itself. Non-voters get no messages from each other, so during a long phase 1 they could outbid each other
  * forever.
  */
-function isNeedless(node: Node, candidate: NodeId, { from }: Prepare): boolean {
+function isRedundantCandidate(node: Node, candidate: NodeId, { from }: Prepare): boolean {
   const { state, options } = node;
   if (candidate === state.leader || from > state.chosenIndex + 1) return false;
   return isVoter(node, options.id) && !isVoter(node, candidate);
@@ -85,9 +85,9 @@ function isNeedless(node: Node, candidate: NodeId, { from }: Prepare): boolean {
  * this node's promise, so the election timer is not reset. If the checkpoint covers that vote, the candidate is told to
  * fetch the checkpoint.
  */
-function tellVotes(node: Node, to: NodeId, { votes: all, ...message }: Promised): void {
+function sendPromise(node: Node, to: NodeId, { votes: all, ...message }: Promised): void {
   const { snapshotIndex } = node.state.log;
-  const fitting = fittingFor(
+  const fitting = entriesThatFitPeer(
     node,
     to,
     all.map(({ entry }) => entry),
@@ -105,20 +105,20 @@ function tellVotes(node: Node, to: NodeId, { votes: all, ...message }: Promised)
 /** Reads votes that are no longer in memory from the journal. Only the latest candidate to ask gets a reply. */
 function readForCandidate(node: Node, to: NodeId, { ballot, from }: Prepare): void {
   node.state.telling = { to, ballot, from };
-  readVotes(node, CANDIDATE, from, node.options.maxAcceptBytes);
+  readVotes(node, CANDIDATE_READER, from, node.options.maxAcceptBytes);
 }
 
 /**
  * Sends a candidate the entries that were read from the journal. Only chosen entries leave memory, so reporting them
  * with the candidate's own ballot is safe.
  */
-export function logReadForCandidate(node: Node, entries: readonly LogEntry[]): void {
-  const { telling, promised } = node.state;
+export function handleCandidateLogRead(node: Node, entries: readonly LogEntry[]): void {
+  const { telling: request, promised } = node.state;
   node.state.telling = null;
-  if (telling === null || entries[0]?.index !== telling.from || compareBallots(telling.ballot, promised) !== 0) return;
-  const { to, ballot, from } = telling;
+  if (request === null || entries[0]?.index !== request.from || compareBallots(request.ballot, promised) !== 0) return;
+  const { to, ballot, from } = request;
   const votes = entries.map((entry): Vote => ({ ballot, entry }));
-  tellVotes(node, to, { type: 'promised', ballot, from, votes, next: from + entries.length });
+  sendPromise(node, to, { type: 'promised', ballot, from, votes, next: from + entries.length });
 }
 
 /** Raises the promised ballot. From now on this acceptor refuses all lower ballots. */
@@ -163,14 +163,14 @@ function votesFrom({ state, options }: Node, from: number): { from: number; vote
 export function handleAccept(node: Node, from: NodeId, message: Accept): void {
   const { state } = node;
   const { ballot, entries, round } = message;
-  if (isOutdated(node, from, message) || refuseLower(node, from, ballot)) return;
+  if (isStaleLeader(node, from, message) || refuseLower(node, from, ballot)) return;
   promise(node, ballot);
   enterBallot(state, ballot);
   becomeFollower(node, from);
   state.leaderContact = node.now;
   resetElectionTimer(node);
   if (node.quorums === null && lastIndex(state.log) === 0) join(node, message);
-  const missing = isBehind(node) ? NO_ENTRIES : missingOf(node, entries);
+  const missing = isDiskBehind(node) ? NO_ENTRIES : missingEntries(node, entries);
   if (missing.length > 0) accept(node, missing);
   learn(node, Math.min(message.chosenIndex, state.acceptedIndex));
   if (round > 0) {
@@ -184,7 +184,7 @@ export function handleAccept(node: Node, from: NodeId, message: Accept): void {
  * members have a live leader. The stale leader must not depose that leader, and will learn of the change from the
  * members that elected it.
  */
-function isOutdated(node: Node, from: NodeId, { chosenIndex }: Accept): boolean {
+function isStaleLeader(node: Node, from: NodeId, { chosenIndex }: Accept): boolean {
   const { state } = node;
   if (from === state.leader || isVoter(node, from) || !leaderIsAlive(node)) return false;
   return chosenIndex < currentMembership(state).index;
@@ -194,14 +194,14 @@ function isOutdated(node: Node, from: NodeId, { chosenIndex }: Accept): boolean 
  * Whether the votes that wait for the disk have reached `maxOpenBytes`. The leader keeps sending as long as a quorum
  * keeps up, so nothing else limits this node's backlog. Entries ignored for this reason count as lost, and are resent.
  */
-function isBehind({ state, options }: Node): boolean {
+function isDiskBehind({ state, options }: Node): boolean {
   let bytes = 0;
   for (let i = 0; i < state.unstored.length; i++) bytes += state.unstored[i]!.bytes;
   return bytes >= options.maxOpenBytes;
 }
 
 /** The entries that are neither accepted in this ballot nor known to be chosen, up to `MAX_GAP`. Usually all. */
-function missingOf({ state }: Node, entries: readonly LogEntry[]): readonly LogEntry[] {
+function missingEntries({ state }: Node, entries: readonly LogEntry[]): readonly LogEntry[] {
   const { log, ballot, chosenIndex } = state;
   const last = lastIndex(log);
   const first = entries[0]?.index ?? 0;

@@ -1,6 +1,6 @@
 import type { NodeId } from '../../../base/core/node-id.js';
-import { knownJournal, noteAnswer } from '../../consensus/admission.js';
-import { CLUSTER_NOTE } from '../../log/cluster-id.js';
+import { registerIdentity, recordIntroductionReply } from '../../consensus/admission.js';
+import { CLUSTER_ID_KEY } from '../../log/cluster-id.js';
 import { output, send, write, type Node } from './context.js';
 import type { MultiPaxosRecord } from './entry.js';
 import type { Introduction, IntroductionReply } from './messages.js';
@@ -24,8 +24,8 @@ export function introduce(node: Node): void {
 export function handleIntroduction(node: Node, from: NodeId, { identity }: Introduction): void {
   const { state } = node;
   if (!otherMembers(node).includes(from)) return;
-  const note = (): number => write(node, { type: 'acquaintance', member: from, identity });
-  const known = knownJournal(state, from, identity, note);
+  const persist = (): number => write(node, { type: 'acquaintance', member: from, identity });
+  const known = registerIdentity(state, from, identity, persist);
   send(node, from, { type: 'introductionReply', identity, known }, state.writeCount);
 }
 
@@ -34,7 +34,7 @@ export function handleIntroductionReply(node: Node, from: NodeId, reply: Introdu
   const { state } = node;
   const others = otherVoters(node);
   if (state.introduced || !others.includes(from)) return;
-  const isKnown = noteAnswer(state, from, reply);
+  const isKnown = recordIntroductionReply(state, from, reply);
   if (isKnown === false) return deny(node, from);
   if (isKnown === true && others.every((id) => state.introductions[id] === true)) admit(node);
 }
@@ -52,9 +52,9 @@ export function hasAlwaysLedAlone(node: Pick<Node, 'state'>): boolean {
 }
 
 /** Persists the encoded cluster id that the host provides. */
-export function noteCluster(node: Node, note: string): void {
-  node.state.acquaintances[CLUSTER_NOTE] = note;
-  write(node, { type: 'acquaintance', member: CLUSTER_NOTE, identity: note });
+export function saveClusterId(node: Node, encoded: string): void {
+  node.state.acquaintances[CLUSTER_ID_KEY] = encoded;
+  write(node, { type: 'acquaintance', member: CLUSTER_ID_KEY, identity: encoded });
 }
 
 /** Stops this node from taking part, because the member `by` knows it with a different journal. */

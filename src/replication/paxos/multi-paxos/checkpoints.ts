@@ -10,13 +10,13 @@ import type { ResolvedNodeOptions } from './node-options.js';
 import { encodeRecords, snapshotHeader } from './record-codec.js';
 
 /** The maximum bytes of a checkpoint in one reply. */
-const PIECE_BYTES = 256 * 1024;
+const CHUNK_BYTES = 256 * 1024;
 
 /** Limits the size of `#fetches`, because requests can claim any number of sender ids. */
-const MOST_FETCHES = 1024;
+const MAX_FETCHES = 1024;
 
 /** The progress of a member that is fetching this node's checkpoint. */
-interface Fetch {
+interface FetchProgress {
   /** The offset of the member's latest request. */
   readonly offset: number;
   /** When the final chunk was sent; `-Infinity` before that. */
@@ -26,15 +26,15 @@ interface Fetch {
 }
 
 /** A member that did not receive the final chunk is expected to request it again within this time. */
-const RETRIED_WITHIN_MS = 15_000;
+const RETRY_WINDOW_MS = 15_000;
 
 /** Transfers checkpoints between members. A member that is far behind fetches another's checkpoint in chunks. */
 export class CheckpointTransfers {
   readonly #options: ResolvedNodeOptions<unknown>;
   readonly #requests: Requests;
   /** When another member last requested a chunk. */
-  #askedAt = -Infinity;
-  readonly #fetches = new Map<NodeId, Fetch>();
+  #requestedAt = -Infinity;
+  readonly #fetches = new Map<NodeId, FetchProgress>();
 
   constructor(options: ResolvedNodeOptions<unknown>) {
     this.#options = options;
@@ -47,11 +47,11 @@ export class CheckpointTransfers {
       handler: async (offset, { from }) => {
         if (!Number.isSafeInteger(offset))
           throw new MalformedError('a request for a piece of a checkpoint needs an offset');
-        this.#askedAt = clock.now();
-        const maxBytes = Math.min(PIECE_BYTES, advisedPayloadBytes(channel, from));
-        const piece = await journal.readCheckpoint(group, offset as number, maxBytes);
-        if (piece !== null) this.#served(from, piece);
-        return piece;
+        this.#requestedAt = clock.now();
+        const maxBytes = Math.min(CHUNK_BYTES, advisedPayloadBytes(channel, from));
+        const chunk = await journal.readCheckpoint(group, offset as number, maxBytes);
+        if (chunk !== null) this.#recordSent(from, chunk);
+        return chunk;
       },
     });
   }
@@ -60,12 +60,12 @@ export class CheckpointTransfers {
    * Records that a chunk was sent. The final chunk is never acknowledged, so it counts as received unless it is
    * requested again.
    */
-  #served(member: NodeId, { offset, data, size }: CheckpointPiece): void {
+  #recordSent(member: NodeId, { offset, data, size }: CheckpointPiece): void {
     const now = this.#options.clock.now();
     const before = this.#fetches.get(member)?.endedAt ?? -Infinity;
     const isLast = offset + data.length === size;
-    const isComplete = isLast && now - before > RETRIED_WITHIN_MS;
-    if (this.#fetches.size === MOST_FETCHES) this.#fetches.clear();
+    const isComplete = isLast && now - before > RETRY_WINDOW_MS;
+    if (this.#fetches.size === MAX_FETCHES) this.#fetches.clear();
     this.#fetches.set(member, { offset, endedAt: isLast ? now : before, isComplete });
   }
 
@@ -78,7 +78,7 @@ export class CheckpointTransfers {
   /** Whether another member is fetching this node's checkpoint. */
   isSending(): boolean {
     const { clock, paxos } = this.#options;
-    return clock.now() - this.#askedAt < paxos.electionTimeoutMs;
+    return clock.now() - this.#requestedAt < paxos.electionTimeoutMs;
   }
 
   /**
@@ -93,32 +93,34 @@ export class CheckpointTransfers {
     const { journal, group } = this.#options;
     const { keepFrom, carry } = output;
     let header!: SnapshotHeader;
-    const chunks = this.#theirs(output, (own) => check((header = own)));
+    const chunks = this.#remoteChunks(output, (localHeader) => check((header = localHeader)));
     await checkpoint(journal, group, chunks, { keepFrom, carry: encodeRecords(group, carry) });
     return header;
   }
 
   /** Yields another member's checkpoint, with the header rewritten for this node's journal. */
-  async *#theirs(
-    { from, index: least, keepFrom }: MultiPaxosOutput & { type: 'fetchCheckpoint' },
-    tell: (header: SnapshotHeader) => void,
+  async *#remoteChunks(
+    { from, index: minIndex, keepFrom }: MultiPaxosOutput & { type: 'fetchCheckpoint' },
+    onHeader: (header: SnapshotHeader) => void,
   ): AsyncGenerator<Uint8Array> {
-    const { header: theirs, rest } = await snapshotHeader.open(chunksOf((offset) => this.#piece(from, offset)));
-    const { index } = theirs;
-    if (index < least) throw new MalformedError(`the checkpoint of ${from} ends at ${index}, before ${least}`);
-    const header = { ...theirs, firstIndex: index + 1, voteCount: keepFrom - 1 };
-    tell(header);
+    const { header: remoteHeader, rest } = await snapshotHeader.open(
+      chunksOf((offset) => this.#fetchChunk(from, offset)),
+    );
+    const { index } = remoteHeader;
+    if (index < minIndex) throw new MalformedError(`the checkpoint of ${from} ends at ${index}, before ${minIndex}`);
+    const header = { ...remoteHeader, firstIndex: index + 1, voteCount: keepFrom - 1 };
+    onHeader(header);
     yield snapshotHeader.encode(header);
     yield* rest;
   }
 
-  async #piece(from: NodeId, offset: number): Promise<CheckpointPiece | null> {
+  async #fetchChunk(from: NodeId, offset: number): Promise<CheckpointPiece | null> {
     const answer = await this.#requests.request(from, offset);
     if (answer === null) return null;
     const { sequence, size, data } = Object(answer) as Record<string, unknown>;
     // Without a valid total size, or with empty chunks, the transfer would never end.
-    const isPiece = Number.isSafeInteger(sequence) && Number.isSafeInteger(size) && isBytes(data);
-    if (!isPiece || (data.length === 0 && offset < (size as number))) {
+    const isChunk = Number.isSafeInteger(sequence) && Number.isSafeInteger(size) && isBytes(data);
+    if (!isChunk || (data.length === 0 && offset < (size as number))) {
       throw new MalformedError(`${from} answered with something other than a piece of a checkpoint`);
     }
     return { sequence: sequence as number, offset, data, size: size as number };

@@ -1,5 +1,5 @@
 import type { NodeId } from '../../../base/core/node-id.js';
-import type { History } from '../../consensus/history.js';
+import type { TermHistory } from '../../consensus/history.js';
 import type { LogMachineCommand, LogMachineOutput, Refusal } from '../../log/log-machine.js';
 import type { Membership } from '../../log/membership.js';
 import type { Ballot } from '../ballot.js';
@@ -68,5 +68,5 @@ export interface SnapshotHeader {
   /** The members, as of `index`. */
   readonly membership: Membership;
   /** The latest terms that the snapshot covers. @internal */
-  readonly history?: History;
+  readonly history?: TermHistory;
 }

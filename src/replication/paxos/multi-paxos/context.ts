@@ -2,7 +2,7 @@ import { addEffect, NOTHING } from '../../../base/core/machine.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import type { FlexibleSystem } from '../../../base/quorum/pairs.js';
 import { idsOf } from '../../../io/driver/members.js';
-import type { EffectsInTheMaking } from '../../consensus/turn.js';
+import type { PendingEffects } from '../../consensus/turn.js';
 import type { Membership } from '../../log/membership.js';
 import type { MultiPaxosOutput, MultiPaxosRefusal } from './commands.js';
 import { entryBytes, type LogEntry, type MultiPaxosRecord } from './entry.js';
@@ -16,7 +16,7 @@ import {
   type PeerState,
   type UnstoredVotes,
 } from './state.js';
-import { vote, votesFrom } from './vote-log.js';
+import { addVote, locateVotes } from './vote-log.js';
 
 /** The context that is passed to every rule: one node during one step. */
 export interface Node {
@@ -33,7 +33,7 @@ export interface Node {
 }
 
 /** The effects and work that are collected until the end of a turn. Empty after each `take`. */
-export interface Turn extends EffectsInTheMaking<MultiPaxosMessage, MultiPaxosOutput, MultiPaxosRecord> {
+export interface Turn extends PendingEffects<MultiPaxosMessage, MultiPaxosOutput, MultiPaxosRecord> {
   /** `promised`, `begun` or the membership has changed, and the change is not in `writes` yet. */
   ballotsChanged: boolean;
   /** An input of this turn may let the leader advance the chosen index or confirm reads. */
@@ -43,11 +43,11 @@ export interface Turn extends EffectsInTheMaking<MultiPaxosMessage, MultiPaxosOu
   /** This turn's entry in `state.unstored`; `null` until the turn casts a vote. */
   unstored: UnstoredVotes | null;
   /** The checkpoint to fetch from another member. */
-  fetch: Fetch | null;
+  fetch: CheckpointSource | null;
 }
 
 /** A member that has a checkpoint that covers `index`. */
-export interface Fetch {
+export interface CheckpointSource {
   readonly from: NodeId;
   readonly index: number;
 }
@@ -104,7 +104,7 @@ export function output({ turn }: Node, value: MultiPaxosOutput): void {
 /** Asks the host to read entries that are no longer in memory from the journal, starting at `index`. */
 export function readVotes(node: Node, reader: string, index: number, maxBytes: number): void {
   const { log } = node.state;
-  const { number: from, count } = votesFrom(log, index);
+  const { number: from, count } = locateVotes(log, index);
   const to = from + Math.min(count, log.memoryFrom - index) - 1;
   output(node, { type: 'readLog', reader, from, to, maxBytes });
 }
@@ -144,21 +144,21 @@ export function accept(node: Node, entries: readonly LogEntry[]): void {
     castVote(node, entries[i]!);
     bytes += entryBytes(entries[i]!);
   }
-  coverVotes(node, entries[0]!.index, bytes);
+  trackUnstoredVotes(node, entries[0]!.index, bytes);
 }
 
-/** Accepts one entry, as {@link accept} does. Call {@link coverVotes} after the last entry. */
+/** Accepts one entry, as {@link accept} does. Call {@link trackUnstoredVotes} after the last entry. */
 export function castVote(node: Node, entry: LogEntry): void {
   const { log, chosenIndex, ballot } = node.state;
   node.state.savedIndex = chosenIndex;
-  write(node, { type: 'vote', number: vote(log, ballot!, entry), ballot: ballot!, entry, chosenIndex });
+  write(node, { type: 'vote', number: addVote(log, ballot!, entry), ballot: ballot!, entry, chosenIndex });
 }
 
 /**
  * Tracks the votes just cast, so that they count only once they are durable. `index` is their first log index, and
  * `bytes` the size of their entries. All votes of a turn share one entry of `state.unstored`.
  */
-export function coverVotes({ state, turn, now }: Node, index: number, bytes: number): void {
+export function trackUnstoredVotes({ state, turn, now }: Node, index: number, bytes: number): void {
   if (turn.unstored === null) {
     turn.unstored = { write: 0, index, bytes: 0, at: now };
     state.unstored.push(turn.unstored);
@@ -170,7 +170,7 @@ export function coverVotes({ state, turn, now }: Node, index: number, bytes: num
 }
 
 /** Records that all writes up to number `upTo` are durable. */
-export function stored({ state, turn, now }: Node, upTo: number): void {
+export function handleStored({ state, turn, now }: Node, upTo: number): void {
   if (state.ballotsWrite <= upTo) state.ballotsWrite = 0;
   while (state.unstored.length > 0 && state.unstored[0]!.write <= upTo) {
     state.unstored.shift();
@@ -190,6 +190,6 @@ export function diskStalled({ state, options, now, voters }: Node): boolean {
 }
 
 /** Whether a member has replied within the election timeout. */
-export function isHeard({ options, now }: Node, { heardAt }: PeerState): boolean {
+export function isRecentlyActive({ options, now }: Node, { heardAt }: PeerState): boolean {
   return now - heardAt < options.electionTimeoutMs;
 }

@@ -1,7 +1,7 @@
 import type { NodeId } from '../../../base/core/node-id.js';
 import { isQuorum } from '../../../base/quorum/decide.js';
 import { ballotAbove, compareBallots, type Ballot } from '../ballot.js';
-import { isOfThePast, promise } from './acceptor.js';
+import { predatesJoin, promise } from './acceptor.js';
 import { accept, diskStalled, send, type Node } from './context.js';
 import { entryBytes, type LogEntry, type Vote } from './entry.js';
 import type { Promised, Refused } from './messages.js';
@@ -17,7 +17,7 @@ const MAX_REPORTED = 1 << 20;
 export function campaign(node: Node): void {
   resetElectionTimer(node);
   becomeFollower(node, null);
-  if (isOfThePast(node, node.state.chosenIndex)) return;
+  if (predatesJoin(node, node.state.chosenIndex)) return;
   if (node.state.admitted && !node.state.installing && node.quorums !== null) prepare(node);
 }
 
@@ -50,11 +50,11 @@ export function prepare(node: Node): void {
   const from = state.chosenIndex + 1;
   for (let index = from; index <= lastIndex(state.log); index++) {
     const entry = entryAt(state.log, index);
-    if (entry !== null) report(node, { ballot: ballotAt(state.log, index)!, entry });
+    if (entry !== null) recordVote(node, { ballot: ballotAt(state.log, index)!, entry });
   }
   state.promises = otherVoters(node).map((id): PromiseState => ({ id, next: from }));
   askForPromises(node);
-  leadWithQuorum(node);
+  leadIfQuorum(node);
 }
 
 /**
@@ -71,11 +71,11 @@ export function askForPromises(node: Node): void {
 }
 
 /** Records a reported vote. For each log index, the vote with the highest ballot wins. */
-function report({ state }: Node, vote: Vote): void {
-  const place = vote.entry.index - state.chosenIndex - 1;
-  while (state.reported.length <= place) state.reported.push(null);
-  const known = state.reported[place]!;
-  if (known === null || compareBallots(vote.ballot, known.ballot) > 0) state.reported[place] = vote;
+function recordVote({ state }: Node, vote: Vote): void {
+  const offset = vote.entry.index - state.chosenIndex - 1;
+  while (state.reported.length <= offset) state.reported.push(null);
+  const highest = state.reported[offset]!;
+  if (highest === null || compareBallots(vote.ballot, highest.ballot) > 0) state.reported[offset] = vote;
 }
 
 /** Whether this node is a candidate or leader in this ballot. */
@@ -92,40 +92,40 @@ export function handlePromised(node: Node, from: NodeId, message: Promised): voi
   if (message.votes.some(({ entry }) => entry.index > state.chosenIndex + MAX_REPORTED)) {
     return becomeFollower(node, null);
   }
-  for (const vote of message.votes) report(node, vote);
+  for (const vote of message.votes) recordVote(node, vote);
   promised.next = message.next;
-  if (message.next === null) return leadWithQuorum(node);
+  if (message.next === null) return leadIfQuorum(node);
   resetElectionTimer(node);
   send(node, from, { type: 'prepare', ballot: message.ballot, from: message.next });
 }
 
-function leadWithQuorum(node: Node): void {
+function leadIfQuorum(node: Node): void {
   const { promises } = node.state;
   const promised = promises.filter(({ next }) => next === null).map(({ id }) => id);
-  if (isQuorum(node.quorums!.phase1, [...promised, node.options.id])) lead(node);
+  if (isQuorum(node.quorums!.phase1, [...promised, node.options.id])) becomeLeader(node);
 }
 
 /**
  * Becomes leader after a quorum has promised. For each undecided index, proposes the value reported with the highest
  * ballot. Fills gaps with no-ops, so that later entries can be applied ("Paxos Made Simple", section 3).
  */
-function lead(node: Node): void {
+function becomeLeader(node: Node): void {
   const { state, options, now } = node;
   const ballot = state.ballot!;
   promise(node, ballot);
-  const found = foundEntries(node, ballot);
+  const recovered = recoveredEntries(node, ballot);
   state.role = 'leader';
   state.snapshotAsked = false;
   state.leader = options.id;
   state.electedIn = currentMembership(state).index;
-  state.startIndex = state.chosenIndex + found.length;
+  state.startIndex = state.chosenIndex + recovered.length;
   state.settledIndex = state.chosenIndex;
-  state.openBytes = found.reduce((sum, entry) => sum + entryBytes(entry), 0);
+  state.openBytes = recovered.reduce((sum, entry) => sum + entryBytes(entry), 0);
   state.round = 0;
   state.peers = otherMembers(node).map((id) => newPeer(id, state.chosenIndex + 1, now));
   state.promises = [];
   state.reported = [];
-  if (found.length > 0) accept(node, found);
+  if (recovered.length > 0) accept(node, recovered);
   state.timers.election = Infinity;
   state.timers.quorum = now + options.electionTimeoutMs;
   state.timers.heartbeat = now;
@@ -142,14 +142,14 @@ function lead(node: Node): void {
  * The list ends at the first membership change. Later indexes need the promises of the new members, which are requested
  * once the change is chosen.
  */
-function foundEntries({ state }: Node, ballot: Ballot): LogEntry[] {
+function recoveredEntries({ state }: Node, ballot: Ballot): LogEntry[] {
   const entries: LogEntry[] = [];
   let first = state.hasCommands === false ? (state.firstCommand ?? null) : null;
-  for (let place = 0; place < state.reported.length || first !== null; place++) {
-    const free = { index: state.chosenIndex + 1 + place, ballot };
-    const own: LogEntry =
-      first === null ? { ...free, type: 'noop', data: null } : { ...free, type: 'command', data: first };
-    const entry = state.reported[place]?.entry ?? own;
+  for (let offset = 0; offset < state.reported.length || first !== null; offset++) {
+    const slot = { index: state.chosenIndex + 1 + offset, ballot };
+    const filler: LogEntry =
+      first === null ? { ...slot, type: 'noop', data: null } : { ...slot, type: 'command', data: first };
+    const entry = state.reported[offset]?.entry ?? filler;
     entries.push(entry);
     if (entry.type === 'command') first = null;
     if (entry.type === 'membership') break;

@@ -1,6 +1,6 @@
 import type { Journal } from '../../../base/core/journal.js';
 import type { LogOptions } from '../../../base/core/report.js';
-import type { Founding } from '../../log/log-options.js';
+import type { BootstrapOptions } from '../../log/log-options.js';
 import { recoverOwnLog } from '../../consensus/own-journal.js';
 import type { StateMachine } from '../../log/state-machine.js';
 import type { MultiPaxosRecord } from './entry.js';
@@ -39,11 +39,11 @@ export async function recover(
 }
 
 /** Makes a node with an empty journal an initial member. Does nothing for any other node. */
-export async function found(
+export async function bootstrap(
   journal: Journal,
   group: string,
   state: MultiPaxosState,
-  { members, identity, newCluster }: Founding,
+  { members, identity, newCluster }: BootstrapOptions,
 ): Promise<void> {
   const isBlank = state.promised === null && state.identity === null && state.log.snapshotIndex === 0;
   if (!isBlank || members.length === 0) return;

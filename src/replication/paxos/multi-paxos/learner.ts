@@ -4,7 +4,7 @@ import type { LogEntry } from './entry.js';
 import { entriesFrom } from './vote-log.js';
 
 /** Passes chosen entries to the state machine. */
-export const applying: ApplyRules<Node, LogEntry> = /* @__PURE__ */ new ApplyRules<Node, LogEntry>({
+export const applyRules: ApplyRules<Node, LogEntry> = /* @__PURE__ */ new ApplyRules<Node, LogEntry>({
   committedIndex: ({ state }) => state.chosenIndex,
   isInstalling: ({ state }) => state.installing,
   entriesFrom: ({ state: { log, chosenIndex }, options }, from) =>

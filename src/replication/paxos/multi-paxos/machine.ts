@@ -1,8 +1,8 @@
 import { NOTHING, type Effects, type Input, type Machine } from '../../../base/core/machine.js';
 import { idsOf } from '../../../io/driver/members.js';
-import { takeEffects, takeIn, type TurnRules } from '../../consensus/turn.js';
+import { takeEffects, dispatchInput, type TurnRules } from '../../consensus/turn.js';
 import type { MultiPaxosCommand, MultiPaxosOutput, MultiPaxosRole } from './commands.js';
-import { newTurn, output, quorumsOf, stored, type Node } from './context.js';
+import { newTurn, output, quorumsOf, handleStored, type Node } from './context.js';
 import type { MultiPaxosRecord } from './entry.js';
 import type { MultiPaxosMessage } from './messages.js';
 import { resolveOptions, type MultiPaxosOptions } from './options.js';
@@ -12,7 +12,7 @@ import { currentMembership, finishReplay, type MultiPaxosState } from './state.j
 const RULES: TurnRules<Node, MultiPaxosMessage, MultiPaxosCommand> = {
   receive,
   runCommand,
-  stored,
+  stored: handleStored,
   peerChanged,
   wake,
 };
@@ -36,8 +36,8 @@ export class MultiPaxosMachine implements Machine<
   readonly #node: Node;
   /** Whether `step` was called since the last `take`. If not, there is no work: each `take` finishes its turn. */
   #stepped = false;
-  #toldRole: MultiPaxosRole;
-  #toldLeader: string | null;
+  #lastRole: MultiPaxosRole;
+  #lastLeader: string | null;
 
   /** Use {@link createMultiPaxos}. */
   constructor(options: MultiPaxosOptions, state: MultiPaxosState) {
@@ -46,8 +46,8 @@ export class MultiPaxosMachine implements Machine<
     const { data: membership } = currentMembership(state);
     const quorums = quorumsOf(resolved, membership);
     this.#node = { options: resolved, state, quorums, voters: idsOf(membership.voters), turn: newTurn(), now: 0 };
-    this.#toldRole = this.#role();
-    this.#toldLeader = state.leader;
+    this.#lastRole = this.#role();
+    this.#lastLeader = state.leader;
   }
 
   /** The next deadline. */
@@ -59,7 +59,7 @@ export class MultiPaxosMachine implements Machine<
   /** Processes one input. */
   step(input: Input<MultiPaxosMessage, MultiPaxosCommand>, now: number): void {
     this.#stepped = true;
-    takeIn(this.#node, RULES, input, now);
+    dispatchInput(this.#node, RULES, input, now);
   }
 
   /** Returns the effects produced since the last call. */
@@ -67,7 +67,7 @@ export class MultiPaxosMachine implements Machine<
     if (!this.#stepped) return NOTHING;
     this.#stepped = false;
     finishTurn(this.#node);
-    this.#tellRole();
+    this.#emitRoleChange();
     return takeEffects(this.#node.turn);
   }
 
@@ -82,12 +82,12 @@ export class MultiPaxosMachine implements Machine<
     return state.leader === options.id ? 'leader' : state.role;
   }
 
-  #tellRole(): void {
+  #emitRoleChange(): void {
     const { leader, ballot } = this.#node.state;
     const role = this.#role();
-    if (role === this.#toldRole && leader === this.#toldLeader) return;
-    this.#toldRole = role;
-    this.#toldLeader = leader;
+    if (role === this.#lastRole && leader === this.#lastLeader) return;
+    this.#lastRole = role;
+    this.#lastLeader = leader;
     output(this.#node, { type: 'role', role, ballot, leader });
   }
 }

@@ -1,10 +1,10 @@
 import type { NodeId } from '../../../base/core/node-id.js';
-import { unlessThrown } from '../../../base/core/returned.js';
+import { tryOrUndefined } from '../../../base/core/callback-results.js';
 import { isQuorum } from '../../../base/quorum/decide.js';
 import { idsOf } from '../../../io/driver/members.js';
 import { isReachable, nextMembers, targetOf, type Membership } from '../../log/membership.js';
 import type { MembershipChange } from '../../log/replicated-log.js';
-import { accept, isHeard, output, quorumsOf, refuse, type Node } from './context.js';
+import { accept, isRecentlyActive, output, quorumsOf, refuse, type Node } from './context.js';
 import { prepare } from './election.js';
 import { entryBytes } from './entry.js';
 import type { ResolvedMultiPaxosOptions } from './options.js';
@@ -33,7 +33,7 @@ export function changeMembers(node: Node, id: number, change: MembershipChange):
 function isAllowed(node: Node, current: Membership, target: Membership): boolean {
   if (!isReachable(idsOf(current.voters, current.learners), target)) return false;
   // `quorumsOf` throws if the `quorums` option has no intersecting quorums for these voters.
-  return unlessThrown(() => quorumsOf(node.options, target) !== null) ?? false;
+  return tryOrUndefined(() => quorumsOf(node.options, target) !== null) ?? false;
 }
 
 /**
@@ -102,7 +102,9 @@ function isMembershipKnown(node: Node): boolean {
 /** Whether a member is responsive, and has all entries that were chosen at the last heartbeat. */
 function hasCaughtUp(node: Node, id: NodeId): boolean {
   const peer = node.state.peers.find((other) => other.id === id);
-  return peer !== undefined && peer.known && isHeard(node, peer) && peer.acceptedIndex >= node.state.chosenBefore;
+  return (
+    peer !== undefined && peer.known && isRecentlyActive(node, peer) && peer.acceptedIndex >= node.state.chosenBefore
+  );
 }
 
 /**

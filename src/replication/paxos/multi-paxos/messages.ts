@@ -1,5 +1,5 @@
 import type { Introduction, IntroductionReply } from '../../consensus/admission.js';
-import type { Origin } from '../../consensus/history.js';
+import type { EntryOrigin } from '../../consensus/history.js';
 import type { Ballot } from '../ballot.js';
 import type { LogEntry, Vote } from './entry.js';
 
@@ -51,7 +51,7 @@ export interface Accept {
    *
    * @internal
    */
-  readonly origin?: Origin;
+  readonly origin?: EntryOrigin;
 }
 
 /** Phase 2b: an acceptor reports how far it has accepted entries. @group Machine */

@@ -3,7 +3,7 @@ import { checkOptionKeys, defaultUpTo } from '../../../base/core/options.js';
 import { systemSeed } from '../../../base/core/system.js';
 import type { Channel } from '../../../base/core/transport.js';
 import { flexible } from '../../../base/quorum/pairs.js';
-import { fittedSize, maxPayloadBytes } from '../../../io/driver/group.js';
+import { resolveSizeOption, maxPayloadBytes } from '../../../io/driver/group.js';
 import {
   LOG_NODE_KEYS,
   LOG_TUNING_KEYS,
@@ -51,7 +51,7 @@ export function resolveNodeOptions<Result>(
     ...(options.quorums === undefined ? {} : { quorums: checkedQuorums(options.quorums) }),
   });
   const channel = options.transport.channel(node.group, { codec: multiPaxosCodec() });
-  const maxAcceptBytes = fittedSize('maxAcceptBytes', options, paxos, maxPayloadBytes(channel));
+  const maxAcceptBytes = resolveSizeOption('maxAcceptBytes', options, paxos, maxPayloadBytes(channel));
   return { ...node, paxos: { ...paxos, maxAcceptBytes }, channel };
 }
 
@@ -61,8 +61,8 @@ type Quorums = ResolvedMultiPaxosOptions['quorums'];
 function checkedQuorums(quorums: Quorums): Quorums {
   return (voters) => {
     const { phase1, phase2 } = flexible(quorums(voters));
-    const stranger = [...phase1.members, ...phase2.members].find((id) => !voters.includes(id));
-    if (stranger === undefined) return { phase1, phase2 };
-    throw new InvalidOptionError('a member in quorums', stranger, `one of the voters: ${voters.join()}`);
+    const nonVoter = [...phase1.members, ...phase2.members].find((id) => !voters.includes(id));
+    if (nonVoter === undefined) return { phase1, phase2 };
+    throw new InvalidOptionError('a member in quorums', nonVoter, `one of the voters: ${voters.join()}`);
   };
 }

@@ -3,14 +3,14 @@ import { isQuorum } from '../../../base/quorum/decide.js';
 import type { FlexibleSystem } from '../../../base/quorum/pairs.js';
 import { idsOf } from '../../../io/driver/members.js';
 import type { HostStatus } from '../../log/log-host.js';
-import type { ProtocolStanding } from '../../log/problems.js';
+import type { ProtocolDiagnostics } from '../../log/problems.js';
 import type { LogNodeStatus } from '../../log/replicated-log.js';
 import type { Ballot } from '../ballot.js';
 import type { MultiPaxosRole } from './commands.js';
 import { quorumsOf } from './context.js';
 import { majorities, type ResolvedMultiPaxosOptions } from './options.js';
 import { currentMembership, type MultiPaxosState, type PeerState } from './state.js';
-import { isWaiting } from './too-large.js';
+import { awaitsCheckpoint } from './too-large.js';
 import { lastIndex } from './vote-log.js';
 
 /**
@@ -70,7 +70,7 @@ export function machineStatus(id: NodeId, state: MultiPaxosState, now: number): 
     id: peer.id,
     acceptedIndex: peer.acceptedIndex,
     lag: acceptedIndex - peer.acceptedIndex,
-    tooLargeIndex: isWaiting(peer) ? peer.nextIndex : null,
+    tooLargeIndex: awaitsCheckpoint(peer) ? peer.nextIndex : null,
     silentMs: now - peer.heardAt,
   });
   return {
@@ -92,18 +92,21 @@ export function machineStatus(id: NodeId, state: MultiPaxosState, now: number): 
 }
 
 /** The status field `quorums`. */
-export function ownQuorums(options: ResolvedMultiPaxosOptions, state: MultiPaxosState): Pick<MachineStatus, 'quorums'> {
+export function quorumsStatus(
+  options: ResolvedMultiPaxosOptions,
+  state: MultiPaxosState,
+): Pick<MachineStatus, 'quorums'> {
   const quorums = options.quorums === majorities ? null : quorumsOf(options, currentMembership(state).data);
   return quorums === null ? {} : { quorums };
 }
 
 /** The facts from the machine's state that the host needs to explain why the log makes no progress. */
-export function standing(
+export function diagnosticsOf(
   options: ResolvedMultiPaxosOptions,
   state: MultiPaxosState,
   silentSince: number,
   bytesFetchedBy: (member: NodeId) => number | 'all',
-): ProtocolStanding {
+): ProtocolDiagnostics {
   const membership = currentMembership(state).data;
   const quorums = quorumsOf(options, membership);
   const { role, peers, promises } = state;

@@ -1,7 +1,7 @@
 import type { NodeId } from '../../../base/core/node-id.js';
 import { trySend, type DropReason } from '../../../base/core/transport.js';
 import { Emitter, type NodeEmitter } from '../../../io/driver/emitter.js';
-import { requireOwn } from '../../../io/driver/group.js';
+import { requireJournalOwner } from '../../../io/driver/group.js';
 import { idsOf, type Member } from '../../../io/driver/members.js';
 import { tell } from '../../../io/driver/node-events.js';
 import { checkCallOptions, type CallOptions } from '../../../io/requests/call-options.js';
@@ -10,7 +10,7 @@ import { commitRoleOf } from '../../log/commit-notices.js';
 import { divergedError } from '../../log/log-errors.js';
 import { LogHost } from '../../log/log-host.js';
 import type { Membership } from '../../log/membership.js';
-import { NewVoters } from '../../log/new-voters.js';
+import { IdentityAnnouncer } from '../../log/identity-announcer.js';
 import type { ReadyOptions } from '../../log/ready.js';
 import type {
   ChangeMembersOptions,
@@ -24,13 +24,20 @@ import type { Ballot } from '../ballot.js';
 import { CheckpointTransfers } from './checkpoints.js';
 import type { MultiPaxosCommand, MultiPaxosOutput, MultiPaxosRole, SnapshotHeader } from './commands.js';
 import type { LogEntry, MultiPaxosRecord } from './entry.js';
-import { found, recover } from './journal.js';
+import { bootstrap, recover } from './journal.js';
 import { MultiPaxosMachine } from './machine.js';
 import { canReach } from './membership.js';
 import type { MultiPaxosMessage } from './messages.js';
-import { evidenceOf, noteApplied, replacedBy, Samples, sendersOf, takeCommitNote } from './node-evidence.js';
+import {
+  divergenceChecksOf,
+  recordApplied,
+  findSnapshotConflict,
+  LogSampler,
+  senderChecksOf,
+  takeCommitMarker,
+} from './divergence-checks.js';
 import { resolveNodeOptions, type MultiPaxosNodeOptions, type ResolvedNodeOptions } from './node-options.js';
-import { machineStatus, ownQuorums, standing, type MultiPaxosNodeStatus } from './node-status.js';
+import { machineStatus, quorumsStatus, diagnosticsOf, type MultiPaxosNodeStatus } from './node-status.js';
 import { parseMultiPaxosMessage } from './parse.js';
 import { decodeEntry, encodeRecords, snapshotHeader } from './record-codec.js';
 import { currentMembership, type MultiPaxosState } from './state.js';
@@ -67,7 +74,7 @@ export class MultiPaxosNode<Result = unknown> extends Emitter<MultiPaxosNodeEven
   readonly #state: MultiPaxosState;
   readonly #host: Host<Result>;
   readonly #transfers: CheckpointTransfers;
-  readonly #newVoters: NewVoters;
+  readonly #announcer: IdentityAnnouncer;
 
   /**
    * Recovers from the journal, restores the state machine, and starts the node. With an empty journal, a node listed in
@@ -85,8 +92,8 @@ export class MultiPaxosNode<Result = unknown> extends Emitter<MultiPaxosNodeEven
     const resolved = resolveNodeOptions(options);
     const { journal, group, paxos, stateMachine } = resolved;
     const state = await recover(journal, group, paxos, stateMachine, options);
-    requireOwn(state.identity, paxos.id);
-    await found(journal, group, state, resolved);
+    requireJournalOwner(state.identity, paxos.id);
+    await bootstrap(journal, group, state, resolved);
     return new MultiPaxosNode(resolved, state);
   }
 
@@ -95,7 +102,7 @@ export class MultiPaxosNode<Result = unknown> extends Emitter<MultiPaxosNodeEven
     this.#options = options;
     this.#state = state;
     const { voters } = currentMembership(state).data;
-    this.#newVoters = new NewVoters({ id: options.paxos.id, channel: options.channel, state, voters });
+    this.#announcer = new IdentityAnnouncer({ id: options.paxos.id, channel: options.channel, state, voters });
     this.#transfers = new CheckpointTransfers(options);
     try {
       this.#host = this.#openHost();
@@ -108,10 +115,10 @@ export class MultiPaxosNode<Result = unknown> extends Emitter<MultiPaxosNodeEven
   #openHost(): Host<Result> {
     const [options, state] = [this.#options, this.#state];
     const { paxos } = options;
-    const samples = new Samples({
+    const sampler = new LogSampler({
       state,
       send: (to, message) => void trySend(options.channel, to, message),
-      read: (number, take) => this.#readVote(number, take),
+      read: (number, onEntry) => this.#readVote(number, onEntry),
     });
     return new LogHost({
       ...options,
@@ -128,22 +135,22 @@ export class MultiPaxosNode<Result = unknown> extends Emitter<MultiPaxosNodeEven
         answered: (message) => (message.type === 'accepted' ? roundNumber(message.ballot.round, message.round) : 0),
       },
       commitRoleOf: (message) => (message.type === 'accept' ? commitRoleOf(message) : null),
-      takeCommitNote: () => takeCommitNote(state),
-      applied: (entries) => noteApplied(state, entries),
-      evidence: evidenceOf(state),
-      senders: sendersOf(state, options),
-      received: (from, message) => samples.received(from, message),
-      peerChanged: () => samples.sendAgain(),
+      takeCommitNote: () => takeCommitMarker(state),
+      applied: (entries) => recordApplied(state, entries),
+      evidence: divergenceChecksOf(state),
+      senders: senderChecksOf(state, options),
+      received: (from, message) => sampler.received(from, message),
+      peerChanged: () => sampler.sendAgain(),
       currentMembers: () => membersOf(currentMembership(state).data),
       membership: () => currentMembership(state).data,
       canReach: (target, alive) => canReach(paxos, currentMembership(state).data, target, alive),
       standing: (silentMs) =>
-        standing(paxos, state, options.clock.now() - silentMs, (id) => this.#transfers.bytesFetchedBy(id)),
+        diagnosticsOf(paxos, state, options.clock.now() - silentMs, (id) => this.#transfers.bytesFetchedBy(id)),
       isNew: () => state.hasCommands === false,
       isSending: () => this.#transfers.isSending(),
       events: this,
       deliver: (output) => this.#deliver(output),
-      dropped: (to, message, reason) => this.#dropped(to, message, reason),
+      dropped: (to, message, reason) => this.#handleDropped(to, message, reason),
       ended: () => this.#transfers.close(),
     });
   }
@@ -200,8 +207,8 @@ export class MultiPaxosNode<Result = unknown> extends Emitter<MultiPaxosNodeEven
   status(): MultiPaxosNodeStatus {
     const state = this.#state;
     const { paxos, clock } = this.#options;
-    const own = { ...machineStatus(paxos.id, state, clock.now()), ...ownQuorums(paxos, state) };
-    return this.#host.status(own, {
+    const status = { ...machineStatus(paxos.id, state, clock.now()), ...quorumsStatus(paxos, state) };
+    return this.#host.status(status, {
       openBytes: state.openBytes,
       unappliedEntries: state.chosenIndex - this.#host.log.index,
       logBytes: state.log.bytes,
@@ -243,22 +250,22 @@ export class MultiPaxosNode<Result = unknown> extends Emitter<MultiPaxosNodeEven
       case 'fetchCheckpoint':
         return this.#fetchCheckpoint(output);
       case 'role':
-        return this.#tellRole(output);
+        return this.#emitRole(output);
       default:
         return this.#host.deliver(output);
     }
   }
 
-  #readVote(number: number, take: (entry: LogEntry) => void): void {
+  #readVote(number: number, onEntry: (entry: LogEntry) => void): void {
     const { journal, group } = this.#options;
     journal
       .read(group, number, number)
-      .then(([record]) => record !== undefined && this.#host.driver.over === null && take(decodeEntry(record)))
+      .then(([record]) => record !== undefined && this.#host.driver.over === null && onEntry(decodeEntry(record)))
       .catch((error: unknown) => this.#host.driver.fail(error));
   }
 
   /** A dropped message may have been too large. Gives the machine the peer's size limit, so that the retry fits. */
-  #dropped(peer: NodeId, message: MultiPaxosMessage, reason: DropReason): void {
+  #handleDropped(peer: NodeId, message: MultiPaxosMessage, reason: DropReason): void {
     if (message.type !== 'promised' && (message.type !== 'accept' || message.entries.length === 0)) return;
     const entries = message.type === 'accept' ? message.entries : message.votes.map(({ entry }) => entry);
     if (reason === 'too-large') this.#host.messageLimits.refused(peer, entries);
@@ -270,7 +277,7 @@ export class MultiPaxosNode<Result = unknown> extends Emitter<MultiPaxosNodeEven
     this.#host.addresses.add(members);
     this.#host.addresses.keep(idsOf(members));
     this.#host.witness.keep(idsOf(members));
-    this.#newVoters.changed(membership.voters);
+    this.#announcer.votersChanged(membership.voters);
     tell(() => this.emit('members', membership));
   }
 
@@ -287,7 +294,7 @@ export class MultiPaxosNode<Result = unknown> extends Emitter<MultiPaxosNodeEven
   #fetchCheckpoint(output: MultiPaxosOutput & { type: 'fetchCheckpoint' }): void {
     const { driver } = this.#host;
     const check = (header: SnapshotHeader): void => {
-      const index = replacedBy(this.#state, header);
+      const index = findSnapshotConflict(this.#state, header);
       if (index > 0) driver.fail(divergedError(this.#options.paxos.id, output.from, index));
       driver.requireOpen();
     };
@@ -305,7 +312,7 @@ export class MultiPaxosNode<Result = unknown> extends Emitter<MultiPaxosNodeEven
     );
   }
 
-  #tellRole({ role, ballot, leader }: MultiPaxosOutput & { type: 'role' }): void {
+  #emitRole({ role, ballot, leader }: MultiPaxosOutput & { type: 'role' }): void {
     tell(() => this.emit('role', { role, ballot, leader }));
     if (this.#host.noteLeader(leader)) tell(() => this.emit('leader', leader));
   }

@@ -36,8 +36,8 @@ export type ResolvedMultiPaxosOptions = Required<MultiPaxosOptions>;
  * @throws InvalidOptionError
  */
 export function resolveOptions(options: MultiPaxosOptions): ResolvedMultiPaxosOptions {
-  const own = { quorums: majorities, maxAcceptBytes: 256 * 1024, maxOpenBytes: 16 * 1024 * 1024 };
-  return resolveLogMachineOptions(options, own, {});
+  const defaults = { quorums: majorities, maxAcceptBytes: 256 * 1024, maxOpenBytes: 16 * 1024 * 1024 };
+  return resolveLogMachineOptions(options, defaults, {});
 }
 
 /**

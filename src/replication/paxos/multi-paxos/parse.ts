@@ -1,6 +1,6 @@
 import { isBytes } from '../../../base/core/bytes.js';
 import { isCount } from '../../../base/core/parsing.js';
-import { count, identity, parseKind, parseList, type Kinds } from '../../consensus/fields.js';
+import { count, identity, parseKind, parseList, type ParsersByType } from '../../consensus/fields.js';
 import { parseOrigin } from '../../consensus/history.js';
 import { parseMembership } from '../../log/membership.js';
 import { compareBallots, parseBallot, type Ballot } from '../ballot.js';
@@ -10,24 +10,24 @@ import type { Accept, Accepted, MultiPaxosMessage, Promised } from './messages.j
 /** The maximum number of entries or votes in one message. This library's senders stay far below the limit. */
 const MAX_ENTRIES = 1 << 20;
 
-type Given = Readonly<Record<string, unknown>>;
+type RawObject = Readonly<Record<string, unknown>>;
 
 /** The fields of each message type, except those of phase 2, which are frequent enough to have their own parsers. */
-const KINDS: Kinds<Exclude<MultiPaxosMessage, Accept | Accepted>> = {
+const PARSERS: ParsersByType<Exclude<MultiPaxosMessage, Accept | Accepted>> = {
   introduction: { identity },
   introductionReply: { identity, known: identity },
-  prepare: { ballot: parseBallot, from: place },
+  prepare: { ballot: parseBallot, from: logIndex },
   promised: {
     ballot: parseBallot,
-    from: place,
+    from: logIndex,
     votes: (value) => parseList(value, parseVote, MAX_ENTRIES),
-    next: (value) => (value === null ? null : place(value)),
+    next: (value) => (value === null ? null : logIndex(value)),
   },
   refused: { ballot: parseBallot, promised: parseBallot },
-  truncated: { ballot: parseBallot, snapshotIndex: place },
+  truncated: { ballot: parseBallot, snapshotIndex: logIndex },
   // Requests are numbered from 1. A reply with number 0 would match the reads that have not been requested yet.
-  readIndex: { ask: place, incarnation: count },
-  readIndexReply: { ask: place, incarnation: count, index: count },
+  readIndex: { ask: logIndex, incarnation: count },
+  readIndexReply: { ask: logIndex, incarnation: count, index: count },
 };
 
 /**
@@ -35,10 +35,10 @@ const KINDS: Kinds<Exclude<MultiPaxosMessage, Accept | Accepted>> = {
  * message.
  */
 export function parseMultiPaxosMessage(value: unknown): MultiPaxosMessage | undefined {
-  const given = Object(value) as Given;
-  if (given.type === 'accept') return parseAccept(given);
-  if (given.type === 'accepted') return parseAccepted(given);
-  const message = parseKind(value, KINDS);
+  const raw = Object(value) as RawObject;
+  if (raw.type === 'accept') return parseAccept(raw);
+  if (raw.type === 'accepted') return parseAccepted(raw);
+  const message = parseKind(value, PARSERS);
   if (message?.type === 'promised' && !isConsistent(message)) return undefined;
   if (message?.type === 'refused' && compareBallots(message.promised, message.ballot) <= 0) return undefined;
   return message;
@@ -50,7 +50,7 @@ function parseAccept({
   round,
   entries: list,
   origin: sample,
-}: Given): Accept | undefined {
+}: RawObject): Accept | undefined {
   const ballot = parseBallot(unparsed);
   if (ballot === undefined || !isCount(chosenIndex) || !isCount(round)) return undefined;
   const entries = parseList(list, (item) => parseEntry(item, unparsed, ballot), MAX_ENTRIES);
@@ -60,7 +60,7 @@ function parseAccept({
   return origin === undefined ? message : { ...message, origin };
 }
 
-function parseAccepted({ ballot: unparsed, acceptedIndex, round }: Given): Accepted | undefined {
+function parseAccepted({ ballot: unparsed, acceptedIndex, round }: RawObject): Accepted | undefined {
   const ballot = parseBallot(unparsed);
   if (ballot === undefined || !isCount(acceptedIndex) || !isCount(round)) return undefined;
   return { type: 'accepted', ballot, acceptedIndex, round };
@@ -81,9 +81,9 @@ function isConsistent({ ballot, from, votes, next }: Promised): boolean {
 
 /** Parses an untrusted value. Returns `undefined` if it is not a valid vote. */
 export function parseVote(value: unknown): Vote | undefined {
-  const given = Object(value) as Given;
-  const ballot = parseBallot(given.ballot);
-  const entry = ballot && parseEntry(given.entry, given.ballot, ballot);
+  const raw = Object(value) as RawObject;
+  const ballot = parseBallot(raw.ballot);
+  const entry = ballot && parseEntry(raw.entry, raw.ballot, ballot);
   return entry && { ballot, entry };
 }
 
@@ -92,9 +92,9 @@ export function parseVote(value: unknown): Vote | undefined {
  * equal, and the codecs then use one object for both, so the ballot need not be parsed again.
  */
 function parseEntry(value: unknown, unparsed: unknown, acceptedIn: Ballot): LogEntry | undefined {
-  const { type, index, data, ballot: own } = Object(value) as Given;
-  const ballot = own === unparsed ? acceptedIn : parseBallot(own);
-  if (!isPlace(index) || ballot === undefined || compareBallots(ballot, acceptedIn) > 0) return undefined;
+  const { type, index, data, ballot: rawBallot } = Object(value) as RawObject;
+  const ballot = rawBallot === unparsed ? acceptedIn : parseBallot(rawBallot);
+  if (!isLogIndex(index) || ballot === undefined || compareBallots(ballot, acceptedIn) > 0) return undefined;
   switch (type) {
     case 'command':
       return isBytes(data) ? { type, index, ballot, data } : undefined;
@@ -111,11 +111,11 @@ function parseEntry(value: unknown, unparsed: unknown, acceptedIn: Ballot): LogE
 }
 
 /** Whether a value is a log index: at least 1, and small enough that the next index is a safe integer. */
-function isPlace(value: unknown): value is number {
+function isLogIndex(value: unknown): value is number {
   return isCount(value) && value > 0 && value < Number.MAX_SAFE_INTEGER;
 }
 
 /** Parses an untrusted value. Returns `undefined` if it is not a valid log index. */
-export function place(value: unknown): number | undefined {
-  return isPlace(value) ? value : undefined;
+export function logIndex(value: unknown): number | undefined {
+  return isLogIndex(value) ? value : undefined;
 }

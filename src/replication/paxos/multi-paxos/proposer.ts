@@ -1,12 +1,12 @@
 import { committedIndex, isQuorum } from '../../../base/quorum/decide.js';
 import type { QuorumSystem } from '../../../base/quorum/system.js';
 import { payloadBytes } from '../../consensus/entry-size.js';
-import { noteRound } from '../../consensus/lease.js';
+import { trackRound } from '../../consensus/lease.js';
 import {
   castVote,
-  coverVotes,
+  trackUnstoredVotes,
   diskStalled,
-  isHeard,
+  isRecentlyActive,
   learn,
   output,
   readVotes,
@@ -19,7 +19,7 @@ import { entryBytes, type LogEntry } from './entry.js';
 import type { Accepted } from './messages.js';
 import { becomeFollower } from './roles.js';
 import { currentMembership, storedIndex, type PeerState } from './state.js';
-import { fittingFor, isWaiting } from './too-large.js';
+import { entriesThatFitPeer, awaitsCheckpoint } from './too-large.js';
 import { entriesFrom, entryAt } from './vote-log.js';
 
 const NO_ENTRIES: readonly LogEntry[] = [];
@@ -41,7 +41,7 @@ export function propose(node: Node, id: number, payloads: readonly Uint8Array[])
   for (let i = 0; i < payloads.length; i++) {
     castVote(node, { type: 'command', index: index + i, ballot, data: payloads[i]! });
   }
-  coverVotes(node, index, bytes);
+  trackUnstoredVotes(node, index, bytes);
   output(node, { type: 'accepted', id, index, ballot });
 }
 
@@ -56,7 +56,7 @@ export function isChangingMembers({ state }: Pick<Node, 'state'>): boolean {
 }
 
 /** On leaders: subtracts the entries that are now chosen, durable and applied from `openBytes`. */
-export function settle({ state }: Node): void {
+export function settleOpenBytes({ state }: Node): void {
   if (state.role !== 'leader') return;
   const settled = Math.min(state.chosenIndex, state.lastApplied, storedIndex(state));
   for (; state.settledIndex < settled; state.settledIndex++) {
@@ -70,7 +70,7 @@ export function replicate(node: Node): void {
   const { log, acceptedIndex } = state;
   let entries = NO_ENTRIES; // never modified, so members at the same index share the array
   for (const peer of state.peers) {
-    while (peer.nextIndex <= acceptedIndex && !isWaiting(peer) && hasRoom(node, peer)) {
+    while (peer.nextIndex <= acceptedIndex && !awaitsCheckpoint(peer) && canSendAccept(node, peer)) {
       if (peer.nextIndex < log.memoryFrom) {
         readLog(node, peer);
         break;
@@ -92,9 +92,9 @@ const MAX_CATCHING_UP = 8;
  * `maxOpenBytes` limits them. Only a lagging member needs chosen entries. That member gets a few messages at a time, so
  * that it leaves bandwidth for the others.
  */
-function hasRoom({ state }: Node, peer: PeerState): boolean {
-  const nothingOnTheWay = peer.acceptedIndex === peer.nextIndex - 1;
-  if (nothingOnTheWay || !peer.known) return nothingOnTheWay;
+function canSendAccept({ state }: Node, peer: PeerState): boolean {
+  const noneInFlight = peer.acceptedIndex === peer.nextIndex - 1;
+  if (noneInFlight || !peer.known) return noneInFlight;
   return peer.nextIndex > state.chosenIndex || (peer.catchingUp?.length ?? 0) < MAX_CATCHING_UP;
 }
 
@@ -106,13 +106,13 @@ function readLog(node: Node, peer: PeerState): void {
 }
 
 /** Sends entries that were read from the journal, if the member still needs them next. */
-export function logReadForPeer(node: Node, peer: PeerState, entries: readonly LogEntry[]): void {
+export function handlePeerLogRead(node: Node, peer: PeerState, entries: readonly LogEntry[]): void {
   peer.readingLog = false;
-  if (entries[0]?.index === peer.nextIndex && hasRoom(node, peer)) sendEntries(node, peer, entries);
+  if (entries[0]?.index === peer.nextIndex && canSendAccept(node, peer)) sendEntries(node, peer, entries);
 }
 
 function sendEntries(node: Node, peer: PeerState, all: readonly LogEntry[]): void {
-  const entries = fittingFor(node, peer.id, all);
+  const entries = entriesThatFitPeer(node, peer.id, all);
   if (entries.length === 0) {
     peer.tooLarge = peer.nextIndex;
     return output(node, { type: 'tooLarge', peer: peer.id, index: peer.nextIndex });
@@ -139,9 +139,9 @@ export function heartbeat(node: Node): void {
   state.timers.heartbeat = now + options.heartbeatIntervalMs;
   state.chosenBefore = state.chosenIndex;
   for (const peer of state.peers) {
-    if (peer.acceptedIndex === peer.acceptedBefore) sendAgain(peer);
+    if (peer.acceptedIndex === peer.acceptedBefore) resetInflight(peer);
     peer.acceptedBefore = peer.acceptedIndex;
-    if (peer.known && (peer.nextIndex < firstIndex || (isWaiting(peer) && peer.nextIndex <= snapshotIndex))) {
+    if (peer.known && (peer.nextIndex < firstIndex || (awaitsCheckpoint(peer) && peer.nextIndex <= snapshotIndex))) {
       send(node, peer.id, { type: 'truncated', ballot: state.ballot!, snapshotIndex });
     }
   }
@@ -150,7 +150,7 @@ export function heartbeat(node: Node): void {
 }
 
 /** Treats the entries in flight to a member as lost, so that they are sent again. */
-export function sendAgain(peer: PeerState): void {
+export function resetInflight(peer: PeerState): void {
   peer.nextIndex = peer.acceptedIndex + 1;
   peer.catchingUp = [];
 }
@@ -159,7 +159,7 @@ export function sendAgain(peer: PeerState): void {
 export function startRound(node: Node): void {
   const { state } = node;
   state.round++;
-  noteRound(node);
+  trackRound(node);
   for (const peer of state.peers) sendAccept(node, peer, NO_ENTRIES, state.round);
 }
 
@@ -177,25 +177,25 @@ export function handleAccepted(node: Node, peer: PeerState, message: Accepted): 
   peer.acceptedIndex = round > peer.round ? acceptedIndex : Math.max(peer.acceptedIndex, acceptedIndex);
   peer.round = Math.max(peer.round, round);
   while (peer.catchingUp !== undefined && peer.catchingUp[0]! <= peer.acceptedIndex) peer.catchingUp.shift();
-  if (!peer.known || peer.nextIndex <= peer.acceptedIndex) sendAgain(peer);
+  if (!peer.known || peer.nextIndex <= peer.acceptedIndex) resetInflight(peer);
   peer.known = true;
 }
 
-const numbers: number[] = [];
+const scratchValues: number[] = [];
 
 /**
  * The highest value that a phase 2 quorum has reached. `ownValue` is this node's value, and `peerValue` returns a
  * peer's.
  */
-export function reachedByQuorum(node: Node, own: number, of: (peer: PeerState) => number): number {
+export function reachedByQuorum(node: Node, ownValue: number, peerValue: (peer: PeerState) => number): number {
   const { phase2 }: { readonly phase2: QuorumSystem } = node.quorums!;
   const { members } = phase2;
-  for (let i = 0; i < members.length; i++) numbers[i] = members[i] === node.options.id ? own : 0;
+  for (let i = 0; i < members.length; i++) scratchValues[i] = members[i] === node.options.id ? ownValue : 0;
   for (const peer of node.state.peers) {
-    const place = members.indexOf(peer.id);
-    if (place >= 0) numbers[place] = of(peer); // learners do not count
+    const position = members.indexOf(peer.id);
+    if (position >= 0) scratchValues[position] = peerValue(peer); // learners do not count
   }
-  return committedIndex(phase2, numbers);
+  return committedIndex(phase2, scratchValues);
 }
 
 const acceptedIndexOf = (peer: PeerState): number => peer.acceptedIndex;
@@ -212,6 +212,6 @@ export function advanceChosen(node: Node): void {
 export function checkQuorum(node: Node): void {
   const { state, options, now } = node;
   state.timers.quorum = now + options.electionTimeoutMs;
-  const heard = state.peers.filter((peer) => isHeard(node, peer)).map(({ id }) => id);
-  if (diskStalled(node) || !isQuorum(node.quorums!.phase2, [...heard, options.id])) becomeFollower(node, null);
+  const active = state.peers.filter((peer) => isRecentlyActive(node, peer)).map(({ id }) => id);
+  if (diskStalled(node) || !isQuorum(node.quorums!.phase2, [...active, options.id])) becomeFollower(node, null);
 }

@@ -18,6 +18,6 @@ export const reads: ReadRules<Node> = /* @__PURE__ */ new ReadRules<Node>({
   },
   refuse,
   output,
-  ask: (node, leader, question) => send(node, leader, { type: 'readIndex', ...question }),
-  answer: (node, to, answer) => send(node, to, { type: 'readIndexReply', ...answer }),
+  ask: (node, leader, request) => send(node, leader, { type: 'readIndex', ...request }),
+  answer: (node, to, reply) => send(node, to, { type: 'readIndexReply', ...reply }),
 });

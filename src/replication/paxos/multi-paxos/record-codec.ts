@@ -4,15 +4,15 @@ import { copyBytes } from '../../../base/core/bytes.js';
 import { MalformedError } from '../../../base/core/errors.js';
 import type { JournalRecord } from '../../../base/core/journal.js';
 import { isCount } from '../../../base/core/parsing.js';
-import { count, identity, nodeId, parseFields, parseKind, truth, type Kinds } from '../../consensus/fields.js';
-import { historyField } from '../../consensus/history.js';
+import { count, identity, nodeId, parseFields, parseKind, bool, type ParsersByType } from '../../consensus/fields.js';
+import { parseHistoryField } from '../../consensus/history.js';
 import { parseMembership } from '../../log/membership.js';
 import { HeaderCodec } from '../../log/snapshot-header.js';
 import { parseBallotOrNone } from '../ballot.js';
 import type { SnapshotHeader } from './commands.js';
 import { readBallot, readEntry, writeBallot, writeEntry } from './entry-codec.js';
 import type { LogEntry, MultiPaxosRecord, VoteRecord } from './entry.js';
-import { parseVote, place } from './parse.js';
+import { parseVote, logIndex } from './parse.js';
 
 /*
  * Nearly all records are votes, so votes have their own binary format. A vote's number is its index in the journal.
@@ -22,9 +22,9 @@ import { parseVote, place } from './parse.js';
  */
 const VOTE = 1;
 
-const KINDS: Kinds<Exclude<MultiPaxosRecord, VoteRecord>> = {
+const PARSERS: ParsersByType<Exclude<MultiPaxosRecord, VoteRecord>> = {
   ballots: { promised: parseBallotOrNone, begun: parseBallotOrNone, chosenIndex: count },
-  founding: { membership: parseMembership, identity, admitted: truth },
+  founding: { membership: parseMembership, identity, admitted: bool },
   introduced: {},
   acquaintance: { member: nodeId, identity },
 };
@@ -60,7 +60,7 @@ function writeVote({ ballot, chosenIndex, entry }: VoteRecord): void {
  * @throws MalformedError if the data is not a record that this version knows
  */
 export function decodeRecord({ index, data }: JournalRecord): MultiPaxosRecord {
-  const record = index > 0 ? readVote(index, data) : parseKind(codec.decode(data), KINDS);
+  const record = index > 0 ? readVote(index, data) : parseKind(codec.decode(data), PARSERS);
   if (record === undefined)
     throw new MalformedError(`journal record with index ${index} was not written by Multi-Paxos`);
   return record;
@@ -86,9 +86,9 @@ function readVote(number: number, data: Uint8Array): VoteRecord | undefined {
 
 /** The codec of the header at the start of a checkpoint. */
 export const snapshotHeader: HeaderCodec<SnapshotHeader> = /* @__PURE__ */ new HeaderCodec('Multi-Paxos', (value) => {
-  const fields = { index: place, firstIndex: place, voteCount: count, membership: parseMembership };
+  const fields = { index: logIndex, firstIndex: logIndex, voteCount: count, membership: parseMembership };
   const header = parseFields<Omit<SnapshotHeader, 'history'>>(value, fields);
   return header !== undefined && header.firstIndex <= header.index + 1
-    ? { ...header, ...historyField(value) }
+    ? { ...header, ...parseHistoryField(value) }
     : undefined;
 });

@@ -8,13 +8,13 @@ import { currentMembership } from './state.js';
  * How many times longer than a voter a non-voter waits before it campaigns. Non-voters must be able to lead, because
  * they may be the only nodes that know the current membership. They step down once the voters know it too.
  */
-const PATIENCE_OF_OTHERS = 10;
+const NON_VOTER_TIMEOUT_FACTOR = 10;
 
 /** Restarts the election timer. The timeout is random each time, so that candidates do not tie forever. */
 export function resetElectionTimer(node: Node): void {
   const { state, options, now } = node;
-  const patience = isVoter(node, options.id) ? 1 : PATIENCE_OF_OTHERS;
-  state.timers.election = now + patience * options.electionTimeoutMs * (1 + nextRandom(state.random));
+  const factor = isVoter(node, options.id) ? 1 : NON_VOTER_TIMEOUT_FACTOR;
+  state.timers.election = now + factor * options.electionTimeoutMs * (1 + nextRandom(state.random));
 }
 
 /** Whether `id` is a voter in the latest membership that this node knows. */

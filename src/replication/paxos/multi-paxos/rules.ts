@@ -1,19 +1,19 @@
 import type { NodeId } from '../../../base/core/node-id.js';
 import { honourOldLease } from '../../consensus/lease.js';
 import { compareBallots } from '../ballot.js';
-import { CANDIDATE, handleAccept, handlePrepare, logReadForCandidate, sendAccepted } from './acceptor.js';
+import { CANDIDATE_READER, handleAccept, handlePrepare, handleCandidateLogRead, sendAccepted } from './acceptor.js';
 import {
   deny,
   handleIntroduction,
   handleIntroductionReply,
   hasAlwaysLedAlone,
   introduce,
-  noteCluster,
+  saveClusterId,
 } from './admission.js';
 import type { MultiPaxosCommand } from './commands.js';
 import { saveBallots, type Node } from './context.js';
 import { askForPromises, campaign, handlePromised, handleRefused, leadIfAlone } from './election.js';
-import { applying } from './learner.js';
+import { applyRules } from './learner.js';
 import { advanceMembership, cancelChange, changeMembers, followMembership } from './membership.js';
 import type { Accept, Accepted, Introduction, IntroductionReply, MultiPaxosMessage, Prepare } from './messages.js';
 import {
@@ -21,27 +21,34 @@ import {
   checkQuorum,
   handleAccepted,
   heartbeat,
-  logReadForPeer,
+  handlePeerLogRead,
   propose,
   replicate,
-  sendAgain,
-  settle,
+  resetInflight,
+  settleOpenBytes,
 } from './proposer.js';
 import { reads } from './reads.js';
 import { otherMembers, resetElectionTimer } from './roles.js';
-import { compacted, fetchCheckpoint, handleTruncated, installed, snapshotTaken, storeSnapshot } from './snapshots.js';
-import { releaseSettled, type PeerState } from './state.js';
-import { helpWaiting } from './too-large.js';
+import {
+  handleCompacted,
+  fetchCheckpoint,
+  handleTruncated,
+  handleInstalled,
+  handleSnapshotTaken,
+  storeSnapshot,
+} from './snapshots.js';
+import { evictSettled, type PeerState } from './state.js';
+import { handleOversizedEntries } from './too-large.js';
 
 /** Dispatches a message to the proposer, acceptor or learner. */
 export function receive(node: Node, from: NodeId, message: MultiPaxosMessage): void {
   if (from === node.options.id) return;
   if (message.type === 'introduction') return handleIntroduction(node, from, message);
   if (message.type === 'introductionReply') return handleIntroductionReply(node, from, message);
-  if (node.state.admitted) takePart(node, from, message);
+  if (node.state.admitted) dispatch(node, from, message);
 }
 
-function takePart(
+function dispatch(
   node: Node,
   from: NodeId,
   message: Exclude<MultiPaxosMessage, Introduction | IntroductionReply>,
@@ -63,9 +70,9 @@ function takePart(
     case 'truncated':
       return handleTruncated(node, from, message);
     case 'readIndex':
-      return reads.handleQuestion(node, from, message);
+      return reads.handleRequest(node, from, message);
     case 'readIndexReply':
-      return reads.handleAnswer(node, from, message);
+      return reads.handleReply(node, from, message);
   }
 }
 
@@ -102,31 +109,31 @@ export function runCommand(node: Node, command: MultiPaxosCommand): void {
       node.state.firstCommand = command.data;
       return;
     case 'noteCluster':
-      return noteCluster(node, command.note);
+      return saveClusterId(node, command.note);
     case 'leadIfAlone':
       return leadIfAlone(node);
     case 'applied':
-      return applying.applied(node, command.index);
+      return applyRules.applied(node, command.index);
     case 'snapshot':
-      applying.applied(node, command.index); // the host's `applied` command may arrive later
-      return snapshotTaken(node, command.index);
+      applyRules.applied(node, command.index); // the host's `applied` command may arrive later
+      return handleSnapshotTaken(node, command.index);
     case 'snapshotNotTaken':
       node.state.snapshotAsked = false;
       return;
     case 'compacted':
-      return compacted(node, command.index, command.firstIndex);
+      return handleCompacted(node, command.index, command.firstIndex);
     case 'installed':
-      return installed(node, command.index, command.membership);
+      return handleInstalled(node, command.index, command.membership);
     case 'limit':
-      return limited(node, command.peer, command.maxBytes, command.batchBytes);
+      return setMessageLimit(node, command.peer, command.maxBytes, command.batchBytes);
     case 'installFailed':
       node.state.installing = false;
       return;
     case 'logRead': {
-      if (command.reader === node.options.id) return applying.read(node, command.entries);
-      if (command.reader === CANDIDATE) return logReadForCandidate(node, command.entries);
+      if (command.reader === node.options.id) return applyRules.read(node, command.entries);
+      if (command.reader === CANDIDATE_READER) return handleCandidateLogRead(node, command.entries);
       const peer = peerOf(node, command.reader);
-      return peer?.readingLog === true ? logReadForPeer(node, peer, command.entries) : undefined;
+      return peer?.readingLog === true ? handlePeerLogRead(node, peer, command.entries) : undefined;
     }
   }
 }
@@ -141,14 +148,14 @@ export function peerChanged(node: Node, id: NodeId): void {
   const peer = peerOf(node, id);
   if (peer === undefined) return;
   peer.tooLarge = 0;
-  sendAgain(peer);
+  resetInflight(peer);
 }
 
 /** Records a member's message size limit. Entries are resent only if the limit has changed. */
-function limited(node: Node, id: NodeId, maxBytes: number, batchBytes?: number): void {
+function setMessageLimit(node: Node, id: NodeId, maxBytes: number, batchBytes?: number): void {
   const limits = (node.state.limits ??= {});
-  const isKnown = limits[id] === maxBytes && node.state.batchLimits?.[id] === batchBytes;
-  if (isKnown || !otherMembers(node).includes(id)) return;
+  const isUnchanged = limits[id] === maxBytes && node.state.batchLimits?.[id] === batchBytes;
+  if (isUnchanged || !otherMembers(node).includes(id)) return;
   peerChanged(node, id);
   limits[id] = maxBytes;
   if (batchBytes !== undefined) (node.state.batchLimits ??= {})[id] = batchBytes;
@@ -172,28 +179,28 @@ function start(node: Node): void {
 /** Ends a turn: produces the batched effects of all its inputs. */
 export function finishTurn(node: Node): void {
   const { state, turn } = node;
-  if (state.role === 'leader') finishLeading(node);
+  if (state.role === 'leader') finishLeaderTurn(node);
   else sendAccepted(node);
   turn.answered = false;
   turn.accepted = false;
   turn.unstored = null;
   if (state.asked.length > 0) reads.askLeader(node);
-  settle(node);
-  if (state.applying < state.chosenIndex) applying.advance(node);
+  settleOpenBytes(node);
+  if (state.applying < state.chosenIndex) applyRules.advance(node);
   if (state.snapshotTaken > 0) storeSnapshot(node);
-  releaseSettled(state);
+  evictSettled(state);
   saveBallots(node);
   if (turn.fetch !== null) fetchCheckpoint(node, turn.fetch);
 }
 
 /** Ends a leader's turn. Announces the chosen index before acting on a chosen membership, which ends the ballot. */
-function finishLeading(node: Node): void {
+function finishLeaderTurn(node: Node): void {
   const { answered } = node.turn;
   if (answered) advanceChosen(node);
   advanceMembership(node);
   if (node.state.role !== 'leader') return;
   replicate(node);
-  helpWaiting(node);
+  handleOversizedEntries(node);
   if (node.state.role !== 'leader') return;
   followMembership(node);
   if (answered && node.state.role === 'leader') reads.confirm(node);

@@ -4,14 +4,14 @@ import type { Membership } from '../../log/membership.js';
 import { compareBallots } from '../ballot.js';
 import { carriedRecords } from './admission.js';
 import type { Kept } from './commands.js';
-import { isHeard, output, useMembership, type Fetch, type Node } from './context.js';
+import { isRecentlyActive, output, useMembership, type CheckpointSource, type Node } from './context.js';
 import type { Truncated } from './messages.js';
 import { becomeFollower } from './roles.js';
-import { extendAccepted, membershipAt, startFrom, storedIndex } from './state.js';
+import { extendAccepted, membershipAt, resetToSnapshot, storedIndex } from './state.js';
 import { compact, firstNumberFrom } from './vote-log.js';
 
 /** Records that the host took a snapshot of the state machine. */
-export function snapshotTaken({ state }: Node, index: number): void {
+export function handleSnapshotTaken({ state }: Node, index: number): void {
   if (index > state.log.snapshotIndex && index <= state.lastApplied) state.snapshotTaken = index;
 }
 
@@ -25,25 +25,25 @@ export function storeSnapshot(node: Node): void {
   if (index > storedIndex(state) || state.installing) return;
   state.snapshotTaken = 0;
   const firstIndex = firstNeeded(node, index);
-  const kept = keptFrom(node, firstIndex);
-  const header = { index, firstIndex, voteCount: kept.keepFrom - 1, membership: membershipAt(state, index) };
-  output(node, { type: 'checkpoint', header, ...kept });
+  const retained = recordsToKeep(node, firstIndex);
+  const header = { index, firstIndex, voteCount: retained.keepFrom - 1, membership: membershipAt(state, index) };
+  output(node, { type: 'checkpoint', header, ...retained });
 }
 
 function firstNeeded(node: Node, index: number): number {
   const { log, peers } = node.state;
-  const heard = peers.filter((peer) => isHeard(node, peer));
+  const activePeers = peers.filter((peer) => isRecentlyActive(node, peer));
   // A peer that is behind the log may be restoring any earlier snapshot, so it needs all entries that remain.
-  const needed = heard.map(({ acceptedIndex }) => acceptedIndex + 1);
+  const needed = activePeers.map(({ acceptedIndex }) => acceptedIndex + 1);
   return firstToKeep(index, node.options, log.firstIndex, needed);
 }
 
-function keptFrom(node: Node, firstIndex: number): Kept {
+function recordsToKeep(node: Node, firstIndex: number): Kept {
   return { keepFrom: firstNumberFrom(node.state.log, firstIndex), carry: carriedRecords(node) };
 }
 
 /** The snapshot at `index` is durable, and the journal keeps the votes from `firstIndex` on. */
-export function compacted({ state }: Node, index: number, firstIndex: number): void {
+export function handleCompacted({ state }: Node, index: number, firstIndex: number): void {
   state.snapshotAsked = false;
   if (index < state.log.snapshotIndex) return;
   // Votes that an earlier checkpoint dropped are gone, even if this checkpoint, requested meanwhile, would keep them.
@@ -65,17 +65,17 @@ export function handleTruncated(node: Node, from: NodeId, { ballot, snapshotInde
  * Asks the host to fetch another member's checkpoint. Must run last in a turn: the checkpoint replaces all earlier
  * records other than votes, including those of this turn, so it must carry their contents.
  */
-export function fetchCheckpoint(node: Node, { from, index }: Fetch): void {
+export function fetchCheckpoint(node: Node, { from, index }: CheckpointSource): void {
   node.turn.fetch = null;
-  output(node, { type: 'fetchCheckpoint', from, index, ...keptFrom(node, index + 1) });
+  output(node, { type: 'fetchCheckpoint', from, index, ...recordsToKeep(node, index + 1) });
 }
 
 /** Updates the state after the host has restored the state machine from another member's checkpoint. */
-export function installed(node: Node, index: number, membership: Membership): void {
+export function handleInstalled(node: Node, index: number, membership: Membership): void {
   const { state } = node;
   state.installing = false;
   state.snapshotTaken = 0;
-  startFrom(state, index, index + 1, membership);
+  resetToSnapshot(state, index, index + 1, membership);
   extendAccepted(state);
   useMembership(node);
 }

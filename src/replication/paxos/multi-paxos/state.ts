@@ -13,9 +13,9 @@ import {
   entryAt,
   lastInBallot,
   lastIndex,
-  releaseBelow,
-  releaseMemory,
-  vote,
+  evictBelow,
+  evictIfOverLimit,
+  addVote,
   type VoteLog,
 } from './vote-log.js';
 
@@ -243,10 +243,10 @@ export function replay(state: MultiPaxosState, record: MultiPaxosRecord): void {
 
 function replayVote(state: MultiPaxosState, { ballot, entry, number, chosenIndex }: VoteRecord): void {
   if (compareBallots(ballot, state.promised) > 0) state.promised = ballot; // accepting implies a promise
-  vote(state.log, ballot, entry, number);
+  addVote(state.log, ballot, entry, number);
   learnChosen(state, chosenIndex);
   state.acceptedIndex = state.chosenIndex;
-  releaseMemory(state.log, state.chosenIndex);
+  evictIfOverLimit(state.log, state.chosenIndex);
 }
 
 /** Completes the state after the last record was replayed. */
@@ -269,11 +269,11 @@ export function replaySnapshot(
   { index, firstIndex, voteCount, membership }: SnapshotHeader,
 ): void {
   state.log.voteCount = voteCount;
-  startFrom(state, index, firstIndex, membership);
+  resetToSnapshot(state, index, firstIndex, membership);
 }
 
 /** Moves the state to a restored snapshot that covers up to `index`. The log then begins at `firstIndex`. */
-export function startFrom(state: MultiPaxosState, index: number, firstIndex: number, data: Membership): void {
+export function resetToSnapshot(state: MultiPaxosState, index: number, firstIndex: number, data: Membership): void {
   state.memberships = [{ index, data }, ...state.memberships.filter((membership) => membership.index > index)];
   state.chosenIndex = Math.max(state.chosenIndex, index);
   state.hasCommands = true;
@@ -336,11 +336,11 @@ export function storedIndex({ unstored, acceptedIndex }: MultiPaxosState): numbe
  * as they are more than half of the entries in memory, because the cost of garbage collection grows with the live data.
  * Other entries stay until `memoryBytes` is exceeded.
  */
-export function releaseSettled(state: MultiPaxosState): void {
+export function evictSettled(state: MultiPaxosState): void {
   const { log, peers, chosenIndex, lastApplied } = state;
   if (log.bytes <= Math.min(log.memoryBytes, RECENT_BYTES)) return;
   const upTo = Math.min(chosenIndex, lastApplied, storedIndex(state));
-  const idle = Math.min(upTo, ...peers.map(({ acceptedIndex }) => acceptedIndex));
-  if (lastIndex(log) - idle < log.entries.length / 2) releaseBelow(log, idle + 1);
-  releaseMemory(log, upTo);
+  const unneededUpTo = Math.min(upTo, ...peers.map(({ acceptedIndex }) => acceptedIndex));
+  if (lastIndex(log) - unneededUpTo < log.entries.length / 2) evictBelow(log, unneededUpTo + 1);
+  evictIfOverLimit(log, upTo);
 }

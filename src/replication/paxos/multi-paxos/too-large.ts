@@ -1,7 +1,7 @@
 import type { NodeId } from '../../../base/core/node-id.js';
 import { isQuorum } from '../../../base/quorum/decide.js';
-import { fittingOf } from '../../consensus/entry-size.js';
-import { isHeard, output, type Node } from './context.js';
+import { entriesThatFit } from '../../consensus/entry-size.js';
+import { isRecentlyActive, output, type Node } from './context.js';
 import { entryBytes, type LogEntry } from './entry.js';
 import { becomeFollower } from './roles.js';
 import type { PeerState } from './state.js';
@@ -14,25 +14,25 @@ import type { PeerState } from './state.js';
  */
 
 /** The longest prefix of `entries` that fits into one message to a member. */
-export function fittingFor(node: Node, to: NodeId, entries: readonly LogEntry[]): readonly LogEntry[] {
-  return fittingOf(entries, node.state.limits?.[to] ?? Infinity, entryBytes, node.state.batchLimits?.[to]);
+export function entriesThatFitPeer(node: Node, to: NodeId, entries: readonly LogEntry[]): readonly LogEntry[] {
+  return entriesThatFit(entries, node.state.limits?.[to] ?? Infinity, entryBytes, node.state.batchLimits?.[to]);
 }
 
 /** Whether a member waits for a checkpoint, because its next entry exceeds its message size limit. */
-export function isWaiting({ tooLarge, nextIndex }: PeerState): boolean {
+export function awaitsCheckpoint({ tooLarge, nextIndex }: PeerState): boolean {
   return tooLarge === nextIndex;
 }
 
 /** On leaders: requests a snapshot that covers the oversized entries, or steps down as described above. */
-export function helpWaiting(node: Node): void {
+export function handleOversizedEntries(node: Node): void {
   const { state } = node;
-  const waiting = state.peers.filter((peer) => isWaiting(peer) && state.log.snapshotIndex < peer.nextIndex);
+  const waiting = state.peers.filter((peer) => awaitsCheckpoint(peer) && state.log.snapshotIndex < peer.nextIndex);
   if (waiting.length === 0) return;
   if (!state.snapshotAsked && waiting.some(({ nextIndex }) => nextIndex <= state.lastApplied)) {
     state.snapshotAsked = true;
     output(node, { type: 'snapshotNeeded' });
   }
-  const lacking = waiting.filter((peer) => peer.nextIndex > state.chosenIndex && isHeard(node, peer));
+  const lacking = waiting.filter((peer) => peer.nextIndex > state.chosenIndex && isRecentlyActive(node, peer));
   if (!isQuorum(node.quorums!.phase1, new Set(lacking.map(({ id }) => id)))) return;
   becomeFollower(node, null);
   state.timers.election += 2 * node.options.electionTimeoutMs; // let those members campaign first

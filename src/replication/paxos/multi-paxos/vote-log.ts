@@ -75,19 +75,19 @@ export function storedBallotAt({ runs, firstIndex }: VoteLog, index: number): Ba
 }
 
 /** Records a vote, replacing any earlier vote at the same index. Returns the vote's number. */
-export function vote(log: VoteLog, ballot: Ballot, entry: LogEntry, number = log.voteCount + 1): number {
+export function addVote(log: VoteLog, ballot: Ballot, entry: LogEntry, number = log.voteCount + 1): number {
   log.voteCount = number;
-  if (entry.index >= log.firstIndex) placeRun(log, entry.index, number, ballot);
+  if (entry.index >= log.firstIndex) updateRuns(log, entry.index, number, ballot);
   if (entry.index < log.memoryFrom) return number; // during replay: the entry is in the journal or the snapshot
   const { entries } = log;
-  const place = entry.index - log.memoryFrom;
-  while (entries.length < place) entries.push(null);
+  const position = entry.index - log.memoryFrom;
+  while (entries.length < position) entries.push(null);
   log.bytes += entryBytes(entry);
-  if (place === entries.length) {
+  if (position === entries.length) {
     entries.push(entry);
   } else {
     log.bytes -= bytesAt(log, entry.index);
-    entries[place] = entry;
+    entries[position] = entry;
   }
   return number;
 }
@@ -106,26 +106,26 @@ export function lastInBallot({ memoryFrom, entries, runs }: VoteLog, index: numb
 }
 
 function runAt(runs: readonly VoteRun[], index: number): number {
-  let place = runs.length - 1;
-  while (place >= 0 && runs[place]!.index > index) place--;
-  return place;
+  let position = runs.length - 1;
+  while (position >= 0 && runs[position]!.index > index) position--;
+  return position;
 }
 
 /** Updates the runs for a vote at one index. Votes at later indexes keep their numbers and ballots. */
-function placeRun(log: VoteLog, index: number, number: number, ballot: Ballot): void {
+function updateRuns(log: VoteLog, index: number, number: number, ballot: Ballot): void {
   const { runs } = log;
-  const place = runAt(runs, index);
-  const run = runs[place];
-  if (goesOn(run, index, number, ballot)) return; // the usual case: the vote extends the run
+  const position = runAt(runs, index);
+  const run = runs[position];
+  if (extendsRun(run, index, number, ballot)) return; // the usual case: the vote extends the run
   const replaced = run?.index === index;
-  const added = replaced && goesOn(runs[place - 1], index, number, ballot) ? [] : [{ index, number, ballot }];
-  if (run !== undefined && index < lastIndex(log) && runs[place + 1]?.index !== index + 1) {
+  const added = replaced && extendsRun(runs[position - 1], index, number, ballot) ? [] : [{ index, number, ballot }];
+  if (run !== undefined && index < lastIndex(log) && runs[position + 1]?.index !== index + 1) {
     added.push({ index: index + 1, number: numberIn(run, index + 1), ballot: run.ballot });
   }
-  runs.splice(replaced ? place : place + 1, replaced ? 1 : 0, ...added);
+  runs.splice(replaced ? position : position + 1, replaced ? 1 : 0, ...added);
 }
 
-function goesOn(run: VoteRun | undefined, index: number, number: number, ballot: Ballot): boolean {
+function extendsRun(run: VoteRun | undefined, index: number, number: number, ballot: Ballot): boolean {
   return run !== undefined && numberIn(run, index) === number && compareBallots(run.ballot, ballot) === 0;
 }
 
@@ -134,19 +134,19 @@ function numberIn(run: VoteRun, index: number): number {
 }
 
 /** Locates the vote at `index` in the journal: its number, and how many consecutive votes start there. */
-export function votesFrom(log: VoteLog, index: number): { readonly number: number; readonly count: number } {
-  const place = runAt(log.runs, index);
-  const run = log.runs[place]!;
-  const end = log.runs[place + 1]?.index ?? Infinity;
+export function locateVotes(log: VoteLog, index: number): { readonly number: number; readonly count: number } {
+  const position = runAt(log.runs, index);
+  const run = log.runs[position]!;
+  const end = log.runs[position + 1]?.index ?? Infinity;
   return { number: numberIn(run, index), count: end - index };
 }
 
 /** The lowest number among the votes from `index` on. The journal must keep all votes from that number on. */
 export function firstNumberFrom(log: VoteLog, index: number): number {
   if (index > lastIndex(log)) return log.voteCount + 1;
-  const place = runAt(log.runs, index);
-  const numbers = log.runs.slice(place + 1).map(({ number }) => number);
-  if (place >= 0) numbers.push(numberIn(log.runs[place]!, index));
+  const position = runAt(log.runs, index);
+  const numbers = log.runs.slice(position + 1).map(({ number }) => number);
+  if (position >= 0) numbers.push(numberIn(log.runs[position]!, index));
   return Math.min(...numbers);
 }
 
@@ -168,24 +168,24 @@ export function entriesFrom(log: VoteLog, from: number, to: number, maxBytes: nu
  * Evicts the oldest entries from memory when the total exceeds `memoryBytes`. Entries above `upTo` stay. Evicts down to
  * half the limit at once, so that the amortized cost per entry is constant.
  */
-export function releaseMemory(log: VoteLog, upTo: number): void {
+export function evictIfOverLimit(log: VoteLog, upTo: number): void {
   if (log.bytes <= log.memoryBytes) return;
   let bytes = log.bytes;
   let index = log.memoryFrom;
   for (; index <= upTo && bytes > log.memoryBytes / 2; index++) bytes -= bytesAt(log, index);
-  releaseBelow(log, index);
+  evictBelow(log, index);
 }
 
 /** Forgets the votes below `firstIndex`, which the journal has dropped, after a snapshot that covers up to `index`. */
 export function compact(log: VoteLog, index: number, firstIndex: number): void {
   log.snapshotIndex = index;
   log.firstIndex = firstIndex;
-  releaseBelow(log, firstIndex);
+  evictBelow(log, firstIndex);
   log.runs.splice(0, Math.max(0, runAt(log.runs, firstIndex)));
 }
 
 /** Takes all entries below `index` out of memory. */
-export function releaseBelow(log: VoteLog, index: number): void {
+export function evictBelow(log: VoteLog, index: number): void {
   if (index <= log.memoryFrom) return;
   for (let last = Math.min(index - 1, lastIndex(log)); last >= log.memoryFrom; last--) log.bytes -= bytesAt(log, last);
   log.entries.splice(0, index - log.memoryFrom);

@@ -1,5 +1,5 @@
 import { describeValue } from '../../../base/core/errors.js';
-import { isPromise } from '../../../base/core/returned.js';
+import { isPromise } from '../../../base/core/callback-results.js';
 import type { Once, RegisterFailure } from './commands.js';
 import { smallestLimit, type Context } from './context.js';
 import { contentOf, type Accepted } from './messages.js';
@@ -42,26 +42,26 @@ export interface Attempt extends Changed {
 }
 
 /** Applies a batch of changes in order, starting from `current`. A failed change leaves the value unchanged. */
-export function applyChanges(registers: Context, found: Accepted, batch: readonly Change[]): Changed {
-  const { options } = registers;
-  const limit = smallestLimit(registers);
-  const clients = new ClientTable(found, options);
-  let { value } = found;
+export function applyChanges(context: Context, current: Accepted, batch: readonly Change[]): Changed {
+  const { options } = context;
+  const limit = smallestLimit(context);
+  const clients = new ClientTable(current, options);
+  let { value } = current;
   const results = batch.map((change): Result => {
     const { once } = change;
     const earlier = once && clients.earlierResult(once);
     if (earlier !== null) return earlier;
-    const result = fitting(applyChange(options, value, change), value, limit - clients.reservedBytes);
+    const result = enforceSizeLimit(applyChange(options, value, change), value, limit - clients.reservedBytes);
     value = result.value;
     if (once !== null) clients.remember(once, result);
     return result;
   });
-  if (value === found.value && !clients.isChanged) return { ...contentOf(found), results };
+  if (value === current.value && !clients.isChanged) return { ...contentOf(current), results };
   return { ...clients.contentWith(value, Math.min(limit, options.maxMessageBytes)), results };
 }
 
 /** Fails a change whose value exceeds a member's message limit. Such a value could block all later changes. */
-function fitting(result: Result, before: unknown, maxBytes: number): Result {
+function enforceSizeLimit(result: Result, before: unknown, maxBytes: number): Result {
   if (result.value === before || maxBytes === Infinity || sizeOf(result.value) <= maxBytes) return result;
   return { value: before, failure: 'too-large', cause: `${maxBytes}` };
 }
@@ -76,8 +76,8 @@ function applyChange(options: ResolvedRegisterOptions, value: unknown, { kind, n
     const size = sizeOf(next);
     if (size === Infinity) {
       if (isPromise(next)) next.then(null, () => {}); // the caller gets the error below
-      const must = `${name} must return the next value as plain data, or null to delete the register`;
-      return { value, failure: 'rejected', cause: `${must}; it returned ${describeValue(next)}` };
+      const requirement = `${name} must return the next value as plain data, or null to delete the register`;
+      return { value, failure: 'rejected', cause: `${requirement}; it returned ${describeValue(next)}` };
     }
     if (size > options.maxValueBytes) return { value, failure: 'too-large', cause: null };
     return { value: next, failure: null, cause: null };

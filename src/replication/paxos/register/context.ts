@@ -18,7 +18,7 @@ interface Bundle {
 }
 
 /** An item that this node sends to itself. */
-export interface OwnItem {
+export interface LoopbackItem {
   readonly type: ItemType;
   readonly item: RegisterItems[ItemType];
 }
@@ -31,7 +31,7 @@ export interface Turn {
   /** A new item goes into the last bundle with the same receiver and type. */
   bundles: Bundle[];
   /** Requests to this node's own acceptor. */
-  ownQuestions: OwnItem[];
+  loopbackRequests: LoopbackItem[];
   /** The keys of registers whose next round may begin. */
   ready: string[];
   /** This turn's entry in `state.unstored`; `null` until the turn calls `write`. */
@@ -50,12 +50,12 @@ export interface Context {
 
 /** Returns an empty turn. */
 export function newTurn(): Turn {
-  return { writes: [], outputs: [], messages: [], bundles: [], ownQuestions: [], ready: [], unstored: null };
+  return { writes: [], outputs: [], messages: [], bundles: [], loopbackRequests: [], ready: [], unstored: null };
 }
 
 /** Applies a record to the state, and queues the record for the journal. */
-export function write(registers: Context, record: RegisterRecord): void {
-  const { state, turn } = registers;
+export function write(context: Context, record: RegisterRecord): void {
+  const { state, turn } = context;
   replayRegister(state, record);
   turn.writes.push(record);
   state.writeCount++;
@@ -63,17 +63,17 @@ export function write(registers: Context, record: RegisterRecord): void {
   turn.unstored.write = state.writeCount;
   turn.unstored.end += bytesOf(record);
   if (record.type !== 'promised' && record.type !== 'accepted') return;
-  if (state.registers[record.key]!.value === null) collectLater(registers);
-  if (registers.order !== null) keepOrder(registers, registers.order, record.key);
+  if (state.registers[record.key]!.value === null) scheduleCollection(context);
+  if (context.order !== null) updateKeyOrder(context, context.order, record.key);
 }
 
-function keepOrder(registers: Context, order: KeyOrder, key: string): void {
-  if (order.isUnused(registers.options.changeTimeoutMs, registers.now)) registers.order = null;
+function updateKeyOrder(context: Context, order: KeyOrder, key: string): void {
+  if (order.isUnused(context.options.changeTimeoutMs, context.now)) context.order = null;
   else order.add(key);
 }
 
 /** Records that all writes up to number `upTo` are durable. */
-export function noteStored({ state }: Context, upTo: number): void {
+export function handleStored({ state }: Context, upTo: number): void {
   state.stored = upTo;
   while (state.unstored.length > 0 && state.unstored[0]!.write <= upTo) state.storedBytes = state.unstored.shift()!.end;
 }
@@ -86,12 +86,12 @@ function writtenBytes({ storedBytes, unstored }: RegisterState): number {
  * Whether the pending writes have reached `maxUnstoredBytes`. A quorum can proceed without this node, so nothing else
  * limits its backlog. Messages that the node ignores for this reason count as lost, and are retried.
  */
-export function isBehind({ state, options }: Context): boolean {
+export function isDiskBehind({ state, options }: Context): boolean {
   return writtenBytes(state) - state.storedBytes >= options.maxUnstoredBytes;
 }
 
 /** Schedules garbage collection of the registers without a value, unless it is already scheduled. */
-export function collectLater({ state, options, now }: Context): void {
+export function scheduleCollection({ state, options, now }: Context): void {
   if (state.timers.collect < Infinity) return;
   state.timers.collect = now + options.collectEveryMs * (1 + nextRandom(state.random));
 }
@@ -101,11 +101,11 @@ export function output({ turn }: Context, message: RegisterOutput): void {
   turn.outputs.push({ output: message, after: 0 });
 }
 
-const ANSWERS: Readonly<Partial<Record<ItemType, true>>> = { report: true, accepted: true, refused: true };
+const REPLY_TYPES: Readonly<Partial<Record<ItemType, true>>> = { report: true, accepted: true, refused: true };
 
 /** Whether items of this type are replies. A reply carries the receiver's ballot, and a request the sender's. */
-export function isAnswer(type: ItemType): boolean {
-  return ANSWERS[type] === true;
+export function isReply(type: ItemType): boolean {
+  return REPLY_TYPES[type] === true;
 }
 
 /** The estimated size of a message item or journal record, excluding `value` and `applied`. */
@@ -139,11 +139,11 @@ export function send<Type extends ItemType>(
   bytes = bytesOf(item),
 ): void {
   if (to === options.id) {
-    if (isAnswer(type)) state.ownAnswers.push({ after: state.writeCount, type, item });
-    else turn.ownQuestions.push({ type, item });
+    if (isReply(type)) state.ownAnswers.push({ after: state.writeCount, type, item });
+    else turn.loopbackRequests.push({ type, item });
     return;
   }
-  let bundle = turn.bundles.findLast((one) => one.to === to && one.type === type);
+  let bundle = turn.bundles.findLast((other) => other.to === to && other.type === type);
   if (
     bundle === undefined ||
     bundle.bytes + bytes > Math.min(options.maxMessageBytes, state.limits?.[to] ?? Infinity)
@@ -162,7 +162,7 @@ export function send<Type extends ItemType>(
 export function takeMessages({ state, turn }: Context): Outgoing<RegisterMessage>[] {
   const messages = turn.messages;
   for (const { to, type, items } of turn.bundles) {
-    const after = isAnswer(type) ? state.writeCount : state.reservedWrite;
+    const after = isReply(type) ? state.writeCount : state.reservedWrite;
     messages.push({ to, message: { type, items } as ItemsMessage, after });
   }
   return messages;

@@ -16,45 +16,45 @@ import { getOwn } from './value.js';
  */
 
 /** The maximum number of tombstones that one sweep proposes again. */
-const MAX_SPREAD = 1000;
+const MAX_REPROPOSALS = 1000;
 
 /** Asks all members to remove a tombstone, once every member has accepted it and no member still needs it. */
-export function collectWhenAllKnow(registers: Context, key: string, fastPath: FastPath): void {
+export function collectIfAllAccepted(context: Context, key: string, fastPath: FastPath): void {
   const { found, votes, mustStay } = fastPath;
-  const { state, options } = registers;
+  const { state, options } = context;
   if (found.value !== null || mustStay || !options.members.every((member) => votes[member] === true)) return;
   delete state.fastPaths[key];
-  for (const member of options.members) send(registers, member, 'collect', { key, ballot: found.accepted! });
+  for (const member of options.members) send(context, member, 'collect', { key, ballot: found.accepted! });
 }
 
 /** Removes the tombstone that was accepted in this ballot, unless a later proposal has replaced it. */
-export function handleCollect(registers: Context, _from: NodeId, { key, ballot }: OfRegister): void {
-  const register = getOwn(registers.state.registers, key);
-  if (register?.value === null && compareBallots(register.accepted, ballot) === 0) forget(registers, key);
+export function handleCollect(context: Context, _from: NodeId, { key, ballot }: OfRegister): void {
+  const register = getOwn(context.state.registers, key);
+  if (register?.value === null && compareBallots(register.accepted, ballot) === 0) removeRegister(context, key);
 }
 
-function forget(registers: Context, key: string): void {
-  const { accepted, promised } = registers.state.registers[key]!;
-  write(registers, { type: 'collected', key, accepted, floor: promised });
-  delete registers.state.fastPaths[key]; // the promises of the fast path are no longer valid
+function removeRegister(context: Context, key: string): void {
+  const { accepted, promised } = context.state.registers[key]!;
+  write(context, { type: 'collected', key, accepted, floor: promised });
+  delete context.state.fastPaths[key]; // the promises of the fast path are no longer valid
 }
 
 /**
  * Garbage-collects registers without a value. A register that holds only a promise is removed at once. A remaining
  * tombstone may not have reached every member, so it is proposed again.
  */
-export function sweep(registers: Context): void {
-  const { state, options, now } = registers;
+export function sweep(context: Context): void {
+  const { state, options, now } = context;
   const deadline = now + options.changeTimeoutMs;
-  let spread = 0;
+  let reproposed = 0;
   state.timers.collect = Infinity;
   for (const key of Object.keys(state.registers)) {
     const { accepted, value } = state.registers[key]!;
     if (value !== null) continue;
-    if (accepted === null) forget(registers, key);
-    else if (spread < MAX_SPREAD && getOwn(state.rounds, key) === undefined) {
-      submit(registers, key, { id: 0, kind: 'spread', name: '', argument: null, once: null, deadline });
-      spread++;
+    if (accepted === null) removeRegister(context, key);
+    else if (reproposed < MAX_REPROPOSALS && getOwn(state.rounds, key) === undefined) {
+      submit(context, key, { id: 0, kind: 'spread', name: '', argument: null, once: null, deadline });
+      reproposed++;
     }
   }
 }

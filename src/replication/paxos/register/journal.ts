@@ -1,8 +1,8 @@
 import { messagePackCodec } from '../../../base/codec/messagepack.js';
 import { MalformedError } from '../../../base/core/errors.js';
 import type { Journal, JournalRecord } from '../../../base/core/journal.js';
-import { blocksIn } from '../../../io/driver/blocks.js';
-import { notOwn } from '../../../io/driver/group.js';
+import { decodeBlocks } from '../../../io/driver/blocks.js';
+import { foreignJournalError } from '../../../io/driver/group.js';
 import type { MemberListCheck } from '../../../io/driver/member-list-check.js';
 import { recordChunks } from '../../../io/driver/record-checkpoints.js';
 import { replayGroup } from '../../../io/driver/replay-group.js';
@@ -20,17 +20,17 @@ const codec = messagePackCodec();
  * Adds the member list check only to reservation records: they are rare, but every journal and checkpoint contains a
  * reservation.
  */
-function encode(record: RegisterRecord, list?: MemberListCheck): Uint8Array {
-  return codec.encode(list !== undefined && record.type === 'reserved' ? list.mark(record) : record);
+function encode(record: RegisterRecord, memberCheck?: MemberListCheck): Uint8Array {
+  return codec.encode(memberCheck !== undefined && record.type === 'reserved' ? memberCheck.mark(record) : record);
 }
 
 /** Encodes records for the journal of a group. */
 export function encodeRecords(
   group: string,
   records: readonly RegisterRecord[],
-  list?: MemberListCheck,
+  memberCheck?: MemberListCheck,
 ): JournalRecord[] {
-  return records.map((record) => ({ group, index: 0, data: encode(record, list) }));
+  return records.map((record) => ({ group, index: 0, data: encode(record, memberCheck) }));
 }
 
 /**
@@ -38,11 +38,11 @@ export function encodeRecords(
  *
  * @throws MalformedError if the data is not a register record
  */
-export function decodeRecord(data: Uint8Array, list?: MemberListCheck): RegisterRecord {
+export function decodeRecord(data: Uint8Array, memberCheck?: MemberListCheck): RegisterRecord {
   const decoded = codec.decode(data);
   const record = parseRecord(decoded);
   if (record === undefined) throw new MalformedError('a journal record was not written by a RegisterNode');
-  list?.compare(decoded);
+  memberCheck?.compare(decoded);
   return record;
 }
 
@@ -56,15 +56,15 @@ export async function recoverRegisters(
   journal: Journal,
   group: string,
   options: RegisterOptions,
-  list?: MemberListCheck,
+  memberCheck?: MemberListCheck,
 ): Promise<RegisterState> {
   const state = initialRegisterState(options);
-  const replay = (data: Uint8Array): void => replayRegister(state, decodeRecord(data, list));
+  const replay = (data: Uint8Array): void => replayRegister(state, decodeRecord(data, memberCheck));
   const replayRecord = ({ data }: JournalRecord): void => replay(data);
   await replayGroup(journal, group, replayRecord, async (chunks) => {
-    for await (const data of blocksIn(chunks, 'a checkpoint of registers')) replay(data);
+    for await (const data of decodeBlocks(chunks, 'a checkpoint of registers')) replay(data);
   });
-  if (state.reserved !== null && state.reserved.proposer !== options.id) throw notOwn(options.id);
+  if (state.reserved !== null && state.reserved.proposer !== options.id) throw foreignJournalError(options.id);
   return state;
 }
 
@@ -72,10 +72,10 @@ export async function recoverRegisters(
  * Yields a fuzzy checkpoint: the state may change meanwhile, so each register is captured at the time of the call or
  * later. The journal keeps the records appended during the checkpoint. Replaying them never overwrites newer state.
  */
-export function checkpointOf(state: RegisterState, list?: MemberListCheck): AsyncGenerator<Uint8Array> {
-  return recordChunks(encodedRecords(state, list));
+export function checkpointOf(state: RegisterState, memberCheck?: MemberListCheck): AsyncGenerator<Uint8Array> {
+  return recordChunks(encodedRecords(state, memberCheck));
 }
 
-function* encodedRecords(state: RegisterState, list?: MemberListCheck): Generator<Uint8Array> {
-  for (const record of recordsOf(state)) yield encode(record, list);
+function* encodedRecords(state: RegisterState, memberCheck?: MemberListCheck): Generator<Uint8Array> {
+  for (const record of recordsOf(state)) yield encode(record, memberCheck);
 }

@@ -14,15 +14,15 @@ export class KeyOrder {
   }
 
   /** Yields the keys that sort after `after`. May include keys of registers that have been removed. */
-  *behind(after: string, now: number): Generator<string> {
+  *keysAfter(after: string, now: number): Generator<string> {
     this.#usedAt = now;
-    for (let place = this.#placeBehind(after); place < this.#keys.length; place++) yield this.#keys[place]!;
+    for (let index = this.#indexAfter(after); index < this.#keys.length; index++) yield this.#keys[index]!;
   }
 
   /** Inserts a key, unless it is already present. */
   add(key: string): void {
-    const place = this.#placeBehind(key);
-    if (this.#keys[place - 1] !== key) this.#keys.splice(place, 0, key);
+    const index = this.#indexAfter(key);
+    if (this.#keys[index - 1] !== key) this.#keys.splice(index, 0, key);
   }
 
   /** Whether the keys were last read more than `ms` milliseconds ago. */
@@ -30,7 +30,7 @@ export class KeyOrder {
     return now - this.#usedAt > ms;
   }
 
-  #placeBehind(key: string): number {
+  #indexAfter(key: string): number {
     return countWhile(this.#keys.length, (at) => this.#keys[at]! <= key);
   }
 }

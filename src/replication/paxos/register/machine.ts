@@ -1,7 +1,7 @@
 import { NOTHING, type Effects, type Input, type Machine } from '../../../base/core/machine.js';
-import { takeIn, type TurnRules } from '../../consensus/turn.js';
+import { dispatchInput, type TurnRules } from '../../consensus/turn.js';
 import type { RegisterCommand, RegisterOutput } from './commands.js';
-import { newTurn, noteStored, takeMessages, type Context } from './context.js';
+import { newTurn, handleStored, takeMessages, type Context } from './context.js';
 import type { RegisterMessage } from './messages.js';
 import { resolveRegisterOptions, type RegisterOptions } from './options.js';
 import { finishTurn, receive, runCommand, wake } from './rules.js';
@@ -10,7 +10,7 @@ import type { RegisterRecord, RegisterState } from './state.js';
 const RULES: TurnRules<Context, RegisterMessage, RegisterCommand> = {
   receive,
   runCommand,
-  stored: noteStored,
+  stored: handleStored,
   peerChanged: () => {}, // a timer resends unanswered requests anyway
   wake,
 };
@@ -31,7 +31,7 @@ export class RegisterMachine implements Machine<
   RegisterRecord,
   RegisterState
 > {
-  readonly #registers: Context;
+  readonly #context: Context;
   #stepped = false;
 
   /**
@@ -40,13 +40,13 @@ export class RegisterMachine implements Machine<
    * @throws InvalidOptionError naming the option, the value and what is allowed
    */
   constructor(options: RegisterOptions, state: RegisterState) {
-    this.#registers = { options: resolveRegisterOptions(options), state, turn: newTurn(), now: 0, order: null };
+    this.#context = { options: resolveRegisterOptions(options), state, turn: newTurn(), now: 0, order: null };
   }
 
   /** The next deadline. */
   get wakeAt(): number {
     let earliest = Infinity;
-    const { timers } = this.#registers.state;
+    const { timers } = this.#context.state;
     for (const name in timers) earliest = Math.min(earliest, timers[name]!);
     return earliest;
   }
@@ -54,23 +54,23 @@ export class RegisterMachine implements Machine<
   /** Processes one input. */
   step(input: Input<RegisterMessage, RegisterCommand>, now: number): void {
     this.#stepped = true;
-    takeIn(this.#registers, RULES, input, now);
+    dispatchInput(this.#context, RULES, input, now);
   }
 
   /** Returns the effects produced since the last call. */
   take(): Effects<RegisterMessage, RegisterOutput, RegisterRecord> {
     if (!this.#stepped) return NOTHING;
     this.#stepped = false;
-    const registers = this.#registers;
-    finishTurn(registers);
-    const messages = takeMessages(registers);
-    const { writes, outputs } = registers.turn;
-    registers.turn = newTurn();
+    const context = this.#context;
+    finishTurn(context);
+    const messages = takeMessages(context);
+    const { writes, outputs } = context.turn;
+    context.turn = newTurn();
     return writes.length + outputs.length + messages.length === 0 ? NOTHING : { writes, messages, outputs };
   }
 
   /** The live state: copy it before the next step, and do not change it. */
   state(): RegisterState {
-    return this.#registers.state;
+    return this.#context.state;
   }
 }

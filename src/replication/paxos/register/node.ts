@@ -6,7 +6,7 @@ import { systemSeed } from '../../../base/core/system.js';
 import type { Channel } from '../../../base/core/transport.js';
 import { ChannelDriver, type NodeStatus } from '../../../io/driver/channel-driver.js';
 import { Emitter, type NodeEmitter } from '../../../io/driver/emitter.js';
-import { fittedSize, maxPayloadBytes } from '../../../io/driver/group.js';
+import { resolveSizeOption, maxPayloadBytes } from '../../../io/driver/group.js';
 import { setAddresses } from '../../../io/driver/member-addresses.js';
 import { MemberListCheck } from '../../../io/driver/member-list-check.js';
 import type { Member } from '../../../io/driver/members.js';
@@ -86,7 +86,7 @@ function resolveRegisterNodeOptions(options: RegisterNodeOptions): ResolvedRegis
   const { transport, members } = node;
   const { callTimeoutMs } = options;
   if (callTimeoutMs !== undefined) checkNumber('callTimeoutMs', callTimeoutMs, { min: 1, max: MAX_MS, integer: false });
-  const usual = resolveRegisterOptions({
+  const base = resolveRegisterOptions({
     ...options,
     ...(callTimeoutMs !== undefined && { changeTimeoutMs: callTimeoutMs }),
     id: transport.id,
@@ -94,11 +94,11 @@ function resolveRegisterNodeOptions(options: RegisterNodeOptions): ResolvedRegis
     seed: options.seed ?? systemSeed(),
   });
   const channel = transport.channel(node.group);
-  const most = maxPayloadBytes(channel) - APPLIED_BYTES * (usual.minClients + members.length);
+  const maxBytes = maxPayloadBytes(channel) - APPLIED_BYTES * (base.minClients + members.length);
   const registers = {
-    ...usual,
-    maxValueBytes: fittedSize('maxValueBytes', options, usual, most),
-    maxMessageBytes: fittedSize('maxMessageBytes', options, usual, most),
+    ...base,
+    maxValueBytes: resolveSizeOption('maxValueBytes', options, base, maxBytes),
+    maxMessageBytes: resolveSizeOption('maxMessageBytes', options, base, maxBytes),
   };
   setAddresses(transport, members);
   const checkpointEveryBytes = options.checkpointEveryBytes ?? 16 * 1024 * 1024;
@@ -186,14 +186,18 @@ export class RegisterNode<Changes extends ChangeFunctions = ChangeFunctions>
     const resolved = resolveRegisterNodeOptions(options);
     const { journal, group, registers } = resolved;
     const checksums = checksumsOf(registers.members, registers.quorums);
-    const list = new MemberListCheck(
+    const memberCheck = new MemberListCheck(
       resolved,
       quorumsCheck(resolved, () => checksums),
     );
-    return new RegisterNode<Changes>(resolved, await recoverRegisters(journal, group, registers, list), list);
+    return new RegisterNode<Changes>(
+      resolved,
+      await recoverRegisters(journal, group, registers, memberCheck),
+      memberCheck,
+    );
   }
 
-  private constructor(options: ResolvedRegisterNodeOptions, state: RegisterState, list: MemberListCheck) {
+  private constructor(options: ResolvedRegisterNodeOptions, state: RegisterState, memberCheck: MemberListCheck) {
     super();
     this.#options = options;
     this.#state = state;
@@ -203,30 +207,30 @@ export class RegisterNode<Changes extends ChangeFunctions = ChangeFunctions>
       journal,
       group,
       everyBytes: checkpointEveryBytes,
-      chunks: () => checkpointOf(state, list),
+      chunks: () => checkpointOf(state, memberCheck),
       report: reporter(options, 'a checkpoint of the registers failed'),
     });
     this.#driver = new ChannelDriver({
       ...options,
       machine: new RegisterMachine(registers, state),
-      gate: list,
+      gate: memberCheck,
       parse: parseRegisterMessage,
       store: (writes) => {
-        const records = encodeRecords(group, writes, list);
+        const records = encodeRecords(group, writes, memberCheck);
         const stored = journal.append(records);
         checkpoints.appended(records);
         return stored;
       },
       deliver: (output) => this.#deliver(output),
-      peerChanged: () => this.#tellLimits(),
-      ended: (reason) => this.#ended(reason),
+      peerChanged: () => this.#submitLimits(),
+      ended: (reason) => this.#handleClosed(reason),
       failed: (error) => tellFailure(error, () => this.emit('failed', error), options.onError),
     });
-    this.#tellLimits();
+    this.#submitLimits();
   }
 
   /** Gives the machine the message size limit of each connected member, which may be lower than this node's limit. */
-  #tellLimits(): void {
+  #submitLimits(): void {
     const { channel, registers } = this.#options;
     for (const member of registers.members) {
       if (channel.maxBytesTo?.(member) === undefined) continue;
@@ -260,7 +264,7 @@ export class RegisterNode<Changes extends ChangeFunctions = ChangeFunctions>
         `the name of a function in changes: ${Object.keys(changes).join(', ')}`,
       );
     }
-    if (sizeOf(argument) === Infinity) throw new InvalidOptionError('argument', argument, PLAIN);
+    if (sizeOf(argument) === Infinity) throw new InvalidOptionError('argument', argument, PLAIN_DATA_RULE);
     const once = checkOnce(options?.once);
     const command = { type: 'change', key, name, argument: copyOf(argument), once } as const;
     return (await this.#call(command, options)) as ReturnType<Changes[Name]>;
@@ -324,10 +328,10 @@ export class RegisterNode<Changes extends ChangeFunctions = ChangeFunctions>
     await this.close();
   }
 
-  #call(command: Unnumbered<RegisterCommand & { readonly type: CallType }>, options?: CallOptions): Promise<unknown> {
+  #call(command: WithoutId<RegisterCommand & { readonly type: CallType }>, options?: CallOptions): Promise<unknown> {
     this.#driver.requireOpen();
     if (this.#stopping) throw new ClosedError('the node');
-    if (!isRegisterKey(command.key)) throw new InvalidOptionError('key', command.key, KEY);
+    if (!isRegisterKey(command.key)) throw new InvalidOptionError('key', command.key, KEY_RULE);
     const begin = (call: OpenCall<unknown>): void => {
       const id = ++this.#lastCall;
       this.#calls.add(id, { ...call, type: command.type });
@@ -338,21 +342,22 @@ export class RegisterNode<Changes extends ChangeFunctions = ChangeFunctions>
 
   #deliver(output: RegisterOutput): void {
     if (output.type === 'admitted') return tell(() => this.emit('admitted'));
-    const open = this.#calls.take(output.id);
-    if (output.type === 'done') open?.resolve(copyOf(output.value));
-    else open?.reject(callError(open.type, output, this.#options.registers, this.#state.limits));
+    const call = this.#calls.take(output.id);
+    if (output.type === 'done') call?.resolve(copyOf(output.value));
+    else call?.reject(callError(call.type, output, this.#options.registers, this.#state.limits));
   }
 
-  #ended(reason: Error): void {
+  #handleClosed(reason: Error): void {
     this.#calls.rejectAll(reason);
     this.#calls.close();
   }
 }
 
-type Unnumbered<Command> = Command extends { readonly id: number } ? Omit<Command, 'id'> : never;
+type WithoutId<Command> = Command extends { readonly id: number } ? Omit<Command, 'id'> : never;
 
-const PLAIN = 'plain data: null, booleans, finite numbers, well-formed strings, bytes, arrays and plain objects';
-const KEY = '1 to 256 well-formed characters, and not __proto__';
+const PLAIN_DATA_RULE =
+  'plain data: null, booleans, finite numbers, well-formed strings, bytes, arrays and plain objects';
+const KEY_RULE = '1 to 256 well-formed characters, and not __proto__';
 
 function checkOnce(once: Once | undefined): Once | null {
   if (once === undefined) return null;

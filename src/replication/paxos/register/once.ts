@@ -5,7 +5,7 @@ import type { ResolvedRegisterOptions } from './options.js';
 import { sizeOf } from './value.js';
 
 /** The prefix of client names in `applied`. Node ids have no spaces, so a client cannot collide with a proposer. */
-export const CLIENT = 'client ';
+export const CLIENT_PREFIX = 'client ';
 
 /** The most bytes of earlier results that a register keeps. Each change sends and stores them. */
 const MAX_REPLY_BYTES = 64 * 1024;
@@ -31,7 +31,7 @@ export class ClientTable {
   constructor({ value, applied, replies }: Content, limits: ResolvedRegisterOptions) {
     this.#limits = limits;
     for (const [name, number] of Object.entries(applied)) {
-      if (name.startsWith(CLIENT)) this.#sequences.set(name.slice(CLIENT.length), number);
+      if (name.startsWith(CLIENT_PREFIX)) this.#sequences.set(name.slice(CLIENT_PREFIX.length), number);
       else this.#proposers[name] = number;
     }
     // Nodes before 0.4 store no replies, and answer a retry with the current value. That value can only be the latest
@@ -69,22 +69,22 @@ export class ClientTable {
   contentWith(value: unknown, maxBytes: number): Content {
     const applied = { ...this.#proposers };
     if (this.#sequences.size === 0) return { value, applied };
-    let room = maxBytes - sizeOf(value) - sizeOf(applied);
+    let freeBytes = maxBytes - sizeOf(value) - sizeOf(applied);
     const clients: string[] = [];
     for (const client of this.#newest(this.#limits.maxClients)) {
-      room -= ENTRY_BYTES + client.length;
-      if (room < 0 && clients.length >= this.#limits.minClients) break;
+      freeBytes -= ENTRY_BYTES + client.length;
+      if (freeBytes < 0 && clients.length >= this.#limits.minClients) break;
       clients.push(client);
     }
-    const replies = this.#repliesTo(clients, value, room);
-    for (const client of clients.reverse()) applied[CLIENT + client] = this.#sequences.get(client)!;
+    const replies = this.#repliesTo(clients, value, freeBytes);
+    for (const client of clients.reverse()) applied[CLIENT_PREFIX + client] = this.#sequences.get(client)!;
     return { value, applied, replies };
   }
 
   #repliesTo(clients: readonly string[], current: unknown, maxBytes: number): NonNullable<Content['replies']> {
     const replies = [];
     let [valueBytes, otherBytes] = [0, 0];
-    for (const client of clients.filter((one) => this.#replies.has(one))) {
+    for (const client of clients.filter((name) => this.#replies.has(name))) {
       const value = this.#replies.get(client);
       valueBytes += value === current ? 0 : sizeOf(value);
       otherBytes += REPLY_BYTES + client.length;

@@ -106,15 +106,15 @@ export function resolveRegisterOptions(
     throw new InvalidOptionError('members', members.join(), `a list of at most ${MAX_MEMBERS} ids that includes ${id}`);
   }
   const { phase1, phase2 } = flexible(options.quorums ?? { phase1: all, phase2: all });
-  const stranger = [...phase1.members, ...phase2.members].find((one) => !members.includes(one));
-  if (stranger !== undefined) throw new InvalidOptionError('a member in quorums', stranger, 'one of the members');
+  const nonMember = [...phase1.members, ...phase2.members].find((member) => !members.includes(member));
+  if (nonMember !== undefined) throw new InvalidOptionError('a member in quorums', nonMember, 'one of the members');
   for (const [name, change] of checkRecord('changes', changes, 'an object of functions')) {
     if (typeof change !== 'function') throw new InvalidOptionError(`changes.${name}`, change, 'a function');
   }
-  const time = (name: NumericOption, standard: number): number =>
-    checkNumber(name, options[name] ?? standard, { min: 1, max: MAX_MS, integer: false });
-  const number = (name: NumericOption, standard: number, range: NumberRange = { min: 1 }): number =>
-    checkNumber(name, options[name] ?? standard, range);
+  const time = (name: NumericOption, fallback: number): number =>
+    checkNumber(name, options[name] ?? fallback, { min: 1, max: MAX_MS, integer: false });
+  const number = (name: NumericOption, fallback: number, range: NumberRange = { min: 1 }): number =>
+    checkNumber(name, options[name] ?? fallback, range);
   return {
     id,
     members,

@@ -3,14 +3,14 @@ import {
   parseFields,
   parseKind,
   parseList,
-  truth,
-  type Fields,
-  type Kinds,
+  bool,
+  type FieldParsers,
+  type ParsersByType,
   type Parse,
 } from '../../consensus/fields.js';
 import { parseBallot, parseBallotOrNone } from '../ballot.js';
 import type { Accepted, OfRegister, RegisterItems, RegisterMessage, Registers } from './messages.js';
-import { CLIENT } from './once.js';
+import { CLIENT_PREFIX } from './once.js';
 import type { RegisterRecord } from './state.js';
 import { sizeOf } from './value.js';
 
@@ -30,29 +30,30 @@ export function isRegisterKey(value: unknown): value is string {
   return value !== '__proto__' && sizeOf(value) < Infinity;
 }
 
-const key: Parse<string> = (given) => (isRegisterKey(given) ? given : undefined);
+const key: Parse<string> = (raw) => (isRegisterKey(raw) ? raw : undefined);
 /** Parses a paging cursor: the key after which to continue, or an empty string for the first page. */
-const place: Parse<string> = (given) => (given === '' ? given : key(given));
-const value: Parse<unknown> = (given) => (sizeOf(given) < Infinity ? given : undefined);
+const cursor: Parse<string> = (raw) => (raw === '' ? raw : key(raw));
+const value: Parse<unknown> = (raw) => (sizeOf(raw) < Infinity ? raw : undefined);
 
-function applied(given: unknown): Accepted['applied'] | undefined {
-  if (typeof given !== 'object' || given === null) return undefined;
-  const entries = Object.entries(given);
-  const isName = (name: string): boolean => isNodeId(name.startsWith(CLIENT) ? name.slice(CLIENT.length) : name);
+function applied(raw: unknown): Accepted['applied'] | undefined {
+  if (typeof raw !== 'object' || raw === null) return undefined;
+  const entries = Object.entries(raw);
+  const isName = (name: string): boolean =>
+    isNodeId(name.startsWith(CLIENT_PREFIX) ? name.slice(CLIENT_PREFIX.length) : name);
   const fits = ([name, last]: [string, unknown]): boolean => isName(name) && Number.isSafeInteger(last);
   return entries.length <= MAX_APPLIED && entries.every(fits) ? Object.fromEntries(entries) : undefined;
 }
 
-function reply(given: unknown): NonNullable<Accepted['replies']>[number] | undefined {
-  const { client, value: result } = Object(given) as Record<string, unknown>;
+function reply(raw: unknown): NonNullable<Accepted['replies']>[number] | undefined {
+  const { client, value: result } = Object(raw) as Record<string, unknown>;
   if (!isNodeId(client)) return undefined;
   if (result === undefined) return { client };
   return value(result) === undefined ? undefined : { client, value: result };
 }
 
 /** Adds the optional field `replies` to an item or record that holds a value. */
-function withReplies<Item extends object>(item: Item | undefined, given: unknown): Item | undefined {
-  const list = (Object(given) as Record<string, unknown>)['replies'];
+function withReplies<Item extends object>(item: Item | undefined, raw: unknown): Item | undefined {
+  const list = (Object(raw) as Record<string, unknown>)['replies'];
   if (item === undefined || !('applied' in item) || list === undefined) return item;
   const replies = parseList(list, reply);
   return replies !== undefined && replies.length <= MAX_APPLIED ? { ...item, replies } : undefined;
@@ -60,43 +61,49 @@ function withReplies<Item extends object>(item: Item | undefined, given: unknown
 
 // No spread syntax here: bundlers cannot tree-shake an object that uses it, so programs without registers would include
 // these objects and their parsers.
-const QUESTION: Fields<OfRegister> = { key, ballot: parseBallot };
-const PROPOSAL: Fields<RegisterItems['accept']> = { key, ballot: parseBallot, value, applied, next: parseBallotOrNone };
-const REPORT: Fields<RegisterItems['report']> = {
+const REQUEST: FieldParsers<OfRegister> = { key, ballot: parseBallot };
+const PROPOSAL: FieldParsers<RegisterItems['accept']> = {
+  key,
+  ballot: parseBallot,
+  value,
+  applied,
+  next: parseBallotOrNone,
+};
+const REPORT: FieldParsers<RegisterItems['report']> = {
   key,
   ballot: parseBallot,
   accepted: parseBallotOrNone,
   value,
   applied,
 };
-const ACCEPTANCE: Fields<RegisterItems['accepted']> = { key, ballot: parseBallot, undecided: truth };
-const REFUSAL: Fields<RegisterItems['refused']> = { key, ballot: parseBallot, promised: parseBallot };
-const REGISTER: Fields<Registers['registers'][number]> = { accepted: parseBallot, value, applied, key };
+const ACCEPTANCE: FieldParsers<RegisterItems['accepted']> = { key, ballot: parseBallot, undecided: bool };
+const REFUSAL: FieldParsers<RegisterItems['refused']> = { key, ballot: parseBallot, promised: parseBallot };
+const REGISTER: FieldParsers<Registers['registers'][number]> = { accepted: parseBallot, value, applied, key };
 
-function listOf<Item extends object>(fields: Fields<Item>): Parse<Item[]> {
-  return (given) => parseList(given, (item) => withReplies(parseFields(item, fields), item));
+function listOf<Item extends object>(fields: FieldParsers<Item>): Parse<Item[]> {
+  return (raw) => parseList(raw, (item) => withReplies(parseFields(item, fields), item));
 }
 
-const MESSAGES: Kinds<RegisterMessage> = {
-  read: { items: /* @__PURE__ */ listOf(QUESTION) },
-  prepare: { items: /* @__PURE__ */ listOf(QUESTION) },
+const MESSAGES: ParsersByType<RegisterMessage> = {
+  read: { items: /* @__PURE__ */ listOf(REQUEST) },
+  prepare: { items: /* @__PURE__ */ listOf(REQUEST) },
   accept: { items: /* @__PURE__ */ listOf(PROPOSAL) },
-  collect: { items: /* @__PURE__ */ listOf(QUESTION) },
+  collect: { items: /* @__PURE__ */ listOf(REQUEST) },
   report: { items: /* @__PURE__ */ listOf(REPORT) },
   accepted: { items: /* @__PURE__ */ listOf(ACCEPTANCE) },
   refused: { items: /* @__PURE__ */ listOf(REFUSAL) },
-  recover: { ballot: parseBallot, after: place },
+  recover: { ballot: parseBallot, after: cursor },
   registers: {
     ballot: parseBallot,
-    after: place,
+    after: cursor,
     refusedBy: parseBallotOrNone,
-    admitted: truth,
+    admitted: bool,
     registers: /* @__PURE__ */ listOf(REGISTER),
-    next: (given) => (given === null ? null : key(given)),
+    next: (raw) => (raw === null ? null : key(raw)),
   },
 };
 
-const RECORDS: Kinds<RegisterRecord> = {
+const RECORDS: ParsersByType<RegisterRecord> = {
   promised: { key, ballot: parseBallot },
   accepted: { key, accepted: parseBallotOrNone, value, applied, next: parseBallotOrNone },
   collected: { key, accepted: parseBallotOrNone, floor: parseBallot },
@@ -116,6 +123,6 @@ export function parseRegisterMessage(given: unknown): RegisterMessage | undefine
 }
 
 /** Parses a decoded journal value. Returns `undefined` if it is not a valid record. */
-export function parseRecord(given: unknown): RegisterRecord | undefined {
-  return withReplies(parseKind(given, RECORDS), given);
+export function parseRecord(raw: unknown): RegisterRecord | undefined {
+  return withReplies(parseKind(raw, RECORDS), raw);
 }

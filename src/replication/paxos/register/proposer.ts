@@ -3,26 +3,26 @@ import { tally } from '../../../base/quorum/decide.js';
 import { compareBallots } from '../ballot.js';
 import { applyChanges } from './changes.js';
 import { bytesOf, newBallot, send, type Context } from './context.js';
-import { collectWhenAllKnow } from './deletion.js';
+import { collectIfAllAccepted } from './deletion.js';
 import { contentOf, NOTHING_ACCEPTED, type Acceptance, type OfRegister, type Report } from './messages.js';
 import { fail, finish, retryTimer, type FastPath, type Question, type Round } from './round.js';
 import { promisedFor } from './state.js';
 import { getOwn } from './value.js';
 
 /** Starts the next round of a register, unless a round is in progress. */
-export function begin(registers: Context, key: string): void {
-  const { state } = registers;
+export function startRound(context: Context, key: string): void {
+  const { state } = context;
   const round = getOwn(state.rounds, key);
   if (!state.admitted || round === undefined || round.batch.length > 0) return;
   round.batch = round.queue;
   round.queue = [];
-  if (round.batch.every(({ kind }) => kind === 'read')) return askForAccepted(registers, key, round, 'read');
+  if (round.batch.every(({ kind }) => kind === 'read')) return queryAcceptors(context, key, round, 'read');
   const fastPath = getOwn(state.fastPaths, key);
   delete state.fastPaths[key];
-  if (fastPath === undefined || !isUsable(registers, key, fastPath)) return prepare(registers, key, round);
+  if (fastPath === undefined || !isUsable(context, key, fastPath)) return prepare(context, key, round);
   round.found = fastPath.found;
   round.holders = {};
-  propose(registers, key, round, { key, ballot: fastPath.ballot! });
+  propose(context, key, round, { key, ballot: fastPath.ballot! });
 }
 
 /** Whether phase 1 can be skipped: a quorum has promised the ballot, and this node has made no later promise. */
@@ -32,27 +32,27 @@ function isUsable({ state, options }: Context, key: string, { ballot, votes }: F
 }
 
 /** Phase 1: asks all acceptors for a promise and for their accepted value. */
-export function prepare(registers: Context, key: string, round: Round): void {
-  askForAccepted(registers, key, round, 'prepare');
+export function prepare(context: Context, key: string, round: Round): void {
+  queryAcceptors(context, key, round, 'prepare');
 }
 
-function askForAccepted(registers: Context, key: string, round: Round, type: 'read' | 'prepare'): void {
-  const ballot = newBallot(registers);
-  if (ballot === null) return fail(registers, key, round, 'exhausted');
+function queryAcceptors(context: Context, key: string, round: Round, type: 'read' | 'prepare'): void {
+  const ballot = newBallot(context);
+  if (ballot === null) return fail(context, key, round, 'exhausted');
   round.found = NOTHING_ACCEPTED;
   round.holders = {};
-  ask(registers, round, { type, item: { key, ballot } });
+  broadcast(context, round, { type, item: { key, ballot } });
 }
 
 /** Sends a new request to all members, and resets the votes. */
-function ask(registers: Context, round: Round, question: Question): void {
-  round.question = question;
+function broadcast(context: Context, round: Round, request: Question): void {
+  round.question = request;
   round.votes = {};
   round.isOld = false;
   round.mustStay = false;
-  if (round.refusals > 0) delete registers.state.timers[retryTimer(question.item.key)];
-  const bytes = bytesOf(question.item);
-  for (const member of registers.options.members) send(registers, member, question.type, question.item, bytes);
+  if (round.refusals > 0) delete context.state.timers[retryTimer(request.item.key)];
+  const bytes = bytesOf(request.item);
+  for (const member of context.options.members) send(context, member, request.type, request.item, bytes);
 }
 
 /** The round whose current request has this reply's ballot, if any. A reply counts only for its own ballot. */
@@ -62,20 +62,20 @@ export function roundOf({ state }: Context, { key, ballot }: OfRegister): Round 
 }
 
 /** Handles an acceptor's report of its accepted value: the reply to a read or prepare request. */
-export function handleReport(registers: Context, from: NodeId, report: Report): void {
+export function handleReport(context: Context, from: NodeId, report: Report): void {
   const { key, accepted } = report;
-  const round = roundOf(registers, report);
+  const round = roundOf(context, report);
   if (round === undefined || round.question!.type === 'accept') return;
   round.votes[from] = true;
   const order = compareBallots(accepted, round.found.accepted);
   if (order > 0) round.holders = {};
   if (order > 0 || (order === 0 && report.replies !== undefined)) round.found = { accepted, ...contentOf(report) };
   if (order >= 0) round.holders[from] = true;
-  if (tally(registers.options.quorums.phase1, round.votes) !== 'won') return;
-  if (round.question!.type === 'prepare') propose(registers, key, round, round.question!.item);
-  else if (isChosen(registers, round)) {
-    finish(registers, key, round, applyChanges(registers, round.found, round.batch).results);
-  } else prepare(registers, key, round);
+  if (tally(context.options.quorums.phase1, round.votes) !== 'won') return;
+  if (round.question!.type === 'prepare') propose(context, key, round, round.question!.item);
+  else if (isChosen(context, round)) {
+    finish(context, key, round, applyChanges(context, round.found, round.batch).results);
+  } else prepare(context, key, round);
 }
 
 /**
@@ -87,23 +87,23 @@ function isChosen({ options }: Context, { found, holders }: Round): boolean {
 }
 
 /** Phase 2: applies the batch to the value with the highest ballot, and proposes the result. */
-function propose(registers: Context, key: string, round: Round, { ballot }: OfRegister): void {
-  const { options } = registers;
+function propose(context: Context, key: string, round: Round, { ballot }: OfRegister): void {
+  const { options } = context;
   const { found, attempts, batch } = round;
   // An earlier attempt that seemed refused or lost may have taken effect. If so, do not apply the batch twice.
   const earlier = attempts.find((attempt) => attempt.round === found.applied[options.id]);
-  const changed = earlier ?? applyChanges(registers, found, batch);
+  const changed = earlier ?? applyChanges(context, found, batch);
   const { results } = changed;
   const isNew = earlier === undefined && (changed.value !== found.value || changed.applied !== found.applied);
-  if (!isNew && isChosen(registers, round) && !mustBeAccepted(round, earlier !== undefined)) {
-    return finish(registers, key, round, results);
+  if (!isNew && isChosen(context, round) && !needsPhase2(round, earlier !== undefined)) {
+    return finish(context, key, round, results);
   }
   round.results = results;
   if (isNew) round.attempts = [...attempts, { round: ballot.round, ...changed }];
   const content = contentOf(isNew ? changed : found);
   const applied = isNew ? { ...changed.applied, [options.id]: ballot.round } : found.applied;
-  const next = content.value === null ? null : newBallot(registers);
-  ask(registers, round, { type: 'accept', item: { key, ballot, ...content, applied, next } });
+  const next = content.value === null ? null : newBallot(context);
+  broadcast(context, round, { type: 'accept', item: { key, ballot, ...content, applied, next } });
 }
 
 /**
@@ -112,18 +112,18 @@ function propose(registers: Context, key: string, round: Round, { ballot }: OfRe
  * - an earlier attempt is not part of the value, and another proposer could still adopt that attempt unless a higher
  *   ballot is accepted.
  */
-function mustBeAccepted({ batch, attempts }: Round, isPart: boolean): boolean {
-  return batch.some(({ kind }) => kind === 'spread') || (attempts.length > 0 && !isPart);
+function needsPhase2({ batch, attempts }: Round, includesAttempt: boolean): boolean {
+  return batch.some(({ kind }) => kind === 'spread') || (attempts.length > 0 && !includesAttempt);
 }
 
 /**
  * Counts a phase 2 vote. The value is chosen once a quorum has voted. Later votes still count as promises of the next
  * ballot.
  */
-export function handleAccepted(registers: Context, from: NodeId, acceptance: Acceptance): void {
+export function handleAccepted(context: Context, from: NodeId, acceptance: Acceptance): void {
   const { key, ballot, undecided } = acceptance;
-  const { state, options } = registers;
-  const round = roundOf(registers, acceptance);
+  const { state, options } = context;
+  const round = roundOf(context, acceptance);
   if (round?.question?.type === 'accept') {
     round.votes[from] = true;
     round.mustStay ||= undecided;
@@ -135,11 +135,11 @@ export function handleAccepted(registers: Context, from: NodeId, acceptance: Acc
       votes: round.votes,
       mustStay: round.mustStay,
     };
-    finish(registers, key, round, round.results);
+    finish(context, key, round, round.results);
   }
   const fastPath = getOwn(state.fastPaths, key);
   if (fastPath === undefined || compareBallots(fastPath.found.accepted, ballot) !== 0) return;
   fastPath.votes[from] = true;
   fastPath.mustStay ||= undecided;
-  collectWhenAllKnow(registers, key, fastPath);
+  collectIfAllAccepted(context, key, fastPath);
 }

@@ -1,7 +1,7 @@
 import type { NodeId } from '../../../base/core/node-id.js';
 import { nextRandom } from '../../../base/core/random.js';
 import { compareBallots, type Ballot } from '../ballot.js';
-import { bytesOf, isBehind, newBallot, output, write, type Context } from './context.js';
+import { bytesOf, isDiskBehind, newBallot, output, write, type Context } from './context.js';
 import { KeyOrder } from './key-order.js';
 import { contentOf, NOTHING_ACCEPTED, type Accepted, type Recover, type Registers } from './messages.js';
 import { observe } from './state.js';
@@ -37,102 +37,102 @@ export interface Recovery {
 const SKIPPED_ROUNDS = 1_000_000;
 
 /** Starts or restarts recovery: picks a new ballot, and asks all other members for their first page of registers. */
-export function recover(registers: Context): void {
-  const { state, options } = registers;
+export function recover(context: Context): void {
+  const { state, options } = context;
   observe(state, { round: (state.highest?.round ?? 0) + SKIPPED_ROUNDS, proposer: options.id });
-  const ballot = newBallot(registers);
+  const ballot = newBallot(context);
   if (ballot === null) return;
   const others = options.members.filter((member) => member !== options.id);
   const waiting = Object.fromEntries(others.map((member) => [member, '']));
   state.recovery = { ballot, waiting, blank: state.recovery?.blank ?? [] };
-  if (others.length === 0) admit(registers, ballot);
-  else askOn(registers);
+  if (others.length === 0) admit(context, ballot);
+  else requestPages(context);
 }
 
 /** Requests the next page from each member that has not sent all its registers, and sets the timer to ask again. */
-export function askOn(registers: Context): void {
-  const { state } = registers;
-  for (const member of Object.keys(state.recovery!.waiting)) askOne(registers, member);
-  askLater(registers);
+export function requestPages(context: Context): void {
+  const { state } = context;
+  for (const member of Object.keys(state.recovery!.waiting)) requestPage(context, member);
+  scheduleRetry(context);
 }
 
-function askLater({ state, options, now }: Context): void {
+function scheduleRetry({ state, options, now }: Context): void {
   state.timers.recover = now + options.repeatMs * (1 + nextRandom(state.random));
 }
 
-function askOne({ state, turn }: Context, to: NodeId): void {
+function requestPage({ state, turn }: Context, to: NodeId): void {
   const { ballot, waiting } = state.recovery!;
   turn.messages.push({ to, message: { type: 'recover', ballot, after: waiting[to]! }, after: state.reservedWrite });
 }
 
 /** Fences off all ballots below the request's ballot, and replies with one page of accepted values. */
-export function handleRecover(registers: Context, from: NodeId, { ballot, after }: Recover): void {
-  const { state, turn } = registers;
+export function handleRecover(context: Context, from: NodeId, { ballot, after }: Recover): void {
+  const { state, turn } = context;
   const { admitted, highest } = state;
-  const isClosed = after !== '' || compareBallots(state.floor, ballot) === 0;
+  const isFenced = after !== '' || compareBallots(state.floor, ballot) === 0;
   const isHighest = compareBallots(ballot, highest) > 0;
   // A node that is not admitted never refuses: it has used ballots only for its own recovery.
-  const refusedBy = isClosed || isHighest || !admitted ? null : highest;
-  if (refusedBy === null && !isClosed) write(registers, { type: 'fence', ballot });
+  const refusedBy = isFenced || isHighest || !admitted ? null : highest;
+  if (refusedBy === null && !isFenced) write(context, { type: 'fence', ballot });
   observe(state, ballot);
-  const part = refusedBy === null ? partBehind(registers, from, after) : { registers: [], next: null };
-  const message: Registers = { type: 'registers', ballot, after, refusedBy, admitted, ...part };
+  const page = refusedBy === null ? pageAfter(context, from, after) : { registers: [], next: null };
+  const message: Registers = { type: 'registers', ballot, after, refusedBy, admitted, ...page };
   turn.messages.push({ to: from, message, after: state.writeCount });
 }
 
 /** The page that starts after the key `after`: as many registers as fit into one message. */
-function partBehind(registers: Context, to: NodeId, after: string): Pick<Registers, 'registers' | 'next'> {
-  const { state, options, now } = registers;
-  const order = (registers.order ??= new KeyOrder(Object.keys(state.registers), now));
-  const most = Math.min(options.maxMessageBytes, state.limits?.[to] ?? Infinity);
-  const part: (Accepted & { key: string })[] = [];
+function pageAfter(context: Context, to: NodeId, after: string): Pick<Registers, 'registers' | 'next'> {
+  const { state, options, now } = context;
+  const order = (context.order ??= new KeyOrder(Object.keys(state.registers), now));
+  const maxBytes = Math.min(options.maxMessageBytes, state.limits?.[to] ?? Infinity);
+  const page: (Accepted & { key: string })[] = [];
   let bytes = 0;
-  for (const key of order.behind(after, now)) {
+  for (const key of order.keysAfter(after, now)) {
     const register = getOwn(state.registers, key) ?? NOTHING_ACCEPTED;
     const { accepted } = register;
     if (accepted === null) continue;
     const item = { key, accepted, ...contentOf(register) };
     bytes += bytesOf(item);
-    if (bytes > most && part.length > 0) return { registers: part, next: part.at(-1)!.key };
-    part.push(item);
+    if (bytes > maxBytes && page.length > 0) return { registers: page, next: page.at(-1)!.key };
+    page.push(item);
   }
-  registers.order = null;
-  return { registers: part, next: null };
+  context.order = null;
+  return { registers: page, next: null };
 }
 
 /** Stores a page of another member's accepted values. Admits this node once all members have sent all pages. */
-export function handleRegisters(registers: Context, from: NodeId, message: Registers): void {
-  const { state, options } = registers;
+export function handleRegisters(context: Context, from: NodeId, message: Registers): void {
+  const { state, options } = context;
   const { recovery } = state;
   if (message.refusedBy !== null) observe(state, message.refusedBy);
   if (recovery === null || compareBallots(recovery.ballot, message.ballot) !== 0) return;
   if (recovery.waiting[from] !== message.after) return;
-  if (message.refusedBy !== null) return recover(registers);
+  if (message.refusedBy !== null) return recover(context);
   if (!message.admitted && !recovery.blank.includes(from)) {
     state.recovery = { ...recovery, blank: [...recovery.blank, from] };
-    return recover(registers);
+    return recover(context);
   }
   // All members together cannot hold more registers. The limit stops a faulty member from filling this node.
   if (state.registerCount + message.registers.length > options.members.length * options.maxRegisters) return;
-  if (isBehind(registers)) return; // the timer requests this page again
+  if (isDiskBehind(context)) return; // the timer requests this page again
   for (const register of message.registers) {
-    write(registers, { type: 'accepted', ...register, next: null });
+    write(context, { type: 'accepted', ...register, next: null });
   }
   if (message.next === null) delete recovery.waiting[from];
   else {
     recovery.waiting[from] = message.next;
-    askOne(registers, from);
+    requestPage(context, from);
   }
-  if (Object.keys(recovery.waiting).length === 0) admit(registers, recovery.ballot);
+  if (Object.keys(recovery.waiting).length === 0) admit(context, recovery.ballot);
 }
 
 /** Admits this node: fences off all lower ballots, and starts the operations that were queued during recovery. */
-function admit(registers: Context, ballot: Ballot): void {
-  const { state, turn } = registers;
-  write(registers, { type: 'fence', ballot });
-  write(registers, { type: 'admitted' });
+function admit(context: Context, ballot: Ballot): void {
+  const { state, turn } = context;
+  write(context, { type: 'fence', ballot });
+  write(context, { type: 'admitted' });
   state.recovery = null;
   state.timers.recover = Infinity;
-  output(registers, { type: 'admitted' });
+  output(context, { type: 'admitted' });
   turn.ready.push(...Object.keys(state.rounds));
 }

@@ -82,24 +82,24 @@ function newRound(): Round {
 }
 
 /** Reports the result of each change in a decided batch, and ends the round. */
-export function finish(registers: Context, key: string, round: Round, results: readonly Result[]): void {
+export function finish(context: Context, key: string, round: Round, results: readonly Result[]): void {
   round.batch.forEach(({ id }, i) => {
     const { value, failure, cause } = results[i]!;
     if (id === 0) return; // no caller is waiting
-    if (failure === null) output(registers, { type: 'done', id, value });
-    else if (failure === 'superseded') output(registers, { type: 'unknown', id, reason: failure });
-    else output(registers, { type: 'failed', id, reason: failure, cause });
+    if (failure === null) output(context, { type: 'done', id, value });
+    else if (failure === 'superseded') output(context, { type: 'unknown', id, reason: failure });
+    else output(context, { type: 'failed', id, reason: failure, cause });
   });
-  endRound(registers, key, round);
+  endRound(context, key, round);
 }
 
 /** The reasons for abandoning an undecided change. */
-type Surrender = 'timeout' | 'exhausted' | 'full';
+type AbandonReason = 'timeout' | 'exhausted' | 'full';
 
 /** Abandons every change in the batch, and ends the round. */
-export function fail(registers: Context, key: string, round: Round, reason: Surrender): void {
-  for (const change of round.batch) giveUp(registers, change, reason, isProposed(round));
-  endRound(registers, key, round);
+export function fail(context: Context, key: string, round: Round, reason: AbandonReason): void {
+  for (const change of round.batch) abandon(context, change, reason, isProposed(round));
+  endRound(context, key, round);
 }
 
 /** Whether an acceptor may have accepted the batch, or may still do so. */
@@ -111,11 +111,11 @@ export function isProposed({ attempts, question }: Round): boolean {
  * Reports to the caller that a change is abandoned. If the change was proposed, its outcome is unknown: another
  * proposer may adopt it at any time.
  */
-export function giveUp(registers: Context, change: Change, reason: Surrender, wasProposed: boolean): void {
+export function abandon(context: Context, change: Change, reason: AbandonReason, wasProposed: boolean): void {
   const { id } = change;
   if (id === 0) return;
   change.id = 0;
-  output(registers, wasProposed ? { type: 'unknown', id, reason } : { type: 'failed', id, reason, cause: null });
+  output(context, wasProposed ? { type: 'unknown', id, reason } : { type: 'failed', id, reason, cause: null });
 }
 
 /** Ends a round. Resets the state for the next round if changes are queued, and removes the state otherwise. */
@@ -137,8 +137,8 @@ export function endRound({ state, turn }: Context, key: string, round: Round): v
 
 /** The name of the timer that restarts a refused round. */
 export function retryTimer(key: string): string {
-  return `${RETRY}${key}`;
+  return `${RETRY_PREFIX}${key}`;
 }
 
 /** The prefix of the names of retry timers. */
-export const RETRY = 'retry ';
+export const RETRY_PREFIX = 'retry ';

@@ -1,17 +1,17 @@
 import type { NodeId } from '../../../base/core/node-id.js';
 import { handleAccept, handlePrepare, handleRead } from './acceptor.js';
 import type { RegisterCommand } from './commands.js';
-import { collectLater, isAnswer, output, type Context, type OwnItem } from './context.js';
+import { scheduleCollection, isReply, output, type Context, type LoopbackItem } from './context.js';
 import { handleCollect, sweep } from './deletion.js';
 import type { ItemType, RegisterItems, RegisterMessage } from './messages.js';
-import { begin, handleAccepted, handleReport } from './proposer.js';
-import { askOn, handleRecover, handleRegisters, recover } from './recovery.js';
-import { handleRefused, repeat, retry } from './repetition.js';
+import { startRound, handleAccepted, handleReport } from './proposer.js';
+import { requestPages, handleRecover, handleRegisters, recover } from './recovery.js';
+import { handleRefused, resendPending, retry } from './retries.js';
 import { submit } from './round.js';
 import type { OwnAnswer } from './state.js';
 
 type Handlers = {
-  readonly [Type in ItemType]: (registers: Context, from: NodeId, item: RegisterItems[Type]) => void;
+  readonly [Type in ItemType]: (context: Context, from: NodeId, item: RegisterItems[Type]) => void;
 };
 
 const HANDLERS: Handlers = {
@@ -25,71 +25,71 @@ const HANDLERS: Handlers = {
 };
 
 /** Handles a message. Ignores senders that are not members. */
-export function receive(registers: Context, from: NodeId, message: RegisterMessage): void {
-  const { members, id } = registers.options;
+export function receive(context: Context, from: NodeId, message: RegisterMessage): void {
+  const { members, id } = context.options;
   if (from === id || !members.includes(from)) return;
-  if (message.type === 'registers') return handleRegisters(registers, from, message);
+  if (message.type === 'registers') return handleRegisters(context, from, message);
   if (message.type === 'recover') {
-    if (message.ballot.proposer === from) handleRecover(registers, from, message);
+    if (message.ballot.proposer === from) handleRecover(context, from, message);
     return;
   }
-  if (!registers.state.admitted) return; // this node may have lost promises and votes
-  for (const item of message.items) handle(registers, from, message.type, item);
+  if (!context.state.admitted) return; // this node may have lost promises and votes
+  for (const item of message.items) handle(context, from, message.type, item);
 }
 
 /** Dispatches an item. A request must carry a ballot of its sender, and a reply a ballot of this node. */
-function handle(registers: Context, from: NodeId, type: ItemType, item: RegisterItems[ItemType]): void {
-  if (item.ballot.proposer !== (isAnswer(type) ? registers.options.id : from)) return;
-  const handler = HANDLERS[type] as (registers: Context, from: NodeId, item: RegisterItems[ItemType]) => void;
-  handler(registers, from, item);
+function handle(context: Context, from: NodeId, type: ItemType, item: RegisterItems[ItemType]): void {
+  if (item.ballot.proposer !== (isReply(type) ? context.options.id : from)) return;
+  const handler = HANDLERS[type] as (context: Context, from: NodeId, item: RegisterItems[ItemType]) => void;
+  handler(context, from, item);
 }
 
 /** Handles a command from the host. */
-export function runCommand(registers: Context, command: RegisterCommand): void {
-  const { state, options, now } = registers;
+export function runCommand(context: Context, command: RegisterCommand): void {
+  const { state, options, now } = context;
   if (command.type === 'limit') {
     (state.limits ??= {})[command.peer] = command.maxBytes;
     return;
   }
   const { type: kind, id, key } = command;
   if (state.pending >= options.maxPendingChanges) {
-    return output(registers, { type: 'failed', id, reason: 'overloaded', cause: null });
+    return output(context, { type: 'failed', id, reason: 'overloaded', cause: null });
   }
   const { name, argument, once } = kind === 'change' ? command : { name: '', argument: null, once: null };
-  submit(registers, key, { id, kind, name, argument, once, deadline: now + options.changeTimeoutMs });
+  submit(context, key, { id, kind, name, argument, once, deadline: now + options.changeTimeoutMs });
 }
 
 /** Runs the timers that are due. */
-export function wake(registers: Context): void {
-  const { state, now } = registers;
+export function wake(context: Context): void {
+  const { state, now } = context;
   const { timers } = state;
   if (timers.start <= now) {
     timers.start = Infinity;
-    if (!state.admitted) recover(registers);
-    collectLater(registers);
+    if (!state.admitted) recover(context);
+    scheduleCollection(context);
   }
-  if (timers.recover <= now) askOn(registers);
-  if (timers.collect <= now) sweep(registers);
-  if (timers.repeat <= now) repeat(registers);
-  retry(registers);
+  if (timers.recover <= now) requestPages(context);
+  if (timers.collect <= now) sweep(context);
+  if (timers.repeat <= now) resendPending(context);
+  retry(context);
 }
 
 /** Ends a turn: starts the ready rounds and delivers this node's items to itself, until no work is left. */
-export function finishTurn(registers: Context): void {
-  const { options, turn } = registers;
-  let items: readonly OwnItem[];
+export function finishTurn(context: Context): void {
+  const { options, turn } = context;
+  let items: readonly LoopbackItem[];
   do {
-    const { ready, ownQuestions } = turn;
+    const { ready, loopbackRequests: ownQuestions } = turn;
     turn.ready = [];
-    turn.ownQuestions = [];
-    for (const key of ready) begin(registers, key);
-    items = [...ownQuestions, ...takeOwnAnswers(registers)];
-    for (const { type, item } of items) handle(registers, options.id, type, item);
-  } while (items.length + turn.ready.length + turn.ownQuestions.length > 0);
+    turn.loopbackRequests = [];
+    for (const key of ready) startRound(context, key);
+    items = [...ownQuestions, ...takeLoopbackReplies(context)];
+    for (const { type, item } of items) handle(context, options.id, type, item);
+  } while (items.length + turn.ready.length + turn.loopbackRequests.length > 0);
 }
 
 /** Takes the local acceptor's replies to the local proposer. Like all replies, they wait for their writes. */
-function takeOwnAnswers({ state }: Context): OwnAnswer[] {
+function takeLoopbackReplies({ state }: Context): OwnAnswer[] {
   const { ownAnswers, stored } = state;
   if (ownAnswers.length === 0 || ownAnswers[0]!.after > stored) return [];
   const waiting = ownAnswers.findIndex(({ after }) => after > stored);

@@ -1,5 +1,5 @@
 import type { NodeId } from '../../../base/core/node-id.js';
-import { knownJournal, noteAnswer } from '../../consensus/admission.js';
+import { registerIdentity, recordIntroductionReply } from '../../consensus/admission.js';
 import { othersOf, output, sendDurably, write, type Paxos } from './context.js';
 import type { Inquiry, InquiryReply } from './messages.js';
 
@@ -16,26 +16,26 @@ import type { Inquiry, InquiryReply } from './messages.js';
 export function inquire(paxos: Paxos): void {
   const { state, options, now } = paxos;
   state.timers.inquiry = now + options.inquiryMs;
-  for (const other of othersOf(options)) inquireOf(paxos, other);
+  for (const other of othersOf(options)) sendInquiry(paxos, other);
 }
 
 /** Sends an inquiry to one member, unless the chosen value is already known. */
-export function inquireOf(paxos: Paxos, other: NodeId): void {
+export function sendInquiry(paxos: Paxos, other: NodeId): void {
   const { identity, chosen } = paxos.state;
   if (identity !== null && chosen === null) sendDurably(paxos, other, { type: 'inquiry', identity });
 }
 
 /** Records the sender's journal identity at first contact. Replies with the recorded identity once that is durable. */
-export function answerInquiry(paxos: Paxos, from: NodeId, { identity }: Inquiry): void {
-  const note = (): void => write(paxos, { type: 'introduced', member: from, identity });
-  const known = knownJournal(paxos.state, from, identity, note);
+export function handleInquiry(paxos: Paxos, from: NodeId, { identity }: Inquiry): void {
+  const persist = (): void => write(paxos, { type: 'introduced', member: from, identity });
+  const known = registerIdentity(paxos.state, from, identity, persist);
   sendDurably(paxos, from, { type: 'inquiryReply', identity, known });
 }
 
 /** Handles the reply to an inquiry. This node is denied if the sender has recorded a different journal for it. */
-export function noteIntroduction(paxos: Paxos, from: NodeId, reply: InquiryReply): void {
+export function handleInquiryReply(paxos: Paxos, from: NodeId, reply: InquiryReply): void {
   const { state } = paxos;
-  if (noteAnswer(state, from, reply) !== false) return;
+  if (recordIntroductionReply(state, from, reply) !== false) return;
   setAdmitted(paxos, false);
   state.attempt = null;
   state.timers.attempt = Infinity;

@@ -1,7 +1,7 @@
 import { addEffect } from '../../../base/core/machine.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import type { QuorumSystem } from '../../../base/quorum/system.js';
-import type { EffectsInTheMaking } from '../../consensus/turn.js';
+import type { PendingEffects } from '../../consensus/turn.js';
 import type { Ballot } from '../ballot.js';
 import type { Acceptor, Proposal } from './acceptor.js';
 import type { PaxosMessage, PaxosOutput, PaxosRecord } from './messages.js';
@@ -22,7 +22,7 @@ export interface PaxosRules {
 }
 
 /** The context of a step: the machine's options, rules, state and pending effects. */
-export interface Paxos extends EffectsInTheMaking<PaxosMessage, PaxosOutput, PaxosRecord> {
+export interface Paxos extends PendingEffects<PaxosMessage, PaxosOutput, PaxosRecord> {
   readonly options: ResolvedPaxosOptions;
   readonly rules: PaxosRules;
   readonly state: PaxosState;
@@ -47,7 +47,7 @@ export function sendDurably(paxos: Paxos, to: NodeId, message: PaxosMessage): vo
 }
 
 /** Sends a message to all other members at once. The message must not depend on a pending write. */
-export function tellOthers(paxos: Paxos, message: PaxosMessage): void {
+export function broadcast(paxos: Paxos, message: PaxosMessage): void {
   for (const to of othersOf(paxos.options)) paxos.messages = addEffect(paxos.messages, { to, message, after: 0 });
 }
 
@@ -57,6 +57,6 @@ export function othersOf({ id, members }: ResolvedPaxosOptions): NodeId[] {
 }
 
 /** Emits an output to the host without waiting for pending writes. */
-export function output(paxos: Paxos, told: PaxosOutput): void {
-  paxos.outputs = addEffect(paxos.outputs, { output: told, after: 0 });
+export function output(paxos: Paxos, value: PaxosOutput): void {
+  paxos.outputs = addEffect(paxos.outputs, { output: value, after: 0 });
 }

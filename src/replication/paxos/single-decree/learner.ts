@@ -7,7 +7,7 @@ import { compareBallots, type Ballot } from '../ballot.js';
 export type Acceptances = Record<NodeId, Ballot | null>;
 
 /** Records that an acceptor has accepted a ballot's proposal. A late reply for a lower ballot is ignored. */
-export function noteAccepted(acceptances: Acceptances, acceptor: NodeId, ballot: Ballot | null): void {
+export function recordAccepted(acceptances: Acceptances, acceptor: NodeId, ballot: Ballot | null): void {
   if (compareBallots(ballot, acceptances[acceptor] ?? null) >= 0) acceptances[acceptor] = ballot;
 }
 

@@ -2,12 +2,12 @@ import { NOTHING, type Effects, type Input, type Machine } from '../../../base/c
 import type { NodeId } from '../../../base/core/node-id.js';
 import { takeEffects } from '../../consensus/turn.js';
 import { accept } from './acceptor.js';
-import { inquireOf } from './admission.js';
+import { sendInquiry } from './admission.js';
 import type { Paxos, PaxosRules } from './context.js';
 import type { PaxosCommand, PaxosMessage, PaxosOutput, PaxosRecord } from './messages.js';
 import { resolveOptions, type PaxosOptions, type ResolvedPaxosOptions } from './options.js';
 import { valueToKeep } from './proposer.js';
-import { proceed, propose, receive } from './rules.js';
+import { finishStep, propose, receive } from './rules.js';
 import type { PaxosState } from './state.js';
 
 /**
@@ -41,9 +41,9 @@ export class PaxosMachine implements Machine<PaxosMessage, PaxosCommand, PaxosOu
     if (input.type === 'stored') paxos.state.storedCount = input.upTo;
     if (input.type === 'command') propose(paxos, input.command.value);
     const isMember = (id: NodeId): boolean => paxos.options.members.includes(id);
-    if (input.type === 'peer' && input.up && isMember(input.id)) inquireOf(paxos, input.id);
+    if (input.type === 'peer' && input.up && isMember(input.id)) sendInquiry(paxos, input.id);
     if (input.type === 'message' && isMember(input.from)) receive(paxos, input.from, input.message);
-    proceed(paxos);
+    finishStep(paxos);
   }
 
   /** Returns the effects produced since the last call. */

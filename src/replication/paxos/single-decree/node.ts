@@ -8,7 +8,7 @@ import type { Channel } from '../../../base/core/transport.js';
 import { onDeadline } from '../../../base/waiting/index.js';
 import { ChannelDriver, type NodeStatus } from '../../../io/driver/channel-driver.js';
 import { Emitter, type NodeEmitter } from '../../../io/driver/emitter.js';
-import { maxPayloadBytes, newIdentity, requireOwn } from '../../../io/driver/group.js';
+import { maxPayloadBytes, newIdentity, requireJournalOwner } from '../../../io/driver/group.js';
 import { setAddresses } from '../../../io/driver/member-addresses.js';
 import { MemberListCheck } from '../../../io/driver/member-list-check.js';
 import type { Member } from '../../../io/driver/members.js';
@@ -146,21 +146,21 @@ export class PaxosNode extends Emitter<PaxosNodeEvents> implements AsyncDisposab
     const { journal, group, paxos, newCluster } = resolved;
     const state = initialPaxosState(paxos);
     const checksums = checksumsOf(paxos.members, paxos.quorums);
-    const list = new MemberListCheck(
+    const memberCheck = new MemberListCheck(
       resolved,
       quorumsCheck(resolved, () => checksums),
     );
-    await replayGroup(journal, group, (record) => replayPaxos(state, decodeRecord(record, list)));
-    requireOwn(state.identity, paxos.id);
+    await replayGroup(journal, group, (record) => replayPaxos(state, decodeRecord(record, memberCheck)));
+    requireJournalOwner(state.identity, paxos.id);
     if (state.identity === null) {
       const record: PaxosRecord = { type: 'identity', identity: newIdentity(paxos.id), admitted: newCluster };
-      await journal.append([encodeRecord(group, list.mark(record))]);
+      await journal.append([encodeRecord(group, memberCheck.mark(record))]);
       replayPaxos(state, record);
     }
-    return new PaxosNode(resolved, state, list);
+    return new PaxosNode(resolved, state, memberCheck);
   }
 
-  private constructor(options: ResolvedNodeOptions, state: PaxosState, list: MemberListCheck) {
+  private constructor(options: ResolvedNodeOptions, state: PaxosState, memberCheck: MemberListCheck) {
     super();
     const { paxos, transport, journal, group, clock, callTimeoutMs, members } = options;
     this.#options = options;
@@ -171,11 +171,11 @@ export class PaxosNode extends Emitter<PaxosNodeEvents> implements AsyncDisposab
     this.#driver = new ChannelDriver({
       ...options,
       machine: createPaxos(paxos, state),
-      gate: list,
+      gate: memberCheck,
       parse: parsePaxosMessage,
       store: (writes) => journal.append(writes.map((record) => encodeRecord(group, record))),
       deliver: (output) => this.#deliver(output),
-      ended: (reason) => this.#ended(reason),
+      ended: (reason) => this.#handleClosed(reason),
       failed: (error) => tellFailure(error, () => this.emit('failed', error), options.onError),
     });
   }
@@ -194,10 +194,10 @@ export class PaxosNode extends Emitter<PaxosNodeEvents> implements AsyncDisposab
     checkCallOptions('propose', options, 'signal', this.#options);
     this.#checkCall();
     checkBytes('value', value);
-    const most = maxPayloadBytes(this.#options.channel);
-    if (value.length > most) throw tooLargeError(value.length, most);
+    const maxBytes = maxPayloadBytes(this.#options.channel);
+    if (value.length > maxBytes) throw tooLargeError(value.length, maxBytes);
     if (this.#chosen !== null) return this.#chosen;
-    if (this.#deniedBy !== null) throw this.#journalLost(this.#deniedBy, 'failed');
+    if (this.#deniedBy !== null) throw this.#journalLostError(this.#deniedBy, 'failed');
     const begin = (call: OpenCall<Uint8Array>): void => {
       this.#proposals.add(++this.#lastCall, call);
       this.#driver.command({ type: 'propose', value: copyBytes(value) });
@@ -248,12 +248,12 @@ export class PaxosNode extends Emitter<PaxosNodeEvents> implements AsyncDisposab
 
   async #stop(): Promise<void> {
     const { clock, callTimeoutMs } = this.#options;
-    const late = new AbortController();
-    const cancel = onDeadline(clock, callTimeoutMs, () => late.abort());
+    const deadline = new AbortController();
+    const cancel = onDeadline(clock, callTimeoutMs, () => deadline.abort());
     try {
-      if (this.#proposals.size > 0) await this.#awaitValue({ signal: late.signal });
+      if (this.#proposals.size > 0) await this.#awaitValue({ signal: deadline.signal });
     } catch (error) {
-      if (error !== late.signal.reason && error !== this.#driver.over) throw error;
+      if (error !== deadline.signal.reason && error !== this.#driver.over) throw error;
     } finally {
       cancel();
       await this.close();
@@ -282,7 +282,7 @@ export class PaxosNode extends Emitter<PaxosNodeEvents> implements AsyncDisposab
   }
 
   #deliver(output: PaxosOutput): void {
-    if (output.type === 'denied') return this.#denied(output.by);
+    if (output.type === 'denied') return this.#handleDenied(output.by);
     if (this.#chosen !== null) return; // the machine repeats the output for each late proposal
     const value = copyBytes(output.value);
     this.#chosen = value;
@@ -290,22 +290,22 @@ export class PaxosNode extends Emitter<PaxosNodeEvents> implements AsyncDisposab
     tell(() => this.emit('chosen', value));
   }
 
-  #denied(by: NodeId): void {
+  #handleDenied(by: NodeId): void {
     this.#deniedBy = by;
     const neverTried = this.#state.attempts === 0;
-    this.#proposals.rejectAll(this.#journalLost(by, neverTried ? 'failed' : 'unknown'));
+    this.#proposals.rejectAll(this.#journalLostError(by, neverTried ? 'failed' : 'unknown'));
     const report = reporter(this.#options, 'a Paxos node does not take part');
-    tell(() => this.emit('denied', by) || report(this.#journalLost(by, 'failed')));
+    tell(() => this.emit('denied', by) || report(this.#journalLostError(by, 'failed')));
   }
 
-  #journalLost(by: NodeId, outcome: Outcome): QuorateError {
-    const found = `${this.#options.paxos.id} has a new journal, but ${by} remembers a different journal for it`;
+  #journalLostError(by: NodeId, outcome: Outcome): QuorateError {
+    const detail = `${this.#options.paxos.id} has a new journal, but ${by} remembers a different journal for it`;
     const why = 'the old journal holds its promises, and without them the node must neither vote nor propose';
     const remedy = 'put that journal back, or propose on another node; this node still learns the chosen value';
-    return new QuorateError('journal-lost', `${found}: ${why}; ${remedy}`, { outcome });
+    return new QuorateError('journal-lost', `${detail}: ${why}; ${remedy}`, { outcome });
   }
 
-  #ended(reason: Error): void {
+  #handleClosed(reason: Error): void {
     this.#proposals.rejectAll(reason);
     this.#proposals.close();
     for (const call of this.#learners) call.reject(reason);
@@ -314,8 +314,8 @@ export class PaxosNode extends Emitter<PaxosNodeEvents> implements AsyncDisposab
 
 function tooLargeError(bytes: number, limit: number): QuorateError {
   const remedy = 'store it elsewhere, and propose its name or hash';
-  const room = `at most ${limit} fit into a message (maxFrameBytes of the transport over TCP, else maxMessageBytes)`;
-  return new QuorateError('too-large', `the value has ${bytes} bytes; ${room}: ${remedy}`);
+  const capacity = `at most ${limit} fit into a message (maxFrameBytes of the transport over TCP, else maxMessageBytes)`;
+  return new QuorateError('too-large', `the value has ${bytes} bytes; ${capacity}: ${remedy}`);
 }
 
 /** Further methods inherited from `Emitter`. */

@@ -58,9 +58,10 @@ export function resolveOptions(options: PaxosOptions): ResolvedPaxosOptions {
   };
 }
 
-function checkQuorums(given: FlexibleSystem, members: readonly NodeId[]): FlexibleSystem {
-  const quorums = flexible(given);
-  const strangers = [...quorums.phase1.members, ...quorums.phase2.members].filter((id) => !members.includes(id));
-  if (strangers.length > 0) throw new InvalidOptionError('quorums', strangers.join(), 'built only from ids in members');
+function checkQuorums(input: FlexibleSystem, members: readonly NodeId[]): FlexibleSystem {
+  const quorums = flexible(input);
+  const nonMembers = [...quorums.phase1.members, ...quorums.phase2.members].filter((id) => !members.includes(id));
+  if (nonMembers.length > 0)
+    throw new InvalidOptionError('quorums', nonMembers.join(), 'built only from ids in members');
   return quorums;
 }

@@ -2,17 +2,17 @@ import { messagePackCodec } from '../../../base/codec/messagepack.js';
 import { MalformedError } from '../../../base/core/errors.js';
 import type { JournalRecord } from '../../../base/core/journal.js';
 import type { MemberListCheck } from '../../../io/driver/member-list-check.js';
-import { bytes, identity, nodeId, parseKind, truth, type Kinds } from '../../consensus/fields.js';
+import { bytes, identity, nodeId, parseKind, bool, type ParsersByType } from '../../consensus/fields.js';
 import { parseBallot } from '../ballot.js';
 import type { PaxosRecord } from './messages.js';
 
 const codec = messagePackCodec();
 
-const KINDS: Kinds<PaxosRecord> = {
+const PARSERS: ParsersByType<PaxosRecord> = {
   promised: { ballot: parseBallot },
   accepted: { ballot: parseBallot, value: bytes },
   chosen: { value: bytes },
-  identity: { identity, admitted: truth },
+  identity: { identity, admitted: bool },
   introduced: { member: nodeId, identity },
 };
 
@@ -26,10 +26,10 @@ export function encodeRecord(group: string, record: PaxosRecord): JournalRecord 
  *
  * @throws MalformedError if the data is not a record of single-decree Paxos
  */
-export function decodeRecord({ group, data }: JournalRecord, list?: MemberListCheck): PaxosRecord {
+export function decodeRecord({ group, data }: JournalRecord, memberCheck?: MemberListCheck): PaxosRecord {
   const decoded = codec.decode(data);
-  const record = parseKind(decoded, KINDS);
+  const record = parseKind(decoded, PARSERS);
   if (record === undefined) throw new MalformedError(`group ${group} of the journal was not written by a PaxosNode`);
-  list?.compare(decoded);
+  memberCheck?.compare(decoded);
   return record;
 }

@@ -1,12 +1,12 @@
 import type { NodeId } from '../../../base/core/node-id.js';
 import { nextRandom } from '../../../base/core/random.js';
 import { isQuorum } from '../../../base/quorum/decide.js';
-import { doubled } from '../../../base/waiting/index.js';
+import { exponentialMs } from '../../../base/waiting/index.js';
 import { ballotAbove, compareBallots } from '../ballot.js';
 import { promise } from './acceptor.js';
-import { answerInquiry, inquire, isIntroduced, noteIntroduction, setAdmitted } from './admission.js';
-import { othersOf, output, sendDurably, tellOthers, write, type Paxos } from './context.js';
-import { isChosen, noteAccepted } from './learner.js';
+import { handleInquiry, inquire, isIntroduced, handleInquiryReply, setAdmitted } from './admission.js';
+import { othersOf, output, sendDurably, broadcast, write, type Paxos } from './context.js';
+import { isChosen, recordAccepted } from './learner.js';
 import type { Accept, Accepted, PaxosMessage, Prepare, PromiseReply, Refused } from './messages.js';
 
 /** The maximum number of times that the timeout of an attempt doubles. */
@@ -15,30 +15,30 @@ const MAX_DOUBLINGS = 6;
 /** Handles a message from a member. */
 export function receive(paxos: Paxos, from: NodeId, message: PaxosMessage): void {
   if (message.type === 'chosen') return learn(paxos, message.value);
-  if (paxos.state.chosen !== null) return tellChosen(paxos, from, message);
+  if (paxos.state.chosen !== null) return replyWithChosen(paxos, from, message);
   switch (message.type) {
     case 'prepare':
-      return answerPrepare(paxos, from, message);
+      return handlePrepare(paxos, from, message);
     case 'promise':
-      return countPromise(paxos, from, message);
+      return handlePromise(paxos, from, message);
     case 'accept':
-      return answerAccept(paxos, from, message);
+      return handleAccept(paxos, from, message);
     case 'accepted':
-      return countAccepted(paxos, from, message);
+      return handleAccepted(paxos, from, message);
     case 'refused':
       return backOff(paxos, message);
     case 'inquiry':
-      return answerInquiry(paxos, from, message);
+      return handleInquiry(paxos, from, message);
     case 'inquiryReply':
-      return noteIntroduction(paxos, from, message);
+      return handleInquiryReply(paxos, from, message);
   }
 }
 
 /** Once the chosen value is known, answers every request with that value. */
-function tellChosen(paxos: Paxos, to: NodeId, { type }: PaxosMessage): void {
+function replyWithChosen(paxos: Paxos, to: NodeId, { type }: PaxosMessage): void {
   const { chosen } = paxos.state;
-  const asks = type === 'prepare' || type === 'accept' || type === 'inquiry';
-  if (asks) sendDurably(paxos, to, { type: 'chosen', value: chosen! });
+  const isRequest = type === 'prepare' || type === 'accept' || type === 'inquiry';
+  if (isRequest) sendDurably(paxos, to, { type: 'chosen', value: chosen! });
 }
 
 /** Handles a proposal from the host. If the host proposes several values, only the first is used. */
@@ -49,7 +49,7 @@ export function propose(paxos: Paxos, value: Uint8Array): void {
 }
 
 /** Runs at the end of each step: delivers this node's messages to itself, and starts a due inquiry or attempt. */
-export function proceed(paxos: Paxos): void {
+export function finishStep(paxos: Paxos): void {
   const { state, options, now } = paxos;
   while (state.toSelf.length > 0 && state.toSelf[0]!.after <= state.storedCount) {
     receive(paxos, options.id, state.toSelf.shift()!.message);
@@ -59,12 +59,12 @@ export function proceed(paxos: Paxos): void {
     return;
   }
   if (now >= state.timers.inquiry) {
-    finishWhatWasBegun(paxos);
+    reproposeAccepted(paxos);
     inquire(paxos);
   }
   if (!state.admitted && isIntroduced(paxos)) setAdmitted(paxos, true);
   if (!state.admitted || state.wanted === null) return;
-  if (state.attempt === null || now >= state.timers.attempt) attempt(paxos);
+  if (state.attempt === null || now >= state.timers.attempt) startAttempt(paxos);
 }
 
 /**
@@ -72,7 +72,7 @@ export function proceed(paxos: Paxos): void {
  * crashed, and the value may be chosen although no node knows that. To find out, a learner "can have a proposer issue a
  * proposal" (section 2.3). A node that has just started sends an inquiry first.
  */
-function finishWhatWasBegun({ state }: Paxos): void {
+function reproposeAccepted({ state }: Paxos): void {
   const { acceptor, timers } = state;
   if (acceptor.accepted !== null && timers.inquiry !== -Infinity) state.wanted ??= acceptor.accepted.value;
 }
@@ -81,18 +81,18 @@ function finishWhatWasBegun({ state }: Paxos): void {
  * Phase 1 (a): picks a ballot above all known ballots, and sends a prepare request to all acceptors. This node promises
  * first, and the requests wait until that promise is durable, so the node never reuses a ballot after a restart.
  */
-function attempt(paxos: Paxos): void {
+function startAttempt(paxos: Paxos): void {
   const { state, options, rules, now } = paxos;
-  const diskHangs = state.toSelf.length > 0; // add no writes while the disk is stalled
-  if (!diskHangs) state.attempts++;
-  state.timers.attempt = now + longestAttempt(paxos);
-  if (diskHangs) return;
+  const isDiskStalled = state.toSelf.length > 0; // add no writes while the disk is stalled
+  if (!isDiskStalled) state.attempts++;
+  state.timers.attempt = now + attemptTimeoutMs(paxos);
+  if (isDiskStalled) return;
   const { promised, accepted } = state.acceptor;
-  if (rules.hasFastRound && promised === null && accepted === null) return attemptFast(paxos);
+  if (rules.hasFastRound && promised === null && accepted === null) return startFastRound(paxos);
   const ballot = ballotAbove(options.id, promised, state.attempt?.outbid ?? null);
   if (ballot === null) return;
   state.attempt = { ballot, promises: {}, value: null, outbid: null };
-  answerPrepare(paxos, options.id, { type: 'prepare', ballot });
+  handlePrepare(paxos, options.id, { type: 'prepare', ballot });
   for (const other of othersOf(options)) sendDurably(paxos, other, { type: 'prepare', ballot });
 }
 
@@ -100,20 +100,20 @@ function attempt(paxos: Paxos): void {
  * Starts the fast round, which needs no phase 1. The requests wait until this node's own vote is durable, so the node
  * never proposes a second value in the fast round.
  */
-function attemptFast(paxos: Paxos): void {
+function startFastRound(paxos: Paxos): void {
   const { state, options } = paxos;
   const value = state.wanted!;
   state.attempt = { ballot: null, promises: {}, value, outbid: null };
-  answerAccept(paxos, options.id, { type: 'accept', ballot: null, value });
+  handleAccept(paxos, options.id, { type: 'accept', ballot: null, value });
   for (const other of othersOf(options)) sendDurably(paxos, other, { type: 'accept', ballot: null, value });
 }
 
-function longestAttempt({ state, options }: Paxos): number {
-  return doubled(options.attemptMs, Math.min(state.attempts - 1, MAX_DOUBLINGS));
+function attemptTimeoutMs({ state, options }: Paxos): number {
+  return exponentialMs(options.attemptMs, Math.min(state.attempts - 1, MAX_DOUBLINGS));
 }
 
 /** Phase 1 (b). */
-function answerPrepare(paxos: Paxos, from: NodeId, { ballot }: Prepare): void {
+function handlePrepare(paxos: Paxos, from: NodeId, { ballot }: Prepare): void {
   const { state } = paxos;
   if (!state.admitted) return;
   const promised = promise(state.acceptor, ballot);
@@ -127,7 +127,7 @@ function answerPrepare(paxos: Paxos, from: NodeId, { ballot }: Prepare): void {
  * Phase 2 (a): once a quorum has promised the current ballot, proposes the value that may already be chosen, or else
  * this node's own value.
  */
-function countPromise(paxos: Paxos, from: NodeId, promised: PromiseReply): void {
+function handlePromise(paxos: Paxos, from: NodeId, promised: PromiseReply): void {
   const { state, options, rules } = paxos;
   const { attempt } = state;
   if (attempt === null || attempt.value !== null || compareBallots(promised.ballot, attempt.ballot) !== 0) return;
@@ -136,12 +136,12 @@ function countPromise(paxos: Paxos, from: NodeId, promised: PromiseReply): void 
   const value = rules.valueToKeep(attempt.promises) ?? state.wanted!;
   attempt.value = value;
   const proposal: Accept = { type: 'accept', ballot: attempt.ballot, value };
-  tellOthers(paxos, proposal);
-  answerAccept(paxos, options.id, proposal);
+  broadcast(paxos, proposal);
+  handleAccept(paxos, options.id, proposal);
 }
 
 /** Phase 2 (b). */
-function answerAccept(paxos: Paxos, from: NodeId, { ballot, value }: Accept): void {
+function handleAccept(paxos: Paxos, from: NodeId, { ballot, value }: Accept): void {
   const { state, options, rules, now } = paxos;
   if (!state.admitted) return;
   const before = state.acceptor.accepted;
@@ -158,13 +158,13 @@ function answerAccept(paxos: Paxos, from: NodeId, { ballot, value }: Accept): vo
  * Counts a vote, and announces the value once it is chosen. The proposer is the distinguished learner of its own
  * ballots (section 2.3).
  */
-function countAccepted(paxos: Paxos, from: NodeId, { ballot }: Accepted): void {
+function handleAccepted(paxos: Paxos, from: NodeId, { ballot }: Accepted): void {
   const { state, rules } = paxos;
   const { attempt, acceptances } = state;
-  noteAccepted(acceptances, from, ballot);
+  recordAccepted(acceptances, from, ballot);
   if (attempt === null || attempt.value === null) return;
   if (!isChosen(acceptances, attempt.ballot, rules.acceptors(attempt.ballot))) return;
-  tellOthers(paxos, { type: 'chosen', value: attempt.value });
+  broadcast(paxos, { type: 'chosen', value: attempt.value });
   learn(paxos, attempt.value);
 }
 
@@ -181,7 +181,7 @@ function backOff(paxos: Paxos, { ballot, promised }: Refused): void {
   const { attempt, timers } = state;
   if (attempt === null || compareBallots(ballot, attempt.ballot) !== 0) return;
   if (compareBallots(promised, attempt.outbid) > 0) attempt.outbid = promised;
-  timers.attempt = Math.min(timers.attempt, now + nextRandom(state.random) * longestAttempt(paxos));
+  timers.attempt = Math.min(timers.attempt, now + nextRandom(state.random) * attemptTimeoutMs(paxos));
 }
 
 /** Records the chosen value. From now on the node only answers requests with that value. */

@@ -3,12 +3,12 @@ import type { CommittedCommand } from '../../log/state-machine.js';
 import { commandsIn, isBatch } from '../batch.js';
 import type { Answer, CallResult } from '../call-result.js';
 import { readCall, type StateCall } from '../command.js';
-import type { Contents } from '../contents.js';
+import type { StateContents } from '../contents.js';
 import type { MachineParts } from '../machine.js';
 import { ANNOUNCEMENT, BATCHES, UPDATES } from '../programs.js';
 import type { Warn } from '../store.js';
-import { CheckedRuns } from './checked-runs.js';
-import { Effects } from './comparison.js';
+import { DeterminismCheck } from './determinism-check.js';
+import { CommandEffects } from './comparison.js';
 import { withLogPlatform } from './log-platform.js';
 import { Stamps } from './stamp.js';
 
@@ -17,19 +17,19 @@ import { Stamps } from './stamp.js';
  * switch to updates. So do states with custom collections, such as the embedded store.
  */
 export class CallLog {
-  readonly effects = new Effects();
+  readonly effects = new CommandEffects();
   /** Whether a command has run here, which a restart without a newer snapshot would run again. */
   hasRun = false;
   readonly #parts: MachineParts;
   readonly #version: number;
   readonly #stamps = new Stamps();
-  readonly #checks: CheckedRuns | undefined;
-  #isOver = false;
+  readonly #checks: DeterminismCheck | undefined;
+  #hasSwitched = false;
 
   constructor(parts: MachineParts, version: number, warn: Warn | undefined) {
     this.#parts = parts;
     this.#version = version;
-    this.#checks = warn && new CheckedRuns(warn, this.effects);
+    this.#checks = warn && new DeterminismCheck(warn, this.effects);
   }
 
   /**
@@ -40,21 +40,21 @@ export class CallLog {
   apply(entries: readonly CommittedCommand[], answers: Answer[]): boolean {
     const contents = this.#parts.contents();
     const { changes, context } = contents.store;
-    this.#isOver = false;
+    this.#hasSwitched = false;
     changes.sharesBytes = true;
     try {
       withLogPlatform(context, () => {
-        while (answers.length < entries.length && !this.#isOver)
+        while (answers.length < entries.length && !this.#hasSwitched)
           answers.push(this.#applyEntry(contents, entries[answers.length]!));
       });
     } finally {
       changes.sharesBytes = false;
     }
-    return this.#isOver;
+    return this.#hasSwitched;
   }
 
   /** Until batching is enabled in the log, a batch is treated as one unreadable command. */
-  #applyEntry(contents: Contents, entry: CommittedCommand): Answer {
+  #applyEntry(contents: StateContents, entry: CommittedCommand): Answer {
     if (contents.programs.batches !== true) return this.#applyCommands([entry])[0]!;
     // A command's number is its log index, or the next free number if batches have used that index.
     const numbered = (data: Uint8Array): CommittedCommand => ({
@@ -81,11 +81,11 @@ export class CallLog {
     const refusal = programs.refusalOf(call.name);
     if (refusal !== null) return { error: refusal };
     if (call.name === BATCHES) return void programs.beginBatches();
-    if (call.name === UPDATES) return void (this.#isOver = true);
+    if (call.name === UPDATES) return void (this.#hasSwitched = true);
     return this.#runCommand(contents, call, index);
   };
 
-  #runCommand({ store, time }: Contents, call: StateCall, index: number): CallResult {
+  #runCommand({ store, time }: StateContents, call: StateCall, index: number): CallResult {
     // Stop this member: continuing with a different program would make its state diverge.
     if (!store.hasCommand(call.name)) {
       const remedy = 'install the program that the other members have';

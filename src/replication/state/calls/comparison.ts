@@ -7,26 +7,26 @@ import type { MemberProblem } from '../../log/problems.js';
 import { every } from '../every.js';
 
 /** The effect of a command on one member: its log index, its name, and a checksum of its result and changes. */
-export type Effect = readonly [index: number, name: string, checksum: number];
+export type CommandEffect = readonly [index: number, name: string, checksum: number];
 
 /** How many effects are kept. Members compare them within seconds. */
-const MOST_EFFECTS = 1000;
+const MAX_EFFECTS = 1000;
 
 /** The effects of recent commands on this member, for comparison with other members. */
-export class Effects {
-  readonly #effects = new Map<number, Effect>();
+export class CommandEffects {
+  readonly #effects = new Map<number, CommandEffect>();
 
   /** The index of the last recorded command; 0 for none. */
   lastIndex = 0;
 
-  note(index: number, name: string, effect: Uint8Array): void {
+  record(index: number, name: string, effect: Uint8Array): void {
     this.#effects.set(index, [index, name, crc32(effect)]);
     this.lastIndex = index;
-    evictOldest(this.#effects, MOST_EFFECTS);
+    evictOldest(this.#effects, MAX_EFFECTS);
   }
 
   /** All recorded effects as plain data, to send to other members. */
-  get all(): Effect[] {
+  get all(): CommandEffect[] {
     return [...this.#effects.values()];
   }
 
@@ -38,7 +38,7 @@ export class Effects {
    */
   firstDifferingFrom(others: unknown): string | undefined {
     if (!Array.isArray(others)) return undefined;
-    const first = (others as readonly Effect[]).find(([index, name, checksum]) => {
+    const first = (others as readonly CommandEffect[]).find(([index, name, checksum]) => {
       const own = this.#effects.get(index);
       return own !== undefined && own[1] === name && own[2] !== checksum;
     });
@@ -47,8 +47,8 @@ export class Effects {
 }
 
 /** Options of an {@link EffectComparison}. */
-export interface ComparisonOptions {
-  readonly effects: Effects;
+export interface EffectComparisonOptions {
+  readonly effects: CommandEffects;
   readonly clock: Clock;
   readonly warn: (warning: QuorateError) => void;
   /** The other members. */
@@ -58,27 +58,27 @@ export interface ComparisonOptions {
 }
 
 /** How often members compare, in milliseconds, while commands are checked. */
-const EVERY_MS = 2000;
+const COMPARE_EVERY_MS = 2000;
 
 /**
  * Compares the effects of commands across members. Finds commands that depend on process-local data, such as the order
  * of a map outside the state. Used only in development, for logs of calls.
  */
-export class Comparison {
-  readonly #options: ComparisonOptions;
+export class EffectComparison {
+  readonly #options: EffectComparisonOptions;
   /** The first difference with each member. */
-  readonly #told = new Map<NodeId, MemberProblem>();
+  readonly #problems = new Map<NodeId, MemberProblem>();
   #comparedTo = 0;
   readonly close: Cancel;
 
-  constructor(options: ComparisonOptions) {
+  constructor(options: EffectComparisonOptions) {
     this.#options = options;
-    this.close = every(options.clock, EVERY_MS, () => this.#compare());
+    this.close = every(options.clock, COMPARE_EVERY_MS, () => this.#compare());
   }
 
   /** The differences found since this member started. */
   get problems(): MemberProblem[] {
-    return [...this.#told.values()];
+    return [...this.#problems.values()];
   }
 
   async #compare(): Promise<void> {
@@ -88,16 +88,16 @@ export class Comparison {
     for (const member of others()) {
       const theirs = await effectsOf(member).catch(() => null); // the member may be down, or not in development mode
       const name = effects.firstDifferingFrom(theirs);
-      if (name !== undefined) this.#tell(name, member);
+      if (name !== undefined) this.#report(name, member);
     }
   }
 
-  #tell(name: string, member: NodeId): void {
-    if (this.#told.has(member)) return;
+  #report(name: string, member: NodeId): void {
+    if (this.#problems.has(member)) return;
     const message = `${name} had a different effect on member ${member}, so the members differ now`;
     const remedy =
       'run the same program everywhere, and make commands depend only on the state, their arguments and their context';
-    this.#told.set(member, { member, reason: 'state-differs', message, remedy });
+    this.#problems.set(member, { member, reason: 'state-differs', message, remedy });
     this.#options.warn(new QuorateError('not-deterministic', `${message}; ${remedy}`));
   }
 }

@@ -2,10 +2,10 @@ import type { StateContext } from '../context.js';
 
 /** The context of the running command. Only read while the globals are replaced. */
 let current: StateContext | null = null;
-let used: string | null = null;
+let usedGlobal: string | null = null;
 
 function use(name: string): StateContext {
-  used = name;
+  usedGlobal = name;
   return current!;
 }
 
@@ -27,22 +27,22 @@ const LogDate = /* @__PURE__ */ new Proxy(Date, {
  * Compatibility: stored logs of calls replay correctly only with this. Replace no further global.
  */
 export function withLogPlatform<Result>(context: StateContext, run: () => Result): Result {
-  const { Date: date } = globalThis;
-  const { random: chance } = Math;
+  const { Date: realDate } = globalThis;
+  const { random: realRandom } = Math;
   current = context;
   globalThis.Date = LogDate;
   Math.random = random;
   try {
     return run();
   } finally {
-    globalThis.Date = date;
-    Math.random = chance;
+    globalThis.Date = realDate;
+    Math.random = realRandom;
   }
 }
 
 /** Returns the replaced global that commands used last, and resets it; `null` if none was used. */
-export function takeUsed(): string | null {
-  const name = used;
-  used = null;
+export function takeUsedGlobal(): string | null {
+  const name = usedGlobal;
+  usedGlobal = null;
   return name;
 }

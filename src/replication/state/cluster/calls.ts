@@ -5,7 +5,7 @@ import { checkOptions } from '../../../base/core/options.js';
 import { checkSignal, retryTemporary } from '../../../base/waiting/index.js';
 import { checkCallOptions, type CallOptions } from '../../../io/requests/call-options.js';
 import type { ChangeMembersOptions, MembershipRequest } from '../../log/replicated-log.js';
-import { isWorthRepeating } from '../../sessions/attempts.js';
+import { isWorthRepeating } from '../../sessions/retrying-call.js';
 import type { LeaderRoute } from '../../sessions/leader-route.js';
 import type { ClusterRequest } from './service.js';
 import type { ClusterStatus } from './status.js';
@@ -46,9 +46,9 @@ export interface OperatorRoute {
 }
 
 /** How long the leader may work on one request, in milliseconds: a new member may have gigabytes to fetch. */
-const WORK_MS = 3_600_000;
+const REQUEST_TIMEOUT_MS = 3_600_000;
 
-const BACK_OFF = { backoffMs: 20, maxBackoffMs: 500 };
+const BACKOFF = { backoffMs: 20, maxBackoffMs: 500 };
 
 /** Creates the administrative calls on a route. */
 export function clusterCalls(operator: OperatorRoute): ClusterCalls {
@@ -89,17 +89,17 @@ export async function askLeader(
   checkSignal(signal)?.throwIfAborted();
   const isChange = request.$cluster === 'change' || request.$cluster === 'transfer';
   const ask = (): Promise<unknown> =>
-    route.ask(request, signal, request.$cluster === 'status' ? undefined : WORK_MS, true);
+    route.ask(request, signal, request.$cluster === 'status' ? undefined : REQUEST_TIMEOUT_MS, true);
   const deadline = clock.now() + callTimeoutMs;
   let mayBeDone = false;
   const mayRetry = (error: unknown): boolean => {
     mayBeDone ||= isChange && isQuorateError(error) && error.outcome === 'unknown';
-    return passes(error) && clock.now() < deadline;
+    return isTransient(error) && clock.now() < deadline;
   };
-  return retryTemporary({ ...BACK_OFF, clock, random, signal }, ask, mayRetry).catch((cause: unknown) => {
+  return retryTemporary({ ...BACKOFF, clock, random, signal }, ask, mayRetry).catch((cause: unknown) => {
     if (!isQuorateError(cause) || cause === signal?.reason) throw cause;
     const outcome = mayBeDone ? 'unknown' : 'failed';
-    if (!passes(cause) || cause.code === 'change-in-progress') {
+    if (!isTransient(cause) || cause.code === 'change-in-progress') {
       throw cause.outcome === outcome ? cause : new QuorateError(cause.code, cause.message, { cause, outcome });
     }
     const why = [...route.problems, `The last attempt failed: ${cause.message}`].join('. ');
@@ -108,6 +108,6 @@ export async function askLeader(
 }
 
 /** Whether to retry. A timeout reported by the leader is final: it means that a new member did not answer. */
-function passes(error: unknown): boolean {
+function isTransient(error: unknown): boolean {
   return isQuorateError(error, 'timeout') ? error instanceof TimeoutError : isWorthRepeating(error);
 }

@@ -71,16 +71,16 @@ export async function answerOperator(
 }
 
 /** How long the leader waits for a member's capacity. */
-const CAPACITY_MS = 500;
+const CAPACITY_TIMEOUT_MS = 500;
 
 /** Adds the capacity of each member. Omits members that are down, or too old to report it. */
-async function statusWithCapacity(own: LeaderStatus, peers: Peers): Promise<ClusterStatus> {
-  const status = clusterStatusOf(own);
-  if (!own.capacity?.length) return status;
+async function statusWithCapacity(leaderStatus: LeaderStatus, peers: Peers): Promise<ClusterStatus> {
+  const status = clusterStatusOf(leaderStatus);
+  if (!leaderStatus.capacity?.length) return status;
   const ask = (member: NodeId): Promise<Capacity[]> =>
-    peers.ask(member, { $cluster: 'capacity' }, { timeoutMs: CAPACITY_MS }).then(parseCapacity, () => []);
+    peers.ask(member, { $cluster: 'capacity' }, { timeoutMs: CAPACITY_TIMEOUT_MS }).then(parseCapacity, () => []);
   const others = await Promise.all(peers.reachable(peers.others).map(ask));
-  return { ...status, capacity: [own.capacity, ...others].flat() };
+  return { ...status, capacity: [leaderStatus.capacity, ...others].flat() };
 }
 
 /** Only a primary-backup node can take over without an election. */

@@ -1,6 +1,6 @@
 import type { Key } from '../../../base/core/key.js';
 import { identityOf, isBefore, type StateKey } from './keys.js';
-import type { Slot, Timetable } from './timetable.js';
+import type { ExpirySlot, Timetable } from './timetable.js';
 
 /** Whether a loop leaves out a whole page of a snapshot. */
 export type SkipsPage = (page: object, keys: () => readonly StateKey[]) => boolean;
@@ -10,35 +10,35 @@ interface ExpiringMap {
   readonly name: string;
   readonly kind: string;
   readonly timetable: Timetable;
-  readonly slotOf: (key: StateKey) => Slot | undefined;
+  readonly slotOf: (key: StateKey) => ExpirySlot | undefined;
 }
 
 /** Pages in which all entries expire before a slot. A page of a snapshot never changes, so only the first loop reads it. */
-const expiredPages = /* @__PURE__ */ new WeakMap<object, Slot>();
+const expiredPages = /* @__PURE__ */ new WeakMap<object, ExpirySlot>();
 
 /** The entries of a map that have expired and are not deleted yet. They are hidden from the running command or query. */
-export class Expired {
+export class ExpiredEntries {
   /** Entries with an earlier slot have expired. */
-  readonly horizon: Slot;
+  readonly horizon: ExpirySlot;
   readonly #map: ExpiringMap;
   /** The expired keys that the command has set again, numbered from 0. Loops that began earlier still hold the old entries. */
   readonly #replaced = new Map<Key, number>();
 
-  constructor(map: ExpiringMap, horizon: Slot) {
+  constructor(map: ExpiringMap, horizon: ExpirySlot) {
     this.#map = map;
     this.horizon = horizon;
   }
 
   get size(): number {
     const { name, kind, timetable } = this.#map;
-    let size = this.#ofEarlierTimes;
-    for (const place of timetable.values({ from: [this.horizon[0], 0, 0], to: this.horizon })) {
-      if (place[0] === name && place[1] === kind) size++;
+    let size = this.#countBeforeHorizonTime;
+    for (const entry of timetable.values({ from: [this.horizon[0], 0, 0], to: this.horizon })) {
+      if (entry[0] === name && entry[1] === kind) size++;
     }
     return size;
   }
 
-  get #ofEarlierTimes(): number {
+  get #countBeforeHorizonTime(): number {
     const { name, kind, timetable } = this.#map;
     return timetable.countsOf(name, kind).sumBefore(this.horizon[0]);
   }
@@ -57,12 +57,13 @@ export class Expired {
 
   /** Filters expired entries out of an iteration. @param stored - how many entries the map stores */
   omitFrom<K extends StateKey, V>(read: (skips: SkipsPage) => Iterable<[K, V]>, stored: number): Iterable<[K, V]> {
-    if (this.#ofEarlierTimes === stored) return read(() => true);
-    const begun = this.#replaced.size;
-    const isExpired = (key: StateKey): boolean => this.has(key) || (this.#replaced.get(identityOf(key)) ?? -1) >= begun;
+    if (this.#countBeforeHorizonTime === stored) return read(() => true);
+    const replacedBefore = this.#replaced.size;
+    const isExpired = (key: StateKey): boolean =>
+      this.has(key) || (this.#replaced.get(identityOf(key)) ?? -1) >= replacedBefore;
     const entries = read((page, keys) => {
-      const known = expiredPages.get(page);
-      if (known !== undefined && !isBefore(this.horizon, known)) return true;
+      const cachedHorizon = expiredPages.get(page);
+      if (cachedHorizon !== undefined && !isBefore(this.horizon, cachedHorizon)) return true;
       if (!keys().every(isExpired)) return false;
       expiredPages.set(page, this.horizon);
       return true;

@@ -1,7 +1,7 @@
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { isPlain } from '../../../base/core/is-plain.js';
 import { checkNumber, checkOptions } from '../../../base/core/options.js';
-import type { Expired } from './expired.js';
+import type { ExpiredEntries } from './expired.js';
 import type { StateKey } from './keys.js';
 
 /** When an entry is deleted. Give either `expiresAt` or `ttlMs`. */
@@ -23,12 +23,12 @@ export interface Expiries {
   set(key: StateKey, expiry: Expiry | undefined): boolean;
   delete(key: StateKey): void;
   /** The entries to hide from the running function; `undefined` when there are none. @internal */
-  expired?(): Expired | undefined;
+  expired?(): ExpiredEntries | undefined;
   /** For schedules: checks command names, and provides the running command's time and new ids. */
   readonly commands: { has(name: string): boolean; time(): number; newId(): string };
 }
 
-const LATEST_MS = Number.MAX_SAFE_INTEGER;
+const MAX_TIME_MS = Number.MAX_SAFE_INTEGER;
 
 /** The time at which an entry expires; `Infinity` for never. @throws InvalidOptionError */
 export function timeOfExpiry(expiry: Expiry, now: number): number {
@@ -42,7 +42,7 @@ export function timeOfExpiry(expiry: Expiry, now: number): number {
   }
   if ((ttlMs ?? expiresAt ?? Infinity) === Infinity) return Infinity;
   if (ttlMs === undefined) return checkTimeOfDay('expiresAt', expiresAt);
-  return Math.min(now + checkDuration('ttlMs', ttlMs, 1), LATEST_MS);
+  return Math.min(now + checkDuration('ttlMs', ttlMs, 1), MAX_TIME_MS);
 }
 
 /** Validates a duration, and rounds it up to whole milliseconds. @throws InvalidOptionError */
@@ -52,6 +52,6 @@ export function checkDuration(name: string, ms: unknown, min: number): number {
 
 /** Validates a timestamp, and rounds it up to whole milliseconds. @throws InvalidOptionError */
 export function checkTimeOfDay(name: string, ms: unknown): number {
-  if (typeof ms === 'number' && Math.abs(ms) <= LATEST_MS) return Math.ceil(ms);
+  if (typeof ms === 'number' && Math.abs(ms) <= MAX_TIME_MS) return Math.ceil(ms);
   throw new InvalidOptionError(name, ms, 'milliseconds since the Unix epoch, such as date.getTime()');
 }

@@ -1,12 +1,12 @@
 import type { Key } from '../../../base/core/key.js';
 
-const PARTS = 256;
+const SHARDS = 256;
 
 /**
  * Maps a 12-bit hash to a shard. Shard sizes increase steadily, up to twice the first: a `Map` rehashes whenever its
  * size doubles, and equal shards would all rehash at once.
  */
-const partOfHash = /* @__PURE__ */ Uint8Array.from({ length: 4096 }, (_, hash) => PARTS * Math.log2(1 + hash / 4096));
+const shardOfHash = /* @__PURE__ */ Uint8Array.from({ length: 4096 }, (_, hash) => SHARDS * Math.log2(1 + hash / 4096));
 
 /** How many code units at the end of a string are hashed. Keys usually differ at the end. */
 const HASHED_UNITS = 8;
@@ -19,47 +19,47 @@ const STEP_KEYS = 4096;
  * rehash.
  */
 export class KeyIndex<K extends Key, Entry extends object> {
-  readonly #parts: (Map<K, Entry> | undefined)[] = new Array<undefined>(PARTS).fill(undefined);
+  readonly #shards: (Map<K, Entry> | undefined)[] = new Array<undefined>(SHARDS).fill(undefined);
   /** Loaded entries that are not in a `Map` yet, by shard, flattened as key, entry, key, entry. */
-  readonly #loading: ((K | Entry)[] | undefined)[] = new Array<undefined>(PARTS).fill(undefined);
+  readonly #loading: ((K | Entry)[] | undefined)[] = new Array<undefined>(SHARDS).fill(undefined);
 
   get(key: K): Entry | undefined {
-    return this.#parts[partOf(key)]?.get(key);
+    return this.#shards[shardOf(key)]?.get(key);
   }
 
   set(key: K, entry: Entry): void {
-    (this.#parts[partOf(key)] ??= new Map()).set(key, entry);
+    (this.#shards[shardOf(key)] ??= new Map()).set(key, entry);
   }
 
   /** Bulk-loads a new key into a new index. It becomes visible once {@link KeyIndex.loaded} has resolved. */
   load(key: K, entry: Entry): void {
-    (this.#loading[partOf(key)] ??= []).push(key, entry);
+    (this.#loading[shardOf(key)] ??= []).push(key, entry);
   }
 
   /** Builds the shards one at a time, so that each stays in the CPU cache. That halves the load time. */
-  async loaded(rest: () => Promise<void>): Promise<void> {
+  async loaded(yieldToLoop: () => Promise<void>): Promise<void> {
     for (const [at, entries] of this.#loading.entries()) {
       if (entries === undefined) continue;
-      const part = new Map<K, Entry>();
+      const shard = new Map<K, Entry>();
       for (let i = 0; i < entries.length; i += 2) {
-        if (i % (2 * STEP_KEYS) === 0) await rest();
-        part.set(entries[i] as K, entries[i + 1] as Entry);
+        if (i % (2 * STEP_KEYS) === 0) await yieldToLoop();
+        shard.set(entries[i] as K, entries[i + 1] as Entry);
       }
-      this.#parts[at] = part;
+      this.#shards[at] = shard;
       this.#loading[at] = undefined;
     }
   }
 
   delete(key: K): void {
-    this.#parts[partOf(key)]?.delete(key);
+    this.#shards[shardOf(key)]?.delete(key);
   }
 }
 
-function partOf(key: Key): number {
+function shardOf(key: Key): number {
   let hash = typeof key === 'number' ? key : key.length;
   if (typeof key === 'string') {
     for (let i = Math.max(0, key.length - HASHED_UNITS); i < key.length; i++)
       hash = Math.imul(hash, 31) + key.charCodeAt(i);
   }
-  return partOfHash[Math.imul(hash, 0x9e37_79b1) >>> 20]!; // the upper bits depend on all others
+  return shardOfHash[Math.imul(hash, 0x9e37_79b1) >>> 20]!; // the upper bits depend on all others
 }

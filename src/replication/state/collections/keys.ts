@@ -40,10 +40,10 @@ export interface Interval {
 }
 
 /** A sentinel that sorts after all numbers and strings. */
-const BEHIND_TEXTS: readonly never[] = [];
+const AFTER_STRINGS: readonly never[] = [];
 
 /** A sentinel that sorts after all keys. */
-export const BEHIND_ALL: StateKey = [BEHIND_TEXTS as never];
+export const AFTER_ALL_KEYS: StateKey = [AFTER_STRINGS as never];
 
 export function isTuple(key: unknown): key is readonly Key[] {
   return Array.isArray(key);
@@ -64,17 +64,17 @@ export function checkStateKey<K extends StateKey>(key: K): K {
 /** A key that is looked up, in the form that {@link checkStateKey} stores. An invalid key stays as it is, and matches no entry. */
 export function storedKey<K>(key: K): K {
   if (typeof key === 'string') return wellFormed(key) as K;
-  const isCut = isTuple(key) && key.some((part) => typeof part === 'string' && part !== wellFormed(part));
-  return isCut ? (key.map(storedKey) as K) : key;
+  const isIllFormed = isTuple(key) && key.some((part) => typeof part === 'string' && part !== wellFormed(part));
+  return isIllFormed ? (key.map(storedKey) as K) : key;
 }
 
 /** Normalizes the bounds of a range like stored keys. Returns the same object if nothing changes. */
 export function storedRange<K>(range: Range<K> | undefined): Range<K> | undefined {
   let stored = range;
   for (const name of ['from', 'to', 'prefix'] as const) {
-    const given: unknown = range?.[name];
-    const bound = name === 'prefix' ? storedPrefix(given) : storedBound(given);
-    if (bound !== given) stored = { ...stored, [name]: bound };
+    const original: unknown = range?.[name];
+    const bound = name === 'prefix' ? storedPrefix(original) : storedBound(original);
+    if (bound !== original) stored = { ...stored, [name]: bound };
   }
   return stored;
 }
@@ -141,7 +141,7 @@ export function intervalOf(range: Range<StateKey>): Interval {
     readonly prefix?: StateKey;
   };
   if (prefix === undefined) return { from, to };
-  const end = behindPrefix(prefix);
+  const end = prefixEnd(prefix);
   return {
     from: from === undefined || isBefore(from, prefix) ? prefix : from,
     to: to === undefined || isBefore(end, to) ? end : to,
@@ -149,11 +149,11 @@ export function intervalOf(range: Range<StateKey>): Interval {
 }
 
 /** The exclusive upper bound of the keys with a prefix. */
-function behindPrefix(prefix: StateKey): StateKey {
-  if (isTuple(prefix)) return [...prefix, BEHIND_TEXTS as never];
+function prefixEnd(prefix: StateKey): StateKey {
+  if (isTuple(prefix)) return [...prefix, AFTER_STRINGS as never];
   if (typeof prefix !== 'string')
     throw new InvalidOptionError('prefix', prefix, 'a string, or the first parts of a tuple');
   let last = prefix.length - 1;
   while (prefix[last] === '\uFFFF') last--;
-  return last < 0 ? BEHIND_TEXTS : prefix.slice(0, last) + String.fromCharCode(prefix.charCodeAt(last) + 1);
+  return last < 0 ? AFTER_STRINGS : prefix.slice(0, last) + String.fromCharCode(prefix.charCodeAt(last) + 1);
 }

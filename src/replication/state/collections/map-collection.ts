@@ -1,14 +1,14 @@
 import { describeValue, QuorateError } from '../../../base/core/errors.js';
 import type { ChangeLog } from '../change-log.js';
-import type { Lender } from '../loans.js';
+import type { ValueOwner } from '../copy-on-read.js';
 import type { Collection } from './collection.js';
-import type { Expired, SkipsPage } from './expired.js';
+import type { ExpiredEntries, SkipsPage } from './expired.js';
 import type { Expiries, Expiry } from './expiry.js';
-import { keptValue } from './kept-value.js';
+import { copyForStorage } from './stored-value.js';
 import { checkStateKey, isUnordered, storedKey, storedRange, type Range, type StateKey } from './keys.js';
 
 /** The base class of insertion-ordered and sorted maps. */
-export abstract class MapCollection<K extends StateKey, V> implements Collection, Lender<K, V> {
+export abstract class MapCollection<K extends StateKey, V> implements Collection, ValueOwner<K, V> {
   protected readonly changes: ChangeLog;
   protected readonly expiries: Expiries | undefined;
 
@@ -39,12 +39,12 @@ export abstract class MapCollection<K extends StateKey, V> implements Collection
   }
 
   get(given: K): V | undefined {
-    const key = this.#repaired(given, storedKey(given));
+    const key = this.#normalized(given, storedKey(given));
     return this.changes.lend(this.#lookUp(key), this, key);
   }
 
   has(key: K): boolean {
-    return this.#lookUp(this.#repaired(key, storedKey(key))) !== undefined;
+    return this.#lookUp(this.#normalized(key, storedKey(key))) !== undefined;
   }
 
   expiresAt(key: K): number | undefined {
@@ -54,15 +54,15 @@ export abstract class MapCollection<K extends StateKey, V> implements Collection
   set(key: K, value: V, expiry?: Expiry): void {
     this.changes.requireOpen();
     const checked = checkStateKey(key);
-    const kept = keptValue(value);
+    const copy = copyForStorage(value);
     if (this.#expired?.replace(checked) === true) this.discard(checked); // the new entry is last in insertion order
     if (this.expiries?.set(checked, expiry) === false) this.discard(checked);
-    else this.put(checked, kept);
+    else this.put(checked, copy);
   }
 
   delete(given: K): boolean {
     this.changes.requireOpen();
-    const key = this.#repaired(given, storedKey(given));
+    const key = this.#normalized(given, storedKey(given));
     return this.#expired?.has(key) !== true && this.discard(key);
   }
 
@@ -72,7 +72,7 @@ export abstract class MapCollection<K extends StateKey, V> implements Collection
     return this.remove(key);
   }
 
-  get #expired(): Expired | undefined {
+  get #expired(): ExpiredEntries | undefined {
     return this.expiries?.expired?.();
   }
 
@@ -80,11 +80,11 @@ export abstract class MapCollection<K extends StateKey, V> implements Collection
    * Returns the stored form of a key or range. In a log of calls it returns the original, since older members run the
    * same command.
    */
-  #repaired<Sought>(given: Sought, stored: Sought): Sought {
-    if (!this.changes.sharesBytes || Object.is(given, stored)) return stored;
+  #normalized<T>(original: T, stored: T): T {
+    if (!this.changes.sharesBytes || Object.is(original, stored)) return stored;
     const found = 'a command looks up a key with half a character, which matches no entry while the log holds calls';
     this.changes.warnOnce(found, 'invalid-key', () => `${found}; pass key.toWellFormed()`);
-    return given;
+    return original;
   }
 
   #lookUp(key: K): V | undefined {
@@ -105,10 +105,10 @@ export abstract class MapCollection<K extends StateKey, V> implements Collection
     this.changes.warnOnce('range', 'invalid-key', () => message);
   }
 
-  #visible(given: Range<K> | undefined): Iterable<[K, V]> {
-    this.#checkBound('from', given?.from);
-    this.#checkBound('to', given?.to);
-    const range = this.#repaired(given, storedRange(given));
+  #visible(requested: Range<K> | undefined): Iterable<[K, V]> {
+    this.#checkBound('from', requested?.from);
+    this.#checkBound('to', requested?.to);
+    const range = this.#normalized(requested, storedRange(requested));
     return this.#expired?.omitFrom((skips) => this.read(range, skips), this.count) ?? this.read(range);
   }
 
@@ -130,7 +130,7 @@ export abstract class MapCollection<K extends StateKey, V> implements Collection
   }
 
   entries(range?: Range<K>): Iterable<[K, V]> {
-    return this.#lent(this.#visible(range));
+    return this.#forUserCode(this.#visible(range));
   }
 
   *keys(range?: Range<K>): Generator<K> {
@@ -146,7 +146,7 @@ export abstract class MapCollection<K extends StateKey, V> implements Collection
   }
 
   /** Prepares each value for user code. See `ChangeLog.lend`. */
-  *#lent(entries: Iterable<[K, V]>): Generator<[K, V]> {
+  *#forUserCode(entries: Iterable<[K, V]>): Generator<[K, V]> {
     for (const entry of entries) {
       entry[1] = this.changes.lend(entry[1], this, entry[0]);
       yield entry;
@@ -154,6 +154,6 @@ export abstract class MapCollection<K extends StateKey, V> implements Collection
   }
 
   load([key, value]: [K, V]): void {
-    this.put(checkStateKey(key), keptValue(value));
+    this.put(checkStateKey(key), copyForStorage(value));
   }
 }

@@ -4,7 +4,7 @@ import { InvalidOptionError } from '../../../base/core/errors.js';
 import type { CollectionKind } from './collection.js';
 import type { SkipsPage } from './expired.js';
 import type { Expiry } from './expiry.js';
-import { keptValue } from './kept-value.js';
+import { copyForStorage } from './stored-value.js';
 import { KeyIndex } from './key-index.js';
 import { checkStateKey, identityOf, type Range, type StateKey } from './keys.js';
 import { MapCollection } from './map-collection.js';
@@ -97,32 +97,32 @@ export class InsertionOrderedMap<K extends StateKey, V> extends MapCollection<K,
     const entry = this.#index.get(identityOf(key));
     if (entry === undefined) {
       const added = new Entry(++this.#lastNumber, key, value, this.#epoch);
-      this.#place(added);
+      this.#store(added);
       this.changes.note(this, added.number, undefined, key, value);
     } else {
       this.changes.note(this, entry.number, entry.value, key, value);
-      this.#change(entry, value);
+      this.#update(entry, value);
     }
   }
 
-  #place(entry: Entry<K, V>): void {
+  #store(entry: Entry<K, V>): void {
     this.#entries.set(entry.number, entry);
     this.#index.set(identityOf(entry.key), entry);
   }
 
-  #change(entry: Entry<K, V>, value: V): void {
+  #update(entry: Entry<K, V>, value: V): void {
     if (entry.epoch === this.#epoch) entry.value = value;
-    else this.#place(new Entry(entry.number, entry.key, value, this.#epoch));
+    else this.#store(new Entry(entry.number, entry.key, value, this.#epoch));
   }
 
   override load([key, value]: [K, V]): void {
-    const entry = new Entry(++this.#lastNumber, checkStateKey(key), keptValue(value), this.#epoch);
+    const entry = new Entry(++this.#lastNumber, checkStateKey(key), copyForStorage(value), this.#epoch);
     this.#index.load(identityOf(key), entry);
     this.#entries.set(entry.number, entry);
   }
 
-  loaded(rest: () => Promise<void>): Promise<void> {
-    return this.#index.loaded(rest);
+  loaded(yieldToLoop: () => Promise<void>): Promise<void> {
+    return this.#index.loaded(yieldToLoop);
   }
 
   protected remove(key: K): boolean {
@@ -151,9 +151,9 @@ export class InsertionOrderedMap<K extends StateKey, V> extends MapCollection<K,
       this.#index.delete(identityOf(this.#entries.delete(number)!.key));
       this.#lastNumber = number - 1; // insertions are undone in reverse order
     } else if (before instanceof Entry) {
-      this.#place(before);
+      this.#store(before);
     } else {
-      this.#change(this.#entries.get(number)!, before);
+      this.#update(this.#entries.get(number)!, before);
     }
   }
 }

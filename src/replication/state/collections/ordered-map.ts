@@ -64,8 +64,8 @@ export class KeyOrderedMap<K extends StateKey, V> extends MapCollection<K, V> im
     const first = this.#entries.firstKey;
     const before = this.write(key, undefined);
     if (before === undefined) return false;
-    const own = key === first ? first : checkStateKey(key); // a stored tuple needs no copy
-    this.changes.note(this, own, before, own, undefined);
+    const frozenKey = key === first ? first : checkStateKey(key); // a stored tuple needs no copy
+    this.changes.note(this, frozenKey, before, frozenKey, undefined);
     return true;
   }
 

@@ -1,8 +1,8 @@
 import type { ChangeLog } from '../change-log.js';
-import type { Lender } from '../loans.js';
+import type { ValueOwner } from '../copy-on-read.js';
 import type { Plain } from '../plain.js';
 import type { Collection, CollectionKind } from './collection.js';
-import { keptValue } from './kept-value.js';
+import { copyForStorage } from './stored-value.js';
 import { entriesOf, SortedPages } from './sorted-pages.js';
 
 /** What queries see of a {@link ReplicatedQueue}. A loop visits the values that existed when it began, oldest first. */
@@ -30,7 +30,7 @@ export function queue<V = unknown>(): CollectionKind<ReplicatedQueue<V>, QueueRe
   return { kind: 'queue', create: (changes) => new QueueCollection<V>(changes) };
 }
 
-class QueueCollection<V> implements Collection, Lender<number, V>, ReplicatedQueue<V> {
+class QueueCollection<V> implements Collection, ValueOwner<number, V>, ReplicatedQueue<V> {
   readonly #changes: ChangeLog;
   /** The values, keyed by ascending sequence number. */
   readonly #values = new SortedPages<number, V>();
@@ -52,7 +52,7 @@ class QueueCollection<V> implements Collection, Lender<number, V>, ReplicatedQue
 
   push(value: V): void {
     this.#changes.requireOpen();
-    this.#append(keptValue(value));
+    this.#append(copyForStorage(value));
   }
 
   #append(value: V): void {
@@ -111,7 +111,7 @@ class QueueCollection<V> implements Collection, Lender<number, V>, ReplicatedQue
   }
 
   load([value]: [V]): void {
-    this.#append(keptValue(value));
+    this.#append(copyForStorage(value));
   }
 }
 

@@ -64,9 +64,9 @@ class ScheduleCollection extends InsertionOrderedMap<string, StateCall> implemen
       throw new InvalidOptionError('delayMs', delayMs, 'set if at is not set, and left out otherwise');
     }
     const waitMs = at === undefined ? checkDuration('delayMs', delayMs, 0) : checkTimeOfDay('at', at) - commands.time();
-    const given = args.slice(0, args.findLastIndex((arg) => arg !== undefined) + 1);
+    const trimmedArgs = args.slice(0, args.findLastIndex((arg) => arg !== undefined) + 1);
     // Wait at least 1 ms, so that a command that reschedules itself does not starve others.
-    this.set(id, { name, args: given }, { ttlMs: Math.max(waitMs, 1) });
+    this.set(id, { name, args: trimmedArgs }, { ttlMs: Math.max(waitMs, 1) });
     return id;
   }
 }

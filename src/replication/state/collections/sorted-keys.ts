@@ -27,28 +27,28 @@ export class SortedKeys<K extends StateKey> {
   }
 
   /** The index of a key, or its insertion point. */
-  placeOf(key: K): number {
+  lowerBound(key: K): number {
     const { keys } = this;
-    if (typeof key !== 'string' || keys.length < MIN_ABBREVIATED) return placeOf(keys, key);
+    if (typeof key !== 'string' || keys.length < MIN_ABBREVIATED) return lowerBound(keys, key);
     if (this.#abbreviations === null && isBefore(keys[keys.length - 1]!, key)) return keys.length;
     const abbreviations = this.#abbreviations ?? this.#abbreviate();
     if (!key.startsWith(this.#prefix)) return key < this.#prefix ? 0 : keys.length;
-    const sought = abbreviated(key, this.#prefix.length);
+    const target = abbreviated(key, this.#prefix.length);
     const finger = this.#finger;
-    const isNext = finger < keys.length && abbreviations[finger] === sought && keys[finger] === key;
-    const place = isNext ? finger : this.#search(abbreviations, sought, key);
-    this.#finger = place + 1;
-    return place;
+    const isNext = finger < keys.length && abbreviations[finger] === target && keys[finger] === key;
+    const index = isNext ? finger : this.#search(abbreviations, target, key);
+    this.#finger = index + 1;
+    return index;
   }
 
-  #search(abbreviations: readonly number[], sought: number, key: K): number {
+  #search(abbreviations: readonly number[], target: number, key: K): number {
     const { keys } = this;
     let low = 0;
     let high = keys.length;
     while (low < high) {
       const middle = (low + high) >> 1;
-      const there = abbreviations[middle]!;
-      if (there < sought || (there === sought && isBefore(keys[middle]!, key))) low = middle + 1;
+      const candidate = abbreviations[middle]!;
+      if (candidate < target || (candidate === target && isBefore(keys[middle]!, key))) low = middle + 1;
       else high = middle;
     }
     return low;
@@ -92,7 +92,7 @@ export function remove(values: unknown[], at: number): void {
 }
 
 /** Binary search: the index of a key in a sorted array, or its insertion point. */
-export function placeOf(keys: readonly StateKey[], key: StateKey): number {
+export function lowerBound(keys: readonly StateKey[], key: StateKey): number {
   let low = 0;
   let high = keys.length;
   if (high > 0 && isBefore(keys[high - 1]!, key)) return high; // fast path for appending ascending keys

@@ -1,5 +1,5 @@
 import { intervalOf, isBefore, isSameKey, isTuple, type Interval, type Range, type StateKey } from './keys.js';
-import { insert, placeOf, remove, SortedKeys } from './sorted-keys.js';
+import { insert, lowerBound, remove, SortedKeys } from './sorted-keys.js';
 
 /** The maximum number of entries in a page. A page is copied on its first change after a snapshot or iteration. */
 const PAGE_ENTRIES = 256;
@@ -10,7 +10,7 @@ export interface Page<K, V> {
   readonly values: readonly V[];
 }
 
-class OwnPage<K extends StateKey, V> extends SortedKeys<K> implements Page<K, V> {
+class WritablePage<K extends StateKey, V> extends SortedKeys<K> implements Page<K, V> {
   readonly values: V[];
   /** The number of snapshots taken before this page was created. Only later snapshots share it. */
   readonly epoch: number;
@@ -22,8 +22,8 @@ class OwnPage<K extends StateKey, V> extends SortedKeys<K> implements Page<K, V>
   }
 
   /** Returns a copy to replace this page. Do not search or change this page afterwards. */
-  copy(epoch: number): OwnPage<K, V> {
-    const copy = new OwnPage(this.keys.slice(), this.values.slice(), epoch);
+  copy(epoch: number): WritablePage<K, V> {
+    const copy = new WritablePage(this.keys.slice(), this.values.slice(), epoch);
     copy.inherit(this);
     return copy;
   }
@@ -35,15 +35,15 @@ class OwnPage<K extends StateKey, V> extends SortedKeys<K> implements Page<K, V>
  */
 export class SortedPages<K extends StateKey, V> {
   /** Sorted by key. No page is empty. */
-  #pages: OwnPage<K, V>[] = [];
+  #pages: WritablePage<K, V>[] = [];
   /** The inclusive upper bound of each page except the last. */
   readonly #bounds = new SortedKeys<K>([]);
   #isShared = false;
   #epoch = 0;
   #size = 0;
   /** Caches the last lookup, since most changes follow a `get`: its key (`null` if none), then its page and index. */
-  #sought: K | null = null;
-  #place = 0;
+  #cachedKey: K | null = null;
+  #pageIndex = 0;
   #at = 0;
 
   get size(): number {
@@ -62,81 +62,81 @@ export class SortedPages<K extends StateKey, V> {
 
   get(key: K): V | undefined {
     this.#seek(key);
-    const page = this.#pages[this.#place];
+    const page = this.#pages[this.#pageIndex];
     return isSameKey(page?.keys[this.#at], key) ? page?.values[this.#at] : undefined;
   }
 
   #seek(key: K): void {
-    if (key === this.#sought) return;
+    if (key === this.#cachedKey) return;
     // Fast path: queues and expiry read the first key repeatedly. Not for strings, since comparing them would slow all
     // searches.
     const isFirst = typeof key !== 'string' && key === this.firstKey;
-    this.#place = isFirst ? 0 : this.#bounds.placeOf(key);
-    this.#at = isFirst ? 0 : (this.#pages[this.#place]?.placeOf(key) ?? 0);
-    this.#sought = isTuple(key) ? null : key; // the caller may mutate a tuple
+    this.#pageIndex = isFirst ? 0 : this.#bounds.lowerBound(key);
+    this.#at = isFirst ? 0 : (this.#pages[this.#pageIndex]?.lowerBound(key) ?? 0);
+    this.#cachedKey = isTuple(key) ? null : key; // the caller may mutate a tuple
   }
 
   /** Returns the previous value. */
   set(key: K, value: V): V | undefined {
     this.#seek(key);
     const at = this.#at;
-    const page = this.#own(this.#place);
-    if (!isSameKey(page.keys[at], key)) return void this.#insert(this.#place, page, at, key, value);
+    const page = this.#writablePage(this.#pageIndex);
+    if (!isSameKey(page.keys[at], key)) return void this.#insert(this.#pageIndex, page, at, key, value);
     const before = page.values[at];
     page.values[at] = value;
     return before;
   }
 
-  #insert(place: number, page: OwnPage<K, V>, at: number, key: K, value: V): void {
+  #insert(pageIndex: number, page: WritablePage<K, V>, at: number, key: K, value: V): void {
     const { keys, values, epoch } = page;
     this.#size++;
-    this.#sought = null;
-    if (at === PAGE_ENTRIES && place === this.#pages.length - 1) {
-      this.#bounds.insertKey(place, keys[at - 1]!);
-      this.#pages.push(new OwnPage([key], [value], epoch)); // start a new page, so that ascending keys leave full pages
+    this.#cachedKey = null;
+    if (at === PAGE_ENTRIES && pageIndex === this.#pages.length - 1) {
+      this.#bounds.insertKey(pageIndex, keys[at - 1]!);
+      this.#pages.push(new WritablePage([key], [value], epoch)); // start a new page, so that ascending keys leave full pages
       return;
     }
     page.insertKey(at, key);
     insert(values, at, value);
     if (keys.length <= PAGE_ENTRIES) return;
     const half = PAGE_ENTRIES / 2;
-    const upper = new OwnPage(keys.splice(half), values.splice(half), epoch);
-    this.#bounds.insertKey(place, keys[half - 1]!);
-    this.#pages.splice(place, 1, new OwnPage(keys, values, epoch), upper);
+    const upper = new WritablePage(keys.splice(half), values.splice(half), epoch);
+    this.#bounds.insertKey(pageIndex, keys[half - 1]!);
+    this.#pages.splice(pageIndex, 1, new WritablePage(keys, values, epoch), upper);
   }
 
   /** Returns the removed value. */
   delete(key: K): V | undefined {
     const before = this.get(key);
     if (before === undefined) return undefined;
-    const place = this.#place;
+    const pageIndex = this.#pageIndex;
     const at = this.#at;
     this.#size--;
-    this.#sought = null;
-    const page = this.#own(place);
+    this.#cachedKey = null;
+    const page = this.#writablePage(pageIndex);
     page.removeKey(at);
     remove(page.values, at);
-    if (page.keys.length === 0) this.#removePage(place);
-    else if (page.keys.length < PAGE_ENTRIES / 4) this.#merge(place);
+    if (page.keys.length === 0) this.#removePage(pageIndex);
+    else if (page.keys.length < PAGE_ENTRIES / 4) this.#merge(pageIndex);
     return before;
   }
 
   /** Removes a page. Its key range goes to the next page, or to the previous page if it was the last. */
-  #removePage(place: number): void {
-    this.#pages.splice(place, 1);
-    if (this.#pages.length > 0) this.#bounds.removeKey(Math.min(place, this.#pages.length - 1));
+  #removePage(pageIndex: number): void {
+    this.#pages.splice(pageIndex, 1);
+    if (this.#pages.length > 0) this.#bounds.removeKey(Math.min(pageIndex, this.#pages.length - 1));
   }
 
   /** Merges a sparse page with a neighbour if both are small enough, to save memory. */
-  #merge(place: number): void {
-    for (let first = Math.max(place - 1, 0); first <= place; first++) {
+  #merge(pageIndex: number): void {
+    for (let first = Math.max(pageIndex - 1, 0); first <= pageIndex; first++) {
       const left = this.#pages[first];
       const right = this.#pages[first + 1];
       if (left === undefined || right === undefined) continue;
       if (left.keys.length + right.keys.length > PAGE_ENTRIES / 2) continue;
       const keys = [...left.keys, ...right.keys];
       const values = [...left.values, ...right.values];
-      this.#pages[first + 1] = new OwnPage(keys, values, this.#epoch);
+      this.#pages[first + 1] = new WritablePage(keys, values, this.#epoch);
       this.#removePage(first);
       return;
     }
@@ -157,10 +157,14 @@ export class SortedPages<K extends StateKey, V> {
    */
   entries(range?: Range<K>): Generator<[K, V], void, undefined> {
     const wasShared = this.#isShared;
-    return this.#givingBack(entriesOf(this.snapshot(), range), this.#epoch, wasShared);
+    return this.#iterateAndRelease(entriesOf(this.snapshot(), range), this.#epoch, wasShared);
   }
 
-  *#givingBack(entries: Iterable<[K, V]>, epoch: number, wasShared: boolean): Generator<[K, V], void, undefined> {
+  *#iterateAndRelease(
+    entries: Iterable<[K, V]>,
+    epoch: number,
+    wasShared: boolean,
+  ): Generator<[K, V], void, undefined> {
     try {
       yield* entries;
     } finally {
@@ -172,12 +176,12 @@ export class SortedPages<K extends StateKey, V> {
   }
 
   /** Returns a page that is safe to modify. First copies the page and the page list if a snapshot shares them. */
-  #own(place: number): OwnPage<K, V> {
+  #writablePage(pageIndex: number): WritablePage<K, V> {
     if (this.#isShared) this.#pages = this.#pages.slice();
     this.#isShared = false;
-    const page = this.#pages[place];
+    const page = this.#pages[pageIndex];
     if (page?.epoch === this.#epoch) return page;
-    return (this.#pages[place] = page?.copy(this.#epoch) ?? new OwnPage<K, V>([], [], this.#epoch));
+    return (this.#pages[pageIndex] = page?.copy(this.#epoch) ?? new WritablePage<K, V>([], [], this.#epoch));
   }
 }
 
@@ -199,11 +203,15 @@ function* entriesIn<K extends StateKey, V>(
   const first = from === undefined ? 0 : pageOf(pages, from);
   const last = to === undefined ? pages.length - 1 : pageOf(pages, to);
   const step = reverse ? -1 : 1;
-  for (let place = reverse ? last : first; place >= first && place <= last && place < pages.length; place += step) {
-    if (skips?.(pages[place]!) === true) continue;
-    const { keys, values } = pages[place]!;
-    const begin = from === undefined ? 0 : placeOf(keys, from);
-    const end = to === undefined ? keys.length : placeOf(keys, to);
+  for (
+    let pageIndex = reverse ? last : first;
+    pageIndex >= first && pageIndex <= last && pageIndex < pages.length;
+    pageIndex += step
+  ) {
+    if (skips?.(pages[pageIndex]!) === true) continue;
+    const { keys, values } = pages[pageIndex]!;
+    const begin = from === undefined ? 0 : lowerBound(keys, from);
+    const end = to === undefined ? keys.length : lowerBound(keys, to);
     for (let at = reverse ? end - 1 : begin; at >= begin && at < end; at += step) yield [keys[at]!, values[at]!];
   }
 }

@@ -4,19 +4,19 @@ import { SCHEDULE } from './schedule.js';
 import { SortedPages } from './sorted-pages.js';
 
 /** When an entry expires, the number of the command that set the expiry, and a counter within that command. */
-export type Slot = readonly [time: number, command: number, count: number];
+export type ExpirySlot = readonly [time: number, command: number, count: number];
 
 /** Identifies a map entry by its collection and key. */
-export type Place = readonly [name: string, kind: string, key: StateKey];
+export type EntryRef = readonly [name: string, kind: string, key: StateKey];
 
 /** All entries that expire and all scheduled calls, in time order. Each member derives two indexes from them, which are not stored. */
-export class Timetable extends KeyOrderedMap<Slot, Place> {
-  readonly #calls = new SortedPages<Slot, true>();
+export class Timetable extends KeyOrderedMap<ExpirySlot, EntryRef> {
+  readonly #calls = new SortedPages<ExpirySlot, true>();
   /** The expiry counts of each map, by its kind and name. */
   readonly #counts = new Map<string, TimeCounts>();
 
   /** The slot of the earliest scheduled call. */
-  get firstCall(): Slot | undefined {
+  get firstCall(): ExpirySlot | undefined {
     return this.#calls.firstKey;
   }
 
@@ -28,14 +28,14 @@ export class Timetable extends KeyOrderedMap<Slot, Place> {
     return counts;
   }
 
-  protected override write(slot: Slot, place: Place | undefined): Place | undefined {
+  protected override write(slot: ExpirySlot, place: EntryRef | undefined): EntryRef | undefined {
     const before = super.write(slot, place);
     if (before !== undefined) this.#index(slot, before, -1);
     if (place !== undefined) this.#index(slot, place, 1);
     return before;
   }
 
-  #index(slot: Slot, [name, kind]: Place, change: 1 | -1): void {
+  #index(slot: ExpirySlot, [name, kind]: EntryRef, change: 1 | -1): void {
     if (kind !== SCHEDULE) this.countsOf(name, kind).add(slot[0], change);
     else if (change > 0) this.#calls.set(slot, true);
     else this.#calls.delete(slot);

@@ -1,9 +1,9 @@
 import type { Cancel, Clock } from '../../../base/core/clock.js';
 import { MalformedError, QuorateError } from '../../../base/core/errors.js';
 import type { SourceFile } from '../../../io/storage/file/attached.js';
-import { sourceOf, type BackupSource } from '../../../io/storage/file/backup.js';
+import { backupSourceOf, type BackupSource } from '../../../io/storage/file/backup.js';
 import type { FileJournal } from '../../../io/storage/file/file-journal.js';
-import { openFrozenJournal, report, type JournalReport } from '../../../io/storage/file/inspect.js';
+import { openFrozenJournal, buildReport, type JournalReport } from '../../../io/storage/file/inspect.js';
 import type { ServeBackup } from '../cluster/service.js';
 
 /** A request from a client that is taking a backup. */
@@ -21,10 +21,10 @@ export interface BackupOffer {
 }
 
 /** The maximum bytes per answer: small enough not to delay heartbeats. */
-const PIECE_BYTES = 256 * 1024;
+const CHUNK_BYTES = 256 * 1024;
 
 /** The limit on concurrent backups. Each keeps files on disk that the journal may already have replaced. */
-export const MOST_BACKUPS = 4;
+export const MAX_BACKUPS = 4;
 
 /** After this long without a request, the client of a backup counts as gone, in milliseconds. */
 export const BACKUP_IDLE_MS = 60_000;
@@ -39,13 +39,13 @@ interface OpenBackup {
 export class BackupServer {
   readonly #journal: FileJournal;
   readonly #clock: Clock;
-  readonly #pieceBytes: number;
+  readonly #chunkBytes: number;
   readonly #open = new Map<string, OpenBackup>();
   #opening = 0;
   #isClosed = false;
 
   constructor(journal: FileJournal, clock: Clock, maxFrameBytes = Infinity) {
-    this.#pieceBytes = Math.min(PIECE_BYTES, Math.floor(maxFrameBytes / 2));
+    this.#chunkBytes = Math.min(CHUNK_BYTES, Math.floor(maxFrameBytes / 2));
     this.#journal = journal;
     this.#clock = clock;
   }
@@ -61,17 +61,17 @@ export class BackupServer {
   };
 
   async #begin(): Promise<BackupOffer> {
-    if (this.#open.size + this.#opening >= MOST_BACKUPS)
-      throw new QuorateError('overloaded', `${MOST_BACKUPS} backups are being taken; wait until one has ended`);
+    if (this.#open.size + this.#opening >= MAX_BACKUPS)
+      throw new QuorateError('overloaded', `${MAX_BACKUPS} backups are being taken; wait until one has ended`);
     this.#opening++;
     const { store, files } = await openFrozenJournal(this.#journal.directory).finally(() => this.#opening--);
     const id = crypto.randomUUID();
     try {
-      const source = await sourceOf(store);
+      const source = await backupSourceOf(store);
       this.#open.set(id, { source, close: () => files.close(), cancelExpiry: () => {} });
-      const { groups } = await report(store, files);
+      const { groups } = await buildReport(store, files);
       if (this.#isClosed) throw new QuorateError('not-served', 'the member is being closed; ask another one');
-      this.#keep(id);
+      this.#touch(id);
       return { id, metadata: source.metadata, files: source.files.map(({ name, bytes }) => ({ name, bytes })), groups };
     } catch (error) {
       this.#open.delete(id);
@@ -81,7 +81,7 @@ export class BackupServer {
   }
 
   /** Returns an open backup, and resets its idle timer. @throws QuorateError with code `not-found` */
-  #keep(id: string): BackupSource {
+  #touch(id: string): BackupSource {
     const backup = this.#open.get(id);
     if (backup === undefined) {
       const why = `the leader restarted or changed, or nothing was fetched for ${BACKUP_IDLE_MS} ms`;
@@ -93,12 +93,12 @@ export class BackupServer {
   }
 
   async #read(id: string, name: unknown, offset: unknown): Promise<Uint8Array> {
-    const file = this.#keep(id).files.find((one) => one.name === name);
-    const isPlace = typeof offset === 'number' && Number.isInteger(offset) && offset >= 0;
-    if (file === undefined || !isPlace || offset >= file.bytes)
+    const file = this.#touch(id).files.find((candidate) => candidate.name === name);
+    const isOffset = typeof offset === 'number' && Number.isInteger(offset) && offset >= 0;
+    if (file === undefined || !isOffset || offset >= file.bytes)
       throw new MalformedError('the requested file or offset is not in the backup');
-    const piece = new Uint8Array(Math.min(this.#pieceBytes, file.bytes - offset));
-    return piece.subarray(0, await file.read(piece, offset));
+    const chunk = new Uint8Array(Math.min(this.#chunkBytes, file.bytes - offset));
+    return chunk.subarray(0, await file.read(chunk, offset));
   }
 
   async #end(id: string): Promise<null> {

@@ -9,7 +9,7 @@ import type { JournalReport } from '../../../io/storage/file/inspect.js';
 import { METADATA_NAME } from '../../../io/storage/file/metadata.js';
 import { nodeFileLayer } from '../../../io/storage/file/node-file-layer.js';
 import { checkDirectory } from '../../../io/storage/file/options.js';
-import { isAttached, isOfJournal } from '../../../io/storage/file/recovery.js';
+import { isAttached, isJournalFile } from '../../../io/storage/file/recovery.js';
 import { askLeader, type OperatorRoute } from '../cluster/calls.js';
 import type { BackupOffer, BackupStep } from './backup-server.js';
 
@@ -46,19 +46,19 @@ export async function fetchBackup(
   const ask = (step: BackupStep): Promise<unknown> => askLeader(operator, { $cluster: 'backup', step }, signal);
   const { id, metadata, files, groups } = parseOffer(await ask({ type: 'begin' }));
   const totalBytes = files.reduce((sum, { bytes }) => sum + bytes, 0);
-  let arrived = 0;
+  let receivedBytes = 0;
   const fileOf = ({ name, bytes }: BackupOffer['files'][number]): SourceFile => ({
     name,
     bytes,
     async read(target, position) {
       for (let filled = 0; filled < target.length;) {
-        const piece = await ask({ type: 'read', id, name, offset: position + filled });
-        if (!isBytes(piece) || piece.length === 0)
+        const chunk = await ask({ type: 'read', id, name, offset: position + filled });
+        if (!isBytes(chunk) || chunk.length === 0)
           throw new MalformedError('the leader sent an empty or invalid chunk of the backup');
-        const taken = piece.subarray(0, target.length - filled);
-        target.set(taken, filled);
-        filled += taken.length;
-        onProgress((arrived += taken.length), totalBytes);
+        const slice = chunk.subarray(0, target.length - filled);
+        target.set(slice, filled);
+        filled += slice.length;
+        onProgress((receivedBytes += slice.length), totalBytes);
       }
       return target.length;
     },
@@ -84,6 +84,6 @@ function parseOffer(answer: unknown): BackupOffer {
 function isFileOfJournal(file: unknown): boolean {
   const { name, bytes } = Object(file) as Readonly<Record<string, unknown>>;
   if (typeof name !== 'string' || name !== basename(name)) return false;
-  const isName = isAttached(name) || (name !== METADATA_NAME && isOfJournal(name));
+  const isName = isAttached(name) || (name !== METADATA_NAME && isJournalFile(name));
   return isName && typeof bytes === 'number' && Number.isSafeInteger(bytes) && bytes >= 0;
 }

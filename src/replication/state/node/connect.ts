@@ -8,7 +8,7 @@ import { fetchBackup, type BackupCall } from './backup.js';
 import { reloadingTls } from './tls-files.js';
 
 /** The default cluster name of members and clients. */
-export const CLUSTER = 'quorate';
+export const DEFAULT_CLUSTER = 'quorate';
 
 /** The transport options of members and clients. `secret` and `tls` must be the same on all of them. */
 export interface ConnectionOptions extends Omit<
@@ -51,7 +51,7 @@ export async function connect<State extends AnyState>(options: ConnectOptions<St
     const settings = { ...pickOptions(options, CLIENT_KEYS), state: options.state };
     const client = openClientWith<State, BackupCall>(
       { ...settings, transport, members: ids.map(([member]) => member) },
-      (operator) => ({ backUp: (directory, given) => fetchBackup(operator, directory, given) }),
+      (operator) => ({ backUp: (directory, backupOptions) => fetchBackup(operator, directory, backupOptions) }),
     );
     const close = async (): Promise<void> => {
       await client.close();
@@ -66,7 +66,7 @@ export async function connect<State extends AnyState>(options: ConnectOptions<St
 
 /** Opens a transport that connects to the members and does not listen. */
 export async function openClientTransport(options: Omit<ConnectOptions, 'state'>): Promise<TcpTransport> {
-  const { members, cluster = CLUSTER } = options;
+  const { members, cluster = DEFAULT_CLUSTER } = options;
   const connection = { ...pickOptions(options, TRANSPORT_KEYS), cluster, listen: null, addresses: members };
   return reloadingTls(await openTcpTransport(connection), options);
 }

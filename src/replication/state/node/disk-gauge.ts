@@ -15,8 +15,8 @@ export function addDiskGauge(replica: { readonly node: object }, directory: stri
     const disk = measure(directory);
     if (disk === null) return null;
     const reserve = internals.diskGuard?.reserveOf(disk) ?? 0;
-    const wanted = Math.max(Math.min((1 - NEARLY_FULL) * disk.limit, AMPLE_BYTES), 2 * reserve);
-    return { resource: 'disk', ...disk, isNearlyFull: disk.limit - disk.used < wanted, remedy };
+    const minFreeBytes = Math.max(Math.min((1 - NEARLY_FULL) * disk.limit, AMPLE_BYTES), 2 * reserve);
+    return { resource: 'disk', ...disk, isNearlyFull: disk.limit - disk.used < minFreeBytes, remedy };
   });
 }
 

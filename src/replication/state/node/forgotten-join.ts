@@ -5,13 +5,13 @@ import { decodeRecord } from '../../consensus/leader-log/record-codec.js';
 import { connect, CONNECT_KEYS, type ConnectOptions } from './connect.js';
 
 /** How long a start waits for the cluster's answer: enough for an election. */
-const ANSWER_MS = 5000;
+const ANSWER_TIMEOUT_MS = 5000;
 
 /**
  * Whether a journal without history is left over from a start without `join`: its member never voted or stored a
  * leader's entry, and a running cluster confirms that it is not a voter. A voter that lost its disk must stay refused.
  */
-export async function isOfForgottenJoin(
+export async function wasStartedWithoutJoin(
   journal: Journal,
   options: ConnectOptions & { readonly id: NodeId; readonly group: string },
 ): Promise<boolean> {
@@ -20,7 +20,12 @@ export async function isOfForgottenJoin(
     const initial = await awaitedMembers(journal, group);
     if (initial === null) return false;
     const { [id]: _, ...members } = { ...initial, ...options.members };
-    const cluster = await connect({ ...pickOptions(options, CONNECT_KEYS), members, state, callTimeoutMs: ANSWER_MS });
+    const cluster = await connect({
+      ...pickOptions(options, CONNECT_KEYS),
+      members,
+      state,
+      callTimeoutMs: ANSWER_TIMEOUT_MS,
+    });
     const status = await cluster.clusterStatus().finally(() => cluster.close());
     return !status.members.some((member) => member.id === id && member.voter);
   } catch {

@@ -11,7 +11,7 @@ const MIB = 1024 ** 2;
 const YOUNG_BYTES = 192 * MIB;
 
 /** The settings that determine the heap size of a process. */
-export interface Heap {
+export interface HeapSettings {
   /** `heap_size_limit` of V8. */
   readonly limitBytes: number;
   /** The Node.js command-line options. If an option is repeated, the last value wins. */
@@ -21,7 +21,7 @@ export interface Heap {
 }
 
 /** The heap settings of this process. */
-export function ownHeap(): Heap {
+export function currentHeapSettings(): HeapSettings {
   return {
     limitBytes: getHeapStatistics().heap_size_limit,
     flags: `${process.env['NODE_OPTIONS'] ?? ''} ${process.execArgv.join(' ')}`,
@@ -30,17 +30,17 @@ export function ownHeap(): Heap {
 }
 
 /** The size of the old generation, which holds long-lived data. */
-export function oldSpaceOf({ limitBytes, flags, workerMb }: Heap): number {
+export function oldSpaceOf({ limitBytes, flags, workerMb }: HeapSettings): number {
   const flag = [...flags.matchAll(/--max[-_]old[-_]space[-_]size=([1-9]\d*)/g)].at(-1)?.[1];
-  const givenMb = flag === undefined ? workerMb : Number(flag);
+  const configuredMb = flag === undefined ? workerMb : Number(flag);
   // When V8 picks the sizes, a small heap gets a smaller young generation.
-  const oldBytes = givenMb === undefined ? limitBytes - Math.min(YOUNG_BYTES, limitBytes / 4) : givenMb * MIB;
+  const oldBytes = configuredMb === undefined ? limitBytes - Math.min(YOUNG_BYTES, limitBytes / 4) : configuredMb * MIB;
   return Math.min(oldBytes, limitBytes);
 }
 
 /** Three quarters of the heap. The garbage collector needs the rest. */
 export function usableHeapBytes(): number {
-  return Math.floor(0.75 * oldSpaceOf(ownHeap()));
+  return Math.floor(0.75 * oldSpaceOf(currentHeapSettings()));
 }
 
 /** Adds the heap to a member's capacity. It is measured after full garbage collections, so that garbage does not count. */

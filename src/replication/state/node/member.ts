@@ -4,7 +4,7 @@ import type { Journal } from '../../../base/core/journal.js';
 import { checkNodeId, type NodeId } from '../../../base/core/node-id.js';
 import { checkOptions, checkProtectedKeys, checkRecord, pickOptions } from '../../../base/core/options.js';
 import { reporter, warn, type LogOptions, type Report } from '../../../base/core/report.js';
-import { checkClock, systemLabel } from '../../../base/core/system.js';
+import { checkClock, systemRandomId } from '../../../base/core/system.js';
 import { stopOnSignals } from '../../../base/waiting/shutdown.js';
 import { setRedirect } from '../../../io/driver/member-addresses.js';
 import { EncryptedJournal } from '../../../io/storage/encrypted/encrypted-journal.js';
@@ -30,22 +30,22 @@ import { openPod } from '../stateful-set/pod.js';
 import type { PodSet } from '../stateful-set/set.js';
 import { VOLUME_ID_LENGTH } from '../stateful-set/volume.js';
 import { BackupServer } from './backup-server.js';
-import { CLUSTER, connect, CONNECT_KEYS, TRANSPORT_KEYS, type ConnectionOptions } from './connect.js';
-import { isOfForgottenJoin } from './forgotten-join.js';
+import { DEFAULT_CLUSTER, connect, CONNECT_KEYS, TRANSPORT_KEYS, type ConnectionOptions } from './connect.js';
+import { wasStartedWithoutJoin } from './forgotten-join.js';
 import { addDiskGauge } from './disk-gauge.js';
 import { watchHeap } from './heap.js';
-import { apartFromOriginal, moveTo, toGiven } from './moved.js';
-import { claimDirectory } from './own-directory.js';
+import { isolateFromOriginal, moveTo, preferConfigured } from './moved.js';
+import { claimDirectory } from './claim-directory.js';
 import {
-  checkName,
+  checkClusterName,
   discardJournal,
-  forgetFormerRun,
+  removeOldIncarnation,
   hasHistory,
   readyAsVoter,
   regainVote,
-  type Returning,
+  type RejoiningMember,
 } from './rejoin.js';
-import { checkBesideStatefulSet, findPod, type InStatefulSet } from './stateful-set.js';
+import { checkStatefulSetConflicts, findPod, type InStatefulSet } from './stateful-set.js';
 import { reloadingTls } from './tls-files.js';
 import { volumeFile } from './volume-file.js';
 
@@ -179,49 +179,52 @@ export function openMemberOn<State extends AnyState, Node extends ReplicaNode>(
 }
 
 /** The resources that a member must close, in the order in which they were opened. */
-type Opened = { close(): Promise<void> }[];
+type Resources = { close(): Promise<void> }[];
 type OpenNode<Node> = (parts: NodeParts & Pick<ReplicaOptions, 'members'>) => Promise<Node>;
 
 async function openMemberBy<State extends AnyState, Node extends ReplicaNode>(
   call: string,
-  given: MemberOptions<State> | InStatefulSet<MemberOptions<State>>,
+  userOptions: MemberOptions<State> | InStatefulSet<MemberOptions<State>>,
   openNode: OpenNode<Node>,
 ): Promise<MemberOn<State, Node>> {
-  checkProtectedKeys(call, checkOptions('options', given), `${MEMBER_KEYS} ${STATE_KEYS}`);
-  const { options, set } = await placed(given);
+  checkProtectedKeys(call, checkOptions('options', userOptions), `${MEMBER_KEYS} ${STATE_KEYS}`);
+  const { options, set } = await resolvePodOptions(userOptions);
   const { clock, group, reporting } = checkClientSettings(options);
   const { members, cluster, listen } = checkMemberOptions(options);
   const { id, directory, rejoin = false, encryption } = options;
   const openFile = (): Promise<FileJournal> => openFileJournal({ directory, cluster, node: id });
-  const withKeys = (file: Journal): Journal =>
+  const withEncryption = (file: Journal): Journal =>
     encryption === undefined ? file : new EncryptedJournal(file, encryption);
-  const opened: Opened = [];
+  const opened: Resources = [];
   const closeAll = async (): Promise<void> => {
     for (const part of opened.splice(0).reverse()) await part.close();
   };
   const onWarning = options.onWarning ?? developmentWarning(options);
   try {
-    const returning = rejoin ? await connectReturning(options) : null;
-    if (returning !== null) opened.push(returning.cluster);
-    if (returning !== null) await checkName(returning, directory);
+    const rejoining = rejoin ? await connectForRejoin(options) : null;
+    if (rejoining !== null) opened.push(rejoining.cluster);
+    if (rejoining !== null) await checkClusterName(rejoining, directory);
     let file = await openFile();
     opened.push({ close: () => file.close() });
     await claimDirectory(file, { part: options.state.part ?? 'state', group });
-    const isNew = returning !== null && !(await hasHistory(file, group));
-    if (isNew) file = await forgetFormerRun(returning, file).then(openFile);
+    const isNew = rejoining !== null && !(await hasHistory(file, group));
+    if (isNew) file = await removeOldIncarnation(rejoining, file).then(openFile);
     const mayDiscard = options.join === true && file.groupsWithData().length === 0;
-    if (mayDiscard && (await isOfForgottenJoin(withKeys(file), { ...options, group })))
+    if (mayDiscard && (await wasStartedWithoutJoin(withEncryption(file), { ...options, group })))
       file = await discardJournal(file).then(openFile);
     const backups = new BackupServer(file, clock, options.maxFrameBytes);
     opened.push(backups);
-    const journal = withKeys(file);
+    const journal = withEncryption(file);
     // Open the transport last: requests that arrive before the replica exists get no answer, and would time out.
     const connection = pickOptions(options, TRANSPORT_KEYS);
     const transport = await openTcpTransportIn(set?.domain, { ...connection, id, cluster, listen, addresses: members });
     opened.push(reloadingTls(transport, options));
     const unstored = new Map(Object.entries(members));
     if (set === null)
-      setRedirect(transport, options.moved === true ? toGiven(unstored) : apartFromOriginal(options, transport));
+      setRedirect(
+        transport,
+        options.moved === true ? preferConfigured(unstored) : isolateFromOriginal(options, transport),
+      );
     const open = nodeOpener({ ...options, cluster }, { set, openNode, opened });
     const settings = { ...options, transport, journal, ...(onWarning && { onWarning }) };
     const replica = await openLogReplica(settings, open, { closeOthers: closeAll, serveBackup: backups.serve });
@@ -229,8 +232,8 @@ async function openMemberBy<State extends AnyState, Node extends ReplicaNode>(
     addDiskGauge(replica, directory);
     if (options.exitOnFailure === true)
       exitOnFailure(replica.node, reporter(options, `${id} failed, so its process exits`));
-    if (returning !== null) {
-      const vote = regainVote(returning, isNew, reporter(options, `${id} cannot rejoin yet`));
+    if (rejoining !== null) {
+      const vote = regainVote(rejoining, isNew, reporter(options, `${id} cannot rejoin yet`));
       opened.push(vote);
       replica.ready = readyAsVoter(replica, { ...reporting, clock, isNew, regained: vote.ended });
     }
@@ -252,14 +255,14 @@ async function openMemberBy<State extends AnyState, Node extends ReplicaNode>(
 /** Returns a function that opens the node as an initial member, a joining member, or a pod of a StatefulSet. */
 function nodeOpener<Node extends ReplicaNode>(
   options: MemberOptions & { readonly cluster: string },
-  { set, openNode, opened }: { set: PodSet | null; openNode: OpenNode<Node>; opened: Opened },
+  { set, openNode, opened }: { set: PodSet | null; openNode: OpenNode<Node>; opened: Resources },
 ): (parts: NodeParts) => Promise<Node> {
   const { members, directory, cluster, electionTimeoutMs = ELECTION_TIMEOUT_MS } = options;
   const { members: _, ...tuning } = pickOptions(options, RAFT_TUNING_KEYS);
   const join = options.rejoin || options.join === true;
   return async (parts) => {
     if (set === null) return openNode({ ...tuning, ...(!join && { members }), ...parts });
-    const volume = { store: volumeFile(directory, cluster), newVolumeId: systemLabel().slice(0, VOLUME_ID_LENGTH) };
+    const volume = { store: volumeFile(directory, cluster), newVolumeId: systemRandomId().slice(0, VOLUME_ID_LENGTH) };
     const pod = await openPod({ ...parts, ...volume, set, electionTimeoutMs }, (gate) =>
       openNode({ ...tuning, ...parts, transport: gate }),
     );
@@ -279,14 +282,14 @@ function exitOnFailure(node: ReplicaNode, report: Report): void {
 }
 
 /** Completes the options of a pod with the id and addresses derived from its name. @throws InvalidOptionError */
-async function placed<State extends AnyState>(
-  given: MemberOptions<State> | InStatefulSet<MemberOptions<State>>,
+async function resolvePodOptions<State extends AnyState>(
+  userOptions: MemberOptions<State> | InStatefulSet<MemberOptions<State>>,
 ): Promise<{ readonly options: MemberOptions<State>; readonly set: PodSet | null }> {
-  const { statefulSet } = given as Partial<InStatefulSet<MemberOptions<State>>>;
-  if (statefulSet === undefined) return { options: given as MemberOptions<State>, set: null };
-  checkBesideStatefulSet(given);
+  const { statefulSet } = userOptions as Partial<InStatefulSet<MemberOptions<State>>>;
+  if (statefulSet === undefined) return { options: userOptions as MemberOptions<State>, set: null };
+  checkStatefulSetConflicts(userOptions);
   const { set, id, members, listen } = await findPod(statefulSet);
-  return { options: { ...given, id, members, listen: given.listen ?? listen }, set };
+  return { options: { ...userOptions, id, members, listen: userOptions.listen ?? listen }, set };
 }
 
 /**
@@ -294,7 +297,7 @@ async function placed<State extends AnyState>(
  *
  * @throws InvalidOptionError
  */
-async function connectReturning(options: MemberOptions): Promise<Returning> {
+async function connectForRejoin(options: MemberOptions): Promise<RejoiningMember> {
   const { id, state } = options;
   const { [id]: address, ...members } = options.members;
   if (Object.keys(members).length === 0)
@@ -305,7 +308,7 @@ async function connectReturning(options: MemberOptions): Promise<Returning> {
 
 /** Validates the options that can be checked before anything is opened. @throws InvalidOptionError */
 function checkMemberOptions(options: MemberOptions): Required<Pick<MemberOptions, 'members' | 'cluster' | 'listen'>> {
-  const { members, cluster = CLUSTER } = options;
+  const { members, cluster = DEFAULT_CLUSTER } = options;
   const id = checkNodeId('id', options.id);
   const allowed = "a record of addresses by id, such as { a: '10.0.0.1:4100' }";
   checkRecord('members', members, allowed);

@@ -4,7 +4,7 @@ import type { Clock } from '../../../base/core/clock.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import { warn, type LogOptions, type Report } from '../../../base/core/report.js';
 import type { Transport } from '../../../base/core/transport.js';
-import type { Redirect } from '../../../io/driver/member-addresses.js';
+import type { AddressRedirect } from '../../../io/driver/member-addresses.js';
 import type { Member } from '../../../io/driver/members.js';
 import { seePage } from '../../log/log-errors.js';
 import type { ClusterCalls } from '../cluster/calls.js';
@@ -16,14 +16,14 @@ import { untilDone } from './until-done.js';
 const CHECK_MS = 250;
 
 /** The address options of a member. */
-interface Place extends LogOptions {
+interface AddressOptions extends LogOptions {
   readonly id: NodeId;
   readonly members: Readonly<Record<NodeId, string>>;
   readonly listen?: HostPort;
 }
 
 /** For a member with `moved`: the given addresses that the log does not have yet override the log's. */
-export function toGiven(unstored: ReadonlyMap<NodeId, string>): Redirect {
+export function preferConfigured(unstored: ReadonlyMap<NodeId, string>): AddressRedirect {
   return (stored) => stored.map(({ id, address }) => ({ id, address: unstored.get(id) ?? address }));
 }
 
@@ -31,40 +31,40 @@ export function toGiven(unstored: ReadonlyMap<NodeId, string>): Redirect {
 type Resolve = (host: string) => Promise<readonly { readonly address: string }[]>;
 
 /** For a member without `moved`: if it opens a copy of a log at other addresses, it never uses those of the original. */
-export function apartFromOriginal(
-  place: Place,
+export function isolateFromOriginal(
+  options: AddressOptions,
   transport: Pick<Transport, 'setAddress'>,
   resolve: Resolve = (host) => lookup(host, { all: true }),
-): Redirect {
-  const given = new Map(Object.entries(place.members));
+): AddressRedirect {
+  const configured = new Map(Object.entries(options.members));
   let original: readonly Member[] | undefined;
   // If the configured addresses are only aliases of the stored servers, this is not a copy, so dial the unlisted
   // members too.
   const admitUnlisted = async (stored: readonly Member[]): Promise<void> => {
-    const unlisted = stored.filter(({ id }) => !given.has(id));
+    const unlisted = stored.filter(({ id }) => !configured.has(id));
     if (unlisted.length === 0) return;
     for (const { id, address } of stored) {
-      if (given.has(id) && !(await isSameServer(address, given.get(id), resolve))) return;
+      if (configured.has(id) && !(await isSameServer(address, configured.get(id), resolve))) return;
     }
-    original = stored.filter(({ id }) => given.has(id));
+    original = stored.filter(({ id }) => configured.has(id));
     for (const { id, address } of unlisted) if (address !== null) transport.setAddress(id, address);
   };
   return (stored) => {
     if (original === undefined) {
-      original = originalOf(place, stored);
+      original = originalOf(options, stored);
       admitUnlisted(original).catch(() => {}); // a name does not resolve: the member stays isolated, as its warning says
     }
     const avoided = original;
     return stored.map(({ id, address }) => {
       const isOriginal = avoided.some((member) => member.id === id && member.address === address);
-      return { id, address: isOriginal ? (given.get(id) ?? null) : address };
+      return { id, address: isOriginal ? (configured.get(id) ?? null) : address };
     });
   };
 }
 
-async function isSameServer(stored: unknown, given: unknown, resolve: Resolve): Promise<boolean> {
+async function isSameServer(stored: unknown, configured: unknown, resolve: Resolve): Promise<boolean> {
   const one = parseAddress('members', stored);
-  const other = parseAddress('members', given);
+  const other = parseAddress('members', configured);
   if (one.port !== other.port) return false;
   const ips = (await resolve(one.host)).map(({ address }) => address);
   return (await resolve(other.host)).some(({ address }) => ips.includes(address));
@@ -74,20 +74,20 @@ async function isSameServer(stored: unknown, given: unknown, resolve: Resolve): 
  * Returns the stored members if the options put the whole cluster at other addresses, or else an empty list. Warns if
  * no address matches.
  */
-function originalOf(place: Place, stored: readonly Member[]): readonly Member[] {
-  const { id, members, listen } = place;
-  const own = stored.find((member) => member.id === id)?.address;
-  if (!own || stored.length === 1 || stored.some((member) => member.address === members[member.id])) return [];
+function originalOf(options: AddressOptions, stored: readonly Member[]): readonly Member[] {
+  const { id, members, listen } = options;
+  const ownAddress = stored.find((member) => member.id === id)?.address;
+  if (!ownAddress || stored.length === 1 || stored.some((member) => member.address === members[member.id])) return [];
   // A member that listens elsewhere may have kept its initial member list while `changeMembers` changed every address.
   const isListCurrent = listen === undefined || formatAddress(listen.host, listen.port) === members[id];
-  const isApart = isListCurrent && stored.some((member) => member.id !== id && Object.hasOwn(members, member.id));
-  const found = `the log has ${id} at ${own}, but the option members has it at ${members[id]}`;
-  const effect = isApart
+  const isIsolated = isListCurrent && stored.some((member) => member.id !== id && Object.hasOwn(members, member.id));
+  const found = `the log has ${id} at ${ownAddress}, but the option members has it at ${members[id]}`;
+  const effect = isIsolated
     ? 'if those are other servers, it dials only the addresses in members'
     : 'it dials the addresses in the log';
   const remedy = `if the directory was moved or copied, list all members and set moved ${seePage('new-addresses')}`;
-  warn(place, 'invalid-option', `${found}; ${effect}; ${remedy}`);
-  return isApart ? stored : [];
+  warn(options, 'invalid-option', `${found}; ${effect}; ${remedy}`);
+  return isIsolated ? stored : [];
 }
 
 /**
@@ -109,7 +109,7 @@ export function moveTo(
   const address = unstored.get(transport.id);
   const check = async (): Promise<void> => {
     const { leader, addresses: stored } = node.status();
-    for (const [id, given] of unstored) if (leader !== null && stored[id] === given) unstored.delete(id);
+    for (const [id, configured] of unstored) if (leader !== null && stored[id] === configured) unstored.delete(id);
   };
   const stopChecking = every(clock, CHECK_MS, check);
   const store = async (signal: AbortSignal): Promise<void> => {

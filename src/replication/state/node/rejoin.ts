@@ -6,17 +6,17 @@ import type { NodeId } from '../../../base/core/node-id.js';
 import { warn, type LogOptions, type Report } from '../../../base/core/report.js';
 import { pause, withLimit } from '../../../base/waiting/index.js';
 import type { FileJournal } from '../../../io/storage/file/file-journal.js';
-import { report, withFrozenJournal } from '../../../io/storage/file/inspect.js';
+import { buildReport, withFrozenJournal } from '../../../io/storage/file/inspect.js';
 import { nodeFileLayer } from '../../../io/storage/file/node-file-layer.js';
-import { isOfJournal } from '../../../io/storage/file/recovery.js';
+import { isJournalFile } from '../../../io/storage/file/recovery.js';
 import type { MemberProblemReason } from '../../log/problems.js';
 import { READY_TIMEOUT_MS } from '../../log/ready.js';
 import type { ClusterCalls } from '../cluster/calls.js';
 import type { Replica, ReplicaNode } from '../replica.js';
-import { untilDone, type Attempts } from './until-done.js';
+import { untilDone, type RetryHandle } from './until-done.js';
 
 /** A member that rejoins under its old id, and its client for the rest of the cluster. */
-export interface Returning {
+export interface RejoiningMember {
   readonly id: NodeId;
   readonly address: string;
   readonly cluster: ClusterCalls & { close(): Promise<void> };
@@ -29,19 +29,19 @@ export interface Returning {
  */
 const GONE_WITHIN_MS = 10_000;
 
-const LOOK_MS = 250;
+const POLL_MS = 250;
 
 /** Problems that do not mean that a member is down. */
-const OF_THE_LIVING: readonly MemberProblemReason[] = ['clock-differs', 'state-differs', 'version-differs'];
+const NON_FATAL_PROBLEMS: readonly MemberProblemReason[] = ['clock-differs', 'state-differs', 'version-differs'];
 
 /**
  * Verifies the cluster name with the other members, before it is written to an empty directory.
  *
  * @throws the errors of `clusterStatus`
  */
-export async function checkName({ cluster }: Returning, directory: string): Promise<void> {
+export async function checkClusterName({ cluster }: RejoiningMember, directory: string): Promise<void> {
   const names = await nodeFileLayer.list(directory).catch(() => []); // opening the journal reports any problem with the directory
-  if (!names.some(isOfJournal)) await cluster.clusterStatus();
+  if (!names.some(isJournalFile)) await cluster.clusterStatus();
 }
 
 /** Whether a journal has data for a group beyond the first entry, which any start on an empty directory writes. */
@@ -56,16 +56,16 @@ export async function hasHistory(journal: Journal, group: string): Promise<boole
  *
  * @throws QuorateError with code `member-running` while a member with that id is running; the errors of `changeMembers`
  */
-export async function forgetFormerRun(member: Returning, journal: FileJournal): Promise<void> {
+export async function removeOldIncarnation(member: RejoiningMember, journal: FileJournal): Promise<void> {
   const { directory } = journal;
-  const { groups } = await withFrozenJournal(directory, report);
+  const { groups } = await withFrozenJournal(directory, buildReport);
   if (groups.some(({ lastIndex, checkpoint }) => lastIndex > 1 || checkpoint !== null))
     throw new InvalidOptionError(
       'directory',
       directory,
       'empty when rejoin is set, but it holds the log of another group',
     );
-  if (await isListedAsGone(member)) await member.cluster.changeMembers({ type: 'remove', member: member.id });
+  if (await waitUntilDown(member)) await member.cluster.changeMembers({ type: 'remove', member: member.id });
   await discardJournal(journal);
 }
 
@@ -74,26 +74,28 @@ export async function discardJournal(journal: FileJournal): Promise<void> {
   const { directory } = journal;
   await journal.close();
   // Delete the metadata file last: without it, any remaining files could not be opened.
-  const names = (await nodeFileLayer.list(directory)).filter(isOfJournal);
+  const names = (await nodeFileLayer.list(directory)).filter(isJournalFile);
   for (const name of names.sort((a, b) => Number(a.endsWith('.json')) - Number(b.endsWith('.json'))))
     await nodeFileLayer.remove(join(directory, name));
 }
 
 /** Waits until the leader reports the member as down. Returns `false` if the cluster has no such member. */
-async function isListedAsGone({ id, cluster, clock }: Returning): Promise<boolean> {
-  for (let waitedMs = 0; ; waitedMs += LOOK_MS) {
+async function waitUntilDown({ id, cluster, clock }: RejoiningMember): Promise<boolean> {
+  for (let waitedMs = 0; ; waitedMs += POLL_MS) {
     const { members, problems } = await cluster.clusterStatus();
     const former = members.find((member) => member.id === id);
     if (former === undefined) return false;
     if (
-      problems.some(({ member, reason, isRunning }) => member === id && !isRunning && !OF_THE_LIVING.includes(reason))
+      problems.some(
+        ({ member, reason, isRunning }) => member === id && !isRunning && !NON_FATAL_PROBLEMS.includes(reason),
+      )
     )
       return true;
     if (waitedMs >= GONE_WITHIN_MS) {
       const found = `member ${id} is still running at ${former.address ?? 'an unknown address'}`;
       throw new QuorateError('member-running', `${found}; stop it before another process rejoins as ${id}`);
     }
-    await pause(clock, LOOK_MS);
+    await pause(clock, POLL_MS);
   }
 }
 
@@ -102,11 +104,11 @@ async function isListedAsGone({ id, cluster, clock }: Returning): Promise<boolea
  *
  * @param isNew - whether the member was just removed. Otherwise this only completes an interrupted rejoin
  */
-export function regainVote(member: Returning, isNew: boolean, report: Report): Attempts {
+export function regainVote(member: RejoiningMember, isNew: boolean, report: Report): RetryHandle {
   const { id, address, cluster, clock } = member;
   const attempt = async (signal: AbortSignal): Promise<void> => {
     const { members } = await cluster.clusterStatus({ signal });
-    const listed = members.find((one) => one.id === id);
+    const listed = members.find((candidate) => candidate.id === id);
     if (listed === undefined ? !isNew : listed.voter) return;
     await cluster.changeMembers({ type: 'add', member: { id, address }, role: 'voter' }, { signal });
   };
@@ -115,7 +117,7 @@ export function regainVote(member: Returning, isNew: boolean, report: Report): A
   return { ended: attempts.ended, close: () => attempts.close().then(() => closed) };
 }
 
-interface Rejoining extends LogOptions {
+interface RejoinProgress extends LogOptions {
   readonly clock: Clock;
   /** Whether the member started empty. The log that it fetches still lists its previous incarnation as a voter. */
   readonly isNew: boolean;
@@ -129,7 +131,7 @@ interface Rejoining extends LogOptions {
  */
 export function readyAsVoter(
   replica: Pick<Replica, 'ready'> & { readonly node: ReplicaNode },
-  rejoining: Rejoining,
+  rejoining: RejoinProgress,
 ): Replica['ready'] {
   const { clock, isNew, regained } = rejoining;
   const ready = replica.ready.bind(replica);

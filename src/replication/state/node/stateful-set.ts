@@ -53,7 +53,7 @@ export type InStatefulSet<Options> = Omit<Options, 'id' | 'members' | 'join' | '
 };
 
 /** A pod's identity, in the form of member options. */
-export interface PodPlace {
+export interface PodIdentity {
   readonly set: PodSet;
   readonly id: NodeId;
   /** The initial members and this pod. */
@@ -62,27 +62,27 @@ export interface PodPlace {
 }
 
 /** The sources from which a process learns its pod and namespace. */
-export interface Surroundings {
+export interface PodEnvironment {
   readonly environment: NodeJS.ProcessEnv;
   readonly hostName: string;
   readonly namespaceFile: string;
 }
 
 /** With more initial members, each write would wait for too many voters. */
-export const MAX_FOUNDERS = 9;
+export const MAX_INITIAL_MEMBERS = 9;
 const LABEL = /^[a-z\d](?:[a-z\d-]{0,61}[a-z\d])?$/;
 
-function ownSurroundings(): Surroundings {
+function currentEnvironment(): PodEnvironment {
   const namespaceFile = '/var/run/secrets/kubernetes.io/serviceaccount/namespace';
   return { environment: process.env, hostName: hostname(), namespaceFile };
 }
 
 /** Finds out which pod this is. @throws InvalidOptionError */
-export async function findPod(options: StatefulSetOptions, around = ownSurroundings()): Promise<PodPlace> {
+export async function findPod(options: StatefulSetOptions, host = currentEnvironment()): Promise<PodIdentity> {
   checkOptions('statefulSet', options, "an object such as { service: 'app' }");
   checkOptionKeys('statefulSet', options, 'service namespace domain port founders removeAfterMs pod');
-  const { POD_NAME, POD_IP } = around.environment;
-  const id = options.pod ?? (POD_NAME || around.hostName.split('.')[0]!);
+  const { POD_NAME, POD_IP } = host.environment;
+  const id = options.pod ?? (POD_NAME || host.hostName.split('.')[0]!);
   const name = typeof id === 'string' && LABEL.test(id) ? id.replace(/-\d+$/, '') : null;
   if (name === null || ordinalOf({ name }, id) === null) {
     const source = options.pod === undefined ? (POD_NAME ? 'POD_NAME' : 'the host name') : 'statefulSet.pod';
@@ -92,18 +92,18 @@ export async function findPod(options: StatefulSetOptions, around = ownSurroundi
   const set: PodSet = {
     name,
     port: checkNumber('statefulSet.port', options.port ?? 4100, { min: 1, max: 65_535 }),
-    founders: checkNumber('statefulSet.founders', options.founders ?? 3, { min: 1, max: MAX_FOUNDERS }),
+    founders: checkNumber('statefulSet.founders', options.founders ?? 3, { min: 1, max: MAX_INITIAL_MEMBERS }),
     removeAfterMs: checkNumber('statefulSet.removeAfterMs', options.removeAfterMs ?? 5000, { min: 1 }),
-    domain: await domainOf(options, name, around),
+    domain: await domainOf(options, name, host),
   };
   const members = Object.fromEntries([...firstPods(set, set.founders), id].map((pod) => [pod, addressOf(set, pod)]));
   return { set, id, members, listen: { host: POD_IP || '0.0.0.0', port: set.port } };
 }
 
-async function domainOf(options: StatefulSetOptions, name: string, around: Surroundings): Promise<string> {
+async function domainOf(options: StatefulSetOptions, name: string, host: PodEnvironment): Promise<string> {
   const { domain, service = name } = options;
   if (domain === undefined)
-    return `${checkLabel('service', service)}.${checkLabel('namespace', await namespaceOf(options, around))}.svc`;
+    return `${checkLabel('service', service)}.${checkLabel('namespace', await namespaceOf(options, host))}.svc`;
   if (
     typeof domain === 'string' &&
     domain.length <= MAX_DOMAIN_LENGTH &&
@@ -113,11 +113,11 @@ async function domainOf(options: StatefulSetOptions, name: string, around: Surro
   throw new InvalidOptionError('statefulSet.domain', domain, 'a DNS name such as app.shop.svc.cluster.local');
 }
 
-async function namespaceOf({ namespace }: StatefulSetOptions, around: Surroundings): Promise<string> {
-  const given = namespace ?? (around.environment['POD_NAMESPACE'] || undefined);
-  if (given !== undefined) return given;
-  const text = await readTextFile(around.namespaceFile).catch(() => {
-    const allowed = `set here or in POD_NAMESPACE, because ${around.namespaceFile} cannot be read`;
+async function namespaceOf({ namespace }: StatefulSetOptions, host: PodEnvironment): Promise<string> {
+  const configured = namespace ?? (host.environment['POD_NAMESPACE'] || undefined);
+  if (configured !== undefined) return configured;
+  const text = await readTextFile(host.namespaceFile).catch(() => {
+    const allowed = `set here or in POD_NAMESPACE, because ${host.namespaceFile} cannot be read`;
     throw new InvalidOptionError('statefulSet.namespace', undefined, allowed);
   });
   return text.trim();
@@ -132,15 +132,15 @@ function checkLabel(option: string, value: unknown): string {
  * Options that conflict with `statefulSet`: the pod name determines them, or they could let a pod vote after it has
  * lost its journal.
  */
-const REPLACED = ['id', 'members', 'join', 'rejoin', 'moved', 'newCluster'];
+const CONFLICTING_KEYS = ['id', 'members', 'join', 'rejoin', 'moved', 'newCluster'];
 
 /** @throws InvalidOptionError for an option that conflicts with `statefulSet` */
-export function checkBesideStatefulSet(options: object): void {
-  const given = options as Readonly<Record<string, unknown>>;
-  const replaced = REPLACED.find((key) => given[key] !== undefined && given[key] !== false);
-  if (replaced !== undefined)
-    throw new InvalidOptionError(replaced, given[replaced], 'left out, since statefulSet takes its place');
-  if (given['checkQuorum'] === false)
+export function checkStatefulSetConflicts(options: object): void {
+  const values = options as Readonly<Record<string, unknown>>;
+  const conflict = CONFLICTING_KEYS.find((key) => values[key] !== undefined && values[key] !== false);
+  if (conflict !== undefined)
+    throw new InvalidOptionError(conflict, values[conflict], 'left out, since statefulSet takes its place');
+  if (values['checkQuorum'] === false)
     throw new InvalidOptionError(
       'checkQuorum',
       false,

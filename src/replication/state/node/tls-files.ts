@@ -3,7 +3,7 @@ import { stat } from 'node:fs/promises';
 import { isDeepStrictEqual } from 'node:util';
 import { readTextFile } from '../../../base/config/node/text-file.js';
 import type { Cancel, Clock } from '../../../base/core/clock.js';
-import { pemText } from '../../../base/core/pem.js';
+import { normalizePem } from '../../../base/core/pem.js';
 import { reasonOf } from '../../../base/core/reason.js';
 import { warn, type LogOptions } from '../../../base/core/report.js';
 import { checkClock } from '../../../base/core/system.js';
@@ -72,7 +72,7 @@ async function readFiles(files: TlsFiles): Promise<Contents> {
   const contents: Contents = {};
   for (const name of ['ca', 'cert', 'key'] as const) {
     const path = files[name];
-    if (path !== undefined && (await stat(path)).isFile()) contents[name] = pemText(await readTextFile(path));
+    if (path !== undefined && (await stat(path)).isFile()) contents[name] = normalizePem(await readTextFile(path));
   }
   return contents;
 }

@@ -3,7 +3,7 @@ import type { Report } from '../../../base/core/report.js';
 import { retryForever } from '../../../base/waiting/index.js';
 
 /** A handle to a retry loop in the background. */
-export interface Attempts {
+export interface RetryHandle {
   /** Resolves when an attempt has succeeded, or after `close`. */
   readonly ended: Promise<void>;
   /** Stops retrying. */
@@ -11,7 +11,7 @@ export interface Attempts {
 }
 
 /** Retries `attempt` with backoff until it succeeds, and reports each failure. */
-export function untilDone(clock: Clock, attempt: (signal: AbortSignal) => Promise<void>, report: Report): Attempts {
+export function untilDone(clock: Clock, attempt: (signal: AbortSignal) => Promise<void>, report: Report): RetryHandle {
   const end = new AbortController();
   const { signal } = end;
   const options = { backoffMs: 500, maxBackoffMs: 10_000, clock, signal };

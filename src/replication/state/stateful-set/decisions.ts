@@ -1,13 +1,13 @@
 import type { NodeId } from '../../../base/core/node-id.js';
 import type { FollowerStatus } from '../../consensus/leader-log/node/status.js';
 import type { ReplicatedLogStatus } from '../../log/replicated-log.js';
-import { firstPods, hasMoved, isFounder, isMeantToVote, ordinalOf, type PodSet } from './set.js';
-import { clusterOf, type Founding, type Volume } from './volume.js';
+import { firstPods, hasMoved, isInitialMember, shouldVote, ordinalOf, type PodSet } from './set.js';
+import { clusterOf, type InitialVolumes, type Volume } from './volume.js';
 
 /* The decisions of a StatefulSet pod, as pure functions of its view. Design decision 26 gives the reasons. */
 
 /** The status that another pod last reported. */
-export interface HeardPod {
+export interface PeerPod {
   readonly id: NodeId;
   readonly volume: Volume;
   readonly leader: NodeId | null;
@@ -20,41 +20,42 @@ export interface PodView {
   readonly set: PodSet;
   readonly id: NodeId;
   readonly volume: Volume;
-  readonly others: readonly HeardPod[];
+  readonly others: readonly PeerPod[];
 }
 
 /**
  * Returns the initial volumes if this is pod 0 and it may bootstrap a cluster: all initial members report blank
  * volumes, and no pod has reported a cluster. A silent initial member blocks this, since it may have data.
  */
-export function newFounding({ set, id, volume, others }: PodView): Founding | null {
+export function planBootstrap({ set, id, volume, others }: PodView): InitialVolumes | null {
   if (ordinalOf(set, id) !== 0) return null;
-  if ([volume, ...others.map((pod) => pod.volume)].some(({ founding }) => founding !== null)) return null;
-  const volumes = firstPods(set, set.founders).map((founder) =>
-    founder === id ? volume.id : others.find((pod) => pod.id === founder && pod.isUp)?.volume.id,
+  if ([volume, ...others.map((pod) => pod.volume)].some(({ founding: initialVolumes }) => initialVolumes !== null))
+    return null;
+  const volumes = firstPods(set, set.founders).map((member) =>
+    member === id ? volume.id : others.find((pod) => pod.id === member && pod.isUp)?.volume.id,
   );
-  return volumes.every((one) => one !== undefined) ? volumes : null;
+  return volumes.every((volumeId) => volumeId !== undefined) ? volumes : null;
 }
 
 /** Finds a cluster that was bootstrapped with this pod's current volume, which therefore has lost no data. */
-export function ownFounding({ volume, others }: PodView): Founding | null {
+export function findOwnBootstrap({ volume, others }: PodView): InitialVolumes | null {
   return others.find((pod) => pod.volume.founding?.includes(volume.id) === true)?.volume.founding ?? null;
 }
 
 /**
  * Whether another pod has a blank volume that was not part of the bootstrap: the pod is new, or has lost its volume.
  */
-export function isNewcomer(founding: Founding, { volume }: HeardPod): boolean {
-  return volume.founding === null && !founding.includes(volume.id);
+export function isNewcomer(initialVolumes: InitialVolumes, { volume }: PeerPod): boolean {
+  return volume.founding === null && !initialVolumes.includes(volume.id);
 }
 
 /** Whether another pod has the log of another cluster. */
-export function isStranger(founding: Founding, { volume }: Pick<HeardPod, 'volume'>): boolean {
-  return volume.founding !== null && clusterOf(volume.founding) !== clusterOf(founding);
+export function isFromOtherCluster(initialVolumes: InitialVolumes, { volume }: Pick<PeerPod, 'volume'>): boolean {
+  return volume.founding !== null && clusterOf(volume.founding) !== clusterOf(initialVolumes);
 }
 
 /** A membership change that the leader makes for one pod. */
-export type Step =
+export type PodStep =
   /** Remove any member with that name, then admit the blank volume. */
   | { readonly type: 'welcome'; readonly id: NodeId; readonly volume: string }
   | { readonly type: 'remove'; readonly id: NodeId }
@@ -74,30 +75,31 @@ export const CAUGHT_UP_LAG = 4096;
  * The leader's pending steps: first those that remove dead voters from the quorum, and initial members before other
  * pods.
  */
-export function nextSteps(view: PodView, followers: readonly Follower[]): Step[] {
+export function nextSteps(view: PodView, followers: readonly Follower[]): PodStep[] {
   const { set, volume, others } = view;
-  const { founding } = volume;
-  if (founding === null) return [];
+  const { founding: initialVolumes } = volume;
+  if (initialVolumes === null) return [];
   const ids = new Set([...others, ...followers].map(({ id }) => id).filter((id) => ordinalOf(set, id) !== null));
   const steps = [...ids].flatMap((id) => {
     const pod = others.find((other) => other.id === id && other.isUp);
     const follower = followers.find((other) => other.id === id);
-    if (pod !== undefined && isNewcomer(founding, pod)) return { type: 'welcome', id, volume: pod.volume.id } as const;
+    if (pod !== undefined && isNewcomer(initialVolumes, pod))
+      return { type: 'welcome', id, volume: pod.volume.id } as const;
     if (follower !== undefined) return stepOfMember(set, follower) ?? [];
-    const mayJoin = pod !== undefined && pod.volume.founding !== null && !isStranger(founding, pod);
+    const mayJoin = pod !== undefined && pod.volume.founding !== null && !isFromOtherCluster(initialVolumes, pod);
     return mayJoin ? ({ type: 'learner', id } as const) : [];
   });
   return steps.sort(
-    (a, b) => ORDER.indexOf(a.type) - ORDER.indexOf(b.type) || ordinalOf(set, a.id)! - ordinalOf(set, b.id)!,
+    (a, b) => STEP_ORDER.indexOf(a.type) - STEP_ORDER.indexOf(b.type) || ordinalOf(set, a.id)! - ordinalOf(set, b.id)!,
   );
 }
 
-const ORDER: readonly Step['type'][] = ['remove', 'welcome', 'learner', 'voter'];
+const STEP_ORDER: readonly PodStep['type'][] = ['remove', 'welcome', 'learner', 'voter'];
 
 /** A silent initial member is never removed: its name may be missing from DNS, or its restart may be slow. */
-function stepOfMember(set: PodSet, { id, voter, flow, lag, silentMs }: Follower): Step | null {
-  if (silentMs >= set.removeAfterMs) return isFounder(set, id) ? null : { type: 'remove', id };
-  if (!isMeantToVote(set, id)) return voter ? { type: 'learner', id } : null;
+function stepOfMember(set: PodSet, { id, voter, flow, lag, silentMs }: Follower): PodStep | null {
+  if (silentMs >= set.removeAfterMs) return isInitialMember(set, id) ? null : { type: 'remove', id };
+  if (!shouldVote(set, id)) return voter ? { type: 'learner', id } : null;
   return !voter && flow === 'replicate' && lag <= CAUGHT_UP_LAG ? { type: 'voter', id } : null;
 }
 
@@ -108,7 +110,7 @@ function stepOfMember(set: PodSet, { id, voter, flow, lag, silentMs }: Follower)
 export function nextMove(
   set: PodSet,
   { addresses, members }: Pick<ReplicatedLogStatus, 'addresses' | 'members'>,
-): Step | null {
+): PodStep | null {
   const stored = Object.entries(addresses).map(([id, address]) => ({ id, address }));
   if (stored.some(({ id }) => ordinalOf(set, id) === null)) return null;
   const id = stored.find((member) => hasMoved(set, member))?.id;

@@ -21,8 +21,8 @@ export interface Welcome {
 
 /** Parses an untrusted value; `null` if it is invalid, or a message of a later version. */
 export function parsePodMessage(value: unknown): Hello | Welcome | null {
-  const { type, domain, volume: given, leader } = Object(value) as Record<string, unknown>;
-  const volume = parseVolume(given);
+  const { type, domain, volume: rawVolume, leader } = Object(value) as Record<string, unknown>;
+  const volume = parseVolume(rawVolume);
   if (volume === null) return null;
   if (type === 'welcome') return volume.founding === null ? null : { type, volume };
   if (type !== 'hello' || typeof domain !== 'string' || domain.length > MAX_DOMAIN_LENGTH) return null;

@@ -8,15 +8,23 @@ import { setRedirect } from '../../../io/driver/member-addresses.js';
 import { inOrder } from '../../../io/driver/members.js';
 import { isSameDomain } from '../../../io/transport/stream/hello.js';
 import type { MemberProblem } from '../../log/problems.js';
-import type { Steward } from '../../log/steward.js';
+import type { MembershipManager } from '../../log/membership-manager.js';
 import { every } from '../every.js';
-import { isStranger, newFounding, nextMove, nextSteps, ownFounding, type PodView, type Step } from './decisions.js';
-import { Gate } from './gate.js';
+import {
+  isFromOtherCluster,
+  planBootstrap,
+  nextMove,
+  nextSteps,
+  findOwnBootstrap,
+  type PodView,
+  type PodStep,
+} from './decisions.js';
+import { GatedTransport } from './gated-transport.js';
 import { parsePodMessage, type Hello, type Welcome } from './messages.js';
-import { hasRole, podProblems, strangerProblem } from './problems.js';
-import { addressOf, firstPods, isFounder, ordinalOf, withinDomain, type PodSet } from './set.js';
-import { changeFor, isRoutine, type PodNode } from './steps.js';
-import { clusterOf, resumed, type Founding, type Volume, type VolumeStore } from './volume.js';
+import { hasRole, podProblems, otherClusterProblem } from './problems.js';
+import { addressOf, firstPods, isInitialMember, ordinalOf, withinDomain, type PodSet } from './set.js';
+import { applyMembershipStep, isRoutine, type PodNode } from './steps.js';
+import { clusterOf, reconcileVolume, type InitialVolumes, type Volume, type VolumeStore } from './volume.js';
 
 /** Options of {@link openPod}. */
 export interface PodOptions extends ReportOptions {
@@ -35,8 +43,8 @@ export interface PodOptions extends ReportOptions {
 const HELLO_EVERY = 0.25;
 const UP_FOR = 2;
 /** Gives a pod with data time to redial the initial members, before they bootstrap a new cluster. */
-const FOUND_AFTER = 2;
-const STEP_WITHIN = 3;
+const BOOTSTRAP_AFTER = 2;
+const STEP_TIMEOUT = 3;
 
 /**
  * Opens a node without members, then bootstraps, joins and changes its cluster as the pods of a StatefulSet come and
@@ -49,15 +57,15 @@ export async function openPod<Node extends { close(): Promise<void> }>(
   options: PodOptions,
   openNode: (transport: Transport) => Promise<Node>,
 ): Promise<{ readonly node: Node; close(): Promise<void> }> {
-  const noted = await options.store.read();
-  const gate = new Gate(options.transport);
+  const storedVolume = await options.store.read();
+  const gate = new GatedTransport(options.transport);
   for (const transport of [options.transport, gate])
     setRedirect(transport, (stored) => withinDomain(options.set, stored));
   const node = await openNode(gate);
   try {
     if (!('found' in node) || 'promote' in node)
       throw new InvalidOptionError('statefulSet', 'given', 'left out, unless the member runs Raft or Zab');
-    const pod = new Pod(options, node as unknown as PodNode, gate, noted);
+    const pod = new Pod(options, node as unknown as PodNode, gate, storedVolume);
     return { node, close: () => pod.close() };
   } catch (error) {
     await node.close();
@@ -66,38 +74,38 @@ export async function openPod<Node extends { close(): Promise<void> }>(
 }
 
 /** Exchanges hellos with the other pods, and carries out the decisions from `decisions.ts`. */
-class Pod implements Steward {
+class Pod implements MembershipManager {
   readonly #options: PodOptions;
   readonly #node: PodNode;
-  readonly #gate: Gate;
+  readonly #gate: GatedTransport;
   readonly #channel: Channel;
   readonly #report: Report;
   /** The last hello from each pod; at most 64 entries. */
-  readonly #heard = new Map<NodeId, Hello & { readonly at: number }>();
+  readonly #hellos = new Map<NodeId, Hello & { readonly at: number }>();
   readonly #end = new AbortController();
   readonly #pause: WakeablePause;
   readonly #stops: Cancel[];
   readonly #running: Promise<void>;
   #volume: Volume;
   /** Whether the volume metadata is durable. No hello is sent until it is. */
-  #isNoted: boolean;
+  #isStored: boolean;
   #welcomed: Volume | null = null;
   /** Since when the conditions for a bootstrap have held. */
-  #foundableSince: number | null = null;
+  #canBootstrapSince: number | null = null;
 
-  constructor(options: PodOptions, node: PodNode, gate: Gate, noted: Volume | null) {
+  constructor(options: PodOptions, node: PodNode, gate: GatedTransport, storedVolume: Volume | null) {
     const { transport, group, clock, electionTimeoutMs } = (this.#options = options);
     this.#node = node;
     this.#gate = gate;
     this.#report = reporter(options, `the pod ${transport.id} needs attention`);
     this.#pause = new WakeablePause(clock);
-    this.#volume = resumed(noted, node.status().lastIndex, options.newVolumeId);
-    this.#isNoted = this.#volume === noted;
+    this.#volume = reconcileVolume(storedVolume, node.status().lastIndex, options.newVolumeId);
+    this.#isStored = this.#volume === storedVolume;
     if (this.#volume.founding !== null) gate.open(clusterOf(this.#volume.founding));
     this.#channel = transport.channel(`${group}/pods`);
     this.#stops = [
       this.#channel.listen({ message: (from, message) => this.#receive(from, message) }),
-      every(clock, HELLO_EVERY * electionTimeoutMs, async () => this.#greet()),
+      every(clock, HELLO_EVERY * electionTimeoutMs, async () => this.#sendHellos()),
     ];
     node.steward = this;
     this.#running = this.#run();
@@ -121,16 +129,16 @@ class Pod implements Steward {
 
   #view(): PodView {
     const { set, transport, clock, electionTimeoutMs } = this.#options;
-    const others = Array.from(this.#heard, ([id, { volume, leader, at }]) => {
+    const others = Array.from(this.#hellos, ([id, { volume, leader, at }]) => {
       return { id, volume, leader, isUp: clock.now() - at < UP_FOR * electionTimeoutMs };
     });
     return { set, id: transport.id, volume: this.#volume, others };
   }
 
-  #greet(): void {
+  #sendHellos(): void {
     const { set, transport } = this.#options;
     const { leader, failed } = this.#node.status();
-    if (!this.#isNoted || failed !== null) return;
+    if (!this.#isStored || failed !== null) return;
     const hello: Hello = { type: 'hello', domain: set.domain, volume: this.#volume, leader };
     for (const { id, connected } of transport.status().peers)
       if (connected && ordinalOf(set, id) !== null) this.#channel.send(id, hello);
@@ -144,34 +152,34 @@ class Pod implements Steward {
       this.#pause.wake();
     }
     if (message?.type !== 'hello' || !isSameDomain(message.domain, set.domain)) return;
-    const before = this.#heard.get(from)?.volume;
-    this.#heard.set(from, { ...message, at: clock.now() });
+    const before = this.#hellos.get(from)?.volume;
+    this.#hellos.set(from, { ...message, at: clock.now() });
     if (before?.id === message.volume.id && (before.founding === null) === (message.volume.founding === null)) return;
     this.#pause.wake();
-    const { founding } = this.#volume;
-    if (founding === null || !isStranger(founding, message)) return;
-    const problem = strangerProblem(transport.id, from);
+    const { founding: initialVolumes } = this.#volume;
+    if (initialVolumes === null || !isFromOtherCluster(initialVolumes, message)) return;
+    const problem = otherClusterProblem(transport.id, from);
     this.#report(new QuorateError('journal-mismatch', `${problem.message}; ${problem.remedy}`));
   }
 
   async #run(): Promise<void> {
     const { signal } = this.#end;
     while (!signal.aborted && this.#node.status().failed === null) {
-      await this.#round().catch(this.#report);
+      await this.#reconcile().catch(this.#report);
       await this.#pause.wait(HELLO_EVERY * this.#options.electionTimeoutMs, signal);
     }
   }
 
-  async #round(): Promise<void> {
-    if (!this.#isNoted) await this.#options.store.write(this.#volume);
-    this.#isNoted = true;
+  async #reconcile(): Promise<void> {
+    if (!this.#isStored) await this.#options.store.write(this.#volume);
+    this.#isStored = true;
     this.#dial();
-    if (this.#volume.founding === null) return this.#enter();
+    if (this.#volume.founding === null) return this.#enterCluster();
     const { term, peers, addresses } = this.#node.status();
     const followers = peers.filter(({ id }) => Object.hasOwn(addresses, id));
-    for (const step of nextSteps(this.#view(), followers)) if (this.#leadsIn(term)) await this.#take(step, term);
+    for (const step of nextSteps(this.#view(), followers)) if (this.#leadsIn(term)) await this.#applyStep(step, term);
     const move = nextMove(this.#options.set, this.#node.status());
-    if (move !== null && this.#leadsIn(term)) await this.#take(move, term);
+    if (move !== null && this.#leadsIn(term)) await this.#applyStep(move, term);
   }
 
   /**
@@ -186,7 +194,7 @@ class Pod implements Steward {
     const leaders = leader === null ? view.others.flatMap((pod) => (pod.isUp ? (pod.leader ?? []) : [])) : [];
     const wanted = [...leaders, ...(isFirst ? firstPods(set, 2 * set.founders) : [])];
     for (const id of new Set([...wanted, ...transport.status().peers.map((peer) => peer.id)])) {
-      if (ordinalOf(set, id) === null || isFounder(set, id) || Object.hasOwn(addresses, id)) continue;
+      if (ordinalOf(set, id) === null || isInitialMember(set, id) || Object.hasOwn(addresses, id)) continue;
       transport.setAddress(id, wanted.includes(id) ? addressOf(set, id) : null);
     }
   }
@@ -195,32 +203,34 @@ class Pod implements Steward {
    * Admits a blank volume, as an initial member or after a welcome. The order matters: bootstrap, store the metadata,
    * then open the gate.
    */
-  async #enter(): Promise<void> {
-    const founding = ownFounding(this.#view()) ?? this.#welcomed?.founding ?? this.#dueFounding();
-    if (founding === null) return;
-    const volume = { id: this.#volume.id, founding };
-    if (founding.includes(volume.id) && !(await this.#found(founding))) return;
+  async #enterCluster(): Promise<void> {
+    const initialVolumes = findOwnBootstrap(this.#view()) ?? this.#welcomed?.founding ?? this.#dueBootstrap();
+    if (initialVolumes === null) return;
+    const volume = { id: this.#volume.id, founding: initialVolumes };
+    if (initialVolumes.includes(volume.id) && !(await this.#bootstrap(initialVolumes))) return;
     await this.#options.store.write(volume);
     if (this.#end.signal.aborted) return;
     this.#volume = volume;
-    this.#gate.open(clusterOf(founding));
-    this.#greet();
+    this.#gate.open(clusterOf(initialVolumes));
+    this.#sendHellos();
   }
 
-  #dueFounding(): Founding | null {
+  #dueBootstrap(): InitialVolumes | null {
     const { clock, electionTimeoutMs } = this.#options;
-    const founding = newFounding(this.#view());
-    this.#foundableSince = founding === null ? null : (this.#foundableSince ?? clock.now());
-    return clock.now() - (this.#foundableSince ?? Infinity) >= FOUND_AFTER * electionTimeoutMs ? founding : null;
+    const initialVolumes = planBootstrap(this.#view());
+    this.#canBootstrapSince = initialVolumes === null ? null : (this.#canBootstrapSince ?? clock.now());
+    return clock.now() - (this.#canBootstrapSince ?? Infinity) >= BOOTSTRAP_AFTER * electionTimeoutMs
+      ? initialVolumes
+      : null;
   }
 
   /**
    * Bootstraps the log, and waits until its first entry is durable. Returns `false` if the pod closes or fails first.
    */
-  async #found(founding: Founding): Promise<boolean> {
+  async #bootstrap(initialVolumes: InitialVolumes): Promise<boolean> {
     const { set, clock, electionTimeoutMs } = this.#options;
     const { signal } = this.#end;
-    this.#node.found(inOrder(firstPods(set, founding.length).map((id) => ({ id, address: addressOf(set, id) }))));
+    this.#node.found(inOrder(firstPods(set, initialVolumes.length).map((id) => ({ id, address: addressOf(set, id) }))));
     while (this.#node.status().storedIndex === 0) {
       if (signal.aborted || this.#node.status().failed !== null) return false;
       await pauseInBackground(clock, electionTimeoutMs / 100, signal);
@@ -233,13 +243,13 @@ class Pod implements Steward {
     return status.role === 'leader' && status.term === term && !this.#end.signal.aborted;
   }
 
-  async #take(step: Step, term: number): Promise<void> {
+  async #applyStep(step: PodStep, term: number): Promise<void> {
     const { set, clock, electionTimeoutMs, log, onError } = this.#options;
     const wasMember = Object.hasOwn(this.#node.status().addresses, step.id);
-    const limit = { clock, timeoutMs: STEP_WITHIN * electionTimeoutMs, signal: this.#end.signal };
+    const limit = { clock, timeoutMs: STEP_TIMEOUT * electionTimeoutMs, signal: this.#end.signal };
     try {
       await withLimit({ ...limit, what: `the membership change for ${step.id}` }, (end) =>
-        changeFor(step, this.#node, set, end),
+        applyMembershipStep(step, this.#node, set, end),
       );
     } catch (error) {
       if (!this.#end.signal.aborted && !isRoutine(error)) this.#report(error);

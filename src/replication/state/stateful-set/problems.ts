@@ -2,13 +2,13 @@ import type { NodeId } from '../../../base/core/node-id.js';
 import type { PeerStatus } from '../../../base/core/transport.js';
 import { seePage } from '../../log/log-errors.js';
 import type { MemberProblem } from '../../log/problems.js';
-import { isNewcomer, isStranger, type PodView } from './decisions.js';
-import { firstPods, isMeantToVote } from './set.js';
+import { isNewcomer, isFromOtherCluster, type PodView } from './decisions.js';
+import { firstPods, shouldVote } from './set.js';
 
 const GUIDE = '(see docs/guide/stateful-set.md)';
-const BY_ITSELF = 'wait: the leader does this automatically';
+const AUTOMATIC = 'wait: the leader does this automatically';
 const NO_LEADER = `wait for the other pods; if most volumes are lost, restore from one that is left ${seePage('lost-majority')}`;
-const NO_NAME = `wait until the pod runs and DNS has its name; its headless Service needs publishNotReadyAddresses: true ${GUIDE}`;
+const NO_DNS_NAME = `wait until the pod runs and DNS has its name; its headless Service needs publishNotReadyAddresses: true ${GUIDE}`;
 const NOT_UP = `a new cluster begins once all founders run; that needs podManagementPolicy: Parallel, and publishNotReadyAddresses: true on the headless Service ${GUIDE}`;
 
 /** The status of a pod's node. */
@@ -23,7 +23,7 @@ export interface NodeView {
 /** Whether a pod has the role that its ordinal gives it. */
 export function hasRole({ set, id, volume }: PodView, membership: NodeView['membership']): boolean {
   if (volume.founding === null || membership === 'none') return false;
-  return membership === 'voter' || !isMeantToVote(set, id);
+  return membership === 'voter' || !shouldVote(set, id);
 }
 
 /**
@@ -31,58 +31,62 @@ export function hasRole({ set, id, volume }: PodView, membership: NodeView['memb
  * nothing about volumes.
  */
 export function podProblems(view: PodView, node: NodeView, found: readonly MemberProblem[]): MemberProblem[] {
-  const { founding } = view.volume;
-  if (founding === null) return whileBlank(view, node);
+  const { founding: initialVolumes } = view.volume;
+  if (initialVolumes === null) return blankVolumeProblems(view, node);
   const up = view.others.filter(({ isUp }) => isUp);
-  const strangers = up.filter((pod) => isStranger(founding, pod)).map(({ id }) => strangerProblem(view.id, id));
+  const otherClusters = up
+    .filter((pod) => isFromOtherCluster(initialVolumes, pod))
+    .map(({ id }) => otherClusterProblem(view.id, id));
   const lost = up
-    .filter((pod) => isNewcomer(founding, pod) && node.members.includes(pod.id))
+    .filter((pod) => isNewcomer(initialVolumes, pod) && node.members.includes(pod.id))
     .map(({ id }) => lostProblem(id, node));
-  const explained = [...strangers, ...lost].map(({ member }) => member);
+  const explained = [...otherClusters, ...lost].map(({ member }) => member);
   const rest = found
     .filter(({ member, reason }) => reason !== 'not-a-member' && !explained.includes(member))
-    .map((problem) => (problem.reason === 'unknown-host' ? { ...problem, remedy: NO_NAME } : problem));
-  return [...strangers, ...(hasRole(view, node.membership) ? [] : [joining(view, node)]), ...lost, ...rest];
+    .map((problem) => (problem.reason === 'unknown-host' ? { ...problem, remedy: NO_DNS_NAME } : problem));
+  return [...otherClusters, ...(hasRole(view, node.membership) ? [] : [joiningProblem(view, node)]), ...lost, ...rest];
 }
 
 /** Two pods have the logs of different clusters. */
-export function strangerProblem(own: NodeId, member: NodeId): MemberProblem {
-  const message = `${member} and ${own} have the logs of two clusters: the founders started a new cluster on empty volumes, or one of the two pods has lost its stateful-set.json`;
+export function otherClusterProblem(ownId: NodeId, member: NodeId): MemberProblem {
+  const message = `${member} and ${ownId} have the logs of two clusters: the founders started a new cluster on empty volumes, or one of the two pods has lost its stateful-set.json`;
   const remedy = `keep a copy of the older volume, and restore from it or delete it ${GUIDE}`;
   return { member, reason: 'other-cluster', message, remedy };
 }
 
 function lostProblem(member: NodeId, { leader }: NodeView): MemberProblem {
   const message = `${member} has lost its volume, and must be removed and added again`;
-  return { member, reason: 'journal-lost', message, remedy: leader === null ? NO_LEADER : BY_ITSELF };
+  return { member, reason: 'journal-lost', message, remedy: leader === null ? NO_LEADER : AUTOMATIC };
 }
 
-function joining({ id, others }: PodView, { membership, leader }: NodeView): MemberProblem {
+function joiningProblem({ id, others }: PodView, { membership, leader }: NodeView): MemberProblem {
   const what =
     membership === 'none' ? 'is not a member, and waits to be added' : 'is catching up, and waits to become a voter';
-  const isLed = leader !== null || others.some((pod) => pod.isUp && pod.leader !== null);
-  return { member: id, reason: 'not-a-member', message: `${id} ${what}`, remedy: isLed ? BY_ITSELF : NO_LEADER };
+  const hasLeader = leader !== null || others.some((pod) => pod.isUp && pod.leader !== null);
+  return { member: id, reason: 'not-a-member', message: `${id} ${what}`, remedy: hasLeader ? AUTOMATIC : NO_LEADER };
 }
 
-function whileBlank({ set, id, others }: PodView, { peers }: NodeView): MemberProblem[] {
+function blankVolumeProblems({ set, id, others }: PodView, { peers }: NodeView): MemberProblem[] {
   const missing = firstPods(set, set.founders).filter(
     (founder) => founder !== id && !others.some((pod) => pod.id === founder && pod.isUp),
   );
-  const away = missing.map((member) => awayProblem(member, peers.find((peer) => peer.id === member)?.problem));
+  const unreachable = missing.map((member) =>
+    unreachableProblem(member, peers.find((peer) => peer.id === member)?.problem),
+  );
   const survivor = others.find(({ volume }) => volume.founding !== null);
-  if (survivor === undefined && away.length > 0) return away;
+  if (survivor === undefined && unreachable.length > 0) return unreachable;
   const message = `${id} has an empty volume, and waits`;
   if (survivor === undefined)
     return [{ member: id, reason: 'no-leader', message: `${message} for the cluster to begin`, remedy: NOT_UP }];
   if (others.some((pod) => pod.isUp && pod.leader !== null))
-    return [{ member: id, reason: 'not-a-member', message: `${message} to be added`, remedy: BY_ITSELF }];
+    return [{ member: id, reason: 'not-a-member', message: `${message} to be added`, remedy: AUTOMATIC }];
   const why = `${message}: ${survivor.id} has the log of a cluster that has no leader`;
-  return [{ member: id, reason: 'no-majority', message: why, remedy: NO_LEADER }, ...away];
+  return [{ member: id, reason: 'no-majority', message: why, remedy: NO_LEADER }, ...unreachable];
 }
 
 /** The problem of an initial member that does not answer a pod with a blank volume. */
-function awayProblem(member: NodeId, cause: PeerStatus['problem']): MemberProblem {
+function unreachableProblem(member: NodeId, cause: PeerStatus['problem']): MemberProblem {
   const message = `the founder ${member} does not answer${cause === undefined ? '' : ` (${cause.message})`}`;
-  const isAway = cause === undefined || ['unknown-host', 'not-listening', 'no-answer'].includes(cause.reason);
-  return isAway ? { member, reason: 'never-up', message, remedy: NOT_UP } : { ...cause, member, message };
+  const isDown = cause === undefined || ['unknown-host', 'not-listening', 'no-answer'].includes(cause.reason);
+  return isDown ? { member, reason: 'never-up', message, remedy: NOT_UP } : { ...cause, member, message };
 }

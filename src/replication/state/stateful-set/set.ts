@@ -47,7 +47,7 @@ export function withinDomain(set: PodSet, stored: readonly Member[]): readonly M
 }
 
 /** Whether a pod is an initial member. Scaling down never stops these. */
-export function isFounder(set: PodSet, id: NodeId): boolean {
+export function isInitialMember(set: PodSet, id: NodeId): boolean {
   return (ordinalOf(set, id) ?? Infinity) < set.founders;
 }
 
@@ -55,6 +55,6 @@ export function isFounder(set: PodSet, id: NodeId): boolean {
  * Whether a pod should vote. Initial members outnumber the other voters, so they keep a quorum if all other pods stop
  * at once.
  */
-export function isMeantToVote(set: PodSet, id: NodeId): boolean {
+export function shouldVote(set: PodSet, id: NodeId): boolean {
   return (ordinalOf(set, id) ?? Infinity) < 2 * set.founders - 1;
 }

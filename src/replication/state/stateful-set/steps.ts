@@ -1,6 +1,6 @@
 import { isQuorateError } from '../../../base/core/errors.js';
 import type { LeaderLogNode } from '../../consensus/leader-log/node/node.js';
-import type { Step } from './decisions.js';
+import type { PodStep } from './decisions.js';
 import { addressOf, type PodSet } from './set.js';
 
 /** The node methods that a pod uses. Raft and Zab nodes have them. */
@@ -13,7 +13,12 @@ export type PodNode = Pick<
  * Makes the membership change for a step. After a `welcome` step, no decision depends on the votes of the pod's
  * previous volume.
  */
-export async function changeFor(step: Step, node: PodNode, set: PodSet, signal: AbortSignal): Promise<void> {
+export async function applyMembershipStep(
+  step: PodStep,
+  node: PodNode,
+  set: PodSet,
+  signal: AbortSignal,
+): Promise<void> {
   const { type, id } = step;
   if (type === 'learner' || type === 'voter')
     return node.changeMembers({ type: 'add', member: { id, address: addressOf(set, id) }, role: type }, { signal });
@@ -24,9 +29,10 @@ export async function changeFor(step: Step, node: PodNode, set: PodSet, signal: 
 }
 
 /** Error codes that elections, restarts and operators normally cause. The next round retries. */
-const ROUTINE = 'not-leader proposal-lost transferring change-in-progress no-live-majority timeout closed node-failed';
+const ROUTINE_CODES =
+  'not-leader proposal-lost transferring change-in-progress no-live-majority timeout closed node-failed';
 
 /** Whether a step's failure needs no report. If its cause persists, it appears among the pod's problems. */
 export function isRoutine(error: unknown): boolean {
-  return isQuorateError(error) && ROUTINE.split(' ').includes(error.code);
+  return isQuorateError(error) && ROUTINE_CODES.split(' ').includes(error.code);
 }

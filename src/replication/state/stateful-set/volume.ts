@@ -4,14 +4,14 @@ import { MAX_MEMBERS } from '../../../io/driver/members.js';
  * The volume ids of the initial members at bootstrap, by ordinal. Empty if the cluster was bootstrapped without the
  * option `statefulSet`.
  */
-export type Founding = readonly string[];
+export type InitialVolumes = readonly string[];
 
 /** The metadata that a pod stores on its volume, beside the journal. */
 export interface Volume {
   /** Random, and never used with a second journal. */
   readonly id: string;
   /** Identifies the pod's cluster by its initial volumes; `null` while the volume is blank and has never voted. */
-  readonly founding: Founding | null;
+  readonly founding: InitialVolumes | null;
 }
 
 /** Where a pod keeps its {@link Volume}. */
@@ -29,8 +29,8 @@ export const VOLUME_ID_LENGTH = 16;
  * An id that distinguishes clusters with the same name. Pod 0 bootstraps at most one cluster per volume, so its volume
  * id is unique.
  */
-export function clusterOf(founding: Founding): string {
-  return founding[0] ?? '';
+export function clusterOf(initialVolumes: InitialVolumes): string {
+  return initialVolumes[0] ?? '';
 }
 
 /**
@@ -39,12 +39,12 @@ export function clusterOf(founding: Founding): string {
  * @param lastIndex - the last log index in the journal
  * @param newId - an unused volume id
  */
-export function resumed(noted: Volume | null, lastIndex: number, newId: string): Volume {
-  if (noted === null) return { id: newId, founding: lastIndex > 0 ? [] : null };
+export function reconcileVolume(stored: Volume | null, lastIndex: number, newId: string): Volume {
+  if (stored === null) return { id: newId, founding: lastIndex > 0 ? [] : null };
   // A blank volume has at most the bootstrap entry. A longer log was copied there, for example by a restore.
-  if (noted.founding === null) return lastIndex > 1 ? { id: noted.id, founding: [] } : noted;
+  if (stored.founding === null) return lastIndex > 1 ? { id: stored.id, founding: [] } : stored;
   // The journal may have been deleted while the metadata remained.
-  return lastIndex > 0 ? noted : { id: newId, founding: null };
+  return lastIndex > 0 ? stored : { id: newId, founding: null };
 }
 
 /** Parses untrusted volume metadata; `null` if it is invalid. */

@@ -2,7 +2,7 @@ import type { Clock } from '../../../base/core/clock.js';
 import { crc32 } from '../../../base/core/crc32.js';
 import { soon } from '../../../base/waiting/index.js';
 import type { ReplicatedLog } from '../../log/replicated-log.js';
-import type { Contents } from '../contents.js';
+import type { StateContents } from '../contents.js';
 import { encodeSnapshot } from '../snapshot.js';
 import type { Chain } from './update.js';
 
@@ -21,14 +21,14 @@ export interface Changeover {
  * Handles the switch to updates at `index`. Members may already have diverged by running calls, so each computes a
  * checksum of its data.
  */
-export function beginChangeover({ store, chain }: Contents, index: number, hasRunCalls: boolean): Changeover {
+export function beginChangeover({ store, chain }: StateContents, index: number, hasRunCalls: boolean): Changeover {
   if (chain!.version === 0 && !hasRunCalls) return { needsSnapshot: false, work: [] };
   const collections = store.collections.sort((a, b) => (a.name < b.name ? -1 : 1));
   const blocks = encodeSnapshot({ time: 0, programs: {} }, collections);
-  return { needsSnapshot: hasRunCalls, work: noteOrigin(chain!, index, blocks) };
+  return { needsSnapshot: hasRunCalls, work: recordOrigin(chain!, index, blocks) };
 }
 
-function* noteOrigin(chain: Chain, index: number, blocks: Iterable<Uint8Array>): Generator<void> {
+function* recordOrigin(chain: Chain, index: number, blocks: Iterable<Uint8Array>): Generator<void> {
   let checksum = 0;
   for (const block of blocks) {
     checksum = crc32(block, checksum);
@@ -43,9 +43,9 @@ export async function finishChangeover(
   log: ReplicatedLog,
   clock: Clock,
 ): Promise<void> {
-  const rest = (): Promise<void> => new Promise((resolve) => soon(clock, resolve));
-  await rest(); // the entry counts as applied only after the state machine returns
-  for (const _ of work) await rest();
+  const yieldToLoop = (): Promise<void> => new Promise((resolve) => soon(clock, resolve));
+  await yieldToLoop(); // the entry counts as applied only after the state machine returns
+  for (const _ of work) await yieldToLoop();
   if (!needsSnapshot) return;
   const { appliedIndex } = log.status();
   while ((await log.snapshot()) < appliedIndex); // the call may join a snapshot that started earlier

@@ -40,17 +40,17 @@ export type MemberRequest =
   | { readonly $slow: number; readonly run?: SlowRun | null };
 
 /** How often the primary is chosen, and how long a deputy keeps its role without a renewal, in milliseconds. */
-const LOOK_EVERY_MS = 500;
-const DEPUTY_MS = 3 * LOOK_EVERY_MS;
+const CHECK_EVERY_MS = 500;
+const DEPUTY_LEASE_MS = 3 * CHECK_EVERY_MS;
 
 /** How long the leader waits for its deputy to answer. */
-const ANSWER_MS = 5000;
+const ANSWER_TIMEOUT_MS = 5000;
 
 /** A lost update is reported if it took this long. */
-const REPORTED_MS = 1000;
+const REPORT_THRESHOLD_MS = 1000;
 
 /** How many times a member tries to notify a peer of a slow command, which may have broken its connections. */
-const TELL_ATTEMPTS = 20;
+const NOTIFY_ATTEMPTS = 20;
 
 /** How long the leader keeps delegating after a slow command. */
 const SLOW_FOR_MS = 60_000;
@@ -65,12 +65,12 @@ export class Dispatcher {
   delegated = 0;
   readonly #options: DispatcherOptions;
   readonly #primary: Primary;
-  readonly #stopLooking: Cancel;
+  readonly #stopChecking: Cancel;
   /** The current deputy; set only on the leader. */
   #deputy: NodeId | null = null;
-  #isCallingDeputy = false;
+  #isRenewing = false;
   /** For each unresponsive member, until when it is not chosen as deputy. */
-  readonly #silent = new Map<NodeId, number>();
+  readonly #skippedUntil = new Map<NodeId, number>();
   #slow = { ms: 0, until: -Infinity };
   /** On a deputy: when its role expires. */
   #deputyUntil = -Infinity;
@@ -83,20 +83,20 @@ export class Dispatcher {
       ...options,
       id: peers.id,
       propose: (entry) =>
-        this.#follows ? (peers.ask(peers.leader!, { $propose: entry }) as Promise<Answer>) : log.propose(entry),
+        this.#isFollower ? (peers.ask(peers.leader!, { $propose: entry }) as Promise<Answer>) : log.propose(entry),
       async prepare(index) {
         if ((machine.contents.chain?.epoch ?? 0) < index) await log.read();
         await confirmTime();
       },
       displaced: () => (this.#deputyUntil = -Infinity), // until the leader asks again
-      tooSlow: (ms, wasMigration, run) => this.#tooSlow(ms, wasMigration, run),
+      tooSlow: (ms, wasMigration, run) => this.#onTooSlow(ms, wasMigration, run),
     });
     const needsPrimary = machine.contents.store.canRedo;
-    this.#stopLooking = needsPrimary ? every(clock, LOOK_EVERY_MS, async () => this.look()) : () => {};
+    this.#stopChecking = needsPrimary ? every(clock, CHECK_EVERY_MS, async () => this.reconcile()) : () => {};
   }
 
   /** Whether another member leads. */
-  get #follows(): boolean {
+  get #isFollower(): boolean {
     const { id, leader } = this.#options.peers;
     return leader !== id && leader !== null;
   }
@@ -108,8 +108,8 @@ export class Dispatcher {
    */
   submit(commands: readonly Uint8Array[]): Promise<readonly Answer[]> {
     const { peers } = this.#options;
-    if (this.#follows) peers.refresh();
-    if (this.#follows) return Promise.reject(new NotLeaderError(peers.leader));
+    if (this.#isFollower) peers.refresh();
+    if (this.#isFollower) return Promise.reject(new NotLeaderError(peers.leader));
     return this.#deputy === null ? this.#primary.submit(commands) : this.#delegate(this.#deputy, commands);
   }
 
@@ -117,26 +117,26 @@ export class Dispatcher {
   answer(request: MemberRequest): unknown {
     const { log, clock } = this.#options;
     if ('$propose' in request) return log.propose(request.$propose);
-    if ('$slow' in request) return this.#noteSlow(request.$slow, request.run ?? null);
-    this.#deputyUntil = clock.now() + DEPUTY_MS;
+    if ('$slow' in request) return this.#recordSlow(request.$slow, request.run ?? null);
+    this.#deputyUntil = clock.now() + DEPUTY_LEASE_MS;
     return request.$run.length > 0 ? this.#primary.submit(request.$run) : (this.#wakeForWork(), []);
   }
 
   /** To be called when the leader changes. */
   leaderChanged(): void {
     this.#deputyUntil = -Infinity;
-    if (this.#follows) this.#primary.resign(new NotLeaderError(this.#options.peers.leader));
-    this.look();
+    if (this.#isFollower) this.#primary.resign(new NotLeaderError(this.#options.peers.leader));
+    this.reconcile();
   }
 
   /** Call it after entries are applied. */
   applied(): void {
     this.#primary.applied();
-    this.#wakeForAgenda();
+    this.#wakeWhenDue();
   }
 
   /** Chooses the primary, and wakes it for background work such as migrations and expiries. */
-  look(): void {
+  reconcile(): void {
     const { peers, machine } = this.#options;
     if (this.#isClosed) return;
     const before = this.#deputy;
@@ -144,93 +144,94 @@ export class Dispatcher {
     if (this.#deputy === null) return this.#wakeForWork();
     if (before === null)
       this.#primary.resign(new QuorateError('transferring', 'another member is taking over the commands; try again'));
-    if (!this.#isCallingDeputy || before !== this.#deputy) void this.#callDeputy(this.#deputy);
+    if (!this.#isRenewing || before !== this.#deputy) void this.#renewDeputy(this.#deputy);
   }
 
   #chooseDeputy(): NodeId | null {
     const { peers, versions, clock } = this.#options;
     const now = clock.now();
     const isSlow = now < this.#slow.until;
-    for (const able of [versions.migrating, versions.serving]) {
-      if (able.includes(peers.id) && !isSlow) return null;
-      const awake = able.filter((member) => !(now < this.#silent.get(member)!));
+    for (const candidates of [versions.migrating, versions.serving]) {
+      if (candidates.includes(peers.id) && !isSlow) return null;
+      const responsive = candidates.filter((member) => !(now < this.#skippedUntil.get(member)!));
       // A deputy that is busy with a slow command may have lost its connection.
-      if (isSlow && awake.includes(this.#deputy!)) return this.#deputy;
-      const others = peers.reachable(awake);
+      if (isSlow && responsive.includes(this.#deputy!)) return this.#deputy;
+      const others = peers.reachable(responsive);
       if (others.length > 0) return others.includes(this.#deputy!) ? this.#deputy : others[0]!;
-      if (able.includes(peers.id)) return null;
+      if (candidates.includes(peers.id)) return null;
     }
     return null;
   }
 
-  async #callDeputy(deputy: NodeId): Promise<void> {
-    this.#isCallingDeputy = true;
+  async #renewDeputy(deputy: NodeId): Promise<void> {
+    this.#isRenewing = true;
     await this.#delegate(deputy, []).catch(() => {}); // an unresponsive deputy is skipped, and callers see their own errors
-    this.#isCallingDeputy = false;
+    this.#isRenewing = false;
   }
 
   async #delegate(deputy: NodeId, commands: readonly Uint8Array[]): Promise<readonly Answer[]> {
     const { peers, clock } = this.#options;
     if (commands.length > 0) this.delegated++;
-    const timeoutMs = ANSWER_MS + (clock.now() < this.#slow.until ? 2 * this.#slow.ms : 0);
+    const timeoutMs = ANSWER_TIMEOUT_MS + (clock.now() < this.#slow.until ? 2 * this.#slow.ms : 0);
     try {
       return (await peers.ask(deputy, { $run: commands }, { timeoutMs })) as readonly Answer[];
     } catch (error) {
       const { kind } = meaningOf(error);
-      if (kind === 'no-answer' || kind === 'not-taken' || kind === 'stopped') this.#passOver(deputy);
+      if (kind === 'no-answer' || kind === 'not-taken' || kind === 'stopped') this.#skipMember(deputy);
       throw error;
     }
   }
 
-  #passOver(member: NodeId): void {
+  #skipMember(member: NodeId): void {
     const now = this.#options.clock.now();
-    for (const [other, until] of this.#silent) if (until < now) this.#silent.delete(other);
-    this.#silent.set(member, now + DEPUTY_MS);
-    if (member === this.#deputy) this.look();
+    for (const [other, until] of this.#skippedUntil) if (until < now) this.#skippedUntil.delete(other);
+    this.#skippedUntil.set(member, now + DEPUTY_LEASE_MS);
+    if (member === this.#deputy) this.reconcile();
   }
 
-  #tooSlow(ms: number, wasMigration: boolean, run: SlowRun | null): void {
+  #onTooSlow(ms: number, wasMigration: boolean, run: SlowRun | null): void {
     const { peers, report, migrationFailed } = this.#options;
     if (this.#isClosed) return;
-    this.#noteSlow(ms, run);
+    this.#recordSlow(ms, run);
     // Peers do not count the runs of a migration, or they would refuse it even in a fixed release.
-    for (const member of peers.others) this.#tell(member, { $slow: ms, run: wasMigration ? null : run }, TELL_ATTEMPTS);
-    const found = `ran for ${Math.round(ms)} ms, and was not committed; ${SLOW_REMEDY}`;
+    for (const member of peers.others)
+      this.#notify(member, { $slow: ms, run: wasMigration ? null : run }, NOTIFY_ATTEMPTS);
+    const problem = `ran for ${Math.round(ms)} ms, and was not committed; ${SLOW_REMEDY}`;
     // Another attempt would stop the cluster again.
-    if (wasMigration && ms >= ANSWER_MS) migrationFailed(`the migration ${found}`);
-    if (!wasMigration && ms >= REPORTED_MS) report(new QuorateError('too-slow', `a command ${found}`));
+    if (wasMigration && ms >= ANSWER_TIMEOUT_MS) migrationFailed(`the migration ${problem}`);
+    if (!wasMigration && ms >= REPORT_THRESHOLD_MS) report(new QuorateError('too-slow', `a command ${problem}`));
   }
 
-  #tell(member: NodeId, request: MemberRequest, attempts: number): void {
+  #notify(member: NodeId, request: MemberRequest, attempts: number): void {
     const { peers, clock } = this.#options;
     if (this.#isClosed || attempts === 0) return;
     peers
       .ask(member, request)
-      .catch(() => after(clock, LOOK_EVERY_MS, () => this.#tell(member, request, attempts - 1)));
+      .catch(() => after(clock, CHECK_EVERY_MS, () => this.#notify(member, request, attempts - 1)));
   }
 
-  #noteSlow(ms: number, run: SlowRun | null): void {
+  #recordSlow(ms: number, run: SlowRun | null): void {
     if (run !== null) this.#primary.lostRuns.add(run);
     this.#slow = { ms, until: this.#options.clock.now() + SLOW_FOR_MS };
-    queueMicrotask(() => this.look());
+    queueMicrotask(() => this.reconcile());
   }
 
   get #isPrimary(): boolean {
     const { peers, clock, machine } = this.#options;
     if (machine.contents.chain === null || this.#isClosed) return false;
-    return peers.leader === peers.id ? this.#deputy === null : this.#follows && clock.now() < this.#deputyUntil;
+    return peers.leader === peers.id ? this.#deputy === null : this.#isFollower && clock.now() < this.#deputyUntil;
   }
 
   #wakeForWork(): void {
     const { peers, versions, kind } = this.#options;
     if (!this.#isPrimary) return;
-    if (kind.goesBack(versions.data) || versions.migrationOf(peers.id) !== null) this.#primary.wake();
-    this.#wakeForAgenda();
+    if (kind.shouldSwitchBack(versions.data) || versions.migrationTarget(peers.id) !== null) this.#primary.wake();
+    this.#wakeWhenDue();
   }
 
-  #wakeForAgenda(): void {
+  #wakeWhenDue(): void {
     const { machine, versions, clock } = this.#options;
-    const at = machine.contents.store.agenda.next?.[0];
+    const at = machine.contents.store.scheduler.next?.[0];
     if (at === undefined || !this.#isPrimary) return;
     const ms = at - machine.time.read();
     if (ms <= 0) return versions.refusal() === null ? this.#primary.wake() : undefined;
@@ -238,14 +239,14 @@ export class Dispatcher {
     this.#timer?.cancel();
     const cancel = after(clock, ms, () => {
       this.#timer = null;
-      this.#wakeForAgenda();
+      this.#wakeWhenDue();
     });
     this.#timer = { at, cancel };
   }
 
   close(): void {
     this.#isClosed = true;
-    this.#stopLooking();
+    this.#stopChecking();
     this.#timer?.cancel();
     this.#primary.close(new ClosedError('the member', { outcome: 'unknown' }));
   }

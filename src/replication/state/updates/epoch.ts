@@ -3,11 +3,11 @@ import { crc32 } from '../../../base/core/crc32.js';
 import { QuorateError } from '../../../base/core/errors.js';
 import type { CommittedCommand } from '../../log/state-machine.js';
 import { parseSessionCommand } from '../../sessions/session-command.js';
-import type { DueCall } from '../agenda.js';
+import type { DueCall } from '../scheduler.js';
 import { isRefused, refusalOf, type Answer, type CallResult, type Refusal } from '../call-result.js';
-import type { Slot } from '../collections/timetable.js';
+import type { ExpirySlot } from '../collections/timetable.js';
 import { readCall, type StateCall } from '../command.js';
-import type { Contents } from '../contents.js';
+import type { StateContents } from '../contents.js';
 import type { CollectionMachine } from '../machine.js';
 import { ANNOUNCEMENT } from '../programs.js';
 import { SLOW_MS, type LostRuns, type SlowRun } from './lost-runs.js';
@@ -20,10 +20,10 @@ import { UpdateWriter, type Update } from './update.js';
 const STEP_ENTRIES = 128;
 
 /** How long a scheduled command is postponed if this program lacks it, in milliseconds. */
-const UNKNOWN_WAITS_MS = 10_000;
+const UNKNOWN_RETRY_MS = 10_000;
 
 /** An update that is ready to propose, with the results to report once it is committed. */
-export interface Made {
+export interface PreparedUpdate {
   readonly update: Update;
   readonly bytes: Uint8Array;
   /** One answer per command. */
@@ -40,7 +40,7 @@ export interface Made {
 export class Epoch {
   /** The log index of the epoch's first entry. */
   readonly index: number;
-  readonly contents: Contents;
+  readonly contents: StateContents;
   /** The data version, including uncommitted updates. */
   version: number;
   #number: number;
@@ -48,7 +48,7 @@ export class Epoch {
   readonly #sessions: (commands: readonly CommittedCommand[]) => readonly Answer[];
   readonly #writer = new UpdateWriter();
   /** Scheduled commands that this program lacks, and that were reported. */
-  readonly #unknown = new Set<string>();
+  readonly #reportedUnknown = new Set<string>();
   #commands: Uint8Array[] = [];
   #results: CallResult[] = [];
   #answers: readonly Answer[] = [];
@@ -90,9 +90,9 @@ export class Epoch {
     const [name, other] = to > this.version ? (['migrate', this.version] as const) : (['revert', to] as const);
     const { store } = this.contents;
     const call = `${name} ${to}`;
-    store.agenda.hideExpired(this.#time);
+    store.scheduler.hideExpired(this.#time);
     const refusal =
-      this.#lostRuns.refusalOf(call) ?? this.#keep(store.migrate(name, other, ++this.#number, this.#time));
+      this.#lostRuns.refusalOf(call) ?? this.#addInternal(store.migrate(name, other, ++this.#number, this.#time));
     this.#endRun(call);
     if (refusal !== null) return `${name} from version ${this.version} to ${to} failed: ${refusal.message}`;
     this.#migratedFrom = this.version;
@@ -102,67 +102,73 @@ export class Epoch {
 
   /** Whether an expiry or a scheduled command is due. */
   get hasDue(): boolean {
-    return (this.contents.store.agenda.next?.[0] ?? Infinity) <= this.#time;
+    return (this.contents.store.scheduler.next?.[0] ?? Infinity) <= this.#time;
   }
 
   /** Whether a scheduled command is due. */
   get hasDueCall(): boolean {
-    return (this.contents.store.agenda.nextCall?.[0] ?? Infinity) <= this.#time;
+    return (this.contents.store.scheduler.nextCall?.[0] ?? Infinity) <= this.#time;
   }
 
   /** Whether the next due item is an expired entry. */
   get hasExpired(): boolean {
-    const { next, nextCall } = this.contents.store.agenda;
+    const { next, nextCall } = this.contents.store.scheduler;
     return this.hasDue && next !== nextCall;
   }
 
   /** Deletes a batch of expired entries, and runs due calls. @param runsCalls - `false` stops at the first scheduled call */
   runDue(runsCalls: boolean): void {
-    const { agenda } = this.contents.store;
+    const { scheduler } = this.contents.store;
     const until = this.#lapAt + SLOW_MS;
-    const goesOn = (): boolean => this.#lapAt < until && (runsCalls ? this.hasDue : this.hasExpired);
+    const shouldContinue = (): boolean => this.#lapAt < until && (runsCalls ? this.hasDue : this.hasExpired);
     // Commands do not wait for a backlog, so a step also deletes as many entries as they have added.
-    const added = Math.max(agenda.size - this.#sizeWithBacklog, 0);
+    const added = Math.max(scheduler.size - this.#sizeWithBacklog, 0);
     let last: number | undefined;
-    for (let count = -added; goesOn() && count < 4 * STEP_ENTRIES; count++) {
-      const [, command] = agenda.next!;
+    for (let count = -added; shouldContinue() && count < 4 * STEP_ENTRIES; count++) {
+      const [, command] = scheduler.next!;
       if (count >= STEP_ENTRIES && command !== last) break;
       last = command;
-      this.#take(agenda.next!);
+      this.#runSlot(scheduler.next!);
     }
     // Scheduled calls do not wait for the backlog either.
-    for (let count = 0; count < STEP_ENTRIES && runsCalls && goesOn() && this.hasExpired && this.hasDueCall; count++)
-      this.#take(agenda.nextCall!);
-    this.#sizeWithBacklog = this.hasDue ? agenda.size : Infinity;
+    for (
+      let count = 0;
+      count < STEP_ENTRIES && runsCalls && shouldContinue() && this.hasExpired && this.hasDueCall;
+      count++
+    )
+      this.#runSlot(scheduler.nextCall!);
+    this.#sizeWithBacklog = this.hasDue ? scheduler.size : Infinity;
   }
 
-  #take(slot: Slot): void {
-    const { agenda, changes } = this.contents.store;
-    if (slot === agenda.nextCall) agenda.hideExpired(this.#time);
-    const call = changes.during(() => agenda.takeNext(slot));
-    this.#keep(undefined);
+  #runSlot(slot: ExpirySlot): void {
+    const { scheduler, changes } = this.contents.store;
+    if (slot === scheduler.nextCall) scheduler.hideExpired(this.#time);
+    const call = changes.during(() => scheduler.takeNext(slot));
+    this.#addInternal(undefined);
     if (call !== null) this.#runScheduled(call, slot);
   }
 
-  #runScheduled(call: DueCall, slot: Slot): void {
+  #runScheduled(call: DueCall, slot: ExpirySlot): void {
     const { store } = this.contents;
-    const what = `the scheduled command ${call.name} (id ${call.id})`;
+    const description = `the scheduled command ${call.name} (id ${call.id})`;
     if (store.hasCommand(call.name)) {
       // Clone the stored arguments, so that they are mutable, as in any other call.
-      const refusal = this.#keep(
+      const refusal = this.#addInternal(
         this.#runCall(structuredClone({ name: call.name, args: call.args }), ++this.#number, slot.join()),
       );
       if (refusal !== null)
-        this.#failures.push(new QuorateError(refusal.code, `${what} threw, and changed nothing: ${refusal.message}`));
+        this.#failures.push(
+          new QuorateError(refusal.code, `${description} threw, and changed nothing: ${refusal.message}`),
+        );
       return;
     }
     store.context.begin(++this.#number, this.#time);
-    store.changes.during(() => call.postpone(UNKNOWN_WAITS_MS));
-    this.#keep(undefined);
-    if (this.#unknown.has(call.name)) return;
-    this.#unknown.add(call.name);
+    store.changes.during(() => call.postpone(UNKNOWN_RETRY_MS));
+    this.#addInternal(undefined);
+    if (this.#reportedUnknown.has(call.name)) return;
+    this.#reportedUnknown.add(call.name);
     const remedy = 'deploy a release that has the command, or cancel the call; until then it waits';
-    this.#failures.push(new QuorateError('unknown-function', `this member lacks ${what}; ${remedy}`));
+    this.#failures.push(new QuorateError('unknown-function', `this member lacks ${description}; ${remedy}`));
   }
 
   /** Runs a call, unless it was abandoned as too slow. */
@@ -187,24 +193,24 @@ export class Epoch {
   }
 
   /** Adds the changes of a command that has no caller. Returns its refusal, or `null` on success. */
-  #keep(result: CallResult): Refusal | null {
-    const kept = isRefused(result) ? result : this.#add(0, undefined);
-    return isRefused(kept) ? kept.error : null;
+  #addInternal(result: CallResult): Refusal | null {
+    const outcome = isRefused(result) ? result : this.#add(0, undefined);
+    return isRefused(outcome) ? outcome.error : null;
   }
 
   /**
    * Adds the last command's changes and result to the update. If they cannot be replicated, rolls the command back and
    * returns an error result.
    */
-  #add(place: number, result: CallResult): CallResult {
+  #add(position: number, result: CallResult): CallResult {
     const { store } = this.contents;
     try {
-      this.#writer.add(store, place, result, this.#maxResultBytes);
+      this.#writer.add(store, position, result, this.#maxResultBytes);
       return result;
     } catch (error) {
       store.changes.takeBack();
       const { code, message } = refusalOf(error);
-      if (place < this.#commands.length) this.#writer.add(store, place, { error: { code, message } });
+      if (position < this.#commands.length) this.#writer.add(store, position, { error: { code, message } });
       return { error: { code, message } };
     }
   }
@@ -217,19 +223,19 @@ export class Epoch {
 
   #run({ index, data }: CommittedCommand): CallResult {
     const { store } = this.contents;
-    const place = index - (this.#number - this.#commands.length + 1);
+    const position = index - (this.#number - this.#commands.length + 1);
     const call = readCall(data);
     if ('name' in call && call.name === ANNOUNCEMENT) return undefined; // each member applies it itself
-    const command = this.#commands[place]!;
-    this.#commands[place] = command.subarray(0, command.length - data.length);
+    const command = this.#commands[position]!;
+    this.#commands[position] = command.subarray(0, command.length - data.length);
     if ('name' in call && !store.hasCommand(call.name)) return undefined; // an internal call, which only matters in a log of calls
-    store.agenda.hideExpired(this.#time);
+    store.scheduler.hideExpired(this.#time);
     const result = 'error' in call ? this.#refuse(call.error) : this.#runCall(call, index, command);
-    return (this.#results[place] = this.#add(place, result));
+    return (this.#results[position] = this.#add(position, result));
   }
 
   /** Ends the update. @param isLast - whether the log holds calls after it */
-  take(isLast = false): Made {
+  take(isLast = false): PreparedUpdate {
     const { store } = this.contents;
     const [commands, results, answers, failures] = [this.#commands, this.#results, this.#answers, this.#failures];
     const { version } = this;

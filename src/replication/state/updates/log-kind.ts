@@ -21,7 +21,10 @@ export class LogKind {
   get isChangeoverDue(): boolean {
     const { chain, programs } = this.#machine.contents;
     return (
-      chain === null && !this.wantsCalls && programs.refusalOf(UPDATES) === null && !this.#peers.lack('state-updates')
+      chain === null &&
+      !this.wantsCalls &&
+      programs.refusalOf(UPDATES) === null &&
+      !this.#peers.anyLacks('state-updates')
     );
   }
 
@@ -34,7 +37,7 @@ export class LogKind {
    * Whether the log should switch back to calls. All members must ask for that, since the commands of any other member
    * may be non-deterministic.
    */
-  goesBack(version: number): boolean {
+  shouldSwitchBack(version: number): boolean {
     const { programs } = this.#machine;
     return (
       this.wantsCalls &&
@@ -45,9 +48,9 @@ export class LogKind {
 
   /** The reason why the state cannot use a log of calls; `null` if it can. */
   #obstacle(version: number): string | null {
-    const { agenda, foreign } = this.#machine.contents.store;
+    const { scheduler, foreign } = this.#machine.contents.store;
     if (version > 1) return `the data has version ${version}`;
-    if (agenda.next !== undefined) return 'entries wait to expire, or commands are scheduled';
+    if (scheduler.next !== undefined) return 'entries wait to expire, or commands are scheduled';
     return foreign.length === 0 ? null : `the collection ${foreign[0]!.name} has data, and is not declared`;
   }
 
@@ -55,7 +58,7 @@ export class LogKind {
   isOutvoted(member: NodeId): boolean {
     const own = this.#originOf(member);
     if (own === null) return false;
-    const origins = this.#peers.all.map((one) => this.#originOf(one));
+    const origins = this.#peers.all.map((id) => this.#originOf(id));
     const countOf = (origin: string | null): number => origins.filter((other) => other === origin).length;
     return origins.some((other) => differ(own, other) && countOf(other) > countOf(own));
   }
@@ -69,7 +72,7 @@ export class LogKind {
     const { id, others } = this.#peers;
     const { chain } = this.#machine.contents;
     const differing = others.filter((member) => differ(this.#originOf(id), this.#originOf(member)));
-    const problems = differing.map((member) => otherData(member, id));
+    const problems = differing.map((member) => divergedProblem(member, id));
     const obstacle = this.wantsCalls && chain !== null ? this.#obstacle(chain.version) : null;
     if (obstacle === null) return problems;
     const message = `${id} has replicate: 'calls', but the log cannot go back to calls: ${obstacle}`;
@@ -86,7 +89,7 @@ export class LogKind {
 }
 
 /** The problem of a member whose data has diverged from another member's. */
-export function otherData(member: NodeId, other: string): MemberProblem {
+export function divergedProblem(member: NodeId, other: string): MemberProblem {
   const message = `${member} had different data from ${other} when the log switched from calls to updates`;
   const remedy =
     'a command was changed, or was not deterministic; decide which member is right, and replace the others';

@@ -18,9 +18,9 @@ export const SLOW_REMEDY = 'split the work into several commands, or raise elect
  * A call is abandoned when two or more lost runs took this long together, in milliseconds. That leaves time to try a
  * deputy.
  */
-const MOST_LOST_MS = 20_000;
+const MAX_LOST_MS = 20_000;
 
-const MOST_RUNS = 1024;
+const MAX_RUNS = 1024;
 
 /**
  * Recent slow runs on any member that failed to commit. Without this record, each new primary would run the call again.
@@ -36,16 +36,16 @@ export class LostRuns {
 
   add(run: SlowRun): void {
     this.#runs.set(run.id, run);
-    if (this.#runs.size > MOST_RUNS) {
+    if (this.#runs.size > MAX_RUNS) {
       const [oldest] = this.#runs.values();
       this.#runs.delete(oldest!.id);
       this.#refusals.delete(oldest!.call);
     }
     const runs = [...this.#runs.values()].filter(({ call }) => call === run.call);
     const lostMs = runs.reduce((sum, { ms }) => sum + ms, 0);
-    if (runs.length < 2 || lostMs < MOST_LOST_MS) return;
-    const found = `the command ran ${runs.length} times, for ${Math.round(lostMs)} ms in all, and was too slow to be committed`;
-    this.#refusals.set(run.call, { code: 'too-slow', message: `${found}; ${SLOW_REMEDY}` });
+    if (runs.length < 2 || lostMs < MAX_LOST_MS) return;
+    const problem = `the command ran ${runs.length} times, for ${Math.round(lostMs)} ms in all, and was too slow to be committed`;
+    this.#refusals.set(run.call, { code: 'too-slow', message: `${problem}; ${SLOW_REMEDY}` });
   }
 
   /** The refusal for an abandoned call; `undefined` for other calls. */

@@ -9,7 +9,7 @@ const WINDOW_BYTES = 4 * 1024 ** 2;
  * Adaptive size limits for proposals. They shrink when the log refuses an entry, since not all logs publish their
  * limits.
  */
-export class Sizes {
+export class ProposalLimits {
   /** The maximum size of one entry. */
   partBytes = 1024 ** 2;
   /** The maximum total size of uncommitted entries. */
@@ -17,12 +17,12 @@ export class Sizes {
 }
 
 /** The limits never shrink below this size. */
-const LEAST_BYTES = 128;
+const MIN_BYTES = 128;
 
 /** Options of an {@link Outbox}. */
 export interface OutboxOptions {
   readonly epoch: number;
-  readonly sizes: Sizes;
+  readonly sizes: ProposalLimits;
   readonly propose: (entry: Uint8Array) => Promise<Answer>;
   /** Called when a part is committed, which frees capacity. */
   readonly drained: () => void;
@@ -39,21 +39,21 @@ export class Outbox {
   /** The parts that were not proposed yet. */
   #waiting: Uint8Array[] = [];
   #sequence = 0;
-  #openBytes = 0;
+  #inFlightBytes = 0;
 
   constructor(options: OutboxOptions) {
     this.#options = options;
   }
 
   /** Whether another update may be added. */
-  get hasRoom(): boolean {
-    return this.#waiting.length === 0 && this.#openBytes < this.#options.sizes.windowBytes;
+  get hasCapacity(): boolean {
+    return this.#waiting.length === 0 && this.#inFlightBytes < this.#options.sizes.windowBytes;
   }
 
   /** Queues an update for {@link send}. Returns the sequence number of its last part. */
   add(update: Uint8Array): number {
     const { epoch, sizes } = this.#options;
-    sizes.windowBytes = Math.min(sizes.windowBytes + LEAST_BYTES, WINDOW_BYTES); // an overload may have passed
+    sizes.windowBytes = Math.min(sizes.windowBytes + MIN_BYTES, WINDOW_BYTES); // an overload may have passed
     for (let at = 0; at < update.length; at += sizes.partBytes) {
       const bytes = update.subarray(at, at + sizes.partBytes);
       this.#waiting.push(
@@ -67,7 +67,7 @@ export class Outbox {
   send(): void {
     const { windowBytes } = this.#options.sizes;
     while (this.#waiting.length > 0) {
-      if (this.#openBytes > 0 && this.#openBytes + this.#waiting[0]!.length > windowBytes) return;
+      if (this.#inFlightBytes > 0 && this.#inFlightBytes + this.#waiting[0]!.length > windowBytes) return;
       const sequence = this.#sequence - this.#waiting.length + 1;
       void this.#propose(this.#waiting.shift()!, sequence);
     }
@@ -75,25 +75,25 @@ export class Outbox {
 
   async #propose(entry: Uint8Array, sequence: number): Promise<void> {
     const { propose, drained, failed } = this.#options;
-    const openBytes = (this.#openBytes += entry.length);
+    const inFlightBytes = (this.#inFlightBytes += entry.length);
     try {
       // If the entry was forwarded through another member, a duplicate of it may still have taken effect.
       if ((await propose(entry)).type !== 'done') throw lostError();
     } catch (error) {
       this.#waiting = [];
-      return failed(this.#learnFrom(error, entry.length, openBytes), sequence);
+      return failed(this.#adaptLimits(error, entry.length, inFlightBytes), sequence);
     }
-    this.#openBytes -= entry.length;
+    this.#inFlightBytes -= entry.length;
     this.send();
     drained();
   }
 
   /** Shrinks the limits if the log refused an entry, and returns the error for callers. */
-  #learnFrom(error: unknown, bytes: number, openBytes: number): unknown {
+  #adaptLimits(error: unknown, bytes: number, inFlightBytes: number): unknown {
     const { sizes } = this.#options;
     if (isQuorateError(error, 'overloaded'))
-      sizes.windowBytes = Math.min(sizes.windowBytes, Math.max(openBytes >> 1, LEAST_BYTES));
-    if (!isQuorateError(error, 'too-large') || bytes < 2 * LEAST_BYTES) return error;
+      sizes.windowBytes = Math.min(sizes.windowBytes, Math.max(inFlightBytes >> 1, MIN_BYTES));
+    if (!isQuorateError(error, 'too-large') || bytes < 2 * MIN_BYTES) return error;
     sizes.partBytes = Math.min(sizes.partBytes, bytes >> 1);
     return replacedError();
   }

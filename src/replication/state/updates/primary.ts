@@ -3,14 +3,14 @@ import { OverloadedError, type QuorateError } from '../../../base/core/errors.js
 import type { Report } from '../../../base/core/report.js';
 import { soon } from '../../../base/waiting/index.js';
 import { replacedError } from '../../log/log-errors.js';
-import { notRun, type Answer } from '../call-result.js';
+import { notRunError, type Answer } from '../call-result.js';
 import type { CollectionMachine } from '../machine.js';
 import type { Versions } from '../versions.js';
-import { Epoch, type Made } from './epoch.js';
+import { Epoch, type PreparedUpdate } from './epoch.js';
 import type { LogKind } from './log-kind.js';
 import { LostRuns, SLOW_MS, type SlowRun } from './lost-runs.js';
-import { Outbox, Sizes } from './outbox.js';
-import { BEGINNING } from './update.js';
+import { Outbox, ProposalLimits } from './outbox.js';
+import { EPOCH_START } from './update.js';
 
 /** The dependencies of a {@link Primary}. */
 export interface PrimaryOptions {
@@ -44,8 +44,8 @@ interface Request {
 }
 
 /** The size limit of the command queue. Each command counts with a fixed overhead. */
-const MOST_WAITING_BYTES = 64 * 1024 ** 2;
-const COMMAND_BYTES = 256;
+const MAX_QUEUED_BYTES = 64 * 1024 ** 2;
+const COMMAND_OVERHEAD_BYTES = 256;
 
 /** An update accepts no more requests once it has this size, so that the event loop is not blocked. */
 const STEP_BYTES = 128 * 1024;
@@ -57,7 +57,7 @@ const STEP_BYTES = 128 * 1024;
 export class Primary {
   readonly lostRuns = new LostRuns();
   readonly #options: PrimaryOptions;
-  readonly #sizes = new Sizes();
+  readonly #sizes = new ProposalLimits();
   #current: { readonly epoch: Epoch; readonly outbox: Outbox } | null = null;
   #waiting: Request[] = [];
   #waitingBytes = 0;
@@ -72,7 +72,7 @@ export class Primary {
    * The uncommitted update that deletes expired entries. Only one is in flight at a time, so that commands do not queue
    * behind many.
    */
-  #dueStep: Made | null = null;
+  #dueStep: PreparedUpdate | null = null;
 
   constructor(options: PrimaryOptions) {
     this.#options = options;
@@ -87,11 +87,11 @@ export class Primary {
     return new Promise((resolve, reject) => {
       let [bytes, callsFunctions] = [0, false];
       for (const command of commands) {
-        bytes += command.length + COMMAND_BYTES;
+        bytes += command.length + COMMAND_OVERHEAD_BYTES;
         if (this.#options.machine.callsFunction(command)) callsFunctions = true;
       }
-      if (this.#waitingBytes > MOST_WAITING_BYTES)
-        throw new OverloadedError('the size in bytes of the command queue', MOST_WAITING_BYTES);
+      if (this.#waitingBytes > MAX_QUEUED_BYTES)
+        throw new OverloadedError('the size in bytes of the command queue', MAX_QUEUED_BYTES);
       this.#waiting.push({ commands, bytes, callsFunctions, resolve, reject });
       this.#waitingBytes += bytes;
       this.wake();
@@ -132,26 +132,26 @@ export class Primary {
     const { contents } = machine;
     if (contents.chain === null) return this.#rejectWaiting(replacedError());
     this.applied(); // a snapshot replaces the contents before listeners are notified
-    if (this.#current === null) return void this.#begin();
+    if (this.#current === null) return void this.#beginEpoch();
     const { epoch, outbox } = this.#current;
-    if (!outbox.hasRoom) return;
+    if (!outbox.hasCapacity) return;
     const begunAt = clock.now();
     const requests: Request[] = [];
-    const made = this.#make(epoch, requests);
-    if (made !== null) this.#send(epoch, outbox, made, requests, clock.now() - begunAt);
-    if (made?.update.isLast === true) this.resign(replacedError());
-    const hasMoreDue = made !== null && epoch.hasDue;
+    const prepared = this.#prepareUpdate(epoch, requests);
+    if (prepared !== null) this.#send(epoch, outbox, prepared, requests, clock.now() - begunAt);
+    if (prepared?.update.isLast === true) this.resign(replacedError());
+    const hasMoreDue = prepared !== null && epoch.hasDue;
     if (this.#waiting.length === 0 && this.#round === null && !hasMoreDue) return;
     this.#isStepping = true;
     soon(clock, this.#step);
   };
 
-  async #begin(): Promise<void> {
+  async #beginEpoch(): Promise<void> {
     if (this.#isBeginning) return;
     this.#isBeginning = true;
     const { machine, clock, propose, prepare, displaced } = this.#options;
     try {
-      const answer = await propose(BEGINNING);
+      const answer = await propose(EPOCH_START);
       const index = answer.type === 'result' ? (Object(answer.result) as { readonly value?: unknown }).value : null;
       if (typeof index === 'number') await prepare(index);
       if (machine.contents.chain?.epoch !== index) throw (displaced(), replacedError());
@@ -186,12 +186,12 @@ export class Primary {
    * Builds the next update, and appends the requests that it answers to `requests`. Returns `null` if there is nothing
    * to do.
    */
-  #make(epoch: Epoch, requests: Request[]): Made | null {
+  #prepareUpdate(epoch: Epoch, requests: Request[]): PreparedUpdate | null {
     const { machine, versions, kind } = this.#options;
     const round = (this.#round ??= { time: machine.time.read(), requests: this.#waiting.length });
     epoch.begin(round.time);
     const { version } = epoch;
-    if (kind.goesBack(version)) return epoch.take(true);
+    if (kind.shouldSwitchBack(version)) return epoch.take(true);
     const mayDelete = this.#dueStep === null;
     const hasDeleted = this.#migrate(epoch, mayDelete);
     const refusal = versions.refusalOfCall(epoch);
@@ -210,16 +210,16 @@ export class Primary {
     if (round.requests === 0) this.#round = null;
     if (requests.length === 0 && !hadDue && epoch.version === version) return null;
     epoch.runCommands(requests.flatMap(({ commands }) => commands));
-    const made = epoch.take();
-    if (hadDue) this.#dueStep = made;
-    return made;
+    const prepared = epoch.take();
+    if (hadDue) this.#dueStep = prepared;
+    return prepared;
   }
 
   /** Migrates once the expired entries are deleted, since a migration could not move them. Returns whether it deleted some. */
   #migrate(epoch: Epoch, mayDelete: boolean): boolean {
     const { id, versions, migrationFailed } = this.#options;
-    if (epoch.version === 0) epoch.version = versions.own;
-    const to = versions.migrationOf(id, epoch.version);
+    if (epoch.version === 0) epoch.version = versions.program;
+    const to = versions.migrationTarget(id, epoch.version);
     if (to === null) return false;
     const deletes = mayDelete && epoch.hasExpired;
     if (deletes) epoch.runDue(false);
@@ -228,29 +228,36 @@ export class Primary {
     return deletes;
   }
 
-  #send(epoch: Epoch, outbox: Outbox, made: Made, requests: readonly Request[], ms: number): void {
+  #send(epoch: Epoch, outbox: Outbox, prepared: PreparedUpdate, requests: readonly Request[], ms: number): void {
     const { report, tooSlow, migrated, versions } = this.#options;
-    const { update, bytes, answers, failures, migratedFrom, slowest } = made;
+    const { update, bytes, answers, failures, migratedFrom, slowest } = prepared;
     const committed = (): void => {
       let at = 0;
       for (const { commands, resolve } of requests) resolve(answers.slice(at, (at += commands.length)));
       for (const failure of failures) queueMicrotask(() => report(failure));
       if (migratedFrom !== null) queueMicrotask(() => migrated(migratedFrom, update.version));
-      if (made !== this.#dueStep) return;
+      if (prepared !== this.#dueStep) return;
       this.#dueStep = null;
-      if (this.#current !== null && epoch.version !== versions.own) this.wake(); // a migration waits for the next step
+      if (this.#current !== null && epoch.version !== versions.program) this.wake(); // a migration waits for the next step
     };
     const dropped = (reason: unknown): void => {
       for (const { reject } of requests) reject(reason);
       if (ms >= SLOW_MS) tooSlow(ms, update.version !== epoch.contents.chain?.version, slowest);
     };
     const sequence = outbox.add(bytes);
-    epoch.contents.speculation.add({ epoch: epoch.index, sequence, update, notes: update.changes, committed, dropped });
+    epoch.contents.speculation.add({
+      epoch: epoch.index,
+      sequence,
+      update,
+      changes: update.changes,
+      committed,
+      dropped,
+    });
     outbox.send();
   }
 
   #rejectWaiting(reason: unknown): void {
-    for (const { reject } of this.#waiting.splice(0)) reject(notRun(reason));
+    for (const { reject } of this.#waiting.splice(0)) reject(notRunError(reason));
     this.#waitingBytes = 0;
     this.#round = null;
   }

@@ -1,12 +1,12 @@
-import { changesOf, redo, undo, visit, type ChangeLog, type Notes } from '../change-log.js';
+import { changesOf, redo, undo, visit, type ChangeLog, type ChangeList } from '../change-log.js';
 import type { Collection } from '../collections/collection.js';
-import type { Part, Update } from './update.js';
+import type { UpdatePart, Update } from './update.js';
 
 /** A local update that is not committed yet. */
-export interface Pending extends Pick<Part, 'epoch' | 'sequence'> {
+export interface PendingUpdate extends Pick<UpdatePart, 'epoch' | 'sequence'> {
   readonly update: Update;
   /** The recorded changes, for undo and redo. */
-  notes: Notes;
+  changes: ChangeList;
   readonly committed: () => void;
   readonly dropped: (reason: unknown) => void;
 }
@@ -18,9 +18,9 @@ export interface Pending extends Pick<Part, 'epoch' | 'sequence'> {
 export class Speculation {
   readonly #changes: ChangeLog;
   /** Oldest first. */
-  readonly #pending: Pending[] = [];
+  readonly #pending: PendingUpdate[] = [];
   /** The changes that `hideOnly` has undone, while all other changes are visible. */
-  readonly #hiddenParts = new Map<Collection, Notes>();
+  readonly #hiddenParts = new Map<Collection, ChangeList>();
   #isShown = false;
 
   constructor(changes: ChangeLog) {
@@ -37,8 +37,8 @@ export class Speculation {
     if (this.#isShown) return;
     this.#isShown = true;
     for (const pending of this.#pending) {
-      this.#changes.during(() => visit(pending.notes, redo));
-      pending.notes = this.#changes.take();
+      this.#changes.during(() => visit(pending.changes, redo));
+      pending.changes = this.#changes.take();
     }
   }
 
@@ -47,27 +47,27 @@ export class Speculation {
     this.#showParts();
     if (!this.#isShown) return;
     this.#isShown = false;
-    for (let at = this.#pending.length - 1; at >= 0; at--) undo(this.#pending[at]!.notes);
+    for (let at = this.#pending.length - 1; at >= 0; at--) undo(this.#pending[at]!.changes);
   }
 
   /** Like `hide`, for some collections only. Cheaper if they have few of the changes. */
   hideOnly(collections: readonly Collection[]): void {
     for (const collection of this.#isShown ? collections : []) {
       if (this.#hiddenParts.has(collection)) continue;
-      const notes = this.#pending.flatMap((pending) => changesOf(pending.notes, collection));
-      undo(notes);
-      this.#hiddenParts.set(collection, notes);
+      const changes = this.#pending.flatMap((pending) => changesOf(pending.changes, collection));
+      undo(changes);
+      this.#hiddenParts.set(collection, changes);
     }
   }
 
   #showParts(): void {
     if (this.#hiddenParts.size === 0) return;
-    for (const notes of this.#hiddenParts.values()) visit(notes, redo);
+    for (const changes of this.#hiddenParts.values()) visit(changes, redo);
     this.#hiddenParts.clear();
   }
 
   /** Adds an update whose changes were just made. */
-  add(pending: Pending): void {
+  add(pending: PendingUpdate): void {
     this.#pending.push(pending);
   }
 
@@ -75,12 +75,12 @@ export class Speculation {
    * Called when the last part of an update is committed. If it is the oldest pending update, makes its changes
    * permanent and returns it.
    */
-  confirm({ epoch, sequence }: Part): Pending | null {
+  confirm({ epoch, sequence }: UpdatePart): PendingUpdate | null {
     const [first] = this.#pending;
     if (first?.epoch !== epoch || first.sequence !== sequence) return null;
     this.#showParts();
     this.#pending.shift();
-    if (!this.#isShown) visit(first.notes, redo);
+    if (!this.#isShown) visit(first.changes, redo);
     return first;
   }
 

@@ -5,19 +5,19 @@ import type { CommittedCommand } from '../../log/state-machine.js';
 import type { Answer, CallResult } from '../call-result.js';
 import { redo, visit } from '../change-log.js';
 import { readCall } from '../command.js';
-import type { Contents } from '../contents.js';
+import type { StateContents } from '../contents.js';
 import type { MachineParts } from '../machine.js';
 import { ANNOUNCEMENT } from '../programs.js';
 import type { Store } from '../store.js';
-import { decodePart, decodeUpdate, isBeginning, type Part, type Update } from './update.js';
+import { decodePart, decodeUpdate, isEpochStart, type UpdatePart, type Update } from './update.js';
 
 const APPLIED: Answer = { type: 'done' };
 
 /** The answer to an entry that had no effect. It makes clients of all versions resend their command. */
-export const VOID: Answer = { type: 'refused', code: 'overloaded' };
+export const NOT_APPLIED: Answer = { type: 'refused', code: 'overloaded' };
 
 /** The queue that buffers the parts of an incomplete update, so that snapshots include them. */
-const PARTS = '$parts';
+const PARTS_QUEUE = '$parts';
 
 /** Applies a log of updates. No user function runs here, so every release reaches the same state. */
 export class UpdateLog {
@@ -32,46 +32,46 @@ export class UpdateLog {
     const contents = this.#parts.contents();
     const { store, speculation } = contents;
     const chain = contents.chain!;
-    if (isBeginning(data)) {
+    if (isEpochStart(data)) {
       speculation.drop(replacedError());
       takeParts(store);
       Object.assign(chain, { epoch: index, sequence: 0 });
       contents.number = Math.max(contents.number, index);
       return { type: 'result', result: { value: index } };
     }
-    const part = unlessDamaged(() => decodePart(data));
-    if (part?.epoch !== chain.epoch || part.sequence !== chain.sequence + 1) return VOID;
-    if (part.isLast && !this.#complete(contents, part)) return VOID;
-    if (!part.isLast) store.collection(PARTS, 'queue').redo!(undefined, part.bytes);
+    const part = tryDecode(() => decodePart(data));
+    if (part?.epoch !== chain.epoch || part.sequence !== chain.sequence + 1) return NOT_APPLIED;
+    if (part.isLast && !this.#complete(contents, part)) return NOT_APPLIED;
+    if (!part.isLast) store.collection(PARTS_QUEUE, 'queue').redo!(undefined, part.bytes);
     chain.sequence++;
     return APPLIED;
   }
 
   /** Applies the update that `part` completes. Returns `false` if the update is malformed. */
-  #complete(contents: Contents, part: Part): boolean {
+  #complete(contents: StateContents, part: UpdatePart): boolean {
     const { store, speculation } = contents;
     const earlier = takeParts(store);
-    const own = speculation.confirm(part);
-    const bytes = own !== null || earlier.length === 0 ? part.bytes : joinBytes([...earlier, part.bytes]);
-    const update = own?.update ?? unlessDamaged(() => decodeUpdate(bytes, store));
+    const pending = speculation.confirm(part);
+    const bytes = pending !== null || earlier.length === 0 ? part.bytes : joinBytes([...earlier, part.bytes]);
+    const update = pending?.update ?? tryDecode(() => decodeUpdate(bytes, store));
     if (update === null) return false;
-    if (own === null) {
+    if (pending === null) {
       if (!speculation.isEmpty) speculation.drop(replacedError());
       visit(update.changes, redo);
     }
     this.#applyCommands(contents, update);
-    this.#moveOn(contents, update);
-    own?.committed();
+    this.#advance(contents, update);
+    pending?.committed();
     return true;
   }
 
   /**
    * Replays the commands through the sessions, which make the same decisions as on the primary, and cache the results.
    */
-  #applyCommands({ programs }: Contents, { number, commands, results }: Update): void {
+  #applyCommands({ programs }: StateContents, { number, commands, results }: Update): void {
     const first = number - commands.length + 1;
     const resultOf = ({ index, data }: CommittedCommand): CallResult => {
-      const call = data.length === 0 ? null : unlessDamaged(() => readCall(data));
+      const call = data.length === 0 ? null : tryDecode(() => readCall(data));
       if (call !== null && 'name' in call && call.name === ANNOUNCEMENT) programs.announce(call);
       return results[index - first];
     };
@@ -81,7 +81,7 @@ export class UpdateLog {
     );
   }
 
-  #moveOn(contents: Contents, { number, time, version, isLast, changes }: Update): void {
+  #advance(contents: StateContents, { number, time, version, isLast, changes }: Update): void {
     const observer = this.#parts.observer();
     if (version !== contents.chain!.version) observer.changedAll();
     else if (observer.isWatching) visit(changes, observer.changed);
@@ -95,7 +95,7 @@ export class UpdateLog {
 }
 
 function takeParts(store: Store): Uint8Array[] {
-  const queue = store.collection(PARTS, 'queue') as ReturnType<Store['collection']> & { readonly size: number };
+  const queue = store.collection(PARTS_QUEUE, 'queue') as ReturnType<Store['collection']> & { readonly size: number };
   if (queue.size === 0) return [];
   const parts = Array.from(queue.records(), ([bytes]) => bytes as Uint8Array);
   for (const _ of parts) queue.redo!(undefined, undefined);
@@ -106,7 +106,7 @@ function takeParts(store: Store): Uint8Array[] {
  * Returns `null` for malformed data, which all members skip. Data of a later version still throws and stops this
  * member, since other members may understand it.
  */
-function unlessDamaged<Value>(read: () => Value): Value | null {
+function tryDecode<Value>(read: () => Value): Value | null {
   try {
     return read();
   } catch (error) {

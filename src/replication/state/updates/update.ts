@@ -3,9 +3,9 @@ import { messagePackCodec } from '../../../base/codec/messagepack.js';
 import { joinBytes } from '../../../base/core/bytes.js';
 import { MalformedError, QuorateError } from '../../../base/core/errors.js';
 import { isRefused, type CallResult } from '../call-result.js';
-import { addChange, type Notes } from '../change-log.js';
+import { addChange, type ChangeList } from '../change-log.js';
 import type { Collection } from '../collections/collection.js';
-import { keptValue } from '../collections/kept-value.js';
+import { copyForStorage } from '../collections/stored-value.js';
 import { checkStateKey, type StateKey } from '../collections/keys.js';
 import type { Store } from '../store.js';
 import { readValue, writeValue } from '../values.js';
@@ -38,7 +38,7 @@ export interface Update {
   readonly commands: readonly Uint8Array[];
   /** The result of each command. */
   readonly results: readonly CallResult[];
-  readonly changes: Notes;
+  readonly changes: ChangeList;
 }
 
 /*
@@ -57,20 +57,20 @@ const FORMAT = 1;
 const RESULT = 0;
 
 /** The size limit of an update. Members buffer its parts in memory until the last part arrives. */
-const MOST_UPDATE_BYTES = 256 * 1024 ** 2;
+const MAX_UPDATE_BYTES = 256 * 1024 ** 2;
 
 /** The entry that starts an epoch. */
-export const BEGINNING = /* @__PURE__ */ Uint8Array.of(BEGIN);
+export const EPOCH_START = /* @__PURE__ */ Uint8Array.of(BEGIN);
 
 /** One part of an update. Each part is one log entry. */
-export interface Part {
+export interface UpdatePart {
   readonly epoch: number;
   readonly sequence: number;
   readonly isLast: boolean;
   readonly bytes: Uint8Array;
 }
 
-export function isBeginning(entry: Uint8Array): boolean {
+export function isEpochStart(entry: Uint8Array): boolean {
   return entry[0] === BEGIN;
 }
 
@@ -80,7 +80,7 @@ export function isPart(entry: Uint8Array): boolean {
 
 const head = /* @__PURE__ */ new ByteWriter();
 
-export function encodePart({ epoch, sequence, isLast, bytes }: Part): Uint8Array {
+export function encodePart({ epoch, sequence, isLast, bytes }: UpdatePart): Uint8Array {
   head.begin();
   head.byte(isLast ? LAST_PART : PART);
   head.count(epoch);
@@ -89,7 +89,7 @@ export function encodePart({ epoch, sequence, isLast, bytes }: Part): Uint8Array
 }
 
 /** Decodes a part. Its bytes are a view of the entry. @throws MalformedError */
-export function decodePart(entry: Uint8Array): Part {
+export function decodePart(entry: Uint8Array): UpdatePart {
   const reader = new ByteReader(entry);
   const isLast = reader.byte() === LAST_PART;
   const [epoch, sequence] = [reader.count(), reader.count()];
@@ -111,14 +111,14 @@ export class UpdateWriter {
    *
    * @throws NotEncodableError, or QuorateError with code `too-large`; nothing is added then
    */
-  add(store: Store, place: number, result: CallResult, maxResultBytes = Infinity): void {
+  add(store: Store, position: number, result: CallResult, maxResultBytes = Infinity): void {
     const body = this.#body;
     const { length } = body;
     try {
       store.changes.visitLast(this.#addChange);
       if (result === undefined) return;
       body.count(RESULT);
-      body.count(place);
+      body.count(position);
       const start = body.length;
       writeValue(body, result);
       if (body.length - start > maxResultBytes) checkResultSize(result, maxResultBytes);
@@ -135,10 +135,10 @@ export class UpdateWriter {
     body.count(collections.get(collection)!);
     writeValue(body, key);
     writeValue(body, value);
-    if (body.length <= MOST_UPDATE_BYTES) return;
+    if (body.length <= MAX_UPDATE_BYTES) return;
     throw new QuorateError(
       'too-large',
-      `the changes take more than ${MOST_UPDATE_BYTES} bytes; make them in several commands`,
+      `the changes take more than ${MAX_UPDATE_BYTES} bytes; make them in several commands`,
     );
   };
 
@@ -162,23 +162,23 @@ export class UpdateWriter {
 }
 
 /** An error that is too large keeps its code and this much of its message. */
-const KEPT_CHARACTERS = 200;
+const TRUNCATED_LENGTH = 200;
 
 /** Measures a result as sessions do. @throws QuorateError if they would not keep it */
 function checkResultSize(result: CallResult, maxBytes: number): void {
   const { length } = messagePackCodec().encode(result);
   if (length <= maxBytes) return;
-  const found = `takes ${length} bytes, and ${maxBytes} are allowed`;
+  const problem = `takes ${length} bytes, and ${maxBytes} are allowed`;
   if (isRefused(result)) {
     const { code, message } = result.error;
     throw new QuorateError(
-      code.slice(0, KEPT_CHARACTERS),
-      `${message.slice(0, KEPT_CHARACTERS)} (shortened: the error ${found})`,
+      code.slice(0, TRUNCATED_LENGTH),
+      `${message.slice(0, TRUNCATED_LENGTH)} (shortened: the error ${problem})`,
     );
   }
   throw new QuorateError(
     'too-large',
-    `the result ${found}, so the command changed nothing; return a key, and read the value with a query`,
+    `the result ${problem}, so the command changed nothing; return a key, and read the value with a query`,
   );
 }
 
@@ -220,6 +220,6 @@ function readChange(reader: ByteReader, collection: Collection | undefined, chan
     changes,
     collection,
     key === undefined ? key : checkStateKey(key),
-    value === undefined ? value : keptValue(value),
+    value === undefined ? value : copyForStorage(value),
   );
 }

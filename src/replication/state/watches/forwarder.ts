@@ -16,7 +16,7 @@ export class WatchForwarder {
   readonly #ask: Ask;
   readonly #rounds = new SentRounds();
   #open = 0;
-  #probed: unknown;
+  #lastProbe: unknown;
   #stopProbing: Cancel = () => {};
 
   constructor(clock: Clock, ask: Ask) {
@@ -25,11 +25,11 @@ export class WatchForwarder {
   }
 
   /** @throws QuorateError with code `unavailable` if the request or its answer was lost */
-  async forward(request: WatchRequest, over?: AbortSignal): Promise<unknown> {
+  async forward(request: WatchRequest, callerSignal?: AbortSignal): Promise<unknown> {
     if (this.#open++ === 0) this.#stopProbing = every(this.#clock, PROBE_MS, () => this.#probe());
     try {
       return await this.#rounds.during((round, lost) =>
-        withAnySignal([over, lost], (signal) =>
+        withAnySignal([callerSignal, lost], (signal) =>
           this.#ask({ ...request, round }, { signal, timeoutMs: WATCH_TIMEOUT_MS }),
         ),
       );
@@ -39,8 +39,8 @@ export class WatchForwarder {
   }
 
   async #probe(): Promise<void> {
-    this.#rounds.next(this.#probed);
-    this.#probed = NO_ANSWER;
-    this.#probed = await this.#ask(READ, { timeoutMs: PROBE_MS }).catch(() => NO_ANSWER);
+    this.#rounds.next(this.#lastProbe);
+    this.#lastProbe = NO_ANSWER;
+    this.#lastProbe = await this.#ask(READ, { timeoutMs: PROBE_MS }).catch(() => NO_ANSWER);
   }
 }

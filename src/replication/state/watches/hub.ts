@@ -5,10 +5,10 @@ import { hashKey32 } from '../../../base/hashing/key.js';
 import { Deadlines, onAbort, soon } from '../../../base/waiting/index.js';
 import type { ChangeVisitor } from '../change-log.js';
 import { decodeCall } from '../command.js';
-import type { CollectionMachine, Observer } from '../machine.js';
+import type { CollectionMachine, ChangeObserver } from '../machine.js';
 import { writeValue } from '../values.js';
 import { checkWatchedCall, tooManyWatches, WAIT_MS, type WatchAnswer, type WatchRequest } from './protocol.js';
-import { Readers, ReadSet } from './readers.js';
+import { ReaderIndex, ReadSet } from './readers.js';
 
 /** Options of a {@link WatchHub}. */
 export interface WatchHubOptions {
@@ -21,19 +21,19 @@ export interface WatchHubOptions {
 }
 
 /** The watches that wait with the same call, and have the same answer. */
-interface Group {
+interface WatchGroup {
   readonly id: string;
   /** Decoded for each run, since a query may change its arguments. */
   readonly call: Uint8Array;
   readonly digest: string;
-  readonly waiting: Set<Waiting>;
+  readonly waiting: Set<Waiter>;
   /** Unregisters the reads of the group's query. */
-  forget: () => void;
+  untrack: () => void;
   hasReadTime: boolean;
 }
 
-interface Waiting {
-  readonly group: Group;
+interface Waiter {
+  readonly group: WatchGroup;
   readonly answer: (answer: WatchAnswer) => void;
 }
 
@@ -50,13 +50,13 @@ const writer = /* @__PURE__ */ new ByteWriter();
  * when it changes. A query reruns only after data that it read has changed. No state is kept between requests, so a
  * slow reader costs nothing.
  */
-export class WatchHub implements Observer {
+export class WatchHub implements ChangeObserver {
   readonly #options: WatchHubOptions;
-  readonly #groups = new Map<string, Group>();
-  readonly #readers = new Readers<Group>();
+  readonly #groups = new Map<string, WatchGroup>();
+  readonly #readers = new ReaderIndex<WatchGroup>();
   /** The groups whose queries must be rerun. */
-  readonly #stale = new Set<Group>();
-  readonly #deadlines: Deadlines<Waiting>;
+  readonly #stale = new Set<WatchGroup>();
+  readonly #deadlines: Deadlines<Waiter>;
   #count = 0;
   #isRefreshing = false;
 
@@ -87,16 +87,16 @@ export class WatchHub implements Observer {
     if (this.#count >= (digest === null ? maxWatches : 2 * maxWatches))
       throw tooManyWatches(`member ${member}`, maxWatches);
     const id = `${digest} ${String.fromCharCode(...checkWatchedCall(bytes))}`;
-    const known = this.#groups.get(id);
-    if (known !== undefined && !known.hasReadTime) return this.#wait(known, signal);
+    const existing = this.#groups.get(id);
+    if (existing !== undefined && !existing.hasReadTime) return this.#wait(existing, signal);
     const call = bytes.slice();
     const reads = new ReadSet();
     const answer = this.#run(call, reads);
     if (answer.digest !== digest || digest === null) return answer;
-    if (known !== undefined) return this.#wait(known, signal);
-    const group: Group = { id, call, digest, waiting: new Set(), forget() {}, hasReadTime: false };
+    if (existing !== undefined) return this.#wait(existing, signal);
+    const group: WatchGroup = { id, call, digest, waiting: new Set(), untrack() {}, hasReadTime: false };
     this.#groups.set(id, group);
-    this.#noteReads(group, reads);
+    this.#trackReads(group, reads);
     return this.#wait(group, signal);
   }
 
@@ -108,18 +108,18 @@ export class WatchHub implements Observer {
     return { digest: `${bytes.length}-${crc32(bytes)}-${hashKey32(bytes)}`, result };
   }
 
-  #noteReads(group: Group, reads: ReadSet): void {
+  #trackReads(group: WatchGroup, reads: ReadSet): void {
     const { store } = this.#options.machine.contents;
     // Custom collections do not report their reads, so assume that everything was read.
     if (!store.canRedo) for (const { collection } of store.collections) reads.all(collection);
-    group.forget = this.#readers.add(group, reads);
+    group.untrack = this.#readers.add(group, reads);
     group.hasReadTime = reads.hasReadTime;
   }
 
-  #wait(group: Group, signal: AbortSignal | undefined): Promise<WatchAnswer> {
+  #wait(group: WatchGroup, signal: AbortSignal | undefined): Promise<WatchAnswer> {
     return new Promise((resolve, reject) => {
       const end = (): void => (unwatch?.(), this.#remove(waiting));
-      const waiting: Waiting = { group, answer: (answer) => (end(), resolve(answer)) };
+      const waiting: Waiter = { group, answer: (answer) => (end(), resolve(answer)) };
       const unwatch = signal && onAbort(signal, () => (end(), reject(signal.reason)));
       group.waiting.add(waiting);
       this.#count++;
@@ -127,26 +127,26 @@ export class WatchHub implements Observer {
     });
   }
 
-  #remove(waiting: Waiting): void {
+  #remove(waiting: Waiter): void {
     const { group } = waiting;
     group.waiting.delete(waiting);
     this.#count--;
     if (group.waiting.size > 0) return;
     this.#groups.delete(group.id);
-    if (!this.#stale.delete(group)) group.forget();
+    if (!this.#stale.delete(group)) group.untrack();
   }
 
   readonly changed: ChangeVisitor = (collection, key) => {
-    for (const group of this.#readers.concerned(collection, key)) this.#invalidate(group);
+    for (const group of this.#readers.affectedBy(collection, key)) this.#invalidate(group);
   };
 
   changedAll(): void {
     for (const group of this.#groups.values()) this.#invalidate(group);
   }
 
-  #invalidate(group: Group): void {
+  #invalidate(group: WatchGroup): void {
     if (this.#stale.has(group)) return;
-    group.forget();
+    group.untrack();
     this.#stale.add(group);
     this.#refreshSoon();
   }
@@ -166,7 +166,7 @@ export class WatchHub implements Observer {
     });
   }
 
-  #refresh(group: Group): void {
+  #refresh(group: WatchGroup): void {
     const reads = new ReadSet();
     let answer: WatchAnswer | null = null;
     try {
@@ -179,7 +179,7 @@ export class WatchHub implements Observer {
       return;
     }
     this.#stale.delete(group);
-    this.#noteReads(group, reads);
+    this.#trackReads(group, reads);
   }
 
   /** Answers all waiting requests, so that their clients ask again. */

@@ -40,17 +40,17 @@ export const WATCH_TIMEOUT_MS = WAIT_MS + 10_000;
 export const PROBE_MS = 1500;
 
 /** The size limit of a watched call, which members keep in memory. */
-const MOST_CALL_BYTES = 4096;
+const MAX_CALL_BYTES = 4096;
 
 /** @throws QuorateError with code `too-large` */
 export function checkWatchedCall(call: Uint8Array): Uint8Array {
-  if (call.length <= MOST_CALL_BYTES) return call;
-  const found = `the arguments of the watched query take ${call.length} bytes, and ${MOST_CALL_BYTES} are allowed`;
-  throw new QuorateError('too-large', `${found}; store them in the state, and pass their key`);
+  if (call.length <= MAX_CALL_BYTES) return call;
+  const problem = `the arguments of the watched query take ${call.length} bytes, and ${MAX_CALL_BYTES} are allowed`;
+  throw new QuorateError('too-large', `${problem}; store them in the state, and pass their key`);
 }
 
 /** Creates the `too-many-watches` error. */
-export function tooManyWatches(whose: string, maxWatches: number): QuorateError {
+export function tooManyWatches(owner: string, maxWatches: number): QuorateError {
   const remedy = 'end unused watches, or raise maxWatches';
-  return new QuorateError('too-many-watches', `${whose} has reached its limit of ${maxWatches} watches; ${remedy}`);
+  return new QuorateError('too-many-watches', `${owner} has reached its limit of ${maxWatches} watches; ${remedy}`);
 }

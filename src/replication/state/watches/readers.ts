@@ -1,15 +1,22 @@
 import type { Key } from '../../../base/core/key.js';
 import type { Collection } from '../collections/collection.js';
-import { BEHIND_ALL, checkStateKey, identityOf, intervalOf, type Range, type StateKey } from '../collections/keys.js';
+import {
+  AFTER_ALL_KEYS,
+  checkStateKey,
+  identityOf,
+  intervalOf,
+  type Range,
+  type StateKey,
+} from '../collections/keys.js';
 import type { QueryReads } from '../machine.js';
 import { IntervalTree } from './interval-tree.js';
 
 /** After this many keys and ranges, each further read counts as a read of its whole collection. */
-const MOST_READS = 256;
+const MAX_READS = 256;
 
 /** The collections, keys and ranges that one run of a query has read. */
 export class ReadSet implements QueryReads {
-  readonly wholes = new Set<Collection>();
+  readonly wholeCollections = new Set<Collection>();
   readonly keys: (readonly [Collection, Key])[] = [];
   readonly ranges: (readonly [Collection, from: StateKey, to: StateKey])[] = [];
   hasReadTime = false;
@@ -19,32 +26,32 @@ export class ReadSet implements QueryReads {
   }
 
   all(collection: Collection): void {
-    this.wholes.add(collection);
+    this.wholeCollections.add(collection);
   }
 
   key(collection: Collection, key: StateKey): void {
-    if (this.#hasRoom(collection)) this.keys.push([collection, identityOf(key)]);
+    if (this.#shouldTrack(collection)) this.keys.push([collection, identityOf(key)]);
   }
 
   range(collection: Collection, range: Range<StateKey>): void {
-    if (!this.#hasRoom(collection)) return;
+    if (!this.#shouldTrack(collection)) return;
     try {
-      const own = (key: unknown): StateKey | undefined =>
+      const copyKey = (key: unknown): StateKey | undefined =>
         key === undefined || typeof key === 'string' ? key : checkStateKey(key as StateKey);
       const { from, to } = intervalOf({
-        from: own(range.from),
-        to: own(range.to),
-        prefix: own(range.prefix),
+        from: copyKey(range.from),
+        to: copyKey(range.to),
+        prefix: copyKey(range.prefix),
       } as Range<StateKey>);
-      this.ranges.push([collection, from ?? -Infinity, to ?? BEHIND_ALL]);
+      this.ranges.push([collection, from ?? -Infinity, to ?? AFTER_ALL_KEYS]);
     } catch {
       this.all(collection); // the bounds are not valid keys
     }
   }
 
-  #hasRoom(collection: Collection): boolean {
-    if (this.keys.length + this.ranges.length >= MOST_READS) this.all(collection);
-    return !this.wholes.has(collection);
+  #shouldTrack(collection: Collection): boolean {
+    if (this.keys.length + this.ranges.length >= MAX_READS) this.all(collection);
+    return !this.wholeCollections.has(collection);
   }
 }
 
@@ -56,29 +63,29 @@ class CollectionReaders<Reader> {
 }
 
 /** An index that finds the readers affected by a change. Unaffected readers add at most logarithmic cost. */
-export class Readers<Reader> {
+export class ReaderIndex<Reader> {
   readonly #byCollection = new WeakMap<Collection, CollectionReaders<Reader>>();
 
   /** Registers a reader, and returns a function that removes it. */
-  add(reader: Reader, { wholes, keys, ranges }: ReadSet): () => void {
-    for (const collection of wholes) this.#of(collection).ofWhole.add(reader);
+  add(reader: Reader, { wholeCollections, keys, ranges }: ReadSet): () => void {
+    for (const collection of wholeCollections) this.#readersOf(collection).ofWhole.add(reader);
     for (const [collection, key] of keys) {
-      const { ofKey } = this.#of(collection);
+      const { ofKey } = this.#readersOf(collection);
       ofKey.set(key, (ofKey.get(key) ?? new Set()).add(reader));
     }
-    const spans = ranges.map(([collection, from, to]) => this.#of(collection).ofRange.add(from, to, reader));
+    const spans = ranges.map(([collection, from, to]) => this.#readersOf(collection).ofRange.add(from, to, reader));
     return () => {
-      for (const collection of wholes) this.#of(collection).ofWhole.delete(reader);
+      for (const collection of wholeCollections) this.#readersOf(collection).ofWhole.delete(reader);
       for (const [collection, key] of keys) {
-        const { ofKey } = this.#of(collection);
+        const { ofKey } = this.#readersOf(collection);
         if (ofKey.get(key)?.delete(reader) === true && ofKey.get(key)!.size === 0) ofKey.delete(key);
       }
-      for (const [at, span] of spans.entries()) this.#of(ranges[at]![0]).ofRange.delete(span);
+      for (const [at, span] of spans.entries()) this.#readersOf(ranges[at]![0]).ofRange.delete(span);
     };
   }
 
   /** The readers affected by a change to `key`. May contain duplicates. */
-  concerned(collection: Collection, key: StateKey | undefined): Reader[] {
+  affectedBy(collection: Collection, key: StateKey | undefined): Reader[] {
     const readers = this.#byCollection.get(collection);
     if (readers === undefined) return [];
     if (key === undefined) return [...readers.ofWhole];
@@ -87,7 +94,7 @@ export class Readers<Reader> {
     return found;
   }
 
-  #of(collection: Collection): CollectionReaders<Reader> {
+  #readersOf(collection: Collection): CollectionReaders<Reader> {
     let readers = this.#byCollection.get(collection);
     if (readers === undefined) this.#byCollection.set(collection, (readers = new CollectionReaders()));
     return readers;

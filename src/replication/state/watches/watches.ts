@@ -2,10 +2,10 @@ import type { Cancel, Clock } from '../../../base/core/clock.js';
 import { ClosedError, InvalidOptionError, isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import { checkOptions } from '../../../base/core/options.js';
 import { reporter, type Report, type ReportOptions } from '../../../base/core/report.js';
-import { checkSignal, onAbort, retryTemporary, whileHeld, withAnySignal } from '../../../base/waiting/index.js';
+import { checkSignal, onAbort, retryTemporary, holdProcessUntil, withAnySignal } from '../../../base/waiting/index.js';
 import { checkCallOptions } from '../../../io/requests/call-options.js';
 import type { RequestOptions } from '../../../io/requests/request.js';
-import { isWorthRepeating } from '../../sessions/attempts.js';
+import { isWorthRepeating } from '../../sessions/retrying-call.js';
 import { valueOf } from '../call-result.js';
 import { encodeCall } from '../command.js';
 import type { AnyState, LocalQueries, PlainArguments } from '../define.js';
@@ -68,14 +68,14 @@ export interface WatchesOptions {
   /** Sends a request to a member, without retries. */
   readonly ask: (request: WatchRequest | typeof READ, options: RequestOptions) => Promise<unknown>;
   /** The member to which requests currently go. */
-  readonly asked: () => string;
+  readonly currentMember: () => string;
   /** Returns a signal that aborts when the route changes, which ends a backoff early. See `LeaderRoute`. */
-  readonly news: () => AbortSignal;
+  readonly routeChanged: () => AbortSignal;
   /** Retries a request until it is answered, or the call times out. */
-  readonly repeated: <Value>(name: string, ask: () => Promise<Value>, signal: AbortSignal) => Promise<Value>;
+  readonly withRetries: <Value>(name: string, ask: () => Promise<Value>, signal: AbortSignal) => Promise<Value>;
 }
 
-const BACK_OFF = { backoffMs: 20, maxBackoffMs: 1000 };
+const BACKOFF = { backoffMs: 20, maxBackoffMs: 1000 };
 
 /** The watches of a client or a member. */
 export class Watches {
@@ -83,12 +83,12 @@ export class Watches {
   readonly #report: Report;
   readonly #open = new Set<Watch>();
   /** The member that holds the open requests. `left` aborts when they must move to another member. */
-  #place: { readonly member: string; readonly left: AbortController } | null = null;
+  #target: { readonly member: string; readonly left: AbortController } | null = null;
   #stopProbing: Cancel = () => {};
   #isProbing = false;
   readonly #rounds = new SentRounds();
   /** The answer to the last probe; `undefined` if there was none. */
-  #probed: unknown;
+  #lastProbe: unknown;
   /** When a probe last succeeded, or an outage was last reported. */
   #quietSince = -Infinity;
   #isClosed = false;
@@ -118,7 +118,7 @@ export class Watches {
     if (this.#open.size >= maxWatches) throw tooManyWatches('this process', maxWatches);
     if (this.#open.size === 0) this.#stopProbing = every(clock, PROBE_MS, () => this.#probe());
     const watch: Watch = new Watch(
-      (digest, over) => whileHeld(clock, this.#answer(name, { $watch: call, digest }, over)),
+      (digest, closed) => holdProcessUntil(clock, this.#answer(name, { $watch: call, digest }, closed)),
       () => void (this.#open.delete(watch) && this.#open.size === 0 && this.#stopProbing()),
       signal,
     );
@@ -127,11 +127,11 @@ export class Watches {
   }
 
   #answer(name: string, request: WatchRequest, signal: AbortSignal): Promise<WatchAnswer> {
-    const { clock, random, repeated, callTimeoutMs, news } = this.#options;
+    const { clock, random, withRetries, callTimeoutMs, routeChanged: news } = this.#options;
     const ask = (): Promise<WatchAnswer> => this.#ask(request, signal);
-    if (request.digest === null) return repeated(name, ask, signal);
+    if (request.digest === null) return withRetries(name, ask, signal);
     let failingSince: number | undefined;
-    return retryTemporary({ ...BACK_OFF, clock, random, signal, news }, ask, (error) => {
+    return retryTemporary({ ...BACKOFF, clock, random, signal, news }, ask, (error) => {
       if (!isQuorateError(error) || !isWorthRepeating(error)) return false;
       const now = clock.now();
       if (now - Math.max((failingSince ??= now), this.#quietSince) < callTimeoutMs) return true;
@@ -141,12 +141,12 @@ export class Watches {
     });
   }
 
-  async #ask(request: WatchRequest, over: AbortSignal): Promise<WatchAnswer> {
-    const { ask, asked } = this.#options;
-    if (this.#place?.member !== asked()) this.#leave();
-    const { left } = (this.#place ??= { member: asked(), left: new AbortController() });
+  async #ask(request: WatchRequest, closed: AbortSignal): Promise<WatchAnswer> {
+    const { ask, currentMember } = this.#options;
+    if (this.#target?.member !== currentMember()) this.#dropTarget();
+    const { left } = (this.#target ??= { member: currentMember(), left: new AbortController() });
     const answer = await this.#rounds.during((round, lost) =>
-      withAnySignal([over, left.signal, lost], (signal) =>
+      withAnySignal([closed, left.signal, lost], (signal) =>
         ask({ ...request, round }, { signal, timeoutMs: WATCH_TIMEOUT_MS }),
       ),
     );
@@ -159,24 +159,24 @@ export class Watches {
    * A frozen or partitioned member does not close its connections, so only a probe shows that its watches are stuck.
    */
   async #probe(): Promise<void> {
-    const { ask, asked } = this.#options;
-    const place = this.#place;
-    if (place === null || this.#isProbing) return;
+    const { ask, currentMember } = this.#options;
+    const target = this.#target;
+    if (target === null || this.#isProbing) return;
     this.#isProbing = true;
-    this.#rounds.next(this.#probed);
-    this.#probed =
-      place.member === asked() ? await ask(READ, { timeoutMs: PROBE_MS }).catch(() => undefined) : undefined;
-    const isWell = this.#probed !== undefined;
+    this.#rounds.next(this.#lastProbe);
+    this.#lastProbe =
+      target.member === currentMember() ? await ask(READ, { timeoutMs: PROBE_MS }).catch(() => undefined) : undefined;
+    const isHealthy = this.#lastProbe !== undefined;
     this.#isProbing = false;
-    if (isWell) this.#quietSince = this.#options.clock.now();
-    if (!isWell && place === this.#place) this.#leave();
+    if (isHealthy) this.#quietSince = this.#options.clock.now();
+    if (!isHealthy && target === this.#target) this.#dropTarget();
   }
 
-  #leave(): void {
-    const place = this.#place;
-    this.#place = null;
-    place?.left.abort(
-      new QuorateError('unavailable', `${place.member} cannot confirm that it is in contact with the cluster`),
+  #dropTarget(): void {
+    const target = this.#target;
+    this.#target = null;
+    target?.left.abort(
+      new QuorateError('unavailable', `${target.member} cannot confirm that it is in contact with the cluster`),
     );
   }
 
@@ -189,9 +189,9 @@ export class Watches {
 
 /** One watch. It sends requests only while its consumer awaits `next`. */
 class Watch implements QueryWatch<unknown> {
-  readonly #ask: (digest: string | null, over: AbortSignal) => Promise<WatchAnswer>;
+  readonly #ask: (digest: string | null, closed: AbortSignal) => Promise<WatchAnswer>;
   readonly #ended: () => void;
-  readonly #over = new AbortController();
+  readonly #closed = new AbortController();
   readonly #unwatch: Cancel | undefined;
   #digest: string | null = null;
   /** The error that the next read throws. */
@@ -199,7 +199,7 @@ class Watch implements QueryWatch<unknown> {
   #last: Promise<unknown> = Promise.resolve();
 
   constructor(
-    ask: (digest: string | null, over: AbortSignal) => Promise<WatchAnswer>,
+    ask: (digest: string | null, closed: AbortSignal) => Promise<WatchAnswer>,
     ended: () => void,
     signal: AbortSignal | undefined,
   ) {
@@ -214,7 +214,7 @@ class Watch implements QueryWatch<unknown> {
   }
 
   async #read(): Promise<IteratorResult<unknown, undefined>> {
-    const { signal } = this.#over;
+    const { signal } = this.#closed;
     try {
       while (!signal.aborted) {
         const { digest, result } = await this.#ask(this.#digest, signal);
@@ -245,10 +245,10 @@ class Watch implements QueryWatch<unknown> {
   }
 
   #end(failure: { readonly reason: unknown } | null): void {
-    if (this.#over.signal.aborted) return;
+    if (this.#closed.signal.aborted) return;
     this.#failure = failure;
     this.#unwatch?.();
-    this.#over.abort(new ClosedError('the watch'));
+    this.#closed.abort(new ClosedError('the watch'));
     this.#ended();
   }
 }

@@ -1,10 +1,10 @@
 import { checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { InvalidOptionError } from '../../../base/core/errors.js';
-import { draftOf, type JobOptions } from '../../jobs/draft.js';
+import { createDraft, type JobOptions } from '../../jobs/draft.js';
 import type { Writable } from '../../jobs/embedded/rows.js';
 import type { JobsState } from '../../jobs/embedded/state.js';
 import type { Link } from '../../jobs/link.js';
-import { rulesOf } from '../../jobs/rules.js';
+import { resolveQueueRules } from '../../jobs/rules.js';
 
 /** Adds `context.addJob`, with which user commands can add jobs to these queues. */
 export function withAddJob(jobs: JobsState, { clock, reporting }: Pick<Link, 'clock' | 'reporting'>): JobsState {
@@ -14,19 +14,19 @@ export function withAddJob(jobs: JobsState, { clock, reporting }: Pick<Link, 'cl
     input: unknown,
     options: Omit<JobOptions, 'children'> & { readonly maxJobs?: number } = {},
   ): string => {
-    const refused = ['children', 'ifWaiting'].find(
+    const unsupportedKey = ['children', 'ifWaiting'].find(
       (key) => Reflect.get(checkOptions('options', options), key) !== undefined,
     );
-    if (refused !== undefined)
-      throw new InvalidOptionError(refused, 'given', 'left out in context.addJob; use queue.add');
+    if (unsupportedKey !== undefined)
+      throw new InvalidOptionError(unsupportedKey, 'given', 'left out in context.addJob; use queue.add');
     checkOptionKeys('addJob', options, 'id key priority delayMs runAt maxJobs', reporting);
-    const { maxJobs, ...ofJob } = options;
+    const { maxJobs, ...jobOptions } = options;
     const newId = (): string => `${state.context.id}-${state.sequence.value.toString(36)}`;
-    const { job } = draftOf(
+    const { job } = createDraft(
       { clock, reporting, newId },
-      rulesOf(queue, maxJobs === undefined ? {} : { maxJobs }),
+      resolveQueueRules(queue, maxJobs === undefined ? {} : { maxJobs }),
       input,
-      ofJob,
+      jobOptions,
     );
     jobs.commands.add(state, [job]);
     return job.id;

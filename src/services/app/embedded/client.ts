@@ -8,12 +8,12 @@ import {
 } from '../../../replication/state/client.js';
 import { clusterCallsOf, type OperatorRoute } from '../../../replication/state/cluster/calls.js';
 import type { AnyState } from '../../../replication/state/define.js';
-import { storeOf, type StoreClient } from '../../coordination/embedded/client.js';
+import { toStoreClient, type StoreClient } from '../../coordination/embedded/client.js';
 import { storeState } from '../../coordination/embedded/state.js';
 import type { ClientJobs } from '../../jobs/embedded/replica.js';
-import { clientStreams, type ClientStreams } from '../../stream/embedded/replica.js';
+import { createClientStreams, type ClientStreams } from '../../stream/embedded/replica.js';
 import { closerOf } from '../closer.js';
-import { partsOfState, type EmbeddedParts, type OfApp } from './parts.js';
+import { partsOfState, type EmbeddedParts, type AppOptionsOf } from './parts.js';
 import { appState, GROUP, STORE_GROUP, STREAMS_GROUP } from './state.js';
 
 /** The parts of an application whose members are other processes. */
@@ -33,12 +33,12 @@ export interface AppClient<State extends AnyState = AnyState, More = object> ext
  * @throws whatever `openClient` throws
  */
 export function openAppClient<State extends AnyState, More extends object = object>(
-  options: OfApp<ClientOptions, State>,
+  options: AppOptionsOf<ClientOptions, State>,
   more: (operator: OperatorRoute) => More = () => ({}) as More,
 ): AppClient<State, More> {
-  const known = { ...pickOptions(options, `${CLIENT_KEYS} transport`), members: [...options.members] };
+  const clientOptions = { ...pickOptions(options, `${CLIENT_KEYS} transport`), members: [...options.members] };
   let route: LeaderRoute;
-  const cluster = openClientWith({ ...known, group: GROUP, state: appState<State>(options) }, (operator) => {
+  const cluster = openClientWith({ ...clientOptions, group: GROUP, state: appState<State>(options) }, (operator) => {
     route = operator.route;
     return more(operator);
   });
@@ -47,9 +47,9 @@ export function openAppClient<State extends AnyState, More extends object = obje
     const parts = partsOfState<State>(cluster, options);
     const jobs = Object.assign(parts.jobs, { cluster: operator });
     const clientOf = (group: string): StateClient<typeof storeState> =>
-      openClientWith({ ...known, group, state: storeState }, () => ({}), route);
-    const store = Object.assign(storeOf(clientOf(STORE_GROUP), options), operator);
-    const streams = clientStreams(clientOf(STREAMS_GROUP), operator, options);
+      openClientWith({ ...clientOptions, group, state: storeState }, () => ({}), route);
+    const store = Object.assign(toStoreClient(clientOf(STORE_GROUP), options), operator);
+    const streams = createClientStreams(clientOf(STREAMS_GROUP), operator, options);
     return {
       ...parts,
       store,

@@ -12,7 +12,7 @@ import {
   type QueryState,
   type StateDefinition,
 } from '../../../replication/state/define.js';
-import { debtAfter, escaped, prefixOf, type Charge } from '../../../traffic/resilience/fleet/limit-store.js';
+import { debtAfter, escapeKey, prefixOf, type Charge } from '../../../traffic/resilience/fleet/limit-store.js';
 import {
   SHARED_KEYS,
   SharedRateLimiter,
@@ -40,7 +40,7 @@ export type LimitsState = StateDefinition<
 >;
 
 /** The approximate memory overhead of a key. */
-const KEY_BYTES = 200;
+const KEY_OVERHEAD_BYTES = 200;
 
 /** Longer keys are stored as their hash. They may come from a request, and must not fill a command or the memory. */
 const MAX_KEY_LENGTH = 255;
@@ -61,11 +61,15 @@ export function limitsState(maxBytes: number): LimitsState {
     charge(state: Buckets, charges: readonly Charge[], capacity: number): number[] {
       const now = state.context.time * 1000;
       const names = [...new Set(charges.map(({ key }) => nameOf(key)))];
-      const own = (): number => names.reduce((sum, name) => sum + (state.bytesByName.get(name) ?? 0), 0);
-      const held = own();
-      forgetFull(state, now);
+      const limiterBytes = (): number => names.reduce((sum, name) => sum + (state.bytesByName.get(name) ?? 0), 0);
+      const bytesBefore = limiterBytes();
+      deleteFullBuckets(state, now);
       const debts = charges.map((charge) => chargeKey(state, charge, capacity, now));
-      if (state.bytes.value <= maxBytes || own() <= held || fitsReserve(maxBytes, state.bytes.value, own()))
+      if (
+        state.bytes.value <= maxBytes ||
+        limiterBytes() <= bytesBefore ||
+        fitsReserve(maxBytes, state.bytes.value, limiterBytes())
+      )
         return debts;
       throw new QuorateError('store-full', `the keys of rate limits exceed their ${maxBytes} bytes; ${remedy}`);
     },
@@ -81,10 +85,10 @@ function liveBytes({ bytes, byTime, context }: QueryState<typeof collections>): 
   try {
     for (const [fullAt, key] of byTime.keys()) {
       if (fullAt > now) break;
-      expired += KEY_BYTES + key.length;
+      expired += KEY_OVERHEAD_BYTES + key.length;
       const [lastFullAt, lastKey] = newest.next().value as [number, string];
       if (lastFullAt <= now) return live;
-      live += KEY_BYTES + lastKey.length;
+      live += KEY_OVERHEAD_BYTES + lastKey.length;
     }
     return bytes.value - expired;
   } finally {
@@ -98,32 +102,32 @@ function chargeKey(state: Buckets, charge: Charge, capacity: number, now: number
   const debt = Math.max((state.fullAt.get(key) ?? now) - now, 0);
   const after = Math.floor(debtAfter(debt, charge, capacity));
   if (after === debt) return debt;
-  forget(state, key);
+  deleteBucket(state, key);
   state.fullAt.set(key, now + after);
   state.byTime.set([now + after, key], true);
-  count(state, key, 1);
+  countBytes(state, key, 1);
   return debt;
 }
 
-function forgetFull(state: Buckets, now: number): void {
+function deleteFullBuckets(state: Buckets, now: number): void {
   let left = 2 * BATCH_SIZE;
   for (const [fullAt, key] of state.byTime.keys()) {
     if (fullAt > now || left-- === 0) return;
-    forget(state, key);
+    deleteBucket(state, key);
   }
 }
 
-function forget(state: Buckets, key: string): void {
+function deleteBucket(state: Buckets, key: string): void {
   const { fullAt, byTime } = state;
   const time = fullAt.get(key);
   if (time === undefined) return;
   fullAt.delete(key);
   byTime.delete([time, key]);
-  count(state, key, -1);
+  countBytes(state, key, -1);
 }
 
-function count({ bytes, bytesByName }: Buckets, key: string, sign: number): void {
-  const [name, change] = [nameOf(key), sign * (KEY_BYTES + key.length)];
+function countBytes({ bytes, bytesByName }: Buckets, key: string, sign: number): void {
+  const [name, change] = [nameOf(key), sign * (KEY_OVERHEAD_BYTES + key.length)];
   bytes.add(change);
   const sum = (bytesByName.get(name) ?? 0) + change;
   if (sum > 0) bytesByName.set(name, sum);
@@ -138,8 +142,8 @@ function nameOf(key: string): string {
 async function withStoredKeys(prefix: string, charges: readonly Charge[]): Promise<Charge[]> {
   const stored: Charge[] = [];
   for (const { key, cost, times } of charges) {
-    const whole = prefix + escaped(key);
-    stored.push({ key: whole.length <= MAX_KEY_LENGTH ? whole : `#${await sha256(whole)}`, cost, times });
+    const fullKey = prefix + escapeKey(key);
+    stored.push({ key: fullKey.length <= MAX_KEY_LENGTH ? fullKey : `#${await sha256(fullKey)}`, cost, times });
   }
   return stored;
 }

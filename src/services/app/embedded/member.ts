@@ -6,7 +6,7 @@ import type { AnyState } from '../../../replication/state/define.js';
 import { LOG_REPLICA_KEYS, openLogReplica, tuningOf } from '../../../replication/state/replica.js';
 import type { NodeParts, Replica, ReplicaNode, ReplicaOptions } from '../../../replication/state/replica.js';
 import { guestNode, SharedMachine } from '../../../replication/state/shared-log.js';
-import { Gate } from '../../../replication/state/stateful-set/gate.js';
+import { GatedTransport } from '../../../replication/state/stateful-set/gated-transport.js';
 import { createEmbeddedStore } from '../../coordination/embedded/access.js';
 import {
   logLimits,
@@ -16,20 +16,25 @@ import {
   type StoreSettings,
 } from '../../coordination/embedded/replica.js';
 import type { CoordinationStore } from '../../coordination/store.js';
-import { operated } from '../../engine-client/member.js';
+import { operatorViewOf } from '../../engine-client/member.js';
 import type { MemberJobs } from '../../jobs/embedded/replica.js';
-import { Records, type MemberStreams, type Platform, type StreamsLimits } from '../../stream/embedded/replica.js';
+import {
+  StreamsHost,
+  type MemberStreams,
+  type StreamsPlatform,
+  type StreamsLimits,
+} from '../../stream/embedded/replica.js';
 import { closerOf } from '../closer.js';
-import { partsOfState, type AppLimits, type EmbeddedParts, type OfApp } from './parts.js';
+import { partsOfState, type AppLimits, type EmbeddedParts, type AppOptionsOf } from './parts.js';
 import { appState, GROUP, sharesOf, STORE_GROUP, STREAMS_GROUP } from './state.js';
 
 /** The options of a member beyond those of a replica. */
 export type MemberSettings = AppLimits & StreamsLimits & Pick<ReplicaOptions, 'onWarning' | 'revertTo'>;
 
 /** Options of {@link openAppReplica}. */
-export type AppReplicaOptions<State extends AnyState = AnyState> = OfApp<ReplicaOptions, State> &
+export type AppReplicaOptions<State extends AnyState = AnyState> = AppOptionsOf<ReplicaOptions, State> &
   MemberSettings &
-  Platform;
+  StreamsPlatform;
 
 /** The parts of an application on one of its members. */
 export interface AppMember<State extends AnyState = AnyState> extends EmbeddedParts<State> {
@@ -87,7 +92,7 @@ export async function openAppMemberBy<State extends AnyState>(
  */
 class Replicas<State extends AnyState> {
   readonly #options: Options<State>;
-  readonly #records: Records;
+  readonly #records: StreamsHost;
   /** The guest replicas, by the group name under which clients reach them. */
   readonly #guests = new Map<string, Guest>();
   #host: Replica<State> | undefined;
@@ -95,18 +100,18 @@ class Replicas<State extends AnyState> {
 
   constructor(options: Options<State>) {
     this.#options = options;
-    this.#records = new Records(options, options);
+    this.#records = new StreamsHost(options, options);
   }
 
   async open(openHost: OpenHost<State>): Promise<AppMember<State>> {
     const options = this.#options;
     const clock = checkClock(options.clock);
-    let ledSince = clock.now();
-    const state = appState<State>(options, () => clock.now() - ledSince);
+    let leaderSince = clock.now();
+    const state = appState<State>(options, () => clock.now() - leaderSince);
     const settings = { ...pickOptions(options, 'onWarning revertTo'), state, group: GROUP };
     const host = (this.#host = await openHost(settings, (parts) => this.#openNode(parts)));
-    ledSince = clock.now();
-    host.node.on('leader', () => (ledSince = clock.now()));
+    leaderSince = clock.now();
+    host.node.on('leader', () => (leaderSince = clock.now()));
     this.#records.watchCapacity(host);
     return this.#partsOn(host);
   }
@@ -134,7 +139,7 @@ class Replicas<State extends AnyState> {
       group,
       maxBytes,
       journal,
-      transport: Gate.behind(transport),
+      transport: GatedTransport.unwrap(transport),
     };
     let node: Node | undefined;
     const join = async ({ stateMachine }: NodeParts): Promise<ReplicaNode> => {
@@ -144,7 +149,7 @@ class Replicas<State extends AnyState> {
     };
     const open = (settings: StoreSettings): Promise<Guest['replica']> => {
       const state = { ...settings.state, part: 'app' } as const;
-      const onRequest = this.#records.answering(settings.onRequest);
+      const onRequest = this.#records.wrapHandler(settings.onRequest);
       return openLogReplica({ ...options, state, onRequest }, join, { isGuest: true, closeOthers: async () => {} });
     };
     this.#guests.set(group, await serveStore(options, open));
@@ -152,18 +157,18 @@ class Replicas<State extends AnyState> {
   }
 
   #partsOn(host: Replica<State>): AppMember<State> {
-    const member = operated(host);
+    const member = operatorViewOf(host);
     const parts = partsOfState<State>(host, this.#options);
     const jobs = Object.assign(parts.jobs, { member });
-    const ofStore = this.#guests.get(STORE_GROUP)!;
-    const store = Object.assign(this.#storeOn(ofStore), member, { contents: () => ofStore.service.contents() });
-    const ofStreams = this.#guests.get(STREAMS_GROUP)!;
-    capacityOf(host).add(() => ofStore.service.usage('store'));
-    capacityOf(host).add(() => ofStreams.service.usage('consumer-groups'));
-    for (const { replica } of [ofStore, ofStreams]) replica.onApplied(() => capacityOf(host).checkSoon());
-    const groups = this.#storeOn(ofStreams);
+    const storeGuest = this.#guests.get(STORE_GROUP)!;
+    const store = Object.assign(this.#storeOn(storeGuest), member, { contents: () => storeGuest.service.contents() });
+    const streamsGuest = this.#guests.get(STREAMS_GROUP)!;
+    capacityOf(host).add(() => storeGuest.service.usage('store'));
+    capacityOf(host).add(() => streamsGuest.service.usage('consumer-groups'));
+    for (const { replica } of [storeGuest, streamsGuest]) replica.onApplied(() => capacityOf(host).checkSoon());
+    const groups = this.#storeOn(streamsGuest);
     const streams = Object.assign(
-      this.#records.streamsOn(ofStreams.replica, groups, () => groups.close()),
+      this.#records.createStreams(streamsGuest.replica, groups, () => groups.close()),
       { member },
     );
     const close = closerOf({ jobs, streams, store }, () => this.#stop().finally(() => this.#records.close()));

@@ -1,6 +1,6 @@
 import { checkOptions, pickOptions } from '../../../base/core/options.js';
 import { checkClock } from '../../../base/core/system.js';
-import type { WithParts, WithRoom } from '../../../replication/state/client.js';
+import type { WithParts, WithPayloadLimit } from '../../../replication/state/client.js';
 import type { AnyState, Calls } from '../../../replication/state/define.js';
 import type {
   SharedRateLimiter,
@@ -19,7 +19,7 @@ import type { TransactionStore } from '../../transaction/store/store.js';
 import { EmbeddedRateLimiter, type LimitsState } from './limits.js';
 
 /** The options of a replica or a client, as an application takes them. */
-export type OfApp<Options, State extends AnyState> = Omit<WithoutState<Options>, 'group'> &
+export type AppOptionsOf<Options, State extends AnyState> = Omit<WithoutState<Options>, 'group'> &
   LinkOptions & { readonly state?: State | undefined };
 
 /** The memory budget of a member. */
@@ -52,7 +52,7 @@ export function partsOfState<State extends AnyState>(
   host: { readonly state: Calls<State> },
   options: LinkOptions,
 ): Pick<EmbeddedParts<State>, 'state' | 'jobs' | 'transactions' | 'rateLimiter'> {
-  const { state, partOf, roomBytes } = host as typeof host & WithParts & WithRoom;
+  const { state, partOf, roomBytes } = host as typeof host & WithParts & WithPayloadLimit;
   const access = { ...partOf<JobsState>('jobs'), roomBytes, readsLocally: 'local' in host, close: async () => {} };
   const limits = partOf<LimitsState>('limits');
   const shared = pickOptions(options, 'clock onError log');

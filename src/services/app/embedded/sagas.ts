@@ -11,9 +11,9 @@ import { defineState, type AnyState, type CommandState, type QueryState } from '
 import { fitsReserve } from '../../engine-client/reserve.js';
 import { checksumOf } from '../../transaction/checksum.js';
 import { compactEvent } from '../../transaction/coordinator/events.js';
-import type { Outcome, StoredEvent, StoredRun } from '../../transaction/coordinator/history.js';
+import type { StoredStepOutcome, StoredEvent, StoredRun } from '../../transaction/coordinator/history.js';
 import { EVENT, isFailure, parseStoredName, RUN } from '../../transaction/records.js';
-import { countBytes, placeOf, ROW_BYTES, stepBytes, stepsOf, transactionState } from '../../transaction/store/state.js';
+import { countBytes, timeKey, ROW_BYTES, stepBytes, stepsOf, transactionState } from '../../transaction/store/state.js';
 import { hasEnded, type NewTransaction, type TransactionChange } from '../../transaction/store/store.js';
 
 const quotaCollections = {
@@ -65,13 +65,13 @@ export function sagasState(maxBytes: number): AnyState {
     {
       ...commands,
       create(state, transaction: NewTransaction): boolean {
-        if (!state.rows.has(transaction.id)) requireRoom(state, transaction, maxBytes);
+        if (!state.rows.has(transaction.id)) ensureCapacity(state, transaction, maxBytes);
         return commands.create(state, transaction);
       },
       update(state, id: string, token: number, change: TransactionChange): boolean {
         if (!commands.update(state, id, token, change)) return false;
         if (change.state === undefined || !hasEnded(change.state)) return true;
-        index(state, placeOf(state.context.time, id), id);
+        index(state, timeKey(state.context.time, id), id);
         catchUp(state);
         return true;
       },
@@ -84,7 +84,7 @@ export function sagasState(maxBytes: number): AnyState {
     {
       ...queries,
       usage(state): Usage {
-        const used = Math.max(heldBytes(state) - freeableBytes(state), state.ended.size * ENDED_ROW_BYTES);
+        const used = Math.max(usedBytes(state) - freeableBytes(state), state.ended.size * ENDED_ROW_BYTES);
         return { resource: 'sagas', used, limit: maxBytes, remedy: REMEDY };
       },
     },
@@ -96,14 +96,17 @@ export function sagasState(maxBytes: number): AnyState {
  */
 function freeableBytes(state: QueryState<Collections>): number {
   const { compactable, ended, indexedUntil } = state;
-  const [unindexed] = ended.keys({ from: placeOf(indexedUntil.value + 1, '') });
+  const [unindexed] = ended.keys({ from: timeKey(indexedUntil.value + 1, '') });
   const isStale = [STEPS, PAYLOADS].some((stage) => {
     const [key] = compactable.keys({ prefix: [stage] });
     return key !== undefined && !ended.has(key[1]);
   });
   if (unindexed === undefined && !isStale) return state.compactableBytes.value;
   const ids = sampleEnded(state);
-  const bytes = ids.reduce((sum, id) => sum + plan(state, id, STEPS).bytes + plan(state, id, PAYLOADS).bytes, 0);
+  const bytes = ids.reduce(
+    (sum, id) => sum + planCompaction(state, id, STEPS).bytes + planCompaction(state, id, PAYLOADS).bytes,
+    0,
+  );
   return Math.floor((bytes * ended.size) / Math.max(ids.length, 1));
 }
 
@@ -113,30 +116,30 @@ function sampleEnded({ ended, rows }: QueryState<Collections>): string[] {
   const [[first], [last]] = [ended.values(), ended.values({ reverse: true })];
   const [start, end] = [rows.get(first!)!.at, rows.get(last!)!.at];
   return Array.from({ length: SAMPLE_SIZE }, (_, at) => {
-    const [id] = ended.values({ from: placeOf(Math.floor(start + ((end - start) * at) / SAMPLE_SIZE), '') });
+    const [id] = ended.values({ from: timeKey(Math.floor(start + ((end - start) * at) / SAMPLE_SIZE), '') });
     return id!;
   });
 }
 
-function heldBytes({ sagaBytes, ended }: QueryState<Collections>): number {
+function usedBytes({ sagaBytes, ended }: QueryState<Collections>): number {
   return sagaBytes.value - ended.size * (ROW_BYTES - ENDED_ROW_BYTES);
 }
 
 /** Compacts the oldest finished sagas until there is space. @throws QuorateError with code `store-full` */
-function requireRoom(state: Sagas, { name, input }: NewTransaction, maxBytes: number): void {
-  if (heldBytes(state) < maxBytes) return;
+function ensureCapacity(state: Sagas, { name, input }: NewTransaction, maxBytes: number): void {
+  if (usedBytes(state) < maxBytes) return;
   catchUp(state);
   const bytes = ROW_BYTES + input.length;
   // Far beyond the limit, the work is spread over several commands.
-  const target = Math.max(maxBytes, heldBytes(state) - BATCH_SIZE * bytes);
+  const target = Math.max(maxBytes, usedBytes(state) - BATCH_SIZE * bytes);
   for (const key of state.compactable.keys()) {
     const id = state.ended.get(key[1]);
     if (id !== undefined) compact(state, id, key[0]);
     unindex(state, key);
-    if (heldBytes(state) < target) return;
+    if (usedBytes(state) < target) return;
   }
-  const own = state.bytesByName.get(parseStoredName(name).name) ?? 0;
-  if (fitsReserve(maxBytes, heldBytes(state) + bytes, own + bytes)) return;
+  const bytesOfName = state.bytesByName.get(parseStoredName(name).name) ?? 0;
+  if (fitsReserve(maxBytes, usedBytes(state) + bytes, bytesOfName + bytes)) return;
   throw new QuorateError('store-full', `open and finished sagas fill their ${maxBytes} bytes; ${REMEDY}`);
 }
 
@@ -147,22 +150,22 @@ function catchUp(state: Sagas): void {
   let left = BATCH_SIZE;
   if (until <= indexedUntil.value) return;
   unindexDeleted(state, BATCH_SIZE);
-  for (const [place, id] of ended.entries({ from: placeOf(indexedUntil.value, ''), to: placeOf(until, '') })) {
+  for (const [endedKey, id] of ended.entries({ from: timeKey(indexedUntil.value, ''), to: timeKey(until, '') })) {
     if (left-- <= 0 && rows.get(id)!.at > indexedUntil.value) {
       until = rows.get(id)!.at;
       break;
     }
-    if (!state.compactable.has([STEPS, place])) index(state, place, id);
+    if (!state.compactable.has([STEPS, endedKey])) index(state, endedKey, id);
   }
   indexedUntil.add(Math.floor(until) - indexedUntil.value);
 }
 
-function index(state: Sagas, place: string, id: string): void {
+function index(state: Sagas, endedKey: string, id: string): void {
   for (const stage of [STEPS, PAYLOADS]) {
-    if (state.compactable.has([stage, place])) continue;
-    const { bytes } = plan(state, id, stage);
+    if (state.compactable.has([stage, endedKey])) continue;
+    const { bytes } = planCompaction(state, id, stage);
     if (bytes === 0) continue;
-    state.compactable.set([stage, place], bytes);
+    state.compactable.set([stage, endedKey], bytes);
     state.compactableBytes.add(bytes);
   }
 }
@@ -183,7 +186,7 @@ function unindexDeleted(state: Sagas, limit: number): void {
 }
 
 /** Plans one compaction stage of a finished saga: the changes, and the bytes that they free. */
-function plan({ rows, steps }: QueryState<Collections>, id: string, stage: number) {
+function planCompaction({ rows, steps }: QueryState<Collections>, id: string, stage: number) {
   const { input, state } = rows.get(id)!;
   const dropsInput = stage === PAYLOADS && input.length > SHORT_INPUT;
   const records = new Map<string, string | null>();
@@ -191,10 +194,10 @@ function plan({ rows, steps }: QueryState<Collections>, id: string, stage: numbe
   for (const [key, value] of steps.entries(stepsOf(id))) {
     const name = key.slice(id.length + 1);
     if (stage !== (name.startsWith(EVENT) ? PAYLOADS : STEPS)) continue;
-    const kept = compactRecord(name, value, state === 'committed');
-    const freed = kept === null ? stepBytes(key, value) : value.length - kept.length;
+    const compacted = compactRecord(name, value, state === 'committed');
+    const freed = compacted === null ? stepBytes(key, value) : value.length - compacted.length;
     if (freed <= 0) continue;
-    records.set(key, kept);
+    records.set(key, compacted);
     bytes += freed;
   }
   return { dropsInput, records, bytes };
@@ -212,7 +215,7 @@ function compactRecord(name: string, value: string, isCommitted: boolean): strin
       return run.received.length === 0 ? null : JSON.stringify({ ...run, input: undefined });
     }
     if (!isCommitted || !isFailure(value)) return null;
-    return JSON.stringify({ error: { code: (JSON.parse(value) as Outcome).error?.code } });
+    return JSON.stringify({ error: { code: (JSON.parse(value) as StoredStepOutcome).error?.code } });
   } catch {
     return value; // other users of the store may write any string
   }
@@ -220,10 +223,10 @@ function compactRecord(name: string, value: string, isCommitted: boolean): strin
 
 function compact(state: Sagas, id: string, stage: number): void {
   const row = state.rows.get(id)!;
-  const { dropsInput, records, bytes } = plan(state, id, stage);
-  for (const [key, kept] of records) {
-    if (kept === null) state.steps.delete(key);
-    else state.steps.set(key, kept);
+  const { dropsInput, records, bytes } = planCompaction(state, id, stage);
+  for (const [key, compacted] of records) {
+    if (compacted === null) state.steps.delete(key);
+    else state.steps.set(key, compacted);
   }
   if (dropsInput) state.rows.set(id, { ...row, input: '', inputChecksum: checksumOf(row.input) });
   countBytes(state, row.name, -bytes);

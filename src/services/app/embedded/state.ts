@@ -3,11 +3,11 @@ import { checkClientSettings, type ClientSettings } from '../../../replication/s
 import { combineStates } from '../../../replication/state/combine.js';
 import type { AnyState } from '../../../replication/state/define.js';
 import { Store } from '../../../replication/state/store.js';
-import { checkMaxBytes } from '../../coordination/embedded/room.js';
+import { checkMaxBytes } from '../../coordination/embedded/quota.js';
 import { jobsState } from '../../jobs/embedded/state.js';
 import { withAddJob } from './add-job.js';
 import { limitsState } from './limits.js';
-import type { AppLimits, OfApp } from './parts.js';
+import type { AppLimits, AppOptionsOf } from './parts.js';
 import { sagasState } from './sagas.js';
 
 /** The Raft group of an application. Clients reach the user's state, jobs, sagas and rate limits under this name. */
@@ -18,7 +18,7 @@ export const STORE_GROUP = `${GROUP}/store`;
 export const STREAMS_GROUP = `${GROUP}/streams`;
 
 /** A small budget must not stop consumers from storing their positions. */
-const LEAST_GROUPS_BYTES = 1024 ** 2;
+const MIN_GROUPS_BYTES = 1024 ** 2;
 
 /** Divides `maxBytes` into fixed shares, so that no part can use another part's capacity. @throws InvalidOptionError */
 export function sharesOf(limits: AppLimits): Record<'jobs' | 'sagas' | 'store' | 'groups' | 'limits', number> {
@@ -27,7 +27,7 @@ export function sharesOf(limits: AppLimits): Record<'jobs' | 'sagas' | 'store' |
     jobs: 6 * sixteenth,
     sagas: 4 * sixteenth,
     store: 4 * sixteenth,
-    groups: Math.max(sixteenth, LEAST_GROUPS_BYTES),
+    groups: Math.max(sixteenth, MIN_GROUPS_BYTES),
     limits: sixteenth,
   };
 }
@@ -39,7 +39,7 @@ export function sharesOf(limits: AppLimits): Record<'jobs' | 'sagas' | 'store' |
  * @throws InvalidOptionError
  */
 export function appState<State extends AnyState>(
-  options: OfApp<ClientSettings, State> & AppLimits,
+  options: AppOptionsOf<ClientSettings, State> & AppLimits,
   ledForMs = (): number => Infinity,
 ): State {
   const { state } = options;

@@ -10,27 +10,27 @@ import type { AppEngine } from '../app.js';
 import { openAppReplica } from '../embedded/member.js';
 import { connectAppMembers, openAppMember } from './member.js';
 import type { AppOptions } from './options.js';
-import type { MembersPlace } from './place.js';
+import type { ClusterLocation } from './location.js';
 
 /** Opens a member of the cluster that a URL names, or a client if the options name no member. */
-export function openMembers(place: MembersPlace, given: AppOptions): Promise<AppEngine> {
-  const { members } = place;
+export function openMembers(location: ClusterLocation, appOptions: AppOptions): Promise<AppEngine> {
+  const { members } = location;
   const {
     id,
     directory,
     statefulSet,
-    secret = place.secret,
-    cluster = place.cluster,
-    tls = tlsOf(place),
+    secret = location.secret,
+    cluster = location.cluster,
+    tls = tlsOf(location),
     ...others
-  } = given;
+  } = appOptions;
   const options = {
     ...others,
     ...(secret !== undefined && { secret }),
     ...(cluster !== undefined && { cluster }),
     ...(tls && { tls }),
   };
-  requireProtection(members, { ...given, ...options });
+  requireProtection(members, { ...appOptions, ...options });
   if (statefulSet !== undefined) return openAppMember({ ...options, statefulSet, directory: directory! });
   if (id === undefined) return connectAppMembers({ ...options, members });
   if (!Object.hasOwn(members, id))
@@ -55,7 +55,7 @@ export function openMemoryMember(options: AppOptions): Promise<AppEngine> {
   });
 }
 
-export function tlsOf({ tls, tlsFiles }: MembersPlace): AppOptions['tls'] {
+export function tlsOf({ tls, tlsFiles }: ClusterLocation): AppOptions['tls'] {
   if (tls === undefined) return undefined;
   if (tls.ca !== undefined) return fromFiles({ ...tls, ca: tls.ca }, tlsFiles);
   throw new QuorateError(
@@ -65,7 +65,7 @@ export function tlsOf({ tls, tlsFiles }: MembersPlace): AppOptions['tls'] {
 }
 
 /** @throws QuorateError with code `invalid-option` if other machines could connect without authentication */
-export function requireProtection(members: MembersPlace['members'], options: AppOptions): void {
+export function requireProtection(members: ClusterLocation['members'], options: AppOptions): void {
   const { secret, tls, listen, statefulSet } = options;
   if (secret || (tls && tls.clientCertificates !== false)) return;
   const hosts = Object.values(members).map((address) => parseAddress('the URL', address).host);

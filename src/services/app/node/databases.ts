@@ -1,19 +1,19 @@
 import type * as Mysql from 'mysql2/promise';
 import type Pg from 'pg';
 import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
-import { exportsOf, isNotInstalled, notLoaded } from '../../../base/core/optional-package.js';
+import { exportsOf, isNotInstalled, missingPackageError } from '../../../base/core/optional-package.js';
 import { pickOptions } from '../../../base/core/options.js';
 import { reasonOf } from '../../../base/core/reason.js';
 import { waitAtMost } from '../../../base/waiting/index.js';
 import { checkServerOptions, type ServerOptions } from '../../../io/client/settings.js';
 import { checkEngineTls } from '../../../io/client/tls.js';
-import { borrowed, type Connections } from '../../../io/sql/access.js';
+import { borrowConnections, type Connections } from '../../../io/sql/table-access.js';
 import { mysqlDatabase, postgresDatabase } from '../../../io/sql/drivers.js';
 import { shareOf } from '../../../io/sql/pools.js';
 import { loadPostgres, PostgresClient } from '../../../io/sql/postgres-client.js';
 import { readPostgresUrl } from '../../../io/sql/postgres-url.js';
 import { parametersOf, readUrlTls } from '../../../io/sql/url-tls.js';
-import { ownConnections } from '../../engine-client/postgres.js';
+import { openConnections } from '../../engine-client/postgres.js';
 import { createPgPool } from './pg-pool.js';
 import { sqliteDrivers } from './sqlite.js';
 import { shownScheme, type UrlSource } from './url.js';
@@ -32,19 +32,19 @@ export interface PoolSettings extends ServerOptions {
 }
 
 /** Loads a driver (an optional peer dependency), and opens a database with it. */
-export type Open = (address: string, settings: PoolSettings) => Promise<OpenedDatabase>;
+export type OpenDatabase = (address: string, settings: PoolSettings) => Promise<OpenedDatabase>;
 
 /** The open function of each driver, by package name. The first installed driver is used. */
-export type Drivers = Readonly<Record<string, Open>>;
+export type Drivers = Readonly<Record<string, OpenDatabase>>;
 
 /** How long a server has to accept a connection. */
-const CONNECT_MS = 10_000;
+const CONNECT_TIMEOUT_MS = 10_000;
 
 async function loadPg(): Promise<typeof Pg> {
   try {
     return (await import('pg')).default;
   } catch (cause) {
-    throw notLoaded('pg', 'this database', cause);
+    throw missingPackageError('pg', 'this database', cause);
   }
 }
 
@@ -52,12 +52,12 @@ async function loadMysql(): Promise<typeof Mysql> {
   try {
     return exportsOf(await import('mysql2/promise'));
   } catch (cause) {
-    throw notLoaded('mysql2', 'this database', cause);
+    throw missingPackageError('mysql2', 'this database', cause);
   }
 }
 
 /** Turns Prisma's `?schema=` into a search path, unless a pooler refuses that. Our own statements name the schema. */
-function withSearchPath(open: Open): Open {
+function withSearchPath(open: OpenDatabase): OpenDatabase {
   return async (address, settings) => {
     const { url, schema } = readPostgresUrl(address);
     if (schema === undefined) return open(url, settings);
@@ -66,7 +66,7 @@ function withSearchPath(open: Open): Open {
     const { database } = opened;
     // Any other error will recur on the first statement.
     const refusal = database.borrow(async () => '').catch(reasonOf);
-    const reason = await waitAtMost({ clock: database.clock, timeoutMs: CONNECT_MS }, refusal);
+    const reason = await waitAtMost({ clock: database.clock, timeoutMs: CONNECT_TIMEOUT_MS }, refusal);
     if (!/unsupported startup parameter|command-line options/i.test(reason ?? '')) return { ...opened, schema };
     await opened.close();
     return { ...(await open(url, settings)), schema };
@@ -76,14 +76,14 @@ function withSearchPath(open: Open): Open {
 const postgresDrivers: Drivers = {
   postgres: withSearchPath(async (url, settings) => {
     const postgres = await loadPostgres('this database');
-    const options = { ...checkServerOptions({ callTimeoutMs: CONNECT_MS, ...settings }), url };
+    const options = { ...checkServerOptions({ callTimeoutMs: CONNECT_TIMEOUT_MS, ...settings }), url };
     const open = (size: number): PostgresClient => new PostgresClient(postgres, { ...options, prepares: true }, size);
-    return ownConnections(open, settings.maxConnections, options.clock, shareOf(settings.maxConnections));
+    return openConnections(open, settings.maxConnections, options.clock, shareOf(settings.maxConnections));
   }),
   pg: withSearchPath(async (url, settings) => {
-    const config = { max: settings.maxConnections, connectionTimeoutMillis: CONNECT_MS };
+    const config = { max: settings.maxConnections, connectionTimeoutMillis: CONNECT_TIMEOUT_MS };
     const pool = createPgPool(await loadPg(), url, checkEngineTls(settings.tls), config);
-    return { ...borrowed(postgresDatabase(pool, pickOptions(settings, 'clock'))), close: () => pool.end() };
+    return { ...borrowConnections(postgresDatabase(pool, pickOptions(settings, 'clock'))), close: () => pool.end() };
   }),
 };
 
@@ -97,11 +97,11 @@ const mysqlDrivers: Drivers = {
     const pool = createPool({
       uri: url,
       connectionLimit: settings.maxConnections,
-      connectTimeout: CONNECT_MS,
+      connectTimeout: CONNECT_TIMEOUT_MS,
       supportBigNumbers: true, // otherwise large BIGINT values in user queries would be rounded
       ...(typeof ssl === 'object' && { ssl }),
     });
-    return { ...borrowed(mysqlDatabase(pool, pickOptions(settings, 'clock'))), close: () => pool.end() };
+    return { ...borrowConnections(mysqlDatabase(pool, pickOptions(settings, 'clock'))), close: () => pool.end() };
   },
 };
 
@@ -125,13 +125,13 @@ export const drivers: Readonly<Record<string, Drivers>> = {
 export async function openPool(address: string, settings: PoolSettings): Promise<OpenedDatabase> {
   const { source } = settings;
   const scheme = /^[a-z]+:/.exec(address)?.[0] ?? '';
-  if (Object.hasOwn(drivers, scheme)) return openByFirst(drivers[scheme]!, address, settings);
+  if (Object.hasOwn(drivers, scheme)) return openWithFirstDriver(drivers[scheme]!, address, settings);
   const allowed = 'postgres://, mysql://, mariadb:// or sqlite:';
   throw source.error(`${source.name} must begin with ${allowed}, found ${shownScheme(address)}`);
 }
 
 /** Opens a database with the first driver that is installed. @throws QuorateError with code `missing-package` */
-export async function openByFirst(
+export async function openWithFirstDriver(
   candidates: Drivers,
   address: string,
   settings: PoolSettings,

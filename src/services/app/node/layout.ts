@@ -1,7 +1,7 @@
 /** Determines which schemas hold an app's tables, and which kind of store the app uses. */
 import { QuorateError } from '../../../base/core/errors.js';
 import { warn, type LogOptions } from '../../../base/core/report.js';
-import { END_IF_SILENT } from '../../../io/sql/access.js';
+import { SET_IDLE_TIMEOUT } from '../../../io/sql/table-access.js';
 import { localBounds, type Database } from '../../../io/sql/database.js';
 import { faultOf } from '../../../io/sql/errors.js';
 import { findInPostgres, qualifierIn } from '../../../io/sql/locate.js';
@@ -9,27 +9,27 @@ import { setsUpConnections } from '../../../io/sql/pools.js';
 import { readPostgresUrl } from '../../../io/sql/postgres-url.js';
 import type { Query, Row } from '../../../io/sql/query.js';
 import { textOrNull } from '../../../io/sql/template.js';
-import { creation } from '../../coordination/postgres/schema.js';
+import { createSchemaSql } from '../../coordination/postgres/schema.js';
 import { storeSchemaOf } from '../../coordination/sql/tables.js';
-import { tablesOf, type ServerPlace } from './place.js';
+import { tablesOf, type ServerLocation } from './location.js';
 
 /** The schema and table prefix that the user configured. */
-export interface Naming {
+export interface TableNaming {
   readonly schema: string | undefined;
   readonly prefix: string | undefined;
   /** Whether the app is opened by a URL, and not on the user's own `Database`. */
   readonly isUrl: boolean;
 }
 
-export function namingOf({ url, prefix }: ServerPlace): Naming {
+export function namingOf({ url, prefix }: ServerLocation): TableNaming {
   return { schema: url.startsWith('postgres') ? readPostgresUrl(url).schema : undefined, prefix, isUrl: true };
 }
 
-export type Part = keyof ReturnType<typeof tablesOf>;
+export type AppPartName = keyof ReturnType<typeof tablesOf>;
 
 export interface Layout {
   /** The schema that has the tables of a part, or will get them. SQLite has none. */
-  readonly schemaOf: (part: Part) => string | undefined;
+  readonly schemaOf: (part: AppPartName) => string | undefined;
   /** Whether the app uses a `connectPostgres` store, in a schema named after the prefix. */
   readonly hasStoreSchema: boolean;
 }
@@ -62,54 +62,58 @@ const IS_FREE = `SELECT 1 WHERE to_regrole(quote_ident($1)) IS NULL AND current_
 
 const LOCK_TIMEOUT_MS = 5000;
 
-const has = (schema: Schema | undefined, part: Part): boolean => schema?.parts?.includes(part) === true;
+const has = (schema: Schema | undefined, part: AppPartName): boolean => schema?.parts?.includes(part) === true;
 const hasApp = (schema: Schema): boolean =>
   has(schema, 'jobs') && has(schema, 'streams') && has(schema, 'transactions');
 
 /** Finds the tables of an app. On PostgreSQL it also settles the kind of store, for all later processes. */
-export async function prepareLayout(database: Database, naming: Naming, owner: LogOptions): Promise<Layout> {
+export async function prepareLayout(database: Database, naming: TableNaming, owner: LogOptions): Promise<Layout> {
   if (database.dialect !== 'postgres') {
     const schema = await database.connection((query) => findSchema(database, query, naming));
     return { schemaOf: () => schema, hasStoreSchema: false };
   }
-  const look = (): Promise<Survey> => database.connection((query) => survey(database, query, naming));
-  let found = await look();
-  if (found.store === undefined) {
+  const scan = (): Promise<SchemaScan> => database.connection((query) => scanSchemas(database, query, naming));
+  let result = await scan();
+  if (result.store === undefined) {
     // Processes with different roles may choose differently, so only the first one chooses.
     const choose = async (query: Query): Promise<void> => {
-      await query(`SELECT ${END_IF_SILENT}, pg_advisory_xact_lock(hashtext('quorate app'))`);
-      const { store, home } = await survey(database, query, naming);
+      await query(`SELECT ${SET_IDLE_TIMEOUT}, pg_advisory_xact_lock(hashtext('quorate app'))`);
+      const { store, home } = await scanSchemas(database, query, naming);
       if (store === undefined) await createStore(query, home, naming);
     };
     await database.transaction(choose, localBounds('BEGIN ISOLATION LEVEL READ COMMITTED')).catch((error: unknown) => {
       if (faultOf(error) !== 'duplicate') throw error; // another opener was faster
     });
-    found = await look();
+    result = await scan();
   }
-  const problem = problemOf(found, naming);
+  const problem = problemOf(result, naming);
   if (problem !== undefined) warn(owner, 'unsafe-setting', problem);
-  return { schemaOf: (part) => found.placeOf(part).name, hasStoreSchema: found.store === 'schema' };
+  return { schemaOf: (part) => result.schemaOf(part).name, hasStoreSchema: result.store === 'schema' };
 }
 
 /** The schema of an app, or the one that it would be created in. It changes nothing. */
-export async function findSchema(database: Database, query: Query, naming: Naming): Promise<string | undefined> {
+export async function findSchema(database: Database, query: Query, naming: TableNaming): Promise<string | undefined> {
   if (database.dialect === 'sqlite') return undefined;
-  if (database.dialect === 'postgres') return (await survey(database, query, naming)).home.name;
+  if (database.dialect === 'postgres') return (await scanSchemas(database, query, naming)).home.name;
   return naming.schema ?? textOrNull((await query('SELECT DATABASE() AS name'))[0]?.['name']) ?? undefined;
 }
 
-interface Survey {
+interface SchemaScan {
   readonly home: Schema;
-  readonly placeOf: (part: Part) => Schema;
+  readonly schemaOf: (part: AppPartName) => Schema;
   /** `undefined` if the app has no store yet. */
   readonly store: 'tables' | 'schema' | undefined;
   /** The other schemas that hold an app with this prefix. */
   readonly others: readonly Schema[];
   /** The schema in `others` that this process would use if `home` had no tables. */
-  readonly hidden: Schema | undefined;
+  readonly shadowed: Schema | undefined;
 }
 
-async function survey(database: Database, query: Query, { schema, prefix = 'quorate' }: Naming): Promise<Survey> {
+async function scanSchemas(
+  database: Database,
+  query: Query,
+  { schema, prefix = 'quorate' }: TableNaming,
+): Promise<SchemaScan> {
   const names = tablesOf(prefix);
   const tables = {
     ...names,
@@ -125,26 +129,27 @@ async function survey(database: Database, query: Query, { schema, prefix = 'quor
   const first = 'schema' in located ? named(located['schema']) : onPath[0];
   if (first === undefined) throw noSchema(schema);
   const path = schema === undefined ? onPath : [first, ...all.filter(({ name }) => name === 'public')];
-  const ofStore = named(prefix)?.store === true ? named(prefix) : undefined;
+  const storeSchema = named(prefix)?.store === true ? named(prefix) : undefined;
   // The store schema that version 0.3.0 created may precede the app's schema in the search path.
-  const isInFront = schema === undefined && first === ofStore;
-  const behind = isInFront ? path.find((each) => each !== first && hasApp(each)) : named(located['inherited']);
-  const home = isInFront && !has(first, 'jobs') ? (behind ?? first) : first;
-  const reach = home.writable ? path.slice(0, path.indexOf(home) + 1) : path;
-  const placeOf = (part: Part): Schema => (part === 'jobs' ? home : (reach.find((each) => has(each, part)) ?? home));
+  const isStoreFirst = schema === undefined && first === storeSchema;
+  const shadowed = isStoreFirst ? path.find((each) => each !== first && hasApp(each)) : named(located['inherited']);
+  const home = isStoreFirst && !has(first, 'jobs') ? (shadowed ?? first) : first;
+  const searched = home.writable ? path.slice(0, path.indexOf(home) + 1) : path;
+  const schemaOf = (part: AppPartName): Schema =>
+    part === 'jobs' ? home : (searched.find((each) => has(each, part)) ?? home);
   const others = all.filter((each) => each !== home && hasApp(each));
   // A new app takes over a store of `connectPostgres`, unless that belongs to another app.
-  const usesSchema = ofStore !== undefined && (hasApp(home) || others.every((each) => has(each, 'store')));
-  const store = has(placeOf('store'), 'store') ? 'tables' : usesSchema ? 'schema' : undefined;
-  return { home, placeOf, store, others, hidden: others.find((each) => each === behind) };
+  const usesSchema = storeSchema !== undefined && (hasApp(home) || others.every((each) => has(each, 'store')));
+  const store = has(schemaOf('store'), 'store') ? 'tables' : usesSchema ? 'schema' : undefined;
+  return { home, schemaOf, store, others, shadowed: others.find((each) => each === shadowed) };
 }
 
 /** Creates enough of a store that other processes find it. */
-async function createStore(query: Query, home: Schema, { prefix = 'quorate', isUrl }: Naming): Promise<void> {
+async function createStore(query: Query, home: Schema, { prefix = 'quorate', isUrl }: TableNaming): Promise<void> {
   // Compatibility: programs share the locks of an app through `connectPostgres` with the same URL.
   const isUsual = isUrl && (home.writable ? home.name === 'public' : hasApp(home));
   if (isUsual && (await query(IS_FREE, [prefix])).length > 0)
-    return void (await query(creation(prefix, LOCK_TIMEOUT_MS)));
+    return void (await query(createSchemaSql(prefix, LOCK_TIMEOUT_MS)));
   if (!home.writable) {
     const remedy = 'grant it CREATE on that schema, or open the app once with a role that has this permission';
     throw new QuorateError(
@@ -155,10 +160,10 @@ async function createStore(query: Query, home: Schema, { prefix = 'quorate', isU
   await query(storeSchemaOf('postgres', qualifierIn('postgres', home.name) + tablesOf(prefix).store)[0]!);
 }
 
-function problemOf({ home, store, others, hidden }: Survey, naming: Naming): string | undefined {
+function problemOf({ home, store, others, shadowed }: SchemaScan, naming: TableNaming): string | undefined {
   const guide = 'docs/guide/engines/app-sql.md';
-  if (hidden !== undefined && hasApp(home))
-    return `this app has tables in two schemas: it uses those in ${home.name}, and does not see the jobs, records and sagas in ${hidden.name}; follow "Recover a split app" in ${guide}`;
+  if (shadowed !== undefined && hasApp(home))
+    return `this app has tables in two schemas: it uses those in ${home.name}, and does not see the jobs, records and sagas in ${shadowed.name}; follow "Recover a split app" in ${guide}`;
   const nearby = others.find(({ position, personal }) => position !== null || personal);
   if (nearby !== undefined && !has(home, 'jobs') && naming.schema === undefined)
     return `a new app is created in the schema ${home.name}, separate from the app in ${nearby.name}; if they should be one, name its schema as ${guide} shows`;

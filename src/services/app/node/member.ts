@@ -10,10 +10,10 @@ import { nodeCryptography } from '../../stream/node/cryptography.js';
 import { DirectoryFiles } from '../../stream/node/files.js';
 import { openAppClient, type AppClient } from '../embedded/client.js';
 import { openAppMemberBy, type AppMember, type MemberSettings } from '../embedded/member.js';
-import type { OfApp } from '../embedded/parts.js';
+import type { AppOptionsOf } from '../embedded/parts.js';
 
 /** Options of {@link openAppMember}. */
-export type AppMemberOptions<State extends AnyState = AnyState> = OfApp<MemberOptions, State> & MemberSettings;
+export type AppMemberOptions<State extends AnyState = AnyState> = AppOptionsOf<MemberOptions, State> & MemberSettings;
 
 /**
  * Opens a member with all parts on one port and in one directory. The caller checks for unknown options, and handles signals.
@@ -25,9 +25,9 @@ export async function openAppMember<State extends AnyState>(
 ): Promise<AppMember<State>> {
   const { maxBytes = defaultMaxBytes() } = options;
   const files = new DirectoryFiles(checkDirectory('directory', options.directory));
-  const known = { ...pickMemberOptions(options), stopOnSignals: false };
+  const memberOptions = { ...pickMemberOptions(options), stopOnSignals: false };
   return openAppMemberBy<State>({ ...options, maxBytes, files, cryptography: nodeCryptography }, (settings, openNode) =>
-    openMemberOn({ ...known, ...settings }, openNode),
+    openMemberOn({ ...memberOptions, ...settings }, openNode),
   );
 }
 
@@ -37,13 +37,13 @@ export async function openAppMember<State extends AnyState>(
  * @throws whatever `connect` throws
  */
 export async function connectAppMembers<State extends AnyState>(
-  options: OfApp<ConnectOptions, State>,
+  options: AppOptionsOf<ConnectOptions, State>,
 ): Promise<AppClient<State, BackupCall>> {
   const members = checkRecord('members', options.members, 'a record of addresses by id').map(([id]) => id);
   const transport = await openClientTransport(options);
   try {
     const client = openAppClient<State, BackupCall>({ ...options, transport, members }, (operator) => ({
-      backUp: (directory, given) => fetchBackup(operator, directory, given),
+      backUp: (directory, backupOptions) => fetchBackup(operator, directory, backupOptions),
     }));
     return { ...client, close: () => client.close().finally(() => transport.close()) };
   } catch (error) {

@@ -2,12 +2,12 @@ import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
 import { checkOptions, checkProtectedKeys } from '../../../base/core/options.js';
 import type { Database } from '../../../io/sql/database.js';
 import type { AnyState } from '../../../replication/state/define.js';
-import { stopping } from '../../engine-client/node/stopping.js';
+import { closeOnSignals } from '../../engine-client/node/close-on-signals.js';
 import type { App, AppEngine } from '../app.js';
-import { createApp, noSagas } from '../create-app.js';
-import { waitForServer } from './late-server.js';
+import { createApp, sagasUnsupportedError } from '../create-app.js';
+import { waitForServer } from './wait-for-server.js';
 import { APP_KEYS, type AppOptions, type DatabaseAppOptions } from './options.js';
-import { placeIn, readAppUrl, type AppPlace, type DatabasePlace, type ServerPlace } from './place.js';
+import { locationIn, readAppUrl, type AppLocation, type DatabaseLocation, type ServerLocation } from './location.js';
 import '../embedded/add-job-type.js';
 
 /**
@@ -45,43 +45,43 @@ export async function openApp<State extends AnyState>(
 ): Promise<App<State>> {
   const { prefix } = checkOptions('options', options);
   const isDatabase = typeof (Object(target) as Partial<Database>).dialect === 'string';
-  const place = isDatabase ? placeIn(target as Database, prefix) : await readAppUrl(target);
+  const location = isDatabase ? locationIn(target as Database, prefix) : await readAppUrl(target);
   if (isDatabase) checkProtectedKeys('openApp', options, `${APP_KEYS} prefix`);
   else checkProtectedKeys('openApp', options as AppOptions<State>, APP_KEYS);
   const { sagas = [] } = options;
   if (!Array.isArray(sagas)) throw new InvalidOptionError('sagas', sagas, 'an array of sagas, such as [checkout]');
-  const open = (): Promise<AppEngine> => openEngine(place, options);
-  const engine = await (isDatabase || 'url' in place ? waitForServer(options, open) : open());
+  const open = (): Promise<AppEngine> => openEngine(location, options);
+  const engine = await (isDatabase || 'url' in location ? waitForServer(options, open) : open());
   try {
     const state = options.state && engine.state;
-    return stopping(createApp({ ...engine, state } as unknown as AppEngine<State>, options), options);
+    return closeOnSignals(createApp({ ...engine, state } as unknown as AppEngine<State>, options), options);
   } catch (error) {
     await engine.close();
     throw error;
   }
 }
 
-export async function openEngine(place: AppPlace | DatabasePlace, options: AppOptions): Promise<AppEngine> {
-  switch (place.engine) {
+export async function openEngine(location: AppLocation | DatabaseLocation, options: AppOptions): Promise<AppEngine> {
+  switch (location.engine) {
     case 'memory':
       if (options.state === undefined) return (await import('../memory.js')).memoryEngine(options);
       return (await import('./cluster.js')).openMemoryMember(options);
     case 'embedded':
-      return (await import('./cluster.js')).openMembers(place, options);
+      return (await import('./cluster.js')).openMembers(location, options);
     case 'sql':
-      refuseUnsupported(place, options);
-      return (await import('./sql.js')).openSql(place, options);
+      refuseUnsupported(location, options);
+      return (await import('./sql.js')).openSql(location, options);
     case 'database':
-      refuseUnsupported(place, options);
-      return (await import('./sql.js')).openOnDatabase(place, options);
+      refuseUnsupported(location, options);
+      return (await import('./sql.js')).openOnDatabase(location, options);
     case 'redis':
-      refuseUnsupported(place, options);
-      return (await import('./redis.js')).openRedis(place, options);
+      refuseUnsupported(location, options);
+      return (await import('./redis.js')).openRedis(location, options);
   }
 }
 
-function refuseUnsupported(place: ServerPlace | DatabasePlace, options: AppOptions): void {
-  const name = 'url' in place ? place.url.split(':')[0] : place.database.dialect;
+function refuseUnsupported(location: ServerLocation | DatabaseLocation, options: AppOptions): void {
+  const name = 'url' in location ? location.url.split(':')[0] : location.database.dialect;
   const remedies = {
     state: 'use quorate://, or leave it out and keep that data in the server yourself',
     encryption: "leave it out, and encrypt the server's disk",
@@ -90,5 +90,5 @@ function refuseUnsupported(place: ServerPlace | DatabasePlace, options: AppOptio
   for (const [option, remedy] of Object.entries(remedies))
     if (options[option as keyof typeof remedies])
       throw new QuorateError('not-supported', `an app on ${name} cannot take the option ${option}; ${remedy}`);
-  if (place.engine === 'redis' && options.sagas?.length) throw noSagas();
+  if (location.engine === 'redis' && options.sagas?.length) throw sagasUnsupportedError();
 }

@@ -5,7 +5,7 @@ import type { LinkOptions } from '../../engine-client/link.js';
 import type { AppSettings } from '../app.js';
 import type { MemberSettings } from '../embedded/member.js';
 
-type NotOfApp = 'state' | 'members' | 'group' | 'onRequest' | 'replicate' | 'maxApplyDelayMs';
+type MemberOnlyKeys = 'state' | 'members' | 'group' | 'onRequest' | 'replicate' | 'maxApplyDelayMs';
 
 /**
  * Options of {@link openApp}. Those of `openMember` apply to `quorate://`. Other engines ignore them, so that one program
@@ -14,7 +14,7 @@ type NotOfApp = 'state' | 'members' | 'group' | 'onRequest' | 'replicate' | 'max
 export interface AppOptions<State extends AnyState = AnyState>
   extends
     AppSettings,
-    Omit<MemberOptions, NotOfApp | 'id' | 'directory' | 'secret' | 'stopOnSignals' | keyof AppSettings>,
+    Omit<MemberOptions, MemberOnlyKeys | 'id' | 'directory' | 'secret' | 'stopOnSignals' | keyof AppSettings>,
     Pick<LinkOptions, 'timeoutMs' | 'pollMs'>,
     MemberSettings {
   /** Your state, as `defineState` returns it. Only for `quorate://` and `memory:`. @defaultValue none */

@@ -19,9 +19,14 @@ function hasDriverTls(url: string): boolean {
  * Creates a `pg` pool, and adds two features that the driver lacks: multi-host URLs, and the TLS parameters of other
  * clients.
  */
-export function createPgPool(pg: typeof Pg, given: string, tls: EngineTls | null, config: Pg.PoolConfig): Pg.Pool {
-  const isForDriver = tls === null && !forcesVerification(given) && hasDriverTls(given);
-  const { url, ssl } = isForDriver ? { url: given, ssl: undefined } : readUrlTls(given, tls);
+export function createPgPool(
+  pg: typeof Pg,
+  originalUrl: string,
+  tls: EngineTls | null,
+  config: Pg.PoolConfig,
+): Pg.Pool {
+  const isForDriver = tls === null && !forcesVerification(originalUrl) && hasDriverTls(originalUrl);
+  const { url, ssl } = isForDriver ? { url: originalUrl, ssl: undefined } : readUrlTls(originalUrl, tls);
   const isOptional = typeof ssl === 'string';
   const { before, hosts, after } = splitHosts(url);
   const urls = hosts.map((host) => `${before}${host}${after}`);

@@ -10,11 +10,11 @@ import { connectRedisStreams } from '../../stream/redis/connect.js';
 import { COMMON_KEYS, type AppEngine } from '../app.js';
 import { closerOf } from '../closer.js';
 import type { AppOptions } from './options.js';
-import type { ServerPlace } from './place.js';
+import type { ServerLocation } from './location.js';
 
 /** Opens all parts that Redis supports. */
-export async function openRedis(place: ServerPlace, options: AppOptions): Promise<AppEngine> {
-  const { url, prefix = 'quorate:', tls = false } = place;
+export async function openRedis(location: ServerLocation, options: AppOptions): Promise<AppEngine> {
+  const { url, prefix = 'quorate:', tls = false } = location;
   const link = { ...pickOptions(options, LINK_KEYS), url, prefix, tls };
   const settings = checkScriptOptions(link);
   const limits = limitsOn(await loadRedis('an app on Redis'), settings);

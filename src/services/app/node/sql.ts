@@ -1,11 +1,11 @@
 import { checkNumber, pickOptions } from '../../../base/core/options.js';
 import { withLimit } from '../../../base/waiting/index.js';
-import { borrowed, engineError, type Connections } from '../../../io/sql/access.js';
+import { borrowConnections, engineError, type Connections } from '../../../io/sql/table-access.js';
 import type { Database } from '../../../io/sql/database.js';
 import { prepareTables } from '../../../io/sql/format.js';
 import { qualifierIn } from '../../../io/sql/locate.js';
 import { knownPoolOf, shareOf } from '../../../io/sql/pools.js';
-import { besideEngines, forCall } from '../../../io/sql/share.js';
+import { withSeparateShare, forCall } from '../../../io/sql/pool-share.js';
 import { SqlRateLimiter } from '../../../traffic/resilience/fleet/sql-rate-limiter.js';
 import { limitTable } from '../../../traffic/resilience/fleet/sql-store.js';
 import { postgresStoreOn } from '../../coordination/postgres/connect.js';
@@ -18,25 +18,25 @@ import { TransactionTable } from '../../transaction/store/table.js';
 import { COMMON_KEYS, type AppEngine } from '../app.js';
 import { closerOf } from '../closer.js';
 import { openPool } from './databases.js';
-import { namingOf, prepareLayout, type Naming, type Part } from './layout.js';
+import { namingOf, prepareLayout, type TableNaming, type AppPartName } from './layout.js';
 import type { AppOptions } from './options.js';
-import { tablesOf, type DatabasePlace, type ServerPlace } from './place.js';
+import { tablesOf, type DatabaseLocation, type ServerLocation } from './location.js';
 import { betweenUserStatements } from './sqlite.js';
-import { ARGUMENT } from './url.js';
+import { URL_ARGUMENT } from './url.js';
 
 /** One connection for sagas, one for renewals, and two for all other calls. */
 const MIN_CONNECTIONS = 4;
 const POOL_SIZE = 10;
 
 /** Opens all parts on a new pool, which the app owns. */
-export async function openSql(place: ServerPlace, options: AppOptions): Promise<AppEngine> {
+export async function openSql(location: ServerLocation, options: AppOptions): Promise<AppEngine> {
   const maxConnections = checkNumber('poolSize', options.poolSize ?? POOL_SIZE, { min: MIN_CONNECTIONS });
-  const settings = { ...pickOptions(options, COMMON_KEYS), tls: place.tls ?? false, maxConnections };
-  const { close, ...pool } = await openPool(place.url, { ...settings, source: ARGUMENT, creates: true });
+  const settings = { ...pickOptions(options, COMMON_KEYS), tls: location.tls ?? false, maxConnections };
+  const { close, ...pool } = await openPool(location.url, { ...settings, source: URL_ARGUMENT, creates: true });
   try {
     const { database, forUser = database } = pool;
     database.ownerLogging = forUser.ownerLogging = { log: options.log };
-    const naming = namingOf(place);
+    const naming = namingOf(location);
     forUser.qualifier = qualifierIn(database.dialect, naming.schema);
     const parts = await openParts(pool, naming, options);
     if (database.dialect !== 'sqlite') forUser.beginTimeoutMs = options.timeoutMs ?? 30_000;
@@ -49,38 +49,40 @@ export async function openSql(place: ServerPlace, options: AppOptions): Promise<
 
 /** Opens all parts on the user's database, which stays open. */
 export async function openOnDatabase(
-  { database, schema, prefix }: DatabasePlace,
+  { database, schema, prefix }: DatabaseLocation,
   options: AppOptions,
 ): Promise<AppEngine> {
-  const pool = borrowed(database.dialect === 'sqlite' ? betweenUserStatements(database) : database);
+  const pool = borrowConnections(database.dialect === 'sqlite' ? betweenUserStatements(database) : database);
   const parts = await openParts(pool, { schema, prefix, isUrl: false }, options);
   return { ...parts, database, close: closerOf(parts) };
 }
 
 /** Creates the tables that are missing. Every statement names its schema, so a later change of the search path has no effect. */
-function openParts(pool: Connections, naming: Naming, options: AppOptions): Promise<Omit<AppEngine, 'close'>> {
+function openParts(pool: Connections, naming: TableNaming, options: AppOptions): Promise<Omit<AppEngine, 'close'>> {
   const { database } = pool;
   const size = knownPoolOf(database)?.size ?? POOL_SIZE;
   const tables = tablesOf(naming.prefix);
   const link = pickOptions(options, LINK_KEYS);
-  const ofStore = pickOptions(options, `${COMMON_KEYS} callTimeoutMs pollMs`);
+  const storeOptions = pickOptions(options, `${COMMON_KEYS} callTimeoutMs pollMs`);
   const limit = { clock: database.clock, timeoutMs: options.timeoutMs ?? 30_000, what: 'the database' };
   return withLimit(limit, async () => {
     const { schemaOf, hasStoreSchema } = await prepareLayout(database, naming, options);
-    const poolFor = (part: Part): Connections => ({ ...pool, schema: schemaOf(part), log: options.log });
-    const tableOf = (part: Part): string => qualifierIn(database.dialect, schemaOf(part)) + tables[part];
+    const poolFor = (part: AppPartName): Connections => ({ ...pool, schema: schemaOf(part), log: options.log });
+    const tableOf = (part: AppPartName): string => qualifierIn(database.dialect, schemaOf(part)) + tables[part];
     const jobs = new SqlJobs(poolFor('jobs'), { ...link, prefix: tables.jobs });
     const streams = new SqlStreams(poolFor('streams'), { ...link, prefix: tables.streams });
     const { forUser = database } = pool;
     if (naming.schema !== undefined)
       namedSchemas.set(streams.engine, { database: forUser, qualifier: qualifierIn(database.dialect, naming.schema) });
-    const routes = { calls: besideEngines(database, Math.max(1, size - shareOf(size))), renewals: database };
+    const routes = { calls: withSeparateShare(database, Math.max(1, size - shareOf(size))), renewals: database };
     // On `app.database`, so that an `inDatabase` step there commits together with its record.
     const transactions = new TransactionTable(forUser, { table: tableOf('transactions') }, routes);
-    const inTables = hasStoreSchema ? undefined : sqlStoreOn(poolFor('store'), { ...ofStore, prefix: tables.store });
-    for (const part of [jobs, streams, transactions, inTables]) await part?.createTables();
+    const tableStore = hasStoreSchema
+      ? undefined
+      : sqlStoreOn(poolFor('store'), { ...storeOptions, prefix: tables.store });
+    for (const part of [jobs, streams, transactions, tableStore]) await part?.createTables();
     await createIfAllowed(database, limitTable(database, tableOf('limits')).schema);
-    const store = inTables ?? (await postgresStoreOn(pool, { ...ofStore, schema: naming.prefix ?? 'quorate' }));
+    const store = tableStore ?? (await postgresStoreOn(pool, { ...storeOptions, schema: naming.prefix ?? 'quorate' }));
     const rateLimiter: AppEngine['rateLimiter'] = (name, rule) =>
       new SqlRateLimiter({ ...rule, name, database, table: tableOf('limits') });
     return { store, jobs, streams, transactions, rateLimiter };

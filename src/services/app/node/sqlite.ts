@@ -2,16 +2,16 @@ import { existsSync, statSync } from 'node:fs';
 import nodeModule from 'node:module'; // many bundles declare `createRequire` in a banner
 import { dirname, sep } from 'node:path';
 import { QuorateError } from '../../../base/core/errors.js';
-import { notLoaded } from '../../../base/core/optional-package.js';
+import { missingPackageError } from '../../../base/core/optional-package.js';
 import { pickOptions } from '../../../base/core/options.js';
 import { reasonOf } from '../../../base/core/reason.js';
 import { pause, soon } from '../../../base/waiting/index.js';
-import { borrowed } from '../../../io/sql/access.js';
+import { borrowConnections } from '../../../io/sql/table-access.js';
 import { type Database, type SqlConnection } from '../../../io/sql/database.js';
 import { sqliteDatabase, type SqliteHandle } from '../../../io/sql/drivers.js';
 import type { DriverQuery } from '../../../io/sql/query.js';
 import { sqliteQuery } from '../../../io/sql/sqlite-query.js';
-import type { Drivers, Open, OpenedDatabase } from './databases.js';
+import type { Drivers, OpenDatabase, OpenedDatabase } from './databases.js';
 
 /** Forces a read, since opening a handle touches neither the file nor its write-ahead log. */
 const FIRST_READ = 'SELECT count(*) FROM sqlite_master';
@@ -28,13 +28,13 @@ async function load<Module>(name: string): Promise<Module> {
   try {
     return (await import(name)) as Module;
   } catch (cause) {
-    throw notLoaded(name, 'this database', cause);
+    throw missingPackageError(name, 'this database', cause);
   }
 }
 
 type Handle = SqliteHandle & { exec(text: string): unknown; close(): unknown };
 
-function sqliteDriver(name: string, className = 'default'): Open {
+function sqliteDriver(name: string, className = 'default'): OpenDatabase {
   return async (address, settings) => {
     const { source, creates } = settings;
     const Sqlite = (await load<Record<string, new (path: string) => Handle>>(name))[className]!;
@@ -48,10 +48,10 @@ function sqliteDriver(name: string, className = 'default'): Open {
       handle.exec('PRAGMA busy_timeout = 5000');
       handle.exec(FIRST_READ);
       const database = sqliteDatabase(handle, pickOptions(settings, 'clock'));
-      if (!creates) return { ...borrowed(database), close };
+      if (!creates) return { ...borrowConnections(database), close };
       database.ownerLogging = { log: settings.log };
       await database.retryConflicts(async () => handle?.exec(SHARED_SQLITE));
-      return reopening(database, handle, (file) => new Sqlite(file));
+      return withReopening(database, handle, (file) => new Sqlite(file));
     } catch (error) {
       await close();
       throw source.error(`${source.name} names ${path}, which SQLite cannot read: ${reasonOf(error)}`);
@@ -66,7 +66,7 @@ const inodeOf = (path: string): bigint | undefined => statSync(path, { bigint: t
  * locks, so when it closes, it checkpoints the log and deletes it. Commits to the deleted log would be lost when the
  * process exits.
  */
-function reopening(database: Database, first: Handle, open: (file: string) => Handle): OpenedDatabase {
+function withReopening(database: Database, first: Handle, open: (file: string) => Handle): OpenedDatabase {
   const [{ file }] = first.prepare('PRAGMA database_list').all() as [{ readonly file: string }];
   const [wal, inode, handles] = [`${file}-wal`, inodeOf(file), [first]];
   const use = (driver: Handle) => ({ driver, query: sqliteQuery(driver), walInode: inodeOf(wal) });
@@ -104,7 +104,7 @@ function reopening(database: Database, first: Handle, open: (file: string) => Ha
     isClosed = true;
     closeAll();
   };
-  return { ...borrowed(database.through(connect)), close };
+  return { ...borrowConnections(database.through(connect)), close };
 }
 
 /**

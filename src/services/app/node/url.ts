@@ -13,7 +13,10 @@ export interface UrlSource {
 }
 
 /** The source of a URL that was passed to `openApp`. */
-export const ARGUMENT: UrlSource = { name: 'the URL', error: (message) => new QuorateError('invalid-option', message) };
+export const URL_ARGUMENT: UrlSource = {
+  name: 'the URL',
+  error: (message) => new QuorateError('invalid-option', message),
+};
 
 /** A parsed engine URL. The `URL` class cannot parse it, since it may have several hosts. */
 export interface StoreUrl {
@@ -35,7 +38,7 @@ export interface StoreUrl {
   readonly others: readonly string[];
 }
 
-const PARTS = /^([a-z+]+):\/\/(?:([^:@/?]*)(?::([^/?]*))?@)?([^/?@]*)(\/[^?]*)?(?:\?(.*))?$/s;
+const URL_PATTERN = /^([a-z+]+):\/\/(?:([^:@/?]*)(?::([^/?]*))?@)?([^/?@]*)(\/[^?]*)?(?:\?(.*))?$/s;
 
 /**
  * Parses a store URL, and reads the files that it names. Errors never include a password or token.
@@ -43,22 +46,22 @@ const PARTS = /^([a-z+]+):\/\/(?:([^:@/?]*)(?::([^/?]*))?@)?([^/?@]*)(\/[^?]*)?(
  * @param known - the engine's parameters, other than those for TLS and the password
  * @throws the error from `source.error`
  */
-export async function readStoreUrl(url: string, known: readonly string[], source = ARGUMENT): Promise<StoreUrl> {
-  const [, scheme, user, secret, hosts, path = '', query = ''] = PARTS.exec(url) ?? [];
+export async function readStoreUrl(url: string, known: readonly string[], source = URL_ARGUMENT): Promise<StoreUrl> {
+  const [, scheme, user, secret, hosts, path = '', query = ''] = URL_PATTERN.exec(url) ?? [];
   if (scheme === undefined || path.includes('@'))
     throw source.error(
       `${source.name} must be like ENGINE://USER:PASSWORD@HOST:PORT,HOST:PORT; write / ? @ in a password as %2F %3F %40`,
     );
-  const given = new Parameters(query, source);
+  const params = new QueryParameters(query, source);
   const parameters: Record<string, string | undefined> = {};
-  const secrets = known.includes('secret') ? await given.takeFiles('secret') : [];
-  for (const name of known) parameters[name] = given.take(name) ?? (await given.takeFile(name));
-  const password = (await given.takeFile('password')) ?? (secret && decoded(secret, source));
-  const tls = await tlsOf(given, source);
+  const secrets = known.includes('secret') ? await params.takeFiles('secret') : [];
+  for (const name of known) parameters[name] = params.take(name) ?? (await params.takeFile(name));
+  const password = (await params.takeFile('password')) ?? (secret && decoded(secret, source));
+  const tls = await tlsOf(params, source);
   const username = user === undefined || user === '' ? undefined : decoded(user, source);
-  const { ca, cert, key } = given.paths;
+  const { ca, cert, key } = params.paths;
   const security = { username, password, secrets, tls, tlsFiles: { ca, cert, key } };
-  return { scheme, hosts: hosts!.split(','), path, ...security, parameters, others: given.left };
+  return { scheme, hosts: hosts!.split(','), path, ...security, parameters, others: params.remaining };
 }
 
 /** Rebuilds the URL for a driver, without the parameters that quorate consumed. */
@@ -73,30 +76,30 @@ export function shownScheme(address: string): string {
   return /^[\w+.-]{1,32}:\/\//.exec(address)?.[0] ?? 'none of them';
 }
 
-async function tlsOf(given: Parameters, source: UrlSource): Promise<EngineTlsOptions | undefined> {
-  const [wanted, servername] = [given.take('tls'), given.take('servername')];
-  if (wanted !== undefined && wanted !== 'true')
-    throw source.error(`tls in ${source.name} must be true, found ${JSON.stringify(wanted)}`);
-  const [ca, cert, key] = [await given.takeFile('ca'), await given.takeFile('cert'), await given.takeFile('key')];
+async function tlsOf(params: QueryParameters, source: UrlSource): Promise<EngineTlsOptions | undefined> {
+  const [tlsFlag, servername] = [params.take('tls'), params.take('servername')];
+  if (tlsFlag !== undefined && tlsFlag !== 'true')
+    throw source.error(`tls in ${source.name} must be true, found ${JSON.stringify(tlsFlag)}`);
+  const [ca, cert, key] = [await params.takeFile('ca'), await params.takeFile('cert'), await params.takeFile('key')];
   const entries = Object.entries({ ca, cert, key, servername }).filter(([, value]) => value !== undefined);
-  return wanted === undefined && entries.length === 0 ? undefined : Object.fromEntries(entries);
+  return tlsFlag === undefined && entries.length === 0 ? undefined : Object.fromEntries(entries);
 }
 
-class Parameters {
+class QueryParameters {
   /** The parameters that have not been consumed yet, as `name=value`. */
-  readonly left: string[];
+  readonly remaining: string[];
   /** The absolute paths of the files that were read, by name. */
   readonly paths: Record<string, string> = {};
   readonly #source: UrlSource;
 
   constructor(query: string, source: UrlSource) {
     this.#source = source;
-    this.left = query.split('&').filter((pair) => pair !== '');
+    this.remaining = query.split('&').filter((pair) => pair !== '');
   }
 
   take(name: string): string | undefined {
-    const at = this.left.findIndex((pair) => pair.startsWith(`${name}=`));
-    return at < 0 ? undefined : decoded(this.left.splice(at, 1)[0]!.slice(name.length + 1), this.#source);
+    const at = this.remaining.findIndex((pair) => pair.startsWith(`${name}=`));
+    return at < 0 ? undefined : decoded(this.remaining.splice(at, 1)[0]!.slice(name.length + 1), this.#source);
   }
 
   /** Reads the file that `NAME-file` names, without trailing newlines. */

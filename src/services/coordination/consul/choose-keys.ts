@@ -11,8 +11,8 @@ import { isLiteral, Keys } from './keys.js';
 export async function chooseKeys(client: ConsulClient, prefix: string, report: Report): Promise<Keys> {
   const [encoded, literal] = [new Keys(prefix, true), new Keys(prefix, false)];
   if (encoded.stored === prefix || !isLiteral(prefix)) return encoded;
-  const rights = await rightsOn(client, encoded);
-  if (rights === WRITE || (await rightsOn(client, literal)) <= rights) return encoded;
+  const permission = await probePermission(client, encoded);
+  if (permission === WRITE || (await probePermission(client, literal)) <= permission) return encoded;
   const why = `the token may not write ${encoded.stored}, so the keys are under ${prefix}`;
   const remedy =
     'pass encodePrefix: false in all processes; otherwise a process with more rights will miss these keys and locks';
@@ -22,7 +22,7 @@ export async function chooseKeys(client: ConsulClient, prefix: string, report: R
 
 const [NONE, READ, WRITE] = [0, 1, 2];
 
-async function rightsOn(client: ConsulClient, keys: Keys): Promise<number> {
+async function probePermission(client: ConsulClient, keys: Keys): Promise<number> {
   // No key has the index 0, so this deletes nothing.
   const deletion = client.transact([{ KV: { Verb: 'delete-cas', Key: keys.encode('quorate'), Index: 0 } }]);
   if ((await unlessRefused('unauthorized', deletion)) !== null) return WRITE;

@@ -5,8 +5,8 @@ import { EngineCalls } from '../../../io/client/engine-calls.js';
 import { Endpoints } from '../requests/endpoints.js';
 import { networkError, readAnswerText } from '../requests/fetch.js';
 import type { HttpSettings } from '../requests/settings.js';
-import { errorInWords, refusalOf, wrongServerError } from './errors.js';
-import { Lane } from './lane.js';
+import { errorFromMessage, errorFromStatus, wrongServerError } from './errors.js';
+import { RequestLimiter } from './request-limiter.js';
 
 /** The settings of a store on Consul. */
 export interface ConsulSettings extends HttpSettings {
@@ -40,20 +40,20 @@ export interface ConsulRequest<Result> {
 }
 
 /** A key-value pair in Consul's format. */
-export interface Pair {
+export interface ConsulPair {
   readonly Key: string;
   readonly Value: string | null;
   readonly ModifyIndex: number;
 }
 
-interface Committed {
-  readonly Results: readonly { readonly KV?: Pair }[] | null;
+interface TxnResponse {
+  readonly Results: readonly { readonly KV?: ConsulPair }[] | null;
   readonly Errors: readonly { readonly OpIndex: number; readonly What: string }[] | null;
 }
 
 /** The pairs that a transaction read and wrote, or its first failed operation. */
-export interface Transacted {
-  readonly pairs: readonly Pair[];
+export interface ConsulTxnResult {
+  readonly pairs: readonly ConsulPair[];
   readonly failure: { readonly OpIndex: number; readonly What: string } | undefined;
 }
 
@@ -69,8 +69,8 @@ export class ConsulClient {
   readonly #endpoints: Endpoints;
   readonly #calls: EngineCalls;
   readonly #waits: EngineCalls;
-  readonly #common = new Lane(16);
-  readonly #deletions = new Lane(8);
+  readonly #requests = new RequestLimiter(16);
+  readonly #deletions = new RequestLimiter(8);
   #hidesKeys = false;
 
   constructor(options: ConsulSettings) {
@@ -85,7 +85,7 @@ export class ConsulClient {
   ask<Result>(request: ConsulRequest<Result>): Promise<Result> {
     const { kind = request.body === undefined ? 'read' : 'write' } = request;
     if (kind === 'wait' || kind === 'upkeep') return this.#send(request, true);
-    const lane = kind === 'deletion' ? this.#deletions : this.#common;
+    const lane = kind === 'deletion' ? this.#deletions : this.#requests;
     return lane.run(request.signal, () => this.#send(request, kind === 'read'));
   }
 
@@ -97,17 +97,17 @@ export class ConsulClient {
   async transact(
     operations: readonly object[],
     { signal, kind = 'write' }: Pick<ConsulRequest<never>, 'signal' | 'kind'> = {},
-  ): Promise<Transacted> {
-    const decode = (answer: unknown): Transacted => {
-      const { Results, Errors } = answer as Committed;
+  ): Promise<ConsulTxnResult> {
+    const decode = (answer: unknown): ConsulTxnResult => {
+      const { Results, Errors } = answer as TxnResponse;
       return { pairs: (Results ?? []).flatMap(({ KV }) => KV ?? []), failure: Errors?.[0] };
     };
     const path = kind === 'read' ? 'txn?consistent' : 'txn';
-    const transacted = await this.ask({ path, body: operations, kind, signal, accept: 409, decode });
+    const result = await this.ask({ path, body: operations, kind, signal, accept: 409, decode });
     // Strip the key from the message first: its name could match an error pattern.
-    const error = errorInWords(transacted.failure?.What.replace(/key "[^"]*"/, 'the key') ?? '');
+    const error = errorFromMessage(result.failure?.What.replace(/key "[^"]*"/, 'the key') ?? '');
     if (error !== null) throw error;
-    return transacted;
+    return result;
   }
 
   #send<Result>(request: ConsulRequest<Result>, isRepeatable: boolean): Promise<Result> {
@@ -121,7 +121,7 @@ export class ConsulClient {
       const url = `${endpoint}/v1/${path}`;
       try {
         const response = await fetch(url, { method, headers, signal, ...(body && { body: JSON.stringify(body) }) });
-        if (/^(kv|txn)/.test(path)) this.#noteHiddenKeys(response);
+        if (/^(kv|txn)/.test(path)) this.#warnOfHiddenKeys(response);
         return readAnswer(request, await readAnswerText(response), response, url);
       } catch (error) {
         throw networkError('Consul', url, error, signal);
@@ -129,18 +129,18 @@ export class ConsulClient {
     };
     return calls.run(request.signal, (signal) =>
       this.#endpoints.ask(isRepeatable, signal, (endpoint) => {
-        const silence = isWait ? this.#endpoints.untilSilent(endpoint) : undefined;
-        return withAnySignal([signal, silence], (either) => send(endpoint, either));
+        const unresponsive = isWait ? this.#endpoints.unresponsiveSignal(endpoint) : undefined;
+        return withAnySignal([signal, unresponsive], (combined) => send(endpoint, combined));
       }),
     );
   }
 
   /** Warns once if ACLs filtered keys out of a response. Newer Consul versions send this header, but 1.7 does not. */
-  #noteHiddenKeys({ headers }: Response): void {
+  #warnOfHiddenKeys({ headers }: Response): void {
     if (this.#hidesKeys || headers.get('x-consul-results-filtered-by-acls') !== 'true') return;
     this.#hidesKeys = true;
-    const found = 'Consul leaves out keys that the token may not read, so listings, watches and locks miss them';
-    this.#options.warn(new QuorateError('unauthorized', `${found}; deny nothing below the prefix`));
+    const problem = 'Consul leaves out keys that the token may not read, so listings, watches and locks miss them';
+    this.#options.warn(new QuorateError('unauthorized', `${problem}; deny nothing below the prefix`));
   }
 
   /** Rejects in-flight and future calls. */
@@ -158,7 +158,7 @@ function readAnswer<Result>(
   url: string,
 ): Result {
   const { status } = response;
-  if (status !== 200 && status !== accept) throw refusalOf(status, text, url);
+  if (status !== 200 && status !== accept) throw errorFromStatus(status, text, url);
   try {
     const hasNoJson = text === '' || (status === 404 && /^Session id .* not found/.test(text));
     return decode(hasNoJson ? null : JSON.parse(text), response);

@@ -7,7 +7,7 @@ import { SERVER_KEYS, startStore, type ServerStoreOptions } from '../server.js';
 import type { CoordinationStore } from '../store.js';
 import { ConsulEngine } from './engine.js';
 import { isLiteral } from './keys.js';
-import { PROBE } from './reader.js';
+import { PROBE_KEY } from './reader.js';
 
 /** Options of {@link connectConsul}. */
 export interface ConsulOptions extends ServerStoreOptions {
@@ -65,5 +65,5 @@ export async function connectConsul(options: ConsulOptions = {}): Promise<Coordi
     warn: (error) => reporter(options, 'the token for Consul lacks a permission')(error),
     minTtlMs: checkNumber('minTtlMs', options.minTtlMs ?? 10_000, { min: 1 }),
   });
-  return startStore(engine, options, () => engine.get(PROBE));
+  return startStore(engine, options, () => engine.get(PROBE_KEY));
 }

@@ -4,8 +4,8 @@ import { unavailableError } from '../../../io/client/errors.js';
 import type { EngineSession, PutConditions, StoreEngine, WriteConditions } from '../engine.js';
 import type { Entry } from '../entry.js';
 import { conflictError, notHeldError } from '../errors.js';
-import { Revisions } from '../revisions.js';
-import { USUAL_CAPS, type Guard, type Listing, type StoreCapabilities } from '../store.js';
+import { RollbackDetector } from '../rollback-detector.js';
+import { DEFAULT_CAPS, type Guard, type Listing, type StoreCapabilities } from '../store.js';
 import { ConsulClient, type ConsulSettings } from './client.js';
 import { chooseKeys } from './choose-keys.js';
 import { Keys } from './keys.js';
@@ -20,10 +20,10 @@ interface Step {
 }
 
 /** Matches Consul's error messages for a failed condition. */
-const UNMET = /doesn't exist|" exists|current modify index/;
+const CONDITION_FAILED = /doesn't exist|" exists|current modify index/;
 
 const CAPS: StoreCapabilities = {
-  ...USUAL_CAPS,
+  ...DEFAULT_CAPS,
   maxValueBytes: 375_000, // a transaction is limited to 512 KiB, with values in base64
 };
 
@@ -42,7 +42,7 @@ export class ConsulEngine implements StoreEngine {
   readonly #reader: Reader;
   readonly #waits: Waits;
   readonly #sessions: Sessions;
-  readonly #revisions: Revisions;
+  readonly #rollbacks: RollbackDetector;
 
   private constructor(client: ConsulClient, keys: Keys, settings: ConsulSettings) {
     this.clock = settings.clock;
@@ -52,7 +52,7 @@ export class ConsulEngine implements StoreEngine {
     this.#reader = new Reader(client, keys);
     this.#waits = new Waits(this.#reader, settings.clock);
     this.#sessions = new Sessions(client, settings);
-    this.#revisions = new Revisions(this.name, settings.report);
+    this.#rollbacks = new RollbackDetector(this.name, settings.report);
   }
 
   /** Creates the engine. Contacts Consul only if it must choose between the encoded and the literal prefix. */
@@ -110,14 +110,14 @@ export class ConsulEngine implements StoreEngine {
       ...this.#conditions(key, conditions),
       this.#step(key, { Verb: 'delete' }), // otherwise the key would stay attached to its current session
       this.#step(key, write),
-    ]).then(this.#revisions.expect());
+    ]).then(this.#rollbacks.expect());
   }
 
   async delete(key: string, conditions: WriteConditions, signal?: AbortSignal): Promise<boolean> {
-    const isThere = this.#step(key, { Verb: 'get' }, () => ABSENT);
+    const existenceCheck = this.#step(key, { Verb: 'get' }, () => ABSENT);
     const deletion = this.#step(key, { Verb: 'delete' });
     try {
-      await this.#commit('deletion', signal, [isThere, ...this.#conditions(key, conditions), deletion]);
+      await this.#commit('deletion', signal, [existenceCheck, ...this.#conditions(key, conditions), deletion]);
       return true;
     } catch (error) {
       if (error === ABSENT) return false;
@@ -127,12 +127,12 @@ export class ConsulEngine implements StoreEngine {
 
   #conditions(key: string, { ifRevision, guard }: WriteConditions): Step[] {
     const steps: Step[] = [];
-    const require = ({ key: of, token }: Guard, unmet: () => Error): void => {
+    const addCheck = ({ key: checkedKey, token }: Guard, unmet: () => Error): void => {
       const check = token === 0n ? { Verb: 'check-not-exists' } : { Verb: 'check-index', Index: Number(token) };
-      steps.push(this.#step(of, check, unmet));
+      steps.push(this.#step(checkedKey, check, unmet));
     };
-    if (guard !== undefined) require(guard, () => notHeldError(guard));
-    if (ifRevision !== undefined) require({ key, token: ifRevision }, () => conflictError(key, ifRevision));
+    if (guard !== undefined) addCheck(guard, () => notHeldError(guard));
+    if (ifRevision !== undefined) addCheck({ key, token: ifRevision }, () => conflictError(key, ifRevision));
     return steps;
   }
 
@@ -149,7 +149,7 @@ export class ConsulEngine implements StoreEngine {
     const operations = steps.map(({ operation }) => operation);
     const { pairs, failure } = await this.#client.transact(operations, { kind, signal });
     if (failure === undefined) return BigInt(pairs.at(-1)?.ModifyIndex ?? 0);
-    const unmet = UNMET.test(failure.What) ? steps[failure.OpIndex]?.unmet : undefined;
+    const unmet = CONDITION_FAILED.test(failure.What) ? steps[failure.OpIndex]?.unmet : undefined;
     throw (
       unmet?.() ?? unavailableError('Consul', `the key cannot be written yet: ${failure.What}`, { outcome: 'failed' })
     );

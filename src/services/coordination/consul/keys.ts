@@ -50,12 +50,12 @@ export function isLiteral(prefix: string): boolean {
  */
 function encodeKey(key: string): string {
   let encoded = '';
-  let before = SLASH;
+  let previous = SLASH;
   for (const byte of encoder.encode(key)) {
     const character = String.fromCharCode(byte);
-    const isPlain = byte === SLASH ? before !== SLASH : PLAIN.test(character);
+    const isPlain = byte === SLASH ? previous !== SLASH : PLAIN.test(character);
     encoded += isPlain ? character : `.${byte.toString(16).padStart(2, '0')}`;
-    before = byte;
+    previous = byte;
   }
   return encoded;
 }

@@ -2,14 +2,14 @@ import { fromBase64 } from '../../../base/core/binary-text.js';
 import { unavailableError } from '../../../io/client/errors.js';
 import { StoredEntry, type Entry } from '../entry.js';
 import type { Listing } from '../store.js';
-import { WAIT_MS, type ConsulClient, type Pair } from './client.js';
+import { WAIT_MS, type ConsulClient, type ConsulPair } from './client.js';
 import type { Keys } from './keys.js';
 
 /** How many operations a transaction may have. */
-export const MOST_OPERATIONS = 64;
+export const MAX_OPERATIONS = 64;
 
 /** The key that a store reads on opening to check its access. It need not exist. */
-export const PROBE = 'quorate';
+export const PROBE_KEY = 'quorate';
 
 const byKey = (a: Entry, b: Entry): number => (a.key < b.key ? -1 : 1);
 
@@ -39,7 +39,7 @@ export class Reader {
    */
   async tree(prefix: string, signal: AbortSignal | undefined, after?: bigint): Promise<Listing> {
     const listing = await this.#listing(prefix, '&recurse', signal, after);
-    if (after === undefined) await this.#confirm(listing.entries, signal);
+    if (after === undefined) await this.#checkAccessIfEmpty(listing.entries, signal);
     return listing;
   }
 
@@ -51,7 +51,7 @@ export class Reader {
       accept: 404,
       decode: (answer, response) => ({ names: (answer ?? []) as string[], revision: indexOf(response) }),
     });
-    await this.#confirm(found.names, signal);
+    await this.#checkAccessIfEmpty(found.names, signal);
     return found;
   }
 
@@ -64,8 +64,8 @@ export class Reader {
     const keys = names.map((name) => this.#keys.decode(name)).sort();
     const entries: Entry[] = [];
     while (entries.length < limit && keys.length > 0) {
-      const wanted = keys.splice(0, Math.min(limit - entries.length, MOST_OPERATIONS));
-      entries.push(...(await this.trees(wanted, signal)).filter(({ key }) => wanted.includes(key)));
+      const batch = keys.splice(0, Math.min(limit - entries.length, MAX_OPERATIONS));
+      entries.push(...(await this.trees(batch, signal)).filter(({ key }) => batch.includes(key)));
     }
     return {
       entries,
@@ -78,7 +78,7 @@ export class Reader {
     const operations = prefixes.map((prefix) => ({ KV: { Verb: 'get-tree', Key: this.#keys.encode(prefix) } }));
     const { pairs, failure } = await this.#client.transact(operations, { signal, kind: 'read' });
     if (failure !== undefined) throw unavailableError('Consul', failure.What, { outcome: 'failed' });
-    await this.#confirm(pairs, signal);
+    await this.#checkAccessIfEmpty(pairs, signal);
     return Array.from(new Map(pairs.map((pair) => [pair.Key, this.#entry(pair)])).values()).sort(byKey);
   }
 
@@ -86,8 +86,8 @@ export class Reader {
    * A token that has lost its permissions gets empty listings, as if all keys were deleted. Only a single-key read is
    * rejected, so this performs one.
    */
-  async #confirm(found: readonly unknown[], signal: AbortSignal | undefined): Promise<void> {
-    if (found.length === 0) await this.key(PROBE, signal);
+  async #checkAccessIfEmpty(found: readonly unknown[], signal: AbortSignal | undefined): Promise<void> {
+    if (found.length === 0) await this.key(PROBE_KEY, signal);
   }
 
   #listing(key: string, options: string, signal: AbortSignal | undefined, after?: bigint): Promise<Listing> {
@@ -98,13 +98,13 @@ export class Reader {
       accept: 404,
       ...(after !== undefined && { kind: 'wait' }),
       decode: (answer, response) => ({
-        entries: ((answer ?? []) as readonly Pair[]).map((pair) => this.#entry(pair)).sort(byKey),
+        entries: ((answer ?? []) as readonly ConsulPair[]).map((pair) => this.#entry(pair)).sort(byKey),
         revision: indexOf(response),
       }),
     });
   }
 
-  #entry({ Key, Value, ModifyIndex }: Pair): Entry {
+  #entry({ Key, Value, ModifyIndex }: ConsulPair): Entry {
     return new StoredEntry(this.#keys.decode(Key), fromBase64(Value ?? ''), BigInt(ModifyIndex));
   }
 }

@@ -11,7 +11,7 @@ import type { ConsulClient, ConsulSettings } from './client.js';
 const NODE = 'quorate-sessions';
 
 /** The node metadata field that holds a random cluster id. Consul has no cluster id of its own. */
-const CLUSTER = 'quorate-cluster';
+const CLUSTER_FIELD = 'quorate-cluster';
 
 interface CatalogNode {
   readonly Node: { readonly Meta: Readonly<Record<string, string>> | null } | null;
@@ -39,9 +39,9 @@ export class Sessions {
     try {
       return await this.#open(ttlMs, signal);
     } catch (error) {
-      const shortestMs = isQuorateError(error, 'not-supported') ? shortestTtlMs(error.message) : 0;
-      if (shortestMs <= ttlMs) throw error;
-      return this.#open(shortestMs, signal);
+      const minMs = isQuorateError(error, 'not-supported') ? parseMinTtlMs(error.message) : 0;
+      if (minMs <= ttlMs) throw error;
+      return this.#open(minMs, signal);
     }
   }
 
@@ -56,32 +56,40 @@ export class Sessions {
         signal,
         decode: (answer) => encodeURIComponent((answer as { readonly ID: string }).ID),
       });
-    const id = (await unlessRefused('unauthorized', this.#onNode(create, signal))) ?? (await this.#onAgent(create));
+    const id =
+      (await unlessRefused('unauthorized', this.#createOnNode(create, signal))) ?? (await this.#createOnAgent(create));
     this.cluster = (await unlessRefused('unauthorized', this.#readCluster(signal))) ?? undefined;
-    const renew = (until: AbortSignal): Promise<boolean> => {
+    const renew = (renewSignal: AbortSignal): Promise<boolean> => {
       const decode = (_: unknown, { status }: Response): boolean => status === 200;
-      return client.ask({ path: `session/renew/${id}`, body: {}, kind: 'upkeep', signal: until, accept: 404, decode });
+      return client.ask({
+        path: `session/renew/${id}`,
+        body: {},
+        kind: 'upkeep',
+        signal: renewSignal,
+        accept: 404,
+        decode,
+      });
     };
     const end = (): Promise<void> =>
       client.ask({ path: `session/destroy/${id}`, body: {}, kind: 'upkeep', decode: () => {} });
     return { id, ttlMs, renew, end };
   }
 
-  async #onNode(create: (node: string) => Promise<string>, signal: AbortSignal | undefined): Promise<string> {
+  async #createOnNode(create: (node: string) => Promise<string>, signal: AbortSignal | undefined): Promise<string> {
     try {
       return await create(NODE);
     } catch (error) {
       if (!isRefusal(error, 'unknown-node')) throw error;
     }
     const { random = systemRandom } = this.#settings;
-    const Meta = { [CLUSTER]: Math.floor(random() * 2 ** 52).toString(16) };
+    const Meta = { [CLUSTER_FIELD]: Math.floor(random() * 2 ** 52).toString(16) };
     // This fails harmlessly if another process registered the node first.
     const operation = { Verb: 'cas', Node: { Node: NODE, Address: `${NODE}.invalid`, Meta, ModifyIndex: 0 } };
     await this.#client.transact([{ Node: operation }], { signal });
     return create(NODE);
   }
 
-  async #onAgent(create: () => Promise<string>): Promise<string> {
+  async #createOnAgent(create: () => Promise<string>): Promise<string> {
     const id = await create();
     const danger = 'a lock can have two owners when the agent of its owner stops';
     const remedy = `give the token node:write and session:write on the node ${NODE}`;
@@ -91,7 +99,7 @@ export class Sessions {
   }
 
   #readCluster(signal: AbortSignal | undefined): Promise<string | undefined> {
-    const decode = (answer: unknown): string | undefined => (answer as CatalogNode | null)?.Node?.Meta?.[CLUSTER];
+    const decode = (answer: unknown): string | undefined => (answer as CatalogNode | null)?.Node?.Meta?.[CLUSTER_FIELD];
     return this.#client.ask({ path: `catalog/node/${NODE}?consistent`, signal, decode });
   }
 }
@@ -99,8 +107,8 @@ export class Sessions {
 const UNIT_MS: Readonly<Record<string, number>> = { h: 3_600_000, m: 60_000, s: 1000, ms: 1 };
 
 /** Parses the lower bound from an error such as `must be between [1m30s=24h0m0s]`. Returns 0 for other messages. */
-function shortestTtlMs(words: string): number {
-  const duration = /must be between \[([\w.]+)/.exec(words)?.[1] ?? '';
+function parseMinTtlMs(message: string): number {
+  const duration = /must be between \[([\w.]+)/.exec(message)?.[1] ?? '';
   const parts = Array.from(
     duration.matchAll(/([\d.]+)(ms|h|m|s)/g),
     ([, count, unit]) => Number(count) * UNIT_MS[unit!]!,

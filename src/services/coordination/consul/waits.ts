@@ -3,20 +3,20 @@ import { deferred, pauseInBackground, unlessAborted, type Deferred } from '../..
 import type { Entry } from '../entry.js';
 import type { Listing } from '../store.js';
 import { MAX_WAIT_MS } from './client.js';
-import { MOST_OPERATIONS, type Reader } from './reader.js';
+import { MAX_OPERATIONS, type Reader } from './reader.js';
 
 /** How many blocking queries a store has at most: each holds one of the 200 connections that an agent allows from an address. */
-export const MOST_BLOCKING = 32;
+export const MAX_BLOCKING = 32;
 
 /** The delays before each round of polls, and before each request of a round, in milliseconds. */
 const ROUND_MS = 200;
 const REQUEST_MS = 50;
 
 /** A wait that is served by polling instead of a blocking query. */
-interface Polled extends Deferred<void> {
+interface PolledWait extends Deferred<void> {
   readonly prefix: string;
   /** Decides from the current entries under the prefix whether the wait is done. */
-  readonly isOver: (entries: readonly Entry[]) => boolean;
+  readonly isDone: (entries: readonly Entry[]) => boolean;
 }
 
 /**
@@ -26,7 +26,7 @@ interface Polled extends Deferred<void> {
 export class Waits {
   readonly #reader: Reader;
   readonly #clock: Clock;
-  readonly #polled = new Set<Polled>();
+  readonly #polled = new Set<PolledWait>();
   /**
    * When each blocking query frees its connection. The agent holds an aborted query's connection until the wait time
    * elapses.
@@ -42,25 +42,25 @@ export class Waits {
   /** Resolves when something under a prefix may have changed since a listing. */
   async changed(prefix: string, known: Listing, signal: AbortSignal): Promise<void> {
     // A transaction cannot read the empty prefix.
-    if (this.#hasRoom() || prefix === '')
+    if (this.#canBlock() || prefix === '')
       return void (await this.#block(signal, () => this.#reader.tree(prefix, signal, known.revision)));
-    const isOther = ({ key, revision }: Entry, at: number): boolean =>
-      known.entries[at]?.key !== key || known.entries[at].revision !== revision;
-    await this.#poll(prefix, signal, (entries) => entries.length !== known.entries.length || entries.some(isOther));
+    const differs = ({ key, revision }: Entry, index: number): boolean =>
+      known.entries[index]?.key !== key || known.entries[index].revision !== revision;
+    await this.#poll(prefix, signal, (entries) => entries.length !== known.entries.length || entries.some(differs));
   }
 
   async untilGone(key: string, signal: AbortSignal): Promise<void> {
     for (let found = await this.#reader.key(key, signal); found.entries.length > 0;) {
-      if (!this.#hasRoom()) return this.#poll(key, signal, (entries) => entries[0]?.key !== key);
+      if (!this.#canBlock()) return this.#poll(key, signal, (entries) => entries[0]?.key !== key);
       const { revision } = found;
       found = await this.#block(signal, () => this.#reader.key(key, signal, revision));
     }
   }
 
-  #hasRoom(): boolean {
+  #canBlock(): boolean {
     const now = this.#clock.now();
     for (const query of this.#queries) if (query.freeAt <= now) this.#queries.delete(query);
-    return this.#queries.size < MOST_BLOCKING;
+    return this.#queries.size < MAX_BLOCKING;
   }
 
   async #block(signal: AbortSignal, ask: () => Promise<Listing>): Promise<Listing> {
@@ -75,8 +75,8 @@ export class Waits {
     }
   }
 
-  async #poll(prefix: string, signal: AbortSignal, isOver: Polled['isOver']): Promise<void> {
-    const wait = { ...deferred(), prefix, isOver };
+  async #poll(prefix: string, signal: AbortSignal, isDone: PolledWait['isDone']): Promise<void> {
+    const wait = { ...deferred(), prefix, isDone };
     this.#polled.add(wait);
     if (!this.#isPolling) void this.#pollAll();
     try {
@@ -92,18 +92,18 @@ export class Waits {
       await pauseInBackground(this.#clock, ROUND_MS);
       for (const round = [...this.#polled]; round.length > 0;) {
         await pauseInBackground(this.#clock, REQUEST_MS);
-        await this.#look(round.splice(0, MOST_OPERATIONS).filter((wait) => this.#polled.has(wait)));
+        await this.#pollBatch(round.splice(0, MAX_OPERATIONS).filter((wait) => this.#polled.has(wait)));
       }
     }
     this.#isPolling = false;
   }
 
-  async #look(waits: readonly Polled[]): Promise<void> {
+  async #pollBatch(waits: readonly PolledWait[]): Promise<void> {
     if (waits.length === 0) return;
     try {
       const entries = await this.#reader.trees(waits.map(({ prefix }) => prefix));
-      for (const { prefix, isOver, resolve } of waits)
-        if (isOver(entries.filter(({ key }) => key.startsWith(prefix)))) resolve();
+      for (const { prefix, isDone, resolve } of waits)
+        if (isDone(entries.filter(({ key }) => key.startsWith(prefix)))) resolve();
     } catch (error) {
       for (const { reject } of waits) reject(error);
     }

@@ -6,9 +6,9 @@ import { systemRandom } from '../../../base/core/system.js';
 import { unlessRefused } from '../../../io/client/errors.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import type { CallSettings } from '../../../replication/state/caller.js';
-import type { WithNews, WithRoom } from '../../../replication/state/client.js';
+import type { WithRouteSignal, WithPayloadLimit } from '../../../replication/state/client.js';
 import type { Calls } from '../../../replication/state/define.js';
-import { keepNews, loggingOf, type StoreOptions } from '../background.js';
+import { setRouteSignal, loggingOf, type StoreOptions } from '../background.js';
 import { createStore, STORE_KEYS } from '../create-store.js';
 import type { CoordinationStore } from '../store.js';
 import { retryCall, signalOf } from '../waits.js';
@@ -23,12 +23,12 @@ import type { WatchAnswer, WatchRequest } from './watch-hub.js';
 export type StoreCalls = Calls<typeof storeState>;
 
 /** The low-level API through which a member or a client reaches an embedded store. */
-export interface StoreAccess extends WithNews, WithRoom {
+export interface StoreAccess extends WithRouteSignal, WithPayloadLimit {
   readonly clock: Clock;
   with(settings: CallSettings): StoreCalls;
   watch(request: WatchRequest, signal?: AbortSignal): Promise<WatchAnswer>;
   /** Returns the rows that a range of revisions replaced. Available only on members. */
-  readonly rowsBefore?: (after: number, last: number) => readonly (Row | null)[] | null;
+  readonly rowsBefore?: (after: number, lastId: number) => readonly (Row | null)[] | null;
   /** The members' etcd client URLs. Available only on members. */
   readonly clientUrls?: ClientUrls;
   /** Grants a lease, and resolves with its id. */
@@ -48,12 +48,12 @@ export interface StoreAccess extends WithNews, WithRoom {
  * Returns a function that grants leases with ids counting up from a random number. Ids based on the log index would
  * repeat in a replacement cluster, where an old holder could then renew someone else's lease.
  */
-export function granting(client: Pick<StoreAccess, 'with'>, random = systemRandom): StoreAccess['grant'] {
-  let last: number | undefined;
+export function createLeaseGranter(client: Pick<StoreAccess, 'with'>, random = systemRandom): StoreAccess['grant'] {
+  let lastId: number | undefined;
   return async (ttlMs, signal) => {
-    last ??= Math.floor((1 + random()) * 2 ** 48);
+    lastId ??= Math.floor((1 + random()) * 2 ** 48);
     for (;;) {
-      const id = await unlessRefused('lease-exists', client.with({ signal }).grant(ttlMs, String(++last)));
+      const id = await unlessRefused('lease-exists', client.with({ signal }).grant(ttlMs, String(++lastId)));
       if (id !== null) return id;
     }
   };
@@ -65,7 +65,7 @@ const accesses = new WeakMap<CoordinationStore, StoreAccess>();
 export function createEmbeddedStore(access: StoreAccess, options: StoreOptions = {}): CoordinationStore {
   const store = createStore(new EmbeddedEngine(access), pickOptions(options, STORE_KEYS));
   accesses.set(store, access);
-  keepNews(store, access.news);
+  setRouteSignal(store, access.news);
   return store;
 }
 
@@ -81,7 +81,7 @@ export function accessOf(store: CoordinationStore): StoreAccess {
 }
 
 /** How long to search for the leader, in milliseconds. It is longer than an election. */
-const STATUS_WITHIN_MS = 10_000;
+const STATUS_TIMEOUT_MS = 10_000;
 
 /**
  * Returns the status of an embedded store, as its leader sees it.
@@ -92,7 +92,7 @@ const STATUS_WITHIN_MS = 10_000;
 export async function storeStatus(store: CoordinationStore, options?: CallOptions): Promise<StoreStatus> {
   const signal = signalOf('storeStatus', options, loggingOf(store));
   const access = accessOf(store);
-  const deadline = store.clock.now() + STATUS_WITHIN_MS;
+  const deadline = store.clock.now() + STATUS_TIMEOUT_MS;
   const mayRetry = (error: unknown): boolean => isTemporary(error) && store.clock.now() <= deadline;
   return retryCall(store, signal, () => access.status(signal), mayRetry);
 }

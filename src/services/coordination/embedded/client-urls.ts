@@ -6,12 +6,12 @@ import type { Peers } from '../../../replication/state/peers.js';
 export const CLIENT_URLS = 'client-urls';
 
 /** Must be below the one-second timeout that clients such as Patroni use for the member list. */
-const ANSWER_WITHIN_MS = 500;
+const REQUEST_TIMEOUT_MS = 500;
 
 const MAX_URLS = 16;
 
 /** The value is `undefined` for an unreachable member that has never reported its URLs. */
-type Known = ReadonlyMap<NodeId, readonly string[] | undefined>;
+type UrlsByMember = ReadonlyMap<NodeId, readonly string[] | undefined>;
 
 /**
  * Collects the URLs at which members serve etcd clients. Members query each other directly, because release 0.2.0 could
@@ -23,8 +23,8 @@ export class ClientUrls {
    */
   readonly own = new Set<() => string | undefined>();
   readonly #peers: Pick<Peers, 'others' | 'ask'>;
-  #known: Known = new Map();
-  #asking: Promise<Known> | undefined;
+  #cache: UrlsByMember = new Map();
+  #inFlight: Promise<UrlsByMember> | undefined;
 
   constructor(peers: Pick<Peers, 'others' | 'ask'>) {
     this.#peers = peers;
@@ -33,22 +33,22 @@ export class ClientUrls {
   /**
    * Fetches the other members' URLs, once for all concurrent callers. An unreachable member keeps its last known URLs.
    */
-  ofOthers(): Promise<Known> {
-    return (this.#asking ??= this.#askAll().finally(() => (this.#asking = undefined)));
+  fetchPeerUrls(): Promise<UrlsByMember> {
+    return (this.#inFlight ??= this.#askAll().finally(() => (this.#inFlight = undefined)));
   }
 
-  async #askAll(): Promise<Known> {
-    const asked = this.#peers.others.map(async (member) => {
-      const told = await this.#ask(member);
-      const before = this.#known.get(member);
-      return [member, !told?.length && before?.length ? before : told] as const;
+  async #askAll(): Promise<UrlsByMember> {
+    const requests = this.#peers.others.map(async (member) => {
+      const reported = await this.#ask(member);
+      const cached = this.#cache.get(member);
+      return [member, !reported?.length && cached?.length ? cached : reported] as const;
     });
-    return (this.#known = new Map(await Promise.all(asked)));
+    return (this.#cache = new Map(await Promise.all(requests)));
   }
 
   async #ask(member: NodeId): Promise<readonly string[] | undefined> {
     try {
-      const urls = await this.#peers.ask(member, CLIENT_URLS, { timeoutMs: ANSWER_WITHIN_MS });
+      const urls = await this.#peers.ask(member, CLIENT_URLS, { timeoutMs: REQUEST_TIMEOUT_MS });
       return Array.isArray(urls) ? urls.filter((url) => typeof url === 'string').slice(0, MAX_URLS) : [];
     } catch (error) {
       return isQuorateError(error, 'malformed') ? [] : undefined; // older releases do not support this request

@@ -7,13 +7,13 @@ import {
   type ClientOptions,
   type ClientSettings,
   type StateClient,
-  type WithNews,
-  type WithRoom,
+  type WithRouteSignal,
+  type WithPayloadLimit,
 } from '../../../replication/state/client.js';
 import { clusterCallsOf, type ClusterCalls } from '../../../replication/state/cluster/calls.js';
 import type { CoordinationStore } from '../store.js';
-import { createEmbeddedStore, granting, type StoreAccess } from './access.js';
-import { changesInPages, type ChangesPage } from './pages.js';
+import { createEmbeddedStore, createLeaseGranter, type StoreAccess } from './access.js';
+import { readChangesPaged, type ChangesPage } from './pages.js';
 import { GROUP } from './replica.js';
 import type { StoreStatus } from './service.js';
 import { storeState } from './state.js';
@@ -37,26 +37,26 @@ const GRACE_MS = 10_000;
 export function openStoreClient(options: StoreClientOptions): StoreClient {
   const keys = `${CLIENT_KEYS} transport members` as const;
   const { group = GROUP } = checkOptionKeys('openStoreClient', options, keys);
-  return storeOf(openClient({ ...pickOptions(options, keys), group, state: storeState }), options);
+  return toStoreClient(openClient({ ...pickOptions(options, keys), group, state: storeState }), options);
 }
 
 /** Wraps a client of the replicated store state in a `StoreClient`. */
-export function storeOf(
+export function toStoreClient(
   client: StateClient<typeof storeState>,
   options: Pick<ClientSettings, 'clock' | 'random'> & ReportOptions,
 ): StoreClient {
   const { clock, random } = options;
-  const { roomBytes } = client as WithRoom;
+  const { roomBytes } = client as WithPayloadLimit;
   const access: StoreAccess = {
     roomBytes,
     clock: checkClock(clock),
-    news: (client as WithNews).news,
+    news: (client as WithRouteSignal).news,
     with: (settings) => client.with(settings),
     watch: (watch, signal) => {
-      const limit = { timeoutMs: WATCH_MS + GRACE_MS, signal, idempotent: true };
-      return changesInPages(async (skip) => (await client.ask({ watch, skip, roomBytes }, limit)) as ChangesPage);
+      const settings = { timeoutMs: WATCH_MS + GRACE_MS, signal, idempotent: true };
+      return readChangesPaged(async (skip) => (await client.ask({ watch, skip, roomBytes }, settings)) as ChangesPage);
     },
-    grant: granting(client, random),
+    grant: createLeaseGranter(client, random),
     renew: async (renew, signal) => (await client.ask({ renew }, { signal, idempotent: true })) as readonly number[],
     left: async (left) => (await client.ask({ left }, { idempotent: true })) as readonly number[],
     revoke: (id) => client.state.revoke(id),

@@ -5,18 +5,18 @@ import type { Calls } from '../../../replication/state/define.js';
 import type { EngineSession, PutConditions, StoreEngine, WriteConditions } from '../engine.js';
 import { StoredEntry, type Entry } from '../entry.js';
 import { conflictError, notHeldError, SessionLostError } from '../errors.js';
-import { USUAL_CAPS, type Enqueued, type Listing, type StoreCapabilities } from '../store.js';
+import { DEFAULT_CAPS, type Enqueued, type Listing, type StoreCapabilities } from '../store.js';
 import type { ChangesAfter, StoreChange } from '../watches.js';
 import type { StoreAccess } from './access.js';
-import { rowsInPages } from './pages.js';
+import { readRowsPaged } from './pages.js';
 import type { Change, KeyRow } from './read.js';
-import { places, rangeOf } from './rows.js';
+import { ROW_FIELDS, rangeOf } from './rows.js';
 import type { storeState } from './state.js';
 
 /** Adapts the embedded store to the `StoreEngine` interface. */
 export class EmbeddedEngine implements StoreEngine {
   readonly name = 'quorate';
-  readonly caps: StoreCapabilities = { ...USUAL_CAPS, watch: 'push', maxKeyBytes: 4096 };
+  readonly caps: StoreCapabilities = { ...DEFAULT_CAPS, watch: 'push', maxKeyBytes: 4096 };
   readonly clock: Clock;
   hasAnswered = false;
   readonly #access: StoreAccess;
@@ -39,34 +39,39 @@ export class EmbeddedEngine implements StoreEngine {
   }
 
   /** Records that the store has responded, and returns the response. */
-  #answered<Answer>(answer: Answer): Answer {
+  #markAnswered<Answer>(answer: Answer): Answer {
     this.hasAnswered = true;
     return answer;
   }
 
   async openSession(ttlMs: number, signal?: AbortSignal): Promise<EngineSession> {
-    const id = this.#answered(await answerTo('openSession', 'reads', this.#access.grant(ttlMs, signal)));
+    const id = this.#markAnswered(await awaitCall('openSession', 'reads', this.#access.grant(ttlMs, signal)));
     return {
       id,
       ttlMs,
-      renew: async (until) => (await this.#access.renew([id], until))[0] !== 0,
+      renew: async (renewSignal) => (await this.#access.renew([id], renewSignal))[0] !== 0,
       end: async () => void (await this.#access.revoke(id)),
     };
   }
 
   async get(key: string, signal?: AbortSignal): Promise<Entry | null> {
-    const row = this.#answered(await this.#with(signal).get(toBinary(key)));
+    const row = this.#markAnswered(await this.#with(signal).get(toBinary(key)));
     return row === null ? null : toEntry([toBinary(key), row]);
   }
 
   put(key: string, value: string | Uint8Array, conditions: PutConditions, signal?: AbortSignal): Promise<bigint> {
-    const written = this.#with(signal).put(toBinary(key), toBinary(value), conditions.session, plain(conditions));
+    const written = this.#with(signal).put(
+      toBinary(key),
+      toBinary(value),
+      conditions.session,
+      encodeConditions(conditions),
+    );
     return written.then(this.#toRevision, (error: unknown) => {
-      throw explained('put', error, key, conditions);
+      throw translateError('put', error, key, conditions);
     });
   }
 
-  readonly #toRevision = (revision: number): bigint => BigInt(this.#answered(revision));
+  readonly #toRevision = (revision: number): bigint => BigInt(this.#markAnswered(revision));
 
   async enqueue(
     prefix: string,
@@ -78,46 +83,46 @@ export class EmbeddedEngine implements StoreEngine {
     const key = prefix + name;
     try {
       const calls = this.#with(signal);
-      const place = calls.enqueue(toBinary(prefix), toBinary(key), toBinary(value), session);
-      const [revision, previous] = this.#answered(await place);
+      const pending = calls.enqueue(toBinary(prefix), toBinary(key), toBinary(value), session);
+      const [revision, previous] = this.#markAnswered(await pending);
       return { revision: BigInt(revision), previous: previous && toEntry(previous) };
     } catch (error) {
-      throw explained('enqueue', error, key, { ifRevision: 0n });
+      throw translateError('enqueue', error, key, { ifRevision: 0n });
     }
   }
 
   async delete(key: string, conditions: WriteConditions, signal?: AbortSignal): Promise<boolean> {
     try {
-      return this.#answered(await this.#with(signal).remove(toBinary(key), plain(conditions)));
+      return this.#markAnswered(await this.#with(signal).remove(toBinary(key), encodeConditions(conditions)));
     } catch (error) {
-      throw explained('delete', error, key, conditions);
+      throw translateError('delete', error, key, conditions);
     }
   }
 
   async list(prefix: string, signal?: AbortSignal, limit?: number): Promise<Listing> {
     const range = rangeOf(toBinary(prefix));
     const { roomBytes } = this.#access;
-    const listing = rowsInPages({ ...range, roomBytes, ...(limit !== undefined && { limit }) }, (page) =>
+    const listing = readRowsPaged({ ...range, roomBytes, ...(limit !== undefined && { limit }) }, (page) =>
       this.#with(signal).range(page),
     );
-    const { rows, revision } = this.#answered(await answerTo('list', 'reads', listing));
+    const { rows, revision } = this.#markAnswered(await awaitCall('list', 'reads', listing));
     return { entries: rows.map(toEntry), revision: BigInt(revision) };
   }
 
   async sessionKeys(): Promise<readonly string[]> {
-    const { rows } = await rowsInPages({ from: '', roomBytes: this.#access.roomBytes }, (page) =>
+    const { rows } = await readRowsPaged({ from: '', roomBytes: this.#access.roomBytes }, (page) =>
       this.#calls.range(page),
     );
-    return rows.filter(([, row]) => row[places.lease] !== '').map(([key]) => keyText(key));
+    return rows.filter(([, row]) => row[ROW_FIELDS.lease] !== '').map(([key]) => keyText(key));
   }
 
   async count(prefix: string, signal?: AbortSignal): Promise<number> {
     const counting = this.#with(signal).range({ ...rangeOf(toBinary(prefix)), limit: 0 });
-    return this.#answered(await answerTo('count', 'reads', counting)).count;
+    return this.#markAnswered(await awaitCall('count', 'reads', counting)).count;
   }
 
   async previous(prefix: string, revision: bigint, signal?: AbortSignal): Promise<Entry | null> {
-    const row = this.#answered(await this.#with(signal).previous(toBinary(prefix), Number(revision)));
+    const row = this.#markAnswered(await this.#with(signal).previous(toBinary(prefix), Number(revision)));
     return row && toEntry(row);
   }
 
@@ -132,7 +137,10 @@ export class EmbeddedEngine implements StoreEngine {
 }
 
 /** Converts write conditions to the form that the state's commands accept. Returns `undefined` if there are none. */
-function plain({ ifRevision, guard }: WriteConditions): { ifRevision?: number; guard?: [string, number] } | undefined {
+function encodeConditions({
+  ifRevision,
+  guard,
+}: WriteConditions): { ifRevision?: number; guard?: [string, number] } | undefined {
   if (ifRevision === undefined && guard === undefined) return undefined;
   return {
     ...(ifRevision !== undefined && { ifRevision: Number(ifRevision) }),
@@ -141,11 +149,16 @@ function plain({ ifRevision, guard }: WriteConditions): { ifRevision?: number; g
 }
 
 /** Translates a command's error into the error that all engines use. */
-function explained(call: string, cause: unknown, key: string, { ifRevision = 0n, guard }: WriteConditions): unknown {
+function translateError(
+  call: string,
+  cause: unknown,
+  key: string,
+  { ifRevision = 0n, guard }: WriteConditions,
+): unknown {
   if (isQuorateError(cause, 'conflict')) return conflictError(key, ifRevision, { cause });
   if (isQuorateError(cause, 'not-held')) return notHeldError(guard!, { cause });
   if (isQuorateError(cause, 'session-lost')) return new SessionLostError('the store has ended it', { cause });
-  return errorOf(call, 'writes', cause);
+  return relabelTimeout(call, 'writes', cause);
 }
 
 /** Converts a row to a store entry. */
@@ -158,19 +171,19 @@ function toChange([key, revision, row]: Change): StoreChange {
   return { type: 'delete', key: keyText(key), revision: BigInt(revision) };
 }
 
-type Kind = 'reads' | 'writes';
+type CallKind = 'reads' | 'writes';
 
 /** Awaits the result of a public call. @throws the call's error, as rewritten by `relabelTimeout` */
-export async function answerTo<Result>(call: string, kind: Kind, answer: Promise<Result>): Promise<Result> {
+export async function awaitCall<Result>(call: string, kind: CallKind, answer: Promise<Result>): Promise<Result> {
   try {
     return await answer;
   } catch (error) {
-    throw errorOf(call, kind, error);
+    throw relabelTimeout(call, kind, error);
   }
 }
 
 /** Rewrites a timeout error to name the user's call instead of the internal command or query. */
-function errorOf(call: string, kind: Kind, error: unknown): unknown {
+function relabelTimeout(call: string, kind: CallKind, error: unknown): unknown {
   if (!isQuorateError(error, 'timeout')) return error;
   const { outcome, cause } = error;
   const remedy =

@@ -103,7 +103,7 @@ class RecentChanges implements History, Collection {
 
   current(revision: number): unknown {
     const changes = this.get(revision);
-    return changes && stored(changes);
+    return changes && serialize(changes);
   }
 
   /** Returns the records in revision order, even after rollbacks. */
@@ -112,18 +112,18 @@ class RecentChanges implements History, Collection {
   }
 
   load([revision, parts]: [number, StoredChanges]): void {
-    this.#revisions.set(revision, new Revision(revision, restored(parts)));
+    this.#revisions.set(revision, new Revision(revision, deserialize(parts)));
   }
 }
 
 function* recordsOf(revisions: readonly Revision[]): Generator<readonly unknown[]> {
-  for (const { number, changes } of revisions) yield [number, stored(changes)];
+  for (const { number, changes } of revisions) yield [number, serialize(changes)];
 }
 
 function bytesOf(changes: Changes): number {
   let bytes = 0;
-  for (let at = 0; at < changes.length; at += 2) {
-    bytes += (changes[at] as string).length + ((changes[at + 1] as Row | null)?.[0].length ?? 0) + ROW_BYTES;
+  for (let index = 0; index < changes.length; index += 2) {
+    bytes += (changes[index] as string).length + ((changes[index + 1] as Row | null)?.[0].length ?? 0) + ROW_BYTES;
   }
   return bytes;
 }
@@ -137,15 +137,15 @@ type StoredChanges = readonly (string | number | null)[];
 const ROW_PARTS = 5;
 const NO_ROW = [null, 0, 0, 0, ''] as const;
 
-function stored(changes: Changes): StoredChanges {
-  return changes.flatMap((part, at) => (at % 2 === 0 ? (part as string) : ((part as Row | null) ?? NO_ROW)));
+function serialize(changes: Changes): StoredChanges {
+  return changes.flatMap((part, index) => (index % 2 === 0 ? (part as string) : ((part as Row | null) ?? NO_ROW)));
 }
 
-function restored(parts: StoredChanges): Changes {
+function deserialize(parts: StoredChanges): Changes {
   const changes: (string | Row | null)[] = [];
-  for (let at = 0; at < parts.length; at += 1 + ROW_PARTS) {
-    const row = parts.slice(at + 1, at + 1 + ROW_PARTS);
-    changes.push(parts[at] as string, row[0] === null ? null : (Object.freeze(row) as unknown as Row));
+  for (let index = 0; index < parts.length; index += 1 + ROW_PARTS) {
+    const row = parts.slice(index + 1, index + 1 + ROW_PARTS);
+    changes.push(parts[index] as string, row[0] === null ? null : (Object.freeze(row) as unknown as Row));
   }
   return changes;
 }

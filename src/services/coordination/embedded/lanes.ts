@@ -7,7 +7,7 @@ export const TINY_BYTES = 4096;
 const MEDIUM_BYTES = 64 * 1024;
 
 /** A FIFO write queue that runs a few megabytes of writes at a time. The caller must bound the backlog. */
-export class Lane {
+export class WriteLane {
   /** The total size of running and queued writes. */
   bytes = 0;
   readonly #windowBytes: number;
@@ -19,25 +19,25 @@ export class Lane {
   }
 
   /** A write of any size may start as long as the window is not full. */
-  get hasRoom(): boolean {
+  get hasCapacity(): boolean {
     return this.#runningBytes < this.#windowBytes;
   }
 
   /** @param signal - ends the wait, but not a write that has begun */
   run<Result>(bytes: number, write: () => Promise<Result>, signal?: AbortSignal): Promise<Result> {
-    if (this.hasRoom) return this.#start(bytes, write);
+    if (this.hasCapacity) return this.#start(bytes, write);
     return new Promise((resolve, reject) => {
       signal?.throwIfAborted();
-      const leave = (): void => {
+      const dequeue = (): void => {
         unwatch?.();
         this.#waiting.delete(start);
         this.bytes -= bytes;
       };
       const start = (): void => {
-        leave();
+        dequeue();
         resolve(this.#start(bytes, async () => write()));
       };
-      const unwatch = signal && onAbort(signal, () => (leave(), reject(signal.reason)));
+      const unwatch = signal && onAbort(signal, () => (dequeue(), reject(signal.reason)));
       this.#waiting.add(start);
       this.bytes += bytes;
     });
@@ -45,28 +45,28 @@ export class Lane {
 
   #start<Result>(bytes: number, write: () => Promise<Result>): Promise<Result> {
     const result = write();
-    const ended = (): void => {
-      this.#count(-bytes);
+    const onSettled = (): void => {
+      this.#addRunningBytes(-bytes);
       for (const start of this.#waiting) {
-        if (!this.hasRoom) break;
+        if (!this.hasCapacity) break;
         start();
       }
     };
-    this.#count(bytes);
-    result.then(ended, ended);
+    this.#addRunningBytes(bytes);
+    result.then(onSettled, onSettled);
     return result;
   }
 
-  #count(change: number): void {
-    this.#runningBytes += change;
-    this.bytes += change;
+  #addRunningBytes(delta: number): void {
+    this.#runningBytes += delta;
+    this.bytes += delta;
   }
 }
 
 /** Creates lanes for tiny, medium and large writes. Returns the function that picks one by the size of a write. */
-export function lanesBySize(mediumWindowBytes: number, largeWindowBytes: number): (bytes: number) => Lane {
-  const tiny = new Lane(Infinity);
-  const medium = new Lane(mediumWindowBytes);
-  const large = new Lane(largeWindowBytes);
+export function lanesBySize(mediumWindowBytes: number, largeWindowBytes: number): (bytes: number) => WriteLane {
+  const tiny = new WriteLane(Infinity);
+  const medium = new WriteLane(mediumWindowBytes);
+  const large = new WriteLane(largeWindowBytes);
   return (bytes) => (bytes <= TINY_BYTES ? tiny : bytes <= MEDIUM_BYTES ? medium : large);
 }

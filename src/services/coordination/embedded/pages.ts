@@ -1,5 +1,5 @@
 import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
-import type { WithRoom } from '../../../replication/state/client.js';
+import type { WithPayloadLimit } from '../../../replication/state/client.js';
 import { ROW_BYTES } from './history.js';
 import { rowsAt, type Change, type KeyRow, type RangeRequest, type RangeResult } from './read.js';
 import { headOf, type ReadableStore, type Row } from './rows.js';
@@ -14,13 +14,13 @@ function pageBytes(roomBytes = Infinity): number {
 }
 
 /** How many times a listing is attempted if its revision is compacted before the last page. */
-const MOST_LISTINGS = 5;
+const MAX_ATTEMPTS = 5;
 
 /** Selects the rows to read, in key order. */
-type Wanted = Pick<RangeRequest, 'from' | 'to' | 'revision' | 'limit'> & WithRoom;
+type RowQuery = Pick<RangeRequest, 'from' | 'to' | 'revision' | 'limit'> & WithPayloadLimit;
 
 /** Asks for the first rows of a range. Older members ignore `paged` and return all rows up to the limit. */
-export interface PageRequest extends Wanted {
+export interface PageRequest extends RowQuery {
   readonly paged: true;
 }
 
@@ -36,7 +36,7 @@ export function bytesOfRows(rows: readonly KeyRow[]): number {
 }
 
 /** Answers a {@link PageRequest}. It reads one extra row to find out whether more follow. */
-export function readPage(state: ReadableStore, request: Wanted): Page {
+export function readPage(state: ReadableStore, request: RowQuery): Page {
   const { revision } = headOf(state);
   const rows: KeyRow[] = [];
   const maxBytes = pageBytes(request.roomBytes);
@@ -49,34 +49,34 @@ export function readPage(state: ReadableStore, request: Wanted): Page {
   return { rows, more: false, revision };
 }
 
-type AskPage = (request: PageRequest) => Promise<Page>;
+type FetchPage = (request: PageRequest) => Promise<Page>;
 
 /**
  * Reads a range page by page, all at one revision.
  *
  * @throws QuorateError with code `unavailable` if that revision keeps being compacted; any error of `ask`
  */
-export async function rowsInPages(wanted: Wanted, ask: AskPage): Promise<Omit<Page, 'more'>> {
-  for (let listings = 1; ; listings++) {
+export async function readRowsPaged(query: RowQuery, ask: FetchPage): Promise<Omit<Page, 'more'>> {
+  for (let attempt = 1; ; attempt++) {
     try {
-      return await readPages(wanted, ask);
+      return await readPages(query, ask);
     } catch (cause) {
-      if (wanted.revision !== undefined || !isQuorateError(cause, 'compacted')) throw cause;
-      if (listings < MOST_LISTINGS) continue;
+      if (query.revision !== undefined || !isQuorateError(cause, 'compacted')) throw cause;
+      if (attempt < MAX_ATTEMPTS) continue;
       const message = 'the store changes faster than this prefix can be listed; list a longer prefix, or give a limit';
       throw new QuorateError('unavailable', message, { outcome: 'failed', cause });
     }
   }
 }
 
-async function readPages(wanted: Wanted, ask: AskPage): Promise<Omit<Page, 'more'>> {
-  const { limit = Infinity } = wanted;
-  let page = await ask({ ...wanted, paged: true });
-  const revision = wanted.revision ?? page.revision;
+async function readPages(query: RowQuery, ask: FetchPage): Promise<Omit<Page, 'more'>> {
+  const { limit = Infinity } = query;
+  let page = await ask({ ...query, paged: true });
+  const revision = query.revision ?? page.revision;
   const rows = [...page.rows];
   while (page.more && rows.length < limit) {
     const rest = { from: `${rows.at(-1)![0]}\0`, ...(limit !== Infinity && { limit: limit - rows.length }) };
-    page = await ask({ ...wanted, ...rest, revision, paged: true });
+    page = await ask({ ...query, ...rest, revision, paged: true });
     for (const row of page.rows) rows.push(row);
   }
   return { rows, revision };
@@ -102,26 +102,26 @@ export function pageOfChanges(answer: WatchAnswer, skip: number | undefined, roo
   if (changes === null || changes.length <= first) return answer;
   /** The index after the last complete revision. */
   let end = first;
-  let at = first;
-  for (let bytes = 0; at < changes.length; at++) {
-    const [key, revision, row] = changes[at]!;
+  let index = first;
+  for (let bytes = 0; index < changes.length; index++) {
+    const [key, revision, row] = changes[index]!;
     bytes += bytesOf(key, row);
-    if (bytes > pageBytes(roomBytes) && (end > first || (skip !== undefined && at > first))) break;
-    if (changes[at + 1]?.[1] !== revision) end = at + 1;
+    if (bytes > pageBytes(roomBytes) && (end > first || (skip !== undefined && index > first))) break;
+    if (changes[index + 1]?.[1] !== revision) end = index + 1;
   }
   const continues = first > 0 && { continues: true };
   if (end === first)
-    return { changes: changes.slice(first, at), revision: answer.revision, isPartial: true, ...continues };
+    return { changes: changes.slice(first, index), revision: answer.revision, isPartial: true, ...continues };
   const revision = end === changes.length ? answer.revision : changes[end - 1]![1];
   return { changes: changes.slice(first, end), revision, ...continues };
 }
 
 /** Fetches pages until one ends on a revision boundary. */
-export async function changesInPages(ask: (skip: number) => Promise<ChangesPage>): Promise<WatchAnswer> {
-  for (let known: readonly Change[] = []; ;) {
-    const { changes, revision, continues = false, isPartial = false } = await ask(known.length);
+export async function readChangesPaged(ask: (skip: number) => Promise<ChangesPage>): Promise<WatchAnswer> {
+  for (let received: readonly Change[] = []; ;) {
+    const { changes, revision, continues = false, isPartial = false } = await ask(received.length);
     if (changes === null) return { changes, revision };
-    known = continues ? known.concat(changes) : changes;
-    if (!isPartial) return { changes: known, revision };
+    received = continues ? received.concat(changes) : changes;
+    if (!isPartial) return { changes: received, revision };
   }
 }

@@ -1,4 +1,4 @@
-import { isIn, type KeyRange } from './read.js';
+import { isInRange, type KeyRange } from './read.js';
 import { afterPrefix } from './rows.js';
 
 type Keyed = readonly [key: string, ...unknown[]];
@@ -19,29 +19,29 @@ export class RangeIndex<Range extends KeyRange> {
   }
 
   has(range: Range): boolean {
-    return this.#groups.get(commonBegin(range))?.has(range) === true;
+    return this.#groups.get(commonPrefix(range))?.has(range) === true;
   }
 
   /** Adds a range, which must not be in the set yet. */
   add(range: Range): void {
-    const begin = commonBegin(range);
-    const group = this.#groups.get(begin) ?? new Set();
-    if (group.size === 0) this.#groups.set(begin, group);
-    if (group.size === 0) this.#lengths.set(begin.length, (this.#lengths.get(begin.length) ?? 0) + 1);
+    const prefix = commonPrefix(range);
+    const group = this.#groups.get(prefix) ?? new Set();
+    if (group.size === 0) this.#groups.set(prefix, group);
+    if (group.size === 0) this.#lengths.set(prefix.length, (this.#lengths.get(prefix.length) ?? 0) + 1);
     group.add(range);
     this.#size++;
   }
 
   delete(range: Range): void {
-    const begin = commonBegin(range);
-    const group = this.#groups.get(begin);
+    const prefix = commonPrefix(range);
+    const group = this.#groups.get(prefix);
     if (group?.delete(range) !== true) return;
     this.#size--;
     if (group.size > 0) return;
-    this.#groups.delete(begin);
-    const left = this.#lengths.get(begin.length)! - 1;
-    if (left === 0) this.#lengths.delete(begin.length);
-    else this.#lengths.set(begin.length, left);
+    this.#groups.delete(prefix);
+    const remaining = this.#lengths.get(prefix.length)! - 1;
+    if (remaining === 0) this.#lengths.delete(prefix.length);
+    else this.#lengths.set(prefix.length, remaining);
   }
 
   /** Returns a copy, so the set may change during iteration. */
@@ -53,15 +53,16 @@ export class RangeIndex<Range extends KeyRange> {
    * Maps each range to the changes of its keys, in order. Ranges without changes are omitted. Equal ranges get the same
    * list: a copy of a large revision for each watch of a prefix would fill the heap.
    */
-  share<Change extends Keyed>(changes: readonly Change[]): Map<Range, readonly Change[]> {
+  matchChanges<Change extends Keyed>(changes: readonly Change[]): Map<Range, readonly Change[]> {
     const found = new Map<Range, readonly Change[]>();
-    for (const [group, near] of this.#byGroup(changes)) {
+    for (const [group, candidates] of this.#byGroup(changes)) {
       const lastByEnd = new Map<string | undefined, Range>();
       for (const range of group) {
         const last = lastByEnd.get(range.to);
-        const own = last?.from === range.from ? found.get(last)! : near.filter(([key]) => isIn(range, key));
-        if (own.length === 0) continue;
-        found.set(range, own);
+        const matches =
+          last?.from === range.from ? found.get(last)! : candidates.filter(([key]) => isInRange(range, key));
+        if (matches.length === 0) continue;
+        found.set(range, matches);
         lastByEnd.set(range.to, range);
       }
     }
@@ -76,9 +77,9 @@ export class RangeIndex<Range extends KeyRange> {
       for (const length of this.#lengths.keys()) {
         const group = length > key.length ? undefined : this.#groups.get(key.slice(0, length));
         if (group === undefined) continue;
-        const near = found.get(group);
-        if (near === undefined) found.set(group, [change]);
-        else near.push(change);
+        const candidates = found.get(group);
+        if (candidates === undefined) found.set(group, [change]);
+        else candidates.push(change);
       }
     }
     return found;
@@ -86,7 +87,7 @@ export class RangeIndex<Range extends KeyRange> {
 }
 
 /** Returns a prefix that all keys in the range share. */
-function commonBegin({ from, to }: KeyRange): string {
+function commonPrefix({ from, to }: KeyRange): string {
   const end = afterPrefix(from);
   return end === undefined || (to !== undefined && to <= end) ? from : '';
 }

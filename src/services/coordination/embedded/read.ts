@@ -1,5 +1,5 @@
 import type { Changes } from './history.js';
-import { headOf, places, type ReadableStore, type Row } from './rows.js';
+import { headOf, ROW_FIELDS, type ReadableStore, type Row } from './rows.js';
 import { refusal } from './write.js';
 
 /** The range of keys to read. */
@@ -29,33 +29,33 @@ export function rowsAt(state: ReadableStore, range: KeyRange, revision: number):
   }
   const former = new Map<string, Row | null>();
   for (let at = last; at > revision; at--) {
-    for (const [key, before] of lastFirst(state.history.get(at)!)) {
-      if (isIn(range, key)) former.set(key, before);
+    for (const [key, before] of reversedChanges(state.history.get(at)!)) {
+      if (isInRange(range, key)) former.set(key, before);
     }
   }
-  return takenBack(state.rows.entries(boundsOf(range)), former);
+  return rollBack(state.rows.entries(boundsOf(range)), former);
 }
 
 /**
  * Yields rows in key order, replacing changed rows with their `former` versions. `null` in `former` means that the key
  * did not exist.
  */
-function* takenBack(rows: Iterable<KeyRow>, former: ReadonlyMap<string, Row | null>): Generator<KeyRow> {
-  const back = [...former].filter((one): one is [string, Row] => one[1] !== null);
-  back.sort(([a], [b]) => (a < b ? 1 : -1));
+function* rollBack(rows: Iterable<KeyRow>, former: ReadonlyMap<string, Row | null>): Generator<KeyRow> {
+  const restored = [...former].filter((entry): entry is [string, Row] => entry[1] !== null);
+  restored.sort(([a], [b]) => (a < b ? 1 : -1));
   for (const keyRow of rows) {
-    while (back.length > 0 && back.at(-1)![0] <= keyRow[0]) yield back.pop()!;
+    while (restored.length > 0 && restored.at(-1)![0] <= keyRow[0]) yield restored.pop()!;
     if (!former.has(keyRow[0])) yield keyRow;
   }
-  yield* back.reverse();
+  yield* restored.reverse();
 }
 
 /** Yields each key that a revision changed with its previous row, last change first. */
-function* lastFirst(changes: Changes): Generator<readonly [key: string, before: Row | null]> {
+function* reversedChanges(changes: Changes): Generator<readonly [key: string, before: Row | null]> {
   for (let at = changes.length - 2; at >= 0; at -= 2) yield [changes[at] as string, changes[at + 1] as Row | null];
 }
 
-export function isIn({ from, to }: KeyRange, key: string): boolean {
+export function isInRange({ from, to }: KeyRange, key: string): boolean {
   return key >= from && (to === undefined || key < to);
 }
 
@@ -70,8 +70,8 @@ export function changesAfter(state: ReadableStore, revision: number, range: KeyR
    */
   const later = new Map<string, Row | null>();
   for (let at = last; at > revision; at--) {
-    for (const [key, before] of lastFirst(state.history.get(at)!)) {
-      if (!isIn(range, key)) continue;
+    for (const [key, before] of reversedChanges(state.history.get(at)!)) {
+      if (!isInRange(range, key)) continue;
       const row = later.has(key) ? later.get(key)! : (state.rows.get(key) ?? null);
       found.push([key, at, row]);
       later.set(key, before);
@@ -91,7 +91,7 @@ export function rowsBefore(state: ReadableStore, after: number, last: number): (
     if (changes === undefined) return null;
     if (changes.length === 2) rows.push(changes[1] as Row | null);
     else {
-      const first = new Map(lastFirst(changes)); // a revision can put a key and delete it
+      const first = new Map(reversedChanges(changes)); // a revision can put a key and delete it
       for (let at = 0; at < changes.length; at += 2) rows.push(first.get(changes[at] as string) ?? null);
     }
   }
@@ -102,17 +102,17 @@ export function rowsBefore(state: ReadableStore, after: number, last: number): (
  * Returns the revision to compact up to so that the history shrinks to half of `maxBytes`, or `null` if it is within
  * `maxBytes`. The latest revision is always kept.
  */
-export function excessOf(state: ReadableStore, mostBytes: number): number | null {
-  let left = state.historyBytes.value;
-  if (left <= mostBytes || state.history.size <= 1) return null;
+export function compactionTarget(state: ReadableStore, maxBytes: number): number | null {
+  let remaining = state.historyBytes.value;
+  if (remaining <= maxBytes || state.history.size <= 1) return null;
   const { revision: last, compacted } = headOf(state);
   let revision = compacted;
-  while (left > mostBytes / 2 && revision < last - 1) left -= state.history.bytesOf(++revision);
+  while (remaining > maxBytes / 2 && revision < last - 1) remaining -= state.history.bytesOf(++revision);
   return revision;
 }
 
 /** The numeric fields of a row. */
-type RowNumber = 'version' | 'created' | 'modified';
+type NumericField = 'version' | 'created' | 'modified';
 
 /** The parameters of a range read. */
 export interface RangeRequest extends KeyRange {
@@ -121,7 +121,7 @@ export interface RangeRequest extends KeyRange {
   /** The maximum number of rows. @defaultValue all */
   readonly limit?: number;
   /** @defaultValue `'key'` */
-  readonly sortBy?: 'key' | 'value' | RowNumber;
+  readonly sortBy?: 'key' | 'value' | NumericField;
   /** @defaultValue `false` */
   readonly descending?: boolean;
   /** Inclusive bounds on the revisions of the returned rows. @defaultValue no bounds */
@@ -147,20 +147,21 @@ export function readRange(state: ReadableStore, request: RangeRequest): RangeRes
   const { limit = Infinity, sortBy = 'key', descending = false, within = [], keysOnly = false } = request;
   const isSorted = sortBy === 'key' && !descending;
   let rows: KeyRow[] = [];
-  let [count, found] = [0, 0];
+  let [count, matches] = [0, 0];
   for (const keyRow of rowsAt(state, request, request.revision ?? revision)) {
     const [, row] = keyRow;
     count++;
-    if (!within.every(({ number, min, max }) => row[places[number]] >= min && row[places[number]] <= max)) continue;
-    found++;
+    if (!within.every(({ number, min, max }) => row[ROW_FIELDS[number]] >= min && row[ROW_FIELDS[number]] <= max))
+      continue;
+    matches++;
     if (!isSorted || rows.length < limit) rows.push(keyRow);
   }
   if (!isSorted) rows = sorted(rows, sortBy, descending).slice(0, limit);
-  return { rows: keysOnly ? rows.map(withoutValue) : rows, count, more: found > rows.length, revision };
+  return { rows: keysOnly ? rows.map(withoutValue) : rows, count, more: matches > rows.length, revision };
 }
 
 function sorted(rows: readonly KeyRow[], by: Required<RangeRequest>['sortBy'], descending: boolean): KeyRow[] {
-  const valueOf = ([key, row]: KeyRow): string | number => (by === 'key' ? key : row[places[by]]);
+  const valueOf = ([key, row]: KeyRow): string | number => (by === 'key' ? key : row[ROW_FIELDS[by]]);
   const order = descending ? -1 : 1;
   return [...rows].sort((a, b) => (valueOf(a) < valueOf(b) ? -order : valueOf(a) > valueOf(b) ? order : 0));
 }

@@ -5,7 +5,7 @@ import { withLimit } from '../../../base/waiting/index.js';
 import { NotLeaderError } from '../../../replication/log/log-errors.js';
 import { capacityOf } from '../../../replication/state/capacity.js';
 import { clusterCallsOf, type ClusterCalls } from '../../../replication/state/cluster/calls.js';
-import type { WithNews } from '../../../replication/state/client.js';
+import type { WithRouteSignal } from '../../../replication/state/client.js';
 import {
   LOG_REPLICA_KEYS,
   openReplica,
@@ -18,12 +18,12 @@ import {
   type ReplicaOptions,
 } from '../../../replication/state/replica.js';
 import type { CoordinationStore } from '../store.js';
-import { createEmbeddedStore, granting, type StoreAccess } from './access.js';
+import { createEmbeddedStore, createLeaseGranter, type StoreAccess } from './access.js';
 import { skipToRevision } from './restored.js';
-import { leastBytesOf } from './results.js';
-import { checkMaxBytes, type StoreLimits } from './room.js';
+import { minBytesOf } from './result-size.js';
+import { checkMaxBytes, type StoreLimits } from './quota.js';
 import { StoreService, type StoreContents, type StoreResource, type StoreStatus } from './service.js';
-import { shareOf, SizeLimit, type HeapRoom } from './size-limit.js';
+import { overheadBudget, SizeLimit, type HeapHeadroom } from './size-limit.js';
 import { storeState } from './state.js';
 
 /** A replica of a store. Its functions are internal to this package. */
@@ -59,7 +59,7 @@ export const GROUP = 'store';
  * How long a member waits to revoke a session, in milliseconds. The last member to stop has no quorum, so its sessions
  * expire by TTL instead.
  */
-const REVOKE_WITHIN_MS = 1000;
+const REVOKE_TIMEOUT_MS = 1000;
 
 /**
  * Opens a member that hosts a replicated store, on a custom transport and journal. In Node.js, `openStore` from
@@ -70,8 +70,8 @@ const REVOKE_WITHIN_MS = 1000;
  */
 export async function openStoreReplica(options: StoreReplicaOptions): Promise<StoreMember> {
   checkOptionKeys('openStoreReplica', options, `${REPLICA_KEYS} maxBytes`);
-  const known = { ...pickOptions(options, REPLICA_KEYS), ...logLimits(options) };
-  return openMemberBy(options, (settings) => openReplica({ ...known, ...settings }));
+  const replicaOptions = { ...pickOptions(options, REPLICA_KEYS), ...logLimits(options) };
+  return openStoreMember(options, (settings) => openReplica({ ...replicaOptions, ...settings }));
 }
 
 /**
@@ -86,8 +86,8 @@ export async function openStoreReplicaOn<Node extends ReplicaNode>(
   openNode: (parts: NodeParts) => Promise<Node>,
 ): Promise<StoreMember<Node>> {
   checkOptionKeys('openStoreReplicaOn', options, `${LOG_REPLICA_KEYS} maxBytes`);
-  const known = pickOptions(options, LOG_REPLICA_KEYS);
-  return openMemberBy(options, (settings) => openReplicaOn({ ...known, ...settings }, openNode));
+  const replicaOptions = pickOptions(options, LOG_REPLICA_KEYS);
+  return openStoreMember(options, (settings) => openReplicaOn({ ...replicaOptions, ...settings }, openNode));
 }
 
 /** A small store keeps less of its log in memory for members that are behind. @throws InvalidOptionError */
@@ -95,7 +95,8 @@ export function logLimits(options: Pick<StoreReplicaOptions, 'maxBytes' | 'logMe
   logMemoryBytes: number;
 } {
   return {
-    logMemoryBytes: options.logMemoryBytes ?? Math.min(shareOf(checkMaxBytes(options)) / 4, 64 * 1024 ** 2) >>> 0,
+    logMemoryBytes:
+      options.logMemoryBytes ?? Math.min(overheadBudget(checkMaxBytes(options)) / 4, 64 * 1024 ** 2) >>> 0,
   };
 }
 
@@ -121,13 +122,13 @@ export interface ServedStore<Node extends ReplicaNode> {
  *
  * @param heapHeadroom - pass only if `maxBytes` is a default
  */
-export async function openMemberBy<Node extends ReplicaNode>(
+export async function openStoreMember<Node extends ReplicaNode>(
   options: ServeOptions,
   open: (settings: StoreSettings) => Promise<StoreReplica<Node>>,
-  heapRoom?: HeapRoom,
+  heapHeadroom?: HeapHeadroom,
   resource: StoreResource = 'store',
 ): Promise<StoreMember<Node>> {
-  const { replica, service, access } = await serveStore(options, open, heapRoom);
+  const { replica, service, access } = await serveStore(options, open, heapHeadroom);
   capacityOf(replica).add(() => service.usage(resource));
   return Object.assign(createEmbeddedStore(access, options), {
     ...clusterCallsOf(replica),
@@ -145,11 +146,11 @@ export async function openMemberBy<Node extends ReplicaNode>(
 export async function serveStore<Node extends ReplicaNode>(
   options: ServeOptions,
   open: (settings: StoreSettings) => Promise<StoreReplica<Node>>,
-  heapRoom?: HeapRoom,
+  heapHeadroom?: HeapHeadroom,
 ): Promise<ServedStore<Node>> {
   const { random, group = GROUP } = options;
   const clock = checkClock(options.clock);
-  const limit = new SizeLimit(checkMaxBytes(options), options, heapRoom);
+  const limit = new SizeLimit(checkMaxBytes(options), options, heapHeadroom);
   const report = reporter(options, 'the leader of the store failed to expire leases or to compact its history');
   let service: StoreService | null = null;
   const onRequest = (body: unknown, signal?: AbortSignal): unknown => {
@@ -160,29 +161,29 @@ export async function serveStore<Node extends ReplicaNode>(
     ...storeState,
     part: 'store',
     restoredFromBackup: skipToRevision,
-    leastResultBytes: leastBytesOf,
+    leastResultBytes: minBytesOf,
   } as const;
   const replica = await open({ state, group, onRequest });
-  const opened = (service = new StoreService(replica, { clock, random, report, limit }));
+  const storeService = (service = new StoreService(replica, { clock, random, report, limit }));
   const access: StoreAccess = {
     clock,
-    news: (replica as WithNews).news,
+    news: (replica as WithRouteSignal).news,
     with: (settings) => replica.with(settings),
-    watch: (request, signal) => opened.watch(request, signal),
+    watch: (request, signal) => storeService.watch(request, signal),
     rowsBefore: (after, last) => replica.local.rowsBefore(after, last),
-    clientUrls: opened.clientUrls,
-    grant: granting(replica, random),
+    clientUrls: storeService.clientUrls,
+    grant: createLeaseGranter(replica, random),
     renew: (renew, signal) => replica.ask({ renew }, { signal, idempotent: true }) as Promise<readonly number[]>,
     left: (left) => replica.ask({ left }, { idempotent: true }) as Promise<readonly number[]>,
     revoke: (id) => {
-      const limit = { clock, timeoutMs: REVOKE_WITHIN_MS, what: 'the request to end a session' };
+      const limit = { clock, timeoutMs: REVOKE_TIMEOUT_MS, what: 'the request to end a session' };
       return withLimit(limit, (signal) => replica.with({ signal }).revoke(id));
     },
     status: (signal) => replica.ask('status', { signal, idempotent: true }) as Promise<StoreStatus>,
     async close() {
-      opened.close();
+      storeService.close();
       await replica.stop();
     },
   };
-  return { replica, service: opened, access };
+  return { replica, service: storeService, access };
 }

@@ -1,12 +1,12 @@
 import { headOf, type WritableStore } from './rows.js';
-import { forgetOldest } from './write.js';
+import { compactOldest } from './write.js';
 
 /**
  * After a restore from backup, makes new revisions continue above `revision`. Existing keys keep their revisions.
  * Clears the history to force watches to resync, since they may have seen changes that the backup lacks.
  */
 export function skipToRevision(state: WritableStore, revision: number): void {
-  while (state.history.size > 0) forgetOldest(state);
+  while (state.history.size > 0) compactOldest(state);
   const skipped = Math.max(revision - headOf(state).revision, 1);
   state.writes.add(skipped);
   state.forgotten.add(skipped);

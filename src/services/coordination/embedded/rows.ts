@@ -16,7 +16,7 @@ import { history } from './history.js';
 export type Row = readonly [value: string, created: number, modified: number, version: number, lease: string];
 
 /** The index of each field in a {@link Row}. */
-export const places = { value: 0, created: 1, modified: 2, version: 3, lease: 4 } as const;
+export const ROW_FIELDS = { value: 0, created: 1, modified: 2, version: 3, lease: 4 } as const;
 
 /** The store's current counters. */
 export interface Head {

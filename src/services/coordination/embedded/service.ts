@@ -12,12 +12,12 @@ import type { Replica, ReplicaNode } from '../../../replication/state/replica.js
 import { CLIENT_URLS, ClientUrls } from './client-urls.js';
 import { LeaseKeeper, type LeaseKeeperOptions } from './lease-keeper.js';
 import { pageOfChanges } from './pages.js';
-import { leastBytesOf } from './results.js';
-import { Room } from './room.js';
+import { minBytesOf } from './result-size.js';
+import { StoreQuota } from './quota.js';
 import type { SizeLimit } from './size-limit.js';
 import type { storeState } from './state.js';
-import { takingTurns } from './turns.js';
-import { upkeepCalls, type UpkeepCalls } from './upkeep.js';
+import { createTurnQueue } from './turns.js';
+import { maintenanceCalls, type MaintenanceCalls } from './maintenance.js';
 import { WatchHub, type WatchAnswer, type WatchRequest } from './watch-hub.js';
 import { MAX_HISTORY_BYTES } from './write.js';
 
@@ -77,10 +77,10 @@ export class StoreService {
   readonly #hub: WatchHub;
   readonly #keeper: LeaseKeeper;
   readonly #limit: SizeLimit;
-  readonly #upkeep: UpkeepCalls;
+  readonly #maintenance: MaintenanceCalls;
   readonly #report: Report;
   readonly #unsubscribe: () => void;
-  readonly #turn: () => Promise<void>;
+  readonly #nextTurn: () => Promise<void>;
   #hasFailed = false;
   #isCompacting = false;
 
@@ -88,21 +88,21 @@ export class StoreService {
     const { limit } = options;
     this.#replica = replica;
     this.#limit = limit;
-    this.#turn = takingTurns(options.clock);
+    this.#nextTurn = createTurnQueue(options.clock);
     this.#report = options.report;
-    this.#upkeep = upkeepCalls(replica.node);
+    this.#maintenance = maintenanceCalls(replica.node);
     this.#hub = new WatchHub(replica.local, options.clock);
-    this.#keeper = new LeaseKeeper({ ...options, replica, upkeep: this.#upkeep });
-    const inside = replica as LogReplica<typeof storeState, ReplicaNode>;
-    this.clientUrls = new ClientUrls(inside.peers);
-    const callsIn = inside.newCallsIn.bind(inside);
-    const room = new Room({ local: replica.local, limit, leads: () => this.#leads, callsIn });
-    inside.guard((command, propose) => room.admit(command, propose));
+    this.#keeper = new LeaseKeeper({ ...options, replica, maintenance: this.#maintenance });
+    const logReplica = replica as LogReplica<typeof storeState, ReplicaNode>;
+    this.clientUrls = new ClientUrls(logReplica.peers);
+    const callsIn = logReplica.newCallsIn.bind(logReplica);
+    const quota = new StoreQuota({ local: replica.local, limit, isLeader: () => this.#isLeader, callsIn });
+    logReplica.guard((command, propose) => quota.admit(command, propose));
     this.#unsubscribe = replica.onApplied(() => {
-      room.applied();
+      quota.onApplied();
       this.#compact();
-      this.#hub.applied();
-      this.#keeper.applied();
+      this.#hub.onApplied();
+      this.#keeper.onApplied();
     });
     replica.node.on('leader', () => this.#hub.release());
     onNodeFailure(replica.node, () => {
@@ -117,15 +117,15 @@ export class StoreService {
     const request = parse(body);
     if (request === 'status') return this.#status();
     if ('renew' in request) return this.#keeper.renew(request.renew);
-    if ('left' in request) return this.#keeper.left(request.left);
-    this.#requireLeading(); // a partitioned member would miss changes
+    if ('left' in request) return this.#keeper.remainingMs(request.left);
+    this.#requireLeader(); // a partitioned member would miss changes
     return this.watch(request.watch, signal).then((answer) => {
       const page = pageOfChanges(answer, request.skip, request.roomBytes);
-      return leastBytesOf(page, LARGE_BYTES) > LARGE_BYTES ? this.#turn().then(() => page) : page;
+      return minBytesOf(page, LARGE_BYTES) > LARGE_BYTES ? this.#nextTurn().then(() => page) : page;
     });
   }
 
-  get #leads(): boolean {
+  get #isLeader(): boolean {
     const { id, leader } = this.#replica.node.status();
     return leader === id;
   }
@@ -136,13 +136,14 @@ export class StoreService {
    */
   #compact(): void {
     const { local } = this.#replica;
-    const { share } = this.#limit;
+    const { budgetBytes: share } = this.#limit;
     if (share >= MAX_HISTORY_BYTES) return;
-    if (this.#isCompacting || local.historyBytes() <= share || !this.#leads || this.#limit.allowsMoreHistory()) return;
+    if (this.#isCompacting || local.historyBytes() <= share || !this.#isLeader || this.#limit.allowsMoreHistory())
+      return;
     const revision = local.excess(share);
     if (revision === null) return;
     this.#isCompacting = true;
-    const compacting = Promise.resolve().then(() => unlessRefused('compacted', this.#upkeep.compact(revision)));
+    const compacting = Promise.resolve().then(() => unlessRefused('compacted', this.#maintenance.compact(revision)));
     compacting.then(
       () => ((this.#isCompacting = false), this.#compact()),
       (error: unknown) => {
@@ -152,16 +153,16 @@ export class StoreService {
     );
   }
 
-  #requireLeading(): void {
+  #requireLeader(): void {
     const { id, leader } = this.#replica.node.status();
     if (leader !== id) throw new NotLeaderError(leader);
   }
 
   #status(): StoreStatus {
-    this.#requireLeading();
+    this.#requireLeader();
     const { leader, members, problems } = clusterStatusOf(this.#replica.status());
-    const texts = problems.map(({ member, message, remedy }) => `${member}: ${message}; ${remedy}`);
-    return { leader, ...this.#size(), members, problems: texts };
+    const descriptions = problems.map(({ member, message, remedy }) => `${member}: ${message}; ${remedy}`);
+    return { leader, ...this.#size(), members, problems: descriptions };
   }
 
   #size(): Omit<StoreContents, 'leasedKeys' | 'watches'> {
@@ -200,19 +201,19 @@ export class StoreService {
 function parse(body: unknown): StoreRequest {
   if (body === 'status') return body;
   const { watch, skip, roomBytes, renew, left } = Object(body) as Readonly<Record<string, unknown>>;
-  if (isTexts(renew)) return { renew };
-  if (isTexts(left)) return { left };
+  if (isStringArray(renew)) return { renew };
+  if (isStringArray(left)) return { left };
   const { from, to, after } = Object(watch) as Partial<Record<keyof WatchRequest, unknown>>;
   const isRange = typeof from === 'string' && (to === undefined || typeof to === 'string');
-  const skips = typeof skip === 'number' && Number.isInteger(skip) && skip >= 0 && { skip };
-  const room = typeof roomBytes === 'number' && { roomBytes };
+  const skipOption = typeof skip === 'number' && Number.isInteger(skip) && skip >= 0 && { skip };
+  const sizeOption = typeof roomBytes === 'number' && { roomBytes };
   if (isRange && typeof after === 'number' && after >= 0)
-    return { watch: { from, after, ...(to !== undefined && { to }) }, ...skips, ...room };
+    return { watch: { from, after, ...(to !== undefined && { to }) }, ...skipOption, ...sizeOption };
   throw new MalformedError(
     'the member does not know this request; if the client has a newer version, upgrade the members first',
   );
 }
 
-function isTexts(value: unknown): value is readonly string[] {
+function isStringArray(value: unknown): value is readonly string[] {
   return Array.isArray(value) && value.every((text) => typeof text === 'string');
 }

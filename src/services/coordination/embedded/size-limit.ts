@@ -2,7 +2,7 @@ import { warner, type LogOptions, type WarnOnce } from '../../../base/core/repor
 import { MAX_BYTES } from './write.js';
 
 /** Returns how many more bytes of heap the process may use. */
-export type HeapRoom = () => number;
+export type HeapHeadroom = () => number;
 
 const MIB = 1024 ** 2;
 
@@ -10,7 +10,7 @@ const MIB = 1024 ** 2;
 const LEASE_BYTES = 400;
 
 /** Returns the memory budget that history, leases and in-flight commands each get, on top of keys and values. */
-export function shareOf(maxBytes: number): number {
+export function overheadBudget(maxBytes: number): number {
   return Math.max(Math.floor(maxBytes / 4), MIB);
 }
 
@@ -20,47 +20,48 @@ export function shareOf(maxBytes: number): number {
  */
 export class SizeLimit {
   /** See {@link overheadBudget}. */
-  readonly share: number;
-  readonly #first: number;
+  readonly budgetBytes: number;
+  readonly #initialMaxBytes: number;
   readonly #warnOnce: WarnOnce;
-  readonly #heapRoom: HeapRoom | undefined;
+  readonly #heapHeadroom: HeapHeadroom | undefined;
   /** Never decreases, so that deleting keys frees capacity even before garbage collection. */
   #maxBytes: number;
 
-  /** @param heapRoom - absent for a fixed limit */
-  constructor(maxBytes: number, { log }: LogOptions, heapRoom?: HeapRoom) {
-    this.share = shareOf(maxBytes);
-    this.#first = maxBytes;
+  /** @param heapHeadroom - absent for a fixed limit */
+  constructor(maxBytes: number, { log }: LogOptions, heapHeadroom?: HeapHeadroom) {
+    this.budgetBytes = overheadBudget(maxBytes);
+    this.#initialMaxBytes = maxBytes;
     this.#maxBytes = maxBytes;
     this.#warnOnce = warner({ log });
-    this.#heapRoom = heapRoom;
+    this.#heapHeadroom = heapHeadroom;
   }
 
   /** The limit for a store that holds `bytes`, and is about to add `growth`. */
   maxBytes(bytes: number, growth = 0): number {
-    if (this.#heapRoom === undefined) return this.#maxBytes;
-    if (bytes > this.#first) this.#warnOnce('large', 'store-full', () => describeLarge(this.#first));
+    if (this.#heapHeadroom === undefined) return this.#maxBytes;
+    if (bytes > this.#initialMaxBytes)
+      this.#warnOnce('large', 'store-full', () => describeLarge(this.#initialMaxBytes));
     // The excess came from the journal or from another leader. Leave some space for locks.
     if (bytes > this.#maxBytes) this.#raiseTo(bytes + MIB);
     // Small keys take several times their counted size.
-    if (bytes + growth > this.#maxBytes) this.#raiseTo(bytes + Math.floor(this.#heapRoom() / 4));
+    if (bytes + growth > this.#maxBytes) this.#raiseTo(bytes + Math.floor(this.#heapHeadroom() / 4));
     return this.#maxBytes;
   }
 
   /** How far a store that holds `bytes` could grow. */
   reachableBytes(bytes: number): number {
-    if (this.#heapRoom === undefined) return this.#maxBytes;
-    return Math.min(Math.max(this.#maxBytes, bytes + Math.floor(this.#heapRoom() / 4)), MAX_BYTES);
+    if (this.#heapHeadroom === undefined) return this.#maxBytes;
+    return Math.min(Math.max(this.#maxBytes, bytes + Math.floor(this.#heapHeadroom() / 4)), MAX_BYTES);
   }
 
   /** Whether a store that has this many leases may grant another. */
   allowsLease(leases: number): boolean {
-    return leases < Math.floor(this.share / LEASE_BYTES) || (this.#heapRoom?.() ?? 0) > 0;
+    return leases < Math.floor(this.budgetBytes / LEASE_BYTES) || (this.#heapHeadroom?.() ?? 0) > 0;
   }
 
   /** Whether the history may exceed its budget, because enough heap is still free for keys and values. */
   allowsMoreHistory(): boolean {
-    return (this.#heapRoom?.() ?? 0) > this.#first;
+    return (this.#heapHeadroom?.() ?? 0) > this.#initialMaxBytes;
   }
 
   #raiseTo(bytes: number): void {
@@ -69,7 +70,7 @@ export class SizeLimit {
 }
 
 function describeLarge(limit: number): string {
-  const what = `the store holds more than ${limit} bytes, a quarter of the heap`;
+  const problem = `the store holds more than ${limit} bytes, a quarter of the heap`;
   const risk = 'a member may run out of memory while it receives a snapshot';
-  return `${what}, so ${risk}; raise --max-old-space-size, or set maxBytes`;
+  return `${problem}, so ${risk}; raise --max-old-space-size, or set maxBytes`;
 }

@@ -2,7 +2,7 @@ import { defineState } from '../../../replication/state/define.js';
 import { readPage, type PageRequest } from './pages.js';
 import {
   changesAfter,
-  excessOf,
+  compactionTarget,
   readRange,
   rowsBefore,
   type Change,
@@ -13,7 +13,7 @@ import {
 } from './read.js';
 import { collections, headOf, rangeOf, type Head, type ReadableStore, type Row, type WritableStore } from './rows.js';
 import { transact, type Transaction, type TransactionResult } from './transaction.js';
-import { forgetOldest, refusal, Write } from './write.js';
+import { compactOldest, refusal, Write } from './write.js';
 
 /**
  * The preconditions of a write: the key's revision (0 if it must not exist), and a lock key with the revision that it
@@ -59,11 +59,11 @@ export const storeState = defineState(
       if (revision > last)
         throw refusal('future-revision', `the last revision is ${last}, and ${revision} is asked for`);
       if (revision <= compacted) throw refusal('compacted', `revision ${compacted} is compacted already`);
-      for (let left = revision - compacted; left > 0; left--) forgetOldest(state);
+      for (let remaining = revision - compacted; remaining > 0; remaining--) compactOldest(state);
     },
     /** Grants a lease; returns its id. */
-    grant(state, ttlMs: number, wanted?: string): string {
-      const id = wanted ?? String(state.context.index);
+    grant(state, ttlMs: number, requestedId?: string): string {
+      const id = requestedId ?? String(state.context.index);
       if (state.leaseNumbers.has(id)) throw refusal('lease-exists', `there is a lease ${id}; choose another id`);
       if (state.leases.size >= MAX_LEASES) throw refusal('overloaded', `there are ${MAX_LEASES} leases; end some`);
       const number = state.grants.add();
@@ -93,7 +93,7 @@ export const storeState = defineState(
      * The revision to compact up to so that the history shrinks to half of `maxBytes`, or `null` if it is within
      * `maxBytes`.
      */
-    excess: (state, mostBytes: number): number | null => excessOf(state, mostBytes),
+    excess: (state, maxBytes: number): number | null => compactionTarget(state, maxBytes),
     /** The size of the history, in bytes. */
     historyBytes: ({ historyBytes }): number => historyBytes.value,
     /** The number of keys attached to leases. */
@@ -118,8 +118,8 @@ export const storeState = defineState(
     /** The next batch of leases after a sequence number, as `[sequence, id, ttlMs]`. */
     leasesAfter: ({ leases }, number: number): [number, string, number][] => {
       const found: [number, string, number][] = [];
-      for (const [at, [id, ttlMs]] of leases.entries({ from: number + 1 })) {
-        if (found.push([at, id, ttlMs]) === LEASES_AT_A_TIME) break;
+      for (const [sequence, [id, ttlMs]] of leases.entries({ from: number + 1 })) {
+        if (found.push([sequence, id, ttlMs]) === LEASE_BATCH_SIZE) break;
       }
       return found;
     },
@@ -131,10 +131,10 @@ export const storeState = defineState(
 
 /** Ten times as many as one leader can renew in time, so the practical limit is renewal throughput. */
 const MAX_LEASES = 1_000_000;
-const LEASES_AT_A_TIME = 1000;
+const LEASE_BATCH_SIZE = 1000;
 
 function requireConditions({ rows }: WritableStore, key: string, { ifRevision, guard }: Conditions): void {
-  const revisionOf = (of: string): number => rows.get(of)?.[2] ?? 0;
+  const revisionOf = (rowKey: string): number => rows.get(rowKey)?.[2] ?? 0;
   if (guard !== undefined && revisionOf(guard[0]) !== guard[1]) throw refusal('not-held', 'the lock is not held');
   if (ifRevision !== undefined && revisionOf(key) !== ifRevision)
     throw refusal('conflict', 'the revision is another one');

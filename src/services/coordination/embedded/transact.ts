@@ -9,8 +9,8 @@ import type { Session } from '../session.js';
 import type { CoordinationStore, Listing } from '../store.js';
 import { signalOf } from '../waits.js';
 import { accessOf } from './access.js';
-import { answerTo, toEntry } from './engine.js';
-import { rowsInPages } from './pages.js';
+import { awaitCall, toEntry } from './engine.js';
+import { readRowsPaged } from './pages.js';
 import { rangeOf } from './rows.js';
 import type { Comparison, Operation } from './transaction.js';
 
@@ -71,7 +71,7 @@ export async function transact(
     success: checkList('then', then, 'steps').map((step) => toOperation(store, step)),
     failure: checkList('else', otherwise, 'steps').map((step) => toOperation(store, step)),
   });
-  const { succeeded, revision, results } = await answerTo('transact', 'writes', answer);
+  const { succeeded, revision, results } = await awaitCall('transact', 'writes', answer);
   const entries = results.map((result) => {
     const row = result.type === 'range' ? result.result.rows[0] : result.type === 'put' ? result.previous : undefined;
     const found = result.type === 'delete' ? result.previous[0] : row;
@@ -115,9 +115,9 @@ export async function listAt(
   const range = rangeOf(toBinary(checkPrefix(store, prefix)));
   const at = Number(checkRevision('revision', revision));
   const calls = accessOf(store).with({ signal: signalOf('listAt', options, loggingOf(store)) });
-  const listing = rowsInPages({ ...range, revision: at, roomBytes: accessOf(store).roomBytes }, (page) =>
+  const listing = readRowsPaged({ ...range, revision: at, roomBytes: accessOf(store).roomBytes }, (page) =>
     calls.range(page),
   );
-  const { rows } = await answerTo('listAt', 'reads', listing);
+  const { rows } = await awaitCall('listAt', 'reads', listing);
   return { entries: rows.map(toEntry), revision };
 }

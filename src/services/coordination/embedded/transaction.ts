@@ -1,5 +1,5 @@
 import { boundsOf, readRange, type KeyRange, type KeyRow, type RangeRequest, type RangeResult } from './read.js';
-import { places, type Row, type WritableStore } from './rows.js';
+import { ROW_FIELDS, type Row, type WritableStore } from './rows.js';
 import { refusal, Write } from './write.js';
 
 /** A condition on all rows of a range. */
@@ -63,19 +63,19 @@ export function transact(state: WritableStore, transaction: Transaction): Transa
   return { ...result, revision: write.commit() };
 }
 
-type Steps = Omit<TransactionResult, 'revision'>;
+type BranchResult = Omit<TransactionResult, 'revision'>;
 
-function run(state: WritableStore, transaction: Transaction, write: Write, keys: Set<string>): Steps {
+function run(state: WritableStore, transaction: Transaction, write: Write, keys: Set<string>): BranchResult {
   const { compare, success, failure } = transaction;
   if (Math.max(compare.length, success.length, failure.length) > MAX_OPERATIONS) {
     throw refusal('too-large', `a transaction has at most ${MAX_OPERATIONS} steps; split it`);
   }
   const succeeded = compare.every((comparison) => holds(state, comparison));
   const operations = succeeded ? success : failure;
-  return { succeeded, results: operations.map((operation) => step(state, operation, write, keys)) };
+  return { succeeded, results: operations.map((operation) => runOperation(state, operation, write, keys)) };
 }
 
-function step(state: WritableStore, operation: Operation, write: Write, keys: Set<string>): OperationResult {
+function runOperation(state: WritableStore, operation: Operation, write: Write, keys: Set<string>): OperationResult {
   switch (operation.type) {
     case 'range':
       return { type: 'range', result: readRange(state, operation.request) };
@@ -121,7 +121,7 @@ function holds(state: WritableStore, comparison: Comparison): boolean {
 /** Whether a row (`undefined` for a missing key) satisfies a comparison. */
 export function satisfies(row: Row | undefined, { what, is, than }: Comparison): boolean {
   if (row === undefined && what === 'value') return false;
-  const value = (row ?? NO_ROW)[places[what]];
+  const value = (row ?? NO_ROW)[ROW_FIELDS[what]];
   if (is === '=') return value === than;
   if (is === '!=') return value !== than;
   return is === '<' ? value < than : value > than;

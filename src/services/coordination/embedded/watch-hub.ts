@@ -23,7 +23,7 @@ export interface WatchAnswer {
   readonly revision: number;
 }
 
-interface Waiting extends KeyRange {
+interface PendingWatch extends KeyRange {
   /** When to respond even if nothing has changed. */
   readonly deadline: number;
   resolve: (answer: WatchAnswer) => void;
@@ -33,7 +33,7 @@ interface Waiting extends KeyRange {
 export const WATCH_MS = 30_000;
 
 /** The maximum number of pending watches per member. */
-const MOST_WAITING = 100_000;
+const MAX_PENDING = 100_000;
 
 /**
  * A watch that is more revisions behind gets an empty progress response, so that the same history is not scanned again.
@@ -47,8 +47,8 @@ const PROGRESS_REVISIONS = 500;
 export class WatchHub {
   readonly #local: LocalQueries<typeof storeState>;
   readonly #clock: Clock;
-  readonly #deadlines: Deadlines<Waiting>;
-  readonly #waiting = new RangeIndex<Waiting>();
+  readonly #deadlines: Deadlines<PendingWatch>;
+  readonly #waiting = new RangeIndex<PendingWatch>();
   /** All pending watches are up to date as of this revision. */
   #revision = 0;
 
@@ -58,8 +58,8 @@ export class WatchHub {
     this.#deadlines = new Deadlines({
       clock,
       count: () => this.#waiting.size,
-      isOpen: (waiting) => this.#waiting.has(waiting),
-      expire: (waiting) => waiting.resolve({ changes: [], revision: this.#revision }),
+      isOpen: (watch) => this.#waiting.has(watch),
+      expire: (watch) => watch.resolve({ changes: [], revision: this.#revision }),
     });
   }
 
@@ -71,32 +71,31 @@ export class WatchHub {
   /** Resolves with the changes of a range after a revision, as soon as there are some. */
   async changes({ after, ...range }: WatchRequest, signal?: AbortSignal): Promise<WatchAnswer> {
     signal?.throwIfAborted();
-    this.applied(); // a stopping member still applies commands, but no longer notifies listeners
+    this.onApplied(); // a stopping member still applies commands, but no longer notifies listeners
     const { revision } = this.#local.head();
     const changes = after > revision ? null : this.#local.changesAfter(after, range);
     if (changes === null || changes.length > 0 || revision - after > PROGRESS_REVISIONS) return { changes, revision };
-    if (this.#waiting.size === MOST_WAITING)
-      throw new OverloadedError('the number of watches on a member', MOST_WAITING);
+    if (this.#waiting.size === MAX_PENDING) throw new OverloadedError('the number of watches on a member', MAX_PENDING);
     this.#revision = revision;
     return new Promise((resolve, reject) => {
-      const waiting: Waiting = { ...range, deadline: this.#clock.now() + WATCH_MS, resolve };
-      const end = (): void => this.#waiting.delete(waiting);
-      this.#waiting.add(waiting);
-      const unwatch = signal && onAbort(signal, () => (end(), reject(signal.reason)));
-      waiting.resolve = (answer) => (end(), unwatch?.(), resolve(answer));
-      this.#deadlines.add(waiting, waiting.deadline);
+      const watch: PendingWatch = { ...range, deadline: this.#clock.now() + WATCH_MS, resolve };
+      const remove = (): void => this.#waiting.delete(watch);
+      this.#waiting.add(watch);
+      const unwatch = signal && onAbort(signal, () => (remove(), reject(signal.reason)));
+      watch.resolve = (answer) => (remove(), unwatch?.(), resolve(answer));
+      this.#deadlines.add(watch, watch.deadline);
     });
   }
 
   /** Notifies pending watches. Call it each time the member has applied log entries. */
-  applied(): void {
+  onApplied(): void {
     if (this.#waiting.size === 0) return;
     const { revision } = this.#local.head();
     if (revision === this.#revision) return;
     const changes = this.#local.changesAfter(this.#revision);
     this.#revision = revision;
     if (changes === null) return this.#answerAll({ changes, revision }); // a snapshot has replaced the history
-    for (const [waiting, own] of this.#waiting.share(changes)) waiting.resolve({ changes: own, revision });
+    for (const [watch, matches] of this.#waiting.matchChanges(changes)) watch.resolve({ changes: matches, revision });
   }
 
   /** Sends all pending watches an empty response, so that they poll again, possibly on another member. */
@@ -105,7 +104,7 @@ export class WatchHub {
   }
 
   #answerAll(answer: WatchAnswer): void {
-    for (const waiting of this.#waiting.all()) waiting.resolve(answer);
+    for (const watch of this.#waiting.all()) watch.resolve(answer);
   }
 
   close(): void {

@@ -30,7 +30,7 @@ export class Write {
     rows.set(key, row);
     if (before !== null && before[4] !== '' && before[4] !== lease) leased.delete(`${before[4]} ${key}`);
     if (lease !== '' && before?.[4] !== lease) leased.set(`${lease} ${key}`, true);
-    this.#note(key, before);
+    this.#recordChange(key, before);
     this.#changedBytes += value.length - (before === null ? -key.length - ROW_BYTES : before[0].length);
   }
 
@@ -41,12 +41,12 @@ export class Write {
     if (before === undefined) return false;
     rows.delete(key);
     if (before[4] !== '') leased.delete(`${before[4]} ${key}`);
-    this.#note(key, before);
+    this.#recordChange(key, before);
     this.#changedBytes -= key.length + before[0].length + ROW_BYTES;
     return true;
   }
 
-  #note(key: string, before: Row | null): void {
+  #recordChange(key: string, before: Row | null): void {
     if (this.#changes !== null) this.#changes.push(key, before);
     else this.#changes = [key, before]; // pushing onto an empty array would use twice the memory
   }
@@ -56,8 +56,8 @@ export class Write {
     const { leases, leaseNumbers, leased } = this.#state;
     const number = leaseNumbers.get(lease);
     if (number === undefined) return false;
-    const begin = `${lease} `;
-    for (const key of leased.keys(rangeOf(begin))) this.delete(key.slice(begin.length));
+    const prefix = `${lease} `;
+    for (const key of leased.keys(rangeOf(prefix))) this.delete(key.slice(prefix.length));
     leases.delete(number);
     leaseNumbers.delete(lease);
     return true;
@@ -74,14 +74,14 @@ export class Write {
     writes.add();
     // Always keep the latest revision, however large it is.
     while (history.size > MAX_REVISIONS || (historyBytes.value > MAX_HISTORY_BYTES && history.size > 1)) {
-      forgetOldest(this.#state);
+      compactOldest(this.#state);
     }
     return this.revision;
   }
 }
 
 /** Removes the oldest revision from the history. */
-export function forgetOldest({ history, historyBytes, forgotten }: WritableStore): void {
+export function compactOldest({ history, historyBytes, forgotten }: WritableStore): void {
   historyBytes.add(-history.forget(FIRST_REVISION + forgotten.add()));
 }
 

@@ -5,10 +5,10 @@ import { lanesBySize, TINY_BYTES } from '../embedded/lanes.js';
 import { FIRST_REVISION } from '../embedded/rows.js';
 import type { Operation } from '../embedded/transaction.js';
 import type { CoordinationStore } from '../store.js';
-import { answerAt, fromOperation, fromRange, fromTransaction, type Answer } from './answers.js';
+import { responseAt, fromOperation, fromRange, fromTransaction, type EtcdResponse } from './responses.js';
 import { checkBytes } from './checks.js';
 import type { Fields } from './fields.js';
-import { readInTurn } from './ranges.js';
+import { readThrottled } from './ranges.js';
 import { toDelete, toPut, toRangeRequest, toTransaction } from './requests.js';
 import { checkReadable, compactedOf, runTransaction } from './transactions.js';
 import { WatchFeed } from './watch-feed.js';
@@ -20,10 +20,10 @@ const MIB = 1024 ** 2;
 
 /** The limits on the queued bytes and the queueing time of a write lane. */
 const MAX_LANE_BYTES = 512 * MIB;
-const LANE_MS = 30_000;
+const LANE_TIMEOUT_MS = 30_000;
 
 /** Lets a call reserve server memory for a large response. */
-export interface AnswerRoom {
+export interface ResponseQuota {
   /** Reserves memory. Returns a promise if the caller must wait for it. */
   roomFor(bytes: number): Promise<void> | undefined;
 }
@@ -71,49 +71,54 @@ export class EtcdCalls {
    * Queues a request in the lane for its size, then calls `answer`. A queued request exists only as a single off-heap
    * buffer.
    */
-  inLane<Result>(
+  runInLane<Result>(
     bytes: number,
     caller: { readonly signal: AbortSignal },
     answer: () => Promise<Result>,
   ): Promise<Result> {
     if (bytes <= TINY_BYTES) return answer();
     const lane = this.#laneOf(bytes);
-    if (lane.hasRoom) return lane.run(bytes, answer);
+    if (lane.hasCapacity) return lane.run(bytes, answer);
     if (lane.bytes >= MAX_LANE_BYTES)
       return Promise.reject(new OverloadedError('the size of waiting requests in bytes', MAX_LANE_BYTES));
-    const limit = { clock: this.#store.clock, signal: caller.signal, timeoutMs: LANE_MS, what: 'a large request' };
+    const limit = {
+      clock: this.#store.clock,
+      signal: caller.signal,
+      timeoutMs: LANE_TIMEOUT_MS,
+      what: 'a large request',
+    };
     return withLimit({ ...limit, outcome: 'failed', awaitsAction: true }, (signal) => lane.run(bytes, answer, signal));
   }
 
-  async range(fields: Fields, signal?: AbortSignal, room?: AnswerRoom): Promise<Answer> {
+  async range(fields: Fields, signal?: AbortSignal, quota?: ResponseQuota): Promise<EtcdResponse> {
     const [calls, request] = [this.#reads(signal, fields.flag('serializable')), toRangeRequest(fields)];
     if (request.revision !== undefined) checkReadable(await calls.head(), request.revision);
-    const result = await readInTurn(request, {
+    const result = await readThrottled(request, {
       calls,
-      own: this.#access.rowsBefore && this.#local,
+      localCalls: this.#access.rowsBefore && this.#local,
       turn: () => this.feed.turn().then(() => signal?.throwIfAborted()),
-      roomFor: (bytes) => room?.roomFor(bytes),
+      roomFor: (bytes) => quota?.roomFor(bytes),
     });
     return fromRange(result, result.revision);
   }
 
-  async put(fields: Fields): Promise<Answer> {
+  async put(fields: Fields): Promise<EtcdResponse> {
     const operation = toPut(fields);
     const { key, value, lease, withPrevious } = operation;
-    if (value === null || lease === null || withPrevious) return this.#runAlone(operation);
+    if (value === null || lease === null || withPrevious) return this.#runSingle(operation);
     checkBytes(key.length + value.length);
-    return answerAt(await this.#linearizable.put(key, value, lease));
+    return responseAt(await this.#linearizable.put(key, value, lease));
   }
 
-  async deleteRange(fields: Fields): Promise<Answer> {
-    return this.#runAlone(toDelete(fields));
+  async deleteRange(fields: Fields): Promise<EtcdResponse> {
+    return this.#runSingle(toDelete(fields));
   }
 
-  async txn(fields: Fields): Promise<Answer> {
+  async txn(fields: Fields): Promise<EtcdResponse> {
     return fromTransaction(await runTransaction(this.#store, this.#linearizable, toTransaction(fields)));
   }
 
-  async compact(fields: Fields): Promise<Answer> {
+  async compact(fields: Fields): Promise<EtcdResponse> {
     const revision = fields.number('revision');
     const head = await this.#linearizable.head();
     if (revision === compactedOf(head) && revision > 0) throw new QuorateError('compacted', 'it is compacted already');
@@ -122,44 +127,46 @@ export class EtcdCalls {
     return this.answer();
   }
 
-  async grant(fields: Fields): Promise<Answer> {
+  async grant(fields: Fields): Promise<EtcdResponse> {
     const TTL = Math.max(fields.number('TTL'), 1);
     if (TTL > MAX_TTL) throw new QuorateError('out-of-range', 'etcdserver: too large lease TTL');
-    const wanted = fields.id('ID');
-    const ID = await (wanted === '' ? this.#access.grant(TTL * 1000) : this.#linearizable.grant(TTL * 1000, wanted));
+    const requestedId = fields.id('ID');
+    const ID = await (requestedId === ''
+      ? this.#access.grant(TTL * 1000)
+      : this.#linearizable.grant(TTL * 1000, requestedId));
     return this.answer({ ID, TTL });
   }
 
-  async revoke(fields: Fields): Promise<Answer> {
+  async revoke(fields: Fields): Promise<EtcdResponse> {
     const isRevoked = await this.#linearizable.revoke(fields.id('ID'));
     if (!isRevoked) throw new QuorateError('session-lost', 'requested lease not found');
     // Use a linearizable read, since a follower may not have applied the revocation yet. The lease is gone even if this
     // read fails.
     const { revision } = await this.#linearizable.head().catch(() => this.#local.head());
-    return answerAt(revision);
+    return responseAt(revision);
   }
 
   /** Renews the lease of each request. An expired lease gets a TTL of 0. */
-  async keepAlive(requests: readonly Fields[], signal: AbortSignal): Promise<Answer[]> {
+  async keepAlive(requests: readonly Fields[], signal: AbortSignal): Promise<EtcdResponse[]> {
     const ids = requests.map((fields) => fields.id('ID'));
     const ttlsMs = await this.#access.renew(ids, signal);
     const { revision } = await this.#local.head();
-    return ids.map((ID, at) => answerAt(revision, { ID, TTL: secondsOf(ttlsMs[at]!) }));
+    return ids.map((ID, index) => responseAt(revision, { ID, TTL: secondsOf(ttlsMs[index]!) }));
   }
 
-  async timeToLive(fields: Fields, signal?: AbortSignal): Promise<Answer> {
+  async timeToLive(fields: Fields, signal?: AbortSignal): Promise<EtcdResponse> {
     const [ID, calls] = [fields.id('ID'), this.#reads(signal)];
-    const [[left], [ttlMs]] = await Promise.all([this.#access.left([ID]), calls.ttls([ID])]);
-    if (ttlMs === 0 || left! < 0) return this.answer({ ID, TTL: -1 });
+    const [[remainingMs], [ttlMs]] = await Promise.all([this.#access.left([ID]), calls.ttls([ID])]);
+    if (ttlMs === 0 || remainingMs! < 0) return this.answer({ ID, TTL: -1 });
     const keys = fields.flag('keys') ? await calls.leaseKeys(ID) : [];
-    return this.answer({ ID, TTL: secondsOf(left!), grantedTTL: secondsOf(ttlMs!), keys });
+    return this.answer({ ID, TTL: secondsOf(remainingMs!), grantedTTL: secondsOf(ttlMs!), keys });
   }
 
-  async leases(_: Fields, signal?: AbortSignal): Promise<Answer> {
+  async leases(_: Fields, signal?: AbortSignal): Promise<EtcdResponse> {
     const calls = this.#reads(signal);
     const leases: { readonly ID: string }[] = [];
-    for (let some = await calls.leasesAfter(0); some.length > 0; some = await calls.leasesAfter(some.at(-1)![0])) {
-      for (const [, ID] of some) leases.push({ ID });
+    for (let batch = await calls.leasesAfter(0); batch.length > 0; batch = await calls.leasesAfter(batch.at(-1)![0])) {
+      for (const [, ID] of batch) leases.push({ ID });
     }
     return this.answer({ leases });
   }
@@ -170,8 +177,8 @@ export class EtcdCalls {
   }
 
   /** Builds a response with the nearest member's revision. */
-  async answer(fields?: object): Promise<Answer> {
-    return answerAt((await this.#local.head()).revision, fields);
+  async answer(fields?: object): Promise<EtcdResponse> {
+    return responseAt((await this.#local.head()).revision, fields);
   }
 
   #reads(signal: AbortSignal | undefined, isLocal = false): StoreCalls {
@@ -179,7 +186,7 @@ export class EtcdCalls {
     return isLocal ? this.#local : this.#linearizable;
   }
 
-  async #runAlone(operation: Operation): Promise<Answer> {
+  async #runSingle(operation: Operation): Promise<EtcdResponse> {
     const transaction = { compare: [], success: [operation], failure: [] };
     const { results, revision } = await runTransaction(this.#store, this.#linearizable, transaction);
     return fromOperation(results[0]!, revision);

@@ -1,5 +1,5 @@
 import { QuorateError } from '../../../base/core/errors.js';
-import { isIn, type KeyRange } from '../embedded/read.js';
+import { isInRange, type KeyRange } from '../embedded/read.js';
 import { MAX_OPERATIONS, type Operation, type Transaction } from '../embedded/transaction.js';
 import { malformed } from './errors.js';
 
@@ -9,8 +9,8 @@ export const MAX_REQUEST_BYTES = 1.5 * 1024 * 1024;
 /** Validates a transaction up front as etcd does, including the branches that will not run. */
 export function checkTransaction(transaction: Transaction): void {
   checkLength(transaction, MAX_OPERATIONS);
-  writesOf(transaction.success);
-  writesOf(transaction.failure);
+  collectWrites(transaction.success);
+  collectWrites(transaction.failure);
   checkBytes(bytesOf(transaction));
 }
 
@@ -38,17 +38,17 @@ interface Writes {
  * Collects the writes, and throws if they overlap. As in etcd, a range without an end collides with nothing, and nested
  * deletions do not collide with earlier nested puts.
  */
-function writesOf(steps: readonly Operation[]): Writes {
+function collectWrites(steps: readonly Operation[]): Writes {
   const puts = new Set<string>();
   const deletes = steps.flatMap((step) => (step.type === 'delete' && step.range.to !== undefined ? [step.range] : []));
   const add = (key: string): void => {
-    if (puts.has(key) || deletes.some((range) => isIn(range, key)))
+    if (puts.has(key) || deletes.some((range) => isInRange(range, key)))
       throw new QuorateError('duplicate-key', 'write a key once');
     puts.add(key);
   };
   for (const step of steps) {
     if (step.type !== 'transaction') continue;
-    const [then, otherwise] = [writesOf(step.transaction.success), writesOf(step.transaction.failure)];
+    const [then, otherwise] = [collectWrites(step.transaction.success), collectWrites(step.transaction.failure)];
     for (const key of new Set([...then.puts, ...otherwise.puts])) add(key);
     deletes.push(...then.deletes, ...otherwise.deletes);
   }

@@ -26,14 +26,14 @@ export function noAuthentication(): QuorateError {
 }
 
 /** An error in the form that etcd clients receive. */
-export interface Refusal {
+export interface EtcdRefusal {
   /** A gRPC status code. */
   readonly code: number;
   readonly text: string;
 }
 
 /** etcd's message for each of our error codes. etcd clients match these strings exactly. */
-const etcdTexts = new Map([
+const etcdMessages = new Map([
   ['too-large', 'etcdserver: request is too large'],
   ['duplicate-key', 'etcdserver: duplicate key given in txn request'],
   ['no-such-key', 'etcdserver: key not found'],
@@ -54,10 +54,10 @@ const statuses = new Map([
 ]);
 
 /** Converts a rejection to etcd's form. Returns `undefined` if the error means that the store could not answer. */
-export function refusalOf(error: unknown): Refusal | undefined {
+export function refusalOf(error: unknown): EtcdRefusal | undefined {
   if (error instanceof NotServedError) return { code: error.status, text: error.message };
   const { code: name = '', message = '' } = Object(error) as Partial<QuorateError>;
-  const [text, code] = [etcdTexts.get(name), statuses.get(name)];
+  const [text, code] = [etcdMessages.get(name), statuses.get(name)];
   if (text !== undefined) return { code: meaningOf(error).grpc, text };
   return code === undefined ? undefined : { code, text: message };
 }

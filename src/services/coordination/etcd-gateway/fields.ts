@@ -38,7 +38,7 @@ export abstract class Fields {
   }
 
   choice<Name extends string>(name: string, names: readonly Name[]): Name {
-    return choiceOf(name, this.get(name), names);
+    return parseEnum(name, this.get(name), names);
   }
 
   list(name: string): readonly unknown[] {
@@ -61,9 +61,9 @@ export abstract class Fields {
 }
 
 /** Parses an enum value that is given by name or by number. */
-export function choiceOf<Name extends string>(field: string, given: unknown, names: readonly Name[]): Name {
-  const value = given ?? 0;
-  const found = typeof value === 'number' ? names[value] : names.find((one) => one === value);
+export function parseEnum<Name extends string>(field: string, input: unknown, names: readonly Name[]): Name {
+  const value = input ?? 0;
+  const found = typeof value === 'number' ? names[value] : names.find((name) => name === value);
   if (found !== undefined) return found;
   throw malformed(`${field} must be one of ${names.join(', ')}`);
 }

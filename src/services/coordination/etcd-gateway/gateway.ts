@@ -2,15 +2,15 @@ import { isQuorateError } from '../../../base/core/errors.js';
 import { checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { decoder } from '../../../base/core/utf8.js';
 import { linkAbort } from '../../../base/waiting/index.js';
-import { hostOf } from '../../../traffic/http/other-sites.js';
-import { Memory } from '../../../traffic/rpc/memory.js';
+import { hostOf } from '../../../traffic/http/cross-site.js';
+import { MessageMemory } from '../../../traffic/rpc/memory.js';
 import type { CoordinationStore } from '../store.js';
-import type { Answer } from './answers.js';
+import type { EtcdResponse } from './responses.js';
 import { EtcdCalls } from './calls.js';
 import { MAX_REQUEST_BYTES } from './checks.js';
 import { malformed, refusalOf } from './errors.js';
 import type { Fields } from './fields.js';
-import { Guard, type GatewayOptions } from './guard.js';
+import { RequestGuard, type GatewayOptions } from './request-guard.js';
 import { JsonFields, parseObjects } from './json.js';
 import { JsonCall } from './json-call.js';
 import { etcdMethods, type Caller, type Method, type Methods } from './methods.js';
@@ -40,7 +40,7 @@ const MAX_WATCH_REQUESTS = 1000;
  */
 export function etcdGateway(store: CoordinationStore, options: GatewayOptions = {}): GatewayHandler {
   checkOptionKeys('etcdGateway', checkOptions('options', options), 'hosts token');
-  const guard = new Guard(options);
+  const guard = new RequestGuard(options);
   const calls = new EtcdCalls(store);
   return jsonGateway({ calls, guard, methods: etcdMethods(calls, guard) });
 }
@@ -48,17 +48,17 @@ export function etcdGateway(store: CoordinationStore, options: GatewayOptions = 
 /** The dependencies of {@link jsonGateway}. */
 interface GatewayParts {
   readonly calls: EtcdCalls;
-  readonly guard: Guard;
+  readonly guard: RequestGuard;
   readonly methods: Methods;
   /** Aborts when the server stops, which ends all watch streams. */
   readonly stopping?: AbortSignal;
 }
 
 /** Creates an HTTP handler that serves etcd's methods as JSON. */
-export function jsonGateway(parts: GatewayParts, memory = new Memory(parts.calls.feed.clock)): GatewayHandler {
+export function jsonGateway(parts: GatewayParts, memory = new MessageMemory(parts.calls.feed.clock)): GatewayHandler {
   const methods = Object.values(parts.methods).flatMap((service) => Object.values(service));
   const byPath = new Map<string, Method>(
-    methods.flatMap((one) => one.paths.map((path) => [`/v3/${path}`, one] as const)),
+    methods.flatMap((definition) => definition.paths.map((path) => [`/v3/${path}`, definition] as const)),
   );
   const route = async (request: Request): Promise<Response> => {
     const path = new URL(request.url).pathname.replace(/^\/v3beta\//, '/v3/');
@@ -70,10 +70,10 @@ export function jsonGateway(parts: GatewayParts, memory = new Memory(parts.calls
     const call = new JsonCall(request, memory, parts.calls.feed.clock);
     const caller = { host: hostOf(request), signal: request.signal, isAnonymous, room: call };
     return call.serve(isAnonymous ? MAX_ANONYMOUS_BYTES : MAX_BODY_BYTES, (body) =>
-      parts.calls.inLane(body.length, request, () => answerPost(parts, method, body, caller)),
+      parts.calls.runInLane(body.length, request, () => answerPost(parts, method, body, caller)),
     );
   };
-  return (request) => route(request).catch(refuse);
+  return (request) => route(request).catch(errorResponse);
 }
 
 async function answerPost(
@@ -90,7 +90,7 @@ async function answerPost(
   }
   if (answer !== 'watch') return call.respond([await answer(objects[0] ?? new JsonFields({}), caller)]);
   const requests = toWatchRequests(objects);
-  return call.respondEach((over) => watch(parts, requests, over), parts.calls.feed);
+  return call.respondEach((streamSignal) => watch(parts, requests, streamSignal), parts.calls.feed);
 }
 
 async function answerGet(calls: EtcdCalls, path: string): Promise<Response | undefined> {
@@ -101,8 +101,8 @@ async function answerGet(calls: EtcdCalls, path: string): Promise<Response | und
 }
 
 function notFound(method: string, path: string, paths: Iterable<string>): Response {
-  const known = `POST ${[...paths].join(', ')}, and GET /version, /health`;
-  const message = `this gateway does not have ${method} ${path}; it has ${known}`;
+  const supported = `POST ${[...paths].join(', ')}, and GET /version, /health`;
+  const message = `this gateway does not have ${method} ${path}; it has ${supported}`;
   return Response.json({ error: message, message, code: 5 }, { status: 404 });
 }
 
@@ -130,7 +130,7 @@ const statuses: Readonly<Record<number, number | undefined>> = {
   16: 401,
 };
 
-function refuse(error: unknown): Response {
+function errorResponse(error: unknown): Response {
   const { message = String(error) } = Object(error) as Partial<Error>;
   const { code, text } = refusalOf(error) ?? { code: isQuorateError(error) ? 14 : 13, text: message };
   return Response.json({ error: text, message: text, code }, { status: statuses[code] ?? 400 });
@@ -141,11 +141,11 @@ async function* watch(
   { calls, stopping }: GatewayParts,
   requests: readonly WatchStreamRequest[],
   signal: AbortSignal,
-): AsyncGenerator<Answer> {
-  const over = new AbortController();
-  const unlink = linkAbort(over, stopping === undefined ? [signal] : [signal, stopping]);
+): AsyncGenerator<EtcdResponse> {
+  const controller = new AbortController();
+  const unlink = linkAbort(controller, stopping === undefined ? [signal] : [signal, stopping]);
   try {
-    yield* new WatchStream(calls.feed, over.signal).answerAll(requests);
+    yield* new WatchStream(calls.feed, controller.signal).answerAll(requests);
   } catch (error) {
     if (stopping?.aborted !== true) throw error;
   } finally {

@@ -3,8 +3,8 @@ import { encoder } from '../../../base/core/utf8.js';
 import { onAbort, soon } from '../../../base/waiting/index.js';
 import { SMALL_BYTES } from '../../../traffic/rpc/budget.js';
 import { BodyMessages, wholeBody } from '../../../traffic/rpc/http/bodies.js';
-import { buffersFull, InputRoom, type Memory } from '../../../traffic/rpc/memory.js';
-import { sizeOf, type Answer } from './answers.js';
+import { buffersFull, InputQuota, type MessageMemory } from '../../../traffic/rpc/memory.js';
+import { sizeOf, type EtcdResponse } from './responses.js';
 import { jsonParts, toJson } from './json.js';
 import type { WatchFeed } from './watch-feed.js';
 
@@ -15,12 +15,12 @@ export class JsonCall {
   /** A `Request` does not expose its connection, so each call counts as its own. */
   readonly connection = this;
   readonly #request: Request;
-  readonly #memory: Memory;
+  readonly #memory: MessageMemory;
   readonly #clock: Clock;
   /** Aborts the response stream. Set once streaming has started. */
   #reset: ((reason: unknown) => void) | undefined;
 
-  constructor(request: Request, memory: Memory, clock: Clock) {
+  constructor(request: Request, memory: MessageMemory, clock: Clock) {
     this.#request = request;
     this.#memory = memory;
     this.#clock = clock;
@@ -29,8 +29,8 @@ export class JsonCall {
   /** Reads the body and calls `answer`. The body's memory stays reserved until there is a response. */
   async serve(maxBytes: number, answer: (body: Uint8Array) => Promise<Response>): Promise<Response> {
     const request = this.#request;
-    const room = new InputRoom(this.#memory, this, (error) => input.fail(error));
-    const limits = { maxBytes, remedy: 'send less at once', room };
+    const quota = new InputQuota(this.#memory, this, (error) => input.fail(error));
+    const limits = { maxBytes, remedy: 'send less at once', room: quota };
     const input: BodyMessages = new BodyMessages(request.body, wholeBody(request, limits), limits);
     const unwatch = onAbort(request.signal, () => {
       input.fail(request.signal.reason);
@@ -40,7 +40,7 @@ export class JsonCall {
       return await answer((await input.next())!);
     } finally {
       unwatch();
-      room.release();
+      quota.release();
       if (this.#reset === undefined) this.#release();
     }
   }
@@ -62,36 +62,36 @@ export class JsonCall {
     const { sending } = this.#memory;
     const bytes = sizeOf(objects);
     if (bytes <= SMALL_BYTES)
-      return new Response(objects.map((one) => JSON.stringify(toJson(one)) + end).join(''), { headers: HEADERS });
+      return new Response(objects.map((object) => JSON.stringify(toJson(object)) + end).join(''), { headers: HEADERS });
     if (!sending.mayOverdraw(this)) throw buffersFull('the answer to a call that took effect was dropped');
     sending.take(this, bytes);
-    return this.#stream(() => this.#pieces(objects, end));
+    return this.#stream(() => this.#chunks(objects, end));
   }
 
   /** Streams one JSON line per response. @param open - receives a signal that aborts when the client stops reading */
-  respondEach(open: (signal: AbortSignal) => AsyncIterable<Answer>, feed: WatchFeed): Response {
+  respondEach(open: (signal: AbortSignal) => AsyncIterable<EtcdResponse>, feed: WatchFeed): Response {
     return this.#stream((signal) => this.#lines(open(signal), feed, signal));
   }
 
-  async *#pieces(objects: readonly object[], end: string): AsyncGenerator<Uint8Array, void> {
-    let piece = '';
+  async *#chunks(objects: readonly object[], end: string): AsyncGenerator<Uint8Array, void> {
+    let chunk = '';
     for (const object of objects) {
       for (const part of jsonParts('', object)) {
-        piece += part;
-        if (piece.length < SMALL_BYTES) continue;
-        yield encoder.encode(piece);
-        this.#memory.sending.moved(this, piece.length);
-        piece = '';
+        chunk += part;
+        if (chunk.length < SMALL_BYTES) continue;
+        yield encoder.encode(chunk);
+        this.#memory.sending.recordProgress(this, chunk.length);
+        chunk = '';
         await new Promise<void>((resolve) => soon(this.#clock, resolve));
       }
-      piece += end;
+      chunk += end;
     }
-    yield encoder.encode(piece);
+    yield encoder.encode(chunk);
   }
 
   /** Each line is one chunk, for clients that parse each chunk alone. */
   async *#lines(
-    answers: AsyncIterable<Answer>,
+    answers: AsyncIterable<EtcdResponse>,
     feed: WatchFeed,
     signal: AbortSignal,
   ): AsyncGenerator<Uint8Array, void> {
@@ -107,12 +107,12 @@ export class JsonCall {
 
   #stream(open: (signal: AbortSignal) => AsyncGenerator<Uint8Array, void>): Response {
     const { signal } = this.#request;
-    const over = new AbortController();
-    const chunks = open(over.signal);
+    const aborter = new AbortController();
+    const chunks = open(aborter.signal);
     let controller: ReadableStreamDefaultController<Uint8Array>;
     const end = (reason?: unknown): void => {
       unwatch();
-      over.abort(reason);
+      aborter.abort(reason);
       this.#release();
       void chunks.return().catch(() => {});
     };
@@ -127,8 +127,8 @@ export class JsonCall {
       end();
     };
     // Start the watch immediately, even if the response body is read later.
-    const start = (given: typeof controller): Promise<void> | void => {
-      controller = given;
+    const start = (streamController: typeof controller): Promise<void> | void => {
+      controller = streamController;
       return signal.aborted ? reset(signal.reason) : pull().catch(reset);
     };
     const unwatch = onAbort(signal, () => reset(signal.reason));
@@ -145,6 +145,6 @@ export class JsonCall {
   }
 }
 
-function lineOf(result: Answer): Uint8Array {
+function lineOf(result: EtcdResponse): Uint8Array {
   return encoder.encode(`${JSON.stringify({ result: toJson(result) })}\n`);
 }

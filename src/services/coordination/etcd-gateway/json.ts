@@ -1,5 +1,5 @@
 import { QuorateError } from '../../../base/core/errors.js';
-import { sizeOf } from './answers.js';
+import { sizeOf } from './responses.js';
 import { malformed } from './errors.js';
 import { Fields } from './fields.js';
 
@@ -31,8 +31,8 @@ export class JsonFields extends Fields {
 
   integer(name: string): bigint {
     const value = this.get(name) ?? 0;
-    const isWhole = typeof value === 'string' ? /^-?\d{1,19}$/.test(value) : Number.isSafeInteger(value);
-    const integer = isWhole ? BigInt(value as string | number) : null;
+    const isInteger = typeof value === 'string' ? /^-?\d{1,19}$/.test(value) : Number.isSafeInteger(value);
+    const integer = isInteger ? BigInt(value as string | number) : null;
     if (integer !== null && BigInt.asIntN(64, integer) === integer) return integer;
     throw malformed(`${name} must be a whole number of 64 bits`);
   }
@@ -52,14 +52,14 @@ const TOKENS = /"[^"\\]*(?:\\.[^"\\]*)*(?:"|\\?$)|-?\d[\d.eE+-]*|[{}]/gs;
  */
 export function parseObjects(body: string): Fields[] {
   const exact = body.replace(TOKENS, (token) => (/^-?\d{16,}$/.test(token) ? `"${token}"` : token));
-  const texts: string[] = [];
+  const documents: string[] = [];
   let [begin, depth] = [0, 0];
   for (const { 0: token, index } of exact.matchAll(TOKENS)) {
     if (token === '{') depth++;
-    else if (token === '}' && --depth === 0) texts.push(exact.slice(begin, (begin = index + 1)));
+    else if (token === '}' && --depth === 0) documents.push(exact.slice(begin, (begin = index + 1)));
   }
-  if (exact.slice(begin).trim() !== '') texts.push(exact.slice(begin));
-  return texts.map((text) => new JsonFields(parseJson(text)));
+  if (exact.slice(begin).trim() !== '') documents.push(exact.slice(begin));
+  return documents.map((text) => new JsonFields(parseJson(text)));
 }
 
 function parseJson(text: string): unknown {
@@ -71,7 +71,7 @@ function parseJson(text: string): unknown {
 }
 
 /** The response fields that hold bytes. */
-const BYTES = new Set(['key', 'value', 'keys']);
+const BYTE_FIELDS = new Set(['key', 'value', 'keys']);
 
 /**
  * Converts a response to etcd's JSON form: bytes as base64 and numbers as strings. Omits 0, `false` and empty values.
@@ -87,10 +87,10 @@ const PART_BYTES = 48 * 1024;
 /** Yields the serialized output of {@link toJson} in small chunks. */
 export function* jsonParts(name: string, value: unknown): Generator<string> {
   if (isOnePart(value)) yield JSON.stringify(jsonOf(name, value));
-  else if (typeof value === 'string') yield* BYTES.has(name) ? base64Parts(value) : [JSON.stringify(value)];
+  else if (typeof value === 'string') yield* BYTE_FIELDS.has(name) ? base64Parts(value) : [JSON.stringify(value)];
   else if (Array.isArray(value)) {
-    for (const [at, item] of value.entries()) {
-      yield at === 0 ? '[' : ',';
+    for (const [index, item] of value.entries()) {
+      yield index === 0 ? '[' : ',';
       yield* jsonParts(name, item);
     }
     yield ']';
@@ -98,8 +98,8 @@ export function* jsonParts(name: string, value: unknown): Generator<string> {
     const fields = Object.entries(value as object).filter(
       ([key, part]) => !isOnePart(part) || !isEmpty(jsonOf(key, part)),
     );
-    for (const [at, [key, part]] of fields.entries()) {
-      yield `${at === 0 ? '{' : ','}"${key}":`;
+    for (const [index, [key, part]] of fields.entries()) {
+      yield `${index === 0 ? '{' : ','}"${key}":`;
       yield* jsonParts(key, part);
     }
     yield '}';
@@ -112,14 +112,14 @@ function isOnePart(value: unknown): boolean {
 
 function* base64Parts(bytes: string): Generator<string> {
   yield '"';
-  for (let at = 0; at < bytes.length; at += PART_BYTES) yield btoa(bytes.slice(at, at + PART_BYTES));
+  for (let index = 0; index < bytes.length; index += PART_BYTES) yield btoa(bytes.slice(index, index + PART_BYTES));
   yield '"';
 }
 
 function jsonOf(name: string, value: unknown): unknown {
   if (Array.isArray(value)) return value.map((item) => jsonOf(name, item));
   if (typeof value === 'object' && value !== null) return toJson(value);
-  if (typeof value === 'string') return BYTES.has(name) ? btoa(value) : value;
+  if (typeof value === 'string') return BYTE_FIELDS.has(name) ? btoa(value) : value;
   if (typeof value !== 'number' && typeof value !== 'bigint') return value;
   return name === 'type' ? 'DELETE' : String(value); // the type of a put is left out
 }

@@ -1,8 +1,8 @@
-import type { Answer } from './answers.js';
-import type { AnswerRoom, EtcdCalls, UnaryCall } from './calls.js';
+import type { EtcdResponse } from './responses.js';
+import type { ResponseQuota, EtcdCalls, UnaryCall } from './calls.js';
 import { unimplemented } from './errors.js';
 import type { Fields } from './fields.js';
-import type { Guard } from './guard.js';
+import type { RequestGuard } from './request-guard.js';
 
 /** The context of a method call. */
 export interface Caller {
@@ -12,7 +12,7 @@ export interface Caller {
   readonly mayNameOther?: boolean;
   /** Aborts a read. */
   readonly signal?: AbortSignal;
-  readonly room?: AnswerRoom;
+  readonly room?: ResponseQuota;
   /** Whether the caller lacks the token. */
   readonly isAnonymous?: boolean;
 }
@@ -22,7 +22,7 @@ export interface Method {
   /** The JSON gateway's paths for the method, relative to `/v3/`. */
   readonly paths: readonly string[];
   /** The unary handler, or the name of a stream. gRPC and JSON each implement the streams separately. */
-  readonly answer: ((fields: Fields, caller: Caller) => Answer | Promise<Answer>) | 'keepAlive' | 'watch';
+  readonly answer: ((fields: Fields, caller: Caller) => EtcdResponse | Promise<EtcdResponse>) | 'keepAlive' | 'watch';
   /** Whether the JSON gateway allows the method without a token. */
   readonly isOpenInJson?: boolean;
   /** Whether the gRPC server retries the method until there is a leader. */
@@ -30,22 +30,22 @@ export interface Method {
 }
 
 /** The handlers that need a cluster member, and are unavailable on a store client. */
-export interface MemberAnswers {
-  list(caller: Caller): Promise<Answer>;
-  status(): Answer;
+export interface MemberHandlers {
+  list(caller: Caller): Promise<EtcdResponse>;
+  status(): EtcdResponse;
 }
 
 /** Methods by service name and method name. */
 export type Methods = Readonly<Record<string, Readonly<Record<string, Method>>>>;
 
-const USERS = `AuthEnable AuthDisable AuthStatus UserAdd UserGet UserList UserDelete UserChangePassword UserGrantRole UserRevokeRole
+const AUTH_METHODS = `AuthEnable AuthDisable AuthStatus UserAdd UserGet UserList UserDelete UserChangePassword UserGrantRole UserRevokeRole
 RoleAdd RoleGet RoleList RoleDelete RoleGrantPermission RoleRevokePermission`;
 
 /** Builds the table of etcd's methods that gRPC and JSON share. */
-export function etcdMethods(calls: EtcdCalls, guard: Guard, member?: MemberAnswers): Methods {
+export function etcdMethods(calls: EtcdCalls, guard: RequestGuard, member?: MemberHandlers): Methods {
   const call = (name: UnaryCall, ...paths: string[]): Method => ({
     paths,
-    answer: (fields, { signal, room }) => calls[name](fields, signal, room),
+    answer: (fields, { signal, room: quota }) => calls[name](fields, signal, quota),
   });
   return {
     'etcdserverpb.KV': {
@@ -63,29 +63,35 @@ export function etcdMethods(calls: EtcdCalls, guard: Guard, member?: MemberAnswe
       LeaseLeases: call('leases', 'lease/leases', 'kv/lease/leases'),
     },
     'etcdserverpb.Watch': { Watch: { paths: ['watch'], answer: 'watch' } },
-    ...(member && methodsOfMember(calls, member)),
+    ...(member && memberMethods(calls, member)),
     'etcdserverpb.Auth': {
       Authenticate: {
         paths: ['auth/authenticate'],
         answer: async (fields) => calls.answer({ token: await guard.authenticate(fields.text('password')) }),
         isOpenInJson: true,
       },
-      ...missing(USERS, 'there are no users or roles; give the server a token, and send it as the password'),
+      ...unimplementedMethods(
+        AUTH_METHODS,
+        'there are no users or roles; give the server a token, and send it as the password',
+      ),
     },
-    'v3lockpb.Lock': missing('Lock Unlock', 'use the lock of your client, which needs only KV, Lease and Watch'),
-    'v3electionpb.Election': missing(
+    'v3lockpb.Lock': unimplementedMethods(
+      'Lock Unlock',
+      'use the lock of your client, which needs only KV, Lease and Watch',
+    ),
+    'v3electionpb.Election': unimplementedMethods(
       'Campaign Proclaim Leader Observe Resign',
       'use the election of your client, which needs only KV, Lease and Watch',
     ),
   };
 }
 
-function methodsOfMember(calls: EtcdCalls, member: MemberAnswers): Methods {
-  const list = async (fields: Fields, caller: Caller): Promise<Answer> => {
+function memberMethods(calls: EtcdCalls, member: MemberHandlers): Methods {
+  const list = async (fields: Fields, caller: Caller): Promise<EtcdResponse> => {
     if (fields.flag('linearizable')) await calls.checkHealth();
     return member.list(caller);
   };
-  const alarm = (fields: Fields): Promise<Answer> => {
+  const alarm = (fields: Fields): Promise<EtcdResponse> => {
     if (fields.choice('action', ['GET', 'ACTIVATE', 'DEACTIVATE']) === 'GET') return calls.answer();
     throw unimplemented('changes of alarms', 'a full store raises no alarm, and accepts writes again once it has room');
   };
@@ -93,19 +99,22 @@ function methodsOfMember(calls: EtcdCalls, member: MemberAnswers): Methods {
     'etcdserverpb.Cluster': {
       // Patroni asks for the members before it logs in.
       MemberList: { paths: ['cluster/member/list'], answer: list, isOpenInJson: true },
-      ...missing('MemberAdd MemberRemove MemberUpdate MemberPromote', 'use "quorate cluster add" or "remove"'),
+      ...unimplementedMethods(
+        'MemberAdd MemberRemove MemberUpdate MemberPromote',
+        'use "quorate cluster add" or "remove"',
+      ),
     },
     'etcdserverpb.Maintenance': {
       Status: { paths: ['maintenance/status'], answer: () => member.status() },
       Alarm: { paths: ['maintenance/alarm'], answer: alarm },
-      ...missing('Snapshot', 'use "quorate cluster backup"'),
-      ...missing('MoveLeader', 'use "quorate cluster transfer"'),
-      ...missing('Defragment Hash HashKV Downgrade', 'there is no etcd database file, so skip this step'),
+      ...unimplementedMethods('Snapshot', 'use "quorate cluster backup"'),
+      ...unimplementedMethods('MoveLeader', 'use "quorate cluster transfer"'),
+      ...unimplementedMethods('Defragment Hash HashKV Downgrade', 'there is no etcd database file, so skip this step'),
     },
   };
 }
 
-function missing(names: string, remedy: string): Record<string, Method> {
-  const refusing = (name: string): Method => ({ paths: [], answer: () => Promise.reject(unimplemented(name, remedy)) });
-  return Object.fromEntries(names.split(/\s/).map((name) => [name, refusing(name)]));
+function unimplementedMethods(names: string, remedy: string): Record<string, Method> {
+  const stub = (name: string): Method => ({ paths: [], answer: () => Promise.reject(unimplemented(name, remedy)) });
+  return Object.fromEntries(names.split(/\s/).map((name) => [name, stub(name)]));
 }

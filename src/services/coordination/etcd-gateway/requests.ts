@@ -1,7 +1,7 @@
 import type { KeyRange, RangeRequest } from '../embedded/read.js';
 import { MAX_OPERATIONS, type Comparison, type Operation, type Transaction } from '../embedded/transaction.js';
 import { malformed } from './errors.js';
-import { choiceOf, type Fields } from './fields.js';
+import { parseEnum, type Fields } from './fields.js';
 
 /** Rejects an empty key, which more often comes from an unset variable than from a request for all keys. */
 function keyOf(fields: Fields): string {
@@ -40,10 +40,10 @@ export function toRangeRequest(fields: Fields): RangeRequest {
 
 export function toPut(fields: Fields): Extract<Operation, { type: 'put' }> {
   const key = keyOf(fields);
-  const [given, leaseId] = [fields.bytes('value'), fields.id('lease')];
-  const value = fields.flag('ignore_value') ? null : given;
+  const [rawValue, leaseId] = [fields.bytes('value'), fields.id('lease')];
+  const value = fields.flag('ignore_value') ? null : rawValue;
   const lease = fields.flag('ignore_lease') ? null : leaseId;
-  if (value === null && given !== '') throw malformed('value is provided');
+  if (value === null && rawValue !== '') throw malformed('value is provided');
   if (lease === null && leaseId !== '') throw malformed('lease is provided');
   return { type: 'put', key, value, lease, withPrevious: fields.flag('prev_kv') };
 }
@@ -70,10 +70,10 @@ function toOperation(fields: Fields, depth: number): Operation {
   throw malformed('a transaction has a step of an unknown kind');
 }
 
-const signs = { EQUAL: '=', GREATER: '>', LESS: '<', NOT_EQUAL: '!=' } as const;
+const operators = { EQUAL: '=', GREATER: '>', LESS: '<', NOT_EQUAL: '!=' } as const;
 
 function toComparison(fields: Fields): Comparison {
-  const is = signs[fields.choice('result', ['EQUAL', 'GREATER', 'LESS', 'NOT_EQUAL'])];
+  const is = operators[fields.choice('result', ['EQUAL', 'GREATER', 'LESS', 'NOT_EQUAL'])];
   const range = toRange(fields);
   switch (fields.choice('target', ['VERSION', 'CREATE', 'MOD', 'VALUE', 'LEASE'])) {
     case 'VERSION':
@@ -90,21 +90,21 @@ function toComparison(fields: Fields): Comparison {
 }
 
 /** The parsed `create_request` of a watch. */
-export interface WantedWatch {
+export interface WatchSpec {
   /** With `0n`, the server assigns an id. */
   readonly id: bigint;
   readonly range: KeyRange;
   /** The start revision, which may be in the future. 0 means the next revision. */
   readonly start: number;
   readonly withPrevious: boolean;
-  readonly leftOut: ReadonlySet<'NOPUT' | 'NODELETE'>;
-  readonly notesProgress: boolean;
+  readonly filters: ReadonlySet<'NOPUT' | 'NODELETE'>;
+  readonly progressNotify: boolean;
   /** Whether a large revision may be split across several responses. */
-  readonly takesFragments: boolean;
+  readonly allowsFragments: boolean;
 }
 
 /** A client's message on a watch stream. */
-export type WatchStreamRequest = { readonly create: WantedWatch } | { readonly cancel: bigint } | 'progress';
+export type WatchStreamRequest = { readonly create: WatchSpec } | { readonly cancel: bigint } | 'progress';
 
 /** Parses a watch message. Returns `undefined` for an unknown kind, which etcd ignores. */
 export function toWatchRequest(fields: Fields, hasFragments: boolean): WatchStreamRequest | undefined {
@@ -113,15 +113,15 @@ export function toWatchRequest(fields: Fields, hasFragments: boolean): WatchStre
   return fields.has('progress_request') ? 'progress' : undefined;
 }
 
-function toWatch(fields: Fields, hasFragments: boolean): WantedWatch {
+function toWatch(fields: Fields, hasFragments: boolean): WatchSpec {
   return {
     id: fields.integer('watch_id'),
     range: toRange(fields, fields.bytes('key') || '\0'),
     start: fields.number('start_revision'),
     withPrevious: fields.flag('prev_kv'),
-    leftOut: new Set(fields.list('filters').map((filter) => choiceOf('filter', filter, FILTERS))),
-    notesProgress: fields.flag('progress_notify'),
-    takesFragments: hasFragments && fields.flag('fragment'),
+    filters: new Set(fields.list('filters').map((filter) => parseEnum('filter', filter, FILTERS))),
+    progressNotify: fields.flag('progress_notify'),
+    allowsFragments: hasFragments && fields.flag('fragment'),
   };
 }
 

@@ -13,7 +13,7 @@ import {
   type TransactionResult,
 } from '../embedded/transaction.js';
 import type { CoordinationStore } from '../store.js';
-import { pauseAfter } from '../waits.js';
+import { backOffAfter } from '../waits.js';
 import { checkTransaction } from './checks.js';
 
 /*
@@ -35,12 +35,12 @@ export async function runTransaction(
   transaction: Transaction,
 ): Promise<TransactionResult> {
   checkTransaction(transaction);
-  if (isPlain(transaction)) return calls.transact(transaction);
+  if (canRunDirectly(transaction)) return calls.transact(transaction);
   for (let attempt = 1; attempt <= MAX_ATTEMPTS; attempt++) {
     const conditions: Comparison[] = [];
-    const result = await follow(calls, await pathOf(calls, transaction, conditions), conditions);
+    const result = await runPath(calls, await resolvePath(calls, transaction, conditions), conditions);
     if (result !== null) return result;
-    await pauseAfter(store, attempt, undefined);
+    await backOffAfter(store, attempt, undefined);
   }
   const why = `the keys that the transaction compares changed ${MAX_ATTEMPTS} times while it ran; send it again`;
   throw unavailableError(store.engine, why, { outcome: 'failed' });
@@ -69,12 +69,15 @@ function revisionOf(step: Operation): number | undefined {
 }
 
 /** Whether the transaction has the same semantics in the store's log as in etcd. */
-function isPlain({ compare, success, failure }: Transaction, isAfterWrite = false): boolean {
+function canRunDirectly({ compare, success, failure }: Transaction, isAfterWrite = false): boolean {
   if (compare.some((comparison) => isAfterWrite || ordersLeases(comparison))) return false;
   return [success, failure].every((steps) =>
-    steps.every((step, at) => {
+    steps.every((step, index) => {
       if (step.type !== 'transaction') return revisionOf(step) === undefined;
-      return isPlain(step.transaction, isAfterWrite || steps.slice(0, at).some(({ type }) => type !== 'range'));
+      return canRunDirectly(
+        step.transaction,
+        isAfterWrite || steps.slice(0, index).some(({ type }) => type !== 'range'),
+      );
     }),
   );
 }
@@ -90,12 +93,12 @@ interface Path {
  *
  * @param conditions - collects comparisons that hold as long as the path is unchanged
  */
-async function pathOf(calls: StoreCalls, transaction: Transaction, conditions: Comparison[]): Promise<Path> {
+async function resolvePath(calls: StoreCalls, transaction: Transaction, conditions: Comparison[]): Promise<Path> {
   let succeeded = true;
   for (const comparison of transaction.compare) succeeded &&= await holds(calls, comparison, conditions);
   const steps: (Operation | Path)[] = [];
   for (const step of succeeded ? transaction.success : transaction.failure) {
-    steps.push(step.type === 'transaction' ? await pathOf(calls, step.transaction, conditions) : step);
+    steps.push(step.type === 'transaction' ? await resolvePath(calls, step.transaction, conditions) : step);
   }
   return { succeeded, steps };
 }
@@ -106,8 +109,8 @@ async function holds(calls: StoreCalls, comparison: Comparison, conditions: Comp
   const { rows, revision } = await calls.range({ ...range, keysOnly: what !== 'value' });
   const isMet = (row: KeyRow[1] | undefined): boolean => {
     if (!ordersLeases(comparison)) return satisfies(row, comparison);
-    const [lease, than] = [BigInt(row?.[4] ?? ''), BigInt(comparison.than)];
-    return comparison.is === '<' ? lease < than : lease > than;
+    const [lease, operand] = [BigInt(row?.[4] ?? ''), BigInt(comparison.than)];
+    return comparison.is === '<' ? lease < operand : lease > operand;
   };
   const unchanged = ([key, row]: KeyRow): Comparison => ({
     from: key,
@@ -120,29 +123,29 @@ async function holds(calls: StoreCalls, comparison: Comparison, conditions: Comp
     conditions.push({ ...range, what: 'version', is: '=', than: 0 });
     return isMet(undefined);
   }
-  const against = rows.find(([, row]) => !isMet(row));
-  if (against !== undefined) conditions.push(unchanged(against));
+  const failingRow = rows.find(([, row]) => !isMet(row));
+  if (failingRow !== undefined) conditions.push(unchanged(failingRow));
   else if (!ordersLeases(comparison)) conditions.push(comparison);
   else conditions.push(unchanged(rows[0]!), { ...range, what: 'modified', is: '<', than: revision + 1 });
-  return against === undefined;
+  return failingRow === undefined;
 }
 
 /**
  * Runs the steps of a path, starting with the reads at a revision. Returns `null`, with no effect, if a condition
  * fails.
  */
-async function follow(calls: StoreCalls, path: Path, conditions: Comparison[]): Promise<TransactionResult | null> {
+async function runPath(calls: StoreCalls, path: Path, conditions: Comparison[]): Promise<TransactionResult | null> {
   const all = stepsOf(path);
-  const past = all.filter((step) => revisionOf(step) !== undefined);
-  if (past.length > 0) {
+  const historicalReads = all.filter((step) => revisionOf(step) !== undefined);
+  if (historicalReads.length > 0) {
     const head = await calls.head();
-    for (const step of past) checkReadable(head, revisionOf(step)!);
+    for (const step of historicalReads) checkReadable(head, revisionOf(step)!);
   }
-  const steps = [...past, ...all.filter((step) => revisionOf(step) === undefined)];
-  const answer = await calls.transact(guarded(conditions, steps));
+  const steps = [...historicalReads, ...all.filter((step) => revisionOf(step) === undefined)];
+  const answer = await calls.transact(buildGuarded(conditions, steps));
   const results = resultsOf(answer);
   if (results === null) return null;
-  const byStep = new Map(steps.map((step, at) => [step, results[at]!]));
+  const byStep = new Map(steps.map((step, index) => [step, results[index]!]));
   const resultOf = ({ succeeded, steps: taken }: Path): TransactionResult => ({
     succeeded,
     results: taken.map((step) =>
@@ -160,11 +163,11 @@ function stepsOf({ steps }: Path): Operation[] {
 /**
  * Builds a transaction that checks all conditions before any step. Nests transactions to stay within `MAX_OPERATIONS`.
  */
-function guarded(conditions: readonly Comparison[], steps: readonly Operation[]): Transaction {
-  const [compare, later] = [conditions.slice(0, MAX_OPERATIONS), conditions.slice(MAX_OPERATIONS)];
-  if (later.length === 0 && steps.length <= MAX_OPERATIONS) return { compare, success: steps, failure: [] };
-  const size = later.length > 0 ? 0 : MAX_OPERATIONS - 1;
-  const rest = { type: 'transaction', transaction: guarded(later, steps.slice(size)) } as const;
+function buildGuarded(conditions: readonly Comparison[], steps: readonly Operation[]): Transaction {
+  const [compare, overflow] = [conditions.slice(0, MAX_OPERATIONS), conditions.slice(MAX_OPERATIONS)];
+  if (overflow.length === 0 && steps.length <= MAX_OPERATIONS) return { compare, success: steps, failure: [] };
+  const size = overflow.length > 0 ? 0 : MAX_OPERATIONS - 1;
+  const rest = { type: 'transaction', transaction: buildGuarded(overflow, steps.slice(size)) } as const;
   return { compare, success: [...steps.slice(0, size), rest], failure: [] };
 }
 

@@ -1,9 +1,9 @@
 import { ROW_BYTES } from '../embedded/history.js';
 import { PAGE_BYTES } from '../embedded/pages.js';
-import { isIn } from '../embedded/read.js';
+import { isInRange } from '../embedded/read.js';
 import type { Row } from '../embedded/rows.js';
-import { keyValue } from './answers.js';
-import type { WantedWatch } from './requests.js';
+import { keyValue } from './responses.js';
+import type { WatchSpec } from './requests.js';
 import type { WatchEvent } from './watch-feed.js';
 
 /** The events of one watch response. */
@@ -15,25 +15,25 @@ export interface EventPage {
 }
 
 /** Returns a watch's matching events in the revisions (`after`, `last`]: as many whole revisions as fit in a page. */
-export function firstPage(watch: WantedWatch, all: readonly WatchEvent[], after: number, last: number): EventPage {
+export function firstPage(watch: WatchSpec, all: readonly WatchEvent[], after: number, last: number): EventPage {
   const events: WatchEvent[] = [];
-  let [bytes, wholeBytes, whole] = [0, 0, 0];
+  let [bytes, wholeBytes, wholeCount] = [0, 0, 0];
   for (const event of all) {
     const [key, revision, row] = event;
-    if (revision <= after || !isIn(watch.range, key) || watch.leftOut.has(row === null ? 'NODELETE' : 'NOPUT'))
+    if (revision <= after || !isInRange(watch.range, key) || watch.filters.has(row === null ? 'NODELETE' : 'NOPUT'))
       continue;
-    if (revision !== events.at(-1)?.[1]) [wholeBytes, whole] = [bytes, events.length];
+    if (revision !== events.at(-1)?.[1]) [wholeBytes, wholeCount] = [bytes, events.length];
     bytes += bytesOf(watch, event);
-    if (bytes > PAGE_BYTES && whole > 0)
-      return { events: events.slice(0, whole), bytes: wholeBytes, revision: revision - 1 };
+    if (bytes > PAGE_BYTES && wholeCount > 0)
+      return { events: events.slice(0, wholeCount), bytes: wholeBytes, revision: revision - 1 };
     events.push(event);
   }
   return { events, bytes, revision: last };
 }
 
 /** Splits events into fragments of one page each, if the watch accepts fragments. */
-export function fragmentsOf(watch: WantedWatch, events: readonly WatchEvent[]): (readonly WatchEvent[])[] {
-  if (!watch.takesFragments) return [events];
+export function fragmentsOf(watch: WatchSpec, events: readonly WatchEvent[]): (readonly WatchEvent[])[] {
+  if (!watch.allowsFragments) return [events];
   const fragments: WatchEvent[][] = [];
   let bytes = Infinity;
   for (const event of events) {
@@ -47,7 +47,7 @@ export function fragmentsOf(watch: WantedWatch, events: readonly WatchEvent[]): 
   return fragments;
 }
 
-function bytesOf({ withPrevious }: WantedWatch, [key, , row, before]: WatchEvent): number {
+function bytesOf({ withPrevious }: WatchSpec, [key, , row, before]: WatchEvent): number {
   const bytes = key.length + (row?.[0].length ?? 0) + ROW_BYTES;
   return withPrevious && before ? bytes + key.length + before[0].length + ROW_BYTES : bytes;
 }

@@ -5,7 +5,7 @@ import { accessOf, type StoreAccess } from '../embedded/access.js';
 import { RangeIndex } from '../embedded/range-index.js';
 import type { KeyRange } from '../embedded/read.js';
 import type { Head, Row } from '../embedded/rows.js';
-import { takingTurns } from '../embedded/turns.js';
+import { createTurnQueue } from '../embedded/turns.js';
 import type { CoordinationStore } from '../store.js';
 import { retryWatch } from '../waits.js';
 
@@ -15,21 +15,21 @@ import { retryWatch } from '../waits.js';
 export type WatchEvent = readonly [key: string, revision: number, row: Row | null, before?: Row | null | undefined];
 
 /** The changes of all keys up to a revision. `events` is `null` if some were compacted. */
-export interface Events {
+export interface EventBatch {
   readonly events: readonly WatchEvent[] | null;
   readonly revision: number;
 }
 
 /** A watch, as the feed sees it. */
-export interface Listener extends KeyRange {
+export interface FeedListener extends KeyRange {
   /** Receives the range's changes in the revisions (`after`, `revision`], or `null` if the feed missed them. */
-  hear(events: readonly WatchEvent[] | null, after: number, revision: number): void;
+  onEvents(events: readonly WatchEvent[] | null, after: number, revision: number): void;
 }
 
 /** A stream of watches, as the feed sees it. */
-export interface Reader {
+export interface FeedReader {
   /** Called when the feed reaches a later revision. */
-  advanced(): void;
+  onAdvance(): void;
   fail(error: unknown): void;
 }
 
@@ -45,22 +45,22 @@ export class WatchFeed {
   /**
    * The watches that are caught up to {@link WatchFeed.revision}. Lagging watches read the history until they catch up.
    */
-  readonly listeners = new RangeIndex<Listener>();
+  readonly listeners = new RangeIndex<FeedListener>();
   /** The streams that wait for a later revision. Each is called once. */
-  readonly waiting = new Set<Reader>();
+  readonly waiting = new Set<FeedReader>();
   /** Waits for a separate event loop turn. Used before large responses and history reads. */
   readonly turn: () => Promise<void>;
   readonly #store: CoordinationStore;
   readonly #access: StoreAccess;
-  readonly #readers = new Set<Reader>();
-  #following: AbortController | undefined;
+  readonly #readers = new Set<FeedReader>();
+  #subscription: AbortController | undefined;
   #revision = 0;
   #watches = 0;
   #keyBytes = 0;
 
   constructor(store: CoordinationStore) {
     this.clock = store.clock;
-    this.turn = takingTurns(store.clock);
+    this.turn = createTurnQueue(store.clock);
     this.#store = store;
     this.#access = accessOf(store);
   }
@@ -70,21 +70,21 @@ export class WatchFeed {
   }
 
   /** @param revision - an existing revision of the store, at which the first reader starts the feed */
-  attach(reader: Reader, revision: number): void {
+  attach(reader: FeedReader, revision: number): void {
     this.#readers.add(reader);
-    if (this.#following !== undefined) return;
-    const { signal } = (this.#following = new AbortController());
+    if (this.#subscription !== undefined) return;
+    const { signal } = (this.#subscription = new AbortController());
     this.#revision = revision;
     this.#follow(signal).catch((error: unknown) => {
       if (!signal.aborted) for (const failed of [...this.#readers]) failed.fail(error);
     });
   }
 
-  detach(reader: Reader): void {
+  detach(reader: FeedReader): void {
     this.waiting.delete(reader);
     if (!this.#readers.delete(reader) || this.#readers.size > 0) return;
-    this.#following?.abort();
-    this.#following = undefined;
+    this.#subscription?.abort();
+    this.#subscription = undefined;
   }
 
   /** Counts a watch against the limits. Returns `false` if it would exceed them. */
@@ -106,11 +106,11 @@ export class WatchFeed {
   }
 
   /** Waits for changes after a revision, and returns them. */
-  async read(after: number, signal: AbortSignal): Promise<Events> {
+  async read(after: number, signal: AbortSignal): Promise<EventBatch> {
     const { changes, revision } = await this.#retry(signal, () => this.#access.watch({ from: '', after }, signal));
     const before = changes && this.#access.rowsBefore?.(after, revision);
     return {
-      events: before ? changes.map(([key, at, row], place) => [key, at, row, before[place]]) : changes,
+      events: before ? changes.map(([key, changedAt, row], index) => [key, changedAt, row, before[index]]) : changes,
       revision,
     };
   }
@@ -127,9 +127,11 @@ export class WatchFeed {
       const { events, revision } = await this.read(after, signal);
       if (signal.aborted) return;
       this.#revision = revision;
-      if (events === null) for (const listener of this.listeners.all()) listener.hear(null, after, revision);
-      else for (const [listener, own] of this.listeners.share(events)) listener.hear(own, after, revision);
-      for (const reader of this.waiting) reader.advanced();
+      if (events === null) for (const listener of this.listeners.all()) listener.onEvents(null, after, revision);
+      else
+        for (const [listener, matches] of this.listeners.matchChanges(events))
+          listener.onEvents(matches, after, revision);
+      for (const reader of this.waiting) reader.onAdvance();
       this.waiting.clear();
     }
   }

@@ -19,11 +19,11 @@ export class EtcdError extends RequestError {
   }
 }
 
-export function noLeader(): EtcdError {
+export function noLeaderError(): EtcdError {
   return new EtcdError(UNAVAILABLE, NO_LEADER);
 }
 
-export function stopped(): EtcdError {
+export function stoppedError(): EtcdError {
   return new EtcdError(UNAVAILABLE, 'etcdserver: server stopped');
 }
 
@@ -31,13 +31,13 @@ export function stopped(): EtcdError {
  * Converts an error to etcd's status and message. Clients treat some messages, such as `no leader`, as proof that a
  * write failed, and resend it. So every error with an unknown outcome gets etcd's timeout message.
  */
-export function inEtcdsWords(error: unknown): unknown {
+export function toEtcdError(error: unknown): unknown {
   if (error instanceof EtcdError || !isQuorateError(error)) return error;
   if (error.outcome === 'unknown' || error.code === 'timeout')
     return new EtcdError(UNAVAILABLE, 'etcdserver: request timed out', error.outcome);
   const refusal = refusalOf(error);
   if (refusal !== undefined) return new EtcdError(refusal.code, refusal.text);
-  if (error.code === 'not-leader') return noLeader();
+  if (error.code === 'not-leader') return noLeaderError();
   if (error.code === 'overloaded') return new EtcdError(RESOURCE_EXHAUSTED, 'etcdserver: too many requests');
-  return meaningOf(error).kind === 'stopped' ? stopped() : new EtcdError(UNAVAILABLE, error.message);
+  return meaningOf(error).kind === 'stopped' ? stoppedError() : new EtcdError(UNAVAILABLE, error.message);
 }

@@ -2,8 +2,8 @@ import { QuorateError } from '../../../base/core/errors.js';
 import type { CallContext } from '../../../traffic/rpc/call-context.js';
 import type { Metadata } from '../../../traffic/rpc/metadata.js';
 import type { Middleware } from '../../../traffic/rpc/middleware.js';
-import type { Guard } from '../etcd-gateway/guard.js';
-import { EtcdError, inEtcdsWords, INVALID_ARGUMENT, noLeader, UNAUTHENTICATED } from './errors.js';
+import type { RequestGuard } from '../etcd-gateway/request-guard.js';
+import { EtcdError, toEtcdError, INVALID_ARGUMENT, noLeaderError, UNAUTHENTICATED } from './errors.js';
 
 /** Whether the client has asked for the call to fail if the member has no leader. */
 export function needsLeader(metadata: Metadata): boolean {
@@ -15,33 +15,33 @@ export function tokenOf(metadata: Metadata): string | undefined {
 }
 
 /** Middleware that applies the JSON gateway's access rules to gRPC calls, and enforces the `hasleader` metadata. */
-export function guarded(guard: Guard, hasLeader: () => boolean): Middleware<CallContext> {
+export function guardMiddleware(guard: RequestGuard, hasLeader: () => boolean): Middleware<CallContext> {
   return (next) => {
-    const begin: typeof next = (input, context) => {
-      if (needsLeader(context.metadata) && !hasLeader()) throw noLeader();
+    const proceed: typeof next = (input, context) => {
+      if (needsLeader(context.metadata) && !hasLeader()) throw noLeaderError();
       return next(input, context);
     };
     return (input, context) => {
       checkSender(guard, context.metadata);
-      if (!guard.needsToken || context.method === 'Authenticate') return begin(input, context);
+      if (!guard.needsToken || context.method === 'Authenticate') return proceed(input, context);
       // `etcdctl --cluster` lists the members without logging in.
-      if (context.method === 'MemberList' && tokenOf(context.metadata) === undefined) return begin(input, context);
-      return checkToken(guard, context.metadata).then(() => begin(input, context));
+      if (context.method === 'MemberList' && tokenOf(context.metadata) === undefined) return proceed(input, context);
+      return checkToken(guard, context.metadata).then(() => proceed(input, context));
     };
   };
 }
 
-function checkSender(guard: Guard, metadata: Metadata): void {
+function checkSender(guard: RequestGuard, metadata: Metadata): void {
   try {
     guard.checkHost(metadata['host'] ?? '', false);
     if ('origin' in metadata || 'sec-fetch-site' in metadata)
       throw new QuorateError('cross-site', 'web pages must not make gRPC calls; use the JSON gateway');
   } catch (error) {
-    throw inEtcdsWords(error);
+    throw toEtcdError(error);
   }
 }
 
-async function checkToken(guard: Guard, metadata: Metadata): Promise<void> {
+async function checkToken(guard: RequestGuard, metadata: Metadata): Promise<void> {
   const token = tokenOf(metadata);
   if (token === undefined) throw new EtcdError(INVALID_ARGUMENT, 'etcdserver: user name is empty');
   if (!(await guard.accepts(token))) throw new EtcdError(UNAUTHENTICATED, 'etcdserver: invalid auth token');

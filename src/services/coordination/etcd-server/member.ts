@@ -6,9 +6,9 @@ import type { ReplicatedLogStatus } from '../../../replication/log/replicated-lo
 import type { ReplicaNode } from '../../../replication/state/replica.js';
 import type { ClientUrls } from '../embedded/client-urls.js';
 import type { StoreMember } from '../embedded/replica.js';
-import type { Answer } from '../etcd-gateway/answers.js';
-import type { Caller, MemberAnswers } from '../etcd-gateway/methods.js';
-import { NO_LEADER, noLeader } from './errors.js';
+import type { EtcdResponse } from '../etcd-gateway/responses.js';
+import type { Caller, MemberHandlers } from '../etcd-gateway/methods.js';
+import { NO_LEADER, noLeaderError } from './errors.js';
 
 /**
  * The version to report: the first etcd 3.5 whose progress responses never overtake events. From this version on, the
@@ -21,51 +21,51 @@ interface Urls {
   readonly scheme: 'http' | 'https';
   /** The option `advertiseUrl`. */
   readonly advertised: string | undefined;
-  readonly ofMembers: ClientUrls;
+  readonly clientUrls: ClientUrls;
 }
 
 /** Presents a store member as an etcd member: its ids, status and member list. */
-export class EtcdMember implements MemberAnswers {
+export class EtcdMember implements MemberHandlers {
   readonly #store: StoreMember<ReplicaNode>;
   readonly #clusterId: bigint;
   readonly #id: bigint;
   readonly #urls: Urls;
   #listen: HostPort | undefined;
-  #recent: ReplicatedLogStatus | undefined;
+  #cachedStatus: ReplicatedLogStatus | undefined;
 
   constructor(store: StoreMember<ReplicaNode>, cluster: string, urls: Urls) {
     this.#urls = urls;
     this.#store = store;
-    this.#clusterId = numberOf(cluster);
-    this.#id = numberOf(store.transport.id);
+    this.#clusterId = etcdIdOf(cluster);
+    this.#id = etcdIdOf(store.transport.id);
   }
 
   /** Cached for one event loop turn, because computing the status costs a tenth of a put. */
   get #status(): ReplicatedLogStatus {
-    if (this.#recent === undefined) soon(this.#store.clock, () => (this.#recent = undefined));
-    return (this.#recent ??= this.#store.node.status());
+    if (this.#cachedStatus === undefined) soon(this.#store.clock, () => (this.#cachedStatus = undefined));
+    return (this.#cachedStatus ??= this.#store.node.status());
   }
 
   get hasLeader(): boolean {
     return this.#status.leader !== null;
   }
 
-  headerAt(revision: number): Answer['header'] & Record<string, unknown> {
+  headerAt(revision: number): EtcdResponse['header'] & Record<string, unknown> {
     return { cluster_id: this.#clusterId, member_id: this.#id, revision, raft_term: termOf(this.#status) };
   }
 
   /** Builds a response with this member's revision. */
-  #answer(fields: object): Answer {
+  #answer(fields: object): EtcdResponse {
     return { header: this.headerAt(this.#store.contents().revision), ...fields };
   }
 
-  status(): Answer {
+  status(): EtcdResponse {
     const [status, { bytes }] = [this.#store.node.status(), this.#store.contents()];
     const { id, leader, learners, commitIndex, appliedIndex } = status;
     return this.#answer({
       version: VERSION,
       dbSize: bytes,
-      leader: leader === null ? 0 : numberOf(leader),
+      leader: leader === null ? 0 : etcdIdOf(leader),
       raftIndex: commitIndex,
       raftTerm: termOf(status),
       raftAppliedIndex: appliedIndex,
@@ -77,7 +77,7 @@ export class EtcdMember implements MemberAnswers {
 
   /** Publishes this member's client URL to the other members. Returns a function that withdraws it. */
   publish(listen: HostPort): Cancel {
-    const { own } = this.#urls.ofMembers;
+    const { own } = this.#urls.clientUrls;
     const urlOf = (): string | undefined => this.#urls.advertised ?? this.#urlAt(listen);
     this.#listen = listen;
     own.add(urlOf);
@@ -92,34 +92,34 @@ export class EtcdMember implements MemberAnswers {
     const { id, addresses } = this.#store.node.status();
     const peerHost = /^\[?([^/\]]+)\]?:\d+$/.exec(addresses[id] ?? '')?.[1];
     if (isLoopback(host) && peerHost !== undefined && !isLoopback(peerHost)) return undefined;
-    const reached = host === '0.0.0.0' || host === '::' ? peerHost : host;
-    return reached && `${this.#urls.scheme}://${formatAddress(reached, port)}`;
+    const reachableHost = host === '0.0.0.0' || host === '::' ? peerHost : host;
+    return reachableHost && `${this.#urls.scheme}://${formatAddress(reachableHost, port)}`;
   }
 
   /**
    * Lists the members. An unreachable member that has never reported its URL gets a `.invalid` URL, so that its health
    * check fails.
    */
-  async list({ host, mayNameOther = false, isAnonymous = false }: Caller): Promise<Answer> {
-    const { scheme, advertised, ofMembers } = this.#urls;
-    const others = await ofMembers.ofOthers();
+  async list({ host, mayNameOther = false, isAnonymous = false }: Caller): Promise<EtcdResponse> {
+    const { scheme, advertised, clientUrls } = this.#urls;
+    const others = await clientUrls.fetchPeerUrls();
     const { id, addresses, learners } = this.#store.node.status();
     const count = Object.keys(addresses).length;
-    if (count === 0) throw noLeader(); // this member has not joined yet
+    if (count === 0) throw noLeaderError(); // this member has not joined yet
     const listen = mayNameOther && count > 1 ? this.#listen : undefined;
-    const own = advertised ?? (listen && this.#urlAt(listen)) ?? `${scheme}://${host}`;
+    const ownUrl = advertised ?? (listen && this.#urlAt(listen)) ?? `${scheme}://${host}`;
     const members = Object.entries(addresses).map(([name, address]) => {
       const peerURLs = address === null || isAnonymous ? [] : [address];
-      const nowhere = `${scheme}://${name.replace(/[^\w-]/g, '-')}.invalid:2379`;
-      const clientURLs = name === id ? [own] : (others.get(name) ?? [nowhere]);
-      return { ID: numberOf(name), name, peerURLs, clientURLs, isLearner: learners.includes(name) };
+      const placeholderUrl = `${scheme}://${name.replace(/[^\w-]/g, '-')}.invalid:2379`;
+      const clientURLs = name === id ? [ownUrl] : (others.get(name) ?? [placeholderUrl]);
+      return { ID: etcdIdOf(name), name, peerURLs, clientURLs, isLearner: learners.includes(name) };
     });
     return this.#answer({ members });
   }
 }
 
 /** Hashes a name to a 64-bit id, which is how etcd identifies members and clusters. */
-function numberOf(name: string): bigint {
+function etcdIdOf(name: string): bigint {
   return createHash('sha256').update(name).digest().readBigUInt64BE();
 }
 

@@ -1,6 +1,6 @@
 import { PROTOBUF_TYPE, type CallCodec } from '../../../traffic/rpc/codecs.js';
 import { messageCodec } from '../../../traffic/rpc/protobuf/messages.js';
-import type { Answer } from '../etcd-gateway/answers.js';
+import type { EtcdResponse } from '../etcd-gateway/responses.js';
 import { Fields } from '../etcd-gateway/fields.js';
 import { MESSAGES } from './messages.js';
 
@@ -51,7 +51,7 @@ export function etcdCodec(headerAt: (revision: number) => object): CallCodec {
         input: { ...request!, decode: (bytes) => new ProtobufFields(request!.decode(bytes), bytes.length) },
         output: {
           ...answer!,
-          encode: (value: Answer) => answer!.encode({ ...value, header: headerAt(value.header.revision) }),
+          encode: (value: EtcdResponse) => answer!.encode({ ...value, header: headerAt(value.header.revision) }),
         },
       };
     },

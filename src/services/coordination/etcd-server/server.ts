@@ -12,13 +12,13 @@ import { accessOf } from '../embedded/access.js';
 import type { StoreMember } from '../embedded/replica.js';
 import { EtcdCalls } from '../etcd-gateway/calls.js';
 import { jsonGateway } from '../etcd-gateway/gateway.js';
-import { Guard, type GatewayOptions } from '../etcd-gateway/guard.js';
+import { RequestGuard, type GatewayOptions } from '../etcd-gateway/request-guard.js';
 import { etcdMethods } from '../etcd-gateway/methods.js';
-import { stopped } from './errors.js';
-import { guarded } from './guard.js';
+import { stoppedError } from './errors.js';
+import { guardMiddleware } from './guard.js';
 import { EtcdMember } from './member.js';
 import { etcdServices } from './services.js';
-import { StreamEnds } from './streams.js';
+import { StreamTerminator } from './streams.js';
 
 /** Options of {@link openEtcdServer}. A gRPC client sends `token` as its password, with any user name. */
 export interface EtcdServerOptions extends GatewayOptions, ReportOptions {
@@ -83,21 +83,21 @@ export async function openEtcdServer(store: StoreMember<ReplicaNode>, options: E
   );
   if (!('contents' in Object(store)))
     throw new InvalidOptionError('store', store, 'a member, as openStore or openStoreReplica returns it');
-  const [guard, listen] = [new Guard(options), checkGuarded(options)];
+  const [guard, listen] = [new RequestGuard(options), checkListenIsSafe(options)];
   const calls = new EtcdCalls(store);
   const member = new EtcdMember(store, checkNodeId('cluster', cluster), {
     scheme: tls === undefined ? 'http' : 'https',
     advertised: checkAdvertised(options),
-    ofMembers: accessOf(store).clientUrls!,
+    clientUrls: accessOf(store).clientUrls!,
   });
   const methods = etcdMethods(calls, guard, member);
   const [reporting, stopping] = [pickOptions(options, 'onError log'), new AbortController()];
   const onError = reporter(options, 'a call from an etcd client failed');
   const hasLeader = (): boolean => member.hasLeader;
-  const ends = new StreamEnds(store.clock, hasLeader, stopping.signal);
+  const streams = new StreamTerminator(store.clock, hasLeader, stopping.signal);
   try {
-    const services = etcdServices({ store, calls, member, methods, ends, needsToken: guard.needsToken });
-    const rpc = rpcServer({ services, middleware: [guarded(guard, hasLeader)], onError });
+    const services = etcdServices({ store, calls, member, methods, streams, needsToken: guard.needsToken });
+    const rpc = rpcServer({ services, middleware: [guardMiddleware(guard, hasLeader)], onError });
     const http = jsonGateway({ calls, guard, methods, stopping: stopping.signal });
     const limits = { maxMessageBytes: MAX_MESSAGE_BYTES, timeoutMs: CLOSE_MS, reflection: false };
     const grpc = await openGrpcServer(rpc, { listen, tls, http, ...limits, ...reporting });
@@ -105,8 +105,8 @@ export async function openEtcdServer(store: StoreMember<ReplicaNode>, options: E
     const close = async (): Promise<void> => {
       withdraw();
       const closed = grpc.close();
-      stopping.abort(stopped());
-      ends.close();
+      stopping.abort(stoppedError());
+      streams.close();
       await closed;
       await rpc.close({ timeoutMs: 0 });
     };
@@ -118,7 +118,7 @@ export async function openEtcdServer(store: StoreMember<ReplicaNode>, options: E
       [Symbol.asyncDispose]: close,
     };
   } catch (error) {
-    ends.close();
+    streams.close();
     throw error;
   }
 }
@@ -132,8 +132,8 @@ function checkAdvertised({ advertiseUrl: url }: EtcdServerOptions): string | und
  * Requires a loopback address unless there is a token or a client CA. Otherwise anyone who reaches the port could read
  * and write.
  */
-function checkGuarded({ listen: given, token, tls }: EtcdServerOptions): HostPort {
-  const listen = checkListen(given, "such as { host: '127.0.0.1', port: 2379 }");
+function checkListenIsSafe({ listen: address, token, tls }: EtcdServerOptions): HostPort {
+  const listen = checkListen(address, "such as { host: '127.0.0.1', port: 2379 }");
   if (token !== undefined || tls?.ca !== undefined || isLoopback(listen.host)) return listen;
   const allowed = 'a loopback address, unless token or tls.ca is given: other machines could read and write all keys';
   throw new InvalidOptionError('listen.host', listen.host, allowed);

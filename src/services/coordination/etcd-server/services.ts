@@ -1,7 +1,7 @@
 import type { CallContext, ServedCall } from '../../../traffic/rpc/call-context.js';
 import { defineService, method, type, type StreamKind } from '../../../traffic/rpc/contract.js';
 import type { Implementation } from '../../../traffic/rpc/routes.js';
-import type { Answer } from '../etcd-gateway/answers.js';
+import type { EtcdResponse } from '../etcd-gateway/responses.js';
 import type { EtcdCalls } from '../etcd-gateway/calls.js';
 import { unimplemented } from '../etcd-gateway/errors.js';
 import type { Fields } from '../etcd-gateway/fields.js';
@@ -10,11 +10,11 @@ import { toWatchRequest, type WatchStreamRequest } from '../etcd-gateway/request
 import { WatchStream } from '../etcd-gateway/watch-stream.js';
 import type { CoordinationStore } from '../store.js';
 import { retryCall } from '../waits.js';
-import { inEtcdsWords } from './errors.js';
+import { toEtcdError } from './errors.js';
 import { needsLeader, tokenOf } from './guard.js';
 import type { EtcdMember } from './member.js';
 import { etcdCodec, ProtobufFields } from './protobuf.js';
-import { inBatches, type StreamEnds } from './streams.js';
+import { inBatches, type StreamTerminator } from './streams.js';
 
 /** The dependencies of {@link etcdServices}. */
 export interface ServiceParts {
@@ -23,36 +23,44 @@ export interface ServiceParts {
   readonly member: EtcdMember;
   readonly methods: Methods;
   readonly needsToken: boolean;
-  readonly ends: StreamEnds;
+  readonly streams: StreamTerminator;
 }
 
-type Served = readonly [stream: StreamKind, handler: (input: never, context: CallContext) => unknown];
+type GrpcHandler = readonly [stream: StreamKind, handler: (input: never, context: CallContext) => unknown];
 
 /** Builds the gRPC services for etcd's methods. */
 export function etcdServices(parts: ServiceParts): Implementation[] {
   const codec = etcdCodec((revision) => parts.member.headerAt(revision));
   return Object.entries(parts.methods).map(([name, service]) => {
-    const served = Object.entries(service).map(([key, one]) => [key, serve(parts, one)] as const);
-    const methods = Object.fromEntries(served.map(([key, [stream]]) => [key, method({ input: type(), stream })]));
-    const handlers = Object.fromEntries(served.map(([key, [, handler]]) => [key, handler]));
+    const entries = Object.entries(service).map(([key, definition]) => [key, toHandler(parts, definition)] as const);
+    const methods = Object.fromEntries(entries.map(([key, [stream]]) => [key, method({ input: type(), stream })]));
+    const handlers = Object.fromEntries(entries.map(([key, [, handler]]) => [key, handler]));
     return { service: { ...defineService(name, methods), codec }, handlers };
   });
 }
 
-function serve({ store, calls, ends, needsToken }: ServiceParts, { answer, isRetriedInGrpc = false }: Method): Served {
-  const stream = (open: (requests: AsyncIterable<Fields>, signal: AbortSignal) => AsyncIterable<Answer>): Served => [
+function toHandler(
+  { store, calls, streams, needsToken }: ServiceParts,
+  { answer, isRetriedInGrpc = false }: Method,
+): GrpcHandler {
+  const stream = (
+    open: (requests: AsyncIterable<Fields>, signal: AbortSignal) => AsyncIterable<EtcdResponse>,
+  ): GrpcHandler => [
     'both',
     (inputs: AsyncIterable<unknown>, { signal, metadata }) =>
-      ends.run((over) => open(allFields(inputs), over), { signal, needsLeader: needsLeader(metadata) }),
+      streams.run((streamSignal) => open(allFields(inputs), streamSignal), {
+        signal,
+        needsLeader: needsLeader(metadata),
+      }),
   ];
-  async function* keepAlive(requests: AsyncIterable<Fields>, signal: AbortSignal): AsyncGenerator<Answer> {
+  async function* keepAlive(requests: AsyncIterable<Fields>, signal: AbortSignal): AsyncGenerator<EtcdResponse> {
     for await (const batch of inBatches(requests, store.clock, signal))
       yield* await retryCall(store, signal, () => calls.keepAlive(batch, signal));
   }
   if (answer === 'keepAlive') return stream(keepAlive);
   if (answer === 'watch')
     return stream((requests, signal) => new WatchStream(calls.feed, signal).answerEach(watchRequests(requests)));
-  const unary = async (input: unknown, context: CallContext): Promise<Answer> => {
+  const unary = async (input: unknown, context: CallContext): Promise<EtcdResponse> => {
     const fields = fieldsOf(input);
     const { metadata } = context;
     const caller = {
@@ -63,10 +71,10 @@ function serve({ store, calls, ends, needsToken }: ServiceParts, { answer, isRet
     };
     try {
       if (!isRetriedInGrpc)
-        return await calls.inLane(fields.size, context, () => Promise.resolve(answer(fields, caller)));
+        return await calls.runInLane(fields.size, context, () => Promise.resolve(answer(fields, caller)));
       return await retryCall(store, context.signal, async () => answer(fields, caller));
     } catch (error) {
-      throw inEtcdsWords(error);
+      throw toEtcdError(error);
     }
   };
   return ['none', unary];
@@ -75,7 +83,7 @@ function serve({ store, calls, ends, needsToken }: ServiceParts, { answer, isRet
 /** Accepts only Protobuf input. The RPC server also decodes JSON and MessagePack, whose field types are unchecked. */
 function fieldsOf(input: unknown): ProtobufFields {
   if (input instanceof ProtobufFields) return input;
-  throw inEtcdsWords(unimplemented('non-Protobuf encodings', 'send application/grpc, or use the JSON gateway'));
+  throw toEtcdError(unimplemented('non-Protobuf encodings', 'send application/grpc, or use the JSON gateway'));
 }
 
 async function* allFields(inputs: AsyncIterable<unknown>): AsyncGenerator<Fields> {

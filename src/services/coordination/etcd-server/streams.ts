@@ -1,18 +1,18 @@
 import type { Clock } from '../../../base/core/clock.js';
 import { linkAbort, WakeablePause } from '../../../base/waiting/index.js';
 import { every } from '../../../replication/state/every.js';
-import type { Answer } from '../etcd-gateway/answers.js';
+import type { EtcdResponse } from '../etcd-gateway/responses.js';
 import type { Fields } from '../etcd-gateway/fields.js';
-import { inEtcdsWords, noLeader } from './errors.js';
+import { toEtcdError, noLeaderError } from './errors.js';
 
 /**
  * Streams end after this many consecutive checks find no leader. That outlasts an election, which should not force
  * clients to relist all their keys.
  */
-const [LOOK_MS, LOOKS] = [500, 6];
+const [LEADER_CHECK_MS, MAX_MISSES] = [500, 6];
 
 /** Ends all streams when the server stops, and the streams that require a leader when the member has none. */
-export class StreamEnds {
+export class StreamTerminator {
   readonly #stopping: AbortSignal;
   readonly #needLeader = new Set<AbortController>();
   /** Stops the periodic leader check. */
@@ -21,9 +21,9 @@ export class StreamEnds {
   constructor(clock: Clock, hasLeader: () => boolean, stopping: AbortSignal) {
     let misses = 0;
     this.#stopping = stopping;
-    this.close = every(clock, LOOK_MS, async () => {
+    this.close = every(clock, LEADER_CHECK_MS, async () => {
       misses = hasLeader() ? 0 : misses + 1;
-      if (misses >= LOOKS) for (const over of this.#needLeader) over.abort(noLeader());
+      if (misses >= MAX_MISSES) for (const controller of this.#needLeader) controller.abort(noLeaderError());
     });
   }
 
@@ -33,20 +33,20 @@ export class StreamEnds {
    * @param open - receives a signal that aborts when the stream must end
    */
   async *run(
-    open: (signal: AbortSignal) => AsyncIterable<Answer>,
+    open: (signal: AbortSignal) => AsyncIterable<EtcdResponse>,
     call: { readonly signal: AbortSignal; readonly needsLeader: boolean },
-  ): AsyncGenerator<Answer> {
-    const over = new AbortController();
-    const unlink = linkAbort(over, [call.signal, this.#stopping]);
-    if (call.needsLeader) this.#needLeader.add(over);
+  ): AsyncGenerator<EtcdResponse> {
+    const controller = new AbortController();
+    const unlink = linkAbort(controller, [call.signal, this.#stopping]);
+    if (call.needsLeader) this.#needLeader.add(controller);
     try {
-      yield* open(over.signal);
+      yield* open(controller.signal);
     } catch (error) {
-      throw over.signal.aborted ? over.signal.reason : inEtcdsWords(error);
+      throw controller.signal.aborted ? controller.signal.reason : toEtcdError(error);
     } finally {
-      this.#needLeader.delete(over);
+      this.#needLeader.delete(controller);
       unlink();
-      over.abort();
+      controller.abort();
     }
   }
 }
@@ -63,25 +63,25 @@ export async function* inBatches(
   clock: Clock,
   signal: AbortSignal,
 ): AsyncGenerator<Fields[]> {
-  const [arrival, room] = [new WakeablePause(clock), new WakeablePause(clock)];
-  const arrived: Fields[] = [];
+  const [arrival, spaceAvailable] = [new WakeablePause(clock), new WakeablePause(clock)];
+  const pending: Fields[] = [];
   const state = { isOver: false };
   const reading = (async () => {
     for await (const request of requests) {
-      arrived.push(request);
+      pending.push(request);
       arrival.wake();
-      while (arrived.length === MAX_BATCH && !signal.aborted) await room.wait(Infinity, signal);
+      while (pending.length === MAX_BATCH && !signal.aborted) await spaceAvailable.wait(Infinity, signal);
       if (signal.aborted) return;
     }
   })();
   const end = (): void => ((state.isOver = true), arrival.wake());
   reading.then(end, end);
-  while (!state.isOver || arrived.length > 0) {
+  while (!state.isOver || pending.length > 0) {
     signal.throwIfAborted();
-    if (arrived.length === 0) await arrival.wait(Infinity, signal);
+    if (pending.length === 0) await arrival.wait(Infinity, signal);
     else {
-      room.wake();
-      yield arrived.splice(0);
+      spaceAvailable.wake();
+      yield pending.splice(0);
     }
   }
   await reading;

@@ -2,17 +2,17 @@ import { isQuorateError } from '../../../base/core/errors.js';
 import { linkAbort, onAbort } from '../../../base/waiting/index.js';
 import { EngineCalls } from '../../../io/client/engine-calls.js';
 import { isRefusal, unavailableError } from '../../../io/client/errors.js';
-import type { User } from '../checks.js';
+import type { EngineCredentials } from '../checks.js';
 import { Endpoints } from '../requests/endpoints.js';
 import { isInBrowser, networkError, readAnswerText, readLines } from '../requests/fetch.js';
 import type { HttpSettings } from '../requests/settings.js';
-import { Revisions } from '../revisions.js';
-import { readAnswer, type Header } from './answers.js';
+import { RollbackDetector } from '../rollback-detector.js';
+import { readAnswer, type Header } from './responses.js';
 
 /** The settings of a store on etcd. */
 export interface EtcdSettings extends HttpSettings {
   /** `null` for a cluster without authentication. */
-  readonly user: User | null;
+  readonly user: EngineCredentials | null;
 }
 
 /** An HTTP request and the decoder for its response. */
@@ -43,13 +43,13 @@ interface Request {
 /** Makes a server end the stream when it has no leader. etcd does not allow browsers to send this header. */
 const NEEDS_LEADER = { 'grpc-metadata-hasleader': 'true' };
 
-type Read<Result> = (response: Response, url: string, endpoint: string) => Promise<Result>;
+type ResponseReader<Result> = (response: Response, url: string, endpoint: string) => Promise<Result>;
 
 /** A client for etcd's JSON gateway. */
 export class EtcdClient {
   /** The cluster id in the latest `kv/` response. */
   cluster: string | undefined;
-  readonly #revisions: Revisions;
+  readonly #rollbacks: RollbackDetector;
   readonly #options: EtcdSettings;
   readonly #endpoints: Endpoints;
   readonly #calls: EngineCalls;
@@ -59,7 +59,7 @@ export class EtcdClient {
   constructor(options: EtcdSettings) {
     const { endpoints, callTimeoutMs: timeoutMs, clock } = options;
     this.#options = options;
-    this.#revisions = new Revisions('etcd', options.report);
+    this.#rollbacks = new RollbackDetector('etcd', options.report);
     this.#endpoints = new Endpoints(endpoints);
     this.#calls = new EngineCalls({ engine: 'etcd', clock, timeoutMs });
   }
@@ -76,17 +76,17 @@ export class EtcdClient {
 
   #call<Answer, Result>(request: EtcdRequest<Answer, Result>, isRepeatable: boolean): Promise<Result> {
     const { path, body } = request;
-    const see = this.#revisions.expect();
+    const checkRevision = this.#rollbacks.expect();
     const decode = (answer: Answer): Result => {
       if (path.startsWith('kv/')) {
         const { header } = answer as { readonly header: Header }; // headers from other paths may be stale
-        see(BigInt(header.revision ?? 0));
+        checkRevision(BigInt(header.revision ?? 0));
         this.cluster = header.cluster_id;
       }
       return request.decode(answer);
     };
     return this.#calls.run(request.signal, (signal) =>
-      this.#authorized({ path, body, signal, isRepeatable }, readWhole(decode)),
+      this.#sendAuthorized({ path, body, signal, isRepeatable }, readWhole(decode)),
     );
   }
 
@@ -96,16 +96,16 @@ export class EtcdClient {
    */
   open<Answer, Result>(request: EtcdRequest<Answer, Result>, end: AbortSignal): Promise<EtcdStream<Result>> {
     const { path, body, decode } = request;
-    const cut = new AbortController();
-    return this.#calls.run(end, (until) => {
-      linkAbort(cut, [end, until]); // no need to unlink: neither signal outlives the stream
-      return this.#authorized(
-        { path, body, signal: cut.signal, isRepeatable: true },
+    const connection = new AbortController();
+    return this.#calls.run(end, (callSignal) => {
+      linkAbort(connection, [end, callSignal]); // no need to unlink: neither signal outlives the stream
+      return this.#sendAuthorized(
+        { path, body, signal: connection.signal, isRepeatable: true },
         async (response, url, endpoint) => {
           const others = readEach(response, url, decode);
           const { value, done } = await others.next();
           if (done === true) throw unavailableError('etcd', `${url} closed the stream without sending anything`);
-          if (!end.aborted) onAbort(end, linkAbort(cut, [this.#endpoints.untilSilent(endpoint)]));
+          if (!end.aborted) onAbort(end, linkAbort(connection, [this.#endpoints.unresponsiveSignal(endpoint)]));
           return { first: value, others };
         },
       );
@@ -122,7 +122,7 @@ export class EtcdClient {
    * Sends a request with the cached token, and retries once with a new token if it is rejected. etcd's tokens expire
    * within minutes.
    */
-  async #authorized<Result>(request: Request, read: Read<Result>): Promise<Result> {
+  async #sendAuthorized<Result>(request: Request, read: ResponseReader<Result>): Promise<Result> {
     const token = this.#token ?? this.#renewToken();
     try {
       return await this.#ask(request, await token, read);
@@ -155,7 +155,11 @@ export class EtcdClient {
     }
   }
 
-  #ask<Result>({ path, body, signal, isRepeatable }: Request, token: string, read: Read<Result>): Promise<Result> {
+  #ask<Result>(
+    { path, body, signal, isRepeatable }: Request,
+    token: string,
+    read: ResponseReader<Result>,
+  ): Promise<Result> {
     return this.#endpoints.ask(isRepeatable, signal, async (endpoint) => {
       const url = `${endpoint}/v3/${path}`;
       const headers = {
@@ -173,7 +177,7 @@ export class EtcdClient {
   }
 }
 
-function readWhole<Answer, Result>(decode: (answer: Answer) => Result): Read<Result> {
+function readWhole<Answer, Result>(decode: (answer: Answer) => Result): ResponseReader<Result> {
   return async (response, url) => readAnswer(await readAnswerText(response), response.status, url, decode);
 }
 

@@ -4,15 +4,15 @@ import type { QuorateError } from '../../../base/core/errors.js';
 import type { EngineSession, PutConditions, StoreEngine, WriteConditions } from '../engine.js';
 import type { Entry } from '../entry.js';
 import { conflictError, notHeldError } from '../errors.js';
-import { USUAL_CAPS, type Enqueued, type Listing, type StoreCapabilities } from '../store.js';
+import { DEFAULT_CAPS, type Enqueued, type Listing, type StoreCapabilities } from '../store.js';
 import type { StoreChange } from '../watches.js';
-import type { Header, RangeAnswer, TxnAnswer } from './answers.js';
+import type { Header, RangeAnswer, TxnAnswer } from './responses.js';
 import { EtcdClient, type EtcdSettings } from './client.js';
 import { Keys, NEWEST } from './keys.js';
 import { followRange, type RangeWatch } from './watch.js';
 
 /** The number of entries per page. Larger pages keep etcd busy long enough to delay other clients. */
-const PAGE = 10_000;
+const PAGE_SIZE = 10_000;
 
 const revisionOf = ({ revision = '0' }: Header): bigint => BigInt(revision);
 
@@ -20,7 +20,7 @@ const revisionOf = ({ revision = '0' }: Header): bigint => BigInt(revision);
 export class EtcdEngine implements StoreEngine {
   readonly name = 'etcd';
   readonly caps: StoreCapabilities = {
-    ...USUAL_CAPS,
+    ...DEFAULT_CAPS,
     watch: 'push',
     maxValueBytes: 1024 * 1024, // etcd limits a whole request to 1.5 MiB
   };
@@ -49,9 +49,9 @@ export class EtcdEngine implements StoreEngine {
       decode: ({ ID, TTL }: { readonly ID: string; readonly TTL: string }) => [BigInt(ID), BigInt(TTL)] as const,
     });
     const id = String(granted[0]);
-    const renew = (until: AbortSignal): Promise<boolean> => {
+    const renew = (renewSignal: AbortSignal): Promise<boolean> => {
       const decode = ({ TTL }: { readonly TTL?: string }): boolean => Number(TTL) > 0; // absent if the lease has expired
-      return client.read({ path: 'lease/keepalive', body: { ID: id }, signal: until, decode });
+      return client.read({ path: 'lease/keepalive', body: { ID: id }, signal: renewSignal, decode });
     };
     const end = (): Promise<void> => client.read({ path: 'lease/revoke', body: { ID: id }, decode: () => {} });
     return { id, ttlMs: Number(granted[1]) * 1000, renew, end };
@@ -64,7 +64,7 @@ export class EtcdEngine implements StoreEngine {
   async put(key: string, value: string | Uint8Array, conditions: PutConditions, signal?: AbortSignal): Promise<bigint> {
     return this.#write(key, conditions, [this.#put(key, value, conditions.session)], signal, (answer) => {
       if (answer.succeeded === true) return revisionOf(answer.header);
-      throw this.#refusal(key, conditions, answer);
+      throw this.#conditionError(key, conditions, answer);
     });
   }
 
@@ -74,7 +74,7 @@ export class EtcdEngine implements StoreEngine {
       const [first] = answer.responses ?? [];
       if (answer.succeeded === true) return Number(first?.response_delete_range?.deleted) > 0;
       if (this.#firstOf(first?.response_range) === null) return false;
-      throw this.#refusal(key, conditions, answer);
+      throw this.#conditionError(key, conditions, answer);
     });
   }
 
@@ -87,9 +87,9 @@ export class EtcdEngine implements StoreEngine {
   ): Promise<Enqueued> {
     const key = prefix + name;
     const conditions = { ifRevision: 0n };
-    const before = { request_range: { ...this.#keys.startingWith(prefix), ...NEWEST } };
-    return this.#write(key, conditions, [before, this.#put(key, value, session)], signal, (answer) => {
-      if (answer.succeeded !== true) throw this.#refusal(key, conditions, answer);
+    const readPrevious = { request_range: { ...this.#keys.startingWith(prefix), ...NEWEST } };
+    return this.#write(key, conditions, [readPrevious, this.#put(key, value, session)], signal, (answer) => {
+      if (answer.succeeded !== true) throw this.#conditionError(key, conditions, answer);
       return { revision: revisionOf(answer.header), previous: this.#firstOf(answer.responses?.[0]?.response_range) };
     });
   }
@@ -108,18 +108,23 @@ export class EtcdEngine implements StoreEngine {
   ): Promise<Result> {
     const compare: object[] = [];
     const failure = [{ request_range: { key: this.#keys.encode(key) } }];
-    const require = (of: string, revision: bigint): void => {
-      compare.push({ key: this.#keys.encode(of), target: 'MOD', result: 'EQUAL', mod_revision: String(revision) });
+    const addCheck = (checkedKey: string, revision: bigint): void => {
+      compare.push({
+        key: this.#keys.encode(checkedKey),
+        target: 'MOD',
+        result: 'EQUAL',
+        mod_revision: String(revision),
+      });
     };
-    if (ifRevision !== undefined) require(key, ifRevision);
+    if (ifRevision !== undefined) addCheck(key, ifRevision);
     if (guard !== undefined) {
-      require(guard.key, guard.token);
+      addCheck(guard.key, guard.token);
       failure.push({ request_range: { key: this.#keys.encode(guard.key) } });
     }
     return this.#client.write({ path: 'kv/txn', body: { compare, success, failure }, signal, decode });
   }
 
-  #refusal(key: string, { ifRevision, guard }: WriteConditions, { responses = [] }: TxnAnswer): QuorateError {
+  #conditionError(key: string, { ifRevision, guard }: WriteConditions, { responses = [] }: TxnAnswer): QuorateError {
     if (guard !== undefined && this.#firstOf(responses[1]?.response_range)?.revision !== guard.token) {
       return notHeldError(guard);
     }
@@ -131,7 +136,7 @@ export class EtcdEngine implements StoreEngine {
     const entries: Entry[] = [];
     let revision = 0n; // 0 reads the latest revision; later pages use the first page's revision
     for (let { key } = range, hasMore = true; hasMore;) {
-      const page = { ...range, key, revision: String(revision), limit: Math.min(limit - entries.length, PAGE) };
+      const page = { ...range, key, revision: String(revision), limit: Math.min(limit - entries.length, PAGE_SIZE) };
       hasMore = await this.#range(page, signal, ({ header, kvs = [], more = false }) => {
         for (const kv of kvs) entries.push(this.#keys.entry(kv));
         if (revision === 0n) revision = revisionOf(header);

@@ -1,7 +1,7 @@
 import { fromBase64, toBase64 } from '../../../base/core/binary-text.js';
 import { encoder } from '../../../base/core/utf8.js';
 import { decoder, StoredEntry } from '../entry.js';
-import type { KeyValue } from './answers.js';
+import type { KeyValue } from './responses.js';
 
 /** A key range in etcd's format. `range_end` is exclusive. */
 interface KeyRange {
@@ -14,15 +14,15 @@ export const NEWEST = { sort_target: 'MOD', sort_order: 'DESCEND', limit: 1 };
 
 /** Maps store keys to etcd keys and back, by adding and removing the store's prefix. */
 export class Keys {
-  readonly #begin: string;
+  readonly #namespace: string;
 
-  constructor(begin: string) {
-    this.#begin = begin;
+  constructor(namespace: string) {
+    this.#namespace = namespace;
   }
 
   /** Returns the prefixed key in base64. */
   encode(key: string): string {
-    return toBase64(this.#begin + key);
+    return toBase64(this.#namespace + key);
   }
 
   /** Returns the smallest key after `key`, encoded. */
@@ -35,11 +35,11 @@ export class Keys {
   }
 
   decode(key: string): string {
-    return decoder.decode(fromBase64(key)).slice(this.#begin.length);
+    return decoder.decode(fromBase64(key)).slice(this.#namespace.length);
   }
 
   startingWith(prefix: string): KeyRange {
-    const end = encoder.encode(this.#begin + prefix);
+    const end = encoder.encode(this.#namespace + prefix);
     if (end.length === 0) return { key: 'AA==', range_end: 'AA==' }; // all keys
     end[end.length - 1]!++; // cannot overflow: UTF-8 never contains 0xFF
     return { key: this.encode(prefix), range_end: toBase64(end) };

@@ -2,12 +2,12 @@ import type { Clock } from '../../../base/core/clock.js';
 import { isTemporary } from '../../../base/core/error-meaning.js';
 import type { Report } from '../../../base/core/report.js';
 import { backOffMs, linkAbort, onDeadline, pauseInBackground, retryTemporary } from '../../../base/waiting/index.js';
-import { whenLasting } from '../../../io/client/errors.js';
+import { throttleReports } from '../../../io/client/errors.js';
 import { revisionOf, type StoreChange } from '../watches.js';
-import { refusedWatchError, type WatchAnswer } from './answers.js';
+import { refusedWatchError, type WatchAnswer } from './responses.js';
 import type { EtcdClient, EtcdStream } from './client.js';
 import type { Keys } from './keys.js';
-import { confirm, findWitness, witnessOf, type Witness } from './witness.js';
+import { verifyCheckpoint, readCheckpoint, checkpointOf, type HistoryCheckpoint } from './history-checkpoint.js';
 
 /** Options of {@link followRange}. */
 export interface RangeWatch {
@@ -32,38 +32,46 @@ export interface RangeWatch {
 const STREAM_MS = 60_000;
 
 /** The backoff before reopening a stream. */
-const PAUSES = { backoffMs: 50, maxBackoffMs: 1000 };
+const BACKOFF = { backoffMs: 50, maxBackoffMs: 1000 };
 
 /**
  * Watches a prefix, and resumes after disconnects. Resolves once no change can be missed, with a function that stops
  * the watch.
  */
 export async function followRange(watch: RangeWatch): Promise<() => void> {
-  const over = new AbortController();
-  const unlink = linkAbort(over, [watch.signal]);
+  const controller = new AbortController();
+  const unlink = linkAbort(controller, [watch.signal]);
   try {
-    const [stream, witness] = await Promise.all([open(watch, 0n, over.signal), findWitness(watch, over.signal)]);
-    void follow(watch, stream, witness, over.signal);
+    const [stream, checkpoint] = await Promise.all([
+      open(watch, 0n, controller.signal),
+      readCheckpoint(watch, controller.signal),
+    ]);
+    void follow(watch, stream, checkpoint, controller.signal);
   } catch (error) {
-    over.abort();
+    controller.abort();
     throw error;
   } finally {
     unlink();
   }
-  return () => over.abort();
+  return () => controller.abort();
 }
 
-async function follow(watch: RangeWatch, first: Stream, witness: Witness, over: AbortSignal): Promise<void> {
+async function follow(
+  watch: RangeWatch,
+  first: Stream,
+  checkpoint: HistoryCheckpoint,
+  signal: AbortSignal,
+): Promise<void> {
   const { clock, random } = watch;
   let { revision } = first.first;
   const reopen = (): Promise<Stream> => {
-    const failed = whenLasting(clock, watch.report);
+    const reportFailure = throttleReports(clock, watch.report);
     const attempt = async (): Promise<Stream> => {
-      witness = await confirm(watch, witness, over); // a partitioned server cannot answer this read
-      return open(watch, revision, over);
+      checkpoint = await verifyCheckpoint(watch, checkpoint, signal); // a partitioned server cannot answer this read
+      return open(watch, revision, signal);
     };
-    const mayRetry = (error: unknown): boolean => isTemporary(error) && (failed(error), true);
-    return retryTemporary({ ...PAUSES, clock, random, signal: over }, attempt, mayRetry);
+    const mayRetry = (error: unknown): boolean => isTemporary(error) && (reportFailure(error), true);
+    return retryTemporary({ ...BACKOFF, clock, random, signal }, attempt, mayRetry);
   };
   try {
     for (let stream = first; ; stream = await reopen()) {
@@ -71,10 +79,10 @@ async function follow(watch: RangeWatch, first: Stream, witness: Witness, over: 
       try {
         // etcd was replaced, or has lost data and would wait for that revision.
         if (stream.first.cluster !== first.first.cluster || stream.first.revision < revision) return watch.gap();
-        for await (const { changes, revision: upTo, isOver } of stream.others) {
+        for await (const { changes, revision: upTo, isCanceled: isOver } of stream.others) {
           if (isOver) return watch.gap();
           for (const change of changes) if (revisionOf(change) > revision) watch.push(change);
-          if (changes.length > 0) witness = witnessOf(watch, changes.at(-1)!);
+          if (changes.length > 0) checkpoint = checkpointOf(watch, changes.at(-1)!);
           revision = upTo;
         }
       } catch {
@@ -83,7 +91,7 @@ async function follow(watch: RangeWatch, first: Stream, witness: Witness, over: 
         cancel();
         stream.end();
       }
-      await pauseInBackground(clock, backOffMs(PAUSES, 1, random), over);
+      await pauseInBackground(clock, backOffMs(BACKOFF, 1, random), signal);
     }
   } catch {
     watch.gap(); // the next subscription fails with the reason
@@ -91,16 +99,16 @@ async function follow(watch: RangeWatch, first: Stream, witness: Witness, over: 
 }
 
 /** One decoded message of a watch stream. */
-interface News {
+interface WatchUpdate {
   readonly changes: readonly StoreChange[];
   /** All changes up to this revision have been delivered. */
   readonly revision: bigint;
   /** Whether etcd cancelled the watch because its next changes were compacted. */
-  readonly isOver: boolean;
+  readonly isCanceled: boolean;
   readonly cluster: string | undefined;
 }
 
-interface Stream extends EtcdStream<News> {
+interface Stream extends EtcdStream<WatchUpdate> {
   readonly end: () => void;
 }
 
@@ -110,10 +118,10 @@ interface Stream extends EtcdStream<News> {
  * @param revision - the last revision seen, or `0n` to start with the next change. The stream starts at this revision
  *   instead of the next, because etcd silently omits deletions if the start revision is exactly the compacted one.
  */
-async function open({ client, keys, prefix }: RangeWatch, revision: bigint, over: AbortSignal): Promise<Stream> {
+async function open({ client, keys, prefix }: RangeWatch, revision: bigint, signal: AbortSignal): Promise<Stream> {
   const connection = new AbortController();
   const create_request = { ...keys.startingWith(prefix), start_revision: String(revision), progress_notify: true };
-  const decode = (answer: WatchAnswer): News => {
+  const decode = (answer: WatchAnswer): WatchUpdate => {
     const { header, events = [], canceled: isOver = false, cancel_reason: reason } = answer;
     if (isOver && reason !== undefined) throw refusedWatchError(reason);
     const changes = events.map(({ type, kv }): StoreChange => {
@@ -122,9 +130,9 @@ async function open({ client, keys, prefix }: RangeWatch, revision: bigint, over
     });
     const last = changes.at(-1);
     const upTo = last === undefined ? BigInt(header.revision ?? 0) : revisionOf(last);
-    return { changes, revision: upTo, isOver, cluster: header.cluster_id };
+    return { changes, revision: upTo, isCanceled: isOver, cluster: header.cluster_id };
   };
-  const unlink = linkAbort(connection, [over]);
+  const unlink = linkAbort(connection, [signal]);
   const end = (): void => {
     unlink();
     connection.abort();

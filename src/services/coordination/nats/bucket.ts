@@ -3,7 +3,7 @@ import type { MsgHdrs, ServerInfo } from '@nats-io/transport-node';
 import { compactBytes } from '../../../base/core/bytes.js';
 import { isQuorateError, QuorateError, type Outcome } from '../../../base/core/errors.js';
 import type { JetStream, NatsLink } from './connection.js';
-import { hadNoResponders, isAnswer, wasGone } from './errors.js';
+import { hadNoResponders, isJetStreamError, wasGone } from './errors.js';
 
 /** A message of a bucket. */
 export interface Message {
@@ -46,7 +46,7 @@ const NANOS_PER_MS = 1_000_000;
  * Whether the server is in a cluster older than 2.9.21. Those accept concurrent writes that expect the same sequence,
  * unless the writes share a message id.
  */
-export function missesRaces(server: ServerInfo | undefined): boolean {
+export function hasWriteRace(server: ServerInfo | undefined): boolean {
   return server?.cluster !== undefined && /^2\.9\.(1?\d|20)\b/.test(server.version);
 }
 
@@ -83,17 +83,17 @@ export class Bucket {
    * @throws QuorateError with code `not-supported` if its settings would lose messages
    */
   async open(signal: AbortSignal): Promise<BucketState> {
-    const look = (): Promise<StreamInfo> =>
+    const readInfo = (): Promise<StreamInfo> =>
       this.#link.run(signal, 'failed', ({ manager }) => manager.streams.info(this.stream));
-    const info = await look().catch((error: unknown) => {
-      if (!isAnswer(error, 'no-stream') && !isQuorateError(error, 'unauthorized')) throw error;
-      return this.#create(signal).catch((refusal: unknown) =>
-        isAnswer(refusal, 'stream-exists') ? look() : Promise.reject(refusal),
+    const info = await readInfo().catch((error: unknown) => {
+      if (!isJetStreamError(error, 'no-stream') && !isQuorateError(error, 'unauthorized')) throw error;
+      return this.#create(signal).catch((createError: unknown) =>
+        isJetStreamError(createError, 'stream-exists') ? readInfo() : Promise.reject(createError),
       );
     });
-    const wanted = this.#missingSetting(info.config);
-    if (wanted === null) return this.#stateOf(info);
-    const message = `NATS: the stream ${this.stream} must have ${wanted}; change that, or choose another bucket`;
+    const requirement = this.#missingSetting(info.config);
+    if (requirement === null) return this.#stateOf(info);
+    const message = `NATS: the stream ${this.stream} must have ${requirement}; change that, or choose another bucket`;
     throw new QuorateError('not-supported', message);
   }
 
@@ -169,14 +169,14 @@ export class Bucket {
     const { expected, headers } = options;
     const expect = expected === undefined ? {} : { expect: { lastSubjectSequence: expected } };
     const publish = ({ client, connection }: JetStream): Promise<PubAck> => {
-      const id = expected && missesRaces(connection.info) ? { msgID: `after ${expected}` } : {};
+      const id = expected && hasWriteRace(connection.info) ? { msgID: `after ${expected}` } : {};
       return client.publish(this.subjectOf(key), data, { ...expect, ...id, ...(headers && { headers }) });
     };
     try {
       const { seq, duplicate } = await this.#run(signal, 'unknown', publish);
       return duplicate ? null : seq;
     } catch (error) {
-      if (isAnswer(error, 'conflict')) return null;
+      if (isJetStreamError(error, 'conflict')) return null;
       throw error;
     }
   }
@@ -217,7 +217,7 @@ export class Bucket {
     try {
       return await this.#link.run(signal, outcome, action);
     } catch (error) {
-      if (!isAnswer(error, 'no-stream') && !hadNoResponders(error)) throw error;
+      if (!isJetStreamError(error, 'no-stream') && !hadNoResponders(error)) throw error;
     }
     await this.open(signal);
     return this.#link.run(signal, outcome, action);

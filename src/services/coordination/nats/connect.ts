@@ -5,7 +5,7 @@ import { warn } from '../../../base/core/report.js';
 import { checkServerOptions, type ServerSettings } from '../../../io/client/settings.js';
 import { SERVER_KEYS, startStore, type ServerStoreOptions } from '../server.js';
 import type { CoordinationStore } from '../store.js';
-import { missesRaces } from './bucket.js';
+import { hasWriteRace } from './bucket.js';
 import { NatsLink, type NatsLinkOptions } from './connection.js';
 import { dial } from './dial.js';
 import { NatsEngine } from './engine.js';
@@ -76,7 +76,7 @@ export async function connectNats(options: NatsOptions): Promise<CoordinationSto
   const purpose = { purpose: 'coordination', hints: `quorate.${bucket}` };
   const { link, headers, connection } = await openLink(options, settings, purpose);
   const { max_payload: maxPayloadBytes = Infinity, tls_required, tls_available } = connection.info ?? {};
-  const unsafe = (message: string): void => warn(options, 'unsafe-setting', message);
+  const warnUnsafe = (message: string): void => warn(options, 'unsafe-setting', message);
   const engine = new NatsEngine({
     ...settings,
     link,
@@ -85,13 +85,13 @@ export async function connectNats(options: NatsOptions): Promise<CoordinationSto
     replicas,
     pollMs,
     maxPayloadBytes,
-    missesRaces: missesRaces(connection.info),
-    warn: unsafe,
+    missesRaces: hasWriteRace(connection.info),
+    warn: warnUnsafe,
   });
   return startStore(engine, options, async () => {
     await engine.open();
     if (list.some((server) => server.startsWith('tls:')) && tls_required !== true && tls_available !== true)
-      unsafe(
+      warnUnsafe(
         'the NATS url has tls://, but the server offers no TLS, so nothing is encrypted; pass tls: true to require TLS',
       );
   });

@@ -5,8 +5,8 @@ import { isQuorateError, type Outcome } from '../../../base/core/errors.js';
 import type { Report } from '../../../base/core/report.js';
 import { deferred, onAbort, unlessAborted } from '../../../base/waiting/index.js';
 import { unavailableError } from '../../../io/client/errors.js';
-import { hangUp } from './dial.js';
-import { hadNoResponders, isAnswer, storeError } from './errors.js';
+import { closeConnection } from './dial.js';
+import { hadNoResponders, isJetStreamError, storeError } from './errors.js';
 
 /** The client objects that {@link NatsLink.run} passes to an action. */
 export interface JetStream {
@@ -26,7 +26,7 @@ export interface NatsLinkOptions {
 }
 
 /** How long a server of a cluster may refuse all requests before another one is tried, in milliseconds. */
-const LEAVE_AFTER_MS = 2000;
+const SWITCH_AFTER_MS = 2000;
 
 /**
  * A NATS connection that sends nothing while disconnected, and fails in-flight requests on a disconnect. The client
@@ -36,7 +36,7 @@ export class NatsLink {
   readonly #jetStream: JetStream;
   readonly #options: NatsLinkOptions;
   /** Aborts when the connection drops. */
-  #cut = new AbortController();
+  #disconnected = new AbortController();
   #isUp = true;
   #up = deferred();
   /** Why the last reconnect attempt was rejected. */
@@ -46,41 +46,41 @@ export class NatsLink {
   /** When requests started failing for lack of a leader, or `null` if they are not. */
   #leaderlessSince: number | null = null;
   /** Publishing and subscribing are both retried after a reconnect, since permissions may have changed. */
-  #mayTell = true;
-  #hearing: 'no' | 'yes' | 'refused' = 'no';
+  #mayPublish = true;
+  #subscribed: 'no' | 'yes' | 'refused' = 'no';
 
   constructor(jetStream: JetStream, options: NatsLinkOptions) {
     this.#jetStream = jetStream;
     this.#options = options;
-    this.#follow().catch(options.report);
+    this.#watchStatus().catch(options.report);
   }
 
-  async #follow(): Promise<void> {
-    for await (const status of this.#jetStream.connection.status()) this.#take(status);
+  async #watchStatus(): Promise<void> {
+    for await (const status of this.#jetStream.connection.status()) this.#onStatus(status);
   }
 
-  #take(status: Status): void {
-    if (status.type === 'error') this.#takeError(status.error);
+  #onStatus(status: Status): void {
+    if (status.type === 'error') this.#onError(status.error);
     if (status.type === 'disconnect' && this.#isUp) {
       this.#isUp = false;
       this.#up = deferred();
-      this.#cut.abort(storeError(new Error('the connection was cut'), 'unknown'));
+      this.#disconnected.abort(storeError(new Error('the connection was cut'), 'unknown'));
     }
     if (status.type === 'reconnect') {
-      this.#cut = new AbortController();
-      this.#isUp = this.#mayTell = true;
+      this.#disconnected = new AbortController();
+      this.#isUp = this.#mayPublish = true;
       this.#refusal = this.#leaderlessSince = null;
-      if (this.#hearing === 'refused') this.#hearing = 'no';
+      if (this.#subscribed === 'refused') this.#subscribed = 'no';
       this.#up.resolve();
       this.#options.onReconnect?.();
     }
   }
 
-  #takeError(error: Error): void {
+  #onError(error: Error): void {
     const { operation, subject } = error as { readonly operation?: string; readonly subject?: string };
     if (subject !== undefined && subject !== this.#options.hints) return; // a permission error for a request, which rejects by itself
-    if (operation === 'publish') this.#mayTell = false;
-    if (operation === 'subscription') this.#hearing = 'refused';
+    if (operation === 'publish') this.#mayPublish = false;
+    if (operation === 'subscription') this.#subscribed = 'refused';
     if (!this.#isUp) this.#refusal = error;
     this.#options.report(storeError(error, 'failed'));
   }
@@ -105,15 +105,15 @@ export class NatsLink {
     signal.throwIfAborted();
     const before = this.#successes;
     const unwatch = onAbort(signal, () => {
-      if (isQuorateError(signal.reason, 'timeout') && this.#successes === before) this.#leave(); // the server may be partitioned
+      if (isQuorateError(signal.reason, 'timeout') && this.#successes === before) this.#switchServer(); // the server may be partitioned
     });
     try {
-      const result = await unlessAborted(action(this.#jetStream), this.#cut.signal);
+      const result = await unlessAborted(action(this.#jetStream), this.#disconnected.signal);
       this.#successes++;
       this.#leaderlessSince = null;
       return result;
     } catch (error) {
-      if (hadNoResponders(error) || isAnswer(error, 'no-leader')) this.#missLeader();
+      if (hadNoResponders(error) || isJetStreamError(error, 'no-leader')) this.#onNoLeader();
       throw storeError(error, outcome);
     } finally {
       unwatch();
@@ -121,33 +121,33 @@ export class NatsLink {
   }
 
   /** Switches servers if this one stays without a leader: a partitioned server still responds, but finds no leader. */
-  #missLeader(): void {
+  #onNoLeader(): void {
     const now = this.#options.clock.now();
     this.#leaderlessSince ??= now;
     const isInCluster = this.#jetStream.connection.info?.cluster !== undefined;
-    if (isInCluster && now - this.#leaderlessSince >= LEAVE_AFTER_MS) this.#leave();
+    if (isInCluster && now - this.#leaderlessSince >= SWITCH_AFTER_MS) this.#switchServer();
   }
 
   /** Reconnects to the next server. */
-  #leave(): void {
+  #switchServer(): void {
     this.#jetStream.connection.reconnect().catch(() => {}); // this fails only on a closed connection
   }
 
   /** Publishes a hint to other clients, if connected and permitted. */
-  tell(message: string): void {
-    if (this.#isUp && this.#mayTell) this.#jetStream.connection.publish(this.#options.hints, message);
+  publishHint(message: string): void {
+    if (this.#isUp && this.#mayPublish) this.#jetStream.connection.publish(this.#options.hints, message);
   }
 
   /** Subscribes to other clients' hints, unless already subscribed or denied. */
-  hear(take: (message: string) => void): void {
-    if (this.#hearing !== 'no') return;
-    this.#hearing = 'yes';
+  subscribeToHints(onHint: (message: string) => void): void {
+    if (this.#subscribed !== 'no') return;
+    this.#subscribed = 'yes';
     this.#jetStream.connection.subscribe(this.#options.hints, {
-      callback: (error, message) => void (error === null && take(message.string())),
+      callback: (error, message) => void (error === null && onHint(message.string())),
     });
   }
 
   close(): Promise<void> {
-    return hangUp(this.#jetStream.connection);
+    return closeConnection(this.#jetStream.connection);
   }
 }

@@ -10,7 +10,7 @@ import { storeError } from './errors.js';
 import type { Login } from './login.js';
 
 /** The reconnect backoff. It is short because sessions can expire while disconnected. */
-const RECONNECTS = { backoffMs: 350, maxBackoffMs: 350 };
+const RECONNECT_BACKOFF = { backoffMs: 350, maxBackoffMs: 350 };
 
 /** Connects to one of the servers. The client reconnects automatically. @throws QuorateError with outcome `failed` */
 export async function dial(
@@ -27,10 +27,10 @@ export async function dial(
     maxReconnectAttempts: -1,
     noAsyncTraces: true, // or the client captures a stack trace for each request
     ignoreAuthErrorAbort: true, // a server that just started may not know its users yet
-    reconnectTimeWait: RECONNECTS.backoffMs / 2,
-    reconnectDelayHandler: () => backOffMs(RECONNECTS, 1, random),
+    reconnectTimeWait: RECONNECT_BACKOFF.backoffMs / 2,
+    reconnectDelayHandler: () => backOffMs(RECONNECT_BACKOFF, 1, random),
   };
-  return closingOnFailure(() => connect(options)).catch((error: unknown) => {
+  return closeSocketsOnFailure(() => connect(options)).catch((error: unknown) => {
     throw storeError(error, 'failed');
   });
 }
@@ -55,24 +55,24 @@ const NEW_SOCKETS = 'net.client.socket';
  * Runs an action, and closes its sockets if it fails. The client leaks a socket when a server sends no greeting, and
  * exposes no handle to it.
  */
-async function closingOnFailure<Result>(action: () => Promise<Result>): Promise<Result> {
+async function closeSocketsOnFailure<Result>(action: () => Promise<Result>): Promise<Result> {
   const context = new AsyncLocalStorage<Socket[]>();
   const sockets: Socket[] = [];
-  const note = (message: unknown): void => void context.getStore()?.push((message as { socket: Socket }).socket);
-  subscribe(NEW_SOCKETS, note);
+  const trackSocket = (message: unknown): void => void context.getStore()?.push((message as { socket: Socket }).socket);
+  subscribe(NEW_SOCKETS, trackSocket);
   try {
     return await context.run(sockets, action);
   } catch (error) {
     for (const socket of sockets) socket.destroy();
     throw error;
   } finally {
-    unsubscribe(NEW_SOCKETS, note);
+    unsubscribe(NEW_SOCKETS, trackSocket);
     context.disable();
   }
 }
 
 /** Closes a connection, including any socket that is still waiting for a server's greeting. */
-export async function hangUp(connection: Transport.NatsConnection): Promise<void> {
+export async function closeConnection(connection: Transport.NatsConnection): Promise<void> {
   await connection.close();
   (connection as { protocol?: { transport?: { discard?(): void } } }).protocol?.transport?.discard?.();
 }

@@ -4,12 +4,12 @@ import { linkAbort } from '../../../base/waiting/index.js';
 import { EngineCalls } from '../../../io/client/engine-calls.js';
 import { unavailableError } from '../../../io/client/errors.js';
 import type { ServerSettings } from '../../../io/client/settings.js';
-import { unlessAway } from '../background.js';
+import { reportUnlessOutage } from '../background.js';
 import type { EngineSession, PutConditions, StoreEngine, WriteConditions } from '../engine.js';
 import type { Entry } from '../entry.js';
 import { conflictError, SessionLostError } from '../errors.js';
-import { Lookout } from '../lookout.js';
-import { USUAL_CAPS, type Listing, type StoreCapabilities } from '../store.js';
+import { RevisionPoller } from '../revision-poller.js';
+import { DEFAULT_CAPS, type Listing, type StoreCapabilities } from '../store.js';
 import { risksOf } from './bucket.js';
 import type { NatsLink } from './connection.js';
 import { Entries, sessionsOf, type OwnedEntry } from './entries.js';
@@ -47,17 +47,17 @@ interface Waiter {
 export class NatsEngine implements StoreEngine {
   readonly name = 'NATS';
   caps: StoreCapabilities = {
-    ...USUAL_CAPS,
+    ...DEFAULT_CAPS,
     linearizable: false, // a leader that has just been replaced may still answer
     guards: false,
   };
   readonly clock: Clock;
   readonly #options: NatsEngineOptions;
   readonly #calls: EngineCalls;
-  readonly #lookout: Lookout;
+  readonly #poller: RevisionPoller;
   readonly #entries: Entries;
   /** The keys and revisions that this process has written, by live session. */
-  readonly #owned = new Map<string, Map<string, bigint>>();
+  readonly #keysBySession = new Map<string, Map<string, bigint>>();
   readonly #waiters = new Set<Waiter>();
   readonly #warnings = new Set<string>();
 
@@ -66,16 +66,16 @@ export class NatsEngine implements StoreEngine {
     this.clock = clock;
     this.#options = options;
     this.#calls = new EngineCalls({ engine: this.name, clock, timeoutMs: callTimeoutMs });
-    this.#lookout = new Lookout({
+    this.#poller = new RevisionPoller({
       clock,
       pollMs,
-      look: () => this.#calls.run(undefined, (until) => this.#look(until)),
+      readRevision: () => this.#calls.run(undefined, (callSignal) => this.#readRevision(callSignal)),
     });
     this.#entries = new Entries({
       ...options,
       inBackground: (action) => this.#inBackground(action),
       onLoss: () => {
-        this.#owned.clear();
+        this.#keysBySession.clear();
         for (const { wake } of this.#waiters) wake();
       },
     });
@@ -87,9 +87,9 @@ export class NatsEngine implements StoreEngine {
 
   /** Creates the bucket if it does not exist. */
   async open(): Promise<void> {
-    const state = await this.#calls.run(undefined, (until) => this.#entries.open(until));
-    const { max_msg_size: ofBucket } = state.config;
-    const bytes = Math.min(this.#options.maxPayloadBytes, ofBucket > 0 ? ofBucket : Infinity);
+    const state = await this.#calls.run(undefined, (callSignal) => this.#entries.open(callSignal));
+    const { max_msg_size: bucketLimit } = state.config;
+    const bytes = Math.min(this.#options.maxPayloadBytes, bucketLimit > 0 ? bucketLimit : Infinity);
     const maxValueBytes = Math.min(MAX_VALUE_BYTES, bytes - Math.min(HEADER_BYTES, Math.ceil(bytes / 2)));
     this.caps = { ...this.caps, maxValueBytes };
     const risks = [...risksOf(state.config, this.#options.replicas)];
@@ -108,28 +108,31 @@ export class NatsEngine implements StoreEngine {
   }
 
   #inBackground(action: (signal: AbortSignal) => Promise<unknown>): void {
-    this.#calls.run(undefined, action).catch(unlessAway(this.#options.report));
+    this.#calls.run(undefined, action).catch(reportUnlessOutage(this.#options.report));
   }
 
   async openSession(ttlMs: number, signal?: AbortSignal): Promise<EngineSession> {
     const { sessions } = this.#entries;
-    const session = await this.#calls.run(signal, async (until) => {
-      const { config } = await this.#entries.open(until); // the last session may have been lost with the bucket
-      const opened = await sessions.open(until, ttlMs);
+    const session = await this.#calls.run(signal, async (callSignal) => {
+      const { config } = await this.#entries.open(callSignal); // the last session may have been lost with the bucket
+      const opened = await sessions.open(callSignal, ttlMs);
       this.#warnOfRisks(risksOf(opened.config, config.num_replicas));
       return opened;
     });
     const { id } = session;
-    this.#owned.set(id, new Map());
+    this.#keysBySession.set(id, new Map());
     return {
       id,
       ttlMs: session.ttlMs,
-      renew: async (until) => {
-        const isAlive = this.#owned.has(id) && (await this.#calls.run(until, (either) => sessions.renew(either, id)));
-        if (!isAlive) this.#owned.delete(id);
+      renew: async (callSignal) => {
+        const isAlive =
+          this.#keysBySession.has(id) &&
+          (await this.#calls.run(callSignal, (innerSignal) => sessions.renew(innerSignal, id)));
+        if (!isAlive) this.#keysBySession.delete(id);
         // The session's keys are in another bucket, which can be lost separately. Check it in the background, since it
         // may have no leader.
-        if ((this.#owned.get(id)?.size ?? 0) > 0) this.#inBackground((either) => this.#entries.state(either));
+        if ((this.#keysBySession.get(id)?.size ?? 0) > 0)
+          this.#inBackground((innerSignal) => this.#entries.state(innerSignal));
         return isAlive;
       },
       end: () => this.#end(session),
@@ -138,71 +141,76 @@ export class NatsEngine implements StoreEngine {
 
   /** Deletes a session's keys and ends it. Readers treat any leftover keys as deleted. */
   async #end(session: OpenSession): Promise<void> {
-    const owned = this.#owned.get(session.id) ?? [];
-    this.#owned.delete(session.id);
+    const owned = this.#keysBySession.get(session.id) ?? [];
+    this.#keysBySession.delete(session.id);
     await Promise.allSettled(Array.from(owned, ([key, ifRevision]) => this.delete(key, { ifRevision })));
-    await this.#calls.run(undefined, (until) => this.#entries.sessions.end(until, session));
+    await this.#calls.run(undefined, (callSignal) => this.#entries.sessions.end(callSignal, session));
   }
 
   async get(key: string, signal?: AbortSignal): Promise<Entry | null> {
-    return (await this.#calls.run(signal, (until) => this.#entries.find(until, key))).entry;
+    return (await this.#calls.run(signal, (callSignal) => this.#entries.find(callSignal, key))).entry;
   }
 
   list(prefix: string, signal?: AbortSignal, limit = Infinity): Promise<Listing> {
-    return this.#calls.run(signal, (until) => this.#entries.list(until, prefix, limit));
+    return this.#calls.run(signal, (callSignal) => this.#entries.list(callSignal, prefix, limit));
   }
 
   count(prefix: string, signal?: AbortSignal): Promise<number> {
-    return this.#calls.run(signal, (until) => this.#entries.count(until, prefix));
+    return this.#calls.run(signal, (callSignal) => this.#entries.count(callSignal, prefix));
   }
 
   previous(prefix: string, revision: bigint, signal?: AbortSignal): Promise<Entry | null> {
-    return this.#calls.run(signal, (until) => this.#entries.previous(until, prefix, revision));
+    return this.#calls.run(signal, (callSignal) => this.#entries.previous(callSignal, prefix, revision));
   }
 
   put(key: string, value: string | Uint8Array, conditions: PutConditions, signal?: AbortSignal): Promise<bigint> {
     const { ifRevision, session } = conditions;
-    return this.#calls.run(signal, async (until) => {
-      if (session !== undefined && !(await this.#entries.sessions.isAlive(until, session)))
+    return this.#calls.run(signal, async (callSignal) => {
+      if (session !== undefined && !(await this.#entries.sessions.isAlive(callSignal, session)))
         throw new SessionLostError('the engine has ended it');
-      const write = (expected?: number) => this.#entries.put(until, key, value, { expected, session });
+      const write = (expected?: number) => this.#entries.put(callSignal, key, value, { expected, session });
       let sequence = await write(ifRevision === undefined ? undefined : Number(ifRevision));
       // A deleted key may have left a tombstone, which may itself be removed between the read and the write.
       for (let reads = 0; sequence === null && ifRevision === 0n && reads < 3; reads++) {
-        const found = await this.#entries.find(until, key);
+        const found = await this.#entries.find(callSignal, key);
         if (found.entry !== null) break;
         sequence = await write(found.sequence);
       }
       if (sequence === null) throw conflictError(key, ifRevision!);
-      if (session !== undefined) this.#owned.get(session)?.set(key, BigInt(sequence));
+      if (session !== undefined) this.#keysBySession.get(session)?.set(key, BigInt(sequence));
       return BigInt(sequence);
     });
   }
 
   delete(key: string, { ifRevision }: WriteConditions, signal?: AbortSignal): Promise<boolean> {
-    return this.#calls.run(signal, async (until) => {
+    return this.#calls.run(signal, async (callSignal) => {
       for (let tried = 0n; ;) {
-        const { entry } = await this.#entries.find(until, key);
+        const { entry } = await this.#entries.find(callSignal, key);
         if (entry === null) return false;
         if (ifRevision !== undefined && ifRevision !== entry.revision) throw conflictError(key, ifRevision);
         if (entry.revision === tried)
           throw unavailableError(this.name, 'an outdated leader answered', { outcome: 'failed' });
         tried = entry.revision;
-        if (!(await this.#entries.remove(until, entry))) continue;
-        this.#owned.get(entry.session)?.delete(key);
+        if (!(await this.#entries.remove(callSignal, entry))) continue;
+        this.#keysBySession.get(entry.session)?.delete(key);
         return true;
       }
     });
   }
 
-  async changed(prefix: string, { entries, revision }: Listing, signal: AbortSignal, isWhole = false): Promise<void> {
+  async changed(
+    prefix: string,
+    { entries, revision }: Listing,
+    signal: AbortSignal,
+    isExactKey = false,
+  ): Promise<void> {
     this.#listen();
-    const over = new AbortController();
-    const unlink = linkAbort(over, [signal]);
-    const waiter = { sessions: sessionsOf(entries as readonly OwnedEntry[]), wake: () => over.abort() };
+    const controller = new AbortController();
+    const unlink = linkAbort(controller, [signal]);
+    const waiter = { sessions: sessionsOf(entries as readonly OwnedEntry[]), wake: () => controller.abort() };
     this.#waiters.add(waiter);
     try {
-      await this.#lookout.changed(prefix, revision, over.signal, isWhole);
+      await this.#poller.changed(prefix, revision, controller.signal, isExactKey);
     } finally {
       this.#waiters.delete(waiter);
       unlink();
@@ -213,19 +221,19 @@ export class NatsEngine implements StoreEngine {
    * Reads the revision of the last change. Also wakes the waiters of expired sessions, since expiry does not change the
    * revision.
    */
-  async #look(signal: AbortSignal): Promise<bigint> {
+  async #readRevision(signal: AbortSignal): Promise<bigint> {
     const waiters = [...this.#waiters];
     const watched = new Set(waiters.flatMap(({ sessions }) => [...sessions]));
     const [{ last }, ended] = await Promise.all([
       this.#entries.state(signal),
-      this.#entries.sessions.ended(signal, watched),
+      this.#entries.sessions.findEnded(signal, watched),
     ]);
     for (const { sessions, wake } of waiters) if ([...ended].some((id) => sessions.has(id))) wake();
     return BigInt(last);
   }
 
   #listen(): void {
-    this.#options.link.hear((message) => this.#lookout.hint(message));
+    this.#options.link.subscribeToHints((message) => this.#poller.hint(message));
   }
 
   async untilGone(key: string, signal: AbortSignal): Promise<void> {

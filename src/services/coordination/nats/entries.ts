@@ -6,10 +6,10 @@ import { StoredEntry } from '../entry.js';
 import type { Listing } from '../store.js';
 import { Bucket, type BucketState, type Message } from './bucket.js';
 import type { NatsLink } from './connection.js';
-import { Heads, type Head } from './head.js';
+import { FirstKeysCache, type FirstKeys } from './first-keys.js';
 import { decodeKey, encodeKey, filterOf } from './keys.js';
-import { Origin } from './origin.js';
-import { Room } from './room.js';
+import { BucketIdentity } from './bucket-identity.js';
+import { BucketQuota } from './quota.js';
 import { lastBefore } from './search.js';
 import { Sessions } from './sessions.js';
 
@@ -35,10 +35,10 @@ const SESSION = 'Quorate-Session';
 const OPERATION = 'KV-Operation';
 
 /** The number of concurrent reads per listing. It is limited because session renewals queue behind them. */
-const READS_AT_ONCE = 256;
+const READ_CONCURRENCY = 256;
 
 /** A tombstone that is this many messages old was abandoned by a process that exited. */
-const LEFT_BEHIND = 100;
+const STALE_TOMBSTONE_AGE = 100;
 
 /** An entry that may belong to a session. */
 export class OwnedEntry extends StoredEntry {
@@ -52,7 +52,7 @@ export class OwnedEntry extends StoredEntry {
 }
 
 /** The result of reading a key. */
-interface Found {
+interface KeyLookup {
   readonly entry: OwnedEntry | null;
   /** The sequence of the key's last message, which may be a tombstone, or 0 if it has none. */
   readonly sequence: number;
@@ -66,53 +66,53 @@ export class Entries {
   readonly sessions: Sessions;
   readonly #options: EntriesOptions;
   readonly #bucket: Bucket;
-  readonly #origin: Origin;
-  readonly #heads: Heads;
-  readonly #room = new Room();
+  readonly #identity: BucketIdentity;
+  readonly #keyCache: FirstKeysCache;
+  readonly #quota = new BucketQuota();
 
   constructor(options: EntriesOptions) {
     const { link, bucket: name, report } = options;
-    const replicas = (): number => this.#origin.replicas ?? options.replicas;
+    const replicas = (): number => this.#identity.replicas ?? options.replicas;
     const onLoss = (): void => {
-      this.#heads.forget();
+      this.#keyCache.clear();
       options.onLoss();
     };
     this.#options = options;
     this.#bucket = new Bucket(link, { name, replicas, maxAgeMs: 0 });
-    this.#origin = new Origin({ link, bucket: this.#bucket, report, onLoss });
-    this.#heads = new Heads(this.#bucket, (signal, filter) => this.state(signal, filter));
+    this.#identity = new BucketIdentity({ link, bucket: this.#bucket, report, onLoss });
+    this.#keyCache = new FirstKeysCache(this.#bucket, (signal, filter) => this.state(signal, filter));
     this.sessions = new Sessions(link, name, replicas);
   }
 
   /** An id that distinguishes the bucket from all others, including earlier buckets with the same name. */
   get origin(): string | undefined {
-    return this.#origin.id;
+    return this.#identity.id;
   }
 
   /** Creates the bucket if it does not exist, and checks its settings. */
   async open(signal: AbortSignal): Promise<BucketState> {
-    return this.#room.see(await this.#origin.read(signal, () => this.#bucket.open(signal)));
+    return this.#quota.observe(await this.#identity.read(signal, () => this.#bucket.open(signal)));
   }
 
   /** Like {@link Bucket.state}, and also checks for data loss. */
   async state(signal: AbortSignal, filter: string | null = null): Promise<BucketState> {
-    return this.#room.see(await this.#origin.read(signal, () => this.#bucket.state(signal, filter)));
+    return this.#quota.observe(await this.#identity.read(signal, () => this.#bucket.state(signal, filter)));
   }
 
-  async find(signal: AbortSignal, key: string): Promise<Found> {
+  async find(signal: AbortSignal, key: string): Promise<KeyLookup> {
     return (await this.#findAll(signal, [key]))[0]!;
   }
 
-  async #findAll(signal: AbortSignal, keys: readonly string[]): Promise<readonly Found[]> {
+  async #findAll(signal: AbortSignal, keys: readonly string[]): Promise<readonly KeyLookup[]> {
     const all = await Promise.all(keys.map((key) => this.#read(signal, key)));
-    const ended = await this.sessions.ended(signal, sessionsOf(all.flatMap(({ entry }) => entry ?? [])));
+    const ended = await this.sessions.findEnded(signal, sessionsOf(all.flatMap(({ entry }) => entry ?? [])));
     if (ended.size === 0) return all;
     return Promise.all(
-      all.map(async (found) => (ended.has(found.entry?.session ?? '') ? this.#bury(signal, found) : found)),
+      all.map(async (found) => (ended.has(found.entry?.session ?? '') ? this.#deleteExpired(signal, found) : found)),
     );
   }
 
-  async #read(signal: AbortSignal, key: string): Promise<Found> {
+  async #read(signal: AbortSignal, key: string): Promise<KeyLookup> {
     const message = await this.#bucket.last(signal, encodeKey(key));
     if (message === null) return { entry: null, sequence: 0 };
     return { entry: message.headers?.has(OPERATION) ? null : new OwnedEntry(key, message), sequence: message.sequence };
@@ -122,39 +122,40 @@ export class Entries {
    * Deletes an entry whose session has ended. The entry counts as gone only once this write succeeds: a partitioned
    * leader sees no renewals and keeps serving reads for a while, but cannot write.
    */
-  async #bury(signal: AbortSignal, { entry, sequence }: Found): Promise<Found> {
+  async #deleteExpired(signal: AbortSignal, { entry, sequence }: KeyLookup): Promise<KeyLookup> {
     try {
       if (await this.remove(signal, entry!)) return { entry: null, sequence: 0 };
     } catch (error) {
       if (isQuorateError(error, 'unauthorized')) return { entry: null, sequence }; // safe: a read-only user cannot acquire locks
       throw error;
     }
-    const now = await this.#read(signal, entry!.key);
-    return now.sequence === sequence ? { entry, sequence } : now;
+    const current = await this.#read(signal, entry!.key);
+    return current.sequence === sequence ? { entry, sequence } : current;
   }
 
   async list(signal: AbortSignal, prefix: string, limit: number): Promise<Listing> {
-    if (limit === Infinity) return this.#listOf(signal, await this.#heads.all(signal, prefix), limit);
+    if (limit === Infinity) return this.#listOf(signal, await this.#keyCache.all(signal, prefix), limit);
     for (let needsAll = false; ; needsAll = true) {
-      const head = await this.#heads.first(signal, prefix, needsAll);
+      const head = await this.#keyCache.first(signal, prefix, needsAll);
       const gone = new Set<string>();
       const listing = await this.#listOf(signal, head, limit, gone);
-      this.#heads.remember(prefix, head, gone);
+      this.#keyCache.remember(prefix, head, gone);
       if (head.isAll || listing.entries.length === limit) return listing;
     }
   }
 
   /** @param gone - collects the keys that have no entry */
-  async #listOf(signal: AbortSignal, { keys, last }: Head, limit: number, gone?: Set<string>): Promise<Listing> {
+  async #listOf(signal: AbortSignal, { keys, last }: FirstKeys, limit: number, gone?: Set<string>): Promise<Listing> {
     const entries: OwnedEntry[] = [];
-    for (let at = 0; at < keys.length && entries.length < limit;) {
-      const some = keys.slice(at, at + Math.min(limit - entries.length, READS_AT_ONCE));
-      for (const [n, { entry, sequence }] of (await this.#findAll(signal, some)).entries()) {
+    for (let offset = 0; offset < keys.length && entries.length < limit;) {
+      const batch = keys.slice(offset, offset + Math.min(limit - entries.length, READ_CONCURRENCY));
+      for (const [n, { entry, sequence }] of (await this.#findAll(signal, batch)).entries()) {
         if (entry !== null) entries.push(entry);
-        else gone?.add(some[n]!);
-        if (entry === null && sequence > 0 && sequence < last - LEFT_BEHIND) this.#tidy(some[n]!, sequence);
+        else gone?.add(batch[n]!);
+        if (entry === null && sequence > 0 && sequence < last - STALE_TOMBSTONE_AGE)
+          this.#removeTombstone(batch[n]!, sequence);
       }
-      at += some.length;
+      offset += batch.length;
     }
     return { entries, revision: BigInt(last) };
   }
@@ -192,7 +193,7 @@ export class Entries {
     const headers = this.#options.headers();
     if (session !== undefined) headers.set(SESSION, session);
     const write = (): Promise<number | null> => this.#write(signal, key, value, expected, headers);
-    return this.#room.use(3 * byteLength(key) + byteLength(value), () => this.state(signal), write); // an escaped key byte takes three characters
+    return this.#quota.use(3 * byteLength(key) + byteLength(value), () => this.state(signal), write); // an escaped key byte takes three characters
   }
 
   /** Deletes an entry unless it was written again. */
@@ -201,7 +202,7 @@ export class Entries {
     headers.set(OPERATION, 'DEL');
     try {
       const sequence = await this.#write(signal, key, '', Number(revision), headers);
-      if (sequence !== null) this.#tidy(key, sequence);
+      if (sequence !== null) this.#removeTombstone(key, sequence);
       return sequence !== null;
     } catch (error) {
       if (!isQuorateError(error, 'store-full')) throw error;
@@ -213,7 +214,7 @@ export class Entries {
   }
 
   /** Removes a key's tombstone in the background. Queue keys are never reused, so tombstones would pile up. */
-  #tidy(key: string, sequence: number): void {
+  #removeTombstone(key: string, sequence: number): void {
     this.#options.inBackground(async (signal) => {
       const { config } = await this.state(signal); // an operator may have turned on a history
       await this.#bucket.remove(signal, { key: encodeKey(key), sequence }, config);
@@ -229,8 +230,8 @@ export class Entries {
   ): Promise<number | null> {
     const write = (): Promise<number | null> =>
       this.#bucket.write(signal, encodeKey(key), value, { expected, headers });
-    const sequence = await this.#origin.write(signal, write);
-    if (sequence !== null) this.#options.link.tell(`${sequence} ${key}`);
+    const sequence = await this.#identity.write(signal, write);
+    if (sequence !== null) this.#options.link.publishHint(`${sequence} ${key}`);
     return sequence;
   }
 }

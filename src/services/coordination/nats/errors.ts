@@ -2,7 +2,7 @@ import { isQuorateError, QuorateError, type Outcome } from '../../../base/core/e
 import { causesOf, reasonOf } from '../../../base/core/reason.js';
 
 /** The JetStream error codes that are handled specially. */
-const NUMBERS = {
+const API_CODES = {
   conflict: [10_071, 10_164],
   'no-stream': [10_059],
   'stream-exists': [10_058],
@@ -17,7 +17,7 @@ const NUMBERS = {
  * Patterns of error names and messages, each with a store error code and a remedy. All of them mean that the request
  * had no effect.
  */
-const KINDS: readonly (readonly [RegExp, string, string])[] = [
+const ERROR_PATTERNS: readonly (readonly [RegExp, string, string])[] = [
   [/Permissions? ?Violation/i, 'unauthorized', 'give the user this permission'],
   [/Authorization|authentication/i, 'unauthorized', 'check user, password, token or credentials'],
   [/unexpected response/, 'wrong-server', 'check that the addresses lead to NATS servers'],
@@ -47,7 +47,7 @@ export function storeError(cause: unknown, outcome: Outcome): QuorateError {
   if (isQuorateError(cause)) return cause;
   const reason = reasonOf(cause);
   const { name = '', status } = Object(cause) as { readonly name?: string; readonly status?: number };
-  const found = KINDS.find(([pattern]) => pattern.test(`${name} ${reason}`));
+  const found = ERROR_PATTERNS.find(([pattern]) => pattern.test(`${name} ${reason}`));
   const remedy = status === undefined ? 'check that the servers are reachable, and try again' : 'try again later';
   const [, code, advice] = found ?? [null, 'unavailable', remedy];
   const isRefusal = found !== undefined || (status !== undefined && status < 500);
@@ -55,8 +55,8 @@ export function storeError(cause: unknown, outcome: Outcome): QuorateError {
 }
 
 /** Whether JetStream has answered with this error. */
-export function isAnswer(error: unknown, kind: keyof typeof NUMBERS): boolean {
-  return causesOf(error).some((cause) => NUMBERS[kind].some((number) => 'code' in cause && cause.code === number));
+export function isJetStreamError(error: unknown, kind: keyof typeof API_CODES): boolean {
+  return causesOf(error).some((cause) => API_CODES[kind].some((number) => 'code' in cause && cause.code === number));
 }
 
 /** Whether the request had no responders, because the stream or its leader is missing. */

@@ -1,6 +1,6 @@
 import type { jetstream } from '@nats-io/jetstream';
 import type * as Transport from '@nats-io/transport-node';
-import { exportsOf, notLoaded } from '../../../base/core/optional-package.js';
+import { exportsOf, missingPackageError } from '../../../base/core/optional-package.js';
 
 /** Loads the two packages of NATS, which are optional peers. @throws QuorateError with code `missing-package` */
 export async function loadNats(purpose: string): Promise<{ transport: typeof Transport; jetstream: typeof jetstream }> {
@@ -10,6 +10,6 @@ export async function loadNats(purpose: string): Promise<{ transport: typeof Tra
     name = '@nats-io/jetstream';
     return { transport, jetstream: exportsOf(await import('@nats-io/jetstream')).jetstream };
   } catch (cause) {
-    throw notLoaded(name, `${purpose} on NATS, with @nats-io/transport-node and @nats-io/jetstream,`, cause);
+    throw missingPackageError(name, `${purpose} on NATS, with @nats-io/transport-node and @nats-io/jetstream,`, cause);
   }
 }

@@ -1,5 +1,5 @@
 /** Reads the first message at or after a sequence. Resolves with `null` if there is none. */
-type Next<Message> = (from: number) => Promise<Message | null>;
+type ReadNext<Message> = (from: number) => Promise<Message | null>;
 
 /**
  * Finds the last message before a sequence, on a server that can only read forwards. Needs one request if there is no
@@ -9,11 +9,11 @@ type Next<Message> = (from: number) => Promise<Message | null>;
  * @returns `null` if there is none; `undefined` if the server has no message at or after `before`, and so may be stale
  */
 export async function lastBefore<Message extends { readonly sequence: number }>(
-  next: Next<Message>,
+  next: ReadNext<Message>,
   before: number,
 ): Promise<Message | null | undefined> {
   let found: Message | null = null;
-  for (let asked = 0; asked < 2; asked++) {
+  for (let requests = 0; requests < 2; requests++) {
     const message: Message | null = await next((found?.sequence ?? 0) + 1);
     if (message === null) return undefined;
     if (message.sequence >= before) return found;

@@ -11,7 +11,7 @@ import type { NatsLink } from './connection.js';
 const TTLS = [1, 2, 5, 10, 15, 20, 30, 60, 120, 300, 600, 1800, 3600, 21_600, 86_400];
 
 /** Up to this many sessions are checked individually. For more, their buckets are listed. */
-const FEW = 4;
+const MAX_SINGLE_READS = 4;
 
 /** A session that this process opened. */
 export interface OpenSession {
@@ -60,14 +60,14 @@ export class Sessions {
   }
 
   /** Returns the subset of `ids` whose sessions have ended. */
-  async ended(signal: AbortSignal, ids: ReadonlySet<string>): Promise<ReadonlySet<string>> {
+  async findEnded(signal: AbortSignal, ids: ReadonlySet<string>): Promise<ReadonlySet<string>> {
     const all = [...ids];
-    const ttls = all.length <= FEW ? [] : [...new Set(all.map(secondsOf))];
+    const ttls = all.length <= MAX_SINGLE_READS ? [] : [...new Set(all.map(secondsOf))];
     const states = ttls.map((seconds) => unlessRefused('unauthorized', this.#bucket(seconds).state(signal, '>')));
     const listed = new Set((await Promise.all(states)).flatMap((state) => state?.keys ?? []));
-    const doubtful = all.filter((id) => !listed.has(id));
-    const areAlive = await Promise.all(doubtful.map((id) => this.isAlive(signal, id)));
-    return new Set(doubtful.filter((_, at) => !areAlive[at]));
+    const unconfirmed = all.filter((id) => !listed.has(id));
+    const areAlive = await Promise.all(unconfirmed.map((id) => this.isAlive(signal, id)));
+    return new Set(unconfirmed.filter((_, index) => !areAlive[index]));
   }
 
   async end(signal: AbortSignal, { id, config }: OpenSession): Promise<void> {

@@ -1,6 +1,11 @@
 import { getHeapStatistics } from 'node:v8';
-import { oldSpaceOf, ownHeap, usableHeapBytes, type Heap } from '../../../replication/state/node/heap.js';
-import type { HeapRoom } from '../embedded/size-limit.js';
+import {
+  oldSpaceOf,
+  currentHeapSettings,
+  usableHeapBytes,
+  type HeapSettings,
+} from '../../../replication/state/node/heap.js';
+import type { HeapHeadroom } from '../embedded/size-limit.js';
 import { MAX_BYTES } from '../embedded/write.js';
 
 const MIB = 1024 ** 2;
@@ -12,13 +17,13 @@ const PROGRAM_BYTES = 16 * MIB;
  * Returns a function that measures the bytes left until this process uses three quarters of its heap. Garbage counts as
  * used.
  */
-export function heapRoom(): HeapRoom {
+export function createHeapMeter(): HeapHeadroom {
   const usable = usableHeapBytes();
   return () => usable - getHeapStatistics().used_heap_size;
 }
 
 /** The default of `maxBytes`: a quarter of the heap that is available for data. */
-export function defaultMaxBytes(heap: Heap = ownHeap()): number {
+export function defaultMaxBytes(heap: HeapSettings = currentHeapSettings()): number {
   const quarter = Math.floor((oldSpaceOf(heap) - PROGRAM_BYTES) / 4 / MIB) * MIB;
   return Math.min(Math.max(quarter, MIB), MAX_BYTES);
 }

@@ -9,11 +9,11 @@ import {
   type MemberOptions,
 } from '../../../replication/state/node/member.js';
 import type { InStatefulSet } from '../../../replication/state/node/stateful-set.js';
-import { storeOf, type StoreClient } from '../embedded/client.js';
-import { GROUP, logLimits, openMemberBy, type StoreMember, type WithoutState } from '../embedded/replica.js';
-import type { StoreLimits } from '../embedded/room.js';
+import { toStoreClient, type StoreClient } from '../embedded/client.js';
+import { GROUP, logLimits, openStoreMember, type StoreMember, type WithoutState } from '../embedded/replica.js';
+import type { StoreLimits } from '../embedded/quota.js';
 import { storeState } from '../embedded/state.js';
-import { defaultMaxBytes, heapRoom } from './heap.js';
+import { defaultMaxBytes, createHeapMeter } from './heap.js';
 
 /** Options of {@link openStore}: the options of `openMember`, except `state`. */
 export type OpenStoreOptions = WithoutState<MemberOptions<typeof storeState>> & StoreLimits;
@@ -27,13 +27,13 @@ export type OpenStoreOptions = WithoutState<MemberOptions<typeof storeState>> & 
 export async function openStore(options: OpenStoreOptions | InStatefulSet<OpenStoreOptions>): Promise<StoreMember> {
   checkProtectedKeys('openStore', options, `${MEMBER_KEYS} maxBytes`);
   const limited = { ...options, maxBytes: options.maxBytes ?? defaultMaxBytes() };
-  const { stopOnSignals: stops, ...others } = pickMemberOptions(options);
-  const store = await openMemberBy(
+  const { stopOnSignals: shouldStop, ...memberOptions } = pickMemberOptions(options);
+  const store = await openStoreMember(
     limited,
-    (settings) => openMember({ ...others, ...logLimits(limited), ...settings }),
-    limited.maxBytes === options.maxBytes ? undefined : heapRoom(),
+    (settings) => openMember({ ...memberOptions, ...logLimits(limited), ...settings }),
+    limited.maxBytes === options.maxBytes ? undefined : createHeapMeter(),
   );
-  if (stops !== true) return store;
+  if (shouldStop !== true) return store;
   const release = stopOnSignals(() => store.close(), pickOptions(options, 'onError log'));
   const close = store.close.bind(store);
   return Object.assign(store, { close: () => close().finally(release) });
@@ -54,5 +54,5 @@ export interface ConnectedStore extends StoreClient, BackupCall {}
 export async function connectStore(options: ConnectStoreOptions): Promise<ConnectedStore> {
   checkProtectedKeys('connectStore', options, CONNECT_KEYS);
   const client = await connect({ group: GROUP, ...pickOptions(options, CONNECT_KEYS), state: storeState });
-  return Object.assign(storeOf(client, options), { backUp: client.backUp.bind(client) });
+  return Object.assign(toStoreClient(client, options), { backUp: client.backUp.bind(client) });
 }

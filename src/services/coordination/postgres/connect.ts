@@ -3,7 +3,7 @@ import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/o
 import { warn } from '../../../base/core/report.js';
 import { checkServerOptions } from '../../../io/client/settings.js';
 import { checkUrl } from '../../../io/client/url.js';
-import type { Connections } from '../../../io/sql/access.js';
+import type { Connections } from '../../../io/sql/table-access.js';
 import type { Database } from '../../../io/sql/database.js';
 import { loadPostgres } from '../../../io/sql/postgres-client.js';
 import { readPostgresUrl } from '../../../io/sql/postgres-url.js';
@@ -11,7 +11,7 @@ import { SERVER_KEYS, startStore, type ServerStoreOptions } from '../server.js';
 import type { CoordinationStore } from '../store.js';
 import { createPool, type PoolOptions } from './connections.js';
 import { PostgresEngine } from './engine.js';
-import { databasePool, listeningPool, ownPool } from './own-pool.js';
+import { databasePool, listeningPool, wrapUserQuery } from './user-pool.js';
 import type { Pool, PostgresQuery } from './statements.js';
 
 /** Options of {@link connectPostgres}. Pass one of `url`, `database` and `query`. */
@@ -60,7 +60,7 @@ export interface PostgresOptions extends ServerStoreOptions {
  * @throws QuorateError with code `unavailable`, `timeout`, `unauthorized`, `wrong-server`, `unknown-format` or `missing-package`
  */
 export function connectPostgres(options: PostgresOptions): Promise<CoordinationStore> {
-  return openOn(options, (settings) => poolOf(options, settings));
+  return openOn(options, (settings) => resolvePool(options, settings));
 }
 
 /** Like {@link connectPostgres}, on connections shared with other engines. Closing the store leaves them open. */
@@ -90,20 +90,21 @@ async function openOn(
   return startStore(engine, options, () => engine.prepare());
 }
 
-async function poolOf(options: PostgresOptions, settings: Omit<PoolOptions, 'url'>): Promise<Pool> {
+async function resolvePool(options: PostgresOptions, settings: Omit<PoolOptions, 'url'>): Promise<Pool> {
   const { url, database, query } = options;
   if (database !== undefined && (url ?? query) !== undefined)
     throw new InvalidOptionError('database', typeof database, 'left out when url or query is given');
-  const own = database === undefined ? typeof query === 'function' && ownPool(query) : databasePool(database);
-  if (own !== false && url === undefined) {
-    if (settings.tls === null) return own;
+  const userPool =
+    database === undefined ? typeof query === 'function' && wrapUserQuery(query) : databasePool(database);
+  if (userPool !== false && url === undefined) {
+    if (settings.tls === null) return userPool;
     throw new InvalidOptionError('tls', 'given', 'left out with a pool of your own: set up TLS in that pool');
   }
   const driver = await loadPostgres('connectPostgres with the option url');
   const address = readPostgresUrl(checkUrl(url, ['postgres', 'postgresql']));
   if (address.schema !== undefined && options.schema === undefined) {
-    const found = `the url names the schema ${address.schema}, but the store is in the schema quorate`;
-    warn(options, 'unsafe-setting', `${found}; set the option schema to choose where it is`);
+    const problem = `the url names the schema ${address.schema}, but the store is in the schema quorate`;
+    warn(options, 'unsafe-setting', `${problem}; set the option schema to choose where it is`);
   }
   return createPool(driver, { ...settings, url: address.url });
 }

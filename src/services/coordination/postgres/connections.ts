@@ -16,12 +16,12 @@ export interface PoolOptions extends PostgresClientOptions {
  */
 export function createPool(postgres: Postgres, options: PoolOptions): Pool {
   const { maxConnections, channel, hint, report } = options;
-  const usual = new PostgresClient(postgres, { ...options, prepares: true }, Math.max(maxConnections - 2, 1));
-  const urgent = maxConnections > 2 ? new PostgresClient(postgres, options, 1) : usual;
+  const main = new PostgresClient(postgres, { ...options, prepares: true }, Math.max(maxConnections - 2, 1));
+  const urgent = maxConnections > 2 ? new PostgresClient(postgres, options, 1) : main;
   let listening: Promise<unknown> | undefined;
   let isOpen = true;
   const listen = (): void => {
-    const attempt = usual.listen(channel, hint, () => {}); // watches also poll, so a missed hint does no harm
+    const attempt = main.listen(channel, hint, () => {}); // watches also poll, so a missed hint does no harm
     listening = attempt;
     attempt.catch((error: unknown) => {
       if (!isOpen || listening !== attempt) return;
@@ -29,24 +29,24 @@ export function createPool(postgres: Postgres, options: PoolOptions): Pool {
       report(postgresError(error));
     });
   };
-  usual.onReplaced = () => {
+  main.onReplaced = () => {
     if (listening !== undefined) listen();
   };
   return {
-    query: (text, values, signal) => usual.query(text, values, signal),
+    query: (text, values, signal) => main.query(text, values, signal),
     urgentQuery: (text, values, signal) => {
-      const own = urgent.query(text, values, signal);
-      if (urgent === usual || urgent.isConnected) return own;
+      const urgentResult = urgent.query(text, values, signal);
+      if (urgent === main || urgent.isConnected) return urgentResult;
       // Try both pools: the server may reject a new connection, and the main pool may be busy. Renewing twice is
       // harmless.
-      return Promise.any([own, usual.query(text, values, signal)]).catch(() => own);
+      return Promise.any([urgentResult, main.query(text, values, signal)]).catch(() => urgentResult);
     },
     listen() {
       if (isOpen && listening === undefined) listen();
     },
     async close() {
       isOpen = false;
-      await Promise.all([usual.close(), urgent.close()]);
+      await Promise.all([main.close(), urgent.close()]);
     },
   };
 }

@@ -4,8 +4,8 @@ import type { EngineSession, PutConditions, StoreEngine, WriteConditions } from 
 import { StoredEntry, type Entry } from '../entry.js';
 import { requireWritten } from '../errors.js';
 import { rangeOf, type KeyRange } from '../key-range.js';
-import { Lookout } from '../lookout.js';
-import { USUAL_CAPS, type Enqueued, type Listing, type StoreCapabilities } from '../store.js';
+import { RevisionPoller } from '../revision-poller.js';
+import { DEFAULT_CAPS, type Enqueued, type Listing, type StoreCapabilities } from '../store.js';
 import type { PostgresRow, PostgresSettings, PostgresValue, StatementKind } from './statements.js';
 import { Tables } from './tables.js';
 import { Writes } from './writes.js';
@@ -13,12 +13,12 @@ import { Writes } from './writes.js';
 /** A store in tables of PostgreSQL: see `schema.ts`. */
 export class PostgresEngine implements StoreEngine {
   readonly name = 'PostgreSQL';
-  readonly caps: StoreCapabilities = { ...USUAL_CAPS };
+  readonly caps: StoreCapabilities = { ...DEFAULT_CAPS };
   readonly clock: Clock;
   readonly #settings: PostgresSettings;
   readonly #tables: Tables;
   readonly #writes: Writes;
-  readonly #lookout: Lookout;
+  readonly #poller: RevisionPoller;
 
   constructor(settings: PostgresSettings) {
     const { clock, pollMs } = settings;
@@ -26,7 +26,7 @@ export class PostgresEngine implements StoreEngine {
     this.#settings = settings;
     this.#tables = new Tables(settings);
     this.#writes = new Writes(this.#tables, settings);
-    this.#lookout = new Lookout({ clock, pollMs, look: () => this.#look() });
+    this.#poller = new RevisionPoller({ clock, pollMs, readRevision: () => this.#readRevision() });
   }
 
   get cluster(): string | undefined {
@@ -45,12 +45,12 @@ export class PostgresEngine implements StoreEngine {
     values: readonly (PostgresValue | bigint)[],
     signal?: AbortSignal,
   ): Promise<readonly PostgresRow[]> {
-    const places = values.map((value, i) => `$${i + 1}${typeof value === 'bigint' ? '::text::bigint' : ''}`);
-    const texts = values.map((value) => (typeof value === 'bigint' ? `${value}` : value));
+    const placeholders = values.map((value, i) => `$${i + 1}${typeof value === 'bigint' ? '::text::bigint' : ''}`);
+    const params = values.map((value) => (typeof value === 'bigint' ? `${value}` : value));
     return this.#tables.select(
       kind,
-      `SELECT * FROM "${this.#settings.schema}".${name}(${places.join(', ')})`,
-      texts,
+      `SELECT * FROM "${this.#settings.schema}".${name}(${placeholders.join(', ')})`,
+      params,
       signal,
     );
   }
@@ -61,8 +61,8 @@ export class PostgresEngine implements StoreEngine {
     return {
       id,
       ttlMs,
-      renew: async (until) => {
-        const [renewed] = await this.#call('renewal', 'renew_session', [id, BigInt(Math.ceil(ttlMs))], until);
+      renew: async (renewSignal) => {
+        const [renewed] = await this.#call('renewal', 'renew_session', [id, BigInt(Math.ceil(ttlMs))], renewSignal);
         return renewed!['is_alive'] as boolean;
       },
       end: async () => void (await this.#call('write', 'lock', [id])),
@@ -81,7 +81,7 @@ export class PostgresEngine implements StoreEngine {
   async #list(range: KeyRange, limit: number | undefined, signal: AbortSignal | undefined): Promise<Listing> {
     const rows = await this.#call('read', 'list', [...range, limit === undefined ? null : BigInt(limit)], signal);
     const entries = rows.filter((row) => row['key'] !== null).map(entryOf); // an empty result is one row with a null key
-    return { entries, revision: this.#tables.noteRevision(rows[0]!['store_revision']) };
+    return { entries, revision: this.#tables.recordRevision(rows[0]!['store_revision']) };
   }
 
   async count(prefix: string, signal?: AbortSignal): Promise<number> {
@@ -109,7 +109,7 @@ export class PostgresEngine implements StoreEngine {
   async put(key: string, value: string | Uint8Array, conditions: PutConditions, signal?: AbortSignal): Promise<bigint> {
     const row = await this.#writes.run({ key, value: bytesOf(value), conditions }, signal);
     requireWritten(row['refusal'], key, conditions);
-    return this.#tables.noteRevision(row['revision']);
+    return this.#tables.recordRevision(row['revision']);
   }
 
   async enqueue(
@@ -123,7 +123,7 @@ export class PostgresEngine implements StoreEngine {
     const conditions = { session, ifRevision: 0n };
     const row = await this.#writes.run({ key, value: bytesOf(value), conditions, queue: rangeOf(prefix) }, signal);
     requireWritten(row['refusal'], key, conditions);
-    return { revision: this.#tables.noteRevision(row['place']), previous: row['key'] === null ? null : entryOf(row) };
+    return { revision: this.#tables.recordRevision(row['place']), previous: row['key'] === null ? null : entryOf(row) };
   }
 
   async delete(key: string, conditions: WriteConditions, signal?: AbortSignal): Promise<boolean> {
@@ -135,17 +135,17 @@ export class PostgresEngine implements StoreEngine {
 
   changed(prefix: string, { revision }: Listing, signal: AbortSignal): Promise<void> {
     this.#settings.pool.listen();
-    return this.#lookout.changed(prefix, revision, signal);
+    return this.#poller.changed(prefix, revision, signal);
   }
 
   /** Handles a change notification from the server. */
   hint(message: string): void {
-    this.#lookout.hint(message);
+    this.#poller.hint(message);
   }
 
-  async #look(): Promise<bigint> {
+  async #readRevision(): Promise<bigint> {
     const [row] = await this.#call('read', 'look', []);
-    return this.#tables.noteRevision(row!['revision']);
+    return this.#tables.recordRevision(row!['revision']);
   }
 
   close(): Promise<void> {

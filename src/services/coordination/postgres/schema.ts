@@ -13,17 +13,17 @@ export const FORMAT = 1;
  * higher revision could appear first, and a lock would have two owners. Each statement in a function sees everything
  * committed before that statement began.
  */
-export function creation(schema: string, lockTimeoutMs: number): string {
+export function createSchemaSql(schema: string, lockTimeoutMs: number): string {
   return `DO $creation$ BEGIN
   IF to_regclass('"${schema}".store') IS NOT NULL THEN RETURN; END IF;
   SET LOCAL lock_timeout = ${lockTimeoutMs};
   IF to_regnamespace('"${schema}"') IS NULL THEN CREATE SCHEMA "${schema}"; END IF;
-  ${tables(schema)}
-  ${identities(schema)}
-  ${changing(schema)}
-  ${sessions(schema)}
-  ${writing(schema)}
-  ${reading(schema)}
+  ${tablesSql(schema)}
+  ${identitySql(schema)}
+  ${revisionFunctions(schema)}
+  ${sessionFunctions(schema)}
+  ${writeFunctions(schema)}
+  ${readFunctions(schema)}
 END $creation$`;
 }
 
@@ -32,12 +32,12 @@ END $creation$`;
  * clients only briefly, and does nothing on failure, such as a busy table: a write that needs the upgrade retries it
  * and reports the problem. `FORMAT` is unchanged, so older versions keep working.
  */
-export function upgrade(schema: string): string {
+export function upgradeSchemaSql(schema: string): string {
   return `DO $upgrade$ BEGIN
   SET LOCAL lock_timeout = '100ms';
   SET LOCAL synchronous_commit = local; -- the table would stay locked while a standby is away
   LOCK TABLE "${schema}".store;
-  ${identities(schema)}
+  ${identitySql(schema)}
   UPDATE "${schema}".store SET format = format; -- fails if this snapshot is too old to show the upgrade of another process
 EXCEPTION WHEN OTHERS THEN NULL;
 END $upgrade$`;
@@ -47,7 +47,7 @@ END $upgrade$`;
  * A table in a publication cannot be updated without a replica identity. The table comment holds an id that
  * distinguishes this store from a replacement. Unlike the server's own id, it survives dumps and server upgrades.
  */
-function identities(schema: string): string {
+function identitySql(schema: string): string {
   return `
   ALTER TABLE "${schema}".store REPLICA IDENTITY FULL;
   IF NOT EXISTS (SELECT FROM pg_description WHERE objoid = '"${schema}".store'::regclass AND objsubid = 0) THEN
@@ -58,7 +58,7 @@ function identities(schema: string): string {
 /**
  * Revisions start at the current time in microseconds, so that tokens exceed those of any store that this one replaces.
  */
-function tables(schema: string): string {
+function tablesSql(schema: string): string {
   return `
   CREATE TABLE "${schema}".store (format int NOT NULL, revision bigint NOT NULL);
   INSERT INTO "${schema}".store VALUES (${FORMAT}, ${MICROS.postgres});
@@ -70,7 +70,7 @@ function tables(schema: string): string {
   CREATE INDEX ON "${schema}".entries (session) WHERE session IS NOT NULL;`;
 }
 
-function changing(schema: string): string {
+function revisionFunctions(schema: string): string {
   return `
   CREATE FUNCTION "${schema}".next_revision(VARIADIC changed text[]) RETURNS bigint LANGUAGE plpgsql AS $$
   DECLARE latest bigint;
@@ -95,7 +95,7 @@ function changing(schema: string): string {
   END $$;`;
 }
 
-function sessions(schema: string): string {
+function sessionFunctions(schema: string): string {
   return `
   CREATE FUNCTION "${schema}".open_session(ttl_ms bigint, OUT id text) LANGUAGE sql AS $$
     INSERT INTO "${schema}".sessions VALUES (gen_random_uuid(), clock_timestamp() + ttl_ms * interval '1 ms')
@@ -110,7 +110,7 @@ function sessions(schema: string): string {
   END $$;`;
 }
 
-function writing(schema: string): string {
+function writeFunctions(schema: string): string {
   return `
   CREATE FUNCTION "${schema}".refusal(of_key text, if_revision bigint, guard_key text, guard_token bigint)
   RETURNS text LANGUAGE plpgsql AS $$
@@ -154,7 +154,7 @@ function writing(schema: string): string {
   END $$;`;
 }
 
-function reading(schema: string): string {
+function readFunctions(schema: string): string {
   return `
   -- The revision, once the sessions are ended whose time is over.
   CREATE FUNCTION "${schema}".look(OUT revision bigint) LANGUAGE plpgsql AS $$

@@ -26,12 +26,12 @@ export type PostgresQuery = (
 ) => PromiseLike<readonly PostgresRow[]>;
 
 /** Computes a statement's parameters just before it is sent, so that a batch can omit aborted writes. */
-export type LateValues = () => PostgresValue[];
+export type LazyValues = () => PostgresValue[];
 
 /** A {@link PostgresQuery} that can compute its parameters after it has acquired a connection. */
-export type LateQuery = (
+export type LazyQuery = (
   text: string,
-  values: PostgresValue[] | LateValues,
+  values: PostgresValue[] | LazyValues,
   signal: AbortSignal,
 ) => Promise<readonly PostgresRow[]>;
 
@@ -41,7 +41,7 @@ export interface Pool {
   /** Runs session renewals, which must not queue behind other statements. */
   readonly urgentQuery: PostgresQuery;
   /** If present, used instead of `query` and `urgentQuery`. Provided by pools that check out connections. */
-  readonly lateQuery?: LateQuery;
+  readonly lateQuery?: LazyQuery;
   /** Starts listening for change hints, if the pool supports that. */
   listen(): void;
   close(): Promise<void>;
@@ -62,10 +62,10 @@ export interface PostgresSettings extends ServerSettings {
 export type StatementKind = 'read' | 'write' | 'renewal';
 
 /** Runs a statement as part of a call. Rejects with the error of the driver. */
-export type Send = (text: string, values?: LateValues) => Promise<readonly PostgresRow[]>;
+export type Send = (text: string, values?: LazyValues) => Promise<readonly PostgresRow[]>;
 
 /** The backoff after the server aborts a statement because of a concurrent transaction. */
-const COLLISIONS = { backoffMs: 2, maxBackoffMs: 50 };
+const COLLISION_BACKOFF = { backoffMs: 2, maxBackoffMs: 50 };
 
 /**
  * Fractions of the call timeout. The server ends lock waits at `LOCK_SHARE`, so a statement still running at
@@ -77,7 +77,7 @@ const [LOCK_SHARE, STUCK_SHARE] = [0.8, 0.9];
 const MAX_MS = 2 ** 31 - 1;
 
 /** Finds waits that `lock_timeout` does not end: for a standby, for the disk, or for a table lock during planning. */
-const STUCK = `SELECT wait_event FROM pg_stat_activity
+const FIND_STUCK_SQL = `SELECT wait_event FROM pg_stat_activity
   WHERE datname = current_database() AND state = 'active' AND query ~ $1 AND wait_event ~* '^(SyncRep|WAL|relation)'
     AND query_start < clock_timestamp() - $2::text::interval LIMIT 1`;
 
@@ -108,25 +108,25 @@ export class Statements {
     signal: AbortSignal | undefined,
     work: (send: Send) => Promise<Result>,
   ): Promise<Result> {
-    return this.calls.run(signal, (until) => this.runWithin(kind, until, work));
+    return this.calls.run(signal, (callSignal) => this.runWithin(kind, callSignal, work));
   }
 
   /** Like `run`, for calls that have already started and have their own timeout. */
   async runWithin<Result>(
     kind: StatementKind,
-    until: AbortSignal,
+    callSignal: AbortSignal,
     work: (send: Send) => Promise<Result>,
   ): Promise<Result> {
     const { clock, random, pool } = this.#settings;
     const query = kind === 'renewal' ? pool.urgentQuery : pool.query;
     const send: Send = (text, values = () => []) => {
       const attempt = async (): Promise<readonly PostgresRow[]> =>
-        pool.lateQuery?.(text, values, until) ?? query(text, values(), until);
-      return retryTemporary({ ...COLLISIONS, clock, random, signal: until }, attempt, isCollision);
+        pool.lateQuery?.(text, values, callSignal) ?? query(text, values(), callSignal);
+      return retryTemporary({ ...COLLISION_BACKOFF, clock, random, signal: callSignal }, attempt, isCollision);
     };
-    const unwatch = onAbort(until, () => void (this.#mayBeStuck = true));
+    const unwatch = onAbort(callSignal, () => void (this.#mayBeStuck = true));
     try {
-      if (kind !== 'read' && this.#mayBeStuck) await this.#requireFlowing(send);
+      if (kind !== 'read' && this.#mayBeStuck) await this.#throwIfStuck(send);
       return await work(send);
     } catch (error) {
       throw postgresError(error);
@@ -142,12 +142,12 @@ export class Statements {
   async findStuck(send: Send): Promise<string | null> {
     const { schema, callTimeoutMs } = this.#settings;
     const age = `${Math.min(Math.ceil(callTimeoutMs * STUCK_SHARE), MAX_MS)} ms`;
-    const event = (await ifAllowed(send(STUCK, () => [`"${schema}"[.][a-z]`, age])))?.['wait_event'];
+    const event = (await firstRowIfAllowed(send(FIND_STUCK_SQL, () => [`"${schema}"[.][a-z]`, age])))?.['wait_event'];
     this.#mayBeStuck = typeof event === 'string';
     return typeof event === 'string' ? event : null;
   }
 
-  async #requireFlowing(send: Send): Promise<void> {
+  async #throwIfStuck(send: Send): Promise<void> {
     const event = await this.findStuck(send);
     if (event === null) return;
     const remedy = event === 'SyncRep' ? 'bring back the synchronous standby' : 'look at pg_stat_activity';
@@ -162,7 +162,7 @@ export class Statements {
 }
 
 /** Returns a query's first row, or `undefined` if permission is denied. Operators may hide system views. */
-export async function ifAllowed(asking: Promise<readonly PostgresRow[]>): Promise<PostgresRow | undefined> {
-  const sorted = asking.catch((error: unknown) => Promise.reject(postgresError(error)));
-  return (await unlessRefused('unauthorized', sorted))?.[0];
+export async function firstRowIfAllowed(rows: Promise<readonly PostgresRow[]>): Promise<PostgresRow | undefined> {
+  const classified = rows.catch((error: unknown) => Promise.reject(postgresError(error)));
+  return (await unlessRefused('unauthorized', classified))?.[0];
 }

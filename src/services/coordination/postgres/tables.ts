@@ -2,14 +2,14 @@ import { QuorateError } from '../../../base/core/errors.js';
 import { warn } from '../../../base/core/report.js';
 import type { EngineCalls } from '../../../io/client/engine-calls.js';
 import { MICROS } from '../../../io/sql/time.js';
-import { createUnlessOtherStore } from '../other-store.js';
+import { createAndWarnOfOtherStore } from '../other-store.js';
 import { isUnprepared } from '../../../io/sql/postgres-errors.js';
 import { isMarked, prepared } from '../../../io/sql/prepared.js';
-import { creation, FORMAT, upgrade } from './schema.js';
+import { createSchemaSql, FORMAT, upgradeSchemaSql } from './schema.js';
 import {
-  ifAllowed,
+  firstRowIfAllowed,
   Statements,
-  type LateValues,
+  type LazyValues,
   type PostgresRow,
   type PostgresSettings,
   type PostgresValue,
@@ -20,13 +20,13 @@ import {
 /**
  * How far the revision jumps past the highest seen after a data loss. Other processes may have seen higher revisions.
  */
-const LEAP = 1_000_000n;
+const REVISION_JUMP = 1_000_000n;
 
 /**
  * Finds settings that risk data loss. Replication connections without a database are standbys; the rest are logical
  * subscribers.
  */
-const RISKS = `SELECT current_setting('fsync') = 'off' AS skips_disk,
+const RISKS_SQL = `SELECT current_setting('fsync') = 'off' AS skips_disk,
   current_setting('synchronous_standby_names') = '' AND EXISTS (
     SELECT FROM pg_stat_replication JOIN pg_stat_activity USING (pid) WHERE datid IS NULL
   ) AS skips_standby`;
@@ -35,7 +35,7 @@ const RISKS = `SELECT current_setting('fsync') = 'off' AS skips_disk,
  * A restore rolls the revision back, so a process's first write raises it to the current time in microseconds.
  * Compatibility: a store that began counting at 1 is left alone, since its tokens may be kept in 32-bit columns.
  */
-const raisingToClock = (schema: string, lockTimeoutMs: number, condition: string): string => `WITH raised AS (
+const raiseToClockSql = (schema: string, lockTimeoutMs: number, condition: string): string => `WITH raised AS (
   UPDATE "${schema}".store SET revision = ${MICROS.postgres} WHERE revision BETWEEN ${2 ** 32} AND ${MICROS.postgres} AND ${condition}
     AND set_config('lock_timeout', '${lockTimeoutMs}', true) IS NOT NULL RETURNING 1)`;
 
@@ -52,7 +52,7 @@ export class Tables {
   readonly #incarnationSql: string;
   #incarnation: string | undefined;
   /** The incarnation whose revision this process has raised to the clock. */
-  #raised: string | undefined;
+  #raisedIncarnation: string | undefined;
   #highest = 0n;
   #preparing: Promise<void> | null = null;
 
@@ -78,7 +78,9 @@ export class Tables {
     values: readonly PostgresValue[],
     signal?: AbortSignal,
   ): Promise<readonly PostgresRow[]> {
-    return this.calls.run(signal, (until) => this.selectWithin(kind, select, values.length, () => [...values], until));
+    return this.calls.run(signal, (callSignal) =>
+      this.selectWithin(kind, select, values.length, () => [...values], callSignal),
+    );
   }
 
   /** Like `select` with `count` parameters, for calls that have already started and have their own timeout. */
@@ -86,17 +88,17 @@ export class Tables {
     kind: StatementKind,
     select: string,
     count: number,
-    values: LateValues,
-    until: AbortSignal,
+    values: LazyValues,
+    callSignal: AbortSignal,
   ): Promise<readonly PostgresRow[]> {
     const isKnown = `${this.#incarnationSql} = $${count + 1}`;
     // `OFFSET 0` keeps the planner from merging the subqueries, so that the settings apply before the statement runs.
     // Warnings are enabled because only a warning reveals a cancelled wait for a standby. Some drivers parse all
     // `bytea` as hex. Sequential scans are off because functions cache their plans, even those made while a table was
     // small. JIT is off because it would then compile each scan of `store`, which has no index.
-    const textOf = (
+    const buildSql = (
       raises: boolean,
-    ): string => `${raises ? raisingToClock(this.#settings.schema, this.#statements.lockTimeoutMs, isKnown) : ''} SELECT server.incarnation, result.* FROM (
+    ): string => `${raises ? raiseToClockSql(this.#settings.schema, this.#statements.lockTimeoutMs, isKnown) : ''} SELECT server.incarnation, result.* FROM (
         SELECT ${this.#incarnationSql} AS incarnation, set_config('lock_timeout', '${this.#statements.lockTimeoutMs}', true),
           set_config('client_min_messages', 'warning', true), set_config('bytea_output', 'hex', true),
           set_config('enable_seqscan', 'off', true), set_config('jit', 'off', true),
@@ -106,14 +108,14 @@ export class Tables {
       ) AS server LEFT JOIN LATERAL (${select} WHERE server.incarnation = $${count + 1} OFFSET 0) AS result ON true`;
     const attempt = async (send: Send): Promise<readonly PostgresRow[] | null> => {
       const known = this.#incarnation;
-      const raises = kind === 'write' && this.#raised !== known;
-      const text = textOf(raises);
+      const raises = kind === 'write' && this.#raisedIncarnation !== known;
+      const text = buildSql(raises);
       const rows = await send(isMarked(select) && !raises ? prepared(text) : text, () => [...values(), known ?? null]);
       if (rows[0]!['incarnation'] !== known) return null;
-      if (raises) this.#raised = known;
+      if (raises) this.#raisedIncarnation = known;
       return rows;
     };
-    return this.#statements.runWithin(kind, until, async (send) => {
+    return this.#statements.runWithin(kind, callSignal, async (send) => {
       const first = await attempt(send).catch((error: unknown) => (isUnprepared(error) ? null : Promise.reject(error)));
       const rows = first ?? (await this.prepare().then(() => attempt(send)));
       if (rows !== null) return rows;
@@ -128,7 +130,7 @@ export class Tables {
    * Parses a revision from a result, and tracks the highest. Drivers return an SQL `bigint` as a string, a number or a
    * bigint.
    */
-  noteRevision(value: unknown): bigint {
+  recordRevision(value: unknown): bigint {
     const revision = BigInt(value as string | number | bigint);
     if (revision > this.#highest) this.#highest = revision;
     return revision;
@@ -147,15 +149,15 @@ export class Tables {
     const seen = this.#highest;
     const [found] = await send(`SELECT to_regclass('${table}') IS NOT NULL AS is_there`);
     const isMissing = found!['is_there'] !== true;
-    await createUnlessOtherStore({ opener: 'connectPostgres', table, isNamed, query: send, log }, async () => {
-      if (isMissing) await send(creation(schema, this.#statements.lockTimeoutMs));
+    await createAndWarnOfOtherStore({ opener: 'connectPostgres', table, isNamed, query: send, log }, async () => {
+      if (isMissing) await send(createSchemaSql(schema, this.#statements.lockTimeoutMs));
     });
     let store = await this.#readStore(send);
-    if (store['may_upgrade'] === true) store = await send(upgrade(schema)).then(() => this.#readStore(send));
+    if (store['may_upgrade'] === true) store = await send(upgradeSchemaSql(schema)).then(() => this.#readStore(send));
     const cluster = /^quorate store (\S+)$/.exec(String(store['comment']))?.[1];
     // New tables start their revision at the current time, so the revision alone does not reveal the loss.
     const isReplaced = isMissing || (cluster !== undefined && this.cluster !== undefined && cluster !== this.cluster);
-    if (seen > 0n && (isReplaced || BigInt(store['revision'] as string) < seen)) await this.#leap(send, seen);
+    if (seen > 0n && (isReplaced || BigInt(store['revision'] as string) < seen)) await this.#skipAhead(send, seen);
     await this.#warnOfRisks(send);
     await this.#statements.findStuck(send);
     this.cluster = cluster;
@@ -188,15 +190,15 @@ export class Tables {
   }
 
   /** Keeps tokens rising on a server that has lost writes. */
-  async #leap(send: Send, seen: bigint): Promise<void> {
+  async #skipAhead(send: Send, seen: bigint): Promise<void> {
     const { report } = this.#settings;
-    await this.#raise(send, seen + LEAP);
+    await this.#raise(send, seen + REVISION_JUMP);
     const lost = `PostgreSQL has lost writes up to revision ${seen}, so ids may repeat`;
     report(new QuorateError('went-back', `${lost}; use synchronous replication, and check for duplicate ids`));
   }
 
   async #warnOfRisks(send: Send): Promise<void> {
-    const risks = await ifAllowed(send(RISKS));
+    const risks = await firstRowIfAllowed(send(RISKS_SQL));
     const effect = 'locks may get two owners, and tokens and ids may be given twice';
     const messages = {
       skips_disk: `PostgreSQL runs without fsync: after a power cut ${effect}; set fsync = on`,

@@ -3,7 +3,7 @@ import { Batch, deferred } from '../../../base/waiting/index.js';
 import { prepared } from '../../../io/sql/prepared.js';
 import type { PutConditions } from '../engine.js';
 import type { KeyRange } from '../key-range.js';
-import { sendTogether, type Call } from '../sql/together.js';
+import { sendBatch, type BatchedCall } from '../sql/send-batch.js';
 import type { PostgresRow, PostgresSettings, PostgresValue } from './statements.js';
 import type { Tables } from './tables.js';
 
@@ -23,7 +23,7 @@ interface Write {
   readonly queue?: KeyRange;
 }
 
-type WriteCall = Call<PostgresRow> & { readonly write: Write };
+type WriteCall = BatchedCall<PostgresRow> & { readonly write: Write };
 
 /**
  * Batches a store's writes. A transaction holds the global write lock until its commit is on disk, so the server cannot
@@ -37,7 +37,7 @@ export class Writes {
   constructor(tables: Tables, { schema, clock }: PostgresSettings) {
     this.#schema = schema;
     this.#tables = tables;
-    this.#batch = new Batch(MAX_WRITES, (calls) => sendTogether(calls, this.#send.bind(this)), {
+    this.#batch = new Batch(MAX_WRITES, (calls) => sendBatch(calls, this.#send.bind(this)), {
       clock,
       weightOf: ({ write }) => Math.max(1, ((write.value?.length ?? 0) * MAX_WRITES) / MAX_WRITE_BYTES),
     });
@@ -47,8 +47,8 @@ export class Writes {
    * Resolves with a row that has `refusal` and the new `revision`. For an enqueue, the new revision is in `place`, and
    * the other columns describe the previous entry.
    */
-  run(write: Write, given: AbortSignal | undefined): Promise<PostgresRow> {
-    return this.#tables.calls.run(given, (signal) => {
+  run(write: Write, callerSignal: AbortSignal | undefined): Promise<PostgresRow> {
+    return this.#tables.calls.run(callerSignal, (signal) => {
       const result = deferred<PostgresRow>();
       void this.#batch.add({ write, signal, result });
       return result.promise;
@@ -57,18 +57,18 @@ export class Writes {
 
   async #send(calls: readonly WriteCall[], signal: AbortSignal): Promise<readonly PostgresRow[]> {
     if (calls.length === 1) {
-      const [text, values] = single(this.#schema, calls[0]!.write);
+      const [text, values] = singleWriteSql(this.#schema, calls[0]!.write);
       return this.#tables.selectWithin('write', prepared(text), values.length, () => values, signal);
     }
-    const text = prepared(batched(this.#schema));
-    const rows = await this.#tables.selectWithin('write', text, 1, () => [jsonOf(calls)], signal);
+    const text = prepared(batchSql(this.#schema));
+    const rows = await this.#tables.selectWithin('write', text, 1, () => [encodeWrites(calls)], signal);
     const byCall = new Map(rows.map((row) => [Number(row['at']), row]));
-    return calls.map((_, at) => byCall.get(at) ?? {}); // an aborted call has no row
+    return calls.map((_, index) => byCall.get(index) ?? {}); // an aborted call has no row
   }
 }
 
 /** The statement for one write, which is cheaper to plan than {@link batchSql}. */
-function single(schema: string, { key, value, conditions, queue }: Write): [string, PostgresValue[]] {
+function singleWriteSql(schema: string, { key, value, conditions, queue }: Write): [string, PostgresValue[]] {
   const { session = null, ifRevision, guard } = conditions;
   if (queue !== undefined) {
     const text = `SELECT place.refusal, place.revision AS place, before.*
@@ -87,7 +87,7 @@ function single(schema: string, { key, value, conditions, queue }: Write): [stri
  * Applies the writes of {@link encodeWrites} in order. The subquery reads `at`, so that equal writes never share a
  * cached result.
  */
-function batched(schema: string): string {
+function batchSql(schema: string): string {
   return `SELECT done.at, done.refusal, done.revision AS place, before.key, before.value,
       coalesce(before.revision, done.revision) AS revision
     FROM json_to_recordset($1::text::json)
@@ -104,9 +104,9 @@ function batched(schema: string): string {
 }
 
 /** Encodes the writes as JSON, omitting aborted calls. */
-function jsonOf(calls: readonly WriteCall[]): string {
-  const rows = calls.map(({ write: { key, value, conditions, queue } }, at) => ({
-    at,
+function encodeWrites(calls: readonly WriteCall[]): string {
+  const rows = calls.map(({ write: { key, value, conditions, queue } }, index) => ({
+    at: index,
     key,
     value: value && toBase64(value),
     session: conditions.session,
@@ -116,5 +116,5 @@ function jsonOf(calls: readonly WriteCall[]): string {
     low: queue?.[0],
     high: queue?.[1],
   }));
-  return JSON.stringify(rows.filter(({ at }) => !calls[at]!.signal.aborted));
+  return JSON.stringify(rows.filter(({ at: index }) => !calls[index]!.signal.aborted));
 }

@@ -13,7 +13,7 @@ const REVISION = /^\d{1,24}$/;
  * The keys of failed waits, which may still be in the store. The next wait deletes them first, so that this process is
  * not counted twice.
  */
-const givenUp = new WeakMap<CoordinationStore, Set<string>>();
+const abandonedKeys = new WeakMap<CoordinationStore, Set<string>>();
 
 /**
  * Makes processes wait for each other. Once `parties` processes have arrived, all of them continue, and later arrivals
@@ -24,7 +24,7 @@ const givenUp = new WeakMap<CoordinationStore, Set<string>>();
 export class Barrier {
   readonly #store: CoordinationStore;
   readonly #parties: number;
-  readonly #places: Queue;
+  readonly #queue: Queue;
   /** The key that holds the revision of the last arrival allowed to pass. It outlives the processes. */
   readonly #gate: string;
 
@@ -36,8 +36,8 @@ export class Barrier {
   constructor(store: CoordinationStore, name: string, parties: number, options?: OwnerOptions) {
     this.#store = store;
     this.#parties = checkNumber('parties', parties, { min: 1 });
-    this.#places = new Queue(store, `barriers/${checkName(name)}/`, checkOwnerOptions('Barrier', options));
-    this.#gate = `${this.#places.prefix}gate`;
+    this.#queue = new Queue(store, `barriers/${checkName(name)}/`, checkOwnerOptions('Barrier', options));
+    this.#gate = `${this.#queue.prefix}gate`;
   }
 
   /**
@@ -48,42 +48,42 @@ export class Barrier {
    * it
    */
   wait(options: LockOptions = {}): Promise<void> {
-    const about = { call: 'wait', what: `the barrier ${this.#places.prefix}`, logging: this.#places.logging };
+    const about = { call: 'wait', what: `the barrier ${this.#queue.prefix}`, logging: this.#queue.logging };
     return withLockOptions(this.#store, about, options, (signal) => this.#join(signal));
   }
 
   async #join(signal: AbortSignal | undefined): Promise<void> {
     const store = this.#store;
-    const former = givenUp.get(store) ?? new Set<string>();
-    givenUp.set(store, former);
-    for (const key of former) {
+    const abandoned = abandonedKeys.get(store) ?? new Set<string>();
+    abandonedKeys.set(store, abandoned);
+    for (const key of abandoned) {
       await retryCall(store, signal, () => store.delete(key, { signal }));
-      former.delete(key);
+      abandoned.delete(key);
     }
-    let own: string | undefined;
+    let ownKey: string | undefined;
     try {
-      await this.#places.join((turn) => this.#pass(turn), signal, { waits: true, onKey: (key) => (own = key) });
+      await this.#queue.join((turn) => this.#pass(turn), signal, { waits: true, onKey: (key) => (ownKey = key) });
     } catch (error) {
-      if (own !== undefined) former.add(own);
+      if (ownKey !== undefined) abandoned.add(ownKey);
       throw error;
     }
   }
 
-  async #pass({ place, signal }: Turn): Promise<void> {
+  async #pass({ place: ticket, signal }: Turn): Promise<void> {
     const store = this.#store;
     for (;;) {
-      const { entries } = await retryCall(store, signal, () => store.list(this.#places.prefix, { signal }));
-      if (!entries.some(({ key }) => key === place.key)) throw new SessionLostError('the engine has ended it');
+      const { entries } = await retryCall(store, signal, () => store.list(this.#queue.prefix, { signal }));
+      if (!entries.some(({ key }) => key === ticket.key)) throw new SessionLostError('the engine has ended it');
       const gate = entries.find(({ key }) => key === this.#gate);
       const passed = gate !== undefined && REVISION.test(gate.text) ? BigInt(gate.text) : 0n;
-      if (place.token <= passed) break;
-      const places = entries.filter((entry) => entry !== gate && entry.revision > passed);
-      const last = places.map(({ revision }) => revision).sort((a, b) => (a < b ? -1 : 1))[this.#parties - 1];
+      if (ticket.token <= passed) break;
+      const arrivals = entries.filter((entry) => entry !== gate && entry.revision > passed);
+      const last = arrivals.map(({ revision }) => revision).sort((a, b) => (a < b ? -1 : 1))[this.#parties - 1];
       const known = gate?.revision ?? 0n;
       if (last === undefined) await untilChanged(store, this.#gate, known, { signal });
       else await this.#open(last, known, signal);
     }
-    void place.release();
+    void ticket.release();
   }
 
   /** Lets all arrivals up to a revision pass, unless another process has moved the gate first. */

@@ -9,7 +9,7 @@ import { reporterOf, WATCH_FAILED } from '../background.js';
 import { checkName } from '../checks.js';
 import type { CoordinationStore, WatchOptions } from '../store.js';
 import { retryWatch, signalOf, type LockOptions } from '../waits.js';
-import { runInStore, type Grant, type Place } from './grant.js';
+import { runSupervised, type Grant, type LockTicket } from './grant.js';
 import { QueueLock } from './queue-lock.js';
 import { checkOwnerOptions, Queue, type Holder, type OwnerOptions } from './queue.js';
 
@@ -58,31 +58,31 @@ export class Election {
    */
   async run(work: (grant: Grant) => unknown, options?: CallOptions): Promise<void> {
     checkFunction('work', work);
-    const given = signalOf('run', options, this.#queue.logging);
+    const callerSignal = signalOf('run', options, this.#queue.logging);
     for (;;) {
       const { signal: resigned } = this.#resignation;
       try {
-        await (this.#term = withAnySignal([given, resigned], (signal) => this.#serveTerm(work, signal)));
+        await (this.#term = withAnySignal([callerSignal, resigned], (signal) => this.#serveTerm(work, signal)));
       } catch (error) {
-        given?.throwIfAborted();
+        callerSignal?.throwIfAborted();
         if (isTemporary(error)) this.#queue.report(error);
         else if (!isQuorateError(error, 'closed')) throw error;
         else if (!resigned.aborted) return;
       }
-      await pause(this.#queue.store.clock, BETWEEN_TERMS_MS, given);
+      await pause(this.#queue.store.clock, BETWEEN_TERMS_MS, callerSignal);
     }
   }
 
   /** Campaigns, runs the work, and releases the leadership once the work has stopped. */
   async #serveTerm(work: (grant: Grant) => unknown, stop: AbortSignal): Promise<void> {
     const { store } = this.#queue;
-    const place = (await this.#lock.lock({ signal: stop })) as Place;
-    const { signal } = place;
-    await runInStore(store, place, async () => {
+    const ticket = (await this.#lock.lock({ signal: stop })) as LockTicket;
+    const { signal } = ticket;
+    await runSupervised(store, ticket, async () => {
       if (stop.aborted || signal.aborted) return;
-      const unwatch = onAbort(stop, () => place.interrupt(stop.reason as Error));
+      const unwatch = onAbort(stop, () => ticket.interrupt(stop.reason as Error));
       try {
-        await work(place);
+        await work(ticket);
         await pauseInBackground(store.clock, Infinity, signal);
       } catch (error) {
         const isStop = signal.aborted && [error, ...causesOf(error)].includes(signal.reason);
@@ -102,9 +102,9 @@ export class Election {
    * has never answered
    */
   async campaign(options: LockOptions = {}): Promise<Grant> {
-    const { signal: given } = options;
+    const { signal: callerSignal } = options;
     const { signal: resigned } = this.#resignation;
-    const grant = await withAnySignal([given, resigned], (signal) => this.#lock.lock({ ...options, signal }));
+    const grant = await withAnySignal([callerSignal, resigned], (signal) => this.#lock.lock({ ...options, signal }));
     this.#leadership = grant;
     if (resigned.aborted) void grant.release(); // resigned just as the election was won
     resigned.throwIfAborted();
@@ -130,13 +130,13 @@ export class Election {
   async *observe(options: CallOptions = {}): AsyncGenerator<Holder | null, never, undefined> {
     const signal = signalOf('observe', options, this.#queue.logging);
     const { store, prefix } = this.#queue;
-    let behind: Holder[] = [];
+    let successors: Holder[] = [];
     // New candidates queue behind the known ones, so the next known candidate is the leader if its key still exists.
     const find = async (): Promise<Holder | null> => {
-      const next = behind.at(-1);
-      const isThere = next !== undefined && (await store.get(next.key, { signal }))?.revision === next.token;
-      if (!isThere) behind = await this.#queue.holders(signal);
-      return behind.pop() ?? null;
+      const next = successors.at(-1);
+      const stillQueued = next !== undefined && (await store.get(next.key, { signal }))?.revision === next.token;
+      if (!stillQueued) successors = await this.#queue.holders(signal);
+      return successors.pop() ?? null;
     };
     for (let last: Holder | null | undefined; ;) {
       const leader = await retryWatch(store, signal, this.#report, find);

@@ -1,6 +1,6 @@
 import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
 import { checkOptions } from '../../../base/core/options.js';
-import { isPromise } from '../../../base/core/returned.js';
+import { isPromise } from '../../../base/core/callback-results.js';
 
 /** The fencing data that a request carries: a `Grant`, or its JSON form. */
 export interface Fenced {
@@ -72,13 +72,13 @@ export class Fence {
   check(request: Fenced | { readonly queue: string; readonly token: number }): void {
     if (isPromise(request)) throw new InvalidOptionError('request', request, 'a grant: await the lock first');
     const fenced = toFenced(checkOptions('request', request, 'the grant of a lock, or its JSON form'));
-    const { engine: given, token: text, isShared = false } = fenced;
-    const engine = checkEngine('engine', given);
+    const { engine: rawEngine, token: rawToken, isShared = false } = fenced;
+    const engine = checkEngine('engine', rawEngine);
     const cluster = checkCluster('cluster', fenced.cluster);
-    const token = checkToken('token', text);
+    const token = checkToken('token', rawToken);
     if (this.#engine !== null && engine !== this.#engine) throw foreignToken(token, engine, this.#engine);
-    const isOther = cluster !== undefined && this.#cluster !== undefined && cluster !== this.#cluster;
-    if (isOther) throw foreignToken(token, `${engine} cluster ${cluster}`, `${engine} cluster ${this.#cluster}`);
+    const isOtherCluster = cluster !== undefined && this.#cluster !== undefined && cluster !== this.#cluster;
+    if (isOtherCluster) throw foreignToken(token, `${engine} cluster ${cluster}`, `${engine} cluster ${this.#cluster}`);
     const newest = isShared ? this.#exclusive : this.#highest; // readers do not fence each other out
     if (token < newest) throw staleToken(token, newest);
     this.#engine = engine;

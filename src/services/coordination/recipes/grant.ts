@@ -1,15 +1,15 @@
 import type { Cancel, Clock } from '../../../base/core/clock.js';
 import { ClosedError, isQuorateError } from '../../../base/core/errors.js';
 import type { Report } from '../../../base/core/report.js';
-import { checkHandler } from '../../../base/core/returned.js';
-import { holdProcess, linkAbort, observed, unlessAborted, whileHeld } from '../../../base/waiting/index.js';
-import { whenLasting } from '../../../io/client/errors.js';
+import { checkHandler } from '../../../base/core/callback-results.js';
+import { holdProcess, linkAbort, runObserved, unlessAborted, holdProcessUntil } from '../../../base/waiting/index.js';
+import { throttleReports } from '../../../io/client/errors.js';
 import { SessionLostError } from '../errors.js';
 import type { Session } from '../session.js';
 import type { CoordinationStore, Guard } from '../store.js';
 import { retryCall } from '../waits.js';
 import type { Fenced } from './fence.js';
-import { holdingsOf, type Holding } from './shared-session.js';
+import { heldKeysOf, type HeldKey } from './shared-session.js';
 
 /**
  * A held lock or leadership, valid until it is released or lost. `JSON.stringify` writes the fields that a `Fence`
@@ -56,7 +56,7 @@ export function originOf({ engine, cluster }: Pick<Fenced, 'engine' | 'cluster'>
 }
 
 /** The store and session that own a ticket. */
-export interface Owner {
+export interface TicketOwner {
   readonly store: CoordinationStore;
   readonly session: Session;
   /** Receives an error if the ticket is lost, or if its release keeps failing. */
@@ -67,19 +67,19 @@ export interface Owner {
 export const LOCK_FAILED = 'a lock of the store failed';
 
 /** Wraps the callbacks that run under a store's locks. */
-export interface Supervisor {
-  run<Result>(place: Place, action: () => Result | Promise<Result>): Promise<Result>;
+export interface LockSupervisor {
+  run<Result>(ticket: LockTicket, action: () => Result | Promise<Result>): Promise<Result>;
 }
 
 /** Only a store that belongs to an app has a supervisor. */
-export const supervisors = /* @__PURE__ */ new WeakMap<CoordinationStore, Supervisor>();
+export const supervisors = /* @__PURE__ */ new WeakMap<CoordinationStore, LockSupervisor>();
 
 /** An entry in a lock's queue, waiting or granted: a unique key that is attached to a session. */
-export class Place implements Grant {
+export class LockTicket implements Grant {
   readonly key: string;
   readonly token: bigint;
   readonly isShared: boolean = false;
-  readonly #owner: Owner & Holding;
+  readonly #owner: TicketOwner & HeldKey;
   /** The cluster id when the token was issued. The store's may change if the servers are replaced. */
   readonly #cluster: string | undefined;
   /** Created lazily: most locks are released without reading `signal`, which would add a tenth to their cost. */
@@ -89,12 +89,12 @@ export class Place implements Grant {
   #deletedAt = Infinity;
   #release: { readonly at: number; readonly wasLost: boolean; readonly done: Promise<void> } | null = null;
 
-  constructor({ store, session, report }: Owner, { key, token }: Guard) {
+  constructor({ store, session, report }: TicketOwner, { key, token }: Guard) {
     this.key = key;
     this.token = token;
-    this.#owner = { store, session, report, key, deleted: () => this.#deleted() };
+    this.#owner = { store, session, report, key, onDeleted: () => this.#onDeleted() };
     this.#cluster = store.cluster;
-    holdingsOf(session)?.add(this.#owner);
+    heldKeysOf(session)?.add(this.#owner);
   }
 
   get engine(): string {
@@ -128,7 +128,7 @@ export class Place implements Grant {
     this.#lost?.abort(reason);
   }
 
-  #deleted(): void {
+  #onDeleted(): void {
     const why = `the key ${this.key} was deleted`;
     const error = new SessionLostError(why, { message: `${why}, so its lock may have another owner; take it again` });
     this.#deletedAt = this.#owner.store.clock.now();
@@ -153,10 +153,10 @@ export class Place implements Grant {
     const wasLost = session.signal.aborted;
     // The loss of a session is reported after its signal aborts, so a release in between must neither hide it nor silence the signal.
     if (!wasLost) {
-      holdingsOf(session)?.delete(this.#owner);
+      heldKeysOf(session)?.delete(this.#owner);
       this.#unlink?.();
     }
-    this.#release = { at: store.clock.now(), wasLost, done: leave(this.#owner, this.key, this.token) };
+    this.#release = { at: store.clock.now(), wasLost, done: deleteTicket(this.#owner, this.key, this.token) };
     return this.#release.done;
   }
 
@@ -170,37 +170,41 @@ export class Place implements Grant {
  *
  * @param token - if given, a key with a different revision is kept, because it now belongs to another process
  */
-export async function leave({ store, session, report }: Owner, key: string, token?: bigint): Promise<void> {
+export async function deleteTicket(
+  { store, session, report }: TicketOwner,
+  key: string,
+  token?: bigint,
+): Promise<void> {
   const { signal } = session;
   if (signal.aborted) return;
   const options = token === undefined ? {} : { ifRevision: token };
-  let failed: Report | undefined;
+  let reportFailure: Report | undefined;
   const mayRetry = (error: unknown): boolean => {
     if (isQuorateError(error, 'conflict') || isQuorateError(error, 'closed')) return false;
-    (failed ??= whenLasting(store.clock, report))(error);
+    (reportFailure ??= throttleReports(store.clock, report))(error);
     return true;
   };
   // `delete` gets no signal, which would keep it from being batched with other requests.
-  const leaving = retryCall(store, signal, () => unlessAborted(store.delete(key, options), signal), mayRetry);
-  await whileHeld(store.clock, leaving).catch(() => {}); // the key belongs to another process, or ends with its session
+  const deletion = retryCall(store, signal, () => unlessAborted(store.delete(key, options), signal), mayRetry);
+  await holdProcessUntil(store.clock, deletion).catch(() => {}); // the key belongs to another process, or ends with its session
 }
 
 /** Like {@link runWithGrant}, under the store's supervisor if it has one. */
-export function runInStore<Result>(
+export function runSupervised<Result>(
   store: CoordinationStore,
   grant: Grant,
   action: (grant: Grant) => Result | Promise<Result>,
 ): Promise<Result> {
   const supervisor = supervisors.get(store);
-  if (supervisor === undefined || !(grant instanceof Place)) return runUnder(store.clock, grant, action);
-  return runUnder(store.clock, grant, () => supervisor.run(grant, () => checkHandler('action', action)(grant)));
+  if (supervisor === undefined || !(grant instanceof LockTicket)) return runWithGrant(store.clock, grant, action);
+  return runWithGrant(store.clock, grant, () => supervisor.run(grant, () => checkHandler('action', action)(grant)));
 }
 
 /**
  * Runs an action under a lock, then releases the lock. Keeps the process alive, since the action may be waiting only
  * for the lock's loss.
  */
-export async function runUnder<Result>(
+export async function runWithGrant<Result>(
   clock: Clock,
   grant: Grant,
   action: (grant: Grant) => Result | Promise<Result>,
@@ -208,7 +212,7 @@ export async function runUnder<Result>(
   const release = holdProcess(clock);
   try {
     const activity = () => ({ code: `the holder of ${grant.key.slice(0, grant.key.lastIndexOf('/'))}` });
-    return await observed(clock, activity, () => checkHandler('action', action)(grant));
+    return await runObserved(clock, activity, () => checkHandler('action', action)(grant));
   } finally {
     release();
     await grant.release();

@@ -3,42 +3,42 @@ import { ClosedError } from '../../../base/core/errors.js';
 import { createAsyncStorage } from '../../../base/core/system.js';
 import { deferred, waitAtMost, type Deferred } from '../../../base/waiting/limit.js';
 import { CLOSE_MS } from '../../../base/waiting/work.js';
-import type { Place, Supervisor } from './grant.js';
+import type { LockTicket, LockSupervisor } from './grant.js';
 
 /**
  * The locks that the current async context holds. Context tracking slows all promises, so it is enabled only while a
  * lock is held.
  */
-const caller = /* @__PURE__ */ createAsyncStorage<readonly Place[]>();
-let actions = 0;
+const heldLocks = /* @__PURE__ */ createAsyncStorage<readonly LockTicket[]>();
+let runningCount = 0;
 
 /**
  * Tracks the callbacks that run under the locks and permits of an app's store, so that they finish before the app
  * closes its sessions.
  */
-export class Holders implements Supervisor {
-  readonly #running = new Map<Place, Deferred>();
+export class Holders implements LockSupervisor {
+  readonly #running = new Map<LockTicket, Deferred>();
   #isDraining = false;
 
   /** @throws ClosedError during the drain, except for a nested lock */
-  async run<Result>(place: Place, action: () => Result | Promise<Result>): Promise<Result> {
-    const outer = this.#ofCaller();
+  async run<Result>(ticket: LockTicket, action: () => Result | Promise<Result>): Promise<Result> {
+    const outer = this.#callerTickets();
     if (this.#isDraining && outer.length === 0) throw new ClosedError('the app');
     const ended = deferred();
-    this.#running.set(place, ended);
-    actions++;
+    this.#running.set(ticket, ended);
+    runningCount++;
     try {
-      return await (caller === undefined ? action() : caller.run([...outer, place], action));
+      return await (heldLocks === undefined ? action() : heldLocks.run([...outer, ticket], action));
     } finally {
-      if (--actions === 0) caller?.disable();
-      this.#running.delete(place);
+      if (--runningCount === 0) heldLocks?.disable();
+      this.#running.delete(ticket);
       ended.resolve();
     }
   }
 
   /** Excludes the calling callback from the drain. It may be awaiting the app's close, which would deadlock. */
   exemptCaller(): void {
-    for (const place of this.#ofCaller()) this.#running.get(place)!.resolve();
+    for (const ticket of this.#callerTickets()) this.#running.get(ticket)!.resolve();
   }
 
   /**
@@ -50,12 +50,12 @@ export class Holders implements Supervisor {
     if (this.#running.size === 0) return;
     const ended = Promise.all(Array.from(this.#running.values(), ({ promise }) => promise));
     for (const timeoutMs of [Math.max(deadline - clock.now(), 0), CLOSE_MS]) {
-      for (const place of this.#running.keys()) place.interrupt(new ClosedError('the app'));
+      for (const ticket of this.#running.keys()) ticket.interrupt(new ClosedError('the app'));
       await waitAtMost({ clock, timeoutMs }, ended);
     }
   }
 
-  #ofCaller(): readonly Place[] {
-    return caller?.getStore()?.filter((place) => this.#running.has(place)) ?? [];
+  #callerTickets(): readonly LockTicket[] {
+    return heldLocks?.getStore()?.filter((ticket) => this.#running.has(ticket)) ?? [];
   }
 }

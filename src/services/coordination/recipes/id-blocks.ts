@@ -1,10 +1,10 @@
 import { describeValue, MalformedError, OverloadedError, QuorateError } from '../../../base/core/errors.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { warn, type LogOptions } from '../../../base/core/report.js';
-import { unlessAborted, whileHeld } from '../../../base/waiting/index.js';
+import { unlessAborted, holdProcessUntil } from '../../../base/waiting/index.js';
 import { unlessRefused } from '../../../io/client/errors.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
-import { RESTORED_FROM } from '../../../replication/log/restored-index.js';
+import { MIN_RESTORED_INDEX } from '../../../replication/log/restored-index.js';
 import { logOf } from '../background.js';
 import { checkName } from '../checks.js';
 import type { Entry } from '../entry.js';
@@ -44,20 +44,20 @@ export interface IdBlock {
 }
 
 /** A counter at or above this value is clock-based. As microseconds since 1970, the value falls in 2001. */
-const OF_THE_CLOCK = 1e15;
+const MIN_CLOCK_BASED = 1e15;
 
 /** If this many revisions have passed since a counter was written, the store was probably restored in between. */
 const RESTORE_GAP = 1e7;
 
 /** The first free id of a counter, as stored; `null` for any other key. */
-export function counterIn({ key, text }: Entry): number | null {
+export function parseCounter({ key, text }: Entry): number | null {
   return key.startsWith('ids/') && /^\d{1,16}$/.test(text) ? Number(text) : null;
 }
 
 /** How many ids a counter has yet to skip, because its store was restored from a backup since it was written. */
 export function skipAfterRestore({ engine }: CoordinationStore, revision: bigint, counter: Entry): number {
   const gap = Number(revision - counter.revision);
-  return engine === 'quorate' && revision >= RESTORED_FROM && gap >= RESTORE_GAP ? gap : 0;
+  return engine === 'quorate' && revision >= MIN_RESTORED_INDEX && gap >= RESTORE_GAP ? gap : 0;
 }
 
 /**
@@ -73,7 +73,7 @@ export class IdBlocks {
   readonly #first: number;
   readonly #hasFirst: boolean;
   readonly #logging: LogOptions;
-  readonly #mayLose: boolean;
+  readonly #mayLoseWrites: boolean;
   /** The end of the last block that this process took. */
   #end = 0;
   #block: IdBlock = { first: 1, last: 0 };
@@ -89,12 +89,12 @@ export class IdBlocks {
     this.#first = checkNumber('first', first, { min: 0 });
     this.#hasFirst = options.first !== undefined;
     this.#logging = { log: options.log ?? logOf(store) };
-    this.#mayLose = store.caps.fencing === 'none' && !unsafe;
-    if (!this.#mayLose) return;
-    const what = `${store.engine} may lose writes, so the ids of ${JSON.stringify(name)} can repeat after a failover or a restart`;
+    this.#mayLoseWrites = store.caps.fencing === 'none' && !unsafe;
+    if (!this.#mayLoseWrites) return;
+    const problem = `${store.engine} may lose writes, so the ids of ${JSON.stringify(name)} can repeat after a failover or a restart`;
     const remedy = 'use another engine, or pass unsafe: true to count from `first` without this warning';
     const start = this.#hasFirst ? '' : '. To make that rare, a new counter starts from the clock (16 digits)';
-    warn(this.#logging, 'no-fencing', `${what}${start}; ${remedy}`);
+    warn(this.#logging, 'no-fencing', `${problem}${start}; ${remedy}`);
   }
 
   /**
@@ -132,17 +132,17 @@ export class IdBlocks {
    * @throws OverloadedError when all numbers are used up
    */
   async take(options?: CallOptions): Promise<IdBlock> {
-    return whileHeld(this.#store.clock, this.#take({ signal: signalOf('take', options, this.#logging) }));
+    return holdProcessUntil(this.#store.clock, this.#take({ signal: signalOf('take', options, this.#logging) }));
   }
 
   async #take(options: CallOptions): Promise<IdBlock> {
     for (;;) {
-      const known = this.#end; // capture first: the read may miss a block that is reserved concurrently
+      const reservedEnd = this.#end; // capture first: the read may miss a block that is reserved concurrently
       const { entry, skipped } = await this.#read(options);
       const stored = entry === null ? null : this.#parse(entry.text);
-      const jumps = this.#mayJump(stored, RESTORED_FROM);
+      const jumps = this.#mayJump(stored, MIN_RESTORED_INDEX);
       const first = this.#firstFree(stored) + (jumps ? skipped : 0);
-      if (first < known) throw this.#wentBack(first);
+      if (first < reservedEnd) throw this.#rollbackError(first);
       const end = first + this.#size;
       if (end > Number.MAX_SAFE_INTEGER) throw new OverloadedError(this.#key, Number.MAX_SAFE_INTEGER);
       const put = this.#store.put(this.#key, `${end}`, { ...options, ifRevision: entry?.revision ?? 0n });
@@ -162,13 +162,13 @@ export class IdBlocks {
     if (this.#store.engine !== 'quorate') return { entry: await this.#store.get(this.#key, options), skipped: 0 };
     const { entries, revision } = await this.#store.list(this.#key, { ...options, limit: 1 });
     const entry = entries.find(({ key }) => key === this.#key) ?? null;
-    return { entry, skipped: revision < RESTORED_FROM ? 0 : Number(revision - (entry?.revision ?? 0n)) };
+    return { entry, skipped: revision < MIN_RESTORED_INDEX ? 0 : Number(revision - (entry?.revision ?? 0n)) };
   }
 
   /** A counter that started low stays low, because its numbers may have to fit in 32 bits. */
   #firstFree(stored: number | null): number {
     const followsClock =
-      this.#mayLose && (stored === null || stored >= OF_THE_CLOCK) && this.#mayJump(stored, OF_THE_CLOCK);
+      this.#mayLoseWrites && (stored === null || stored >= MIN_CLOCK_BASED) && this.#mayJump(stored, MIN_CLOCK_BASED);
     return Math.max(this.#first, stored ?? 0, followsClock ? Math.floor(1000 * this.#store.clock.wall()) : 0);
   }
 
@@ -178,9 +178,9 @@ export class IdBlocks {
   }
 
   #warnOfRestore(first: number): void {
-    const what = `the store was restored from a backup, and the counter ${this.#key} goes on at ${first}`;
+    const problem = `the store was restored from a backup, and the counter ${this.#key} goes on at ${first}`;
     const remedy = 'if ids were issued after the backup, set the option `first` above them, or they will repeat';
-    warn(this.#logging, 'went-back', `${what}; ${remedy}`);
+    warn(this.#logging, 'went-back', `${problem}; ${remedy}`);
   }
 
   #parse(text: string): number {
@@ -189,8 +189,8 @@ export class IdBlocks {
     throw new MalformedError(`the key ${this.#key} holds ${describeValue(text)}, which is not a counter; ${remedy}`);
   }
 
-  #wentBack(first: number): QuorateError {
-    const what = `the counter ${this.#key} in ${this.#store.engine} went back from ${this.#end} to ${first}`;
-    return new QuorateError('went-back', `${what}; set the option \`first\` above all ids issued so far`);
+  #rollbackError(first: number): QuorateError {
+    const problem = `the counter ${this.#key} in ${this.#store.engine} went back from ${this.#end} to ${first}`;
+    return new QuorateError('went-back', `${problem}; set the option \`first\` above all ids issued so far`);
   }
 }

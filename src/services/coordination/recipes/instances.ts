@@ -3,17 +3,17 @@ import type { WatchEvent } from '../store.js';
 import { parseInstance, type RegisteredInstance } from './service-instance.js';
 
 /** The store entry of a registration. */
-type Written = Pick<Entry, 'key' | 'text' | 'revision'>;
+type RawEntry = Pick<Entry, 'key' | 'text' | 'revision'>;
 
-interface Found extends Written {
+interface ParsedEntry extends RawEntry {
   readonly instance: RegisteredInstance;
 }
 
 /** The instances of a service. Each change takes constant time, and each value is parsed only once. */
 export class Instances {
-  #byKey = new Map<string, Found>();
+  #byKey = new Map<string, ParsedEntry>();
   /** An address can have several registrations: a restarted process may overlap with its predecessor's. */
-  #byAddress = new Map<string, readonly Found[]>();
+  #byAddress = new Map<string, readonly ParsedEntry[]>();
 
   /** Applies a watch event. Returns the instances whose addresses it removed. */
   apply(event: WatchEvent): readonly RegisteredInstance[] {
@@ -30,7 +30,7 @@ export class Instances {
   }
 
   /** Replaces all instances with those in `entries`. */
-  replace(entries: Iterable<Written>): this {
+  replace(entries: Iterable<RawEntry>): this {
     const former = this.#byKey;
     this.#byKey = new Map();
     this.#byAddress = new Map();
@@ -44,28 +44,28 @@ export class Instances {
 
   /** Returns one instance per address, sorted by address. */
   list(): RegisteredInstance[] {
-    return Array.from(this.#byAddress.values(), (found) => found.reduce(better).instance).sort(byAddress);
+    return Array.from(this.#byAddress.values(), (parsed) => parsed.reduce(preferred).instance).sort(byAddress);
   }
 
-  #add({ key, text, revision }: Written, former: Found | undefined): void {
+  #add({ key, text, revision }: RawEntry, former: ParsedEntry | undefined): void {
     const instance = former?.text === text ? former.instance : parseInstance(text);
     if (instance === null) return;
-    const found = { key, text, revision, instance };
-    this.#byKey.set(key, found);
-    this.#byAddress.set(instance.address, [...(this.#byAddress.get(instance.address) ?? []), found]);
+    const parsed = { key, text, revision, instance };
+    this.#byKey.set(key, parsed);
+    this.#byAddress.set(instance.address, [...(this.#byAddress.get(instance.address) ?? []), parsed]);
   }
 
-  #remove(found: Found): void {
-    const { address } = found.instance;
-    const others = this.#byAddress.get(address)!.filter((other) => other !== found);
-    this.#byKey.delete(found.key);
+  #remove(parsed: ParsedEntry): void {
+    const { address } = parsed.instance;
+    const others = this.#byAddress.get(address)!.filter((other) => other !== parsed);
+    this.#byKey.delete(parsed.key);
     if (others.length === 0) this.#byAddress.delete(address);
     else this.#byAddress.set(address, others);
   }
 }
 
 /** Chooses between two registrations of an address: prefers one that is not draining, then the newer. */
-function better(one: Found, other: Found): Found {
+function preferred(one: ParsedEntry, other: ParsedEntry): ParsedEntry {
   if (one.instance.isDraining !== other.instance.isDraining) return one.instance.isDraining ? other : one;
   return other.revision > one.revision ? other : one;
 }

@@ -2,7 +2,7 @@ import { InvalidOptionError } from '../../../base/core/errors.js';
 import { warnOfJsonLoss } from '../../../base/core/json-loss.js';
 import { tryParseJson } from '../../../base/core/json.js';
 import type { LogOptions } from '../../../base/core/report.js';
-import { unlessThrown } from '../../../base/core/returned.js';
+import { tryOrUndefined } from '../../../base/core/callback-results.js';
 
 /** The recipe that stores a value, for warnings. */
 export interface JsonOwner extends LogOptions {
@@ -12,7 +12,7 @@ export interface JsonOwner extends LogOptions {
 /** Serializes a value for storage. @throws InvalidOptionError if JSON cannot represent it */
 export function toJson(name: string, value: unknown, owner: JsonOwner): string {
   const allowed = 'a value that JSON can hold: no function, no bigint, no object that contains itself';
-  const text = unlessThrown(() => JSON.stringify(value));
+  const text = tryOrUndefined(() => JSON.stringify(value));
   if (text === undefined) throw new InvalidOptionError(name, value, allowed);
   warnOfJsonLoss(`a value of ${owner.what}`, value, text, owner);
   return text;

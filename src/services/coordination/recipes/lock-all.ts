@@ -47,22 +47,22 @@ export class HeldLocks implements AsyncDisposable {
  * @throws InvalidOptionError for a lock that is given twice
  */
 export function lockAll(locks: Iterable<QueueLock>, options: LockOptions = {}): Promise<HeldLocks> {
-  const given = checkLocks(checkList('locks', locks, 'locks'));
-  const ordered = given.toSorted((a, b) => (a.prefix < b.prefix ? -1 : 1));
+  const requested = checkLocks(checkList('locks', locks, 'locks'));
+  const ordered = requested.toSorted((a, b) => (a.prefix < b.prefix ? -1 : 1));
   const what = `the locks ${ordered.map(({ prefix }) => prefix).join(' ')}`;
-  const { store } = given[0]!;
+  const { store } = requested[0]!;
   const takeAll = async (signal: AbortSignal | undefined, timeoutMs = Infinity): Promise<HeldLocks> => {
-    const held = new Map<QueueLock, Grant>();
+    const grants = new Map<QueueLock, Grant>();
     try {
       for (const lock of ordered) {
         // A lock that is already held may be lost while waiting for the next.
-        const signals = [signal, ...Array.from(held.values(), (grant) => grant.signal)];
-        held.set(lock, await withAnySignal(signals, (any) => lock.lock({ signal: any, timeoutMs })));
+        const signals = [signal, ...Array.from(grants.values(), (grant) => grant.signal)];
+        grants.set(lock, await withAnySignal(signals, (combined) => lock.lock({ signal: combined, timeoutMs })));
       }
-      for (const grant of held.values()) grant.requireHeld();
-      return new HeldLocks(given.map((lock) => held.get(lock)!));
+      for (const grant of grants.values()) grant.requireHeld();
+      return new HeldLocks(requested.map((lock) => grants.get(lock)!));
     } catch (error) {
-      for (const grant of held.values()) void grant.release();
+      for (const grant of grants.values()) void grant.release();
       throw error;
     }
   };
@@ -81,10 +81,10 @@ export function lockAll(locks: Iterable<QueueLock>, options: LockOptions = {}): 
 function checkLocks(locks: readonly QueueLock[]): readonly QueueLock[] {
   const [first] = locks;
   if (first === undefined) throw new InvalidOptionError('locks', locks, 'a list of at least one lock');
-  for (const [at, { store, prefix }] of locks.entries()) {
+  for (const [index, { store, prefix }] of locks.entries()) {
     if (store !== first.store) throw new InvalidOptionError('locks', locks, 'locks of the same store');
-    const isTwice = locks.findIndex((lock) => lock.prefix === prefix) !== at;
-    if (isTwice)
+    const isDuplicate = locks.findIndex((lock) => lock.prefix === prefix) !== index;
+    if (isDuplicate)
       throw new InvalidOptionError(
         'locks',
         prefix,

@@ -1,7 +1,7 @@
 import { ClosedError, InvalidOptionError, isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import { Feed, onAbort } from '../../../base/waiting/index.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
-import { CHANGES } from '../../../replication/membership/endpoints.js';
+import { MEMBER_CHANGE_EVENTS } from '../../../replication/membership/endpoints.js';
 import type { Membership } from '../../../replication/membership/membership.js';
 import type { Endpoint } from '../../../traffic/health/endpoint.js';
 import { checkName } from '../checks.js';
@@ -80,8 +80,8 @@ export class MemberRegistry implements ServiceRegistry {
    * reader gets the newest list only.
    */
   watch(service: string, options: CallOptions = {}): AsyncIterableIterator<readonly RegisteredInstance[]> {
-    const [prefix, known] = [prefixOf(service), new Instances()];
-    return this.#follow(() => this.#instances(prefix, known), signalOf('watch', options));
+    const [prefix, cache] = [prefixOf(service), new Instances()];
+    return this.#follow(() => this.#instances(prefix, cache), signalOf('watch', options));
   }
 
   /**
@@ -89,34 +89,34 @@ export class MemberRegistry implements ServiceRegistry {
    * instances have weight 0.
    */
   endpoints(service: string, options: CallOptions = {}): AsyncIterableIterator<readonly Endpoint[]> {
-    const [prefix, known] = [prefixOf(service), new Instances()];
-    const newest = (): Endpoint[] => this.#instances(prefix, known).map(toEndpoint);
+    const [prefix, cache] = [prefixOf(service), new Instances()];
+    const newest = (): Endpoint[] => this.#instances(prefix, cache).map(toEndpoint);
     return skippingInvalid(this.#follow(newest, signalOf('endpoints', options)));
   }
 
-  #instances(prefix: string, known = new Instances()): readonly RegisteredInstance[] {
+  #instances(prefix: string, cache = new Instances()): readonly RegisteredInstance[] {
     this.#membership.ended.throwIfAborted();
-    const living = this.#membership.members().filter(({ state }) => state === 'alive' || state === 'suspect');
+    const liveMembers = this.#membership.members().filter(({ state }) => state === 'alive' || state === 'suspect');
     // As in a store, the newest registration of an address wins: the latest entry of the member that started last.
-    const entries = living.flatMap(({ metadata, run }) =>
+    const entries = liveMembers.flatMap(({ metadata, run }) =>
       Object.entries(metadata)
         .filter(([key]) => key.startsWith(prefix))
-        .map(([key, text]) => ({ key: `${run} ${key}`, text, revision: startOf(run) }))
+        .map(([key, text]) => ({ key: `${run} ${key}`, text, revision: startTimeOf(run) }))
         .reverse(),
     );
-    return known.replace(entries).list();
+    return cache.replace(entries).list();
   }
 
   #follow<List>(newest: () => List, signal: AbortSignal | undefined): Feed<List> {
     const membership = this.#membership;
     const stop = (): void => {
       unwatch();
-      for (const name of CHANGES) membership.off(name, changed);
+      for (const name of MEMBER_CHANGE_EVENTS) membership.off(name, changed);
     };
     const feed = new Feed({ newest, signal, stop });
     const changed = (): void => feed.changed();
     const unwatch = onAbort(membership.ended, () => feed.end());
-    for (const name of CHANGES) membership.on(name, changed);
+    for (const name of MEMBER_CHANGE_EVENTS) membership.on(name, changed);
     if (membership.ended.aborted) feed.end();
     return feed;
   }
@@ -127,7 +127,7 @@ function prefixOf(service: string): string {
 }
 
 /** Extracts the start time from a gpid string. Using `parseGpid` would pull all address parsing into bundles. */
-function startOf(run: string): bigint {
+function startTimeOf(run: string): bigint {
   return BigInt(/:(\d+):[^:]*$/.exec(run)?.[1] ?? 0);
 }
 
@@ -170,14 +170,14 @@ class MemberRegistration implements ServiceRegistration {
     signalOf('update', options);
     if (this.#closing !== null) throw new ClosedError('the registration');
     const instance = checkOwnInstance({ ...this.#instance, ...changes });
-    let shown: Promise<void>;
+    let published: Promise<void>;
     try {
-      shown = this.#membership.setMetadataEntry(this.#key, JSON.stringify(instance));
+      published = this.#membership.setMetadataEntry(this.#key, JSON.stringify(instance));
     } catch (cause) {
       throw isQuorateError(cause, 'invalid-option') ? tooLargeError(this.#service, cause as InvalidOptionError) : cause;
     }
     this.#instance = instance;
-    await shown;
+    await published;
   }
 
   deregister(): Promise<void> {

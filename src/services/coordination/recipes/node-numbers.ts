@@ -1,17 +1,17 @@
 import { OverloadedError } from '../../../base/core/errors.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { type LogOptions, type Report } from '../../../base/core/report.js';
-import { whileHeld, withAnySignal } from '../../../base/waiting/index.js';
+import { holdProcessUntil, withAnySignal } from '../../../base/waiting/index.js';
 import { unlessRefused } from '../../../io/client/errors.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
-import { loggingOf, reporterOf, unlessAway } from '../background.js';
+import { loggingOf, reporterOf, reportUnlessOutage } from '../background.js';
 import { checkName, requireFencing } from '../checks.js';
 import type { Entry } from '../entry.js';
 import type { Session } from '../session.js';
 import type { CoordinationStore } from '../store.js';
 import { retryCall, retryWhenLost, signalOf } from '../waits.js';
-import { leave, LOCK_FAILED, Place, type Grant } from './grant.js';
-import { takePlace, type QueuePlace } from './queue-place.js';
+import { deleteTicket, LOCK_FAILED, LockTicket, type Grant } from './grant.js';
+import { takeTicket, type QueueTicket } from './queue-ticket.js';
 import type { OwnerOptions } from './queue.js';
 import { sharedSession, uniqueName } from './shared-session.js';
 
@@ -31,7 +31,7 @@ export interface NodeNumber extends Grant {
 }
 
 /** The name prefix of waiters' tickets. They are stored next to the numbers, so that one listing returns both. */
-const IN_LINE = 'wait-';
+const WAITER_PREFIX = 'wait-';
 
 /**
  * Gives each process a small unique number, the lowest available, for Snowflake ids, shards or ports.
@@ -75,12 +75,12 @@ export class NodeNumbers {
    * @throws QuorateError with code `unavailable` when the engine cannot be reached
    */
   async take(options?: CallOptions): Promise<NodeNumber> {
-    const given = signalOf('take', options, this.#logging);
-    const taking = retryWhenLost(this.#store, given, async () => {
-      const session = await sharedSession(this.#store, this.#ttlMs, given);
-      return withAnySignal([given, session.signal], (signal) => this.#takeWith(session, signal));
+    const callerSignal = signalOf('take', options, this.#logging);
+    const taking = retryWhenLost(this.#store, callerSignal, async () => {
+      const session = await sharedSession(this.#store, this.#ttlMs, callerSignal);
+      return withAnySignal([callerSignal, session.signal], (signal) => this.#takeWith(session, signal));
     });
-    return whileHeld(this.#store.clock, taking);
+    return holdProcessUntil(this.#store.clock, taking);
   }
 
   /**
@@ -93,20 +93,20 @@ export class NodeNumbers {
     const attempt = uniqueName(session); // to recognise the key if the answer is lost
     const value = `${this.#owner} ${attempt}`.trimStart();
     const kind = { isShared: true, abortsOnRelease: false, waits: true, line: undefined };
-    const inLine = { ...owner, ...kind, prefix, name: `${IN_LINE}${attempt}.`, owner: value };
-    let place: QueuePlace | undefined;
+    const ticketOptions = { ...owner, ...kind, prefix, name: `${WAITER_PREFIX}${attempt}.`, owner: value };
+    let ticket: QueueTicket | undefined;
     try {
       for (;;) {
         const { entries } = await retryCall(store, signal, () => store.list(prefix, { signal }));
-        const ahead = this.#countAhead(entries, place);
-        const number = this.#free(entries, ahead);
+        const ahead = this.#countAhead(entries, ticket);
+        const number = this.#pickFree(entries, ahead);
         const key = prefix + number;
-        const token = place === undefined && ahead > 0 ? null : await this.#create(key, value, session, signal);
-        if (token !== null) return Object.assign(new Place(owner, { key, token }), { number });
-        place ??= (await takePlace(inLine, signal)).place;
+        const token = ticket === undefined && ahead > 0 ? null : await this.#create(key, value, session, signal);
+        if (token !== null) return Object.assign(new LockTicket(owner, { key, token }), { number });
+        ticket ??= (await takeTicket(ticketOptions, signal)).ticket;
       }
     } finally {
-      void place?.release();
+      void ticket?.release();
     }
   }
 
@@ -114,10 +114,10 @@ export class NodeNumbers {
    * Counts the waiters ahead of a ticket that have no number yet. A waiter's ticket and its number key have the same
    * value.
    */
-  #countAhead(entries: readonly Entry[], place: QueuePlace | undefined): number {
-    const line = this.#prefix + IN_LINE;
-    const served = new Set(entries.filter(({ key }) => !key.startsWith(line)).map(({ text }) => text));
-    const isAhead = ({ revision, text }: Entry): boolean => revision < (place?.token ?? Infinity) && !served.has(text);
+  #countAhead(entries: readonly Entry[], ticket: QueueTicket | undefined): number {
+    const waiterPrefix = this.#prefix + WAITER_PREFIX;
+    const served = new Set(entries.filter(({ key }) => !key.startsWith(waiterPrefix)).map(({ text }) => text));
+    const isAhead = ({ revision, text }: Entry): boolean => revision < (ticket?.token ?? Infinity) && !served.has(text);
     return entries.filter(isAhead).length;
   }
 
@@ -125,7 +125,7 @@ export class NodeNumbers {
    * Returns the free number after skipping `skipped` of them. If too few are free, returns the last, since the waiters
    * ahead may be dead.
    */
-  #free(entries: readonly Entry[], skipped: number): number {
+  #pickFree(entries: readonly Entry[], skipped: number): number {
     const taken = new Set(entries.map(({ key }) => key));
     const free: number[] = [];
     for (let number = 0; number < this.#count && free.length <= skipped; number++)
@@ -145,15 +145,15 @@ export class NodeNumbers {
         return entry?.text === value ? entry.revision : null;
       });
     } catch (error) {
-      void this.#giveUp(key, value, session);
+      void this.#cleanUpAttempt(key, value, session);
       throw error;
     }
   }
 
   /** Deletes the key if an unanswered attempt created it. */
-  async #giveUp(key: string, value: string, session: Session): Promise<void> {
+  async #cleanUpAttempt(key: string, value: string, session: Session): Promise<void> {
     const owner = { store: this.#store, session, report: this.#report };
-    const entry = await owner.store.get(key).catch(unlessAway(owner.report));
-    if (entry?.text === value) await leave(owner, key, entry.revision);
+    const entry = await owner.store.get(key).catch(reportUnlessOutage(owner.report));
+    if (entry?.text === value) await deleteTicket(owner, key, entry.revision);
   }
 }

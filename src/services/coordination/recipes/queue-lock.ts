@@ -4,10 +4,10 @@ import type { CallOptions } from '../../../io/requests/call-options.js';
 import type { Entry } from '../entry.js';
 import type { CoordinationStore } from '../store.js';
 import { retryCall, signalOf, withLockOptions, type LockOptions } from '../waits.js';
-import { runInStore, type Grant } from './grant.js';
-import { findPlace } from './queue-place.js';
-import type { PlaceKind, Queue, Turn } from './queue.js';
-import { holdingsOf } from './shared-session.js';
+import { runSupervised, type Grant } from './grant.js';
+import { readTicketRevision } from './queue-ticket.js';
+import type { TicketKind, Queue, Turn } from './queue.js';
+import { heldKeysOf } from './shared-session.js';
 
 /** The group of the readers of a `ReadWriteLock`. */
 export const READERS = 'readers/';
@@ -16,7 +16,7 @@ export const READERS = 'readers/';
 const OWN_READER_MS = 60_000;
 
 /** How a {@link QueueLock} uses its queue. */
-export interface QueueLockOptions extends PlaceKind {
+export interface QueueLockOptions extends TicketKind {
   /** The group of tickets that conflict with this lock. @defaultValue `''`: all */
   readonly rivals?: string;
 }
@@ -29,13 +29,13 @@ export interface QueueLockOptions extends PlaceKind {
  */
 export class QueueLock {
   readonly #queue: Queue;
-  readonly #kind: PlaceKind;
-  readonly #rivals: string;
+  readonly #kind: TicketKind;
+  readonly #conflictPrefix: string;
 
   constructor(queue: Queue, { rivals = '', ...kind }: QueueLockOptions = {}) {
     this.#queue = queue;
     this.#kind = kind;
-    this.#rivals = queue.prefix + rivals;
+    this.#conflictPrefix = queue.prefix + rivals;
   }
 
   /** The key prefix of the lock's holders and waiters. */
@@ -71,7 +71,7 @@ export class QueueLock {
    */
   async tryLock(options?: CallOptions): Promise<Grant | null> {
     const take = async (turn: Turn): Promise<Grant | null> => {
-      if ((await this.#rivalBefore(turn)) === null) return turn.place;
+      if ((await this.#blockerOf(turn)) === null) return turn.place;
       await turn.place.release();
       return null;
     };
@@ -83,44 +83,48 @@ export class QueueLock {
    * signal. Work that `action` does not await, such as a returned list of promises, continues without the lock.
    */
   async run<Result>(action: (grant: Grant) => Result | Promise<Result>, options?: LockOptions): Promise<Result> {
-    return runInStore(this.store, await this.lock(options), action);
+    return runSupervised(this.store, await this.lock(options), action);
   }
 
   async #untilFirst(turn: Turn): Promise<Grant> {
-    const { place, signal } = turn;
+    const { place: ticket, signal } = turn;
     const { store } = this.#queue;
-    const look = (): Promise<Entry | null> => store.previous(this.#rivals, place.token, { signal });
-    const first = await retryCall(store, signal, () => this.#rivalBefore(turn));
-    for (let rival = first; rival !== null; rival = await retryCall(store, signal, look)) {
+    const findBlocker = (): Promise<Entry | null> => store.previous(this.#conflictPrefix, ticket.token, { signal });
+    const first = await retryCall(store, signal, () => this.#blockerOf(turn));
+    for (let blocker = first; blocker !== null; blocker = await retryCall(store, signal, findBlocker)) {
       const cancel = after(store.clock, OWN_READER_MS, () => void this.#warnOfOwnReader(turn));
       try {
-        await store.untilGone(rival.key, { signal });
+        await store.untilGone(blocker.key, { signal });
       } finally {
         cancel();
       }
     }
-    if (first !== null) await findPlace(store, place.key, signal); // the engine may have ended the session meanwhile
-    place.requireHeld();
-    return place;
+    if (first !== null) await readTicketRevision(store, ticket.key, signal); // the engine may have ended the session meanwhile
+    ticket.requireHeld();
+    return ticket;
   }
 
   /**
    * Warns of a likely nested read lock. Unlike other nested locks, it passes tests, because it deadlocks only if a
    * writer queues in between.
    */
-  async #warnOfOwnReader({ session, place, signal }: Turn): Promise<void> {
-    const keys = Array.from(holdingsOf(session) ?? [], ({ key }) => key);
-    const readers = keys.filter((key) => key !== place.key && key.startsWith(this.prefix + READERS));
+  async #warnOfOwnReader({ session, place: ticket, signal }: Turn): Promise<void> {
+    const keys = Array.from(heldKeysOf(session) ?? [], ({ key }) => key);
+    const readers = keys.filter((key) => key !== ticket.key && key.startsWith(this.prefix + READERS));
     if (readers.length === 0) return;
     const holder = await this.#queue.first(signal).catch(() => null); // the session reports outages
     if (holder === null || !readers.includes(holder.key)) return;
-    const what = `a call has waited ${OWN_READER_MS} ms for ${this.prefix}, which this process holds for reading`;
-    warnerOf(this.#queue.logging)(what, 'timeout', () => `${what}; locks are not reentrant, so look for a nested call`);
+    const problem = `a call has waited ${OWN_READER_MS} ms for ${this.prefix}, which this process holds for reading`;
+    warnerOf(this.#queue.logging)(
+      problem,
+      'timeout',
+      () => `${problem}; locks are not reentrant, so look for a nested call`,
+    );
   }
 
   /** Returns the nearest conflicting entry ahead of a ticket, or `null` if there is none. */
-  async #rivalBefore({ place, previous, signal }: Turn): Promise<Entry | null> {
-    if (previous === null || previous.key.startsWith(this.#rivals)) return previous;
-    return this.#queue.store.previous(this.#rivals, place.token, { signal });
+  async #blockerOf({ place: ticket, previous, signal }: Turn): Promise<Entry | null> {
+    if (previous === null || previous.key.startsWith(this.#conflictPrefix)) return previous;
+    return this.#queue.store.previous(this.#conflictPrefix, ticket.token, { signal });
   }
 }

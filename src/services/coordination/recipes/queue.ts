@@ -9,8 +9,8 @@ import type { Session } from '../session.js';
 import type { CoordinationStore, Guard } from '../store.js';
 import { retryWhenLost } from '../waits.js';
 import { LOCK_FAILED } from './grant.js';
-import { LocalLine } from './local-line.js';
-import { takePlace, type QueuePlace } from './queue-place.js';
+import { LocalLockQueue } from './local-queue.js';
+import { takeTicket, type QueueTicket } from './queue-ticket.js';
 import { awaitSession, sharedSession, uniqueName } from './shared-session.js';
 
 /**
@@ -49,7 +49,7 @@ export interface Holder extends Guard {
 
 /** A newly created ticket, with the context needed to wait for its turn. */
 export interface Turn {
-  readonly place: QueuePlace;
+  readonly place: QueueTicket;
   /** The session that owns the ticket. */
   readonly session: Session;
   /** The entry directly ahead of the ticket, or `null` if there is none. */
@@ -59,7 +59,7 @@ export interface Turn {
 }
 
 /** The kind of ticket to create in a queue. */
-export interface PlaceKind {
+export interface TicketKind {
   /** The prefix of the ticket's name. @defaultValue `''` */
   readonly group?: string;
   /** See `isShared` of `Grant`. @defaultValue `false` */
@@ -69,7 +69,7 @@ export interface PlaceKind {
 }
 
 /** Options of {@link Queue.join}. */
-interface JoinOptions extends PlaceKind {
+interface JoinOptions extends TicketKind {
   /** Whether to wait while the store is unavailable. @defaultValue `false`: only a lost response is retried */
   readonly waits?: boolean;
   /** Whether to queue behind this process's earlier calls before creating a ticket. @defaultValue `false` */
@@ -116,19 +116,23 @@ export class Queue {
     try {
       const session = await this.#openSession(options.waits ?? false, given);
       return await withAnySignal([given, session.signal], (signal) => {
-        if (options.linesUp !== true) return this.#stand(action, { session, signal }, options);
-        const line = LocalLine.of(this.store, this.prefix);
-        const stand = (): Promise<Result> => this.#stand(action, { session, signal, line }, options);
-        return line.enter(options.isShared ?? false, signal, stand);
+        if (options.linesUp !== true) return this.#runWithTicket(action, { session, signal }, options);
+        const localQueue = LocalLockQueue.of(this.store, this.prefix);
+        const run = (): Promise<Result> => this.#runWithTicket(action, { session, signal, line: localQueue }, options);
+        return localQueue.enter(options.isShared ?? false, signal, run);
       });
     } finally {
       release();
     }
   }
 
-  async #stand<Result>(
+  async #runWithTicket<Result>(
     action: (turn: Turn) => Promise<Result>,
-    { session, signal, line }: { readonly session: Session; readonly signal: AbortSignal; readonly line?: LocalLine },
+    {
+      session,
+      signal,
+      line: localQueue,
+    }: { readonly session: Session; readonly signal: AbortSignal; readonly line?: LocalLockQueue },
     { group = '', isShared = false, abortsOnRelease = false, waits = false, onKey }: JoinOptions,
   ): Promise<Result> {
     const { store, prefix, report } = this;
@@ -137,12 +141,12 @@ export class Queue {
     const name = `${group}${uniqueName(session)}.`;
     onKey?.(prefix + name);
     const owner = this.#owner;
-    const options = { store, report, prefix, name, owner, isShared, abortsOnRelease, session, waits, line };
-    const { place, previous } = await takePlace(options, signal);
+    const options = { store, report, prefix, name, owner, isShared, abortsOnRelease, session, waits, line: localQueue };
+    const { ticket, previous } = await takeTicket(options, signal);
     try {
-      return await action({ place, session, previous, signal });
+      return await action({ place: ticket, session, previous, signal });
     } catch (error) {
-      void place.release();
+      void ticket.release();
       throw error;
     }
   }
@@ -162,7 +166,7 @@ export class Queue {
    *
    * @throws QuorateError with code `unavailable` or `timeout` when the store has never answered
    */
-  wait<Result>(action: (turn: Turn) => Promise<Result>, signal?: AbortSignal, kind?: PlaceKind): Promise<Result> {
+  wait<Result>(action: (turn: Turn) => Promise<Result>, signal?: AbortSignal, kind?: TicketKind): Promise<Result> {
     return retryWhenLost(this.store, signal, () => this.join(action, signal, { ...kind, waits: true, linesUp: true }));
   }
 

@@ -8,15 +8,15 @@ import {
   pauseInBackground,
   retryForever,
   unlessAborted,
-  whileHeld,
+  holdProcessUntil,
   withAnySignal,
 } from '../../../base/waiting/index.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
-import { unlessAway } from '../background.js';
+import { reportUnlessOutage } from '../background.js';
 import { checkValue } from '../checks.js';
 import type { Session } from '../session.js';
 import type { CoordinationStore } from '../store.js';
-import { inBackground, retryCall, retryWhenLost } from '../waits.js';
+import { backgroundRetryOptions, retryCall, retryWhenLost } from '../waits.js';
 import { checkOwnInstance, type RegisteredInstance, type ServiceInstance } from './service-instance.js';
 
 /** Options of {@link Registration.open}. */
@@ -34,7 +34,7 @@ interface RegistrationOptions extends LogOptions {
 export class Registration implements AsyncDisposable {
   readonly #store: CoordinationStore;
   readonly #options: RegistrationOptions;
-  readonly #over = new AbortController();
+  readonly #shutdown = new AbortController();
   /** Resolves when the instance or its stored state changes. */
   #change = deferred();
   #instance: RegisteredInstance;
@@ -58,13 +58,13 @@ export class Registration implements AsyncDisposable {
     signal: AbortSignal | undefined,
   ): Promise<Registration> {
     const registration = new Registration(store, checkOwnInstance(instance, options), options);
-    const unlink = linkAbort(registration.#over, [signal]);
+    const unlink = linkAbort(registration.#shutdown, [signal]);
     try {
-      const { signal: over } = registration.#over;
-      const write = (): Promise<void> => retryCall(store, over, () => registration.#write());
-      await whileHeld(store.clock, retryWhenLost(store, over, write));
-      void registration.#keep();
-      void registration.#check();
+      const { signal: shutdown } = registration.#shutdown;
+      const write = (): Promise<void> => retryCall(store, shutdown, () => registration.#write());
+      await holdProcessUntil(store.clock, retryWhenLost(store, shutdown, write));
+      void registration.#syncLoop();
+      void registration.#checkLoop();
       return registration;
     } catch (error) {
       await registration.deregister();
@@ -93,14 +93,14 @@ export class Registration implements AsyncDisposable {
    */
   async update(changes: Partial<RegisteredInstance>, options: CallOptions = {}): Promise<void> {
     const { signal } = checkOptionKeys('update', checkOptions('options', options), 'signal', this.#options);
-    this.#over.signal.throwIfAborted();
+    this.#shutdown.signal.throwIfAborted();
     const instance = checkOwnInstance({ ...this.#instance, ...changes }, this.#options);
     checkValue(this.#store, JSON.stringify(instance));
     this.#instance = instance;
-    this.#changed();
+    this.#notifyChange();
     // Waiting for the latest state is enough, since later changes include this one.
-    const written = withAnySignal([signal, this.#over.signal], (either) => this.#until(true, either));
-    await whileHeld(this.#store.clock, written);
+    const written = withAnySignal([signal, this.#shutdown.signal], (combined) => this.#waitForState(true, combined));
+    await holdProcessUntil(this.#store.clock, written);
   }
 
   /**
@@ -116,46 +116,46 @@ export class Registration implements AsyncDisposable {
    *
    * @throws the reason of the signal
    */
-  async #until(isWritten: boolean, signal: AbortSignal): Promise<void> {
+  async #waitForState(isWritten: boolean, signal: AbortSignal): Promise<void> {
     signal.throwIfAborted();
     while ((this.isRegistered && this.#written === this.#instance) !== isWritten) {
       await unlessAborted(this.#change.promise, signal);
     }
   }
 
-  #changed(): void {
+  #notifyChange(): void {
     this.#change.resolve();
     this.#change = deferred();
   }
 
   /** Rewrites the instance whenever it changes or the session is lost. */
-  async #keep(): Promise<void> {
-    const { signal } = this.#over;
+  async #syncLoop(): Promise<void> {
+    const { signal } = this.#shutdown;
     const write = async (): Promise<void> => {
-      await this.#until(false, signal);
+      await this.#waitForState(false, signal);
       await this.#write();
     };
     try {
-      for (;;) await retryForever(inBackground(this.#store, signal), write, this.#options.onError);
+      for (;;) await retryForever(backgroundRetryOptions(this.#store, signal), write, this.#options.onError);
     } catch {
       // The instance has deregistered, or the store is closed.
     }
   }
 
   /** Checks once per `ttlMs` that the key exists, because session renewals succeed even if it was deleted. */
-  async #check(): Promise<void> {
-    const { signal } = this.#over;
+  async #checkLoop(): Promise<void> {
+    const { signal } = this.#shutdown;
     while (!signal.aborted) {
       await pauseInBackground(this.#store.clock, this.#options.ttlMs, signal);
       try {
         const [key, written] = [this.#keyOf(this.#session!), this.#written];
         if ((await this.#store.get(key, { signal })) !== null || written === null || !this.isRegistered) continue;
         this.#written = null;
-        this.#changed();
+        this.#notifyChange();
         this.#options.onError(new QuorateError('not-found', `the key ${key} of a registered instance was deleted`));
       } catch (error) {
         if (signal.aborted || isQuorateError(error, 'closed')) return;
-        unlessAway(this.#options.onError)(error);
+        reportUnlessOutage(this.#options.onError)(error);
       }
     }
   }
@@ -168,19 +168,19 @@ export class Registration implements AsyncDisposable {
     const session = await this.#openSession();
     const instance = this.#instance;
     const key = this.#keyOf(session);
-    await this.#store.put(key, JSON.stringify(instance), { session, signal: this.#over.signal });
+    await this.#store.put(key, JSON.stringify(instance), { session, signal: this.#shutdown.signal });
     this.#written = instance;
-    this.#changed();
+    this.#notifyChange();
   }
 
   async #openSession(): Promise<Session> {
     if (this.#session?.signal.aborted === false) return this.#session;
     this.#written = null;
-    const { signal } = this.#over;
+    const { signal } = this.#shutdown;
     const { ttlMs, onError: report } = this.#options;
     const session = await this.#store.openSession({ ttlMs, signal, onError: report });
     this.#session = session;
-    onAbort(session.signal, () => this.#changed());
+    onAbort(session.signal, () => this.#notifyChange());
     if (signal.aborted) await session.close();
     signal.throwIfAborted();
     return session;
@@ -192,18 +192,20 @@ export class Registration implements AsyncDisposable {
   }
 
   async #close(): Promise<void> {
-    this.#over.abort(new ClosedError('the registration'));
+    this.#shutdown.abort(new ClosedError('the registration'));
     const session = this.#session;
     if (session === null) return;
-    if (this.isRegistered && !this.#instance.isDraining) await this.#sayGoodbye(session);
+    if (this.isRegistered && !this.#instance.isDraining) await this.#markDraining(session);
     await session.close();
   }
 
   /** Marks the exit as deliberate. An instance that simply disappears stays in balancers' lists for a grace period. */
-  async #sayGoodbye(session: Session): Promise<void> {
+  async #markDraining(session: Session): Promise<void> {
     const key = this.#keyOf(session);
     const value = JSON.stringify({ ...this.#instance, isDraining: true });
-    await this.#store.put(key, value, { session, signal: session.signal }).catch(unlessAway(this.#options.onError));
+    await this.#store
+      .put(key, value, { session, signal: session.signal })
+      .catch(reportUnlessOutage(this.#options.onError));
   }
 
   /** Like {@link Registration.deregister}. */

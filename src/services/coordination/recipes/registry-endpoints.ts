@@ -4,39 +4,39 @@ import { Feed, onDeadline } from '../../../base/waiting/index.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import type { Endpoint } from '../../../traffic/health/endpoint.js';
 import type { WatchEvent } from '../store.js';
-import { isFollowed } from '../watches.js';
+import { hasMoreInBatch } from '../watches.js';
 import { byAddress, Instances } from './instances.js';
 import type { RegisteredInstance } from './service-instance.js';
 
-interface Missing {
+interface MissingInstance {
   readonly instance: RegisteredInstance;
   /** When the instance's grace period ends. */
   readonly until: number;
 }
 
 /** Yields a service's changes until the signal aborts. */
-type Follow = (signal: AbortSignal) => AsyncIterable<WatchEvent>;
+type WatchService = (signal: AbortSignal) => AsyncIterable<WatchEvent>;
 
 /**
  * Returns a feed of a service's endpoints. An instance that disappears without draining stays listed for `graceMs`.
  * Lists are built only when read.
  */
 export function endpointsOf(
-  follow: Follow,
+  follow: WatchService,
   { clock, graceMs, signal }: CallOptions & { readonly clock: Clock; readonly graceMs: number },
 ): Feed<readonly Endpoint[]> {
-  const over = new AbortController();
+  const controller = new AbortController();
   const instances = new Instances();
   /** Instances in their grace period, by address, in order of expiry. */
-  const missing = new Map<string, Missing>();
-  let isKnown = false;
+  const missing = new Map<string, MissingInstance>();
+  let isCurrent = false;
   let following: Promise<void> | undefined;
   let cancel: Cancel = () => {};
-  const dropOld = (): void => {
+  const dropExpired = (): void => {
     cancel();
     for (const [address, { until }] of missing) {
       if (until > clock.now()) {
-        cancel = onDeadline(clock, until - clock.now(), dropOld);
+        cancel = onDeadline(clock, until - clock.now(), dropExpired);
         break;
       }
       missing.delete(address);
@@ -45,13 +45,13 @@ export function endpointsOf(
   };
   const run = async (): Promise<void> => {
     try {
-      for await (const event of follow(over.signal)) {
+      for await (const event of follow(controller.signal)) {
         for (const instance of instances.apply(event)) {
           missing.delete(instance.address);
           if (!instance.isDraining) missing.set(instance.address, { instance, until: clock.now() + graceMs });
         }
-        isKnown = !isFollowed(event);
-        if (isKnown) dropOld();
+        isCurrent = !hasMoreInBatch(event);
+        if (isCurrent) dropExpired();
       }
     } catch (error) {
       feed.fail(error);
@@ -61,13 +61,13 @@ export function endpointsOf(
   };
   const newest = (): readonly Endpoint[] | undefined => {
     following ??= run(); // start lazily: a watch keeps the process alive
-    if (!isKnown) return undefined;
-    const stay = Array.from(missing.values(), ({ instance }) => instance).filter(
+    if (!isCurrent) return undefined;
+    const lingering = Array.from(missing.values(), ({ instance }) => instance).filter(
       ({ address }) => !instances.has(address),
     );
-    return [...instances.list(), ...stay].sort(byAddress).map(toEndpoint);
+    return [...instances.list(), ...lingering].sort(byAddress).map(toEndpoint);
   };
-  const feed = new Feed({ newest, signal, stop: () => over.abort(new ClosedError('the list of servers')) });
+  const feed = new Feed({ newest, signal, stop: () => controller.abort(new ClosedError('the list of servers')) });
   return feed;
 }
 

@@ -8,7 +8,7 @@ import { loggingOf, reporterOf, WATCH_FAILED } from '../background.js';
 import { checkName } from '../checks.js';
 import type { CoordinationStore, WatchEvent } from '../store.js';
 import { signalOf } from '../waits.js';
-import { isFollowed } from '../watches.js';
+import { hasMoreInBatch } from '../watches.js';
 import { Instances } from './instances.js';
 import { Registration } from './registration.js';
 import { endpointsOf, skippingInvalid } from './registry-endpoints.js';
@@ -50,8 +50,8 @@ export class Registry implements ServiceRegistry {
   /** @throws InvalidOptionError */
   constructor(store: CoordinationStore, options: RegistryOptions = {}) {
     const { ttlMs = 15_000 } = checkOptionKeys('Registry', checkOptions('options', options), 'ttlMs onError log');
-    const given = Object(store) as Partial<CoordinationStore>;
-    if (given.list === undefined && given.watch === undefined && given.openSession === undefined)
+    const candidate = Object(store) as Partial<CoordinationStore>;
+    if (candidate.list === undefined && candidate.watch === undefined && candidate.openSession === undefined)
       throw new InvalidOptionError('store', store, 'a store; for a membership use MemberRegistry');
     this.#store = store;
     this.#logging = loggingOf(store, options);
@@ -67,8 +67,8 @@ export class Registry implements ServiceRegistry {
    * @throws InvalidOptionError
    */
   async register(service: string, instance: ServiceInstance, options: CallOptions = {}): Promise<Registration> {
-    const given = { prefix: prefixOf(service), ttlMs: this.#ttlMs, onError: this.#report, log: this.#logging.log };
-    return Registration.open(this.#store, instance, given, signalOf('register', options, this.#logging));
+    const settings = { prefix: prefixOf(service), ttlMs: this.#ttlMs, onError: this.#report, log: this.#logging.log };
+    return Registration.open(this.#store, instance, settings, signalOf('register', options, this.#logging));
   }
 
   /** Lists the instances of a service, sorted by address. */
@@ -110,7 +110,7 @@ export class Registry implements ServiceRegistry {
     const instances = new Instances();
     for await (const event of this.#events(prefix, signal)) {
       instances.apply(event);
-      if (!isFollowed(event)) yield instances.list();
+      if (!hasMoreInBatch(event)) yield instances.list();
     }
   }
 

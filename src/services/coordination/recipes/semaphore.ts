@@ -4,7 +4,7 @@ import { checkName } from '../checks.js';
 import { SessionLostError } from '../errors.js';
 import type { CoordinationStore } from '../store.js';
 import { retryCall, signalOf, withLockOptions, type LockOptions } from '../waits.js';
-import { runInStore, type Grant } from './grant.js';
+import { runSupervised, type Grant } from './grant.js';
 import { QueueLock } from './queue-lock.js';
 import { checkOwnerOptions, Queue, type OwnerOptions, type Turn } from './queue.js';
 
@@ -22,7 +22,7 @@ export class Semaphore {
   /** The queue of permit holders, followed by the next process to get a permit. */
   readonly #permits: Queue;
   /** The queue of waiters. Only its head watches the permits, so a release wakes just one process. */
-  readonly #line: QueueLock;
+  readonly #turnstile: QueueLock;
 
   /**
    * @param permits - the number of permits; use the same number in all processes
@@ -35,7 +35,7 @@ export class Semaphore {
     this.#store = store;
     this.#count = checkNumber('permits', permits, { min: 1 });
     this.#permits = new Queue(store, `${prefix}permits/`, checked);
-    this.#line = new QueueLock(new Queue(store, `${prefix}line/`, checked));
+    this.#turnstile = new QueueLock(new Queue(store, `${prefix}line/`, checked));
   }
 
   /**
@@ -48,7 +48,7 @@ export class Semaphore {
   acquire(options: LockOptions = {}): Promise<Grant> {
     const what = `a permit of ${this.#permits.prefix}`;
     const wait = async (signal: AbortSignal | undefined): Promise<Grant> => {
-      const first = await this.#line.lock({ signal });
+      const first = await this.#turnstile.lock({ signal });
       try {
         return await this.#permits.wait((turn) => this.#untilFree(turn), signal, SHARED);
       } finally {
@@ -71,25 +71,25 @@ export class Semaphore {
 
   /** Waits for a permit, runs `action`, and releases the permit. */
   async run<Result>(action: (permit: Grant) => Result | Promise<Result>, options?: LockOptions): Promise<Result> {
-    return runInStore(this.#store, await this.acquire(options), action);
+    return runSupervised(this.#store, await this.acquire(options), action);
   }
 
   async #untilFree(turn: Turn): Promise<Grant> {
-    const { place, signal } = turn;
-    const look = (): Promise<boolean> => retryCall(this.#store, signal, () => this.#hasPermit(turn));
-    if (!(await look())) {
+    const { place: ticket, signal } = turn;
+    const checkPermit = (): Promise<boolean> => retryCall(this.#store, signal, () => this.#hasPermit(turn));
+    if (!(await checkPermit())) {
       for await (const event of this.#store.watch(this.#permits.prefix, { signal })) {
-        if (event.type !== 'put' && (await look())) break;
+        if (event.type !== 'put' && (await checkPermit())) break;
       }
     }
-    place.requireHeld();
-    return place;
+    ticket.requireHeld();
+    return ticket;
   }
 
   /** Whether a ticket is among the first `#count` in the queue, and so holds a permit. */
-  async #hasPermit({ place, signal }: Turn): Promise<boolean> {
+  async #hasPermit({ place: ticket, signal }: Turn): Promise<boolean> {
     const { entries } = await this.#store.list(this.#permits.prefix, { signal });
-    if (!entries.some(({ key }) => key === place.key)) throw new SessionLostError('the engine has ended it');
-    return entries.filter(({ revision }) => revision <= place.token).length <= this.#count;
+    if (!entries.some(({ key }) => key === ticket.key)) throw new SessionLostError('the engine has ended it');
+    return entries.filter(({ revision }) => revision <= ticket.token).length <= this.#count;
   }
 }

@@ -1,7 +1,7 @@
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkBoolean, checkNumber, checkOptionKeys, checkOptions, checkRecord } from '../../../base/core/options.js';
 import { warn, type LogOptions } from '../../../base/core/report.js';
-import { unlessThrown } from '../../../base/core/returned.js';
+import { tryOrUndefined } from '../../../base/core/callback-results.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import type { Endpoint } from '../../../traffic/health/endpoint.js';
 import { parseObject } from './json.js';
@@ -82,7 +82,7 @@ function checkText(name: string, value: unknown, form: RegExp, allowed: string):
 
 /** Parses a stored instance. Returns `null` if it is invalid. */
 export function parseInstance(text: string): RegisteredInstance | null {
-  return unlessThrown(() => checkInstance(parseObject(text) as ServiceInstance)) ?? null;
+  return tryOrUndefined(() => checkInstance(parseObject(text) as ServiceInstance)) ?? null;
 }
 
 /** The interface that `Registry` and `MemberRegistry` share. Use it in code that should work with both. */

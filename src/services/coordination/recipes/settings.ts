@@ -1,11 +1,11 @@
 import { isTemporary } from '../../../base/core/error-meaning.js';
 import { ClosedError, InvalidOptionError, MalformedError, QuorateError } from '../../../base/core/errors.js';
-import { isPlainThroughout } from '../../../base/core/is-plain.js';
+import { isDeeplyPlain } from '../../../base/core/is-plain.js';
 import { checkNumber, checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.js';
 import { isCount } from '../../../base/core/parsing.js';
 import { warnerOf, type Report, type ReportOptions } from '../../../base/core/report.js';
-import { unlessThrown } from '../../../base/core/returned.js';
-import { linkAbort, waitAtMost, whileHeld } from '../../../base/waiting/index.js';
+import { tryOrUndefined } from '../../../base/core/callback-results.js';
+import { linkAbort, waitAtMost, holdProcessUntil } from '../../../base/waiting/index.js';
 import { unlessRefused } from '../../../io/client/errors.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import { logOf, reporterOf, WATCH_FAILED } from '../background.js';
@@ -121,31 +121,31 @@ export class Settings<Value> {
    *   cache has an answer
    */
   async get(options?: CallOptions): Promise<SettingsVersion<Value>> {
-    const over = new AbortController();
-    const unlink = linkAbort(over, [signalOf('get', options, this.#owner)]);
-    const asked = this.#store.get(this.#key, { signal: over.signal });
-    const limit = { clock: this.#store.clock, timeoutMs: this.#lastSeen.isKept ? this.#cacheAfterMs : Infinity };
+    const controller = new AbortController();
+    const unlink = linkAbort(controller, [signalOf('get', options, this.#owner)]);
+    const request = this.#store.get(this.#key, { signal: controller.signal });
+    const limit = { clock: this.#store.clock, timeoutMs: this.#lastSeen.hasCache ? this.#cacheAfterMs : Infinity };
     try {
-      const entry = await waitAtMost(limit, asked).catch((error: unknown) => {
-        if (over.signal.aborted || !isTemporary(error)) throw error;
+      const entry = await waitAtMost(limit, request).catch((error: unknown) => {
+        if (controller.signal.aborted || !isTemporary(error)) throw error;
       });
       const cached = entry === undefined ? await this.#fromCache() : null;
       if (cached !== null) return cached;
-      const found = await asked;
-      return found === null ? this.#first : this.#take(found.text);
+      const found = await request;
+      return found === null ? this.#first : this.#accept(found.text);
     } finally {
       unlink();
-      if (this.#lastSeen.isKept) over.abort(new ClosedError('the read of the settings'));
+      if (this.#lastSeen.hasCache) controller.abort(new ClosedError('the read of the settings'));
     }
   }
 
   /** Parses, validates and caches stored settings. @throws MalformedError; any error of `check` */
-  #take(text: string): SettingsVersion<Value> {
+  #accept(text: string): SettingsVersion<Value> {
     const { value, ...version } = parseVersion({ key: this.#key, text });
-    const taken = { ...version, value: this.#check(value) };
+    const accepted = { ...version, value: this.#check(value) };
     if (!this.#hasCheck) this.#warnOfMissing(value);
     this.#lastSeen.save(text);
-    return taken;
+    return accepted;
   }
 
   /** Only warns: filling in the missing fields would restore fields that were deleted on purpose. */
@@ -160,7 +160,7 @@ export class Settings<Value> {
     const text = await this.#lastSeen.load();
     if (text === null) return null;
     try {
-      return this.#take(text);
+      return this.#accept(text);
     } catch (error) {
       this.#report(error);
       return null;
@@ -174,20 +174,20 @@ export class Settings<Value> {
    */
   async set(value: Value, options: SetOptions = {}): Promise<SettingsVersion<Value>> {
     const { signal } = checkOptionKeys('set', checkOptions('options', options), SET_KEYS, this.#owner);
-    const input = unlessThrown(() => JSON.stringify(value)); // before `check`, which may change it in place
+    const input = tryOrUndefined(() => JSON.stringify(value)); // before `check`, which may change it in place
     const checked = this.#check(value);
     const stored = this.#toStore(input, checked);
     toJson('value', stored, this.#owner);
-    return { ...(await whileHeld(this.#store.clock, this.#set(stored, options, { signal }))), value: checked };
+    return { ...(await holdProcessUntil(this.#store.clock, this.#set(stored, options, { signal }))), value: checked };
   }
 
   /** Readers call `check` too. So its result is stored only if it is plain data that a second call leaves unchanged, and otherwise its input. */
   #toStore(input: string | undefined, checked: Value): Value {
-    const output = unlessThrown(() => JSON.stringify(checked));
+    const output = tryOrUndefined(() => JSON.stringify(checked));
     if (input === undefined || input === output) return checked;
-    const read = (text: string): Value | undefined => unlessThrown(() => this.#check(JSON.parse(text)));
+    const read = (text: string): Value | undefined => tryOrUndefined(() => this.#check(JSON.parse(text)));
     const isStable =
-      output !== undefined && unlessThrown(() => isPlainThroughout(checked) && JSON.stringify(read(output)) === output);
+      output !== undefined && tryOrUndefined(() => isDeeplyPlain(checked) && JSON.stringify(read(output)) === output);
     return isStable === true || read(input) === undefined ? checked : (JSON.parse(input) as Value);
   }
 
@@ -198,15 +198,15 @@ export class Settings<Value> {
       const entry = await store.get(this.#key, call);
       const { version } = entry === null ? this.#first : parseVersion(entry);
       if (ifVersion !== undefined && version !== ifVersion) {
-        const what = `the settings ${this.#prefix} have version ${version}, not ${ifVersion}`;
-        throw new QuorateError('conflict', `${what}; read them again before you change them`);
+        const problem = `the settings ${this.#prefix} have version ${version}, not ${ifVersion}`;
+        throw new QuorateError('conflict', `${problem}; read them again before you change them`);
       }
       // Archive the old version first, so that a crash here leaves no gap in the history.
       if (entry !== null && this.#historyLimit > 0) await store.put(this.#historyKey(version), entry.text, call);
       const next = { version: version + 1, value, changedAt: Math.max(Math.floor(store.clock.wall()), 0), note };
       const put = store.put(this.#key, JSON.stringify(next), { ...call, ifRevision: entry?.revision ?? 0n });
       if ((await unlessRefused('conflict', put)) === null) continue; // another process was faster
-      await this.#forget(next.version - this.#historyLimit).catch(this.#report); // the next change retries this
+      await this.#pruneHistory(next.version - this.#historyLimit).catch(this.#report); // the next change retries this
       return next;
     }
   }
@@ -217,7 +217,7 @@ export class Settings<Value> {
   }
 
   /** Deletes all versions older than `before`. */
-  async #forget(before: number): Promise<void> {
+  async #pruneHistory(before: number): Promise<void> {
     const first = this.#historyKey(Math.max(before, 0));
     for (;;) {
       const { entries } = await this.#store.list(`${this.#prefix}history/`, { limit: 10 });
@@ -245,20 +245,20 @@ export class Settings<Value> {
   async rollback(version: number, options: SetOptions = {}): Promise<SettingsVersion<Value>> {
     checkNumber('version', version, { min: 0 });
     const { signal } = checkOptionKeys('rollback', checkOptions('options', options), SET_KEYS, this.#owner);
-    const noted = { note: `rollback to version ${version}`, ...pickOptions(options, SET_KEYS) };
-    if (version === 0) return this.set(this.#initial, noted);
+    const setOptions = { note: `rollback to version ${version}`, ...pickOptions(options, SET_KEYS) };
+    if (version === 0) return this.set(this.#initial, setOptions);
     // Store the old value unchanged, since `check` may strip the fields of a newer release.
-    const stored = await this.#former(version, { signal });
+    const stored = await this.#readOldValue(version, { signal });
     const value = this.#check(structuredClone(stored));
-    return { ...(await whileHeld(this.#store.clock, this.#set(stored, noted, { signal }))), value };
+    return { ...(await holdProcessUntil(this.#store.clock, this.#set(stored, setOptions, { signal }))), value };
   }
 
   /** Reads the unvalidated value of an earlier version. */
-  async #former(version: number, options: CallOptions): Promise<Value> {
+  async #readOldValue(version: number, options: CallOptions): Promise<Value> {
     const entry = await this.#store.get(this.#historyKey(version), options);
     if (entry !== null) return parseVersion(entry).value as Value;
-    const what = `${this.#prefix} has no former version ${version}`;
-    throw new QuorateError('not-found', `${what}; history() lists the available versions`);
+    const problem = `${this.#prefix} has no former version ${version}`;
+    throw new QuorateError('not-found', `${problem}; history() lists the available versions`);
   }
 
   /**
@@ -278,7 +278,7 @@ export class Settings<Value> {
     let last: SettingsVersion<Value> | null = null;
     try {
       let next = events.next();
-      if (this.#lastSeen.isKept && (await waitAtMost({ clock, timeoutMs: this.#cacheAfterMs }, next)) === undefined) {
+      if (this.#lastSeen.hasCache && (await waitAtMost({ clock, timeoutMs: this.#cacheAfterMs }, next)) === undefined) {
         last = await this.#fromCache();
         if (last !== null) yield last;
       }
@@ -301,7 +301,7 @@ export class Settings<Value> {
     const entry = event.type === 'put' ? event.entry : event.entries[0];
     if (entry === undefined) return last ?? this.#first;
     try {
-      return this.#take(entry.text);
+      return this.#accept(entry.text);
     } catch (error) {
       if (last === null) throw error;
       this.#report(error);
@@ -344,7 +344,7 @@ class LastSeen {
     this.#report = report;
   }
 
-  get isKept(): boolean {
+  get hasCache(): boolean {
     return this.#cache !== undefined;
   }
 

@@ -11,21 +11,21 @@ import { retryCall } from '../waits.js';
 const sessions = new WeakMap<CoordinationStore, Map<number, Promise<Session>>>();
 
 /** A key that is held through a shared session. */
-export interface Holding {
+export interface HeldKey {
   readonly report: Report;
   readonly key: string;
   /** Called when the key is gone, although the session lives. */
-  readonly deleted: () => void;
+  readonly onDeleted: () => void;
 }
 
-const holdings = new WeakMap<Session, Set<Holding>>();
+const heldKeysBySession = new WeakMap<Session, Set<HeldKey>>();
 
-const namesGiven = new WeakMap<Session, number>();
+const nameCounters = new WeakMap<Session, number>();
 
 /** Returns a new name. It counts by session, not by process, so that a simulation repeats within one process. */
 export function uniqueName(session: Session): string {
-  const number = (namesGiven.get(session) ?? 0) + 1;
-  namesGiven.set(session, number);
+  const number = (nameCounters.get(session) ?? 0) + 1;
+  nameCounters.set(session, number);
   return `${session.id}-${number}`;
 }
 
@@ -33,8 +33,8 @@ export function uniqueName(session: Session): string {
  * Returns the keys held through a shared session. Session failures are reported to their holders, or to the store if
  * there are none.
  */
-export function holdingsOf(session: Session): Set<Holding> | undefined {
-  return holdings.get(session);
+export function heldKeysOf(session: Session): Set<HeldKey> | undefined {
+  return heldKeysBySession.get(session);
 }
 
 /**
@@ -43,9 +43,9 @@ export function holdingsOf(session: Session): Set<Holding> | undefined {
  */
 export async function sharedSession(store: CoordinationStore, ttlMs: number, signal?: AbortSignal): Promise<Session> {
   checkSignal(signal);
-  const ofStore = sessions.get(store) ?? new Map<number, Promise<Session>>();
-  sessions.set(store, ofStore);
-  const opening = ofStore.get(ttlMs) ?? open(store, ttlMs, ofStore);
+  const byTtl = sessions.get(store) ?? new Map<number, Promise<Session>>();
+  sessions.set(store, byTtl);
+  const opening = byTtl.get(ttlMs) ?? open(store, ttlMs, byTtl);
   return new Promise((resolve, reject) => {
     opening.then(resolve, reject); // settles equally fast with or without a signal, so calls keep their order
     if (signal !== undefined) unlessAborted(opening, signal).catch(reject); // an abort does not affect other callers
@@ -70,21 +70,21 @@ export async function awaitSession(store: CoordinationStore, ttlMs: number, sign
   }
 }
 
-function open(store: CoordinationStore, ttlMs: number, ofStore: Map<number, Promise<Session>>): Promise<Session> {
-  const held = new Set<Holding>();
+function open(store: CoordinationStore, ttlMs: number, byTtl: Map<number, Promise<Session>>): Promise<Session> {
+  const heldKeys = new Set<HeldKey>();
   const onError = (error: unknown): void => {
-    if (held.size === 0) reporterOf(store, {}, SESSION_FAILED)(error);
-    for (const report of new Set(Array.from(held, (holding) => holding.report))) report(error);
+    if (heldKeys.size === 0) reporterOf(store, {}, SESSION_FAILED)(error);
+    for (const report of new Set(Array.from(heldKeys, (heldKey) => heldKey.report))) report(error);
   };
   const opening = store.openSession({ ttlMs, onError });
-  const forget = (): void => void ofStore.delete(ttlMs);
-  ofStore.set(ttlMs, opening);
+  const evict = (): void => void byTtl.delete(ttlMs);
+  byTtl.set(ttlMs, opening);
   opening.then((session) => {
-    holdings.set(session, held);
-    void findDeleted(store, session, ttlMs, held);
-    if (session.signal.aborted) forget();
-    else onAbort(session.signal, forget);
-  }, forget);
+    heldKeysBySession.set(session, heldKeys);
+    void detectDeletedKeys(store, session, ttlMs, heldKeys);
+    if (session.signal.aborted) evict();
+    else onAbort(session.signal, evict);
+  }, evict);
   return opening;
 }
 
@@ -92,19 +92,19 @@ function open(store: CoordinationStore, ttlMs: number, ofStore: Map<number, Prom
  * Detects manually deleted keys. Renewals do not reveal them, so the old holder would keep running alongside the new
  * one. Reads one key per `ttlMs`, round-robin, so a key held for less time costs no request.
  */
-async function findDeleted(
+async function detectDeletedKeys(
   store: CoordinationStore,
   { signal }: Session,
   ttlMs: number,
-  held: Set<Holding>,
+  heldKeys: Set<HeldKey>,
 ): Promise<void> {
   while (!signal.aborted) {
-    const [oldest] = held;
+    const [oldest] = heldKeys;
     await pauseInBackground(store.clock, ttlMs, signal);
-    if (oldest === undefined || !held.has(oldest)) continue;
+    if (oldest === undefined || !heldKeys.has(oldest)) continue;
     const entry = await store.get(oldest.key, { signal }).catch(() => undefined); // the session reports outages
-    if (!held.delete(oldest)) continue;
-    if (entry === null) oldest.deleted();
-    else held.add(oldest);
+    if (!heldKeys.delete(oldest)) continue;
+    if (entry === null) oldest.onDeleted();
+    else heldKeys.add(oldest);
   }
 }

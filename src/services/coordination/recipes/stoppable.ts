@@ -6,12 +6,12 @@ import { checkSignal, linkAbort } from '../../../base/waiting/index.js';
  * `next()`.
  */
 export function stoppable<Value>(
-  given: AbortSignal | undefined,
+  callerSignal: AbortSignal | undefined,
   start: (signal: AbortSignal) => AsyncGenerator<Value, void>,
 ): AsyncIterableIterator<Value> {
-  const over = new AbortController();
-  const unlink = linkAbort(over, [checkSignal(given)]);
-  const values = start(over.signal);
+  const controller = new AbortController();
+  const unlink = linkAbort(controller, [checkSignal(callerSignal)]);
+  const values = start(controller.signal);
   return {
     next: () =>
       values.next().then(
@@ -23,7 +23,7 @@ export function stoppable<Value>(
       ),
     return: () => {
       unlink();
-      over.abort(new ClosedError('the watch'));
+      controller.abort(new ClosedError('the watch'));
       return values.return();
     },
     [Symbol.asyncIterator]() {

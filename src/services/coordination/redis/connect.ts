@@ -2,7 +2,7 @@ import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { warn } from '../../../base/core/report.js';
 import { checkServerOptions } from '../../../io/client/settings.js';
-import { ACCESS_KEYS, readAddress, withHashTag, type RedisAccess } from '../../../io/redis/address.js';
+import { ACCESS_KEYS, parseRedisAddress, withHashTag, type RedisAccess } from '../../../io/redis/address.js';
 import { loadRedis } from '../../../io/redis/connection.js';
 import { SERVER_KEYS, startStore, type ServerStoreOptions } from '../server.js';
 import type { CoordinationStore } from '../store.js';
@@ -41,7 +41,7 @@ export async function connectRedis(options: RedisOptions): Promise<CoordinationS
   checkOptionKeys('connectRedis', options, `${ACCESS_KEYS} keyPrefix pollMs ${SERVER_KEYS}`);
   const settings = checkServerOptions(options);
   if (typeof keyPrefix !== 'string') throw new InvalidOptionError('keyPrefix', keyPrefix, 'a string');
-  const address = readAddress(url, options);
+  const address = parseRedisAddress(url, options);
   const prefix = address.kind === 'cluster' ? withHashTag(keyPrefix) : keyPrefix;
   checkNumber('pollMs', pollMs, { min: 1 });
   const engine = new RedisEngine(await loadRedis('coordination on Redis'), {
@@ -51,7 +51,7 @@ export async function connectRedis(options: RedisOptions): Promise<CoordinationS
     pollMs,
   });
   return startStore(engine, options, async () => {
-    await engine.look();
+    await engine.readRevision();
     if (await engine.isReplica())
       warn(
         options,
@@ -60,7 +60,7 @@ export async function connectRedis(options: RedisOptions): Promise<CoordinationS
       );
     const policy = await engine.evictionPolicy();
     if (policy === null) return;
-    const what = `Redis has maxmemory-policy ${policy}, so it throws away locks and entries when it is full`;
-    warn(options, 'unsafe-setting', `${what}; set it to noeviction`);
+    const problem = `Redis has maxmemory-policy ${policy}, so it throws away locks and entries when it is full`;
+    warn(options, 'unsafe-setting', `${problem}; set it to noeviction`);
   });
 }

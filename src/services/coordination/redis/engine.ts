@@ -9,10 +9,10 @@ import { newIdentity } from '../../../io/driver/group.js';
 import type { EngineSession, PutConditions, StoreEngine, WriteConditions } from '../engine.js';
 import { decoder, StoredEntry, type Entry } from '../entry.js';
 import { requireWritten } from '../errors.js';
-import { Lookout } from '../lookout.js';
-import { Revisions, WRITES_LOST } from '../revisions.js';
-import { USUAL_CAPS, type Enqueued, type Listing, type StoreCapabilities } from '../store.js';
-import { KEYS, SCRIPT, SCRIPT_WITH_ROOM } from './script.js';
+import { RevisionPoller } from '../revision-poller.js';
+import { RollbackDetector, WRITES_LOST } from '../rollback-detector.js';
+import { DEFAULT_CAPS, type Enqueued, type Listing, type StoreCapabilities } from '../store.js';
+import { KEYS, SCRIPT, SCRIPT_IGNORING_MAXMEMORY } from './script.js';
 
 /** The reply of a script operation. */
 type RedisReply = readonly (Uint8Array | null)[];
@@ -29,13 +29,13 @@ export interface RedisEngineOptions extends ServerSettings {
 }
 
 /** A limit that includes all entries. */
-const ALL = Number.MAX_SAFE_INTEGER;
+const NO_LIMIT = Number.MAX_SAFE_INTEGER;
 
 /** A store in Redis: see `script.ts`. */
 export class RedisEngine implements StoreEngine {
   readonly name = 'Redis';
   readonly caps: StoreCapabilities = {
-    ...USUAL_CAPS,
+    ...DEFAULT_CAPS,
     keepsTtl: false,
     fencing: 'none',
     linearizable: false, // a failover loses acknowledged writes
@@ -43,43 +43,45 @@ export class RedisEngine implements StoreEngine {
   readonly clock: Clock;
   readonly #connections: RedisConnections;
   readonly #calls: EngineCalls;
-  readonly #lookout: Lookout;
-  readonly #revisions: Revisions;
+  readonly #poller: RevisionPoller;
+  readonly #rollbacks: RollbackDetector;
 
   constructor(Redis: RedisClient, options: RedisEngineOptions) {
     const { clock, callTimeoutMs, keyPrefix, pollMs } = options;
     this.clock = clock;
     this.#connections = new RedisConnections(Redis, {
       ...options,
-      lua: options.passesMaxmemory ? SCRIPT_WITH_ROOM : SCRIPT,
+      lua: options.passesMaxmemory ? SCRIPT_IGNORING_MAXMEMORY : SCRIPT,
       keys: KEYS.map((key) => keyPrefix + key),
-      hint: (message) => this.#lookout.hint(message),
+      hint: (message) => this.#poller.hint(message),
     });
     this.#calls = new EngineCalls({ engine: this.name, clock, timeoutMs: callTimeoutMs });
-    this.#revisions = new Revisions(this.name, options.report, WRITES_LOST);
-    this.#lookout = new Lookout({ clock, pollMs, look: () => this.look() });
+    this.#rollbacks = new RollbackDetector(this.name, options.report, WRITES_LOST);
+    this.#poller = new RevisionPoller({ clock, pollMs, readRevision: () => this.readRevision() });
   }
 
   async #run(signal: AbortSignal | undefined, ...args: readonly (string | Uint8Array)[]): Promise<RedisReply> {
-    const note = this.#revisions.expect();
-    const reply = (await this.#calls.run(signal, (until) => this.#connections.run(args, 'bytes', until))) as RedisReply;
-    for (const revision of reply.slice(-2)) note(BigInt(textOf(revision)));
+    const checkRevision = this.#rollbacks.expect();
+    const reply = (await this.#calls.run(signal, (callSignal) =>
+      this.#connections.run(args, 'bytes', callSignal),
+    )) as RedisReply;
+    for (const revision of reply.slice(-2)) checkRevision(BigInt(textOf(revision)));
     return reply.slice(0, -2);
   }
 
   /** The revision of the last change. */
-  async look(): Promise<bigint> {
+  async readRevision(): Promise<bigint> {
     const [revision] = await this.#run(undefined, 'look');
     return BigInt(textOf(revision));
   }
 
   evictionPolicy(): Promise<string | null> {
-    return this.#calls.run(undefined, (until) => this.#connections.evictionPolicy(until));
+    return this.#calls.run(undefined, (callSignal) => this.#connections.evictionPolicy(callSignal));
   }
 
   async isReplica(): Promise<boolean> {
     return /^role:slave/m.test(
-      await this.#calls.run(undefined, (until) => this.#connections.info('replication', until)),
+      await this.#calls.run(undefined, (callSignal) => this.#connections.info('replication', callSignal)),
     );
   }
 
@@ -90,7 +92,7 @@ export class RedisEngine implements StoreEngine {
     return {
       id,
       ttlMs,
-      renew: async (until) => (await this.#run(until, 'renew_session', id, ttl)).length === 0,
+      renew: async (callSignal) => (await this.#run(callSignal, 'renew_session', id, ttl)).length === 0,
       end: async () => void (await this.#run(undefined, 'end_session', id)),
     };
   }
@@ -100,7 +102,7 @@ export class RedisEngine implements StoreEngine {
     return entry ? entryOf(key, entry) : null;
   }
 
-  async list(prefix: string, signal?: AbortSignal, limit = ALL): Promise<Listing> {
+  async list(prefix: string, signal?: AbortSignal, limit = NO_LIMIT): Promise<Listing> {
     const [revision, ...found] = await this.#run(signal, 'list', prefix, `${limit}`);
     return { entries: entriesOf(found), revision: BigInt(textOf(revision)) };
   }
@@ -146,7 +148,7 @@ export class RedisEngine implements StoreEngine {
 
   changed(prefix: string, { revision }: Listing, signal: AbortSignal): Promise<void> {
     this.#connections.listen();
-    return this.#lookout.changed(prefix, revision, signal);
+    return this.#poller.changed(prefix, revision, signal);
   }
 
   async close(): Promise<void> {

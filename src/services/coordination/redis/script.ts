@@ -157,5 +157,5 @@ return reply
  * A variant of {@link SCRIPT} for a small store that must keep working at `maxmemory`. Redis lets a script write once
  * it has attempted a removal.
  */
-export const SCRIPT_WITH_ROOM = `
+export const SCRIPT_IGNORING_MAXMEMORY = `
 if ARGV[1] == 'put' or ARGV[1] == 'open_session' then redis.call('ZREM', KEYS[4], ' ') end${SCRIPT}`;

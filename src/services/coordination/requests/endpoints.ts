@@ -7,7 +7,7 @@ import { explainNotHttp } from './fetch.js';
 export class Endpoints {
   readonly #urls: readonly string[];
   /** The controllers behind {@link Endpoints.unresponsiveSignal}, by URL. */
-  readonly #silences = new Map<string, AbortController>();
+  readonly #controllers = new Map<string, AbortController>();
   #current = 0;
 
   constructor(urls: readonly string[]) {
@@ -25,18 +25,18 @@ export class Endpoints {
     signal: AbortSignal,
     attempt: (url: string) => Promise<Result>,
   ): Promise<Result> {
-    for (let left = this.#urls.length - 1; ; left--) {
-      const asked = this.#current;
+    for (let remaining = this.#urls.length - 1; ; remaining--) {
+      const index = this.#current;
       try {
-        return await attempt(this.#urls[asked]!);
+        return await attempt(this.#urls[index]!);
       } catch (error) {
         const isUnavailable = isQuorateError(error, 'unavailable');
         // Also move past a server that kept the caller waiting until it aborted.
-        if ((isUnavailable || signal.aborted) && asked === this.#current)
-          this.#current = (asked + 1) % this.#urls.length;
-        if (isQuorateError(signal.reason, 'timeout')) this.#fellSilent(this.#urls[asked]!);
+        if ((isUnavailable || signal.aborted) && index === this.#current)
+          this.#current = (index + 1) % this.#urls.length;
+        if (isQuorateError(signal.reason, 'timeout')) this.#markUnresponsive(this.#urls[index]!);
         const mayRepeat = isUnavailable && (isRepeatable || error.outcome === 'failed');
-        if (!mayRepeat || left === 0 || signal.aborted) throw explainNotHttp(this.#urls[asked]!, error);
+        if (!mayRepeat || remaining === 0 || signal.aborted) throw explainNotHttp(this.#urls[index]!, error);
       }
     }
   }
@@ -45,16 +45,18 @@ export class Endpoints {
    * Returns a signal that aborts when a request to the server times out, if other servers exist. Watches need it, since
    * they cannot tell a frozen server from an idle one.
    */
-  untilSilent(url: string): AbortSignal {
-    const silence = this.#silences.get(url) ?? new AbortController();
-    this.#silences.set(url, silence);
-    return silence.signal;
+  unresponsiveSignal(url: string): AbortSignal {
+    const controller = this.#controllers.get(url) ?? new AbortController();
+    this.#controllers.set(url, controller);
+    return controller.signal;
   }
 
-  #fellSilent(url: string): void {
+  #markUnresponsive(url: string): void {
     if (this.#urls.length === 1) return;
-    const silence = this.#silences.get(url);
-    this.#silences.delete(url);
-    silence?.abort(new QuorateError('unavailable', `${url} is treated as down, since another request to it timed out`));
+    const controller = this.#controllers.get(url);
+    this.#controllers.delete(url);
+    controller?.abort(
+      new QuorateError('unavailable', `${url} is treated as down, since another request to it timed out`),
+    );
   }
 }

@@ -1,4 +1,4 @@
-import { piecesOf, readBody } from '../../../base/core/body.js';
+import { readChunks, readBody } from '../../../base/core/body.js';
 import { wasNotSent } from '../../../base/core/error-meaning.js';
 import { InvalidOptionError, isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import { reasonOf } from '../../../base/core/reason.js';
@@ -52,17 +52,18 @@ export async function readAnswerText(response: Response, maxBytes = MAX_BYTES): 
 }
 
 /** Yields the non-empty lines of a response as they arrive. @throws QuorateError with code `too-large` */
-export async function* readLines(response: Response, most = MAX_BYTES): AsyncGenerator<string, void, undefined> {
+export async function* readLines(response: Response, maxLength = MAX_BYTES): AsyncGenerator<string, void, undefined> {
   const decoder = new TextDecoder();
-  let begun = '';
-  for await (const piece of piecesOf(response.body)) {
-    const [first, ...others] = decoder.decode(piece, { stream: true }).split('\n');
-    begun += first!;
+  let partialLine = '';
+  for await (const chunk of readChunks(response.body)) {
+    const [first, ...others] = decoder.decode(chunk, { stream: true }).split('\n');
+    partialLine += first!;
     for (const next of others) {
-      if (begun !== '') yield begun;
-      begun = next;
+      if (partialLine !== '') yield partialLine;
+      partialLine = next;
     }
-    if (begun.length > most) throw new QuorateError('too-large', `a line has more than ${most} characters; ${REMEDY}`);
+    if (partialLine.length > maxLength)
+      throw new QuorateError('too-large', `a line has more than ${maxLength} characters; ${REMEDY}`);
   }
-  if (begun !== '') yield begun;
+  if (partialLine !== '') yield partialLine;
 }

@@ -63,12 +63,12 @@ function toResponse(answer: IncomingMessage): Response {
 }
 
 function toStream(answer: IncomingMessage): ReadableStream<Uint8Array> {
-  const pieces: AsyncIterator<Uint8Array, unknown> = answer[Symbol.asyncIterator]();
+  const chunks: AsyncIterator<Uint8Array, unknown> = answer[Symbol.asyncIterator]();
   return new ReadableStream({
     async pull(controller) {
-      const piece = await pieces.next();
-      if (piece.done === true) controller.close();
-      else controller.enqueue(piece.value);
+      const chunk = await chunks.next();
+      if (chunk.done === true) controller.close();
+      else controller.enqueue(chunk.value);
     },
     cancel: () => void answer.destroy(),
   });

@@ -3,17 +3,17 @@ import type { Clock } from '../../../base/core/clock.js';
 import type { Report } from '../../../base/core/report.js';
 import { Batch, deferred } from '../../../base/waiting/index.js';
 import { EngineCalls } from '../../../io/client/engine-calls.js';
-import { Access, type Connections } from '../../../io/sql/access.js';
+import { TableAccess, type Connections } from '../../../io/sql/table-access.js';
 import { sql } from '../../../io/sql/template.js';
 import type { EngineSession, PutConditions, StoreEngine, WriteConditions } from '../engine.js';
 import type { Entry } from '../entry.js';
 import { rangeOf, type KeyRange } from '../key-range.js';
-import { Lookout } from '../lookout.js';
-import { Revisions, WRITES_LOST } from '../revisions.js';
-import { USUAL_CAPS, type Listing } from '../store.js';
+import { RevisionPoller } from '../revision-poller.js';
+import { RollbackDetector, WRITES_LOST } from '../rollback-detector.js';
+import { DEFAULT_CAPS, type Listing } from '../store.js';
 import { storeSchemaOf, StoreTables, type Search } from './tables.js';
-import { sendTogether, type Call } from './together.js';
-import { applyWrites, NothingWritten, type Write, type Written } from './writes.js';
+import { sendBatch, type BatchedCall } from './send-batch.js';
+import { applyWrites, NothingWrittenError, type Write, type SqlWriteResult } from './writes.js';
 
 /** How many reads share a statement. */
 const MAX_READS = 32;
@@ -51,17 +51,17 @@ interface SessionChange {
  */
 export class SqlStoreEngine implements StoreEngine {
   readonly name: string;
-  readonly caps = USUAL_CAPS;
+  readonly caps = DEFAULT_CAPS;
   readonly clock: Clock;
-  readonly access: Access<StoreTables>;
+  readonly access: TableAccess<StoreTables>;
   readonly #calls: EngineCalls;
-  readonly #lookout: Lookout;
+  readonly #poller: RevisionPoller;
   /** One detector per schema, since each tenant's tables have their own revisions. */
-  readonly #revisions = new Map<string, Revisions>();
+  readonly #rollbacks = new Map<string, RollbackDetector>();
   readonly #report: Report;
-  readonly #reads: Batch<Search & Call<Listing>>;
-  readonly #writes: Batch<Write & Call<Written>>;
-  readonly #sessionChanges: Batch<SessionChange & Call<string>>;
+  readonly #reads: Batch<Search & BatchedCall<Listing>>;
+  readonly #writes: Batch<Write & BatchedCall<SqlWriteResult>>;
+  readonly #sessionChanges: Batch<SessionChange & BatchedCall<string>>;
 
   constructor(
     connections: Connections,
@@ -70,7 +70,7 @@ export class SqlStoreEngine implements StoreEngine {
     const { dialect } = connections.database;
     this.name = dialect;
     this.clock = clock;
-    this.access = new Access(connections, {
+    this.access = new TableAccess(connections, {
       what: 'store',
       schema: storeSchemaOf(dialect, prefix),
       lastTable: `${prefix}_entries`,
@@ -80,13 +80,17 @@ export class SqlStoreEngine implements StoreEngine {
     });
     this.#calls = new EngineCalls({ engine: dialect, clock, timeoutMs: callTimeoutMs });
     this.#report = report;
-    this.#lookout = new Lookout({ clock, pollMs, look: async () => (await this.#list(['', ''], 0)).revision });
+    this.#poller = new RevisionPoller({
+      clock,
+      pollMs,
+      readRevision: async () => (await this.#list(['', ''], 0)).revision,
+    });
     // Reads do not wait for earlier ones.
-    this.#reads = new Batch(MAX_READS, async (calls) => void sendTogether(calls, this.#listAll.bind(this)), { clock });
-    this.#sessionChanges = new Batch(MAX_SESSIONS, (calls) => sendTogether(calls, this.#changeAll.bind(this)), {
+    this.#reads = new Batch(MAX_READS, async (calls) => void sendBatch(calls, this.#listAll.bind(this)), { clock });
+    this.#sessionChanges = new Batch(MAX_SESSIONS, (calls) => sendBatch(calls, this.#changeAll.bind(this)), {
       clock,
     });
-    this.#writes = new Batch(MAX_WRITES, (calls) => sendTogether(calls, this.#writeAll.bind(this)), {
+    this.#writes = new Batch(MAX_WRITES, (calls) => sendBatch(calls, this.#writeAll.bind(this)), {
       clock,
       weightOf: ({ base64 }) => Math.max(1, ((base64?.length ?? 0) * MAX_WRITES) / MAX_WRITE_BYTES),
     });
@@ -100,19 +104,19 @@ export class SqlStoreEngine implements StoreEngine {
     return {
       id,
       ttlMs,
-      renew: (until) => this.#calls.run(until, (either) => this.#renew(id, lifeMs, either)),
+      renew: (renewSignal) => this.#calls.run(renewSignal, (callSignal) => this.#renew(id, lifeMs, callSignal)),
       end: async () => void (await this.#changeSession(undefined, (tables) => tables.end(id))),
     };
   }
 
   #renew(id: string, lifeMs: number, signal: AbortSignal): Promise<boolean> {
     const renew = (tables: StoreTables): Promise<boolean> => tables.renew(id, lifeMs);
-    return this.name === 'postgres' ? this.access.alone(signal, renew) : this.access.transaction(signal, renew);
+    return this.name === 'postgres' ? this.access.autocommit(signal, renew) : this.access.transaction(signal, renew);
   }
 
   /** Resolves with the revision of the change. */
-  #changeSession(given: AbortSignal | undefined, apply: SessionChange['apply']): Promise<string> {
-    return this.#calls.run(given, (signal) => {
+  #changeSession(callerSignal: AbortSignal | undefined, apply: SessionChange['apply']): Promise<string> {
+    return this.#calls.run(callerSignal, (signal) => {
       const result = deferred<string>();
       void this.#sessionChanges.add({ apply, signal, result });
       return result.promise;
@@ -121,8 +125,8 @@ export class SqlStoreEngine implements StoreEngine {
 
   #changeAll(changes: readonly SessionChange[], signal: AbortSignal): Promise<readonly string[]> {
     return this.#change(changes.length, signal, async (tables, first) => {
-      const revisions = changes.map((_, at) => String(first + BigInt(at)));
-      for (const [at, { apply }] of changes.entries()) await apply(tables, revisions[at]!);
+      const revisions = changes.map((_, index) => String(first + BigInt(index)));
+      for (const [index, { apply }] of changes.entries()) await apply(tables, revisions[index]!);
       return revisions;
     });
   }
@@ -136,20 +140,24 @@ export class SqlStoreEngine implements StoreEngine {
     signal: AbortSignal,
     work: (tables: StoreTables, first: bigint) => Promise<Result>,
   ): Promise<Result> {
-    const { note, last, result } = await this.access.transaction(signal, async (tables) => {
-      const note = this.#expectRevision(tables);
-      note(await tables.revision());
+    const {
+      note: checkRevision,
+      last,
+      result,
+    } = await this.access.transaction(signal, async (tables) => {
+      const checkRevision = this.#expectRevision(tables);
+      checkRevision(await tables.revision());
       const first = await tables.begin(count);
-      return { note, last: first + BigInt(count - 1), result: await work(tables, first) };
+      return { note: checkRevision, last: first + BigInt(count - 1), result: await work(tables, first) };
     });
-    note(last);
+    checkRevision(last);
     return result;
   }
 
   #expectRevision({ qualifier }: StoreTables): (revision: bigint) => bigint {
-    const revisions = this.#revisions.get(qualifier) ?? new Revisions('the database', this.#report, WRITES_LOST);
-    this.#revisions.set(qualifier, revisions);
-    return revisions.expect();
+    const detector = this.#rollbacks.get(qualifier) ?? new RollbackDetector('the database', this.#report, WRITES_LOST);
+    this.#rollbacks.set(qualifier, detector);
+    return detector.expect();
   }
 
   async get(key: string, signal?: AbortSignal): Promise<Entry | null> {
@@ -164,8 +172,8 @@ export class SqlStoreEngine implements StoreEngine {
     return this.#list(rangeOf(prefix), limit, signal);
   }
 
-  #list(range: KeyRange, limit: number, given?: AbortSignal): Promise<Listing> {
-    return this.#calls.run(given, (signal) => {
+  #list(range: KeyRange, limit: number, callerSignal?: AbortSignal): Promise<Listing> {
+    return this.#calls.run(callerSignal, (signal) => {
       const result = deferred<Listing>();
       void this.#reads.add({ range, limit, signal, result });
       return result.promise;
@@ -175,9 +183,9 @@ export class SqlStoreEngine implements StoreEngine {
   async #listAll(searches: readonly Search[], signal: AbortSignal): Promise<readonly Listing[]> {
     const list = (): ReturnType<StoreTables['list']> =>
       this.access.read(signal, async (tables) => {
-        const note = this.#expectRevision(tables);
+        const checkRevision = this.#expectRevision(tables);
         const found = await tables.list(searches);
-        for (const { revision } of found.listings) note(revision);
+        for (const { revision } of found.listings) checkRevision(revision);
         return found;
       });
     const { listings, isStale } = await list();
@@ -198,29 +206,29 @@ export class SqlStoreEngine implements StoreEngine {
     key: string,
     base64: string | null,
     conditions: PutConditions,
-    given?: AbortSignal,
+    callerSignal?: AbortSignal,
   ): Promise<bigint | null> {
-    const written = await this.#calls.run(given, (signal) => {
-      const result = deferred<Written>();
+    const written = await this.#calls.run(callerSignal, (signal) => {
+      const result = deferred<SqlWriteResult>();
       void this.#writes.add({ key, base64, conditions, signal, result });
       return result.promise;
     });
     if (written instanceof Error) throw written;
-    if (written !== null) this.#lookout.hint(`${written} ${key}`);
+    if (written !== null) this.#poller.hint(`${written} ${key}`);
     return written;
   }
 
-  async #writeAll(writes: readonly Write[], signal: AbortSignal): Promise<readonly Written[]> {
+  async #writeAll(writes: readonly Write[], signal: AbortSignal): Promise<readonly SqlWriteResult[]> {
     try {
       return await this.#change(writes.length, signal, (tables, first) => applyWrites(tables, writes, first));
     } catch (error) {
-      if (error instanceof NothingWritten) return error.results;
+      if (error instanceof NothingWrittenError) return error.results;
       throw error;
     }
   }
 
   changed(prefix: string, { revision }: Listing, signal: AbortSignal): Promise<void> {
-    return this.#lookout.changed(prefix, revision, signal);
+    return this.#poller.changed(prefix, revision, signal);
   }
 
   async close(): Promise<void> {

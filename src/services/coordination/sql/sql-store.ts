@@ -2,12 +2,12 @@ import type { Clock } from '../../../base/core/clock.js';
 import { checkNumber, checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.js';
 import { reporter } from '../../../base/core/report.js';
 import { checkClock } from '../../../base/core/system.js';
-import type { Connections } from '../../../io/sql/access.js';
+import type { Connections } from '../../../io/sql/table-access.js';
 import type { Database } from '../../../io/sql/database.js';
 import { checkDatabase, checkTable } from '../../../io/sql/table.js';
 import type { StoreOptions } from '../background.js';
 import { createStore, STORE_KEYS } from '../create-store.js';
-import { createUnlessOtherStore, type Opening } from '../other-store.js';
+import { createAndWarnOfOtherStore, type StoreTarget } from '../other-store.js';
 import type { CoordinationStore } from '../store.js';
 import { SqlStoreEngine } from './engine.js';
 
@@ -50,7 +50,7 @@ export function sqlStore(options: SqlStoreOptions): SqlStore {
   const keys = `database prefix pollMs callTimeoutMs clock ${STORE_KEYS}`;
   checkOptionKeys('sqlStore', checkOptions('options', options, 'an object with database'), keys);
   const { database, prefix = 'quorate_store' } = options;
-  const opening: Opening = {
+  const target: StoreTarget = {
     opener: 'sqlStore',
     table: `${checkTable('prefix', prefix)}_head`,
     isNamed: options.prefix !== undefined,
@@ -59,7 +59,7 @@ export function sqlStore(options: SqlStoreOptions): SqlStore {
   };
   const connections = { database: checkDatabase(database), listen: undefined, log: options.log };
   if (database.dialect !== 'postgres') return sqlStoreOn(connections, { ...options, prefix });
-  return sqlStoreOn(connections, { ...options, prefix }, (create) => createUnlessOtherStore(opening, create));
+  return sqlStoreOn(connections, { ...options, prefix }, (create) => createAndWarnOfOtherStore(target, create));
 }
 
 /** Like {@link sqlStore}, on connections shared with other engines. */

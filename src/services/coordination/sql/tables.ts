@@ -1,24 +1,26 @@
 import { fromBase64 } from '../../../base/core/binary-text.js';
 import { compareKeys } from '../../../base/hashing/sharding/partition.js';
 import type { SqlDialect } from '../../../io/sql/database.js';
-import { creationOf, exactTypes } from '../../../io/sql/schema.js';
+import { createTableSql, exactTypes } from '../../../io/sql/schema.js';
 import { NOTHING, SqlSession } from '../../../io/sql/session.js';
 import { MICROS } from '../../../io/sql/time.js';
-import { joined, raw, sql, textOf } from '../../../io/sql/template.js';
+import { joinSql, raw, sql, textOf } from '../../../io/sql/template.js';
 import { StoredEntry } from '../entry.js';
 import type { KeyRange } from '../key-range.js';
-import { USUAL_CAPS, type Listing } from '../store.js';
+import { DEFAULT_CAPS, type Listing } from '../store.js';
 
 /** The statements that create the tables of a store. The entries table is created last. */
 export function storeSchemaOf(dialect: SqlDialect, prefix: string): readonly string[] {
-  const { name, text } = exactTypes(dialect, USUAL_CAPS.maxKeyBytes);
+  const { name, text } = exactTypes(dialect, DEFAULT_CAPS.maxKeyBytes);
   return [
     // The single row of this table is the global write lock.
-    ...creationOf(dialect, `${prefix}_head`, { columns: 'id integer NOT NULL PRIMARY KEY, revision bigint NOT NULL' }),
-    ...creationOf(dialect, `${prefix}_sessions`, {
+    ...createTableSql(dialect, `${prefix}_head`, {
+      columns: 'id integer NOT NULL PRIMARY KEY, revision bigint NOT NULL',
+    }),
+    ...createTableSql(dialect, `${prefix}_sessions`, {
       columns: `id ${name} NOT NULL PRIMARY KEY, ends_at bigint NOT NULL`,
     }),
-    ...creationOf(dialect, `${prefix}_entries`, {
+    ...createTableSql(dialect, `${prefix}_entries`, {
       columns: `path ${name} NOT NULL PRIMARY KEY, revision bigint NOT NULL, owner ${name}, base64 ${text} NOT NULL`,
       indexes: [['owner', 'owner', 'owner IS NOT NULL']],
       isBusy: true,
@@ -40,11 +42,11 @@ export class StoreTables extends SqlSession<'head' | 'sessions' | 'entries'> {
   async list(searches: readonly Search[]): Promise<{ readonly listings: Listing[]; readonly isStale: boolean }> {
     const expired = sql`SELECT count(*) FROM ${this.table('sessions')} WHERE ends_at <= ${this.now}`;
     const found = searches.map(
-      ({ range: [from, to], limit }, at) => sql`SELECT * FROM (
-        SELECT ${at} AS listing, path, base64, revision, 0 AS expired FROM ${this.table('entries')}
+      ({ range: [from, to], limit }, index) => sql`SELECT * FROM (
+        SELECT ${index} AS listing, path, base64, revision, 0 AS expired FROM ${this.table('entries')}
         WHERE path >= ${from} AND path < ${to} ORDER BY path LIMIT ${limit}) found`,
     );
-    const rows = await this.run`${joined(found, ' UNION ALL ')}
+    const rows = await this.run`${joinSql(found, ' UNION ALL ')}
       UNION ALL SELECT NULL, NULL, NULL, coalesce(max(revision), 0), (${expired}) FROM ${this.table('head')}`;
     const head = rows.find((row) => row['path'] === null)!;
     const listings = searches.map(() => ({ entries: [] as StoredEntry[], revision: toRevision(head['revision']) }));
@@ -67,16 +69,16 @@ export class StoreTables extends SqlSession<'head' | 'sessions' | 'entries'> {
    * at least the current time in microseconds, so revisions keep growing across a restore.
    */
   async begin(count = 1): Promise<bigint> {
-    const further = count - 1;
+    const extra = count - 1;
     const [head, time] = [this.table('head'), raw(MICROS[this.dialect])];
-    const otherwise = raw(this.dialect === 'mysql' ? 'ON DUPLICATE KEY UPDATE' : 'ON CONFLICT (id) DO UPDATE SET');
+    const onConflict = raw(this.dialect === 'mysql' ? 'ON DUPLICATE KEY UPDATE' : 'ON CONFLICT (id) DO UPDATE SET');
     const greatest = raw(this.dialect === 'sqlite' ? 'max' : 'greatest');
-    await this.run`INSERT INTO ${head} (id, revision) VALUES (1, ${time} + ${further})
-      ${otherwise} revision = ${greatest}(${head}.revision + 1, ${time}) + ${further}`;
+    await this.run`INSERT INTO ${head} (id, revision) VALUES (1, ${time} + ${extra})
+      ${onConflict} revision = ${greatest}(${head}.revision + 1, ${time}) + ${extra}`;
     const rows =
       await this.run`SELECT revision, s.id FROM ${head} LEFT JOIN ${this.table('sessions')} s ON ends_at <= ${this.now}`;
     for (const { id } of rows) if (id !== null) await this.#expire(textOf(id));
-    return toRevision(rows[0]!['revision']) - BigInt(further);
+    return toRevision(rows[0]!['revision']) - BigInt(extra);
   }
 
   /** Ends a session if it is still expired. Skips a locked row, since an in-flight renewal may have arrived in time. */
@@ -103,9 +105,9 @@ export class StoreTables extends SqlSession<'head' | 'sessions' | 'entries'> {
 
   /** Returns the subset of `ids` whose sessions exist. */
   async sessionsAmong(ids: readonly string[], condition = NOTHING): Promise<Set<string>> {
-    const rows = await this.each(
+    const rows = await this.runBatched(
       ids,
-      (some) => sql`SELECT id FROM ${this.table('sessions')} WHERE id IN (${some}) ${condition}`,
+      (batch) => sql`SELECT id FROM ${this.table('sessions')} WHERE id IN (${batch}) ${condition}`,
     );
     return new Set(rows.map((row) => textOf(row['id'])));
   }
@@ -117,9 +119,9 @@ export class StoreTables extends SqlSession<'head' | 'sessions' | 'entries'> {
 
   /** Returns the revision of each key that exists. */
   async revisionsOf(keys: readonly string[]): Promise<Map<string, bigint>> {
-    const rows = await this.each(
+    const rows = await this.runBatched(
       keys,
-      (some) => sql`SELECT path, revision FROM ${this.table('entries')} WHERE path IN (${some})`,
+      (batch) => sql`SELECT path, revision FROM ${this.table('entries')} WHERE path IN (${batch})`,
     );
     return new Map(rows.map((row) => [textOf(row['path']), toRevision(row['revision'])]));
   }

@@ -14,13 +14,13 @@ export interface Write {
 }
 
 /** The write's revision, `null` if it was skipped, or the error that rejected it. */
-export type Written = bigint | null | Error;
+export type SqlWriteResult = bigint | null | Error;
 
 /** Rolls back a transaction in which no write applied, so that it neither waits for the disk nor wakes watches. */
-export class NothingWritten extends Error {
-  readonly results: readonly Written[];
+export class NothingWrittenError extends Error {
+  readonly results: readonly SqlWriteResult[];
 
-  constructor(results: readonly Written[]) {
+  constructor(results: readonly SqlWriteResult[]) {
     super('no write was applied');
     this.results = results;
   }
@@ -37,7 +37,7 @@ export async function applyWrites(
   tables: StoreTables,
   writes: readonly Write[],
   first: bigint,
-): Promise<readonly Written[]> {
+): Promise<readonly SqlWriteResult[]> {
   const revisions = await tables.revisionsOf(
     writes.flatMap(({ key, conditions: { guard } }) => [key, guard?.key ?? key]),
   );
@@ -45,13 +45,13 @@ export async function applyWrites(
   const revisionOf = (key: string): bigint => revisions.get(key) ?? 0n;
   const rows = new Map<string, Columns>();
   const deleted = new Set<string>();
-  const results = writes.map(({ key, base64, conditions, signal }, at): Written => {
+  const results = writes.map(({ key, base64, conditions, signal }, index): SqlWriteResult => {
     const { guard, ifRevision, session: owner = null } = conditions;
     if (signal.aborted || (base64 === null && !revisions.has(key))) return null;
     if (guard !== undefined && revisionOf(guard.key) !== guard.token) return notHeldError(guard);
     if (ifRevision !== undefined && revisionOf(key) !== ifRevision) return conflictError(key, ifRevision);
     if (owner !== null && !sessions.has(owner)) return new SessionLostError('the engine has ended it');
-    const revision = first + BigInt(at);
+    const revision = first + BigInt(index);
     if (base64 === null) {
       revisions.delete(key);
       rows.delete(key);
@@ -62,7 +62,7 @@ export async function applyWrites(
     }
     return revision;
   });
-  if (rows.size + deleted.size === 0) throw new NothingWritten(results);
+  if (rows.size + deleted.size === 0) throw new NothingWrittenError(results);
   await tables.delete('entries', 'path', [...deleted]);
   await tables.upsert('entries', 'path', 'revision, owner, base64', [...rows.values()]);
   return results;

@@ -4,9 +4,9 @@ import { ClosedError, isQuorateError } from '../../../base/core/errors.js';
 import type { Report } from '../../../base/core/report.js';
 import { onAbort, withAnySignal } from '../../../base/waiting/index.js';
 import type { EngineTls } from '../../../io/client/tls.js';
-import type { User } from '../checks.js';
+import type { EngineCredentials } from '../checks.js';
 import { adaptDriver } from './driver.js';
-import { AUTH_FAILED, errorOf, SESSION_EXPIRED, UNEXPECTED, wrongServerError } from './errors.js';
+import { AUTH_FAILED, errorOf, SESSION_EXPIRED, STATE_MISMATCH_CODES, wrongServerError } from './errors.js';
 import type { Client, Done, ZooKeeperPackage } from './load.js';
 
 /** Options of {@link Connection}. */
@@ -14,7 +14,7 @@ export interface ConnectionOptions {
   readonly library: ZooKeeperPackage;
   /** A comma-separated list of servers. */
   readonly servers: string;
-  readonly user: User | null;
+  readonly user: EngineCredentials | null;
   readonly tls: EngineTls | null;
   readonly ttlMs: number;
   /**
@@ -31,8 +31,8 @@ export class Connection {
   readonly #client: Client;
   readonly #library: ZooKeeperPackage;
   readonly #isOwner: boolean;
-  readonly #over = new AbortController();
-  #refusal: Error | undefined;
+  readonly #ended = new AbortController();
+  #connectError: Error | undefined;
 
   constructor({ library, servers, user, tls, ttlMs, isOwner, report }: ConnectionOptions) {
     const client = library.createClient(servers, { sessionTimeout: ttlMs, spinDelay: 200 }); // the package adds jitter to this delay
@@ -46,11 +46,11 @@ export class Connection {
       tls,
       report,
       isConnected: () => this.#isConnected,
-      onRefused: (error) => void (this.#refusal = error),
+      onRefused: (error) => void (this.#connectError = error),
       onWrongServer: () => this.#end(wrongServerError(servers)),
     });
     client.on('state', (state: object) => {
-      if (state === library.State.SYNC_CONNECTED) this.#refusal = undefined;
+      if (state === library.State.SYNC_CONNECTED) this.#connectError = undefined;
       if (state === library.State.EXPIRED) this.#end(errorOf(SESSION_EXPIRED, isOwner));
       if (state === library.State.AUTH_FAILED) this.#end(errorOf(AUTH_FAILED, isOwner));
     });
@@ -58,13 +58,13 @@ export class Connection {
   }
 
   /** Aborts when the session ends, with the cause as its reason. */
-  get over(): AbortSignal {
-    return this.#over.signal;
+  get ended(): AbortSignal {
+    return this.#ended.signal;
   }
 
   /** The error of the last connection attempt, while disconnected. */
-  get refusal(): Error | undefined {
-    return this.#refusal;
+  get connectError(): Error | undefined {
+    return this.#connectError;
   }
 
   /** Calls `listener` on each disconnect and reconnect. */
@@ -100,7 +100,7 @@ export class Connection {
       send(this.#client, (error, ...results) => {
         unwatch();
         if (error === null || error === undefined) resolve(results);
-        else if (UNEXPECTED.includes(error.code)) resolve(null);
+        else if (STATE_MISMATCH_CODES.includes(error.code)) resolve(null);
         else reject(errorOf(error.code, this.#isOwner, error));
       });
     });
@@ -113,10 +113,11 @@ export class Connection {
   async connected(signal: AbortSignal): Promise<void> {
     for (;;) {
       signal.throwIfAborted();
-      this.over.throwIfAborted();
+      this.ended.throwIfAborted();
       if (this.#isConnected) return;
-      const untilChanged = (either: AbortSignal): Promise<unknown> => once(this.#client, 'state', { signal: either });
-      await withAnySignal([signal, this.over], untilChanged).catch(() => {});
+      const untilChanged = (combined: AbortSignal): Promise<unknown> =>
+        once(this.#client, 'state', { signal: combined });
+      await withAnySignal([signal, this.ended], untilChanged).catch(() => {});
     }
   }
 
@@ -137,7 +138,7 @@ export class Connection {
 
   /** Ends the session, and resolves when ZooKeeper has done so. */
   async close(signal: AbortSignal): Promise<void> {
-    if (this.over.aborted) return;
+    if (this.ended.aborted) return;
     const closed = this.#isConnected ? once(this.#client, 'state', { signal }) : null;
     this.#client.close();
     try {
@@ -148,8 +149,8 @@ export class Connection {
   }
 
   #end(reason: unknown): void {
-    if (this.over.aborted) return;
-    this.#over.abort(reason);
+    if (this.ended.aborted) return;
+    this.#ended.abort(reason);
     this.#client.close(); // otherwise the package reconnects
     this.#client.connectionManager.socket?.destroy();
   }

@@ -21,7 +21,7 @@ export interface DriverOptions {
 }
 
 /** How long a server may take to open or resume a session, in milliseconds. */
-const WELCOME_MS = 2000;
+const HANDSHAKE_TIMEOUT_MS = 2000;
 
 /** A larger length prefix means that the server is not ZooKeeper: text protocols start with letters. */
 const MAX_ANSWER_BYTES = 0x1000_0000;
@@ -54,7 +54,7 @@ function open(manager: ConnectionManager, address: Address, { tls, isConnected, 
   manager.pendingBuffer = null; // drop any partial response from the previous connection
   socket.setNoDelay();
   // A server that is still starting accepts the connection but never responds.
-  socket.setTimeout(WELCOME_MS, () => void (isConnected() || socket.destroy()));
+  socket.setTimeout(HANDSHAKE_TIMEOUT_MS, () => void (isConnected() || socket.destroy()));
   socket.on(tls === null ? 'connect' : 'secureConnect', () => manager.onSocketConnected());
   socket.on('data', (data: Buffer) => manager.onSocketData(data));
   socket.on('drain', () => manager.onPacketQueueReadable());
@@ -83,15 +83,15 @@ function socketTo({ host, port }: Address, tls: EngineTls | null): Socket {
 function guardReading(manager: ConnectionManager, { onWrongServer, report }: DriverOptions): void {
   const read = manager.onSocketData;
   manager.onSocketData = (data) => {
-    const begins = manager.pendingBuffer === null && data.length >= 4;
-    if (begins && data.readUInt32BE(0) > MAX_ANSWER_BYTES) return onWrongServer();
-    const [asked] = manager.pendingQueue;
+    const isFrameStart = manager.pendingBuffer === null && data.length >= 4;
+    if (isFrameStart && data.readUInt32BE(0) > MAX_ANSWER_BYTES) return onWrongServer();
+    const [request] = manager.pendingQueue;
     try {
       read.call(manager, data);
     } catch (cause) {
       const code = /^Unknown code: (-?\d+)$/.exec((cause as Error).message)?.[1];
-      if (code !== undefined && asked !== undefined) {
-        asked.callback(failure(Number(code), `error ${code}`));
+      if (code !== undefined && request !== undefined) {
+        request.callback(failure(Number(code), `error ${code}`));
         if (manager.pendingBuffer !== null) manager.onSocketData(Buffer.alloc(0));
         return;
       }

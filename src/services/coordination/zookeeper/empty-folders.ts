@@ -30,7 +30,7 @@ export function isDisposable(folder: string): boolean {
  *
  * @param now - the stat of a znode that was just written, which carries the leader's time
  */
-export async function tidy(
+export async function cleanUpFolder(
   nodes: Nodes,
   { folder, path, stat }: { readonly folder: string; readonly path: string; readonly stat: Stat },
   now: Stat,

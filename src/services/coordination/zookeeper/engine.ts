@@ -4,12 +4,12 @@ import { isQuorateError, TimeoutError, type QuorateError } from '../../../base/c
 import { WakeablePause } from '../../../base/waiting/index.js';
 import { EngineCalls } from '../../../io/client/engine-calls.js';
 import type { ServerSettings } from '../../../io/client/settings.js';
-import { unlessAway } from '../background.js';
+import { reportUnlessOutage } from '../background.js';
 import type { EngineSession, PutConditions, StoreEngine, WriteConditions } from '../engine.js';
 import type { Entry } from '../entry.js';
 import { conflictError, notHeldError, SessionLostError } from '../errors.js';
-import { Revisions } from '../revisions.js';
-import { USUAL_CAPS, type Listing, type StoreCapabilities } from '../store.js';
+import { RollbackDetector } from '../rollback-detector.js';
+import { DEFAULT_CAPS, type Listing, type StoreCapabilities } from '../store.js';
 import { Connection, type ConnectionOptions } from './connection.js';
 import { isDisposable } from './empty-folders.js';
 import { listEntries, readEntry, type Reader } from './listing.js';
@@ -31,13 +31,13 @@ export interface ZooKeeperEngineOptions
 const CONNECTION_TTL_MS = 30_000;
 
 /** How long a watch relies on notifications before it re-reads, in milliseconds. */
-const LOOK_AGAIN_MS = 60_000;
+const RECHECK_MS = 60_000;
 
 /** The `ephemeralOwner` of persistent znodes. */
-const NOBODY = '0'.repeat(16);
+const NO_SESSION = '0'.repeat(16);
 
 /** The stats of a key's parent znode and of its own znode. */
-type Found = readonly [folder: Stat | null, value: Stat | null];
+type KeyStats = readonly [folder: Stat | null, value: Stat | null];
 
 /** A write to a key. */
 interface Write extends WriteConditions {
@@ -45,7 +45,7 @@ interface Write extends WriteConditions {
   /** Whether this is a deletion, which does nothing if the key is missing. */
   readonly isDeletion: boolean;
   /** Adds the write's operations to a transaction, based on the current znodes. */
-  readonly add: (transaction: Transaction, found: Found) => Transaction;
+  readonly add: (transaction: Transaction, found: KeyStats) => Transaction;
 }
 
 /** A call that waits for changes of some nodes. */
@@ -58,7 +58,7 @@ interface Waiter {
 export class ZooKeeperEngine implements StoreEngine {
   readonly name = 'ZooKeeper';
   readonly caps: StoreCapabilities = {
-    ...USUAL_CAPS,
+    ...DEFAULT_CAPS,
     maxValueBytes: 1_000_000, // a request is limited to 1 MiB, including the path
   };
   readonly clock: Clock;
@@ -73,7 +73,7 @@ export class ZooKeeperEngine implements StoreEngine {
   };
   readonly #owners = new Map<string, Connection>();
   readonly #predecessors = new Predecessors();
-  readonly #revisions: Revisions;
+  readonly #rollbacks: RollbackDetector;
   #connection: Connection;
   #cluster: string | undefined;
 
@@ -82,7 +82,7 @@ export class ZooKeeperEngine implements StoreEngine {
     this.#options = options;
     this.clock = clock;
     this.#paths = paths;
-    this.#revisions = new Revisions(this.name, options.report);
+    this.#rollbacks = new RollbackDetector(this.name, options.report);
     this.#access = user === null ? library.ACL.OPEN_ACL_UNSAFE : library.ACL.CREATOR_ALL_ACL;
     this.#calls = new EngineCalls({ engine: this.name, clock, timeoutMs: callTimeoutMs });
     this.#connection = this.#connect();
@@ -99,39 +99,39 @@ export class ZooKeeperEngine implements StoreEngine {
   #connect(): Connection {
     const connection = new Connection({ ...this.#options, ttlMs: CONNECTION_TTL_MS, isOwner: false });
     connection.onChange(() => this.#waiters.forEach(({ pause }) => pause.wake())); // changes may have been missed
-    connection.onChange(() => this.#predecessors.forget());
+    connection.onChange(() => this.#predecessors.clear());
     return connection;
   }
 
   /** Runs an action on `owner`, or else on the shared connection, which is replaced when its session expires. */
   #run<Result>(
-    given: AbortSignal | undefined,
+    callerSignal: AbortSignal | undefined,
     action: (nodes: Nodes) => Promise<Result>,
     owner?: Connection,
   ): Promise<Result> {
-    return this.#call(given, owner, async (signal) =>
+    return this.#call(callerSignal, owner, async (signal) =>
       action(new Nodes(owner ?? (await this.#connected(signal)), signal)),
     );
   }
 
   /** Runs a call, and adds the last connection error to a timeout. */
   async #call<Result>(
-    given: AbortSignal | undefined,
+    callerSignal: AbortSignal | undefined,
     owner: Connection | undefined,
     action: (signal: AbortSignal) => Promise<Result>,
   ): Promise<Result> {
     try {
-      return await this.#calls.run(given, action);
+      return await this.#calls.run(callerSignal, action);
     } catch (error) {
-      const cause = (owner ?? this.#connection).refusal;
-      if (cause === undefined || given?.aborted === true || !isQuorateError(error, 'timeout')) throw error;
+      const cause = (owner ?? this.#connection).connectError;
+      if (cause === undefined || callerSignal?.aborted === true || !isQuorateError(error, 'timeout')) throw error;
       throw new TimeoutError(this.name, this.#options.callTimeoutMs, { cause });
     }
   }
 
   async #connected(signal: AbortSignal): Promise<Connection> {
     for (;;) {
-      if (this.#connection.over.aborted) this.#connection = this.#connect();
+      if (this.#connection.ended.aborted) this.#connection = this.#connect();
       try {
         await this.#connection.connected(signal);
         return this.#connection;
@@ -147,7 +147,7 @@ export class ZooKeeperEngine implements StoreEngine {
     await this.#run(undefined, (nodes) => this.#sync(nodes));
   }
 
-  async openSession(ttlMs: number, given?: AbortSignal): Promise<EngineSession> {
+  async openSession(ttlMs: number, callerSignal?: AbortSignal): Promise<EngineSession> {
     const { clock } = this;
     const openedAt = clock.now();
     const connection = new Connection({ ...this.#options, ttlMs, isOwner: true });
@@ -156,10 +156,10 @@ export class ZooKeeperEngine implements StoreEngine {
       await this.#calls.run(undefined, (signal) => connection.close(signal));
     };
     const abandon = (error: unknown): never => {
-      end().catch(unlessAway(this.#options.report));
+      end().catch(reportUnlessOutage(this.#options.report));
       throw error;
     };
-    const { czxid } = await this.#run(given, (nodes) => this.#sync(nodes), connection).catch(abandon);
+    const { czxid } = await this.#run(callerSignal, (nodes) => this.#sync(nodes), connection).catch(abandon);
     const { id } = connection;
     this.#owners.set(id, connection);
     const renewals = new Renewals(connection.ttlMs, openedAt);
@@ -173,8 +173,8 @@ export class ZooKeeperEngine implements StoreEngine {
     return { id, ttlMs: connection.ttlMs, renew, countedAt: () => renewals.countedAt, end };
   }
 
-  async get(key: string, given?: AbortSignal): Promise<Entry | null> {
-    return this.#run(given, async (nodes) => {
+  async get(key: string, callerSignal?: AbortSignal): Promise<Entry | null> {
+    return this.#run(callerSignal, async (nodes) => {
       const [, entry] = await Promise.all([this.#sync(nodes), readEntry(this.#reader(nodes), key)]);
       return entry;
     });
@@ -204,15 +204,20 @@ export class ZooKeeperEngine implements StoreEngine {
     return { nodes, paths: this.#paths, watch };
   }
 
-  async put(key: string, value: string | Uint8Array, conditions: PutConditions, given?: AbortSignal): Promise<bigint> {
-    const { session = NOBODY } = conditions;
+  async put(
+    key: string,
+    value: string | Uint8Array,
+    conditions: PutConditions,
+    callerSignal?: AbortSignal,
+  ): Promise<bigint> {
+    const { session = NO_SESSION } = conditions;
     const owner = this.#owners.get(session);
-    if (owner === undefined && session !== NOBODY) throw new SessionLostError('ZooKeeper has ended it');
+    if (owner === undefined && session !== NO_SESSION) throw new SessionLostError('ZooKeeper has ended it');
     const { EPHEMERAL, PERSISTENT } = this.#options.library.CreateMode;
     const mode = owner === undefined ? PERSISTENT : EPHEMERAL;
     const path = this.#paths.value(key);
     const data = typeof value === 'string' ? Buffer.from(value) : Buffer.from(value);
-    const add = (transaction: Transaction, [folder, found]: Found): Transaction => {
+    const add = (transaction: Transaction, [folder, found]: KeyStats): Transaction => {
       // An unchanged folder version proves that the znode, and so its session, is the same. Its data may have changed:
       // unconditional writes do not conflict.
       if (found?.ephemeralOwner.toString('hex') === session)
@@ -224,14 +229,14 @@ export class ZooKeeperEngine implements StoreEngine {
         .setData(this.#paths.folder(key), EMPTY, -1);
     };
     const write = { ...conditions, key, isDeletion: false, add };
-    const see = this.#revisions.expect();
-    return see((await this.#run(given, (nodes) => this.#write(nodes, write), owner))!);
+    const checkRevision = this.#rollbacks.expect();
+    return checkRevision((await this.#run(callerSignal, (nodes) => this.#write(nodes, write), owner))!);
   }
 
-  async delete(key: string, conditions: WriteConditions, given?: AbortSignal): Promise<boolean> {
+  async delete(key: string, conditions: WriteConditions, callerSignal?: AbortSignal): Promise<boolean> {
     const add = (transaction: Transaction): Transaction => transaction.remove(this.#paths.value(key), -1);
     const write = { ...conditions, key, isDeletion: true, add };
-    return (await this.#run(given, (nodes) => this.#write(nodes, write))) !== null;
+    return (await this.#run(callerSignal, (nodes) => this.#write(nodes, write))) !== null;
   }
 
   /**
@@ -243,28 +248,28 @@ export class ZooKeeperEngine implements StoreEngine {
   async #write(nodes: Nodes, write: Write): Promise<bigint | null> {
     const { key, guard, ifRevision, isDeletion, add } = write;
     const { PERSISTENT } = this.#options.library.CreateMode;
-    for (let isPresent = false; ; isPresent = true) {
-      if (isPresent) await this.#sync(nodes);
+    for (let isSynced = false; ; isSynced = true) {
+      if (isSynced) await this.#sync(nodes);
       const [target, lock] = await Promise.all([
         this.#find(nodes, key),
         guard === undefined ? null : this.#find(nodes, guard.key),
       ]);
       const [folder, value] = target;
       if (isDeletion && value === null) {
-        if (isPresent) return null;
+        if (isSynced) return null;
         continue;
       }
-      const refusal = refusalOf(write, value, lock);
+      const refusal = conditionError(write, value, lock);
       if (refusal !== null) {
-        if (isPresent) throw refusal;
+        if (isSynced) throw refusal;
         continue;
       }
       const missing = folder === null ? await nodes.missing(this.#paths.folder(key)) : [];
       const revision = await nodes.commit((transaction) => {
         // Create folders in the same transaction as the key, since a listing may remove an empty folder.
         for (const path of missing) transaction.create(path, EMPTY, this.#access, PERSISTENT);
-        if (lock !== null) this.#require(transaction, guard!.key, lock);
-        if (value !== null && ifRevision !== undefined) this.#require(transaction, key, target);
+        if (lock !== null) this.#requireUnchanged(transaction, guard!.key, lock);
+        if (value !== null && ifRevision !== undefined) this.#requireUnchanged(transaction, key, target);
         add(transaction, target);
       });
       if (revision === null) continue;
@@ -276,13 +281,15 @@ export class ZooKeeperEngine implements StoreEngine {
   /** Removes the ancestors of a deleted key, as long as they are empty and disposable. */
   async #removeFolders(nodes: Nodes, key: string): Promise<void> {
     for (let { folder } = split(key); isDisposable(folder); { folder } = split(folder.slice(0, -1))) {
-      const removed = await nodes.remove(this.#paths.folder(folder), -1).catch(unlessAway(this.#options.report));
+      const removed = await nodes
+        .remove(this.#paths.folder(folder), -1)
+        .catch(reportUnlessOutage(this.#options.report));
       if (!removed) return;
     }
   }
 
   /** Reads the stats of a key and its folder. Retries if the key was created between the two requests. */
-  async #find(nodes: Nodes, key: string): Promise<Found> {
+  async #find(nodes: Nodes, key: string): Promise<KeyStats> {
     for (;;) {
       const found = await Promise.all([nodes.stat(this.#paths.folder(key)), nodes.stat(this.#paths.value(key))]);
       const [folder, value] = found;
@@ -294,36 +301,36 @@ export class ZooKeeperEngine implements StoreEngine {
    * Adds a check that a key is unchanged. A recreated znode restarts its version, so the folder's version is checked
    * too.
    */
-  #require(transaction: Transaction, key: string, [folder, value]: Found): void {
+  #requireUnchanged(transaction: Transaction, key: string, [folder, value]: KeyStats): void {
     transaction.check(this.#paths.folder(key), folder!.version).check(this.#paths.value(key), value!.version);
   }
 
-  list(prefix: string, given?: AbortSignal, limit = Infinity): Promise<Listing> {
-    return this.#list(prefix, given, limit);
+  list(prefix: string, callerSignal?: AbortSignal, limit = Infinity): Promise<Listing> {
+    return this.#list(prefix, callerSignal, limit);
   }
 
-  #list(prefix: string, given: AbortSignal | undefined, limit: number, waiter?: Waiter): Promise<Listing> {
-    return this.#run(given, async (nodes) =>
+  #list(prefix: string, callerSignal: AbortSignal | undefined, limit: number, waiter?: Waiter): Promise<Listing> {
+    return this.#run(callerSignal, async (nodes) =>
       listEntries(this.#reader(nodes, waiter), prefix, limit, await this.#sync(nodes)),
     );
   }
 
-  previous(prefix: string, revision: bigint, given?: AbortSignal): Promise<Entry | null> {
-    return this.#run(given, async (nodes) =>
+  previous(prefix: string, revision: bigint, callerSignal?: AbortSignal): Promise<Entry | null> {
+    return this.#run(callerSignal, async (nodes) =>
       this.#predecessors.find(this.#reader(nodes), prefix, revision, await this.#sync(nodes)),
     );
   }
 
-  count(prefix: string, given?: AbortSignal): Promise<number> {
-    return this.#run(given, async (nodes) => {
+  count(prefix: string, callerSignal?: AbortSignal): Promise<number> {
+    return this.#run(callerSignal, async (nodes) => {
       const [, folder] = await Promise.all([this.#sync(nodes), nodes.stat(this.#paths.folder(prefix))]);
       return folder?.numChildren ?? 0;
     });
   }
 
-  async changed(prefix: string, known: Listing, over: AbortSignal): Promise<void> {
-    await this.#watch(over, async (waiter) => {
-      const { entries } = await this.#list(prefix, over, Infinity, waiter);
+  async changed(prefix: string, known: Listing, signal: AbortSignal): Promise<void> {
+    await this.#watch(signal, async (waiter) => {
+      const { entries } = await this.#list(prefix, signal, Infinity, waiter);
       const isSame = ({ key, revision }: Entry, index: number): boolean => {
         return known.entries[index]?.key === key && known.entries[index].revision === revision;
       };
@@ -331,24 +338,24 @@ export class ZooKeeperEngine implements StoreEngine {
     });
   }
 
-  async untilGone(key: string, over: AbortSignal): Promise<void> {
+  async untilGone(key: string, signal: AbortSignal): Promise<void> {
     const isGone = async (waiter: Waiter): Promise<boolean> => {
-      return this.#run(over, async (nodes) => {
+      return this.#run(signal, async (nodes) => {
         await this.#sync(nodes);
         return (await readEntry(this.#reader(nodes, waiter), key)) === null;
       });
     };
-    while (!(await this.#watch(over, isGone)));
+    while (!(await this.#watch(signal, isGone)));
   }
 
   /** Runs `check`, and waits for a change if it returns `false`. @returns the result of `check` */
-  async #watch(over: AbortSignal, look: (waiter: Waiter) => Promise<boolean>): Promise<boolean> {
+  async #watch(signal: AbortSignal, check: (waiter: Waiter) => Promise<boolean>): Promise<boolean> {
     const waiter = { paths: new Set<string>(), pause: new WakeablePause(this.clock) };
     this.#waiters.add(waiter);
     try {
-      if (await look(waiter)) return true;
-      await waiter.pause.wait(LOOK_AGAIN_MS, over);
-      over.throwIfAborted();
+      if (await check(waiter)) return true;
+      await waiter.pause.wait(RECHECK_MS, signal);
+      signal.throwIfAborted();
       return false;
     } finally {
       this.#waiters.delete(waiter);
@@ -358,12 +365,16 @@ export class ZooKeeperEngine implements StoreEngine {
   async close(): Promise<void> {
     await this.#calls
       .run(undefined, (signal) => this.#connection.close(signal))
-      .catch(unlessAway(this.#options.report));
+      .catch(reportUnlessOutage(this.#options.report));
     this.#calls.close();
   }
 }
 
-function refusalOf({ key, ifRevision, guard }: Write, found: Stat | null, lock: Found | null): QuorateError | null {
+function conditionError(
+  { key, ifRevision, guard }: Write,
+  found: Stat | null,
+  lock: KeyStats | null,
+): QuorateError | null {
   if (guard !== undefined && revisionOf(lock?.[1]) !== guard.token) return notHeldError(guard);
   if (ifRevision !== undefined && revisionOf(found) !== ifRevision) return conflictError(key, ifRevision);
   return null;

@@ -3,7 +3,7 @@ import { unavailableError } from '../../../io/client/errors.js';
 import { SessionLostError } from '../errors.js';
 
 /** The ZooKeeper codes that mean that the znodes were not in the expected state. */
-export const UNEXPECTED: readonly unknown[] = [-101, -103, -110, -111]; // no node, bad version, node exists, not empty
+export const STATE_MISMATCH_CODES: readonly unknown[] = [-101, -103, -110, -111]; // no node, bad version, node exists, not empty
 
 /** ZooKeeper's code for a request that got no response. */
 export const CONNECTION_LOSS = -4;
@@ -12,16 +12,17 @@ export const SESSION_EXPIRED = -112;
 /** ZooKeeper's code for rejected credentials. */
 export const AUTH_FAILED = -115;
 
-const RIGHTS = 'check username and password, and that the user may create, delete, read and write below root';
+const PERMISSIONS_REMEDY =
+  'check username and password, and that the user may create, delete, read and write below root';
 
 /** Maps ZooKeeper codes to their name, a store error code and a remedy. All of them mean that nothing was written. */
 const REFUSALS: Readonly<Record<number, readonly [name: string, code: QuorateError['code'], remedy: string]>> = {
   [-6]: ['Unimplemented', 'not-supported', 'use ZooKeeper 3.4 or newer'],
   [-8]: ['BadArguments', 'not-supported', 'check root'],
-  [-102]: ['NoAuth', 'unauthorized', RIGHTS],
+  [-102]: ['NoAuth', 'unauthorized', PERMISSIONS_REMEDY],
   [-108]: ['NoChildrenForEphemerals', 'not-supported', 'choose a root that is not an ephemeral node'],
   [-114]: ['InvalidACL', 'unauthorized', 'turn on the scheme digest on the servers'],
-  [AUTH_FAILED]: ['AuthFailed', 'unauthorized', RIGHTS],
+  [AUTH_FAILED]: ['AuthFailed', 'unauthorized', PERMISSIONS_REMEDY],
   [-118]: ['SessionMoved', 'unavailable', 'try again'],
   [-119]: ['NotReadOnly', 'unavailable', 'try again when the servers have a leader'],
   [-124]: [

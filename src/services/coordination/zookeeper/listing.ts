@@ -1,6 +1,6 @@
 import { StoredEntry, type Entry } from '../entry.js';
 import type { Listing } from '../store.js';
-import { tidy } from './empty-folders.js';
+import { cleanUpFolder } from './empty-folders.js';
 import type { Stat, Watcher } from './load.js';
 import { EMPTY, revisionOf, type Nodes } from './nodes.js';
 import { readName, split, type Paths } from './paths.js';
@@ -22,7 +22,7 @@ interface Child {
 }
 
 /** How many requests a listing sends at once: other calls wait behind them. */
-const AT_ONCE = 256;
+const READ_CONCURRENCY = 256;
 
 /** Reads the entry of a key, or `null` if it does not exist. */
 export async function readEntry({ nodes, paths, watch }: Reader, key: string): Promise<Entry | null> {
@@ -40,23 +40,23 @@ export async function readEntry({ nodes, paths, watch }: Reader, key: string): P
 export async function listEntries(reader: Reader, prefix: string, limit: number, now: Stat): Promise<Listing> {
   const entries: Entry[] = [];
   const stack = (await childrenOf(reader, prefix)).children.reverse();
-  let emptied = 0;
-  const open = async (child: Child): Promise<readonly Child[]> => {
+  let emptyFolders = 0;
+  const expand = async (child: Child): Promise<readonly Child[]> => {
     if (!child.isFolder) return [child];
     const { children, path, stat } = await childrenOf(reader, child.key);
-    if (children.length === 0) emptied++;
-    if (stat?.numChildren === 0) await tidy(reader.nodes, { folder: child.key, path, stat }, now);
+    if (children.length === 0) emptyFolders++;
+    if (stat?.numChildren === 0) await cleanUpFolder(reader.nodes, { folder: child.key, path, stat }, now);
     return children;
   };
   while (stack.length > 0 && entries.length < limit) {
     const needed = limit - entries.length;
     // Read further ahead after empty folders, since more are likely to follow.
-    const next = stack.splice(-Math.min(needed + emptied, AT_ONCE)).reverse();
+    const next = stack.splice(-Math.min(needed + emptyFolders, READ_CONCURRENCY)).reverse();
     const firstFolder = next.findIndex(({ isFolder }) => isFolder);
     const keys = next.splice(0, Math.min(firstFolder < 0 ? next.length : firstFolder, needed));
     const [read, rest] = await Promise.all([
       Promise.all(keys.filter(({ key }) => reader.only?.has(key) ?? true).map(({ key }) => readEntry(reader, key))),
-      keys.length > 0 && limit < Infinity ? next : Promise.all(next.map(open)),
+      keys.length > 0 && limit < Infinity ? next : Promise.all(next.map(expand)),
     ]);
     for (const entry of read) if (entry !== null) entries.push(entry);
     for (const child of rest.flat().reverse()) stack.push(child);
@@ -70,7 +70,7 @@ async function childrenOf(
   { nodes, paths, watch }: Reader,
   prefix: string,
 ): Promise<{ readonly children: Child[]; readonly path: string; readonly stat: Stat | undefined }> {
-  const { folder, name: begin } = split(prefix);
+  const { folder, name: namePrefix } = split(prefix);
   const path = paths.folder(folder);
   const watcher = watch?.(path);
   let answer = await nodes.children(path, watcher);
@@ -81,7 +81,8 @@ async function childrenOf(
   const children: Child[] = [];
   for (const node of answer?.[0] ?? []) {
     const { isFolder = false, name } = readName(node) ?? {};
-    if (name?.startsWith(begin) === true) children.push({ key: `${folder}${name}${isFolder ? '/' : ''}`, isFolder });
+    if (name?.startsWith(namePrefix) === true)
+      children.push({ key: `${folder}${name}${isFolder ? '/' : ''}`, isFolder });
   }
   return { children: children.sort((a, b) => (a.key < b.key ? -1 : 1)), path, stat: answer?.[1] };
 }

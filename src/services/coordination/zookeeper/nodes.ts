@@ -67,8 +67,8 @@ export class Nodes {
    * exists, since the user may have no permissions above it.
    */
   async missing(path: string): Promise<string[]> {
-    const above = path.slice(0, path.lastIndexOf('/'));
-    if (above === '' || (await this.stat(above)) !== null) return [path];
-    return [...(await this.missing(above)), path];
+    const parent = path.slice(0, path.lastIndexOf('/'));
+    if (parent === '' || (await this.stat(parent)) !== null) return [path];
+    return [...(await this.missing(parent)), path];
   }
 }

@@ -1,4 +1,4 @@
-import { unlessThrown } from '../../../base/core/returned.js';
+import { tryOrUndefined } from '../../../base/core/callback-results.js';
 
 /**
  * Maps keys to znode paths: `a/b` becomes `+a/=b`. An ephemeral znode cannot have children, so a key (`=`) and a folder
@@ -24,8 +24,8 @@ export class Paths {
   }
 
   /** Returns the znode of the folder that contains a key or prefix. */
-  folder(begin: string): string {
-    const names = begin.split('/').slice(0, -1);
+  folder(prefix: string): string {
+    const names = prefix.split('/').slice(0, -1);
     return this.root + names.map((name) => `/+${encodeURIComponent(name)}`).join('');
   }
 }
@@ -40,5 +40,5 @@ export function split(key: string): { readonly folder: string; readonly name: st
 export function readName(node: string): { readonly isFolder: boolean; readonly name: string } | null {
   const isFolder = node.startsWith('+');
   if (!isFolder && !node.startsWith('=')) return null;
-  return unlessThrown(() => ({ isFolder, name: decodeURIComponent(node.slice(1)) })) ?? null;
+  return tryOrUndefined(() => ({ isFolder, name: decodeURIComponent(node.slice(1)) })) ?? null;
 }

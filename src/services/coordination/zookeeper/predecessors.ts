@@ -8,7 +8,7 @@ import { revisionOf } from './nodes.js';
  * How many queue tickets have their predecessors cached. Beyond that, the least recently used must re-read its whole
  * queue.
  */
-const MOST_PLACES = 256;
+const MAX_CACHED = 256;
 
 /**
  * Finds the entry before a ticket in a queue. ZooKeeper lists names without revisions, so the first search reads each
@@ -19,20 +19,20 @@ export class Predecessors {
 
   /** @param now - a node that was just written */
   async find(reader: Reader, prefix: string, revision: bigint, now: Stat): Promise<Entry | null> {
-    const known = this.#earlier.get(revision);
-    const only = known !== undefined && prefix.startsWith(known.prefix) ? known.keys : undefined;
+    const cached = this.#earlier.get(revision);
+    const only = cached !== undefined && prefix.startsWith(cached.prefix) ? cached.keys : undefined;
     const { entries } = await listEntries({ ...reader, only }, prefix, Infinity, now);
     const earlier = entries.filter((entry) => entry.revision < revision);
     this.#earlier.delete(revision);
     if (earlier.length === 0) return null;
     if (revision <= revisionOf(now))
       this.#earlier.set(revision, { prefix, keys: new Set(earlier.map(({ key }) => key)) });
-    evictOldest(this.#earlier, MOST_PLACES);
+    evictOldest(this.#earlier, MAX_CACHED);
     return earlier.reduce((last, entry) => (entry.revision > last.revision ? entry : last));
   }
 
   /** Clears the cache, since the servers may have lost data and may reuse revisions. */
-  forget(): void {
+  clear(): void {
     this.#earlier.clear();
   }
 }

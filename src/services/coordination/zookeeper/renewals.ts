@@ -2,7 +2,7 @@
  * A follower reports its sessions to the leader every half tick, and the minimum TTL is two ticks. So a renewal is
  * reported within this fraction of the TTL.
  */
-const PASSED_ON_SHARE = 1 / 4;
+const REPORT_DELAY_FRACTION = 1 / 4;
 
 interface Renewal {
   readonly sentAt: number;
@@ -14,7 +14,7 @@ interface Renewal {
  * followers' reports, not on forwarded writes. An acknowledged write proves that all earlier reports have arrived.
  */
 export class Renewals {
-  readonly #passedOnMs: number;
+  readonly #reportDelayMs: number;
   /**
    * Acknowledged renewals that the leader may not have counted yet, oldest first. They span about a quarter of the TTL.
    */
@@ -23,7 +23,7 @@ export class Renewals {
 
   /** @param openedAt - when the session was requested; this counts immediately, since the leader opens sessions */
   constructor(ttlMs: number, openedAt: number) {
-    this.#passedOnMs = ttlMs * PASSED_ON_SHARE;
+    this.#reportDelayMs = ttlMs * REPORT_DELAY_FRACTION;
     this.#countedAt = openedAt;
   }
 
@@ -36,6 +36,6 @@ export class Renewals {
   add(renewal: Renewal): void {
     const unproven = this.#unproven;
     unproven.push(renewal);
-    while (unproven[0]!.answeredAt + this.#passedOnMs <= renewal.sentAt) this.#countedAt = unproven.shift()!.sentAt;
+    while (unproven[0]!.answeredAt + this.#reportDelayMs <= renewal.sentAt) this.#countedAt = unproven.shift()!.sentAt;
   }
 }

@@ -4,18 +4,18 @@ import { ClosedError, isQuorateError, QuorateError } from '../../../base/core/er
 import { systemRandom } from '../../../base/core/system.js';
 import { backOffMs, pauseInBackground, soon } from '../../../base/waiting/index.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
-import { isSessionFailure, isTooLarge } from '../../../replication/sessions/attempts.js';
-import type { WithRoom } from '../../../replication/state/client.js';
+import { isSessionFailure, isTooLarge } from '../../../replication/sessions/retrying-call.js';
+import type { WithPayloadLimit } from '../../../replication/state/client.js';
 import type { Calls } from '../../../replication/state/define.js';
 import { BACK_OFF } from '../../engine-client/link.js';
 import type * as Seam from '../engine.js';
-import type { Answer, Page } from '../engine-parts.js';
-import { receivedJob, type SweepRule } from './read.js';
+import type { EngineResult, Page } from '../engine-parts.js';
+import { fromWireJob, type SweepRule } from './read.js';
 import type { Topic } from './rows.js';
 import type { ClaimResult, JobsState } from './state.js';
 
 /** How an engine reaches its state: as a member, as a client, or in memory. */
-export interface JobsAccess extends WithRoom {
+export interface JobsAccess extends WithPayloadLimit {
   /** Whether queries are answered locally, without a message, as on a member. */
   readonly readsLocally?: boolean;
   /** Whether commands take effect at once, without a commit. */
@@ -31,7 +31,7 @@ interface LocalWorker {
   /** Whether the last claim on the worker's queue found no job. */
   isIdle: boolean;
   /** Whether the worker was woken for a job that its watch has not reported yet. */
-  isAhead: boolean;
+  wasWokenEarly: boolean;
 }
 
 /** How long to avoid `exchange` after a version 0.2 leader has rejected it. */
@@ -49,30 +49,30 @@ export class EmbeddedEngine implements Seam.JobEngine {
     maxDelay: true,
   };
   readonly roomBytes: number | undefined;
-  readonly #answerBytes: number | undefined;
+  readonly #maxResponseBytes: number | undefined;
   readonly #access: JobsAccess;
   readonly #clock: Clock;
   readonly #random: () => number;
   readonly #watches = new Set<AbortController>();
   /** The queues whose next claim will probably get a job. Other claims first run a query, which writes nothing. */
-  readonly #promising = new Set<string>();
+  readonly #likelyReady = new Set<string>();
   /** The workers that use this engine. */
   readonly #workers = new Set<LocalWorker>();
   /** Sends the add that is being held back until a woken worker claims. */
   #sendAdd: (() => void) | undefined;
-  #exchangesFrom = -Infinity;
+  #retryExchangeAt = -Infinity;
   #closing: Promise<void> | undefined;
 
   constructor(access: JobsAccess, clock: Clock, random?: () => number) {
     this.roomBytes = access.roomBytes;
-    this.#answerBytes = access.readsLocally ? undefined : access.roomBytes;
+    this.#maxResponseBytes = access.readsLocally ? undefined : access.roomBytes;
     this.#access = access;
     this.#clock = clock;
     this.#random = random ?? systemRandom;
   }
 
-  add(jobs: readonly Seam.NewJob[], options?: CallOptions): Answer<'add'> {
-    const add = (): Answer<'add'> => this.#call(options, (state) => state.add(jobs));
+  add(jobs: readonly Seam.NewJob[], options?: CallOptions): EngineResult<'add'> {
+    const add = (): EngineResult<'add'> => this.#call(options, (state) => state.add(jobs));
     if (!this.#wakeFor(jobs)) return add();
     // The add waits for the worker's claim, so that one commit stores both. Any other call also sends it, to keep the order.
     this.#flush();
@@ -88,8 +88,8 @@ export class EmbeddedEngine implements Seam.JobEngine {
       const { queue, isIdle } = worker;
       if (!isIdle || !jobs.some((job) => job.queue === queue && job.delayMs + job.runAt === 0)) continue;
       worker.isIdle = false;
-      worker.isAhead = true;
-      this.#promising.add(queue);
+      worker.wasWokenEarly = true;
+      this.#likelyReady.add(queue);
       worker.wake();
       return true;
     }
@@ -106,7 +106,7 @@ export class EmbeddedEngine implements Seam.JobEngine {
     for (const worker of this.#workers) if (worker.queue === queue) worker.isIdle = isIdle;
   }
 
-  upsert(_queue: string, jobs: readonly Seam.UpsertedJob[], options?: CallOptions): Answer<'upsert'> {
+  upsert(_queue: string, jobs: readonly Seam.UpsertedJob[], options?: CallOptions): EngineResult<'upsert'> {
     return this.#call(options, async (state) => {
       const result = await state.upsert(jobs);
       const ids = result.ids ?? (await fetchAll(result.numbers, state.ids));
@@ -117,22 +117,28 @@ export class EmbeddedEngine implements Seam.JobEngine {
   claim(queue: string, claim: Seam.Claim, options?: CallOptions): Promise<Seam.Claimed> {
     const followsAdd = this.#sendAdd !== undefined;
     return this.#call(options, async (state) => {
-      if (!this.#promising.delete(queue) && !claim.isRepeat) {
-        const nextInMs = await state.nextInMs(queue, claim.limits, explicit(claim));
+      if (!this.#likelyReady.delete(queue) && !claim.isRepeat) {
+        const nextInMs = await state.nextInMs(queue, claim.limits, withKeepsDead(claim));
         this.#setIdle(queue, nextInMs !== 0);
         if (nextInMs !== 0) return { jobs: [], nextInMs };
       }
-      const result = await state.claim(queue, explicit(claim));
+      const result = await state.claim(queue, withKeepsDead(claim));
       // The caller of `add` learns the job's id before its handler starts.
       if (followsAdd) await new Promise<void>((resolve) => soon(this.#clock, resolve));
-      return this.#received(state, queue, claim, result);
+      return this.#decodeClaim(state, queue, claim, result);
     });
   }
 
-  async #received(state: Calls<JobsState>, queue: string, { id }: Seam.Claim, result: ClaimResult): Answer<'claim'> {
-    if (result.nextInMs === 0) this.#promising.add(queue);
-    const sent = 'jobs' in result ? result.jobs : await fetchAll(result.numbers, (some) => state.claimed(id, some));
-    const jobs = sent.map(receivedJob).map(([job, wasLost]) => Object.assign(job, { wasLost }));
+  async #decodeClaim(
+    state: Calls<JobsState>,
+    queue: string,
+    { id }: Seam.Claim,
+    result: ClaimResult,
+  ): EngineResult<'claim'> {
+    if (result.nextInMs === 0) this.#likelyReady.add(queue);
+    const sent =
+      'jobs' in result ? result.jobs : await fetchAll(result.numbers, (numbers) => state.claimed(id, numbers));
+    const jobs = sent.map(fromWireJob).map(([job, wasLost]) => Object.assign(job, { wasLost }));
     this.#setIdle(queue, jobs.length === 0);
     return { jobs, nextInMs: result.nextInMs };
   }
@@ -142,90 +148,92 @@ export class EmbeddedEngine implements Seam.JobEngine {
     settlements: readonly Seam.Settlement[],
     claim: Seam.Claim | null,
     options?: CallOptions,
-  ): Answer<'exchange'> {
+  ): EngineResult<'exchange'> {
     if (settlements.length === 0 && claim !== null)
       return { answers: [], claimed: await this.claim(queue, claim, options) };
-    if (this.#clock.now() >= this.#exchangesFrom) {
+    if (this.#clock.now() >= this.#retryExchangeAt) {
       try {
         return await this.#call(options, async (state) => {
-          if (claim !== null) this.#promising.delete(queue);
-          const { answers, claimed } = await state.exchange(queue, settlements, claim && explicit(claim));
-          return { answers, claimed: claimed && (await this.#received(state, queue, claim!, claimed)) };
+          if (claim !== null) this.#likelyReady.delete(queue);
+          const { answers, claimed } = await state.exchange(queue, settlements, claim && withKeepsDead(claim));
+          return { answers, claimed: claimed && (await this.#decodeClaim(state, queue, claim!, claimed)) };
         });
       } catch (error) {
         if (!isQuorateError(error, 'not-supported')) throw error;
-        this.#exchangesFrom = this.#clock.now() + OLD_LEADER_MS;
+        this.#retryExchangeAt = this.#clock.now() + OLD_LEADER_MS;
       }
     }
     const answers = await this.settle(queue, settlements, options);
-    return { answers, claimed: claim && (await this.claim(queue, claim, options).catch(afterCommand)) };
+    return { answers, claimed: claim && (await this.claim(queue, claim, options).catch(throwAsUnknown)) };
   }
 
-  settle(queue: string, settlements: readonly Seam.Settlement[], options?: CallOptions): Answer<'settle'> {
+  settle(queue: string, settlements: readonly Seam.Settlement[], options?: CallOptions): EngineResult<'settle'> {
     return this.#call(options, (state) => state.settle(queue, settlements));
   }
 
-  async get(queue: string, id: string, options?: CallOptions): Answer<'get'> {
+  async get(queue: string, id: string, options?: CallOptions): EngineResult<'get'> {
     const sent = await this.#call(options, (state) => state.get(queue, id));
-    return sent && receivedJob(sent)[0];
+    return sent && fromWireJob(sent)[0];
   }
 
-  states(queue: string, ids: readonly string[], options?: CallOptions): Answer<'states'> {
+  states(queue: string, ids: readonly string[], options?: CallOptions): EngineResult<'states'> {
     return this.#call(options, (state) => state.states(queue, ids));
   }
 
-  async list(queue: string, page: Page<'list'>, options?: CallOptions): Answer<'list'> {
+  async list(queue: string, page: Page<'list'>, options?: CallOptions): EngineResult<'list'> {
     for (let { after } = page; ;) {
       const { jobs, next } = await this.#call(options, (state) =>
-        state.page(queue, page.state, after, page.limit, this.#answerBytes),
+        state.page(queue, page.state, after, page.limit, this.#maxResponseBytes),
       );
-      if (jobs.length > 0 || next === null) return { jobs: jobs.map((sent) => receivedJob(sent)[0]), next };
+      if (jobs.length > 0 || next === null) return { jobs: jobs.map((sent) => fromWireJob(sent)[0]), next };
       after = next;
     }
   }
 
-  async listKey(queue: string, { key, after, limit }: Page<'listKey'>, options?: CallOptions): Answer<'listKey'> {
-    const page = await this.#call(options, (state) => state.pageOfKey(queue, key, after, limit, this.#answerBytes));
-    return { ...page, jobs: page.jobs.map((sent) => receivedJob(sent)[0]) };
+  async listKey(queue: string, { key, after, limit }: Page<'listKey'>, options?: CallOptions): EngineResult<'listKey'> {
+    const page = await this.#call(options, (state) =>
+      state.pageOfKey(queue, key, after, limit, this.#maxResponseBytes),
+    );
+    return { ...page, jobs: page.jobs.map((sent) => fromWireJob(sent)[0]) };
   }
 
-  childOutcomes(queue: string, id: string, from: number, options?: CallOptions): Answer<'childOutcomes'> {
-    return this.#call(options, (state) => state.childOutcomes(queue, id, from, this.#answerBytes));
+  childOutcomes(queue: string, id: string, from: number, options?: CallOptions): EngineResult<'childOutcomes'> {
+    return this.#call(options, (state) => state.childOutcomes(queue, id, from, this.#maxResponseBytes));
   }
 
-  counts(queue: string, options?: CallOptions): Answer<'counts'> {
+  counts(queue: string, options?: CallOptions): EngineResult<'counts'> {
     return this.#call(options, (state) => state.counts(queue));
   }
 
-  stalls(queue: string, options?: CallOptions): Answer<'stalls'> {
+  stalls(queue: string, options?: CallOptions): EngineResult<'stalls'> {
     return this.#call(options, (state) => state.stalls(queue));
   }
 
-  queues(options?: CallOptions): Answer<'queues'> {
+  queues(options?: CallOptions): EngineResult<'queues'> {
     return this.#call(options, (state) => state.queues());
   }
 
-  setPaused(queue: string, isPaused: boolean, options?: CallOptions): Answer<'setPaused'> {
+  setPaused(queue: string, isPaused: boolean, options?: CallOptions): EngineResult<'setPaused'> {
     return this.#call(options, (state) => state.setPaused(queue, isPaused));
   }
 
-  retry(queue: string, ids: readonly string[], options?: CallOptions): Answer<'retry'> {
+  retry(queue: string, ids: readonly string[], options?: CallOptions): EngineResult<'retry'> {
     return this.#call(options, (state) => state.retry(queue, ids));
   }
 
-  runNow(queue: string, ids: readonly string[], options?: CallOptions): Answer<'runNow'> {
+  runNow(queue: string, ids: readonly string[], options?: CallOptions): EngineResult<'runNow'> {
     return this.#call(options, (state) => state.runNow(queue, ids));
   }
 
-  cancel(queue: string, ids: readonly string[], mode: Seam.CancelMode, options?: CallOptions): Answer<'cancel'> {
+  cancel(queue: string, ids: readonly string[], mode: Seam.CancelMode, options?: CallOptions): EngineResult<'cancel'> {
     return this.#call(options, (state) => state.cancel(queue, ids, mode));
   }
 
-  remove(queue: string, ids: readonly string[], options?: CallOptions): Answer<'remove'> {
+  remove(queue: string, ids: readonly string[], options?: CallOptions): EngineResult<'remove'> {
     return this.#call(options, (state) => state.remove(queue, ids));
   }
 
-  sweep(queue: string, rule: SweepRule, options?: Parameters<Seam.JobEngine['sweep']>[2]): Answer<'sweep'> {
+  sweep(queue: string, rule: SweepRule, options?: Parameters<Seam.JobEngine['sweep']>[2]): EngineResult<'sweep'> {
     return this.#call(options, async (state) => {
       const swept = (await state.hasOutdated(queue, rule)) ? await state.sweep(queue, rule, true) : 0;
       if (typeof swept === 'number') return swept; // version 0.3 always returns a number
@@ -234,7 +242,7 @@ export class EmbeddedEngine implements Seam.JobEngine {
     });
   }
 
-  schedules(queue: string, name: string | null, options?: CallOptions): Answer<'schedules'> {
+  schedules(queue: string, name: string | null, options?: CallOptions): EngineResult<'schedules'> {
     return this.#call(options, (state) => state.schedules(queue, name));
   }
 
@@ -242,15 +250,15 @@ export class EmbeddedEngine implements Seam.JobEngine {
     queue: string,
     { after, limit }: Page<'listSchedules'>,
     options?: CallOptions,
-  ): Answer<'listSchedules'> {
-    return this.#call(options, (state) => state.listSchedules(queue, after, limit, this.#answerBytes));
+  ): EngineResult<'listSchedules'> {
+    return this.#call(options, (state) => state.listSchedules(queue, after, limit, this.#maxResponseBytes));
   }
 
-  dueSchedules(queue: string, limit: number, options?: CallOptions): Answer<'dueSchedules'> {
-    return this.#call(options, (state) => state.dueSchedules(queue, limit, this.#answerBytes));
+  dueSchedules(queue: string, limit: number, options?: CallOptions): EngineResult<'dueSchedules'> {
+    return this.#call(options, (state) => state.dueSchedules(queue, limit, this.#maxResponseBytes));
   }
 
-  changeSchedule(queue: string, change: Seam.ScheduleChange, options?: CallOptions): Answer<'changeSchedule'> {
+  changeSchedule(queue: string, change: Seam.ScheduleChange, options?: CallOptions): EngineResult<'changeSchedule'> {
     const command = change.dueAt === undefined ? 'changeSchedule' : 'changeDueSchedule';
     return this.#call(options, (state) => state[command](queue, change));
   }
@@ -263,22 +271,22 @@ export class EmbeddedEngine implements Seam.JobEngine {
     const watch = new AbortController();
     if (this.#closing !== undefined) return () => {};
     this.#watches.add(watch);
-    const worker = { queue, wake, isIdle: false, isAhead: false };
+    const worker = { queue, wake, isIdle: false, wasWokenEarly: false };
     if (topic === 'ready' && !this.#access.isImmediate) this.#workers.add(worker);
-    void this.#follow(worker, topic, watch.signal);
+    void this.#runWatch(worker, topic, watch.signal);
     return () => void (this.#workers.delete(worker), this.#watches.delete(watch), watch.abort());
   }
 
-  async #follow(worker: LocalWorker, topic: Topic, signal: AbortSignal): Promise<void> {
+  async #runWatch(worker: LocalWorker, topic: Topic, signal: AbortSignal): Promise<void> {
     const { queue, wake } = worker;
     let failures = 0;
     while (!signal.aborted) {
       try {
-        let isNews = false;
+        let isChange = false;
         for await (const _ of this.#access.watch('news', [queue, topic], { signal })) {
-          if (isNews && topic === 'ready' && !worker.isAhead) this.#promising.add(queue);
-          worker.isAhead = false;
-          isNews = true;
+          if (isChange && topic === 'ready' && !worker.wasWokenEarly) this.#likelyReady.add(queue);
+          worker.wasWokenEarly = false;
+          isChange = true;
           failures = 0;
           if (!signal.aborted) wake();
         }
@@ -304,9 +312,11 @@ export class EmbeddedEngine implements Seam.JobEngine {
       return await call(this.#access.with({ signal }));
     } catch (error) {
       if (!isQuorateError(error) || error === signal?.reason || error.code === 'timeout') throw error;
-      if (error.code === 'unknown-function') throw tooOld(error);
-      const passes = isSessionFailure(error) || isTemporary(error);
-      throw passes ? new QuorateError('unavailable', error.message, { cause: error, outcome: error.outcome }) : error;
+      if (error.code === 'unknown-function') throw memberTooOldError(error);
+      const isTransient = isSessionFailure(error) || isTemporary(error);
+      throw isTransient
+        ? new QuorateError('unavailable', error.message, { cause: error, outcome: error.outcome })
+        : error;
     }
   }
 }
@@ -322,23 +332,23 @@ async function fetchAll<Key, Item>(
   try {
     return await query(keys);
   } catch (error) {
-    if (keys.length < 2 || !isQuorateError(error) || !isTooLarge(error)) afterCommand(error);
+    if (keys.length < 2 || !isQuorateError(error) || !isTooLarge(error)) throwAsUnknown(error);
     const halves = [keys.slice(0, keys.length >> 1), keys.slice(keys.length >> 1)];
     return (await Promise.all(halves.map((half) => fetchAll(half, query)))).flat();
   }
 }
 
-function tooOld(cause: QuorateError): QuorateError {
+function memberTooOldError(cause: QuorateError): QuorateError {
   const message = 'a member of the cluster runs a version of quorate that lacks this call; upgrade all members first';
   return new QuorateError('not-supported', message, { cause, outcome: cause.outcome });
 }
 
 /** Rethrows the error of a follow-up query with an unknown outcome, because the command before it was applied. */
-function afterCommand(error: unknown): never {
+function throwAsUnknown(error: unknown): never {
   throw withUnknownOutcome(error);
 }
 
 /** Only `keepsDead: false` permits the eviction of cancelled jobs, since a worker of version 0.3 never sends the field. */
-function explicit(claim: Seam.Claim): Seam.Claim {
+function withKeepsDead(claim: Seam.Claim): Seam.Claim {
   return { keepsDead: false, ...claim };
 }

@@ -1,11 +1,11 @@
 import { CANCELLED_OUTCOME, MAX_BATCH } from '../engine.js';
-import { named, rowAt, within, type History, type Readable, type Row, type Tally } from './rows.js';
+import { indexKey, rowAt, prefixRange, type History, type Readable, type Row, type QueueStats } from './rows.js';
 
 /**
  * A copy of a queue's `History` counters. They are reset if a version 0.3 leader, which does not update them, has
  * changed the finished jobs.
  */
-export function historyOf({ sequence }: Readable, { history, done, dead, finished }: Readonly<Tally>): History {
+export function historyOf({ sequence }: Readable, { history, done, dead, finished }: Readonly<QueueStats>): History {
   const jobs = done + dead;
   if (history?.jobs === jobs && history.finished === finished && jobs > 0) return { ...history };
   const since = sequence.value;
@@ -17,11 +17,11 @@ export function isCancelled({ outcome }: Readable, number: number): boolean {
 }
 
 /** Finds a queue's oldest cancelled job. It moves `failedUntil` past failed jobs, so that each is read only once. */
-export function oldestCancelled(state: Readable, queue: string, tally: Tally): Row | undefined {
+export function oldestCancelled(state: Readable, queue: string, tally: QueueStats): Row | undefined {
   if (tally.dead === 0) return undefined;
-  const list = named(queue, 'dead');
+  const list = indexKey(queue, 'dead');
   let left = MAX_BATCH;
-  for (const [key, number] of state.finished.entries(within(list, `${tally.failedUntil ?? ''}\0`))) {
+  for (const [key, number] of state.finished.entries(prefixRange(list, `${tally.failedUntil ?? ''}\0`))) {
     if (isCancelled(state, number)) return rowAt(state, number);
     tally.failedUntil = key.slice(list.length + 1);
     if (--left === 0) break;

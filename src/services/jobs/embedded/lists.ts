@@ -1,6 +1,6 @@
-import { MAX_ANSWER_BYTES, type JobPage, type JobState } from '../engine.js';
-import { bytesOf, sentJob, type SentJob } from './read.js';
-import { digits, isInLine, named, rowAt, tallyOf, within, type Readable } from './rows.js';
+import { MAX_RESPONSE_BYTES, type JobPage, type JobState } from '../engine.js';
+import { bytesOf, toWireJob, type WireJob } from './read.js';
+import { sortableInt, isQueuedByKey, indexKey, rowAt, statsOf, prefixRange, type Readable } from './rows.js';
 
 type Cursor = string | null;
 
@@ -10,7 +10,7 @@ type Cursor = string | null;
 type Scan = Iterable<readonly [cursor: string, number: number | null], void>;
 
 /** The maximum number of jobs that one list query scans. */
-const MOST_SCANNED = 10_000;
+const MAX_SCANNED = 10_000;
 
 /**
  * A page of the jobs in a state. An empty page can still have a `next` cursor, if all scanned jobs were in other
@@ -22,12 +22,13 @@ export function pageOf(
   wanted: JobState,
   after: Cursor,
   limit: number,
-  roomBytes?: number,
-): JobPage<SentJob> {
-  if (tallyOf(state, queue)[wanted] === 0) return { jobs: [], next: null };
-  if (wanted === 'waiting') return pageFrom(state, waiting(state, queue, after), limit, roomBytes);
-  const scan = wanted === 'running' ? running(state, queue, after) : finished(state, named(queue, wanted), after);
-  return pageFrom(state, scan, limit, roomBytes);
+  maxBytes?: number,
+): JobPage<WireJob> {
+  if (statsOf(state, queue)[wanted] === 0) return { jobs: [], next: null };
+  if (wanted === 'waiting') return pageFrom(state, scanWaiting(state, queue, after), limit, maxBytes);
+  const scan =
+    wanted === 'running' ? scanRunning(state, queue, after) : scanFinished(state, indexKey(queue, wanted), after);
+  return pageFrom(state, scan, limit, maxBytes);
 }
 
 /** See `JobEngine.listKey`. */
@@ -37,25 +38,28 @@ export function pageOfKey(
   key: string,
   after: Cursor,
   limit: number,
-  roomBytes?: number,
-): JobPage<SentJob> & { readonly started: number } {
-  const line = named(queue, key);
-  const scan = inLines(state, within(line, digits(Number(IN_LINE.exec(after ?? '')?.[1] ?? 0) + 1)));
-  return { ...pageFrom(state, scan, limit, roomBytes), started: state.started.get(line) ?? 0 };
+  maxBytes?: number,
+): JobPage<WireJob> & { readonly started: number } {
+  const queueKey = indexKey(queue, key);
+  const scan = scanQueuedByKey(
+    state,
+    prefixRange(queueKey, sortableInt(Number(KEY_CURSOR.exec(after ?? '')?.[1] ?? 0) + 1)),
+  );
+  return { ...pageFrom(state, scan, limit, maxBytes), started: state.started.get(queueKey) ?? 0 };
 }
 
-function pageFrom(state: Readable, scan: Scan, limit: number, roomBytes = Infinity): JobPage<SentJob> {
-  const jobs: SentJob[] = [];
+function pageFrom(state: Readable, scan: Scan, limit: number, maxBytes = Infinity): JobPage<WireJob> {
+  const jobs: WireJob[] = [];
   let next: Cursor = null;
   let bytes = 0;
   let scanned = 0;
   for (const [cursor, number] of scan) {
-    if (++scanned > MOST_SCANNED) return { jobs, next };
+    if (++scanned > MAX_SCANNED) return { jobs, next };
     if (number !== null) {
-      if (jobs.length === limit || bytes > MAX_ANSWER_BYTES) return { jobs, next };
-      const job = sentJob(state, number);
+      if (jobs.length === limit || bytes > MAX_RESPONSE_BYTES) return { jobs, next };
+      const job = toWireJob(state, number);
       bytes += bytesOf(job);
-      if (jobs.length > 0 && bytes > roomBytes) return { jobs, next };
+      if (jobs.length > 0 && bytes > maxBytes) return { jobs, next };
       jobs.push(job);
     }
     next = cursor;
@@ -67,32 +71,33 @@ function pageFrom(state: Readable, scan: Scan, limit: number, roomBytes = Infini
  * Matches the cursor of a job that is queued under a key: `~ORDER~KEY`. The cursor of any other waiting job is its id,
  * with a leading `~` doubled.
  */
-const IN_LINE = /^~(\d+)~(.*)$/s;
+const KEY_CURSOR = /^~(\d+)~(.*)$/s;
 
 /** Scans waiting jobs: first those without a key or awaiting a retry, by id, and then each key's queued jobs. */
-function* waiting(state: Readable, queue: string, after: Cursor): Scan {
-  const [, order, key] = IN_LINE.exec(after ?? '') ?? [];
-  if (key !== undefined) return yield* inLines(state, within(queue, named(key, digits(Number(order) + 1))));
-  for (const number of state.numbers.values(within(queue, after === null ? '' : `${after.replace(/^~/, '')}\0`))) {
+function* scanWaiting(state: Readable, queue: string, after: Cursor): Scan {
+  const [, order, key] = KEY_CURSOR.exec(after ?? '') ?? [];
+  if (key !== undefined)
+    return yield* scanQueuedByKey(state, prefixRange(queue, indexKey(key, sortableInt(Number(order) + 1))));
+  for (const number of state.numbers.values(prefixRange(queue, after === null ? '' : `${after.replace(/^~/, '')}\0`))) {
     const row = rowAt(state, number);
-    yield [row.id.replace(/^~/, '~~'), row.state === 'waiting' && !isInLine(row) ? number : null];
+    yield [row.id.replace(/^~/, '~~'), row.state === 'waiting' && !isQueuedByKey(row) ? number : null];
   }
-  yield* inLines(state, within(queue));
+  yield* scanQueuedByKey(state, prefixRange(queue));
 }
 
-function* inLines(state: Readable, range: ReturnType<typeof within>): Scan {
+function* scanQueuedByKey(state: Readable, range: ReturnType<typeof prefixRange>): Scan {
   for (const number of state.lines.values(range)) {
     const { order, key } = rowAt(state, number);
     yield [`~${order}~${key!}`, number];
   }
 }
 
-function running(state: Readable, queue: string, after: Cursor): Scan {
-  const numbers = [...state.leases.values(within(queue))].filter((number) => number > Number(after));
+function scanRunning(state: Readable, queue: string, after: Cursor): Scan {
+  const numbers = [...state.leases.values(prefixRange(queue))].filter((number) => number > Number(after));
   return numbers.sort((a, b) => a - b).map((number) => [String(number), number] as const);
 }
 
-function* finished(state: Readable, list: string, after: Cursor): Scan {
-  const range = { ...within(list), ...(after !== null && { to: named(list, after) }), reverse: true };
+function* scanFinished(state: Readable, list: string, after: Cursor): Scan {
+  const range = { ...prefixRange(list), ...(after !== null && { to: indexKey(list, after) }), reverse: true };
   for (const [key, number] of state.finished.entries(range)) yield [key.slice(list.length + 1), number];
 }

@@ -37,7 +37,7 @@ export class MemoryAccess implements JobsAccess {
 
   constructor(state: JobsState, clock: Clock) {
     this.store = new Store(state, null);
-    this.store.agenda.isAvailable = true;
+    this.store.scheduler.isAvailable = true;
     this.#clock = clock;
     for (const name of Object.keys(state.commands)) this.#calls[name] = async (...args) => this.#run(name, args);
     for (const name of Object.keys(state.queries)) this.#calls[name] = async (...args) => this.#query(name, args);
@@ -60,7 +60,7 @@ export class MemoryAccess implements JobsAccess {
   async close(): Promise<void> {}
 
   #run(name: string, args: readonly unknown[]): unknown {
-    const { agenda, changes } = this.store;
+    const { scheduler: agenda, changes } = this.store;
     const time = this.#now();
     while (agenda.next !== undefined && agenda.next[0] <= time) changes.during(() => agenda.takeNext());
     const result = this.store.run({ name, args }, ++this.#index, time);

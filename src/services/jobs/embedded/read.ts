@@ -1,7 +1,7 @@
 import { byteLength } from '../../../base/core/utf8.js';
-import { markIn } from '../engine-parts.js';
+import { cancelMarkOf } from '../engine-parts.js';
 import {
-  MAX_ANSWER_BYTES,
+  MAX_RESPONSE_BYTES,
   MAX_BATCH,
   type ChildOutcome,
   type JobCounts,
@@ -9,28 +9,36 @@ import {
   type StoredJob,
 } from '../engine.js';
 import {
-  digits,
+  sortableInt,
   firstRow,
-  named,
-  rank,
+  indexKey,
+  sortablePriority,
   rowAt,
-  tallyOf,
+  statsOf,
   TOP_PRIORITY,
   unpack,
-  within,
+  prefixRange,
   type Readable,
   type Row,
 } from './rows.js';
 
-type Text = string | null;
+type NullableString = string | null;
 
 /** A job in its wire format. */
-export type SentJob = readonly [number, row: string, input: string, meta: string, Text, Text, Text];
+export type WireJob = readonly [
+  number,
+  row: string,
+  input: string,
+  meta: string,
+  NullableString,
+  NullableString,
+  NullableString,
+];
 
 /** The overhead of each child in a response, in addition to its outcome. */
 const CHILD_BYTES = 32;
 
-export function sentJob(state: Readable, number: number): SentJob {
+export function toWireJob(state: Readable, number: number): WireJob {
   const { rows, input, meta, progress, checkpoint, outcome } = state;
   return [
     number,
@@ -44,7 +52,7 @@ export function sentJob(state: Readable, number: number): SentJob {
 }
 
 /** Decodes a job from its wire format. Also returns whether the lease of its last attempt expired. */
-export function receivedJob([number, row, input, meta, progress, checkpoint, outcome]: SentJob): [StoredJob, boolean] {
+export function fromWireJob([number, row, input, meta, progress, checkpoint, outcome]: WireJob): [StoredJob, boolean] {
   const { queue, id, key, priority, state, attempts, token, children, addedAt, runAt, at, wasLost, parent } = unpack(
     number,
     row,
@@ -53,22 +61,22 @@ export function receivedJob([number, row, input, meta, progress, checkpoint, out
   // prettier-ignore
   const job = { queue, id, key, priority, input, meta, state, attempts, token, children, addedAt, runAt, finishedAt, progress, checkpoint, outcome };
   if (parent !== null) Object.assign(job, { isChild: true });
-  const cancelled = markIn(outcome);
+  const cancelled = cancelMarkOf(outcome);
   if (cancelled === undefined) return [job, wasLost];
   return [{ ...job, outcome: null, ...(state === 'running' && { cancelled }) }, wasLost];
 }
 
 /** An upper bound on the encoded size of the values. */
-export function bytesOf(values: readonly (number | Text)[]): number {
+export function bytesOf(values: readonly (number | NullableString)[]): number {
   let bytes = 1;
   for (const value of values) bytes += typeof value === 'string' ? 3 + byteLength(value) : value === null ? 1 : 9;
   return bytes;
 }
 
 /** The first job in `ready` for each priority, from `priority` downwards. These jobs may not be due yet. */
-export function* heads(state: Readable, queue: string, priority = TOP_PRIORITY): Generator<Row, undefined> {
+export function* priorityHeads(state: Readable, queue: string, priority = TOP_PRIORITY): Generator<Row, undefined> {
   for (;;) {
-    const row = firstRow(state, state.ready, within(queue, rank(priority)));
+    const row = firstRow(state, state.ready, prefixRange(queue, sortablePriority(priority)));
     if (row === undefined) return;
     priority = row.priority - 1;
     yield row;
@@ -76,25 +84,25 @@ export function* heads(state: Readable, queue: string, priority = TOP_PRIORITY):
 }
 
 export function countsOf(state: Readable, queue: string): JobCounts {
-  const { waiting, running, done, dead, isPaused, ...tally } = tallyOf(state, queue);
+  const { waiting, running, done, dead, isPaused, ...stats } = statsOf(state, queue);
   const { time } = state.context;
-  let { delayed } = tally;
+  let { delayed } = stats;
   let oldestMs = 0;
-  for (const count of state.delays.values({ from: named(queue, ''), to: named(queue, digits(time + 1)) }))
+  for (const count of state.delays.values({ from: indexKey(queue, ''), to: indexKey(queue, sortableInt(time + 1)) }))
     delayed -= count;
-  for (const { at } of heads(state, queue)) oldestMs = Math.max(oldestMs, time - at!);
+  for (const { at } of priorityHeads(state, queue)) oldestMs = Math.max(oldestMs, time - at!);
   return { waiting, running, done, dead, delayed, oldestMs, isPaused };
 }
 
 /** See `JobStalls.blocked`. */
 export function longestBlocked(state: Readable, queue: string): JobStalls['blocked'] {
   let blocked: JobStalls['blocked'] = null;
-  let before = state.context.time + 1;
+  let earliest = state.context.time + 1;
   let left = MAX_BATCH;
-  for (const line of state.started.keys(within(queue))) {
-    const next = firstRow(state, state.lines, within(line));
-    if (next?.at === null && next.runAt !== null && next.runAt < before) {
-      before = next.runAt;
+  for (const queueKey of state.started.keys(prefixRange(queue))) {
+    const next = firstRow(state, state.lines, prefixRange(queueKey));
+    if (next?.at === null && next.runAt !== null && next.runAt < earliest) {
+      earliest = next.runAt;
       blocked = { key: next.key!, dueAt: next.runAt };
     }
     if (--left === 0) break;
@@ -107,16 +115,16 @@ export function outcomesOf(
   queue: string,
   id: string,
   from: number,
-  roomBytes = Infinity,
+  maxBytes = Infinity,
 ): ChildOutcome[] {
-  const parent = state.numbers.get(named(queue, id));
+  const parent = state.numbers.get(indexKey(queue, id));
   const found: ChildOutcome[] = [];
   let bytes = 0;
   for (const child of parent === undefined ? [] : state.children.values({ prefix: [parent], from: [parent, from] })) {
     bytes += bytesOf([child.outcome]);
-    if (found.length > 0 && bytes + found.length * CHILD_BYTES > roomBytes) break;
+    if (found.length > 0 && bytes + found.length * CHILD_BYTES > maxBytes) break;
     found.push(child);
-    if (bytes > MAX_ANSWER_BYTES) break;
+    if (bytes > MAX_RESPONSE_BYTES) break;
   }
   return found;
 }
@@ -129,10 +137,10 @@ export interface SweepRule {
 }
 
 /** Up to `limit` of the oldest finished jobs that a rule does not keep. */
-export function outdated(state: Readable, queue: string, rule: SweepRule, limit: number): Row[] {
-  const excess = tallyOf(state, queue)[rule.state] - rule.maxCount;
+export function expiredJobs(state: Readable, queue: string, rule: SweepRule, limit: number): Row[] {
+  const excess = statsOf(state, queue)[rule.state] - rule.maxCount;
   const rows: Row[] = [];
-  for (const number of state.finished.values(within(named(queue, rule.state)))) {
+  for (const number of state.finished.values(prefixRange(indexKey(queue, rule.state)))) {
     const row = rowAt(state, number);
     if (rows.length >= excess && state.context.time - row.at! <= rule.maxAgeMs) break;
     if (rows.push(row) === limit) break;

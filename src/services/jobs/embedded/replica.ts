@@ -5,14 +5,14 @@ import {
   openClient,
   type ClientOptions,
   type StateClient,
-  type WithRoom,
+  type WithPayloadLimit,
 } from '../../../replication/state/client.js';
 import { clusterCallsOf, type ClusterCalls } from '../../../replication/state/cluster/calls.js';
 import { openReplica, REPLICA_KEYS, type Replica, type ReplicaOptions } from '../../../replication/state/replica.js';
 import type { WithoutState } from '../../coordination/embedded/replica.js';
 import { Jobs } from '../jobs.js';
 import { LINK_KEYS } from '../../engine-client/link.js';
-import { operated } from '../../engine-client/member.js';
+import { operatorViewOf } from '../../engine-client/member.js';
 import type { JobsOptions } from '../link.js';
 import { EmbeddedEngine } from './engine.js';
 import { jobsState, type JobsLimits, type JobsState } from './state.js';
@@ -49,8 +49,8 @@ export interface ClientJobs<Cluster = ClusterCalls> extends Jobs {
  */
 export async function openJobsReplica(options: JobsReplicaOptions): Promise<MemberJobs> {
   checkOptionKeys('openJobsReplica', checkOptions('options', options), `${REPLICA_KEYS} ${LINK_KEYS} maxBytes`);
-  const known = pickOptions(options, REPLICA_KEYS);
-  return openMemberJobs(options, (state) => openReplica({ group: GROUP, ...known, state }));
+  const replicaOptions = pickOptions(options, REPLICA_KEYS);
+  return openMemberJobs(options, (state) => openReplica({ group: GROUP, ...replicaOptions, state }));
 }
 
 /**
@@ -72,13 +72,13 @@ export async function openMemberJobs(
   open: (state: JobsState) => Promise<Replica<JobsState>>,
 ): Promise<MemberJobs> {
   const clock = checkClock(options.clock);
-  let ledSince = clock.now();
-  const state = jobsState({ ...pickOptions(options, 'maxBytes'), ledForMs: () => clock.now() - ledSince });
+  let electedAt = clock.now();
+  const state = jobsState({ ...pickOptions(options, 'maxBytes'), ledForMs: () => clock.now() - electedAt });
   const replica = await open({ ...state, part: 'jobs' });
-  ledSince = clock.now();
-  replica.node.on('leader', () => (ledSince = clock.now()));
+  electedAt = clock.now();
+  replica.node.on('leader', () => (electedAt = clock.now()));
   const { watch } = replica;
-  const { roomBytes } = replica as WithRoom;
+  const { roomBytes } = replica as WithPayloadLimit;
   const access = {
     with: replica.with.bind(replica),
     watch,
@@ -86,7 +86,7 @@ export async function openMemberJobs(
     readsLocally: true,
     close: () => replica.stop(),
   };
-  const member = operated(replica);
+  const member = operatorViewOf(replica);
   try {
     return Object.assign(new Jobs(new EmbeddedEngine(access, clock, options.random), pickOptions(options, LINK_KEYS)), {
       member,

@@ -10,7 +10,7 @@ import type { ChildOutcome, Claim, JobState } from '../engine.js';
  * take half the memory of tuples. Each key begins with its queue, and NUL separates its parts.
  */
 export const collections = {
-  queues: orderedMap<string, Tally>(),
+  queues: orderedMap<string, QueueStats>(),
   /** The number of each job, by its id. */
   numbers: orderedMap<string, number>(),
   /** Each job's row, encoded by {@link pack}. */
@@ -61,7 +61,7 @@ export type Writable = CommandState<typeof collections>;
 export type Topic = 'ready' | 'finished' | 'cancelled' | 'due';
 
 /** The totals of a queue, and for each topic the index of the last command that woke its watchers. */
-export interface Tally extends Record<JobState, number>, Partial<Record<Topic, number>> {
+export interface QueueStats extends Record<JobState, number>, Partial<Record<Topic, number>> {
   /** The sum of the queue's entries in `delays`. */
   delayed: number;
   schedules: number;
@@ -93,7 +93,7 @@ export interface History {
   cancelledBytes: number;
 }
 
-const UNUSED: Readonly<Tally> = {
+const EMPTY_STATS: Readonly<QueueStats> = {
   waiting: 0,
   running: 0,
   done: 0,
@@ -108,7 +108,7 @@ const UNUSED: Readonly<Tally> = {
   due: 0,
 };
 
-export const TEXTS = ['input', 'meta', 'progress', 'checkpoint', 'outcome'] as const;
+export const PAYLOADS = ['input', 'meta', 'progress', 'checkpoint', 'outcome'] as const;
 
 /** A job without its string payloads. */
 export interface Row {
@@ -138,7 +138,7 @@ export interface Row {
 }
 
 /** Whether an unfinished job has a key and has not started. */
-export function isInLine({ key, claim }: Row): boolean {
+export function isQueuedByKey({ key, claim }: Row): boolean {
   return key !== null && claim === null;
 }
 
@@ -201,7 +201,7 @@ export function rowAt({ rows }: Readable, number: number): Row {
 }
 
 export function rowOf(state: Readable, queue: string, id: string): Row | undefined {
-  const number = state.numbers.get(named(queue, id));
+  const number = state.numbers.get(indexKey(queue, id));
   return number === undefined ? undefined : rowAt(state, number);
 }
 
@@ -215,25 +215,25 @@ export function firstRow(
   return undefined;
 }
 
-export function tallyOf({ queues }: Readable, queue: string): Readonly<Tally> {
-  return queues.get(queue) ?? UNUSED;
+export function statsOf({ queues }: Readable, queue: string): Readonly<QueueStats> {
+  return queues.get(queue) ?? EMPTY_STATS;
 }
 
 /**
  * Builds an index key from a queue name and further parts. It uses `join`, because a string built with `+` keeps its
  * parts in memory.
  */
-export function named(...names: [queue: string, ...string[]]): string {
+export function indexKey(...names: [queue: string, ...string[]]): string {
   return names.join('\0');
 }
 
 /** The range of index keys under a prefix, starting at `from`. */
-export function within(queue: string, from = ''): { from: string; to: string } {
-  return { from: named(queue, from), to: `${queue}\x01` };
+export function prefixRange(prefix: string, from = ''): { from: string; to: string } {
+  return { from: indexKey(prefix, from), to: `${prefix}\x01` };
 }
 
 /** Encodes an integer below 2^48 as eight characters that sort in numeric order. */
-export function digits(number: number): string {
+export function sortableInt(number: number): string {
   return fourDigits(Math.floor(number / 2 ** 24)) + fourDigits(number % 2 ** 24);
 }
 
@@ -244,6 +244,6 @@ function fourDigits(bits: number): string {
 export const TOP_PRIORITY = 1000;
 
 /** Two characters that sort higher priorities first. */
-export function rank(priority: number): string {
+export function sortablePriority(priority: number): string {
   return fourDigits(TOP_PRIORITY - priority).slice(2);
 }

@@ -1,6 +1,6 @@
-import { MAX_ANSWER_BYTES, type ScheduleChange, type StoredSchedule } from '../engine.js';
+import { MAX_RESPONSE_BYTES, type ScheduleChange, type StoredSchedule } from '../engine.js';
 import { bytesOf } from './read.js';
-import { digits, named, tallyOf, within, type Readable } from './rows.js';
+import { sortableInt, indexKey, statsOf, prefixRange, type Readable } from './rows.js';
 import { ENTRY_BYTES, type Write } from './write.js';
 
 /** A list of schedules, with the engine's current time. */
@@ -12,34 +12,34 @@ export interface Schedules {
 /** Sets or deletes a schedule. */
 export function setSchedule(write: Write, queue: string, { name, text, dueAt }: ScheduleChange): void {
   const { schedules } = write.state;
-  const key = named(queue, name);
-  const before = schedules.get(key) ?? null;
+  const key = indexKey(queue, name);
+  const previous = schedules.get(key) ?? null;
   if (text === null) schedules.delete(key);
   else schedules.set(key, text);
-  const change = Number(text !== null) - Number(before !== null);
-  write.tally(queue).schedules += change;
-  write.growth += change * ENTRY_BYTES + (text?.length ?? 0) - (before?.length ?? 0);
+  const change = Number(text !== null) - Number(previous !== null);
+  write.stats(queue).schedules += change;
+  write.growth += change * ENTRY_BYTES + (text?.length ?? 0) - (previous?.length ?? 0);
   setDueAt(write, queue, name, text === null ? undefined : dueAt);
 }
 
 /** The largest number that `sortableInt` can encode. As a time, it is in the year 10889. */
-const LATEST = 2 ** 48 - 1;
+const MAX_TIME = 2 ** 48 - 1;
 
 function setDueAt(write: Write, queue: string, name: string, dueAt: number | undefined): void {
   const { due, dueTimes } = write.state;
-  const key = named(queue, name);
-  const placeAt = (time: number): string => named(queue, digits(Math.min(time, LATEST)), name);
-  const before = dueTimes.get(key);
-  if (before !== undefined) due.delete(placeAt(before));
+  const key = indexKey(queue, name);
+  const dueKey = (time: number): string => indexKey(queue, sortableInt(Math.min(time, MAX_TIME)), name);
+  const previous = dueTimes.get(key);
+  if (previous !== undefined) due.delete(dueKey(previous));
   if (dueAt === undefined) return void dueTimes.delete(key);
   dueTimes.set(key, dueAt);
-  due.set(placeAt(dueAt), name);
-  if (dueAt < (before ?? Infinity)) write.wake(queue, 'due');
+  due.set(dueKey(dueAt), name);
+  if (dueAt < (previous ?? Infinity)) write.wake(queue, 'due');
 }
 
 /** Reads the schedule named `only`, or all of the queue's schedules if that is `null`. */
 export function schedulesOf({ schedules, context }: Readable, queue: string, only: string | null): Schedules {
-  const range = only === null ? within(queue) : { from: named(queue, only), to: named(queue, `${only}\0`) };
+  const range = only === null ? prefixRange(queue) : { from: indexKey(queue, only), to: indexKey(queue, `${only}\0`) };
   const found = Array.from(schedules.entries(range), ([key, text]) => ({ name: key.slice(queue.length + 1), text }));
   return { now: context.time, schedules: found };
 }
@@ -49,26 +49,26 @@ export function listSchedules(
   queue: string,
   after: string | null,
   limit: number,
-  roomBytes?: number,
+  maxBytes?: number,
 ): Schedules & { readonly count: number } {
-  const page = new SchedulePage(limit, roomBytes);
-  for (const [key, text] of state.schedules.entries(within(queue, after === null ? '' : `${after}\0`)))
+  const page = new SchedulePage(limit, maxBytes);
+  for (const [key, text] of state.schedules.entries(prefixRange(queue, after === null ? '' : `${after}\0`)))
     if (!page.add(key.slice(queue.length + 1), text)) break;
-  return { now: state.context.time, schedules: page.schedules, count: tallyOf(state, queue).schedules };
+  return { now: state.context.time, schedules: page.schedules, count: statsOf(state, queue).schedules };
 }
 
 export function dueSchedules(
   state: Readable,
   queue: string,
   limit: number,
-  roomBytes?: number,
+  maxBytes?: number,
 ): Schedules & { readonly nextAt: number | null } {
   const now = state.context.time;
-  const page = new SchedulePage(limit, roomBytes);
-  for (const name of state.due.values(within(queue))) {
-    const text = state.schedules.get(named(queue, name));
+  const page = new SchedulePage(limit, maxBytes);
+  for (const name of state.due.values(prefixRange(queue))) {
+    const text = state.schedules.get(indexKey(queue, name));
     if (text === undefined) continue;
-    const dueAt = state.dueTimes.get(named(queue, name))!;
+    const dueAt = state.dueTimes.get(indexKey(queue, name))!;
     if (dueAt > now || !page.add(name, text)) return { now, schedules: page.schedules, nextAt: dueAt };
   }
   return { now, schedules: page.schedules, nextAt: null };
@@ -80,9 +80,9 @@ class SchedulePage {
   readonly #limit: number;
   #freeBytes: number;
 
-  constructor(limit: number, roomBytes = MAX_ANSWER_BYTES) {
+  constructor(limit: number, maxBytes = MAX_RESPONSE_BYTES) {
     this.#limit = limit;
-    this.#freeBytes = roomBytes;
+    this.#freeBytes = maxBytes;
   }
 
   /** Adds a schedule, or returns false if the page is full. */

@@ -12,19 +12,19 @@ import type {
   Settlement,
   UpsertedJob,
 } from '../engine.js';
-import { claimJobs, nextInMs, stallsOf, type Terms } from './claim.js';
+import { claimJobs, nextInMs, stallsOf, type ClaimScope } from './claim.js';
 import { isCancelled } from './history.js';
 import { pageOf, pageOfKey } from './lists.js';
-import { bytesOf, countsOf, outcomesOf, outdated, sentJob, type SentJob, type SweepRule } from './read.js';
-import { changesRetention, fitted, requireRoom, usageOf } from './room.js';
+import { bytesOf, countsOf, outcomesOf, expiredJobs, toWireJob, type WireJob, type SweepRule } from './read.js';
+import { changesRetention, dropOversizedResult, enforceQuota, usageOf } from './quota.js';
 import {
   collections,
   firstRow,
-  named,
+  indexKey,
   rowAt,
   rowOf,
-  TEXTS,
-  within,
+  PAYLOADS,
+  prefixRange,
   type Readable,
   type Row,
   type Topic,
@@ -58,11 +58,11 @@ interface Settings extends JobsLimits {
 const MAX_BYTES = 2 * 1024 ** 3;
 
 /** A command's result is limited to 16 KiB. */
-const MOST_RESULT_BYTES = 16_000;
+const MAX_RESULT_BYTES = 16_000;
 
 /** What a claim returns: its jobs, or only their numbers if they are too large for a result. */
 export type ClaimResult = { readonly nextInMs: number | null } & (
-  | { readonly jobs: readonly SentJob[] }
+  | { readonly jobs: readonly WireJob[] }
   | { readonly numbers: readonly number[] }
 );
 
@@ -73,13 +73,13 @@ export type JobsState = ReturnType<typeof jobsState>;
 // eslint-disable-next-line @typescript-eslint/explicit-module-boundary-types -- it is inferred from the functions
 export function jobsState({ maxBytes = MAX_BYTES, ledForMs = () => Infinity }: Settings = {}) {
   checkNumber('maxBytes', maxBytes, { min: 1, max: MAX_BYTES });
-  const termsOf = ({ context }: Readable, queue: string, limits: JobLimits): Terms => {
+  const scopeOf = ({ context }: Readable, queue: string, limits: JobLimits): ClaimScope => {
     return { queue, limits, ledSince: context.time - Math.floor(ledForMs()) };
   };
   const settle = (write: Write, queue: string, settlements: readonly Settlement[]) =>
     settlements.map((settlement) => settleJob(write, queue, settlement, maxBytes));
-  const changeSchedule = writing((write, queue: string, change: ScheduleChange) => {
-    if ((write.state.schedules.get(named(queue, change.name)) ?? null) !== change.expected) return false;
+  const changeSchedule = withWrite((write, queue: string, change: ScheduleChange) => {
+    if ((write.state.schedules.get(indexKey(queue, change.name)) ?? null) !== change.expected) return false;
     addJobs(write, change.jobs, maxBytes);
     setSchedule(write, queue, change);
     return true;
@@ -88,27 +88,27 @@ export function jobsState({ maxBytes = MAX_BYTES, ledForMs = () => Infinity }: S
     collections,
     {
       ...commands,
-      add: writing((write, jobs: readonly NewJob[]) => addJobs(write, jobs, maxBytes)),
-      upsert: writing((write, jobs: readonly UpsertedJob[]) => {
+      add: withWrite((write, jobs: readonly NewJob[]) => addJobs(write, jobs, maxBytes)),
+      upsert: withWrite((write, jobs: readonly UpsertedJob[]) => {
         const found = jobs.map((job) => upsertJob(write, job));
-        requireRoom(write, maxBytes);
+        enforceQuota(write, maxBytes);
         const ids = found.map((row) => row?.id ?? null);
-        return bytesOf(ids) <= MOST_RESULT_BYTES ? { ids } : { numbers: found.map((row) => row?.number ?? null) };
+        return bytesOf(ids) <= MAX_RESULT_BYTES ? { ids } : { numbers: found.map((row) => row?.number ?? null) };
       }),
-      settle: writing((write, queue: string, settlements: readonly Settlement[]) =>
+      settle: withWrite((write, queue: string, settlements: readonly Settlement[]) =>
         settle(write, queue, settlements).map(Boolean),
       ),
       changeSchedule,
       /** A separate name, so that a version 0.2 leader rejects the command instead of ignoring `dueAt`. */
       changeDueSchedule: changeSchedule,
       claim: (state, queue: string, claim: Claim) =>
-        claimAndCommit(new Write(state), termsOf(state, queue, claim.limits), claim, MOST_RESULT_BYTES),
+        claimAndCommit(new Write(state), scopeOf(state, queue, claim.limits), claim, MAX_RESULT_BYTES),
       exchange(state, queue: string, settlements: readonly Settlement[], claim: Claim | null) {
-        if (claim === null) return { answers: writing(settle)(state, queue, settlements), claimed: null };
+        if (claim === null) return { answers: withWrite(settle)(state, queue, settlements), claimed: null };
         const write = new Write(state); // shared, so that slots which the claim refills wake no other worker
         const answers = settle(write, queue, settlements);
         const bytes = answers.reduce((sum, answer) => sum + (typeof answer === 'string' ? 1 + answer.length : 1), 0);
-        const claimed = claimAndCommit(write, termsOf(state, queue, claim.limits), claim, MOST_RESULT_BYTES - bytes);
+        const claimed = claimAndCommit(write, scopeOf(state, queue, claim.limits), claim, MAX_RESULT_BYTES - bytes);
         return { answers, claimed };
       },
     },
@@ -116,17 +116,17 @@ export function jobsState({ maxBytes = MAX_BYTES, ledForMs = () => Infinity }: S
       ...queries,
       usage: (state) => usageOf(state, maxBytes),
       nextInMs: (state, queue: string, limits: JobLimits, claim?: Claim) =>
-        changesRetention(state, queue, claim) ? 0 : nextInMs(state, termsOf(state, queue, limits)),
+        changesRetention(state, queue, claim) ? 0 : nextInMs(state, scopeOf(state, queue, limits)),
     },
   );
   const narrowQueries = new Map([
     ['news', ['queues', 'forgotten']],
-    ['usage', ['bytes', 'queues', 'finished', 'rows', ...TEXTS]],
+    ['usage', ['bytes', 'queues', 'finished', 'rows', ...PAYLOADS]],
   ]);
   return { ...definition, narrowQueries } as typeof definition;
 }
 
-function writing<Args extends unknown[], Result>(command: (write: Write, ...args: Args) => Result) {
+function withWrite<Args extends unknown[], Result>(command: (write: Write, ...args: Args) => Result) {
   return (state: Writable, ...args: Args): Result => {
     const write = new Write(state);
     const result = command(write, ...args);
@@ -136,16 +136,16 @@ function writing<Args extends unknown[], Result>(command: (write: Write, ...args
 }
 
 function addJobs(write: Write, jobs: readonly NewJob[], maxBytes: number): boolean[] {
-  const added = jobs.map((job) => !write.state.numbers.has(named(job.queue, job.id)) && (write.add(job), true));
-  requireRoom(write, maxBytes);
+  const added = jobs.map((job) => !write.state.numbers.has(indexKey(job.queue, job.id)) && (write.add(job), true));
+  enforceQuota(write, maxBytes);
   return added;
 }
 
 /** Adds a job, unless a waiting job of its key absorbs it. Returns that waiting job, or `null`. */
 function upsertJob(write: Write, job: UpsertedJob): Row | null {
   const { state } = write;
-  if (state.numbers.has(named(job.queue, job.id))) return null;
-  const last = firstRow(state, state.lines, { ...within(named(job.queue, job.key!)), reverse: true });
+  if (state.numbers.has(indexKey(job.queue, job.id))) return null;
+  const last = firstRow(state, state.lines, { ...prefixRange(indexKey(job.queue, job.key!)), reverse: true });
   if (last?.parent !== null || last.children > 0 || isDistinct(last.token, state.meta.get(last.number))) {
     write.add(job);
     return null;
@@ -154,53 +154,53 @@ function upsertJob(write: Write, job: UpsertedJob): Row | null {
   return last;
 }
 
-function claimAndCommit(write: Write, terms: Terms, claim: Claim, roomBytes: number): ClaimResult {
-  if (changesRetention(write.state, terms.queue, claim))
-    Object.assign(write.tally(terms.queue), { keepDone: claim.keepDone, keepsDead: claim.keepsDead });
-  const { jobs, bytes } = claimJobs(write, terms, claim);
+function claimAndCommit(write: Write, scope: ClaimScope, claim: Claim, maxResultBytes: number): ClaimResult {
+  if (changesRetention(write.state, scope.queue, claim))
+    Object.assign(write.stats(scope.queue), { keepDone: claim.keepDone, keepsDead: claim.keepsDead });
+  const { jobs, bytes } = claimJobs(write, scope, claim);
   write.commit();
-  const given = bytes <= roomBytes ? { jobs } : { numbers: jobs.map(([number]) => number) };
-  return { ...given, nextInMs: nextInMs(write.state, terms) };
+  const payload = bytes <= maxResultBytes ? { jobs } : { numbers: jobs.map(([number]) => number) };
+  return { ...payload, nextInMs: nextInMs(write.state, scope) };
 }
 
 function settleJob(write: Write, queue: string, settlement: Settlement, maxBytes: number): boolean | CancelMode {
   const row = rowOf(write.state, queue, settlement.id);
   if (row?.claim !== settlement.claim) return false;
   if (row.state !== 'running') return settlement.type !== 'renew';
-  return write.settle(row, fitted(write, settlement, maxBytes));
+  return write.settle(row, dropOversizedResult(write, settlement, maxBytes));
 }
 
 const commands = {
-  setPaused: writing((write, queue: string, isPaused: boolean) => {
-    write.tally(queue).isPaused = isPaused;
+  setPaused: withWrite((write, queue: string, isPaused: boolean) => {
+    write.stats(queue).isPaused = isPaused;
     write.wake(queue, 'ready');
   }),
-  retry: writing((write, queue: string, ids: readonly string[]) =>
+  retry: withWrite((write, queue: string, ids: readonly string[]) =>
     ids.map((id) => {
       const row = rowOf(write.state, queue, id);
       return row?.state === 'dead' && (write.revive(row), true);
     }),
   ),
-  runNow: writing((write, queue: string, ids: readonly string[]) =>
+  runNow: withWrite((write, queue: string, ids: readonly string[]) =>
     ids.map((id) => {
       const row = rowOf(write.state, queue, id);
       return row?.state === 'waiting' && (write.runNow(row), true);
     }),
   ),
-  cancel: writing((write, queue: string, ids: readonly string[], mode: CancelMode) =>
+  cancel: withWrite((write, queue: string, ids: readonly string[], mode: CancelMode) =>
     ids.map((id) => {
       const row = rowOf(write.state, queue, id);
       return row !== undefined && write.cancel(row, mode);
     }),
   ),
-  remove: writing((write, queue: string, ids: readonly string[]) =>
+  remove: withWrite((write, queue: string, ids: readonly string[]) =>
     ids.map((id) => {
       const row = rowOf(write.state, queue, id);
       return row !== undefined && (write.remove(row), write.wake(queue, 'finished'), true);
     }),
   ),
-  sweep: writing((write, queue: string, rule: SweepRule, withCancelled?: true) => {
-    const rows = outdated(write.state, queue, rule, MAX_BATCH);
+  sweep: withWrite((write, queue: string, rule: SweepRule, withCancelled?: true) => {
+    const rows = expiredJobs(write.state, queue, rule, MAX_BATCH);
     const cancelled = rows.filter(({ number }) => isCancelled(write.state, number)).length;
     for (const row of rows) write.remove(row);
     return withCancelled ? { removed: rows.length, cancelled } : rows.length;
@@ -209,15 +209,15 @@ const commands = {
 
 const queries = {
   /** The jobs among `numbers` that still belong to `claim`. */
-  claimed: (state: Readable, claim: string, numbers: readonly number[]): SentJob[] =>
+  claimed: (state: Readable, claim: string, numbers: readonly number[]): WireJob[] =>
     numbers
       .filter((number) => state.rows.has(number) && rowAt(state, number).claim === claim)
-      .map((number) => sentJob(state, number)),
+      .map((number) => toWireJob(state, number)),
   ids: (state: Readable, numbers: readonly (number | null)[]): (string | null)[] =>
     numbers.map((number) => (number !== null && state.rows.has(number) ? rowAt(state, number).id : null)),
-  get(state: Readable, queue: string, id: string): SentJob | null {
-    const number = state.numbers.get(named(queue, id));
-    return number === undefined ? null : sentJob(state, number);
+  get(state: Readable, queue: string, id: string): WireJob | null {
+    const number = state.numbers.get(indexKey(queue, id));
+    return number === undefined ? null : toWireJob(state, number);
   },
   states: (state: Readable, queue: string, ids: readonly string[]): (JobState | null)[] =>
     ids.map((id) => rowOf(state, queue, id)?.state ?? null),
@@ -226,7 +226,7 @@ const queries = {
   stalls: stallsOf,
   childOutcomes: outcomesOf,
   counts: countsOf,
-  hasOutdated: (state: Readable, queue: string, rule: SweepRule) => outdated(state, queue, rule, 1).length > 0,
+  hasOutdated: (state: Readable, queue: string, rule: SweepRule) => expiredJobs(state, queue, rule, 1).length > 0,
   queues({ queues }: Readable): string[] {
     const names: string[] = [];
     for (const name of queues.keys()) if (names.push(name) === MAX_BATCH) break;

@@ -1,22 +1,22 @@
-import { RESTORED_FROM } from '../../../replication/log/restored-index.js';
-import { dueAtOf, markIn, MARKS } from '../engine-parts.js';
+import { MIN_RESTORED_INDEX } from '../../../replication/log/restored-index.js';
+import { dueAtOf, cancelMarkOf, CANCEL_MARKS } from '../engine-parts.js';
 import { CANCELLED_OUTCOME, MAX_BATCH, queueFull } from '../engine.js';
 import type { CancelMode, ChildOutcome, NewJob, Settlement } from '../engine.js';
 import { historyOf, isCancelled, oldestCancelled } from './history.js';
 import {
-  digits,
+  sortableInt,
   firstRow,
-  isInLine,
-  named,
+  isQueuedByKey,
+  indexKey,
   pack,
-  rank,
+  sortablePriority,
   rowAt,
-  tallyOf,
-  TEXTS,
-  within,
+  statsOf,
+  PAYLOADS,
+  prefixRange,
   type Readable,
   type Row,
-  type Tally,
+  type QueueStats,
   type Topic,
   type Writable,
 } from './rows.js';
@@ -32,7 +32,7 @@ export class Write {
   growth = 0;
   /** The queues in which this command has added or replaced jobs. */
   readonly addedTo = new Set<string>();
-  readonly #tallies = new Map<string, Tally>();
+  readonly #statsByQueue = new Map<string, QueueStats>();
   /** The value of the counter `sequence`, which is stored once, at the end. */
   #sequence: number;
 
@@ -43,43 +43,46 @@ export class Write {
   }
 
   /** A mutable copy of a queue's stats, which `commit` stores. */
-  tally(queue: string): Tally {
-    let tally = this.#tallies.get(queue);
-    if (tally !== undefined) return tally;
-    this.#tallies.set(queue, (tally = { ...tallyOf(this.state, queue) }));
-    tally.history = historyOf(this.state, tally);
-    return tally;
+  stats(queue: string): QueueStats {
+    let stats = this.#statsByQueue.get(queue);
+    if (stats !== undefined) return stats;
+    this.#statsByQueue.set(queue, (stats = { ...statsOf(this.state, queue) }));
+    stats.history = historyOf(this.state, stats);
+    return stats;
   }
 
   /** Wakes the watchers of a queue's topic. */
   wake(queue: string, topic: Topic): void {
-    this.tally(queue)[topic] = this.state.context.index;
+    this.stats(queue)[topic] = this.state.context.index;
   }
 
   /** Stores the buffered stats and counters. Call it once, at the end of the command. */
   commit(): void {
     const { queues, forgotten, bytes, sequence } = this.state;
-    for (const [queue, tally] of this.#tallies) {
-      if (tally.delayed > 0) this.#forgetDelays(queue, tally);
-      const { waiting, running, done, dead, delayed, schedules, isPaused } = tally;
-      tally.history!.jobs = done + dead;
-      tally.history!.finished = tally.finished;
-      oldestCancelled(this.state, queue, tally); // advance `failedUntil` here, because a rejected add rolls its own progress back
+    for (const [queue, stats] of this.#statsByQueue) {
+      if (stats.delayed > 0) this.#pruneDelays(queue, stats);
+      const { waiting, running, done, dead, delayed, schedules, isPaused } = stats;
+      stats.history!.jobs = done + dead;
+      stats.history!.finished = stats.finished;
+      oldestCancelled(this.state, queue, stats); // advance `failedUntil` here, because a rejected add rolls its own progress back
       // Workers may be waiting for a slot under the queue's `concurrency`.
-      if (waiting > 0 && running < tallyOf(this.state, queue).running) this.wake(queue, 'ready');
-      if (waiting + running + done + dead + delayed + schedules > 0 || isPaused) queues.set(queue, tally);
+      if (waiting > 0 && running < statsOf(this.state, queue).running) this.wake(queue, 'ready');
+      if (waiting + running + done + dead + delayed + schedules > 0 || isPaused) queues.set(queue, stats);
       else if (queues.delete(queue)) forgotten.add();
     }
     if (this.growth !== 0) bytes.add(this.growth);
     if (this.#sequence > sequence.value) sequence.add(this.#sequence - sequence.value);
   }
 
-  #forgetDelays(queue: string, tally: Tally): void {
+  #pruneDelays(queue: string, stats: QueueStats): void {
     const { delays } = this.state;
     let left = MAX_BATCH;
-    for (const [key, count] of delays.entries({ from: named(queue, ''), to: named(queue, digits(this.now + 1)) })) {
+    for (const [key, count] of delays.entries({
+      from: indexKey(queue, ''),
+      to: indexKey(queue, sortableInt(this.now + 1)),
+    })) {
       delays.delete(key);
-      tally.delayed -= count;
+      stats.delayed -= count;
       if (--left === 0) return;
     }
   }
@@ -91,13 +94,13 @@ export class Write {
     const number = ++this.#sequence;
     const children = job.children?.jobs ?? [];
     children.forEach((child, index) => this.add(child, [number, index]));
-    const tally = this.tally(queue);
-    if (++tally.waiting + tally.running > maxJobs) throw queueFull(queue, maxJobs);
+    const stats = this.stats(queue);
+    if (++stats.waiting + stats.running > maxJobs) throw queueFull(queue, maxJobs);
     this.addedTo.add(queue);
-    state.numbers.set(named(queue, id), number);
+    state.numbers.set(indexKey(queue, id), number);
     this.growth += rowBytes(job);
-    this.#setText('input', number, job.input);
-    if (job.meta !== '') this.#setText('meta', number, job.meta);
+    this.#setPayload('input', number, job.input);
+    if (job.meta !== '') this.#setPayload('meta', number, job.meta);
     this.#enqueue({
       number,
       queue,
@@ -123,9 +126,9 @@ export class Write {
   replace(row: Row, job: NewJob): void {
     const { input, meta, priority } = job;
     this.addedTo.add(row.queue);
-    this.#leaveIndex(row);
-    this.#setText('input', row.number, input);
-    this.#setText('meta', row.number, meta);
+    this.#unindex(row);
+    this.#setPayload('input', row.number, input);
+    this.#setPayload('meta', row.number, meta);
     const replaced = { ...row, priority, runAt: dueAtOf(job, this.now, row.addedAt), at: null };
     // Past its maximum delay, a ready job keeps its turn. Otherwise a backlog would starve it.
     if (row.at !== null && row.at <= this.now && replaced.runAt < this.now) this.move(replaced, 'waiting', row.at);
@@ -135,7 +138,7 @@ export class Write {
   /** Makes a waiting job due now, if it is due later. */
   runNow(row: Row): void {
     if (row.runAt === null || row.runAt <= this.now) return;
-    this.#leaveIndex(row);
+    this.#unindex(row);
     this.#enqueue({ ...row, runAt: this.now, at: null });
   }
 
@@ -143,9 +146,9 @@ export class Write {
   #enqueue(row: Row): void {
     const { queue, key, runAt } = row;
     this.wake(queue, 'ready');
-    if (!isInLine(row)) return this.move(row, 'waiting', runAt === null ? null : Math.max(runAt, this.now));
+    if (!isQueuedByKey(row)) return this.move(row, 'waiting', runAt === null ? null : Math.max(runAt, this.now));
     this.state.rows.set(row.number, pack(row));
-    this.state.lines.set(placeInLine(row), row.number);
+    this.state.lines.set(orderKeyOf(row), row.number);
     this.advance(queue, key!);
   }
 
@@ -155,10 +158,10 @@ export class Write {
    */
   advance(queue: string, key: string): Row | undefined {
     const { state } = this;
-    const line = named(queue, key);
-    const first = firstRow(state, state.lines, within(line));
+    const queueKey = indexKey(queue, key);
+    const first = firstRow(state, state.lines, prefixRange(queueKey));
     if (first === undefined || first.runAt === null) return undefined;
-    const isFree = (state.started.get(line) ?? 0) < this.tally(queue).keyConcurrency;
+    const isFree = (state.started.get(queueKey) ?? 0) < this.stats(queue).keyConcurrency;
     if (isFree === (first.at !== null)) return undefined;
     this.move(first, 'waiting', isFree ? Math.max(first.runAt, this.now) : null);
     return isFree ? first : undefined;
@@ -166,16 +169,16 @@ export class Write {
 
   /** Changes a row's state and `at` time, and updates the indexes. */
   move(row: Row, to: Row['state'], at: Row['at']): void {
-    this.#leaveIndex(row);
-    const tally = this.tally(row.queue);
-    tally[row.state]--;
-    tally[to]++;
+    this.#unindex(row);
+    const stats = this.stats(row.queue);
+    stats[row.state]--;
+    stats[to]++;
     row.state = to;
     row.at = at;
-    if (!isOpen(row)) row.order = ++this.#sequence;
+    if (!isUnfinished(row)) row.order = ++this.#sequence;
     this.state.rows.set(row.number, pack(row));
     if (at === null) return;
-    this.#indexOf(row).set(placeInIndex(row), row.number);
+    this.#indexOf(row).set(stateKeyOf(row), row.number);
     this.#countDelay(row, 1);
     this.#countHistory(row, 1);
   }
@@ -183,20 +186,20 @@ export class Write {
   /** Postpones a ready job, so that claims skip it until its key's rate limit allows a start. */
   throttle(row: Row, until: number): void {
     this.move(row, 'waiting', until);
-    this.state.throttled.set(placeInTime(row), row.number);
+    this.state.throttled.set(timeKeyOf(row), row.number);
   }
 
-  #leaveIndex(row: Row): void {
+  #unindex(row: Row): void {
     if (row.at === null) return;
-    if (row.state === 'waiting' && row.key !== null) this.state.throttled.delete(placeInTime(row));
-    this.#indexOf(row).delete(placeInIndex(row));
+    if (row.state === 'waiting' && row.key !== null) this.state.throttled.delete(timeKeyOf(row));
+    this.#indexOf(row).delete(stateKeyOf(row));
     this.#countDelay(row, -1);
     this.#countHistory(row, -1);
   }
 
   #countHistory(row: Row, sign: number): void {
-    if (isOpen(row)) return;
-    const history = this.tally(row.queue).history!;
+    if (isUnfinished(row)) return;
+    const history = this.stats(row.queue).history!;
     if (row.order <= history.since) history[row.state === 'done' ? 'uncountedDone' : 'uncountedDead'] += sign;
     else if (row.state === 'done') history.doneBytes += sign * jobBytes(this.state, row);
     else if (isCancelled(this.state, row.number)) history.cancelledBytes += sign * jobBytes(this.state, row);
@@ -208,23 +211,23 @@ export class Write {
 
   #countDelay({ queue, state, at }: Row, change: number): void {
     if (state !== 'waiting' || at! <= this.now) return;
-    count(this.state.delays, named(queue, digits(at!)), change);
-    this.tally(queue).delayed += change;
+    addToCount(this.state.delays, indexKey(queue, sortableInt(at!)), change);
+    this.stats(queue).delayed += change;
   }
 
   /** Starts a job under a claim. Returns the next job of its key, if that has become ready. */
   start(row: Row, claim: string, until: number): Row | undefined {
     const { queue, key } = row;
-    const leavesLine = isInLine(row);
+    const wasQueuedByKey = isQueuedByKey(row);
     row.wasLost = row.state === 'running';
     row.claim = claim;
     row.attempts++;
     row.token = this.#nextToken(row);
     this.move(row, 'running', until);
-    if (!leavesLine) return undefined;
-    this.state.lines.delete(placeInLine(row));
-    const started = count(this.state.started, named(queue, key!), 1);
-    return started < this.tally(queue).keyConcurrency ? this.advance(queue, key!) : undefined;
+    if (!wasQueuedByKey) return undefined;
+    this.state.lines.delete(orderKeyOf(row));
+    const started = addToCount(this.state.started, indexKey(queue, key!), 1);
+    return started < this.stats(queue).keyConcurrency ? this.advance(queue, key!) : undefined;
   }
 
   /**
@@ -234,19 +237,19 @@ export class Write {
   #nextToken({ key, token }: Row): number {
     const { index } = this.state.context;
     if (key !== null) return index + ++this.#sequence;
-    return Math.max(token + 1, index < RESTORED_FROM ? 0 : index);
+    return Math.max(token + 1, index < MIN_RESTORED_INDEX ? 0 : index);
   }
 
   /** Applies a settlement to a job that runs under its claim. Returns the job's mark if it was cancelled. */
   settle(row: Row, settlement: Settlement): true | CancelMode {
     const { type, progress, checkpoint, outcome } = settlement;
-    const mark = markIn(this.state.outcome.get(row.number));
-    if (progress !== undefined) this.#setText('progress', row.number, progress);
-    if (checkpoint !== undefined) this.#setText('checkpoint', row.number, checkpoint);
+    const mark = cancelMarkOf(this.state.outcome.get(row.number));
+    if (progress !== undefined) this.#setPayload('progress', row.number, progress);
+    if (checkpoint !== undefined) this.#setPayload('checkpoint', row.number, checkpoint);
     if (settlement.isUncounted === true) row.attempts--;
     if (mark === undefined || (mark === 'dead' && type === 'done')) {
-      if (mark !== undefined) this.#deleteText('outcome', row.number);
-      if (outcome !== undefined) this.#setText('outcome', row.number, outcome);
+      if (mark !== undefined) this.#deletePayload('outcome', row.number);
+      if (outcome !== undefined) this.#setPayload('outcome', row.number, outcome);
       this.#moveAsSettled(row, settlement);
     } else if (type === 'renew') this.#moveAsSettled(row, settlement);
     else this.#endCancelled(row, mark);
@@ -263,18 +266,19 @@ export class Write {
       this.wake(row.queue, 'ready');
     } else {
       this.move(row, settlement.type, now);
-      this.#ended(row, settlement.type);
+      this.#onEnded(row, settlement.type);
     }
   }
 
   /** See `JobEngine.cancel`. */
   cancel(row: Row, mode: CancelMode): boolean | 'marked' {
-    if (mode === 'dead' && !isOpen(row)) return false;
+    if (mode === 'dead' && !isUnfinished(row)) return false;
     if (row.state !== 'running' || (mode === 'removed' && row.key === null)) {
       this.#endCancelled(row, mode);
       return true;
     }
-    if (this.state.outcome.get(row.number) !== MARKS.removed) this.#setText('outcome', row.number, MARKS[mode]);
+    if (this.state.outcome.get(row.number) !== CANCEL_MARKS.removed)
+      this.#setPayload('outcome', row.number, CANCEL_MARKS[mode]);
     this.wake(row.queue, 'cancelled');
     return 'marked';
   }
@@ -283,33 +287,33 @@ export class Write {
     this.wake(row.queue, 'finished');
     if (mode === 'removed') return this.remove(row);
     const before = { ...row }; // finishing changes `order`, which is needed to find the job in `lines`
-    this.#setText('outcome', row.number, CANCELLED_OUTCOME);
+    this.#setPayload('outcome', row.number, CANCELLED_OUTCOME);
     this.move(row, 'dead', this.now);
-    this.#ended(before, 'dead');
+    this.#onEnded(before, 'dead');
   }
 
   /** Unblocks the key and the parent of a job that has finished or was removed. */
-  #ended(row: Row, how: ChildOutcome['state']): void {
+  #onEnded(row: Row, endState: ChildOutcome['state']): void {
     const { queue, key, parent } = row;
     const { state } = this;
     if (key !== null) {
-      if (isInLine(row)) state.lines.delete(placeInLine(row));
-      else count(state.started, named(queue, key), -1);
+      if (isQueuedByKey(row)) state.lines.delete(orderKeyOf(row));
+      else addToCount(state.started, indexKey(queue, key), -1);
       this.advance(queue, key);
-      if (this.tally(queue).waiting > 0) this.wake(queue, 'ready');
+      if (this.stats(queue).waiting > 0) this.wake(queue, 'ready');
     }
     this.wake(queue, 'finished');
     if (parent === null || !state.rows.has(parent[0])) return;
-    const outcome = how === 'removed' ? null : (state.outcome.get(row.number) ?? null);
+    const outcome = endState === 'removed' ? null : (state.outcome.get(row.number) ?? null);
     const before = state.children.get([...parent]);
-    state.children.set([...parent], { state: how, outcome });
+    state.children.set([...parent], { state: endState, outcome });
     this.growth += bytesOfChild({ outcome }) - (before === undefined ? 0 : bytesOfChild(before));
-    if (before === undefined) this.#childEnded(rowAt(state, parent[0]));
+    if (before === undefined) this.#onChildEnded(rowAt(state, parent[0]));
   }
 
-  #childEnded(parent: Row): void {
+  #onChildEnded(parent: Row): void {
     if (--parent.openChildren === 0) parent.runAt = this.now;
-    if (parent.openChildren === 0 && isOpen(parent)) this.#enqueue(parent);
+    if (parent.openChildren === 0 && isUnfinished(parent)) this.#enqueue(parent);
     else this.state.rows.set(parent.number, pack(parent));
   }
 
@@ -320,10 +324,16 @@ export class Write {
     this.#enqueueLast(row);
     this.#reopenParent(row);
     // An ancestor that stayed ahead in the same key would wait for this job forever.
-    for (let above = this.#parentOf(row); above !== undefined; above = this.#parentOf(above)) {
-      if (above.state !== 'waiting' || !isInLine(above) || above.queue !== row.queue || above.key !== row.key) continue;
-      this.state.lines.delete(placeInLine(above));
-      this.#enqueueLast(above);
+    for (let ancestor = this.#parentOf(row); ancestor !== undefined; ancestor = this.#parentOf(ancestor)) {
+      if (
+        ancestor.state !== 'waiting' ||
+        !isQueuedByKey(ancestor) ||
+        ancestor.queue !== row.queue ||
+        ancestor.key !== row.key
+      )
+        continue;
+      this.state.lines.delete(orderKeyOf(ancestor));
+      this.#enqueueLast(ancestor);
     }
   }
 
@@ -338,7 +348,7 @@ export class Write {
   #reopenParent(child: Row): void {
     const parent = this.#parentOf(child);
     if (parent === undefined || parent.state === 'running' || parent.state === 'done') return;
-    if (parent.state === 'waiting' && parent.key !== null && !isInLine(parent)) return;
+    if (parent.state === 'waiting' && parent.key !== null && !isQueuedByKey(parent)) return;
     this.growth -= bytesOfChild(this.state.children.get([...child.parent!])!);
     this.state.children.delete([...child.parent!]);
     parent.openChildren++;
@@ -356,27 +366,27 @@ export class Write {
   remove(row: Row): void {
     const { queue, id, number } = row;
     const { state } = this;
-    this.#leaveIndex(row);
-    this.tally(queue)[row.state]--;
-    state.numbers.delete(named(queue, id));
+    this.#unindex(row);
+    this.stats(queue)[row.state]--;
+    state.numbers.delete(indexKey(queue, id));
     state.rows.delete(number);
     this.growth -= rowBytes(row);
-    for (const name of TEXTS) this.#deleteText(name, number);
-    for (const [place, child] of row.children === 0 ? [] : state.children.entries({ prefix: [number] })) {
-      state.children.delete(place);
+    for (const name of PAYLOADS) this.#deletePayload(name, number);
+    for (const [childKey, child] of row.children === 0 ? [] : state.children.entries({ prefix: [number] })) {
+      state.children.delete(childKey);
       this.growth -= bytesOfChild(child);
     }
     if (row.state === 'running') this.wake(queue, 'cancelled');
-    if (isOpen(row)) this.#ended(row, 'removed');
+    if (isUnfinished(row)) this.#onEnded(row, 'removed');
   }
 
-  #setText(name: (typeof TEXTS)[number], number: number, text: string): void {
-    const texts = this.state[name];
-    this.growth += text.length - (texts.get(number)?.length ?? 0);
-    texts.set(number, text);
+  #setPayload(name: (typeof PAYLOADS)[number], number: number, text: string): void {
+    const payloads = this.state[name];
+    this.growth += text.length - (payloads.get(number)?.length ?? 0);
+    payloads.set(number, text);
   }
 
-  #deleteText(name: (typeof TEXTS)[number], number: number): void {
+  #deletePayload(name: (typeof PAYLOADS)[number], number: number): void {
     const text = this.state[name].get(number);
     if (text === undefined) return;
     this.growth -= text.length;
@@ -390,25 +400,25 @@ function rowBytes({ id, key }: Pick<Row, 'id' | 'key'>): number {
 
 /** The size of a job for `maxBytes`, excluding the outcomes of its children. */
 export function jobBytes(state: Readable, row: Row): number {
-  return TEXTS.reduce((sum, name) => sum + (state[name].get(row.number)?.length ?? 0), rowBytes(row));
+  return PAYLOADS.reduce((sum, name) => sum + (state[name].get(row.number)?.length ?? 0), rowBytes(row));
 }
 
-function isOpen({ state }: Row): boolean {
+function isUnfinished({ state }: Row): boolean {
   return state === 'waiting' || state === 'running';
 }
 
-function placeInLine({ queue, key, order }: Row): string {
-  return named(queue, key!, digits(order));
+function orderKeyOf({ queue, key, order }: Row): string {
+  return indexKey(queue, key!, sortableInt(order));
 }
 
-function placeInTime({ queue, at, order }: Row): string {
-  return named(queue, digits(at!) + digits(order));
+function timeKeyOf({ queue, at, order }: Row): string {
+  return indexKey(queue, sortableInt(at!) + sortableInt(order));
 }
 
-function placeInIndex(row: Row): string {
+function stateKeyOf(row: Row): string {
   const { queue, state, priority, at, order } = row;
-  if (state === 'waiting') return named(queue, rank(priority) + digits(at!) + digits(order));
-  return state === 'running' ? placeInTime(row) : named(queue, state, digits(order));
+  if (state === 'waiting') return indexKey(queue, sortablePriority(priority) + sortableInt(at!) + sortableInt(order));
+  return state === 'running' ? timeKeyOf(row) : indexKey(queue, state, sortableInt(order));
 }
 
 function bytesOfChild({ outcome }: Pick<ChildOutcome, 'outcome'>): number {
@@ -416,7 +426,7 @@ function bytesOfChild({ outcome }: Pick<ChildOutcome, 'outcome'>): number {
 }
 
 /** Adds to a counter, and returns the new value. A counter that reaches 0 is deleted. */
-function count(counts: Writable['started'], key: string, change: number): number {
+function addToCount(counts: Writable['started'], key: string, change: number): number {
   const sum = (counts.get(key) ?? 0) + change;
   if (sum === 0) counts.delete(key);
   else counts.set(key, sum);

@@ -14,7 +14,7 @@ import { defaultMaxBytes } from '../../coordination/node/heap.js';
 import { clientJobs, GROUP, openMemberJobs, type ClientJobs, type MemberJobs } from '../embedded/replica.js';
 import { jobsState, type JobsLimits } from '../embedded/state.js';
 import { LINK_KEYS } from '../../engine-client/link.js';
-import { stopping } from '../../engine-client/node/stopping.js';
+import { closeOnSignals } from '../../engine-client/node/close-on-signals.js';
 import type { JobsOptions } from '../link.js';
 
 /** Options of {@link openJobs}: the options of `Jobs`, and those of `openMember` except `state`. */
@@ -35,9 +35,9 @@ export interface ConnectJobsOptions extends Omit<ConnectOptions, 'state'>, JobsO
  */
 export async function openJobs(options: OpenJobsOptions | InStatefulSet<OpenJobsOptions>): Promise<MemberJobs> {
   checkProtectedKeys('openJobs', checkOptions('options', options), `${MEMBER_KEYS} ${LINK_KEYS} maxBytes`);
-  const known = { group: GROUP, ...pickMemberOptions(options), stopOnSignals: false };
+  const memberOptions = { group: GROUP, ...pickMemberOptions(options), stopOnSignals: false };
   const limited = { ...options, maxBytes: options.maxBytes ?? defaultMaxBytes() };
-  return stopping(await openMemberJobs(limited, (state) => openMember({ ...known, state })), options);
+  return closeOnSignals(await openMemberJobs(limited, (state) => openMember({ ...memberOptions, state })), options);
 }
 
 /**
@@ -50,5 +50,5 @@ export async function connectJobs(options: ConnectJobsOptions): Promise<ClientJo
   checkProtectedKeys('connectJobs', checkOptions('options', options), `${CONNECT_KEYS} ${LINK_KEYS} stopOnSignals`);
   const client = await connect({ group: GROUP, ...pickOptions(options, CONNECT_KEYS), state: jobsState() });
   const cluster = { ...clusterCallsOf(client), backUp: client.backUp.bind(client) };
-  return stopping(clientJobs(client, cluster, options), options);
+  return closeOnSignals(clientJobs(client, cluster, options), options);
 }

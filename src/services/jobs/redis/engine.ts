@@ -1,24 +1,24 @@
 import type { Cancel } from '../../../base/core/clock.js';
 import { QuorateError } from '../../../base/core/errors.js';
-import { doubled } from '../../../base/waiting/index.js';
+import { exponentialMs } from '../../../base/waiting/index.js';
 import type { RedisClient } from '../../../io/redis/connection.js';
-import { wordsOf } from '../../../io/redis/errors.js';
+import { rawMessageOf } from '../../../io/redis/errors.js';
 import { ScriptClient, type ScriptArgument, type ScriptSettings } from '../../../io/redis/script-client.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import type * as Seam from '../engine.js';
-import type { Answer, Page } from '../engine-parts.js';
+import type { EngineResult, Page } from '../engine-parts.js';
 import { queueFull } from '../engine.js';
 import { KEYS } from './layout.js';
 import { SCRIPT } from './script.js';
 
-type Text = string | null;
+type NullableString = string | null;
 /** How Lua's `true` and `false` arrive. */
 type Flag = 1 | null;
 
 /** A job as the script's `row_of` returns it. */
 type Row = readonly [
   id: string,
-  key: Text,
+  key: NullableString,
   priority: number,
   state: Seam.JobState,
   attempts: number,
@@ -30,9 +30,9 @@ type Row = readonly [
   wasLost: number,
   input: string,
   meta: string,
-  progress: Text,
-  checkpoint: Text,
-  outcome: Text,
+  progress: NullableString,
+  checkpoint: NullableString,
+  outcome: NullableString,
   cancelled: Seam.CancelMode | null,
   isChild?: 1,
 ];
@@ -40,8 +40,8 @@ type Row = readonly [
 type ScheduleRow = readonly [name: string, text: string];
 
 /** How many done jobs are evicted at first when Redis is out of memory. The number doubles up to `MAX_EVICTIONS`. */
-const FIRST_REMOVED = 8;
-const MAX_REMOVED = 256;
+const INITIAL_EVICTIONS = 8;
+const MAX_EVICTIONS = 256;
 
 /** The job engine for Redis. `layout.ts` describes the stored format. */
 export class RedisJobEngine implements Seam.JobEngine {
@@ -70,11 +70,11 @@ export class RedisJobEngine implements Seam.JobEngine {
   }
 
   add(jobs: readonly Seam.NewJob[], options?: CallOptions): Promise<readonly boolean[]> {
-    if (jobs[0]?.history === undefined) return this.#flags(options, withJobs(['add'], jobs));
+    if (jobs[0]?.history === undefined) return this.#flags(options, appendJobs(['add'], jobs));
     const args = jobs.flatMap((job) => {
       const { state, attempts, token, finishedAt, holdsKey, progress, checkpoint, outcome } = job.history!;
       return [
-        ...withJobs([state], [job]),
+        ...appendJobs([state], [job]),
         attempts,
         token,
         finishedAt,
@@ -89,7 +89,7 @@ export class RedisJobEngine implements Seam.JobEngine {
 
   upsert(_queue: string, jobs: readonly Seam.UpsertedJob[], options?: CallOptions): Promise<readonly string[]> {
     const args = jobs.flatMap((job) =>
-      withJobs(job.ifWaiting === 'keep' ? ['keep'] : ['replace', job.maxDelayMs], [job]),
+      appendJobs(job.ifWaiting === 'keep' ? ['keep'] : ['replace', job.maxDelayMs], [job]),
     );
     return this.#run(options, ['upsert', ...args]);
   }
@@ -134,18 +134,23 @@ export class RedisJobEngine implements Seam.JobEngine {
     { state, after, limit }: Page<'list'>,
     options?: CallOptions,
   ): Promise<Seam.JobPage<Seam.StoredJob>> {
-    const [rows, next] = await this.#run<[Row[], Text]>(options, ['list', queue, state, after, limit]);
+    const [rows, next] = await this.#run<[Row[], NullableString]>(options, ['list', queue, state, after, limit]);
     return { jobs: rows.map((row) => jobOf(queue, row)), next };
   }
 
-  async listKey(queue: string, { key, after, limit }: Page<'listKey'>, options?: CallOptions): Answer<'listKey'> {
+  async listKey(queue: string, { key, after, limit }: Page<'listKey'>, options?: CallOptions): EngineResult<'listKey'> {
     const args = ['list_key', queue, key, after, limit];
-    const [started, rows, next] = await this.#run<[number, Row[], Text]>(options, args);
+    const [started, rows, next] = await this.#run<[number, Row[], NullableString]>(options, args);
     return { jobs: rows.map((row) => jobOf(queue, row)), next, started };
   }
 
   async childOutcomes(queue: string, id: string, from: number, options?: CallOptions): Promise<Seam.ChildOutcome[]> {
-    const found = await this.#run<[Seam.ChildOutcome['state'], Text][]>(options, ['child_outcomes', queue, id, from]);
+    const found = await this.#run<[Seam.ChildOutcome['state'], NullableString][]>(options, [
+      'child_outcomes',
+      queue,
+      id,
+      from,
+    ]);
     return found.map(([state, outcome]) => ({ state, outcome }));
   }
 
@@ -184,7 +189,7 @@ export class RedisJobEngine implements Seam.JobEngine {
     return this.#flags(options, ['run_now', queue, ...ids]);
   }
 
-  cancel(queue: string, ids: readonly string[], mode: Seam.CancelMode, options?: CallOptions): Answer<'cancel'> {
+  cancel(queue: string, ids: readonly string[], mode: Seam.CancelMode, options?: CallOptions): EngineResult<'cancel'> {
     return this.#flags<'marked'>(options, ['cancel', queue, mode, ...ids]);
   }
 
@@ -205,7 +210,7 @@ export class RedisJobEngine implements Seam.JobEngine {
     return swept[0];
   }
 
-  async schedules(queue: string, only: Text, options?: CallOptions): Answer<'schedules'> {
+  async schedules(queue: string, only: NullableString, options?: CallOptions): EngineResult<'schedules'> {
     const [now, found] = await this.#run<[number, ScheduleRow[]]>(options, ['schedules', queue, only]);
     return { now, schedules: found.map(scheduleOf) };
   }
@@ -214,13 +219,13 @@ export class RedisJobEngine implements Seam.JobEngine {
     queue: string,
     { after, limit }: Page<'listSchedules'>,
     options?: CallOptions,
-  ): Answer<'listSchedules'> {
+  ): EngineResult<'listSchedules'> {
     const args = ['list_schedules', queue, after, limit];
     const [now, found, count] = await this.#run<[number, ScheduleRow[], number]>(options, args);
     return { now, schedules: found.map(scheduleOf), count };
   }
 
-  async dueSchedules(queue: string, limit: number, options?: CallOptions): Answer<'dueSchedules'> {
+  async dueSchedules(queue: string, limit: number, options?: CallOptions): EngineResult<'dueSchedules'> {
     const args = ['due_schedules', queue, limit];
     const [now, found, nextAt] = await this.#run<[number, ScheduleRow[], number | null]>(options, args);
     return { now, schedules: found.map(scheduleOf), nextAt };
@@ -228,7 +233,7 @@ export class RedisJobEngine implements Seam.JobEngine {
 
   async changeSchedule(queue: string, change: Seam.ScheduleChange, options?: CallOptions): Promise<boolean> {
     const { name, expected, text, dueAt, jobs } = change;
-    const args = withJobs(['change_schedule', queue, name, expected, text, dueAt], jobs);
+    const args = appendJobs(['change_schedule', queue, name, expected, text, dueAt], jobs);
     return (await this.#run<Flag>(options, args)) === 1;
   }
 
@@ -261,29 +266,29 @@ export class RedisJobEngine implements Seam.JobEngine {
       try {
         return (await this.#client.run(args, options?.signal)) as Reply;
       } catch (error) {
-        const words = wordsOf(error);
-        const makeRoom = ['make_room', doubled(FIRST_REMOVED, round, MAX_REMOVED)];
-        const hasMadeRoom = words.startsWith('OOM ') && (await this.#client.run(makeRoom, options?.signal)) === 1;
-        if (!hasMadeRoom) throw refusalOf(words, this.#keys) ?? error;
+        const reply = rawMessageOf(error);
+        const evictArgs = ['make_room', exponentialMs(INITIAL_EVICTIONS, round, MAX_EVICTIONS)];
+        const hasEvicted = reply.startsWith('OOM ') && (await this.#client.run(evictArgs, options?.signal)) === 1;
+        if (!hasEvicted) throw toJobsError(reply, this.#keys) ?? error;
       }
     }
   }
 }
 
 /** Maps an error reply that is specific to the jobs script to a `QuorateError`. */
-function refusalOf(words: string, keys: readonly string[]): QuorateError | undefined {
-  const [, maxJobs, queue] = /^QUEUEFULL (\d+) (\S+)/.exec(words) ?? [];
+function toJobsError(reply: string, keys: readonly string[]): QuorateError | undefined {
+  const [, maxJobs, queue] = /^QUEUEFULL (\d+) (\S+)/.exec(reply) ?? [];
   if (queue !== undefined) return queueFull(queue, Number(maxJobs));
-  if (words.startsWith('OOM '))
+  if (reply.startsWith('OOM '))
     return new QuorateError(
       'queue-full',
       'Redis has reached maxmemory and takes no more jobs; add workers, remove dead jobs, or raise maxmemory',
     );
-  if (words.startsWith('KEYSLOST ')) {
+  if (reply.startsWith('KEYSLOST ')) {
     const remedy = 'set maxmemory-policy noeviction, then restore a backup or delete the remaining keys';
     return new QuorateError('wrong-server', `Redis has evicted or lost some of the keys ${keys.join(' ')}; ${remedy}`);
   }
-  if (!words.startsWith('OTHERFORMAT ')) return undefined;
+  if (!reply.startsWith('OTHERFORMAT ')) return undefined;
   return new QuorateError(
     'wrong-server',
     `the key ${keys[0]} in Redis has an unknown format; upgrade quorate, or choose another prefix`,
@@ -291,11 +296,11 @@ function refusalOf(words: string, keys: readonly string[]): QuorateError | undef
 }
 
 /** Appends each job, and then its children. */
-function withJobs(args: ScriptArgument[], jobs: readonly Seam.NewJob[]): ScriptArgument[] {
+function appendJobs(args: ScriptArgument[], jobs: readonly Seam.NewJob[]): ScriptArgument[] {
   for (const { queue, id, key, priority, input, meta, delayMs, runAt, maxJobs, children } of jobs) {
     args.push(queue, id, key, priority, input, meta, delayMs, runAt, maxJobs);
     args.push(children?.group, children?.jobs.length ?? 0);
-    if (children !== null) withJobs(args, children.jobs);
+    if (children !== null) appendJobs(args, children.jobs);
   }
   return args;
 }
@@ -308,10 +313,10 @@ function argumentsOfSettlement(settlement: Seam.Settlement): ScriptArgument[] {
 
 function argumentsOfClaim({ id, maxJobs, ttlMs, limits, keepDone, keepsDead }: Seam.Claim): ScriptArgument[] {
   const { concurrency, rate, keyConcurrency = 1, keyRate } = limits;
-  const ofKeys = [keyConcurrency, keyRate?.limit, keyRate?.windowMs];
-  const ofDone = `${keepDone?.maxAgeMs ?? 0} ${keepDone?.maxCount ?? 0}`;
-  const retention = keepsDead ? [`${ofDone} dead`] : keepDone ? [ofDone] : [];
-  return [id, maxJobs, ttlMs, concurrency, rate?.limit, rate?.windowMs, ...ofKeys, ...retention];
+  const keyLimits = [keyConcurrency, keyRate?.limit, keyRate?.windowMs];
+  const doneRetention = `${keepDone?.maxAgeMs ?? 0} ${keepDone?.maxCount ?? 0}`;
+  const retention = keepsDead ? [`${doneRetention} dead`] : keepDone ? [doneRetention] : [];
+  return [id, maxJobs, ttlMs, concurrency, rate?.limit, rate?.windowMs, ...keyLimits, ...retention];
 }
 
 function answerOf<Word extends string>(reply: Flag | Word): boolean | Word {

@@ -1,4 +1,4 @@
-import { CROWDED_MS } from '../engine-parts.js';
+import { KEY_FULL_DELAY_MS } from '../engine-parts.js';
 
 /**
  * Lua, appended to `LAYOUT`: the job lifecycle. It enqueues, starts and finishes jobs, and applies the key and rate
@@ -248,7 +248,7 @@ local function offer(claim, id)
   local job = load_job(claim.queue, id)
   local was_lost, leaves_line = job.state == 'running', job.key and not job.has_started
   if job.key and job.has_started and is_key_full(claim, job.key) then
-    local later = now + ${CROWDED_MS}
+    local later = now + ${KEY_FULL_DELAY_MS}
     if was_lost then claim.lost_again_at = later else job.free_since = later end
     return save_job(job)
   end

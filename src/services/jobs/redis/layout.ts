@@ -1,4 +1,4 @@
-import { CANCELLED_OUTCOME, MAX_ANSWER_BYTES, MAX_BATCH } from '../engine.js';
+import { CANCELLED_OUTCOME, MAX_RESPONSE_BYTES, MAX_BATCH } from '../engine.js';
 
 /**
  * The Redis keys that hold all queues, without their prefix. The set is fixed so that each call can declare them all:
@@ -27,7 +27,7 @@ const FIELDS = [
  * | `turns` | the scheduling index that claims scan, by kind and number: see `turn_of` |
  */
 export const LAYOUT = String.raw`
-local MAX_BATCH, MAX_ANSWER_BYTES = ${MAX_BATCH}, ${MAX_ANSWER_BYTES}
+local MAX_BATCH, MAX_ANSWER_BYTES = ${MAX_BATCH}, ${MAX_RESPONSE_BYTES}
 local END = '\255' -- in no UTF-8
 local time = call('TIME')
 local now = time[1] * 1000 + math.floor(time[2] / 1000)

@@ -6,7 +6,7 @@ import type { ScheduleRecord } from './record.js';
 /**
  * How long the processes that use the stored definition have to defend it. They poll at least eight times meanwhile.
  */
-const ANSWER_MS = 120_000;
+const DEFENSE_TIMEOUT_MS = 120_000;
 
 /**
  * Restores a schedule to the definition in the running code, after a rollback or the end of a canary.
@@ -18,37 +18,37 @@ const ANSWER_MS = 120_000;
  */
 export class Contest {
   readonly #name: string;
-  readonly #own: Definition;
+  readonly #definition: Definition;
   readonly #checksum: number;
   readonly #clock: Clock;
   /**
    * The checksum of the definition that may be replaced: either the one stored when this definer started, or one that
    * has been defended since.
    */
-  #rival: number | undefined;
-  #asked: { readonly stored: number; readonly mark: number } | undefined;
-  #seen: { readonly mark: number; readonly at: number } | undefined;
+  #replaceableChecksum: number | undefined;
+  #lastChallenge: { readonly stored: number; readonly mark: number } | undefined;
+  #pendingMark: { readonly mark: number; readonly at: number } | undefined;
 
-  constructor(name: string, own: Definition, clock: Clock) {
+  constructor(name: string, definition: Definition, clock: Clock) {
     this.#name = name;
-    this.#own = own;
-    this.#checksum = checksumOf(own);
+    this.#definition = definition;
+    this.#checksum = checksumOf(definition);
     this.#clock = clock;
   }
 
   /** Remembers the first record that this definer reads. */
   begin({ definition }: ScheduleRecord): void {
-    this.#rival ??= checksumOf(definition);
+    this.#replaceableChecksum ??= checksumOf(definition);
   }
 
   /** Whether this definer is waiting for the stored definition to be defended. */
   get isOpen(): boolean {
-    return this.#seen !== undefined;
+    return this.#pendingMark !== undefined;
   }
 
   /** Restarts the wait. Call it after a failure, since the outage may also have kept other definers from responding. */
   reset(): void {
-    this.#seen = undefined;
+    this.#pendingMark = undefined;
   }
 
   /** Decides how to update a record that was just read. @throws as {@link redefine} */
@@ -56,18 +56,18 @@ export class Contest {
     const { contestedAt: mark, ...uncontested } = record;
     const { definition, defended, replaced } = record;
     const stored = checksumOf(definition);
-    const seen = this.#seen;
+    const pendingMark = this.#pendingMark;
     this.reset();
     if (stored === this.#checksum) return mark === undefined ? {} : { record: uncontested };
-    if (definition.runBy === 'workers' || definition.version > this.#own.version) return {};
+    if (definition.runBy === 'workers' || definition.version > this.#definition.version) return {};
     // Compatibility: version 0.3.0 never defends its definitions, so they are left alone for a day.
     if (defended !== stored && now - (replaced.at(-1)?.[1] ?? record.since) < REMEMBER_MS) return {};
-    if (this.#asked?.stored === stored && this.#asked.mark !== mark) this.#rival = stored;
-    this.#asked = mark === undefined ? undefined : { stored, mark };
+    if (this.#lastChallenge?.stored === stored && this.#lastChallenge.mark !== mark) this.#replaceableChecksum = stored;
+    this.#lastChallenge = mark === undefined ? undefined : { stored, mark };
     if (mark === undefined) return { record: { ...record, contestedAt: now } };
-    if (this.#rival !== stored) return {};
-    this.#seen = seen?.mark === mark ? seen : { mark, at: this.#clock.now() };
-    if (this.#clock.now() - this.#seen.at < ANSWER_MS) return {};
-    return redefine(this.#name, JSON.stringify(record), this.#own, now, stored);
+    if (this.#replaceableChecksum !== stored) return {};
+    this.#pendingMark = pendingMark?.mark === mark ? pendingMark : { mark, at: this.#clock.now() };
+    if (this.#clock.now() - this.#pendingMark.at < DEFENSE_TIMEOUT_MS) return {};
+    return redefine(this.#name, JSON.stringify(record), this.#definition, now, stored);
   }
 }

@@ -3,10 +3,10 @@ import { checkNumber } from '../../../base/core/options.js';
 import type { LogOptions } from '../../../base/core/report.js';
 import { MAX_BATCH, MAX_TEXT_BYTES } from '../engine.js';
 import { MAX_MS } from '../rules.js';
-import { encode } from '../../engine-client/texts.js';
+import { encode } from '../../engine-client/strings.js';
 import { decode } from '../values.js';
-import { aliasedZone, misreadingOf } from './spelling.js';
-import { timingOf, type When } from './timing.js';
+import { aliasedZone, misreadingOf } from './foreign-syntax.js';
+import { timingOf, type Trigger } from './timing.js';
 
 /** What a schedule does with its slots, the times at which it is due. */
 export interface ScheduleRules<Input = unknown> {
@@ -89,7 +89,7 @@ type Rules = Required<Omit<ScheduleRules, 'input' | 'runBy'>> & {
 };
 
 /** A definition with its defaults, as it is stored. */
-export type Definition = When & Rules;
+export type Definition = Trigger & Rules;
 
 export const DEFINITION_KEYS = 'cron zone tz timezone timeZone everyMs input missed overlap maxBacklog version runBy';
 
@@ -98,22 +98,22 @@ export const DEFINITION_KEYS = 'cron zone tz timezone timeZone everyMs input mis
  *
  * @throws InvalidOptionError; QuorateError with code `not-encodable` or `too-large`
  */
-export function checkDefinition(given: ScheduleDefinition, logging: LogOptions = {}): Definition {
-  let when = whenOf(given);
-  if ('cron' in when) {
-    when = { cron: when.cron, zone: given.zone ?? aliasedZone(given, logging) ?? when.zone };
+export function checkDefinition(options: ScheduleDefinition, logging: LogOptions = {}): Definition {
+  let trigger = triggerOf(options);
+  if ('cron' in trigger) {
+    trigger = { cron: trigger.cron, zone: options.zone ?? aliasedZone(options, logging) ?? trigger.zone };
     try {
-      timingOf(when); // throws for a wrong expression or an unknown zone
+      timingOf(trigger); // throws for a wrong expression or an unknown zone
     } catch (error) {
-      throw misreadingOf({ cron: when.cron, zone: 'UTC' }) ?? error;
+      throw misreadingOf({ cron: trigger.cron, zone: 'UTC' }) ?? error;
     }
   }
-  return { ...when, ...checkRules(given) };
+  return { ...trigger, ...checkRules(options) };
 }
 
 /** @throws as {@link checkDefinition} */
-export function checkRules(given: ScheduleRules): Rules {
-  const { input, missed = 'latest', overlap = 'wait', maxBacklog = 100, version = 0, runBy = 'definers' } = given;
+export function checkRules(options: ScheduleRules): Rules {
+  const { input, missed = 'latest', overlap = 'wait', maxBacklog = 100, version = 0, runBy = 'definers' } = options;
   if (!['skip', 'latest', 'all'].includes(missed))
     throw new InvalidOptionError('missed', missed, 'skip, latest or all');
   if (!['skip', 'wait', 'allow'].includes(overlap))
@@ -130,7 +130,7 @@ export function checkRules(given: ScheduleRules): Rules {
 }
 
 /** Extracts a definition's cron expression or interval. @throws InvalidOptionError */
-export function whenOf({ cron, zone, everyMs }: ScheduleDefinition): When {
+export function triggerOf({ cron, zone, everyMs }: ScheduleDefinition): Trigger {
   if (everyMs === undefined) {
     if (typeof cron === 'string') return { cron, zone: zone ?? 'UTC' };
     throw new InvalidOptionError('cron', cron, 'a cron expression such as "0 3 * * *", unless everyMs is given');

@@ -8,11 +8,11 @@ import { BACK_OFF } from '../../engine-client/link.js';
 import { MAX_BATCH, type StoredSchedule } from '../engine.js';
 import type { Link } from '../link.js';
 import type { QueueRules } from '../rules.js';
-import { LOOK_MS, STAND_BY } from './loop.js';
-import { advance, lossesOf, type Step } from './plan.js';
+import { MAX_POLL_MS, STANDBY_DELAY } from './loop.js';
+import { advance, lostSlotErrors, type Step } from './plan.js';
 import { GRACE_MS, readRecord, type ScheduleInfo } from './record.js';
-import { StillClockGuard } from './still-clock.js';
-import { readingOf, readPage } from './stored.js';
+import { StalledClockGuard } from './stalled-clock.js';
+import { snapshotOf, readPage } from './stored.js';
 import { isoOf, timingOf } from './timing.js';
 
 /** How many due schedules are advanced at once. */
@@ -37,8 +37,8 @@ export class ScheduleDispatcher {
   /**
    * Whether another worker won the last race for a slot. If so, this worker polls later, and reads only one schedule.
    */
-  #standsBy = false;
-  readonly #stillClock = new StillClockGuard();
+  #isStandby = false;
+  readonly #stalledClock = new StalledClockGuard();
 
   constructor(link: Link, rules: QueueRules, reporting: ReportOptions, signal: AbortSignal) {
     this.#link = link;
@@ -50,7 +50,7 @@ export class ScheduleDispatcher {
   /** Works in the background until the signal aborts. */
   start(): void {
     if (this.#link.engine.dueSchedules !== undefined) void this.#dispatchForever();
-    void this.#patrolForever();
+    void this.#scanOverdueForever();
   }
 
   async #dispatchForever(): Promise<void> {
@@ -61,11 +61,11 @@ export class ScheduleDispatcher {
       try {
         const waitMs = await this.#dispatch();
         failures = 0;
-        await pause.wait(expectWork(clock, waitMs, Math.min(4 * pollMs, LOOK_MS)), this.#signal);
+        await pause.wait(expectWork(clock, waitMs, Math.min(4 * pollMs, MAX_POLL_MS)), this.#signal);
       } catch (error) {
-        this.#fail(error, ++failures === LASTING_FAILURES);
-        const isPassing = isTemporary(error) || isQuorateError(error, 'queue-full');
-        await pause.wait(isPassing ? backOffMs(BACK_OFF, failures, random) : LOOK_MS, this.#signal);
+        this.#reportError(error, ++failures === LASTING_FAILURES);
+        const isTransient = isTemporary(error) || isQuorateError(error, 'queue-full');
+        await pause.wait(isTransient ? backOffMs(BACK_OFF, failures, random) : MAX_POLL_MS, this.#signal);
       }
     }
     unwatch?.();
@@ -75,27 +75,27 @@ export class ScheduleDispatcher {
   async #dispatch(): Promise<number> {
     const { engine, random } = this.#link;
     const { now, schedules, nextAt } = await this.#link.attempt(this.#signal, (signal) =>
-      engine.dueSchedules!(this.#rules.name, this.#standsBy ? 1 : BATCH, { signal }),
+      engine.dueSchedules!(this.#rules.name, this.#isStandby ? 1 : BATCH, { signal }),
     );
     let waitMs = 0;
     if (schedules.length > 0) {
-      const taken = await Promise.all(schedules.map((stored) => this.#take(stored, now)));
-      this.#standsBy = taken.includes(false);
+      const advanced = await Promise.all(schedules.map((stored) => this.#advance(stored, now)));
+      this.#isStandby = advanced.includes(false);
     } else {
-      waitMs = Math.max((nextAt ?? Infinity) - now, this.#stillClock.minWaitMs(now));
+      waitMs = Math.max((nextAt ?? Infinity) - now, this.#stalledClock.minWaitMs(now));
     }
-    return waitMs + (this.#standsBy ? backOffMs(STAND_BY, 1, random) : 0);
+    return waitMs + (this.#isStandby ? backOffMs(STANDBY_DELAY, 1, random) : 0);
   }
 
   /** Adds the due jobs of a schedule. Returns `false` if another process changed the schedule first. */
-  async #take(stored: StoredSchedule, now: number, maxRuns = Infinity): Promise<boolean> {
+  async #advance(stored: StoredSchedule, now: number, maxRuns = Infinity): Promise<boolean> {
     const record = readRecord(stored.name, stored.text);
     if (record instanceof QuorateError) return this.#postpone(stored, now, record);
-    const reading = readingOf(this.#link, this.#rules, { ...stored, now }, this.#signal);
+    const snapshot = snapshotOf(this.#link, this.#rules, { ...stored, now }, this.#signal);
     // Version 0.2.0 changes a schedule without its entry in the index. Storing it again corrects the entry.
-    if (record.definition.runBy !== 'workers' || (record.next ?? Infinity) > now) return reading.replace(record, []);
-    const open = await reading.stillOpen(record);
-    const startedAt = (await reading.missesSlots?.(record)) ? Infinity : 0;
+    if (record.definition.runBy !== 'workers' || (record.next ?? Infinity) > now) return snapshot.replace(record, []);
+    const open = await snapshot.stillOpen(record);
+    const startedAt = (await snapshot.missesSlots?.(record)) ? Infinity : 0;
     let step: Step;
     try {
       step = advance({ ...record, open }, timingOf(record.definition), { now, startedAt, maxRuns });
@@ -104,20 +104,20 @@ export class ScheduleDispatcher {
       return this.#postpone(stored, now, new QuorateError('not-supported', message, { cause }));
     }
     try {
-      if (!(await reading.replace(step.record, step.slots))) return false;
+      if (!(await snapshot.replace(step.record, step.slots))) return false;
     } catch (error) {
       // The queue may never have capacity for all slots at once, so add one at a time.
-      if (isQuorateError(error, 'queue-full') && step.slots.length > 1) return this.#take(stored, now, 1);
+      if (isQuorateError(error, 'queue-full') && step.slots.length > 1) return this.#advance(stored, now, 1);
       throw error;
     }
-    for (const loss of lossesOf(stored.name, step)) this.#report(loss);
+    for (const loss of lostSlotErrors(stored.name, step)) this.#report(loss);
     return true;
   }
 
   /** Postpones a schedule that this worker cannot run, so that it does not block the others in the due-time index. */
   #postpone({ name, text }: StoredSchedule, now: number, problem: QuorateError): Promise<boolean> {
     const link = this.#link;
-    const change = { name, expected: text, text, jobs: [], dueAt: now + LOOK_MS };
+    const change = { name, expected: text, text, jobs: [], dueAt: now + MAX_POLL_MS };
     this.#reportOnce(name, problem);
     return link.attempt(this.#signal, (signal) => link.engine.changeSchedule(this.#rules.name, change, { signal }));
   }
@@ -126,7 +126,7 @@ export class ScheduleDispatcher {
    * Scans for overdue schedules, one page at a time. The initial delay gives a starting process time to define its
    * schedules.
    */
-  async #patrolForever(): Promise<void> {
+  async #scanOverdueForever(): Promise<void> {
     const { clock, engine } = this.#link;
     const page = { after: null as string | null, limit: MAX_BATCH };
     for (let waitMs = GRACE_MS; ;) {
@@ -140,24 +140,24 @@ export class ScheduleDispatcher {
         if (infos.length === 0 && page.after !== null) waitMs = 0; // restart from the first page
         page.after = infos.at(-1)?.name ?? null;
         for (const info of infos) {
-          if (info.overdueMs !== undefined) await this.#attend(info);
+          if (info.overdueMs !== undefined) await this.#handleOverdue(info);
           // Scan again one second after the slot would become overdue.
           else waitMs = Math.min(waitMs, (info.next ?? Infinity) + GRACE_MS + 1000 - now);
         }
       } catch (error) {
-        this.#fail(error);
+        this.#reportError(error);
       }
     }
   }
 
   /** Runs an overdue `runBy: 'workers'` schedule, which may be missing from the index. Any other is only reported. */
-  async #attend({ name, definition, next }: ScheduleInfo): Promise<void> {
+  async #handleOverdue({ name, definition, next }: ScheduleInfo): Promise<void> {
     const link = this.#link;
     if (definition?.runBy === 'workers') {
       const { now, schedules } = await link.attempt(this.#signal, (signal) =>
         link.engine.schedules(this.#rules.name, name, { signal }),
       );
-      for (const stored of schedules) await this.#take(stored, now);
+      for (const stored of schedules) await this.#advance(stored, now);
     } else {
       const why = 'no running process has defined it, or the queue is full';
       const remedy = "define it at each start, or once with runBy: 'workers', or remove it with unschedule";
@@ -175,7 +175,7 @@ export class ScheduleDispatcher {
    * Reports an error, except for short outages and a closed engine, which the worker reports itself, and for a server
    * that is too old to have a due-time index.
    */
-  #fail(error: unknown, isLasting = false): void {
+  #reportError(error: unknown, isLasting = false): void {
     if (this.#signal.aborted || isQuorateError(error, 'closed') || isQuorateError(error, 'not-supported')) return;
     if (isLasting || !isTemporary(error)) this.#report(error);
   }

@@ -4,16 +4,16 @@ import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/o
 import { reporter, warn } from '../../../base/core/report.js';
 import { checkSignal } from '../../../base/waiting/index.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
-import { draftOf } from '../draft.js';
+import { createDraft } from '../draft.js';
 import { MAX_BATCH, type ScheduleChange } from '../engine.js';
 import type { Link } from '../link.js';
 import type { QueueRules } from '../rules.js';
 import { checkDefinition, DEFINITION_KEYS, type Definition, type ScheduleDefinition } from './definition.js';
-import { ScheduleLoop, type Reading } from './loop.js';
+import { ScheduleLoop, type ScheduleSnapshot } from './loop.js';
 import { checksumOf, redefine } from './plan.js';
 import type { ScheduleInfo } from './record.js';
-import { Room } from './room.js';
-import { changeOf, checkSize, readingOf, readPage } from './stored.js';
+import { ScheduleQuota } from './quota.js';
+import { changeOf, checkSize, snapshotOf, readPage } from './stored.js';
 
 /**
  * A handle for a schedule that this process takes part in running. It keeps the process alive until it is closed. With
@@ -35,14 +35,14 @@ const MAX_SCHEDULES = 100_000;
 const MAX_POLLED = 1000;
 
 /** The state that all `Queue` objects with the same name share. */
-interface Shared {
+interface SharedSchedules {
   readonly loops: Map<string, { readonly loop: ScheduleLoop; handles: number }>;
   /** The checksum of the definition that this process last gave for each name. */
   readonly defined: Map<string, number>;
-  readonly rooms: Readonly<Record<'definers' | 'workers', Room>>;
+  readonly rooms: Readonly<Record<'definers' | 'workers', ScheduleQuota>>;
 }
 
-const sharedByLink = /* @__PURE__ */ new WeakMap<Link, Map<string, Shared>>();
+const sharedByLink = /* @__PURE__ */ new WeakMap<Link, Map<string, SharedSchedules>>();
 
 function checkName(option: string, name: unknown): void {
   if (typeof name === 'string' && /^[\w.:-]{1,64}$/.test(name)) return;
@@ -53,37 +53,37 @@ function checkName(option: string, name: unknown): void {
 export class QueueSchedules {
   readonly #link: Link;
   readonly #rules: QueueRules;
-  readonly #shared: Shared;
+  readonly #shared: SharedSchedules;
 
   constructor(link: Link, rules: QueueRules) {
-    const all = sharedByLink.get(link) ?? new Map<string, Shared>();
+    const all = sharedByLink.get(link) ?? new Map<string, SharedSchedules>();
     this.#link = link;
     this.#rules = rules;
     this.#shared = all.get(rules.name) ?? {
       loops: new Map(),
       defined: new Map(),
-      rooms: { definers: new Room(link.clock), workers: new Room(link.clock) },
+      rooms: { definers: new ScheduleQuota(link.clock), workers: new ScheduleQuota(link.clock) },
     };
     sharedByLink.set(link, all.set(rules.name, this.#shared));
   }
 
   /** See `Queue.schedule`. */
-  async define(name: string, given: ScheduleDefinition & CallOptions): Promise<Schedule> {
+  async define(name: string, options: ScheduleDefinition & CallOptions): Promise<Schedule> {
     checkName('the name of the schedule', name);
-    checkOptions('definition', given, 'an object with cron or everyMs');
+    checkOptions('definition', options, 'an object with cron or everyMs');
     const signal = checkSignal(
-      checkOptionKeys('schedule', given, `${DEFINITION_KEYS} signal`, this.#link.reporting).signal,
+      checkOptionKeys('schedule', options, `${DEFINITION_KEYS} signal`, this.#link.reporting).signal,
     );
     const { engine, reporting } = this.#link;
-    const definition = checkSize(checkDefinition(given, reporting));
+    const definition = checkSize(checkDefinition(options, reporting));
     if (definition.runBy === 'workers' && engine.dueSchedules === undefined) {
       const message = `runBy: 'workers' needs an engine with dueSchedules, which ${engine.name} lacks; leave runBy out`;
       throw new QuorateError('not-supported', message);
     }
-    await draftOf(this.#link, this.#rules, definition.input, {}).check();
+    await createDraft(this.#link, this.#rules, definition.input, {}).check();
     const now = await this.#store(name, definition, signal);
     evictOldest(this.#shared.defined.set(name, checksumOf(definition)), MAX_POLLED);
-    const close = definition.runBy === 'workers' ? () => Promise.resolve() : this.#follow(name, definition, now);
+    const close = definition.runBy === 'workers' ? () => Promise.resolve() : this.#joinLoop(name, definition, now);
     return { name, close, [Symbol.asyncDispose]: close };
   }
 
@@ -108,28 +108,30 @@ export class QueueSchedules {
   /** See `Queue.unschedule`. */
   async remove(name: string, signal: AbortSignal | undefined): Promise<boolean> {
     checkName('the name of the schedule', name);
-    const followed = this.#shared.loops.get(name);
-    let wasThere = false;
+    const entry = this.#shared.loops.get(name);
+    let existed = false;
     for (;;) {
       const [stored] = (await this.#get(name, signal)).schedules;
-      wasThere ||= stored !== undefined;
+      existed ||= stored !== undefined;
       if (stored === undefined || (await this.#change(changeOf(name, stored.text, null), signal))) break;
     }
-    await followed?.loop.close();
-    return wasThere;
+    await entry?.loop.close();
+    return existed;
   }
 
-  #get(name: string, given: AbortSignal | undefined): ReturnType<Link['engine']['schedules']> {
-    return this.#link.call(given, (signal) => this.#link.engine.schedules(this.#rules.name, name, { signal }));
+  #get(name: string, callerSignal: AbortSignal | undefined): ReturnType<Link['engine']['schedules']> {
+    return this.#link.call(callerSignal, (signal) => this.#link.engine.schedules(this.#rules.name, name, { signal }));
   }
 
-  #change(change: ScheduleChange, given: AbortSignal | undefined): Promise<boolean> {
-    return this.#link.call(given, (signal) => this.#link.engine.changeSchedule(this.#rules.name, change, { signal }));
+  #change(change: ScheduleChange, callerSignal: AbortSignal | undefined): Promise<boolean> {
+    return this.#link.call(callerSignal, (signal) =>
+      this.#link.engine.changeSchedule(this.#rules.name, change, { signal }),
+    );
   }
 
   /** Stores a definition, unless the stored one takes precedence. Returns the engine's time. */
   async #store(name: string, definition: Definition, signal: AbortSignal | undefined): Promise<number> {
-    const { defined, rooms } = this.#shared;
+    const { defined, rooms: quotas } = this.#shared;
     const runBy = definition.runBy ?? 'definers';
     for (;;) {
       const { now, schedules } = await this.#get(name, signal);
@@ -142,26 +144,26 @@ export class QueueSchedules {
       if (record === undefined) return now;
       const write = (): Promise<boolean> => this.#change(changeOf(name, expected, record), signal);
       const countFree = (): Promise<number> => this.#countFree(name, definition, signal);
-      if (await (expected === null ? rooms[runBy].create(countFree, write, signal) : write())) return now;
+      if (await (expected === null ? quotas[runBy].create(countFree, write, signal) : write())) return now;
     }
   }
 
   /** How many more schedules with this `runBy` the queue accepts. @throws QuorateError with code `too-large` */
-  async #countFree(name: string, { runBy }: Definition, given: AbortSignal | undefined): Promise<number> {
+  async #countFree(name: string, { runBy }: Definition, callerSignal: AbortSignal | undefined): Promise<number> {
     const { engine } = this.#link;
     const queue = this.#rules.name;
     let free: number;
     if (runBy === 'workers') {
       const page = { after: null, limit: 0 };
-      const { count } = await this.#link.call(given, (signal) => engine.listSchedules!(queue, page, { signal }));
+      const { count } = await this.#link.call(callerSignal, (signal) => engine.listSchedules!(queue, page, { signal }));
       free = MAX_SCHEDULES - count;
     } else {
-      const all = await this.list({ signal: given });
+      const all = await this.list({ signal: callerSignal });
       const polled = all.filter(({ definition }) => definition?.runBy !== 'workers');
       free = Math.min(MAX_SCHEDULES - all.length, MAX_POLLED - polled.length);
     }
     // If a concurrent call has just created this schedule, it needs no quota.
-    if (free > 0 || (await this.#get(name, given)).schedules.length > 0) return free;
+    if (free > 0 || (await this.#get(name, callerSignal)).schedules.length > 0) return free;
     const limits = `${MAX_POLLED} schedules, or ${MAX_SCHEDULES} with runBy: 'workers'`;
     const remedy = 'remove some with unschedule, or use another queue';
     throw new QuorateError('too-large', `the queue ${queue} has reached its limit of ${limits}; ${remedy}`);
@@ -170,11 +172,11 @@ export class QueueSchedules {
   /**
    * Starts or joins the schedule's loop: a process runs one per name. Returns the `close` function of the new handle.
    */
-  #follow(name: string, definition: Definition, now: number): () => Promise<void> {
-    const followed = this.#shared.loops.get(name) ?? this.#start(name, definition, now);
-    if (followed.handles++ > 0) followed.loop.wake(definition);
+  #joinLoop(name: string, definition: Definition, now: number): () => Promise<void> {
+    const entry = this.#shared.loops.get(name) ?? this.#start(name, definition, now);
+    if (entry.handles++ > 0) entry.loop.wake(definition);
     let closing: Promise<void> | undefined;
-    return () => (closing ??= --followed.handles === 0 ? followed.loop.close() : Promise.resolve());
+    return () => (closing ??= --entry.handles === 0 ? entry.loop.close() : Promise.resolve());
   }
 
   #start(name: string, definition: Definition, startedAt: number): { readonly loop: ScheduleLoop; handles: number } {
@@ -183,16 +185,16 @@ export class QueueSchedules {
     const report = reporter({ clock, ...reporting }, `the schedule ${name} of ${this.#rules.name} needs attention`);
     const disown = this.#link.own({ close: () => loop.close() });
     const onEnd = (): void => void (loops.delete(name), disown());
-    const read = (signal: AbortSignal): Promise<Reading> => this.#read(name, signal);
+    const read = (signal: AbortSignal): Promise<ScheduleSnapshot> => this.#read(name, signal);
     const loop = new ScheduleLoop({ name, definition, startedAt, clock, random, report, onEnd, read });
     return loops.set(name, { loop, handles: 0 }).get(name)!;
   }
 
-  async #read(name: string, closed: AbortSignal): Promise<Reading> {
+  async #read(name: string, closed: AbortSignal): Promise<ScheduleSnapshot> {
     const link = this.#link;
     const { now, schedules } = await link.attempt(closed, (signal) =>
       link.engine.schedules(this.#rules.name, name, { signal }),
     );
-    return readingOf(link, this.#rules, { name, now, text: schedules[0]?.text ?? null }, closed);
+    return snapshotOf(link, this.#rules, { name, now, text: schedules[0]?.text ?? null }, closed);
   }
 }

@@ -1,6 +1,6 @@
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { checkHandler } from '../../../base/core/returned.js';
+import { checkHandler } from '../../../base/core/callback-results.js';
 import { warn } from '../../../base/core/report.js';
 import { systemRandom } from '../../../base/core/system.js';
 import { checkSignal, withLimit } from '../../../base/waiting/index.js';
@@ -8,10 +8,10 @@ import type { CallOptions } from '../../../io/requests/call-options.js';
 import { logOf, randomOf, reporterOf } from '../../coordination/background.js';
 import type { CoordinationStore } from '../../coordination/store.js';
 import { retryCall, signalOf } from '../../coordination/waits.js';
-import { checkName } from '../../engine-client/texts.js';
+import { checkName } from '../../engine-client/strings.js';
 import { checkDefinition, DEFINITION_KEYS, type ScheduleDefinition } from './definition.js';
 import type { Schedule } from './in-queue.js';
-import { ScheduleLoop, type Reading } from './loop.js';
+import { ScheduleLoop, type ScheduleSnapshot } from './loop.js';
 import { redefine } from './plan.js';
 import { scheduleInfoOf, type ScheduleInfo } from './record.js';
 import { keyOf, putRecord, RUN_KEYS, SlotRuns, type SlotHandler, type SlotRunOptions } from './slot-runs.js';
@@ -36,7 +36,7 @@ export interface StoreSchedule<Input = unknown> extends Schedule {
 }
 
 /** How long `openSchedule` waits for an unavailable store. */
-const OPEN_MS = 30_000;
+const OPEN_TIMEOUT_MS = 30_000;
 
 /**
  * Runs a handler for each slot of a schedule, in one of the replicas that have opened it. A slot runs again only if its
@@ -78,7 +78,7 @@ export async function openSchedule<Input = undefined>(
     }
   };
   const startedAt = Math.floor(clock.wall());
-  const limit = { clock, signal: checkSignal(options.signal), what: store.engine, timeoutMs: OPEN_MS };
+  const limit = { clock, signal: checkSignal(options.signal), what: store.engine, timeoutMs: OPEN_TIMEOUT_MS };
   await withLimit(limit, (signal) => retryCall(store, signal, () => define(signal)));
   const loop = new ScheduleLoop({
     name,
@@ -88,27 +88,32 @@ export async function openSchedule<Input = undefined>(
     random: randomOf(store) ?? systemRandom,
     report: reporterOf(store, options, `the schedule ${name} needs attention`),
     read: (signal) => read(store, key, runs, signal),
-    onRecord: (record) => runs.follow(record),
+    onRecord: (record) => runs.runOpenSlots(record),
     onEnd: () => void runs.close(),
   });
   const close = async (): Promise<void> => void (await Promise.all([loop.close(), runs.close()]));
   return {
     name,
-    async info(given) {
-      const entry = await store.get(key, { signal: signalOf('info', given, logging) });
+    async info(callOptions) {
+      const entry = await store.get(key, { signal: signalOf('info', callOptions, logging) });
       return entry && scheduleInfoOf(name, entry.text, Math.floor(clock.wall()));
     },
-    async remove(given) {
-      const wasThere = await store.delete(key, { signal: signalOf('remove', given, logging) });
+    async remove(callOptions) {
+      const existed = await store.delete(key, { signal: signalOf('remove', callOptions, logging) });
       await close();
-      return wasThere;
+      return existed;
     },
     close,
     [Symbol.asyncDispose]: close,
   };
 }
 
-async function read(store: CoordinationStore, key: string, runs: SlotRuns, signal: AbortSignal): Promise<Reading> {
+async function read(
+  store: CoordinationStore,
+  key: string,
+  runs: SlotRuns,
+  signal: AbortSignal,
+): Promise<ScheduleSnapshot> {
   const entry = await store.get(key, { signal });
   return {
     now: Math.floor(store.clock.wall()),
@@ -117,7 +122,7 @@ async function read(store: CoordinationStore, key: string, runs: SlotRuns, signa
     async replace(stepped, slots) {
       const record = { ...stepped, open: [...stepped.open, ...slots.map((slot) => [slot, 1] as const)] };
       const isStored = await putRecord(store, key, record, { ifRevision: entry!.revision, signal });
-      if (isStored) runs.follow(record);
+      if (isStored) runs.runOpenSlots(record);
       return isStored;
     },
   };

@@ -5,18 +5,18 @@ import { backOffMs, expectWork, holdProcess, WakeablePause } from '../../../base
 import { BACK_OFF } from '../../engine-client/link.js';
 import { Contest } from './contest.js';
 import type { Definition } from './definition.js';
-import { advance, lossesOf, type Step } from './plan.js';
-import { GRACE_MS, readRecord, type Open, type ScheduleRecord } from './record.js';
-import { StillClockGuard } from './still-clock.js';
+import { advance, lostSlotErrors, type Step } from './plan.js';
+import { GRACE_MS, readRecord, type OpenRuns, type ScheduleRecord } from './record.js';
+import { StalledClockGuard } from './stalled-clock.js';
 import { isoOf, timingOf } from './timing.js';
 
 /** A schedule as it was just read. */
-export interface Reading {
+export interface ScheduleSnapshot {
   readonly now: number;
   /** The stored JSON; `null` if the schedule does not exist. */
   readonly text: string | null;
   /** Filters the record's runs to the unfinished ones. */
-  stillOpen(record: ScheduleRecord): Promise<readonly Open[]>;
+  stillOpen(record: ScheduleRecord): Promise<readonly OpenRuns[]>;
   /** Whether the due slots are missed because their queue is paused. */
   missesSlots?(record: ScheduleRecord): Promise<boolean>;
   /**
@@ -36,7 +36,7 @@ export interface LoopOptions {
   readonly random: () => number;
   readonly report: Report;
   /** Reads the schedule. The signal also applies to the methods of the returned snapshot. */
-  readonly read: (signal: AbortSignal) => Promise<Reading>;
+  readonly read: (signal: AbortSignal) => Promise<ScheduleSnapshot>;
   /** Called once, when the loop is closed or finds its engine closed. */
   readonly onEnd: () => void;
   /** Called with each record that is read. */
@@ -44,10 +44,10 @@ export interface LoopOptions {
 }
 
 /** The maximum poll interval. Timers stop while a machine is suspended, and other processes may change the schedule. */
-export const LOOK_MS = 15_000;
+export const MAX_POLL_MS = 15_000;
 
 /** A standby replica waits this long, so that the replica that ran the last slot also wins the next. */
-export const STAND_BY = { backoffMs: 250, maxBackoffMs: 250 };
+export const STANDBY_DELAY = { backoffMs: 250, maxBackoffMs: 250 };
 
 /**
  * Starts a run for each due slot of a stored schedule, competing with the loops of other replicas. Keeps the process
@@ -60,15 +60,15 @@ export class ScheduleLoop {
   readonly #closed = new AbortController();
   #contest: Contest;
   #startedAt: number;
-  #hasLooked = false;
+  #hasPolled = false;
   /** The slot that this loop last waited for. */
-  #awaited: number | null = null;
+  #awaitedSlot: number | null = null;
   /** Whether another replica took the last slot. */
-  #standsBy = false;
+  #isStandby = false;
   #isFull = false;
-  readonly #stillClock = new StillClockGuard();
+  readonly #stalledClock = new StalledClockGuard();
   /** A step that was sent, but whose outcome is still unknown. */
-  #unsure: Step | undefined;
+  #unconfirmedStep: Step | undefined;
   #lastProblem: QuorateError | undefined;
 
   constructor(options: LoopOptions) {
@@ -82,7 +82,7 @@ export class ScheduleLoop {
   /** Takes a new definition from this process, and polls at once. */
   wake(definition: Definition): void {
     this.#contest = new Contest(this.#options.name, definition, this.#options.clock);
-    this.#stillClock.reset();
+    this.#stalledClock.reset();
     this.#pause.wake();
   }
 
@@ -100,8 +100,8 @@ export class ScheduleLoop {
     for (let failures = 0; !signal.aborted;) {
       let waitMs: number;
       try {
-        const dueInMs = Math.min(await this.#look(signal), this.#contest.isOpen ? LOOK_MS : Infinity);
-        waitMs = expectWork(clock, dueInMs, LOOK_MS * (1 - random() / 4));
+        const dueInMs = Math.min(await this.#poll(signal), this.#contest.isOpen ? MAX_POLL_MS : Infinity);
+        waitMs = expectWork(clock, dueInMs, MAX_POLL_MS * (1 - random() / 4));
         failures = 0;
       } catch (error) {
         if (signal.aborted || isQuorateError(error, 'closed')) return void this.close();
@@ -117,44 +117,44 @@ export class ScheduleLoop {
    * Starts the due slots, and returns the time until the next poll. The engine's time decides what is due, never the
    * local timer.
    */
-  async #look(signal: AbortSignal): Promise<number> {
+  async #poll(signal: AbortSignal): Promise<number> {
     const { clock, random, read } = this.#options;
-    const reading = await read(signal);
-    const { now } = reading;
+    const snapshot = await read(signal);
+    const { now } = snapshot;
     const readAt = clock.now();
-    const isFirst = !this.#hasLooked;
-    this.#hasLooked = true;
+    const isFirst = !this.#hasPolled;
+    this.#hasPolled = true;
     this.#startedAt = Math.min(this.#startedAt, now);
-    const minWaitMs = this.#stillClock.minWaitMs(now);
-    const record = this.#recordOf(reading);
+    const minWaitMs = this.#stalledClock.minWaitMs(now);
+    const record = this.#recordOf(snapshot);
     if (record === null) this.#contest.reset();
     else this.#contest.begin(record);
-    if (record !== null && !isFirst && (await this.#contend(reading, record))) return 0;
+    if (record !== null && !isFirst && (await this.#contend(snapshot, record))) return 0;
     if (record === null || record.next === null) return Infinity;
-    const standByMs = backOffMs(STAND_BY, 1, random);
+    const standByMs = backOffMs(STANDBY_DELAY, 1, random);
     if (record.next > now) {
-      this.#standsBy ||= this.#awaited !== null && this.#awaited <= now;
-      this.#awaited = record.next;
-      return Math.max(record.next - now + (this.#standsBy ? standByMs : 0), minWaitMs);
+      this.#isStandby ||= this.#awaitedSlot !== null && this.#awaitedSlot <= now;
+      this.#awaitedSlot = record.next;
+      return Math.max(record.next - now + (this.#isStandby ? standByMs : 0), minWaitMs);
     }
     // Let replicas that were already running go first, since they do not count the slot as missed.
     if (isFirst) return standByMs;
-    const step = await this.#take(reading, record);
-    this.#standsBy = step === null;
-    this.#awaited = step?.record.next ?? null;
+    const step = await this.#advance(snapshot, record);
+    this.#isStandby = step === null;
+    this.#awaitedSlot = step?.record.next ?? null;
     return step === null ? standByMs : Math.max(0, (step.record.next ?? Infinity) - now - (clock.now() - readAt));
   }
 
   /** Challenges or defends the stored definition. Returns whether the record must be read again. */
-  async #contend(reading: Reading, stored: ScheduleRecord): Promise<boolean> {
-    const { record, warning } = this.#contest.step(stored, reading.now);
+  async #contend(snapshot: ScheduleSnapshot, stored: ScheduleRecord): Promise<boolean> {
+    const { record, warning } = this.#contest.step(stored, snapshot.now);
     if (record === undefined) return false;
-    if ((await reading.replace(record, [])) && warning !== undefined) this.#options.report(warning);
+    if ((await snapshot.replace(record, [])) && warning !== undefined) this.#options.report(warning);
     return true;
   }
 
   /** Parses the stored record. Reports the problem and returns `null` if it is missing or unreadable. */
-  #recordOf({ now, text }: Reading): ScheduleRecord | null {
+  #recordOf({ now, text }: ScheduleSnapshot): ScheduleRecord | null {
     const { name, onRecord } = this.#options;
     const record = text === null ? null : readRecord(name, text);
     if (record === null) {
@@ -165,8 +165,8 @@ export class ScheduleLoop {
     if (this.#lastProblem?.code === 'not-found') this.#lastProblem = undefined;
     if (record instanceof QuorateError) return (this.#reportOnce(record), null);
     onRecord?.(record);
-    if (this.#unsure?.record.next === record.next) this.#reportLosses(this.#unsure);
-    this.#unsure = undefined;
+    if (this.#unconfirmedStep?.record.next === record.next) this.#reportLosses(this.#unconfirmedStep);
+    this.#unconfirmedStep = undefined;
     const reached = Math.max(record.since, record.last ?? 0);
     if (reached - now > GRACE_MS) {
       const remedy = 'to restart it from the current time, remove it and define it again';
@@ -177,27 +177,27 @@ export class ScheduleLoop {
   }
 
   /** Stores the next step. Returns `null` if another replica won the race. */
-  async #take(reading: Reading, record: ScheduleRecord): Promise<Step | null> {
-    const startedAt = (await reading.missesSlots?.(record)) ? Infinity : this.#startedAt;
-    const moment = { now: reading.now, startedAt, maxRuns: this.#isFull ? 1 : Infinity };
-    const step = advance({ ...record, open: await reading.stillOpen(record) }, timingOf(record.definition), moment);
-    this.#unsure = step;
-    const isStored = await reading.replace(step.record, step.slots).catch((cause: unknown) => {
+  async #advance(snapshot: ScheduleSnapshot, record: ScheduleRecord): Promise<Step | null> {
+    const startedAt = (await snapshot.missesSlots?.(record)) ? Infinity : this.#startedAt;
+    const context = { now: snapshot.now, startedAt, maxRuns: this.#isFull ? 1 : Infinity };
+    const step = advance({ ...record, open: await snapshot.stillOpen(record) }, timingOf(record.definition), context);
+    this.#unconfirmedStep = step;
+    const isStored = await snapshot.replace(step.record, step.slots).catch((cause: unknown) => {
       if (isQuorateError(cause, 'queue-full')) {
-        this.#unsure = undefined;
+        this.#unconfirmedStep = undefined;
         this.#isFull = true; // the queue may never have capacity for all slots at once
       }
       throw cause;
     });
-    this.#unsure = undefined;
+    this.#unconfirmedStep = undefined;
     if (!isStored) return null;
-    this.#isFull &&= (step.record.next ?? Infinity) <= reading.now;
+    this.#isFull &&= (step.record.next ?? Infinity) <= snapshot.now;
     this.#reportLosses(step);
     return step;
   }
 
   #reportLosses(step: Step): void {
-    for (const loss of lossesOf(this.#options.name, step)) this.#options.report(loss);
+    for (const loss of lostSlotErrors(this.#options.name, step)) this.#options.report(loss);
   }
 
   #reportOnce(error: QuorateError): void {

@@ -1,11 +1,11 @@
 /** The state transitions of a stored schedule, as pure functions shared by queues and coordination stores. */
 import { crc32 } from '../../../base/core/crc32.js';
 import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
-import { unlessThrown } from '../../../base/core/returned.js';
+import { tryOrUndefined } from '../../../base/core/callback-results.js';
 import { encoder } from '../../../base/core/utf8.js';
-import { whenOf, type Definition } from './definition.js';
+import { triggerOf, type Definition } from './definition.js';
 import { FORMAT, GRACE_MS, readRecord, type ScheduleRecord } from './record.js';
-import { misreadingOf } from './spelling.js';
+import { misreadingOf } from './foreign-syntax.js';
 import { timingOf, type Timing } from './timing.js';
 
 /** How long a replaced definition is remembered, so that an outdated replica cannot restore it. */
@@ -23,7 +23,7 @@ export interface Redefinition {
  * Decides whether a definition replaces the stored one.
  *
  * @param text - the stored JSON
- * @param own - the checksum of the caller's previous definition. If that is the stored one, the caller is not an
+ * @param previousChecksum - the checksum of the caller's previous definition. If that is the stored one, the caller is not an
  *   outdated replica, and may restore a replaced definition.
  * @throws InvalidOptionError for an expression that never fires, or a new expression or zone that would be misread
  */
@@ -32,7 +32,7 @@ export function redefine(
   text: string | null,
   definition: Definition,
   now: number,
-  own?: number,
+  previousChecksum?: number,
 ): Redefinition {
   const old = text === null ? undefined : readRecord(name, text);
   if (old instanceof QuorateError && old.code === 'unknown-format') return { warning: old };
@@ -40,7 +40,13 @@ export function redefine(
   if (old === undefined || old instanceof QuorateError) {
     if (warning !== undefined) throw warning;
     const empty = { last: null, missed: 0, skipped: 0, open: [], replaced: [] };
-    const record: ScheduleRecord = { format: FORMAT, definition, since: now, next: firstOf(definition, now), ...empty };
+    const record: ScheduleRecord = {
+      format: FORMAT,
+      definition,
+      since: now,
+      next: firstSlotOf(definition, now),
+      ...empty,
+    };
     if (old === undefined) return { record };
     return {
       record,
@@ -50,8 +56,8 @@ export function redefine(
   if (JSON.stringify(definition) === JSON.stringify(old.definition)) return { warning };
   const recent = old.replaced.filter(([, at]) => now - at < REMEMBER_MS);
   const { version } = old.definition;
-  const mayGoBack = definition.runBy === 'workers' || own === checksumOf(old.definition);
-  const wasReplaced = !mayGoBack && recent.some(([checksum]) => checksum === checksumOf(definition));
+  const mayRevert = definition.runBy === 'workers' || previousChecksum === checksumOf(old.definition);
+  const wasReplaced = !mayRevert && recent.some(([checksum]) => checksum === checksumOf(definition));
   if (definition.version < version || (definition.version === version && wasReplaced)) {
     const why =
       definition.version < version
@@ -63,10 +69,10 @@ export function redefine(
   }
   const replaced = [...recent, [checksumOf(old.definition), now] as const].slice(-MAX_REPLACED);
   const record = { ...old, definition, replaced, defended: checksumOf(definition), contestedAt: undefined };
-  if (JSON.stringify(whenOf(definition)) === JSON.stringify(whenOf(old.definition))) return { record, warning };
+  if (JSON.stringify(triggerOf(definition)) === JSON.stringify(triggerOf(old.definition))) return { record, warning };
   if (warning !== undefined) throw warning;
   const since = Math.max(now, old.last ?? 0); // the clock may have moved backwards
-  const first = firstOf(definition, since);
+  const first = firstSlotOf(definition, since);
   if (old.next === null || old.next > now) return { record: { ...record, since, next: first } };
   const { count, slots } = dueAfter(old.next, old, now);
   const changed = { ...record, since, next: slots[0] ?? old.next, missed: old.missed + count };
@@ -78,14 +84,14 @@ export function redefine(
 /** How many slots of a record are due after this one, and the last of them. */
 function dueAfter(slot: number, { definition, since }: ScheduleRecord, now: number): ReturnType<Timing['between']> {
   // A schedule must be replaceable even if its times cannot be computed here, for example in an unknown zone.
-  return unlessThrown(() => timingOf(definition).between(Math.max(slot, since), now, 1)) ?? { count: 0, slots: [] };
+  return tryOrUndefined(() => timingOf(definition).between(Math.max(slot, since), now, 1)) ?? { count: 0, slots: [] };
 }
 
 export function checksumOf(definition: Definition): number {
   return crc32(encoder.encode(JSON.stringify(definition)));
 }
 
-function firstOf(definition: Definition, now: number): number {
+function firstSlotOf(definition: Definition, now: number): number {
   const first = timingOf(definition).after(now);
   if (first !== null) return first;
   throw new InvalidOptionError(
@@ -96,7 +102,7 @@ function firstOf(definition: Definition, now: number): number {
 }
 
 /** The inputs of {@link advance}. */
-export interface Moment {
+export interface AdvanceContext {
   readonly now: number;
   /** When this replica began running the schedule. Earlier slots that are still due were missed. */
   readonly startedAt: number;
@@ -115,7 +121,7 @@ export interface Step {
 }
 
 /** Computes the next step. The record's `next` must be due, and its `open` must list only unfinished runs. */
-export function advance(record: ScheduleRecord, timing: Timing, { now, startedAt, maxRuns }: Moment): Step {
+export function advance(record: ScheduleRecord, timing: Timing, { now, startedAt, maxRuns }: AdvanceContext): Step {
   const { definition, since, open } = record;
   const { maxBacklog } = definition;
   const first = record.next!;
@@ -125,8 +131,8 @@ export function advance(record: ScheduleRecord, timing: Timing, { now, startedAt
   const latest = due.slice(-1);
   const wanted = isInTime(first) ? due : { all: due, latest, skip: latest.filter(isInTime) }[definition.missed];
   const backlog = open.reduce((sum, [, count]) => sum + count, 0);
-  const room = (definition.overlap === 'skip' ? 1 : maxBacklog) - backlog;
-  const accepted = room > 0 ? wanted.slice(-room) : [];
+  const capacity = (definition.overlap === 'skip' ? 1 : maxBacklog) - backlog;
+  const accepted = capacity > 0 ? wanted.slice(-capacity) : [];
   const slots = accepted.slice(0, maxRuns);
   const [missed, skipped] = [1 + later.count - wanted.length, wanted.length - accepted.length];
   const next = accepted[maxRuns] ?? timing.after(Math.max(now, since));
@@ -135,7 +141,7 @@ export function advance(record: ScheduleRecord, timing: Timing, { now, startedAt
 }
 
 /** The errors to report for the slots of a step that got no run. */
-export function lossesOf(name: string, { missed, skipped }: Step): QuorateError[] {
+export function lostSlotErrors(name: string, { missed, skipped }: Step): QuorateError[] {
   const slots = (count: number): string => `${count} ${count === 1 ? 'slot' : 'slots'}`;
   const losses: QuorateError[] = [];
   if (missed > 0) {

@@ -1,6 +1,6 @@
 import { MalformedError, QuorateError } from '../../../base/core/errors.js';
 import { isCount } from '../../../base/core/parsing.js';
-import { checkRules, whenOf, type Definition, type ScheduleDefinition } from './definition.js';
+import { checkRules, triggerOf, type Definition, type ScheduleDefinition } from './definition.js';
 
 export const FORMAT = 1;
 
@@ -11,7 +11,7 @@ export const GRACE_MS = 30_000;
  * A group of possibly unfinished runs: the last run's slot, and their count. In a coordination store each run has its
  * own entry, with its attempt count and the fencing token of its last attempt.
  */
-export type Open = readonly [slot: number, count: number, attempts?: number, token?: string];
+export type OpenRuns = readonly [slot: number, count: number, attempts?: number, token?: string];
 
 /** A schedule as it is stored, in JSON. Unknown fields are preserved. */
 export interface ScheduleRecord {
@@ -23,7 +23,7 @@ export interface ScheduleRecord {
   readonly last: number | null;
   readonly missed: number;
   readonly skipped: number;
-  readonly open: readonly Open[];
+  readonly open: readonly OpenRuns[];
   /** Checksums of former definitions, and when each was replaced. */
   readonly replaced: readonly (readonly [checksum: number, at: number])[];
   /** The checksum of the last replacement that was stored by a version which takes part in a `Contest`. */
@@ -74,9 +74,9 @@ export function readRecord(name: string, text: string): ScheduleRecord | Quorate
       const message = `the schedule ${name} is stored in the unknown format ${String(format)}; upgrade quorate in this process`;
       return new QuorateError('unknown-format', message);
     }
-    const isWhole = [since, next === null ? 0 : next, last === null ? 0 : last, missed, skipped].every(isTime);
-    if (format === FORMAT && isWhole && isPairs(open) && isPairs(replaced))
-      return { ...record, definition: { ...whenOf(definition), ...checkRules(definition), ...definition } };
+    const hasValidNumbers = [since, next === null ? 0 : next, last === null ? 0 : last, missed, skipped].every(isTime);
+    if (format === FORMAT && hasValidNumbers && isPairs(open) && isPairs(replaced))
+      return { ...record, definition: { ...triggerOf(definition), ...checkRules(definition), ...definition } };
   } catch (error) {
     cause = error;
   }

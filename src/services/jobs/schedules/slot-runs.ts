@@ -10,8 +10,8 @@ import type { Grant } from '../../coordination/recipes/grant.js';
 import { Mutex } from '../../coordination/recipes/mutex.js';
 import type { OwnerOptions } from '../../coordination/recipes/queue.js';
 import type { CoordinationStore, WriteOptions } from '../../coordination/store.js';
-import { inBackground, retryWatch } from '../../coordination/waits.js';
-import { readRecord, type Open, type ScheduleRecord } from './record.js';
+import { backgroundRetryOptions, retryWatch } from '../../coordination/waits.js';
+import { readRecord, type OpenRuns, type ScheduleRecord } from './record.js';
 import { isoOf } from './timing.js';
 
 /** What the handler of {@link openSchedule} gets. */
@@ -89,7 +89,7 @@ export class SlotRuns {
   readonly #drainMs: number;
   readonly #reportStore: Report;
   readonly #reportRun: Report<[{ readonly slot: number }]>;
-  readonly #turns = new Map<number, Promise<void>>();
+  readonly #pendingSlots = new Map<number, Promise<void>>();
   /** The three stages of `close`, in order: start no more runs, abort the handlers, abandon pending writes. */
   readonly #draining = new AbortController();
   readonly #stopping = new AbortController();
@@ -119,16 +119,16 @@ export class SlotRuns {
       report: this.#reportStore,
     });
     this.#lockOf(0); // validates the lock options early
-    const isBusy = (): boolean => this.#turns.size > 0;
+    const isBusy = (): boolean => this.#pendingSlots.size > 0;
     this.#release = addWork({ kind: 'handlers', owner: store, isBusy, drain: () => this.close() });
   }
 
   /** Queues for the lock of each slot that may run now. */
-  follow({ definition, open }: ScheduleRecord): void {
+  runOpenSlots({ definition, open }: ScheduleRecord): void {
     for (const [slot] of definition.overlap === 'allow' ? open : open.slice(0, 1)) {
-      if (this.#turns.has(slot) || this.#draining.signal.aborted) continue;
-      const turn = this.#takeTurn(slot).finally(() => this.#turns.delete(slot));
-      this.#turns.set(slot, turn);
+      if (this.#pendingSlots.has(slot) || this.#draining.signal.aborted) continue;
+      const pending = this.#lockAndRun(slot).finally(() => this.#pendingSlots.delete(slot));
+      this.#pendingSlots.set(slot, pending);
     }
   }
 
@@ -140,7 +140,7 @@ export class SlotRuns {
     const { clock } = this.#store;
     const closed = new ClosedError('the schedule', { outcome: 'unknown' });
     this.#draining.abort(closed);
-    await drain(clock, this.#drainMs, Promise.all(this.#turns.values()), () => this.#stopping.abort(closed));
+    await drain(clock, this.#drainMs, Promise.all(this.#pendingSlots.values()), () => this.#stopping.abort(closed));
     this.#ended.abort(closed);
     this.#release();
   }
@@ -150,15 +150,15 @@ export class SlotRuns {
   }
 
   /** Locks and runs a slot, retrying until it is no longer open or the schedule closes. */
-  async #takeTurn(slot: number): Promise<void> {
+  async #lockAndRun(slot: number): Promise<void> {
     const { signal } = this.#draining;
     const attempt = (): Promise<void> => this.#lockOf(slot).run((grant) => this.#runIfOpen(slot, grant), { signal });
-    await retryForever(inBackground(this.#store, signal), attempt, this.#reportStore).catch(() => {}); // rejects only on close
+    await retryForever(backgroundRetryOptions(this.#store, signal), attempt, this.#reportStore).catch(() => {}); // rejects only on close
   }
 
   async #runIfOpen(slot: number, grant: Grant): Promise<void> {
     const token = String(grant.token);
-    const start = (open: Open): Open => {
+    const start = (open: OpenRuns): OpenRuns => {
       grant.requireHeld(); // checked after the read, so that the revision check fences a former owner even without guards
       return open[3] === token ? open : [slot, 1, (open[2] ?? 0) + 1, token];
     };
@@ -166,7 +166,7 @@ export class SlotRuns {
     const record = await this.#change(slot, start, guard);
     const attempt = record?.open.find(([other]) => other === slot)?.[2];
     if (attempt === undefined) return;
-    let end: Open | null = null;
+    let end: OpenRuns | null = null;
     if (attempt > MAX_ATTEMPTS) {
       const why = `its replica died or lost its lock ${MAX_ATTEMPTS} times; check the handler, or raise ttlMs`;
       const message = `the slot ${isoOf(slot)} of the schedule ${this.#name} was abandoned: ${why}`;
@@ -180,14 +180,14 @@ export class SlotRuns {
   async #run({ definition }: ScheduleRecord, slot: number, attempt: number, grant: Grant): Promise<boolean> {
     const { input, overlap } = definition;
     const holdMs = overlap === 'allow' ? 0 : this.#maxStuckMs;
-    const terms = { what: `the handler of the schedule ${this.#name}`, item: `the slot ${isoOf(slot)}`, holdMs };
+    const runOptions = { what: `the handler of the schedule ${this.#name}`, item: `the slot ${isoOf(slot)}`, holdMs };
     const run = new Attempt();
-    const given = run.addSignalTo({ slot, input, attempt, token: grant.token });
+    const slotRun = run.addSignalTo({ slot, input, attempt, token: grant.token });
     grant.requireHeld();
     if (this.#draining.signal.aborted) return false;
     try {
       await withAnySignal([grant.signal, this.#stopping.signal], (signal) =>
-        this.#runner.run({ ...terms, signal, holdUntil: signal }, () => this.#handler(given), run),
+        this.#runner.run({ ...runOptions, signal, holdUntil: signal }, () => this.#handler(slotRun), run),
       );
     } catch (error) {
       if (grant.signal.aborted && error === grant.signal.reason) throw error;
@@ -200,7 +200,7 @@ export class SlotRuns {
   /** Replaces or removes a slot's entry, and returns the updated record. Retries while the store is unavailable. */
   async #change(
     slot: number,
-    change: (open: Open) => Open | null,
+    change: (open: OpenRuns) => OpenRuns | null,
     options: WriteOptions = {},
   ): Promise<ScheduleRecord | null> {
     const [store, key, { signal }] = [this.#store, keyOf(this.#name), this.#ended];
@@ -209,14 +209,14 @@ export class SlotRuns {
         const entry = await store.get(key, { signal });
         const old = entry && readRecord(this.#name, entry.text);
         if (old === null || old instanceof QuorateError) return null; // `ScheduleLoop` reports this
-        const open = old.open.map((one) => (one[0] === slot ? change(one) : one));
-        if (open.every((one, at) => one === old.open[at])) return old;
-        const record = { ...old, open: open.filter((one) => one !== null) };
+        const open = old.open.map((item) => (item[0] === slot ? change(item) : item));
+        if (open.every((item, at) => item === old.open[at])) return old;
+        const record = { ...old, open: open.filter((item) => item !== null) };
         if (await putRecord(store, key, record, { ...options, ifRevision: entry!.revision, signal })) return record;
       }
     };
     const record = await retryWatch(store, signal, this.#reportStore, attempt);
-    if (record !== null) this.follow(record);
+    if (record !== null) this.runOpenSlots(record);
     return record;
   }
 }

@@ -1,15 +1,15 @@
 /** How schedules are kept in a job engine. */
 import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import { byteLength } from '../../../base/core/utf8.js';
-import { draftOf } from '../draft.js';
+import { createDraft } from '../draft.js';
 import type { JobEngine, NewJob, ScheduleChange } from '../engine.js';
 import { ifSupported } from '../health.js';
 import type { Link } from '../link.js';
 import type { QueueRules } from '../rules.js';
 import type { Definition } from './definition.js';
-import type { Reading } from './loop.js';
+import type { ScheduleSnapshot } from './loop.js';
 import { MAX_REPLACED } from './plan.js';
-import { scheduleInfoOf, type Open, type ScheduleInfo, type ScheduleRecord } from './record.js';
+import { scheduleInfoOf, type OpenRuns, type ScheduleInfo, type ScheduleRecord } from './record.js';
 import { isoOf } from './timing.js';
 
 /** The limit of `JobEngine.schedules`. */
@@ -24,7 +24,7 @@ const MAX_GROUPS = 8;
 /** The maximum size of a record without its definition: the fixed fields, `replaced` and `open`. */
 const RESERVED_BYTES = 180 + 30 * MAX_REPLACED + 24 * MAX_GROUPS;
 
-const UNPAUSED_MS = 10_000;
+const UNPAUSED_CACHE_MS = 10_000;
 const unpausedUntil = /* @__PURE__ */ new WeakMap<QueueRules, number>();
 
 /** Reads a page of schedules in name order, even if the engine does not support paging. An empty page is the end. */
@@ -47,16 +47,16 @@ export function changeOf(name: string, expected: string | null, record: Schedule
 }
 
 /** Wraps a schedule that was just read, with the calls that check its open jobs and advance it. */
-export function readingOf(
+export function snapshotOf(
   link: Link,
   rules: QueueRules,
-  { name, text, now }: Pick<Reading, 'text' | 'now'> & { readonly name: string },
+  { name, text, now }: Pick<ScheduleSnapshot, 'text' | 'now'> & { readonly name: string },
   closed: AbortSignal,
-): Reading {
+): ScheduleSnapshot {
   const { engine } = link;
   const jobOf = ({ input, overlap }: Definition, slot: number): NewJob => {
     const key = overlap === 'allow' ? undefined : `schedule:${name}`;
-    return draftOf(link, rules, input, { id: idOf(name, slot), key }, { slot }).job;
+    return createDraft(link, rules, input, { id: idOf(name, slot), key }, { slot }).job;
   };
   return {
     now,
@@ -70,7 +70,7 @@ export function readingOf(
     missesSlots: async ({ definition }) => definition.missed === 'skip' && isPaused(link, rules, closed),
     async replace(record, slots) {
       const jobs = slots.map((slot) => jobOf(record.definition, slot));
-      const change = { ...changeOf(name, text, { ...record, open: grouped(record, slots) }), jobs };
+      const change = { ...changeOf(name, text, { ...record, open: groupOpenRuns(record, slots) }), jobs };
       try {
         return await link.attempt(closed, (signal) => engine.changeSchedule(rules.name, change, { signal }));
       } catch (cause) {
@@ -88,7 +88,7 @@ export function readingOf(
 async function isPaused(link: Link, rules: QueueRules, closed: AbortSignal): Promise<boolean> {
   if (link.clock.now() < (unpausedUntil.get(rules) ?? -Infinity)) return false;
   const counts = await link.attempt(closed, (signal) => link.engine.counts(rules.name, { signal }));
-  if (!counts.isPaused) unpausedUntil.set(rules, link.clock.now() + UNPAUSED_MS);
+  if (!counts.isPaused) unpausedUntil.set(rules, link.clock.now() + UNPAUSED_CACHE_MS);
   return counts.isPaused;
 }
 
@@ -96,7 +96,7 @@ function idOf(name: string, slot: number): string {
   return `${name}@${isoOf(slot)}`;
 }
 
-function grouped({ open, definition }: ScheduleRecord, slots: readonly number[]): Open[] {
+function groupOpenRuns({ open, definition }: ScheduleRecord, slots: readonly number[]): OpenRuns[] {
   const groups = [...open];
   const size = Math.ceil(definition.maxBacklog / MAX_GROUPS);
   for (const slot of slots) {
@@ -109,11 +109,11 @@ function grouped({ open, definition }: ScheduleRecord, slots: readonly number[])
 /** @throws QuorateError with code `too-large` */
 export function checkSize(definition: Definition): Definition {
   const bytes = byteLength(JSON.stringify(definition));
-  const room = MAX_RECORD_BYTES - RESERVED_BYTES;
-  if (bytes <= room) return definition;
+  const maxBytes = MAX_RECORD_BYTES - RESERVED_BYTES;
+  if (bytes <= maxBytes) return definition;
   const remedy = 'store the input elsewhere, and pass its name';
   throw new QuorateError(
     'too-large',
-    `the schedule has ${bytes} bytes with its input, but the limit is ${room}; ${remedy}`,
+    `the schedule has ${bytes} bytes with its input, but the limit is ${maxBytes}; ${remedy}`,
   );
 }

@@ -5,7 +5,7 @@ import { reasonOf } from '../../../base/core/reason.js';
 import { dateAt } from '../../../base/core/system.js';
 
 /** When a schedule is due. */
-export type When = { readonly cron: string; readonly zone: string } | { readonly everyMs: number };
+export type Trigger = { readonly cron: string; readonly zone: string } | { readonly everyMs: number };
 
 /** The slots of a schedule, in milliseconds since the Unix epoch. It reads no clock. */
 export interface Timing {
@@ -25,10 +25,10 @@ const cronTimings = /* @__PURE__ */ new Map<string, Timing>();
 const MAX_CACHED = 1000;
 
 /** @throws InvalidOptionError */
-export function timingOf(when: When): Timing {
-  if ('everyMs' in when) return intervalTiming(when.everyMs);
-  const key = JSON.stringify([when.cron, when.zone]);
-  const timing = cronTimings.get(key) ?? cronTiming(parse(when.cron, when.zone));
+export function timingOf(trigger: Trigger): Timing {
+  if ('everyMs' in trigger) return intervalTiming(trigger.everyMs);
+  const key = JSON.stringify([trigger.cron, trigger.zone]);
+  const timing = cronTimings.get(key) ?? cronTiming(parse(trigger.cron, trigger.zone));
   evictOldest(cronTimings.set(key, timing), MAX_CACHED);
   return timing;
 }
@@ -90,8 +90,8 @@ function parse(cron: string, zone: string): Cron {
   try {
     // An offset avoids the slow zone data. `sloppyRanges` allows `0/5`.
     // With the default `fixedTimeRule`, `30 2,14 * * *` would lose a slot when clocks go forward.
-    const place = zone === 'UTC' ? { utcOffset: 0 } : { timezone: zone };
-    return new Cron(cron, { ...place, paused: true, sloppyRanges: true, fixedTimeRule: 'no-wildcard' });
+    const zoneOptions = zone === 'UTC' ? { utcOffset: 0 } : { timezone: zone };
+    return new Cron(cron, { ...zoneOptions, paused: true, sloppyRanges: true, fixedTimeRule: 'no-wildcard' });
   } catch (error) {
     throw new InvalidOptionError('cron', cron, `${EXPRESSION}: ${reasonOf(error).replace('CronPattern: ', '')}`);
   }

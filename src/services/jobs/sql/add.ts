@@ -1,12 +1,12 @@
 import { faultOf } from '../../../io/sql/errors.js';
 import { dueAtOf } from '../engine-parts.js';
 import { queueFull, type NewJob } from '../engine.js';
-import { insertIfRoom, insertInPostgres } from './postgres.js';
+import { insertWithinLimit, insertInPostgres } from './postgres.js';
 import type { Parent } from './rows.js';
 import type { Session } from './session.js';
 import type { Columns } from '../../../io/sql/session.js';
 import { numberOrNull, raw, textOf } from '../../../io/sql/template.js';
-import { BEHIND, DEAD, LATER, placeOf, RUNNING, STARTED, within } from './tables.js';
+import { BEHIND, DEAD, LATER, positionOf, RUNNING, STARTED, qualify } from './tables.js';
 import { movedToken } from './tokens.js';
 
 /** A job to insert. */
@@ -18,29 +18,30 @@ interface Addition {
   readonly root: string;
 }
 
-interface Adding {
+interface AddContext {
   /** Whether the transaction is the user's. */
-  readonly isForeign: boolean;
+  readonly inUserTransaction: boolean;
   /** The queue sizes as of the last compaction, for a serializable transaction, which must not read them. */
   readonly lastSizes: ReadonlyMap<string, number>;
   /** Called with each queue whose rows in `sizes` should be compacted. */
-  readonly onUntidy: (queue: string) => void;
+  readonly onNeedsCompaction: (queue: string) => void;
 }
 
 /** A queue is compacted once it has more than this many rows in `sizes`. */
-const MAX_SIZES = 50;
+const MAX_SIZE_ROWS = 50;
 
 /**
  * Adds jobs, and returns for each whether it is new. It only inserts, so it takes no lock that others need, however
  * long its transaction stays open. A keyed job is inserted in the stage `BEHIND`, with a wake-up row in the same
  * commit.
  */
-export async function add(session: Session, jobs: readonly NewJob[], adding: Adding): Promise<readonly boolean[]> {
+export async function add(session: Session, jobs: readonly NewJob[], context: AddContext): Promise<readonly boolean[]> {
   if (jobs.length === 0) return [];
-  const paths = jobs.map(({ queue, id }) => within(queue, id));
+  const paths = jobs.map(({ queue, id }) => qualify(queue, id));
   const firstAt = new Map(paths.map((path, at) => [path, at] as const).reverse());
   const additions = jobs.flatMap((job, at) => (firstAt.get(paths[at]!) === at ? flatten(job, null, paths[at]!) : []));
-  const inserted = (await addAtOnce(session, additions, adding)) ?? (await addInSteps(session, additions, adding));
+  const inserted =
+    (await addInOneStatement(session, additions, context)) ?? (await addInSteps(session, additions, context));
   return paths.map((path, at) => firstAt.get(path) === at && inserted.has(path));
 }
 
@@ -48,55 +49,68 @@ export async function add(session: Session, jobs: readonly NewJob[], adding: Add
  * The fast path for PostgreSQL: adds the jobs in one statement. Returns the new paths, or `undefined` if it does not
  * apply.
  */
-async function addAtOnce(session: Session, additions: readonly Addition[], { isForeign, onUntidy }: Adding) {
+async function addInOneStatement(
+  session: Session,
+  additions: readonly Addition[],
+  { inUserTransaction, onNeedsCompaction }: AddContext,
+) {
   const { queue, maxJobs } = additions[0]!.job;
-  const isUsual = ({ job }: Addition): boolean =>
+  const isSimple = ({ job }: Addition): boolean =>
     job.queue === queue && job.maxJobs === maxJobs && job.runAt === 0 && job.children === null && !job.history;
-  if (session.dialect !== 'postgres' || isForeign || !additions.every(isUsual)) return undefined;
+  if (session.dialect !== 'postgres' || inUserTransaction || !additions.every(isSimple)) return undefined;
   const rows = additions.map((addition) => rowOf(addition, 0));
   const maxSize = Math.min(maxJobs, Number.MAX_SAFE_INTEGER) - rows.length;
-  const { paths, size, parts } = await insertIfRoom(session, queue, rows, maxSize);
-  if (parts > MAX_SIZES) onUntidy(queue);
+  const { paths, size, parts } = await insertWithinLimit(session, queue, rows, maxSize);
+  if (parts > MAX_SIZE_ROWS) onNeedsCompaction(queue);
   return size > maxSize ? undefined : new Set(paths);
 }
 
-async function addInSteps(session: Session, all: readonly Addition[], adding: Adding): Promise<Set<string>> {
+async function addInSteps(session: Session, all: readonly Addition[], context: AddContext): Promise<Set<string>> {
   let additions = all;
-  const { now, sizes } = await measure(session, additions, adding);
+  const { now, sizes } = await readSizes(session, additions, context);
   if (session.dialect !== 'postgres' || overflowOf(additions, sizes) !== undefined) {
-    const known = await session.find([...new Set(all.map(({ root }) => root))]);
-    additions = additions.filter(({ root }) => !known.has(root));
+    const existing = await session.find([...new Set(all.map(({ root }) => root))]);
+    additions = additions.filter(({ root }) => !existing.has(root));
   }
   const overflow = overflowOf(additions, sizes)?.job;
   if (overflow !== undefined) throw queueFull(overflow.queue, overflow.maxJobs);
-  const inserted = await insert(session, additions, now, adding);
-  await completeFamilies(session, additions, inserted);
+  const inserted = await insert(session, additions, now, context);
+  await linkChildren(session, additions, inserted);
   return inserted;
 }
 
 function flatten(job: NewJob, parent: Parent | null, root: string): Addition[] {
   const { queue, id, children } = job;
-  const own = { job, path: within(queue, id), parent, root };
-  if (children === null) return [own];
-  return [...children.jobs.flatMap((child, place) => flatten(child, [queue, id, children.group, place], root)), own];
+  const addition = { job, path: qualify(queue, id), parent, root };
+  if (children === null) return [addition];
+  return [
+    ...children.jobs.flatMap((child, index) => flatten(child, [queue, id, children.group, index], root)),
+    addition,
+  ];
 }
 
 /** Reads the server's time, and the number of unfinished jobs in each queue. */
-async function measure(session: Session, additions: readonly Addition[], { isForeign, lastSizes, onUntidy }: Adding) {
+async function readSizes(
+  session: Session,
+  additions: readonly Addition[],
+  { inUserTransaction, lastSizes, onNeedsCompaction }: AddContext,
+) {
   // Two serializable transactions that both read and insert sizes would abort each other.
-  const isBlind = raw(
-    session.dialect === 'postgres' && isForeign ? "current_setting('transaction_isolation') = 'serializable'" : '1 = 0',
+  const isSerializable = raw(
+    session.dialect === 'postgres' && inUserTransaction
+      ? "current_setting('transaction_isolation') = 'serializable'"
+      : '1 = 0',
   );
   const sizes = new Map<string, number>();
   let now = 0;
   for (const queue of new Set(additions.map(({ job }) => job.queue))) {
     const [row] =
-      await session.run`SELECT ${session.now} AS now, sum(amount) AS size, CASE WHEN ${isBlind} THEN NULL ELSE count(*) END AS parts
-      FROM ${session.table('sizes', 'by_order')} WHERE queue = ${queue} AND NOT (${isBlind})`;
+      await session.run`SELECT ${session.now} AS now, sum(amount) AS size, CASE WHEN ${isSerializable} THEN NULL ELSE count(*) END AS parts
+      FROM ${session.table('sizes', 'by_order')} WHERE queue = ${queue} AND NOT (${isSerializable})`;
     const parts = numberOrNull(row!['parts']);
     now = Number(row!['now']);
     sizes.set(queue, parts === null ? (lastSizes.get(queue) ?? 0) : Number(row!['size']));
-    if (parts === null || parts > MAX_SIZES) onUntidy(queue);
+    if (parts === null || parts > MAX_SIZE_ROWS) onNeedsCompaction(queue);
   }
   return { now, sizes };
 }
@@ -108,19 +122,20 @@ function overflowOf(additions: readonly Addition[], before: ReadonlyMap<string, 
 }
 
 /** The scheduling columns of a job that is enqueued now. */
-export function entering(
+export function initialColumns(
   queue: string,
   job: { key: string | null; priority: number; runAt: number | null },
   now: number,
 ): Columns & { readonly line: string | null } {
-  const { stage, tier, moment } = job.key === null ? placeOf(job, now, now) : { stage: BEHIND, tier: 0, moment: now };
-  return { stage, tier, moment, line: job.key === null ? null : within(queue, job.key), run_at: job.runAt };
+  const { stage, tier, moment } =
+    job.key === null ? positionOf(job, now, now) : { stage: BEHIND, tier: 0, moment: now };
+  return { stage, tier, moment, line: job.key === null ? null : qualify(queue, job.key), run_at: job.runAt };
 }
 
 function rowOf({ job, path, parent }: Addition, now: number): Columns {
   const { queue, key, priority, input, meta, children } = job;
   const runAt = children === null ? dueAtOf(job, now) : null;
-  const row = Object.assign(entering(queue, { key, priority, runAt }, now), {
+  const row = Object.assign(initialColumns(queue, { key, priority, runAt }, now), {
     queue,
     path,
     job_key: key,
@@ -137,19 +152,24 @@ function rowOf({ job, path, parent }: Addition, now: number): Columns {
   return {
     ...row,
     ...{ attempts, token: movedToken(token), finished_at: finishedAt, progress, checkpoint, outcome, standing: LATER },
-    ...(holdsKey && { ...placeOf({ priority, runAt }, now, now), standing: STARTED }),
+    ...(holdsKey && { ...positionOf({ priority, runAt }, now, now), standing: STARTED }),
     ...(state === 'running' && { stage: RUNNING, tier: 0, moment: now }),
     ...(finishedAt !== null && { stage: DEAD, tier: 0, moment: 1000 * finishedAt, line: null }),
   };
 }
 
 /** Inserts jobs with their wake-up rows and size deltas, and returns the paths of the new jobs. */
-async function insert(session: Session, additions: readonly Addition[], now: number, { isForeign }: Adding) {
+async function insert(
+  session: Session,
+  additions: readonly Addition[],
+  now: number,
+  { inUserTransaction }: AddContext,
+) {
   if (additions.length === 0) return new Set<string>();
   const rows = additions.map((addition) => rowOf(addition, now));
   if (session.dialect === 'postgres')
-    return new Set((await insertInPostgres(session, rows, isForeign)).map((row) => textOf(row['path'])));
-  const inserted = session.dialect === 'mysql' ? await reserve(session, rows) : rows;
+    return new Set((await insertInPostgres(session, rows, inUserTransaction)).map((row) => textOf(row['path'])));
+  const inserted = session.dialect === 'mysql' ? await reserveIds(session, rows) : rows;
   await session.insert('jobs', inserted);
   // One wake-up row per key, with the priority of its first job: only that job can start.
   const notes = new Map(
@@ -169,7 +189,7 @@ async function insert(session: Session, additions: readonly Addition[], now: num
  * Reserves job ids in MySQL, and returns the rows whose id was free. A duplicate fails only the statement, not the
  * transaction, so the batch is bisected.
  */
-async function reserve(session: Session, rows: readonly Columns[]): Promise<readonly Columns[]> {
+async function reserveIds(session: Session, rows: readonly Columns[]): Promise<readonly Columns[]> {
   try {
     const ids = rows.map(({ path }) => ({ path }));
     await session.run`${session.insertion('ids', ids)}`;
@@ -178,7 +198,7 @@ async function reserve(session: Session, rows: readonly Columns[]): Promise<read
     if (faultOf(error) !== 'duplicate') throw error;
     if (rows.length === 1) return [];
     const half = rows.length >> 1;
-    return [...(await reserve(session, rows.slice(0, half))), ...(await reserve(session, rows.slice(half)))];
+    return [...(await reserveIds(session, rows.slice(0, half))), ...(await reserveIds(session, rows.slice(half)))];
   }
 }
 
@@ -193,16 +213,16 @@ export function resize(session: Session, queues: readonly string[], step: 1 | -1
 }
 
 /** Creates the outcome rows of new children, and deletes the children whose parent turned out to be a duplicate. */
-async function completeFamilies(session: Session, additions: readonly Addition[], inserted: ReadonlySet<string>) {
+async function linkChildren(session: Session, additions: readonly Addition[], inserted: ReadonlySet<string>) {
   const children = additions.filter(({ parent, path }) => parent !== null && inserted.has(path));
-  const places = children.filter(({ root }) => inserted.has(root)).map(({ parent }) => parent!);
+  const parentRefs = children.filter(({ root }) => inserted.has(root)).map(({ parent }) => parent!);
   await session.insert(
     'children',
-    places.map(([, , family, place]) => ({ family, place })),
+    parentRefs.map(([, , family, place]) => ({ family, place })),
   );
   const orphans = children.filter(({ root }) => !inserted.has(root));
   const found = await session.find(orphans.map(({ path }) => path));
-  await session.erase([...found.values()]);
+  await session.deleteJobs([...found.values()]);
   await resize(
     session,
     orphans.map(({ job }) => job.queue),

@@ -18,7 +18,7 @@ export class Buckets {
   readonly #limits: JobLimits;
   readonly #now: number;
   /** The time until each loaded bucket is full again. */
-  readonly #debts = new Map<string, number>();
+  readonly #refillMs = new Map<string, number>();
   readonly #charged = new Set<string>();
 
   constructor(session: Session, queue: string, limits: JobLimits, now: number) {
@@ -29,17 +29,19 @@ export class Buckets {
   }
 
   /** Reads the buckets of the queue and of some keys. */
-  async read(lines: readonly string[]): Promise<void> {
+  async read(keys: readonly string[]): Promise<void> {
     const { rate, keyRate } = this.#limits;
-    const ofKeys = keyRate ? lines.map((line) => nameOf(line, keyRate)) : [];
-    const names = [...(rate ? [nameOf(this.#queue, rate)] : []), ...ofKeys].filter((name) => !this.#debts.has(name));
-    const table = this.#session.table('rates');
-    const rows = await this.#session.each(
-      names,
-      (part) => sql`SELECT line, full_at FROM ${table} WHERE line IN (${part})`,
+    const keyBuckets = keyRate ? keys.map((key) => nameOf(key, keyRate)) : [];
+    const names = [...(rate ? [nameOf(this.#queue, rate)] : []), ...keyBuckets].filter(
+      (name) => !this.#refillMs.has(name),
     );
-    for (const name of names) this.#debts.set(name, 0);
-    for (const row of rows) this.#debts.set(textOf(row['line']), Math.max(0, Number(row['full_at']) - this.#now));
+    const table = this.#session.table('rates');
+    const rows = await this.#session.runBatched(
+      names,
+      (batch) => sql`SELECT line, full_at FROM ${table} WHERE line IN (${batch})`,
+    );
+    for (const name of names) this.#refillMs.set(name, 0);
+    for (const row of rows) this.#refillMs.set(textOf(row['line']), Math.max(0, Number(row['full_at']) - this.#now));
   }
 
   /** How long the queue must wait for its next start. */
@@ -48,21 +50,21 @@ export class Buckets {
   }
 
   /** How long a key must wait for its next start. */
-  waitMsOf(line: string | null): number {
-    return line === null ? 0 : this.#waitMs(line, this.#limits.keyRate);
+  waitMsOf(key: string | null): number {
+    return key === null ? 0 : this.#waitMs(key, this.#limits.keyRate);
   }
 
   /** Takes one token from the queue's bucket, and one from the key's. */
-  charge(line: string | null): void {
+  charge(key: string | null): void {
     this.#charge(this.#queue, this.#limits.rate);
-    if (line !== null) this.#charge(line, this.#limits.keyRate);
+    if (key !== null) this.#charge(key, this.#limits.keyRate);
   }
 
   async write(): Promise<void> {
     const rows = Array.from(this.#charged, (line) => ({
       line,
       queue: this.#queue,
-      full_at: this.#now + this.#debts.get(line)!,
+      full_at: this.#now + this.#refillMs.get(line)!,
     }));
     await this.#session.upsert('rates', 'line', 'full_at', rows);
     if (rows.length > 0 && this.#limits.keyRate) await removeFullBuckets(this.#session, this.#queue);
@@ -72,14 +74,14 @@ export class Buckets {
     if (rate === undefined) return 0;
     return Math.max(
       0,
-      Math.ceil(this.#debts.get(nameOf(owner, rate))! - rate.windowMs + rate.windowMs / rate.limit - SLACK_MS),
+      Math.ceil(this.#refillMs.get(nameOf(owner, rate))! - rate.windowMs + rate.windowMs / rate.limit - SLACK_MS),
     );
   }
 
   #charge(owner: string, rate: JobRate | undefined): void {
     if (rate === undefined) return;
     const name = nameOf(owner, rate);
-    this.#debts.set(name, this.#debts.get(name)! + rate.windowMs / rate.limit);
+    this.#refillMs.set(name, this.#refillMs.get(name)! + rate.windowMs / rate.limit);
     this.#charged.add(name);
   }
 }

@@ -1,16 +1,28 @@
 /** Changes of existing jobs. Each function runs in a transaction, except `renew`. */
 import type { Columns } from '../../../io/sql/session.js';
-import { joined, numberOrNull, raw, sql, textOrNull } from '../../../io/sql/template.js';
-import { MARKS } from '../engine-parts.js';
+import { joinSql, numberOrNull, raw, sql, textOrNull } from '../../../io/sql/template.js';
+import { CANCEL_MARKS } from '../engine-parts.js';
 import { CANCELLED_OUTCOME, type CancelMode, type ChildOutcome, type Settlement } from '../engine.js';
-import { entering, resize } from './add.js';
+import { initialColumns, resize } from './add.js';
 import { IS_MARKED, type Entry } from './rows.js';
 import type { JobChange, Session } from './session.js';
-import { DEAD, DONE, HELD, LATER, movementOf, placeOf, READY, RUNNING, STAGES, STARTED, within } from './tables.js';
+import {
+  DEAD,
+  DONE,
+  HELD,
+  LATER,
+  transitionOf,
+  positionOf,
+  READY,
+  RUNNING,
+  STAGES,
+  STARTED,
+  qualify,
+} from './tables.js';
 import { leaveTombstones } from './tokens.js';
 
 /** The answer for each job, and the queues whose parents may be due now. */
-export interface Changed<Answer = boolean> {
+export interface ChangeResult<Answer = boolean> {
   readonly answers: readonly Answer[];
   readonly parentQueues: ReadonlySet<string>;
 }
@@ -19,7 +31,7 @@ const ONE_ATTEMPT_LESS = raw('attempts - 1');
 
 /** Locks the jobs with these ids, and returns them in order; `undefined` for a missing job. */
 async function lockJobs(session: Session, queue: string, ids: readonly string[]): Promise<(Entry | undefined)[]> {
-  const paths = ids.map((id) => within(queue, id));
+  const paths = ids.map((id) => qualify(queue, id));
   const found = await session.find(paths, 'wait');
   return paths.map((path) => found.get(path));
 }
@@ -34,10 +46,10 @@ export async function renew(
 ): Promise<boolean> {
   const changes = renewals.map((renewal) => {
     const { seq, progress, checkpoint, outcome } = renewal;
-    return { seq, progress, checkpoint, outcome, moment: sql`${session.now} + ${movementOf(renewal).ms}` };
+    return { seq, progress, checkpoint, outcome, moment: sql`${session.now} + ${transitionOf(renewal).ms}` };
   });
   const claims = renewals.map(({ seq, claim }) => sql`WHEN ${seq} THEN ${claim}`);
-  const isHeld = sql`AND stage = ${RUNNING} AND claim = CASE seq ${joined(claims, ' ')} END AND NOT ${IS_MARKED}`;
+  const isHeld = sql`AND stage = ${RUNNING} AND claim = CASE seq ${joinSql(claims, ' ')} END AND NOT ${IS_MARKED}`;
   return (await session.update(changes, isHeld)) === renewals.length;
 }
 
@@ -45,21 +57,21 @@ export async function settle(
   session: Session,
   queue: string,
   settlements: readonly Settlement[],
-): Promise<Changed<boolean | CancelMode>> {
+): Promise<ChangeResult<boolean | CancelMode>> {
   const entries = await lockJobs(
     session,
     queue,
     settlements.map(({ id }) => id),
   );
   const changes: JobChange[] = [];
-  const ended: Ended[] = [];
+  const ended: EndedJob[] = [];
   const answers = settlements.map((settlement, at) => {
     const { claim, type, progress, checkpoint, outcome, isUncounted } = settlement;
     const entry = entries[at];
     if (entry?.claim !== claim) return false;
     if (entry.stage !== RUNNING) return type !== 'renew';
     const { seq, mark } = entry;
-    const { stage, ms } = movementOf(settlement);
+    const { stage, ms } = transitionOf(settlement);
     const moment = sql`${session.now} + ${ms}`;
     const columns = { progress, checkpoint, outcome, attempts: isUncounted === true ? ONE_ATTEMPT_LESS : undefined };
     if (type === 'renew') changes.push({ ...columns, seq, moment, outcome: mark === undefined ? outcome : undefined });
@@ -72,19 +84,19 @@ export async function settle(
     return mark ?? true;
   });
   await session.update(changes);
-  return { answers, parentQueues: await end(session, queue, ended) };
+  return { answers, parentQueues: await endJobs(session, queue, ended) };
 }
 
-interface Ended {
+interface EndedJob {
   readonly entry: Entry;
   readonly state: ChildOutcome['state'];
   readonly columns?: Columns;
 }
 
 /** Finishes or removes locked jobs. Returns the queues of their parents. */
-async function end(session: Session, queue: string, ended: readonly Ended[]): Promise<Set<string>> {
+async function endJobs(session: Session, queue: string, ended: readonly EndedJob[]): Promise<Set<string>> {
   if (ended.length === 0) return new Set();
-  const newest = (stage: number) => sql`(${session.first(1, session.finished(raw('moment'), queue, stage))})`;
+  const newest = (stage: number) => sql`(${session.first(1, session.selectFinished(raw('moment'), queue, stage))})`;
   const [row] = await session.run`SELECT ${session.now} AS now, ${newest(DONE)} AS done, ${newest(DEAD)} AS dead`;
   const now = Number(row!['now']);
   let micros = Math.max(now * 1000, Number(row!['done']), Number(row!['dead'])); // keeps the order of jobs that finish in the same millisecond
@@ -96,30 +108,35 @@ async function end(session: Session, queue: string, ended: readonly Ended[]): Pr
   await session.update(changes);
   const removed = ended.filter(({ state }) => state === 'removed').map(({ entry }) => entry);
   await leaveTombstones(session, removed);
-  await session.erase(removed);
+  await session.deleteJobs(removed);
   const unfinished = ended.filter(({ entry }) => entry.stage <= RUNNING);
-  return leave(session, queue, unfinished, now);
+  return propagateEnd(session, queue, unfinished, now);
 }
 
 /**
  * Records that jobs have ended: wakes their keys and parents, and lowers the queue's size. Returns the parents' queues.
  */
-async function leave(session: Session, queue: string, ended: readonly Ended[], moment: number): Promise<Set<string>> {
-  const notes = new Map<string, { queue: string; line: string | null; path: string | null; moment: number }>();
+async function propagateEnd(
+  session: Session,
+  queue: string,
+  ended: readonly EndedJob[],
+  moment: number,
+): Promise<Set<string>> {
+  const wakeups = new Map<string, { queue: string; line: string | null; path: string | null; moment: number }>();
   const parentQueues = new Set<string>();
   for (const { entry, state } of ended) {
     const { seq, line, parent } = entry;
-    if (line !== null) notes.set(`key ${line}`, { queue, line, path: null, moment });
+    if (line !== null) wakeups.set(`key ${line}`, { queue, line, path: null, moment });
     if (parent === null) continue;
-    const [parentQueue, id, family, place] = parent;
+    const [parentQueue, id, family, childIndex] = parent;
     const outcome =
       state === 'removed' ? null : sql`(SELECT outcome FROM ${session.table('jobs', 'PRIMARY')} WHERE seq = ${seq})`;
     await session.run`UPDATE ${session.table('children', 'PRIMARY')} SET state = ${state}, outcome = ${outcome}
-      WHERE family = ${family} AND place = ${place}`;
-    notes.set(`parent ${family}`, { queue: parentQueue, line: null, path: within(parentQueue, id), moment });
+      WHERE family = ${family} AND place = ${childIndex}`;
+    wakeups.set(`parent ${family}`, { queue: parentQueue, line: null, path: qualify(parentQueue, id), moment });
     parentQueues.add(parentQueue);
   }
-  await session.insert('notes', [...notes.values()]);
+  await session.insert('notes', [...wakeups.values()]);
   await resize(
     session,
     ended.map(() => queue),
@@ -129,11 +146,11 @@ async function leave(session: Session, queue: string, ended: readonly Ended[], m
 }
 
 /** The columns that a job keeps when it is tried again. */
-const KEPT =
+const COPIED_COLUMNS =
   raw(`queue, job_key, line, stage, tier, moment, run_at, priority, added_at, token, children, family, parent,
   input, meta, progress, checkpoint, outcome`);
 
-export async function retry(session: Session, queue: string, ids: readonly string[]): Promise<Changed> {
+export async function retry(session: Session, queue: string, ids: readonly string[]): Promise<ChangeResult> {
   await session.lockQueue(queue, 'wait');
   const entries = await lockJobs(session, queue, ids);
   const isDead = (entry: Entry | undefined): entry is Entry => entry?.stage === DEAD;
@@ -152,14 +169,14 @@ export async function retry(session: Session, queue: string, ids: readonly strin
   const requeued = new Map<number, Entry>();
   for (const [at, entry] of dead.entries()) {
     const key = textOrNull(keys[at]!['job_key']);
-    const line = key === null ? null : within(queue, key);
+    const line = key === null ? null : qualify(queue, key);
     requeued.set(entry.seq, { ...entry, line, standing: LATER });
     // An ancestor that stayed ahead in the same key would wait for this job forever.
-    for (let above = parentOf(entry); above !== undefined && line !== null; above = parentOf(above)) {
-      const current = requeued.get(above.seq) ?? above;
+    for (let ancestor = parentOf(entry); ancestor !== undefined && line !== null; ancestor = parentOf(ancestor)) {
+      const current = requeued.get(ancestor.seq) ?? ancestor;
       if (current.line !== line || current.standing === STARTED) continue;
-      requeued.delete(above.seq);
-      requeued.set(above.seq, current);
+      requeued.delete(ancestor.seq);
+      requeued.set(ancestor.seq, current);
     }
   }
   await requeue(session, queue, [...requeued.values()], now);
@@ -176,7 +193,7 @@ async function lockAncestors(session: Session, jobs: readonly Entry[]): Promise<
   const parents = jobs.flatMap(({ parent }) => (parent === null ? [] : [parent]));
   if (parents.length === 0) return new Map();
   for (const queue of new Set(parents.map(([queue]) => queue))) await session.lockQueue(queue, 'wait');
-  const found = await session.find([...new Set(parents.map(([queue, id]) => within(queue, id)))], 'wait');
+  const found = await session.find([...new Set(parents.map(([queue, id]) => qualify(queue, id)))], 'wait');
   const ancestors = await lockAncestors(session, [...found.values()]);
   for (const entry of found.values()) ancestors.set(entry.family, entry);
   return ancestors;
@@ -186,10 +203,10 @@ async function lockAncestors(session: Session, jobs: readonly Entry[]): Promise<
 async function reopen(session: Session, parent: Entry, children: readonly Entry[], now: number): Promise<void> {
   const { seq, stage, line, standing, family } = parent;
   if (children.length === 0 || stage === RUNNING || stage === DONE || (line !== null && standing === STARTED)) return;
-  await session.each(
+  await session.runBatched(
     children.map((child) => child.parent![3]),
-    (places) => sql`UPDATE ${session.table('children', 'PRIMARY')} SET state = NULL, outcome = NULL
-      WHERE family = ${family} AND place IN (${places})`,
+    (indexes) => sql`UPDATE ${session.table('children', 'PRIMARY')} SET state = NULL, outcome = NULL
+      WHERE family = ${family} AND place IN (${indexes})`,
   );
   if (stage === DEAD) await session.update([{ seq, run_at: null }]);
   else await reschedule(session, children[0]!.parent![0], [{ entry: { ...parent, runAt: null } }], now);
@@ -206,17 +223,17 @@ async function requeue(session: Session, queue: string, jobs: readonly Entry[], 
     const dueAt = Number(attempts) === 0 ? Math.max(Number(stored), now) : now;
     // A parent that still waits for children has no due time.
     const job = { key: textOrNull(key), priority, runAt: numberOrNull(stored) === null ? null : dueAt };
-    return { seq, path: `/${path}`, standing: LATER, ...entering(queue, job, now) };
+    return { seq, path: `/${path}`, standing: LATER, ...initialColumns(queue, job, now) };
   });
   const seqs = jobs.map(({ seq }) => seq);
   await session.update(changes);
-  await session.each(seqs, (part) => {
-    const order = joined(
-      part.map((seq, at) => sql`WHEN ${seq} THEN ${at}`),
+  await session.runBatched(seqs, (batch) => {
+    const order = joinSql(
+      batch.map((seq, at) => sql`WHEN ${seq} THEN ${at}`),
       ' ',
     );
-    return sql`INSERT INTO ${session.table('jobs')} (path, ${KEPT})
-      SELECT substr(path, 2), ${KEPT} ${session.from('jobs', 'seq', part)} ORDER BY CASE seq ${order} END`;
+    return sql`INSERT INTO ${session.table('jobs')} (path, ${COPIED_COLUMNS})
+      SELECT substr(path, 2), ${COPIED_COLUMNS} ${session.from('jobs', 'seq', batch)} ORDER BY CASE seq ${order} END`;
   });
   await session.delete('jobs', 'seq', seqs);
   await session.insert(
@@ -225,11 +242,11 @@ async function requeue(session: Session, queue: string, jobs: readonly Entry[], 
   );
 }
 
-export async function remove(session: Session, queue: string, ids: readonly string[]): Promise<Changed> {
+export async function remove(session: Session, queue: string, ids: readonly string[]): Promise<ChangeResult> {
   await session.lockQueue(queue, 'wait');
   const entries = await lockJobs(session, queue, ids);
-  const ended = entries.flatMap((entry): Ended[] => (entry === undefined ? [] : [{ entry, state: 'removed' }]));
-  return { answers: entries.map((entry) => entry !== undefined), parentQueues: await end(session, queue, ended) };
+  const ended = entries.flatMap((entry): EndedJob[] => (entry === undefined ? [] : [{ entry, state: 'removed' }]));
+  return { answers: entries.map((entry) => entry !== undefined), parentQueues: await endJobs(session, queue, ended) };
 }
 
 export async function cancel(
@@ -237,24 +254,24 @@ export async function cancel(
   queue: string,
   ids: readonly string[],
   mode: CancelMode,
-): Promise<Changed<boolean | 'marked'>> {
+): Promise<ChangeResult<boolean | 'marked'>> {
   await session.lockQueue(queue, 'wait');
   const marks: JobChange[] = [];
-  const ended: Ended[] = [];
+  const ended: EndedJob[] = [];
   const answers = (await lockJobs(session, queue, ids)).map((entry) => {
     if (entry === undefined || (mode === 'dead' && entry.stage > RUNNING)) return false;
     if (entry.stage === RUNNING && (mode === 'dead' || entry.line !== null)) {
-      if (entry.mark !== 'removed') marks.push({ seq: entry.seq, outcome: MARKS[mode] });
+      if (entry.mark !== 'removed') marks.push({ seq: entry.seq, outcome: CANCEL_MARKS[mode] });
       return 'marked';
     }
     ended.push({ entry, state: mode, columns: { outcome: CANCELLED_OUTCOME } });
     return true;
   });
   await session.update(marks);
-  return { answers, parentQueues: await end(session, queue, ended) };
+  return { answers, parentQueues: await endJobs(session, queue, ended) };
 }
 
-export async function runNow(session: Session, queue: string, ids: readonly string[]): Promise<Changed> {
+export async function runNow(session: Session, queue: string, ids: readonly string[]): Promise<ChangeResult> {
   await session.lockQueue(queue, 'wait');
   const entries = await lockJobs(session, queue, ids);
   const now = await session.time();
@@ -283,7 +300,7 @@ export async function reschedule(
       seq,
       priority,
       run_at: runAt,
-      ...(stage > HELD && placeOf(entry, Math.min(moment, now), now)),
+      ...(stage > HELD && positionOf(entry, Math.min(moment, now), now)),
     };
   });
   await session.update(changes);

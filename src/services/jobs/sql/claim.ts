@@ -1,15 +1,15 @@
-import { CROWDED_MS } from '../engine-parts.js';
-import { MAX_ANSWER_BYTES, MAX_BATCH, type Claim, type JobLimits } from '../engine.js';
+import { KEY_FULL_DELAY_MS } from '../engine-parts.js';
+import { MAX_RESPONSE_BYTES, MAX_BATCH, type Claim, type JobLimits } from '../engine.js';
 import { Buckets } from './buckets.js';
-import { firstHeld, firstNotes, frontsOf, laterOf, readNotes, type Front } from './notes.js';
+import { selectHeld, selectWakeups, readKeyHeads, readQueuedByKey, processWakeups, type KeyHead } from './wakeups.js';
 import { ENTRY, type Entry } from './rows.js';
 import type { JobChange, Session } from './session.js';
 import { numberOrNull, raw, sql, type Sql } from '../../../io/sql/template.js';
-import { DELAYED, HELD, placeOf, READY, RUNNING, STARTED, THROTTLED, within } from './tables.js';
-import { drawNumbers, nextToken } from './tokens.js';
+import { DELAYED, HELD, positionOf, READY, RUNNING, STARTED, THROTTLED, qualify } from './tables.js';
+import { allocateSerials, nextToken } from './tokens.js';
 
 /** The jobs that a claim has started, with their rows as they were before the claim. */
-interface Started {
+interface StartedJobs {
   readonly entries: readonly Entry[];
   /** The `seq` of the jobs whose lease had expired. */
   readonly lost: ReadonlySet<number>;
@@ -18,10 +18,10 @@ interface Started {
   readonly nextInMs: number | null;
 }
 
-const NONE: Started = { entries: [], lost: new Set(), drawn: new Map(), nextInMs: null };
+const NONE: StartedJobs = { entries: [], lost: new Set(), drawn: new Map(), nextInMs: null };
 
 /** The delay before the next claim when other transactions have locked the ready jobs. */
-export const LOCKED_MS = 10;
+export const LOCKED_RETRY_MS = 10;
 
 /** How long the receipt of a retried claim prevents its delayed first request from starting jobs. */
 const RECEIPT_MS = 86_400_000;
@@ -50,7 +50,7 @@ function isOverThrottled(session: Session, limits: JobLimits): Sql {
 }
 
 /** The work that a claim would find in a queue, and when more becomes due. `Infinity` means never. */
-interface Outlook {
+interface QueueSummary {
   readonly now: number;
   readonly isPaused: boolean;
   readonly hasNotes: boolean;
@@ -64,15 +64,20 @@ interface Outlook {
 }
 
 /** Reads a queue's summary, without taking a lock. */
-export async function look(session: Session, queue: string, limits: JobLimits, leasesAfter = -1): Promise<Outlook> {
+export async function readSummary(
+  session: Session,
+  queue: string,
+  limits: JobLimits,
+  leasesAfter = -1,
+): Promise<QueueSummary> {
   const { concurrency, keyConcurrency = 1 } = limits;
-  const firstIn = (stage: number, condition?: Sql): Sql => session.firstMoment(queue, stage, condition);
+  const firstIn = (stage: number, condition?: Sql): Sql => session.firstTime(queue, stage, condition);
   const [row] = await session.run`SELECT ${session.now} AS now,
     (SELECT paused FROM ${session.table('queues')} WHERE queue = ${queue}) AS paused,
-    ${session.count(firstNotes(session, queue, 1))} + ${keyConcurrency > 1 ? session.count(firstHeld(session, queue, keyConcurrency, 1)) : 0} AS notes,
+    ${session.count(selectWakeups(session, queue, 1))} + ${keyConcurrency > 1 ? session.count(selectHeld(session, queue, keyConcurrency, 1)) : 0} AS notes,
     ${firstIn(DELAYED, sql`AND tier = ${THROTTLED}`)} AS throttled, ${firstIn(DELAYED, isOverThrottled(session, limits))} AS over_throttled,
     ${firstIn(READY)} AS ready, ${firstIn(DELAYED, raw('AND tier = 0'))} AS due, ${firstIn(RUNNING, sql`AND tier = 0 AND moment > ${leasesAfter}`)} AS lease,
-    ${concurrency === undefined ? 0 : session.count(session.first(concurrency, session.inStage(raw('seq'), queue, RUNNING)))} AS running`;
+    ${concurrency === undefined ? 0 : session.count(session.first(concurrency, session.selectByStage(raw('seq'), queue, RUNNING)))} AS running`;
   return {
     now: Number(row!['now']),
     isPaused: Number(row!['paused']) === 1,
@@ -87,8 +92,8 @@ export async function look(session: Session, queue: string, limits: JobLimits, l
 }
 
 /** How long until a job may start, if the rates allow it. */
-export function waitOf(outlook: Outlook, { concurrency = Infinity }: JobLimits): number {
-  const { now, isPaused, hasNotes, hasReady, hasOverThrottled, dueAt, throttledUntil, leaseEndsAt, running } = outlook;
+export function waitOf(summary: QueueSummary, { concurrency = Infinity }: JobLimits): number {
+  const { now, isPaused, hasNotes, hasReady, hasOverThrottled, dueAt, throttledUntil, leaseEndsAt, running } = summary;
   if (isPaused) return Infinity;
   const freeAt = hasNotes || hasReady || hasOverThrottled ? now : Math.min(dueAt, throttledUntil);
   const waitingAt = running >= concurrency ? Infinity : freeAt;
@@ -96,18 +101,19 @@ export function waitOf(outlook: Outlook, { concurrency = Infinity }: JobLimits):
 }
 
 /** The name of the row in `rates` that each request of a claim writes before it starts jobs. */
-export const receiptOf = (queue: string, claim: Claim): string => `claim:${within(queue, claim.id)}`;
+export const receiptOf = (queue: string, claim: Claim): string => `claim:${qualify(queue, claim.id)}`;
 
 /**
  * Serves a claim at most once, in a transaction. Its requests are serialized by the lock on its receipt row: a retry
  * sees the jobs of an earlier request, and a first request that arrives after its retry starts nothing.
  */
-export async function startOnce(session: Session, queue: string, claim: Claim): Promise<Started> {
+export async function startOnce(session: Session, queue: string, claim: Claim): Promise<StartedJobs> {
   const line = receiptOf(queue, claim);
   if (claim.isRepeat) {
     await session.upsert('rates', 'line', 'full_at', [{ line, queue, full_at: sql`${session.now} + ${RECEIPT_MS}` }]);
     const entries = await reclaim(session, queue, claim);
-    if (entries.length > 0) return { ...NONE, entries, drawn: await drawNumbers(session, queue, entries), nextInMs: 0 };
+    if (entries.length > 0)
+      return { ...NONE, entries, drawn: await allocateSerials(session, queue, entries), nextInMs: 0 };
   } else {
     await session.upsert('rates', 'line', 'queue', [{ line, queue, full_at: 0 }]);
     const repeats =
@@ -119,7 +125,9 @@ export async function startOnce(session: Session, queue: string, claim: Claim): 
 
 /** Renews and returns the jobs that are already running under this claim. */
 export async function reclaim(session: Session, queue: string, claim: Claim): Promise<readonly Entry[]> {
-  const running = await session.entries(session.inStage(session.sized, queue, RUNNING, sql`AND claim = ${claim.id}`));
+  const running = await session.entries(
+    session.selectByStage(session.entryColumns, queue, RUNNING, sql`AND claim = ${claim.id}`),
+  );
   const locked = await session.find(
     running.map(({ path }) => path),
     'wait',
@@ -131,34 +139,36 @@ export async function reclaim(session: Session, queue: string, claim: Claim): Pr
 }
 
 /** Starts jobs, in a transaction. Only a claim with limits waits for the lock of its queue. */
-export async function start(session: Session, queue: string, claim: Claim): Promise<Started> {
+export async function start(session: Session, queue: string, claim: Claim): Promise<StartedJobs> {
   const { limits } = claim;
   const isLocked = hasLimits(limits) && (await session.lockQueue(queue, 'wait'));
-  const outlook = await look(session, queue, limits);
-  const { now } = outlook;
-  if (outlook.isPaused) return NONE;
-  if (outlook.hasNotes && (isLocked || (await session.lockQueue(queue, 'skip'))))
-    await readNotes(session, queue, limits.keyConcurrency ?? 1, now);
+  const summary = await readSummary(session, queue, limits);
+  const { now } = summary;
+  if (summary.isPaused) return NONE;
+  if (summary.hasNotes && (isLocked || (await session.lockQueue(queue, 'skip'))))
+    await processWakeups(session, queue, limits.keyConcurrency ?? 1, now);
   const hasEnded = (tier: number): Sql => sql`AND tier = ${tier} AND moment <= ${now}`;
   const batchOf = (stage: number, columns: Sql, condition: Sql): Promise<Entry[]> =>
-    session.entries(session.first(MAX_BATCH, session.inStage(columns, queue, stage, condition), 'skip'));
+    session.entries(session.first(MAX_BATCH, session.selectByStage(columns, queue, stage, condition), 'skip'));
   const admit = async (condition: Sql): Promise<void> => {
     const due = await batchOf(DELAYED, ENTRY, condition);
     await session.update(
       due.map(({ seq, priority, moment }) => ({ seq, stage: READY, tier: -priority, moment: Math.min(moment, now) })),
     );
   };
-  if (outlook.dueAt <= now) await admit(hasEnded(0));
-  if (outlook.throttledUntil <= now) await admit(hasEnded(THROTTLED));
-  if (outlook.hasOverThrottled) await admit(isOverThrottled(session, limits));
-  const turn = new Turn(session, queue, claim, outlook);
-  await turn.takeLost(outlook.leaseEndsAt <= now ? await batchOf(RUNNING, session.sized, hasEnded(0)) : []);
-  for (let round = 0; round < MAX_ROUNDS && (await turn.takeReady()); round++);
-  return turn.end();
+  if (summary.dueAt <= now) await admit(hasEnded(0));
+  if (summary.throttledUntil <= now) await admit(hasEnded(THROTTLED));
+  if (summary.hasOverThrottled) await admit(isOverThrottled(session, limits));
+  const selector = new JobSelector(session, queue, claim, summary);
+  await selector.takeExpired(
+    summary.leaseEndsAt <= now ? await batchOf(RUNNING, session.entryColumns, hasEnded(0)) : [],
+  );
+  for (let round = 0; round < MAX_ROUNDS && (await selector.takeReady()); round++);
+  return selector.end();
 }
 
 /** Selects the jobs for one claim within the queue's limits, and buffers the resulting writes. */
-class Turn {
+class JobSelector {
   readonly #session: Session;
   readonly #queue: string;
   readonly #claim: Claim;
@@ -168,41 +178,41 @@ class Turn {
   readonly #changes: JobChange[] = [];
   /** The taken jobs that are not written yet. */
   readonly #starts: Entry[] = [];
-  readonly #drawn = new Map<number, number>();
+  readonly #serials = new Map<number, number>();
   /** The keys that need a wake-up row, because their next job was moved to `HELD`. */
-  readonly #noted = new Set<string>();
+  readonly #keysToWake = new Set<string>();
   /** The free slots of keys that have more started jobs than a lowered `keyConcurrency` allows. */
   readonly #keySlots = new Map<string | null, number>();
   /** How many more jobs the queue's `concurrency` allows. */
-  #places: number;
+  #freeSlots: number;
   #bytes = 0;
   /** The shortest time that a job with an expired lease must wait for its key's limits. */
   #lostWaitMs = Infinity;
 
-  constructor(session: Session, queue: string, claim: Claim, { now, running }: Outlook) {
+  constructor(session: Session, queue: string, claim: Claim, { now, running }: QueueSummary) {
     this.#session = session;
     this.#queue = queue;
     this.#claim = claim;
     this.#now = now;
     this.#buckets = new Buckets(session, queue, claim.limits, now);
-    this.#places = (claim.limits.concurrency ?? Infinity) - running;
+    this.#freeSlots = (claim.limits.concurrency ?? Infinity) - running;
   }
 
   /** How many more jobs this claim may take, given `maxJobs`, the response size and the queue's rate. */
-  get #room(): number {
-    return this.#bytes > MAX_ANSWER_BYTES || this.#buckets.waitMs > 0 ? 0 : this.#claim.maxJobs - this.#taken.length;
+  get #remaining(): number {
+    return this.#bytes > MAX_RESPONSE_BYTES || this.#buckets.waitMs > 0 ? 0 : this.#claim.maxJobs - this.#taken.length;
   }
 
   /** Reads the heads of the jobs' keys, and counts the free slots of the keys that are over their limit. */
-  async #readFronts(entries: readonly Entry[]): Promise<Map<string, Front>> {
+  async #readKeyHeads(entries: readonly Entry[]): Promise<Map<string, KeyHead>> {
     const [session, { keyConcurrency = 1 }] = [this.#session, this.#claim.limits];
-    const fronts = await frontsOf(session, linesOf(entries));
-    const crowded = [...fronts.keys()].filter((line) => fronts.get(line)!.started > keyConcurrency);
+    const heads = await readKeyHeads(session, keysOf(entries));
+    const overLimit = [...heads.keys()].filter((line) => heads.get(line)!.started > keyConcurrency);
     // Counting requires the queue lock. This claim already holds job locks, so waiting for it could deadlock.
-    const isLocked = crowded.length > 0 && (await session.lockQueue(this.#queue, 'skip'));
-    for (const [line, { leases }] of await frontsOf(session, crowded))
+    const isLocked = overLimit.length > 0 && (await session.lockQueue(this.#queue, 'skip'));
+    for (const [line, { leases }] of await readKeyHeads(session, overLimit))
       this.#keySlots.set(line, isLocked ? keyConcurrency - leases.filter((end) => end > this.#now).length : 0);
-    return fronts;
+    return heads;
   }
 
   #isKeyFull({ line, standing }: Entry): boolean {
@@ -210,12 +220,12 @@ class Turn {
   }
 
   /** Takes jobs whose lease has expired. They already count towards `concurrency`. */
-  async takeLost(lost: readonly Entry[]): Promise<void> {
-    await this.#buckets.read(linesOf(lost));
-    await this.#readFronts(lost);
+  async takeExpired(lost: readonly Entry[]): Promise<void> {
+    await this.#buckets.read(keysOf(lost));
+    await this.#readKeyHeads(lost);
     for (const entry of lost) {
-      const waitMs = this.#isKeyFull(entry) ? CROWDED_MS : this.#buckets.waitMsOf(entry.line);
-      if (waitMs === 0 && this.#room > 0) this.#take(entry);
+      const waitMs = this.#isKeyFull(entry) ? KEY_FULL_DELAY_MS : this.#buckets.waitMsOf(entry.line);
+      if (waitMs === 0 && this.#remaining > 0) this.#take(entry);
       else this.#lostWaitMs = Math.min(this.#lostWaitMs, waitMs);
     }
   }
@@ -223,34 +233,34 @@ class Turn {
   /** Takes the first ready jobs, and returns whether any had to be postponed. */
   async takeReady(): Promise<boolean> {
     const [session, { keyConcurrency = 1 }] = [this.#session, this.#claim.limits];
-    const limit = Math.min(this.#room, this.#places);
+    const limit = Math.min(this.#remaining, this.#freeSlots);
     if (limit <= 0) return false;
     await this.#write();
     const ready = await session.entries(
-      session.first(limit, session.inStage(session.sized, this.#queue, READY), 'skip'),
+      session.first(limit, session.selectByStage(session.entryColumns, this.#queue, READY), 'skip'),
     );
-    const fresh = linesOf(ready.filter(({ standing }) => standing !== STARTED));
-    const fronts = await this.#readFronts(ready);
+    const fresh = keysOf(ready.filter(({ standing }) => standing !== STARTED));
+    const heads = await this.#readKeyHeads(ready);
     const depth = Math.min(keyConcurrency, limit) - 1;
-    const later = await laterOf(session, depth > 0 ? fresh : [], depth, session.sized);
-    await this.#buckets.read(linesOf(ready));
-    let isAnyPutOff = false;
-    while (ready.length > 0 && Math.min(this.#room, this.#places) > 0) {
+    const queued = await readQueuedByKey(session, depth > 0 ? fresh : [], depth, session.entryColumns);
+    await this.#buckets.read(keysOf(ready));
+    let hasPostponed = false;
+    while (ready.length > 0 && Math.min(this.#remaining, this.#freeSlots) > 0) {
       const entry = ready.shift()!;
       const { seq, line } = entry;
       if (this.#isKeyFull(entry)) {
-        this.#changes.push({ seq, stage: DELAYED, tier: 0, moment: this.#now + CROWDED_MS });
-        isAnyPutOff = true;
+        this.#changes.push({ seq, stage: DELAYED, tier: 0, moment: this.#now + KEY_FULL_DELAY_MS });
+        hasPostponed = true;
         continue;
       }
-      const front = line === null || entry.standing === STARTED ? undefined : fronts.get(line)!;
+      const head = line === null || entry.standing === STARTED ? undefined : heads.get(line)!;
       const waitMs = this.#buckets.waitMsOf(line);
-      const isHeld = front !== undefined && front.started >= keyConcurrency;
+      const isHeld = head !== undefined && head.started >= keyConcurrency;
       if (isHeld || waitMs > 0) {
         if (entry.stage !== READY) continue; // still `BEHIND`; its key's wake-up row will unblock it
         this.#changes.push(
           isHeld
-            ? { seq, stage: HELD, tier: front.started }
+            ? { seq, stage: HELD, tier: head.started }
             : {
                 seq,
                 stage: DELAYED,
@@ -258,23 +268,23 @@ class Turn {
                 moment: this.#now + Math.min(waitMs, longestWaitMs(this.#claim.limits)),
               },
         );
-        if (isHeld) this.#noted.add(line!);
-        isAnyPutOff = true;
+        if (isHeld) this.#keysToWake.add(line!);
+        hasPostponed = true;
         continue;
       }
       this.#take(entry);
-      this.#places--;
-      if (front === undefined) continue;
-      front.started++;
-      this.#offer(later.get(line!)?.shift(), ready);
+      this.#freeSlots--;
+      if (head === undefined) continue;
+      head.started++;
+      this.#offer(queued.get(line!)?.shift(), ready);
     }
-    return isAnyPutOff;
+    return hasPostponed;
   }
 
   /** Inserts the successor of a started job into `ready` by priority, if it is due. */
   #offer(entry: Entry | undefined, ready: Entry[]): void {
     if (entry === undefined) return;
-    const { stage, tier } = placeOf(entry, this.#now, this.#now);
+    const { stage, tier } = positionOf(entry, this.#now, this.#now);
     if (stage !== READY) return;
     const before = ready.findIndex((other) => other.priority < -tier);
     ready.splice(before === -1 ? ready.length : before, 0, entry);
@@ -292,7 +302,8 @@ class Turn {
   async #write(): Promise<void> {
     const { id: claim, ttlMs } = this.#claim;
     const entries = this.#starts.splice(0);
-    for (const [seq, number] of await drawNumbers(this.#session, this.#queue, entries)) this.#drawn.set(seq, number);
+    for (const [seq, number] of await allocateSerials(this.#session, this.#queue, entries))
+      this.#serials.set(seq, number);
     const keylessToken = nextToken(this.#session);
     const starts = entries.map(({ seq, line }) => ({
       seq,
@@ -302,31 +313,31 @@ class Turn {
       standing: STARTED,
       claim,
       attempts: ONE_MORE_ATTEMPT,
-      token: line === null ? keylessToken : nextToken(this.#session, this.#drawn.get(seq)),
+      token: line === null ? keylessToken : nextToken(this.#session, this.#serials.get(seq)),
     }));
     await this.#session.update([...this.#changes.splice(0), ...starts]);
   }
 
   /** Flushes the remaining writes, and returns the claim's result. */
-  async end(): Promise<Started> {
+  async end(): Promise<StartedJobs> {
     const [session, queue, { limits }] = [this.#session, this.#queue, this.#claim];
     const hasWorked = this.#taken.length + this.#changes.length > 0;
     await this.#write();
     await session.insert(
       'notes',
-      Array.from(this.#noted, (line) => ({ queue, line, moment: this.#now })),
+      Array.from(this.#keysToWake, (line) => ({ queue, line, moment: this.#now })),
     );
     await this.#buckets.write();
-    const outlook = await look(session, queue, limits, this.#lostWaitMs === Infinity ? -1 : this.#now);
-    const waitMs = Math.max(Math.min(waitOf(outlook, limits), this.#lostWaitMs), this.#buckets.waitMs);
+    const summary = await readSummary(session, queue, limits, this.#lostWaitMs === Infinity ? -1 : this.#now);
+    const waitMs = Math.max(Math.min(waitOf(summary, limits), this.#lostWaitMs), this.#buckets.waitMs);
     const lost = new Set(this.#taken.filter(({ stage }) => stage === RUNNING).map(({ seq }) => seq));
     return {
       entries: this.#taken,
       lost,
-      drawn: this.#drawn,
-      nextInMs: waitMs === Infinity ? null : waitMs || (hasWorked ? 0 : LOCKED_MS),
+      drawn: this.#serials,
+      nextInMs: waitMs === Infinity ? null : waitMs || (hasWorked ? 0 : LOCKED_RETRY_MS),
     };
   }
 }
 
-const linesOf = (entries: readonly Entry[]): string[] => [...new Set(entries.flatMap(({ line }) => line ?? []))];
+const keysOf = (entries: readonly Entry[]): string[] => [...new Set(entries.flatMap(({ line }) => line ?? []))];

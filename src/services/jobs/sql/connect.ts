@@ -1,7 +1,7 @@
 import { checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import type { EngineTlsOptions } from '../../../io/client/tls.js';
 import { LINK_KEYS } from '../../engine-client/link.js';
-import { onOwnPool } from '../../engine-client/postgres.js';
+import { openWithPool } from '../../engine-client/postgres.js';
 import { SqlJobs, type SqlJobsOptions } from './sql-jobs.js';
 
 /** Options of {@link connectPostgresJobs}. */
@@ -39,5 +39,5 @@ export async function connectPostgresJobs(options: PostgresJobsOptions): Promise
     checkOptions('options', options, 'an object with url'),
     `url tls maxConnections prefix ${LINK_KEYS}`,
   );
-  return onOwnPool('connectPostgresJobs', options, (connections) => new SqlJobs(connections, options));
+  return openWithPool('connectPostgresJobs', options, (connections) => new SqlJobs(connections, options));
 }

@@ -1,23 +1,23 @@
 import type { Outcome } from '../../../base/core/errors.js';
-import type { Access } from '../../../io/sql/access.js';
+import type { TableAccess } from '../../../io/sql/table-access.js';
 import { sql, textOrNull } from '../../../io/sql/template.js';
 import type { Claim, Exchanged, Settlement } from '../engine.js';
-import { renew, settle, type Changed } from './changes.js';
-import { hasLimits, look, startOnce, waitOf } from './claim.js';
-import { FLOOR_MS, Hints, survey } from './hints.js';
-import { Plans } from './plans.js';
-import { claimInPostgres, type Served } from './postgres-claim.js';
+import { renew, settle, type ChangeResult } from './changes.js';
+import { hasLimits, readSummary, startOnce, waitOf } from './claim.js';
+import { FLOOR_MS, ClaimHints, probeSnapshot } from './hints.js';
+import { PlanCache } from './plans.js';
+import { claimInPostgres, type ClaimOutcome } from './postgres-claim.js';
 import { settleInPostgres } from './postgres.js';
-import { Recent } from './recent.js';
+import { BoundedCache } from './bounded-cache.js';
 import { JOB } from './rows.js';
 import type { Session } from './session.js';
-import { within } from './tables.js';
-import { claimedJobOf, skipToClock } from './tokens.js';
+import { qualify } from './tables.js';
+import { claimedJobOf, advanceSerialsToClock } from './tokens.js';
 
 /** Runs a transaction that may end jobs, and then unblocks their parents. */
-export type Change = <Answer>(
+export type RunChange = <Answer>(
   signal: AbortSignal | undefined,
-  work: (session: Session) => Promise<Changed<Answer>>,
+  work: (session: Session) => Promise<ChangeResult<Answer>>,
   ifLost?: Outcome,
 ) => Promise<readonly Answer[]>;
 
@@ -28,15 +28,15 @@ interface Call {
 
 /** Serves the settlements and claims of workers: by one statement where it can, and otherwise by a transaction. */
 export class Exchanger {
-  readonly #access: Access<Session>;
-  readonly #change: Change;
-  readonly #plans = new Plans();
-  readonly #hints = new Recent<Hints>();
+  readonly #access: TableAccess<Session>;
+  readonly #change: RunChange;
+  readonly #plans = new PlanCache();
+  readonly #hints = new BoundedCache<ClaimHints>();
   /** The `seq` of the jobs that were claimed here, by their paths. Only for MySQL. */
-  readonly #seqs = new Recent<number>();
-  #hasSkipped = false;
+  readonly #seqs = new BoundedCache<number>();
+  #hasAdvancedTokens = false;
 
-  constructor(access: Access<Session>, change: Change) {
+  constructor(access: TableAccess<Session>, change: RunChange) {
     this.#access = access;
     this.#change = change;
   }
@@ -45,15 +45,15 @@ export class Exchanger {
     call: Call,
     settlements: readonly Settlement[],
     claim: Claim | null,
-  ): Promise<{ readonly answers: Exchanged['answers']; readonly served: Served | null }> {
+  ): Promise<{ readonly answers: Exchanged['answers']; readonly served: ClaimOutcome | null }> {
     const isJoint =
       claim !== null &&
       this.#isPlain(claim) &&
       !this.#hintsOf(call.queue).hasKeys &&
       settlements.every(({ type }) => type !== 'retry');
     const { settled, served } = isJoint
-      ? await this.#claimAtOnce(call, claim, settlements)
-      : { settled: await this.#settleAtOnce(call, settlements), served: 'settling' };
+      ? await this.#claimInOneStatement(call, claim, settlements)
+      : { settled: await this.#settleInOneStatement(call, settlements), served: 'settling' };
     const answers = await this.#settleRest(call, settlements, new Set(settled));
     if (claim === null) return { answers, served: null };
     if (typeof served !== 'string') return { answers, served };
@@ -65,65 +65,69 @@ export class Exchanger {
     return this.#access.database.dialect === 'postgres' && !isRepeat && !hasLimits(limits);
   }
 
-  #hintsOf(queue: string): Hints {
-    if (!this.#hints.has(queue)) this.#hints.set(queue, new Hints(this.#access.database.clock));
+  #hintsOf(queue: string): ClaimHints {
+    if (!this.#hints.has(queue)) this.#hints.set(queue, new ClaimHints(this.#access.database.clock));
     return this.#hints.get(queue)!;
   }
 
   /** Applies the settlements that need only one statement, and returns the paths of their jobs. */
-  async #settleAtOnce({ queue, signal }: Call, settlements: readonly Settlement[]): Promise<readonly string[]> {
+  async #settleInOneStatement({ queue, signal }: Call, settlements: readonly Settlement[]): Promise<readonly string[]> {
     if (settlements.length === 0) return [];
     if (this.#access.database.dialect === 'postgres')
-      return this.#access.alone(signal, (session) => settleInPostgres(session, queue, settlements, this.#plans));
+      return this.#access.autocommit(signal, (session) => settleInPostgres(session, queue, settlements, this.#plans));
     const renewals = settlements.flatMap((settlement) => {
-      const seq = this.#seqs.get(within(queue, settlement.id));
+      const seq = this.#seqs.get(qualify(queue, settlement.id));
       const isRenewal = settlement.type === 'renew' && settlement.isUncounted !== true;
       return isRenewal && seq !== undefined ? { ...settlement, seq } : [];
     });
     if (renewals.length < settlements.length) return [];
     const isRenewed = await this.#access.read(signal, (session) => renew(session, renewals), 'unknown');
-    return isRenewed ? renewals.map(({ id }) => within(queue, id)) : [];
+    return isRenewed ? renewals.map(({ id }) => qualify(queue, id)) : [];
   }
 
   async #settleRest({ queue, signal }: Call, settlements: readonly Settlement[], settled: ReadonlySet<string>) {
-    const rest = settlements.filter(({ id }) => !settled.has(within(queue, id)));
+    const rest = settlements.filter(({ id }) => !settled.has(qualify(queue, id)));
     if (rest.length === 0) return settlements.map(() => true);
     const ifLost = settled.size > 0 ? 'unknown' : 'failed';
     const answers = await this.#change(signal, (session) => settle(session, queue, rest), ifLost);
-    for (const { id, type } of rest) if (type !== 'renew') this.#seqs.delete(within(queue, id));
+    for (const { id, type } of rest) if (type !== 'renew') this.#seqs.delete(qualify(queue, id));
     const byId = new Map(rest.map(({ id }, at) => [id, answers[at]!]));
     return settlements.map(({ id }) => byId.get(id) ?? true);
   }
 
-  async #claim(call: Call, claim: Claim, hasSettled: boolean): Promise<Served> {
+  async #claim(call: Call, claim: Claim, hasSettled: boolean): Promise<ClaimOutcome> {
     const { limits, isRepeat } = claim;
     if (this.#isPlain(claim)) {
-      const { served } = await this.#claimAtOnce(call, claim, []);
+      const { served } = await this.#claimInOneStatement(call, claim, []);
       if (typeof served !== 'string') return served;
     } else if (!isRepeat) {
       // Most claims of an idle worker stop after this read, which takes no lock.
       const ifLost = hasSettled ? 'unknown' : 'failed';
-      const outlook = await this.#access.read(call.signal, (session) => look(session, call.queue, limits), ifLost);
-      const waitMs = waitOf(outlook, limits);
+      const summary = await this.#access.read(
+        call.signal,
+        (session) => readSummary(session, call.queue, limits),
+        ifLost,
+      );
+      const waitMs = waitOf(summary, limits);
       const nextInMs = waitMs === Infinity ? null : waitMs;
       if (waitMs > 0) return { claimed: { jobs: [], nextInMs }, leavesWork: false };
     }
     return this.#claimInTransaction(call, claim);
   }
 
-  async #claimAtOnce(
+  async #claimInOneStatement(
     { queue, signal }: Call,
     claim: Claim,
     settlements: readonly Settlement[],
   ): ReturnType<typeof claimInPostgres> {
     const hints = this.#hintsOf(queue);
     const withKeys = hints.hasKeys;
-    if (withKeys) await this.#skipLostTokens(signal);
+    if (withKeys) await this.#advanceTokensOnce(signal);
     // The role may lack permission to see other sessions. The claim itself reports any other failure.
-    const takeSurvey = () => this.#access.read(signal, (session) => survey(session, queue)).catch(() => undefined);
-    const floor = await hints.nextFloor(takeSurvey);
+    const probe = () => this.#access.read(signal, (session) => probeSnapshot(session, queue)).catch(() => undefined);
+    const floor = await hints.nextFloor(probe);
     const request = { queue, claim, settlements, withKeys, floor };
-    const { settled, served } = await this.#access.alone(signal, (session) =>
+    const { settled, served } = await this.#access.autocommit(signal, (session) =>
       claimInPostgres(session, request, this.#plans),
     );
     if (served === 'keys') hints.hasKeys = true;
@@ -133,15 +137,15 @@ export class Exchanger {
   }
 
   /** Advances the token sequence once per process, because the database may have been restored from a backup. */
-  async #skipLostTokens(signal: AbortSignal | undefined): Promise<void> {
-    if (this.#hasSkipped) return;
-    await this.#access.transaction(signal, skipToClock);
-    this.#hasSkipped = true;
+  async #advanceTokensOnce(signal: AbortSignal | undefined): Promise<void> {
+    if (this.#hasAdvancedTokens) return;
+    await this.#access.transaction(signal, advanceSerialsToClock);
+    this.#hasAdvancedTokens = true;
   }
 
-  async #claimInTransaction({ queue, signal }: Call, claim: Claim): Promise<Served> {
+  async #claimInTransaction({ queue, signal }: Call, claim: Claim): Promise<ClaimOutcome> {
     const access = this.#access;
-    await this.#skipLostTokens(signal);
+    await this.#advanceTokensOnce(signal);
     const started = await access.transaction(signal, (session) => startOnce(session, queue, claim));
     const { entries, lost, drawn, nextInMs } = started;
     if (entries.length === 0) return { claimed: { jobs: [], nextInMs }, leavesWork: false };

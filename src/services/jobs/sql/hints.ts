@@ -4,7 +4,7 @@ import type { Session } from './session.js';
 import { READY } from './tables.js';
 
 /** While no old snapshot is known, the database is probed once per this many claims. */
-const SURVEY_CLAIMS = 100;
+const CLAIMS_PER_PROBE = 100;
 
 /** How long a floor stays in use. A job that it hides starts at most this much later. */
 export const FLOOR_MS = 250;
@@ -15,7 +15,7 @@ const SLACK_MS = 100;
 /** A snapshot counts as old once this many transactions have written after it. */
 const OLD_AGE = 100;
 
-interface Survey {
+interface SnapshotProbe {
   /** Identifies the oldest snapshot of the database, if that is old. */
   readonly snapshot: string | null;
   /** When the oldest ready job became ready; the current time if there is none. */
@@ -28,7 +28,7 @@ interface Survey {
  * While an old snapshot is open, as during `pg_dump`, the index keeps a dead entry for every processed job, and a claim
  * would visit them all. Most claims then use a floor: a lower bound on the time at which a job became ready.
  */
-export class Hints {
+export class ClaimHints {
   /** Whether a recent claim found a keyed job. */
   hasKeys = false;
   readonly #clock: Clock;
@@ -41,10 +41,10 @@ export class Hints {
   }
 
   /** The floor for the next claim, or `undefined` if that claim must see everything. */
-  async nextFloor(takeSurvey: () => Promise<Survey | undefined>): Promise<number | undefined> {
+  async nextFloor(probe: () => Promise<SnapshotProbe | undefined>): Promise<number | undefined> {
     if (this.#floor !== undefined && this.#clock.now() < this.#floor.until) return this.#floor.moment;
-    if (this.#floor === undefined && ++this.#claims % SURVEY_CLAIMS !== 0) return undefined;
-    const { snapshot = null, readySince = 0 } = (await takeSurvey()) ?? {};
+    if (this.#floor === undefined && ++this.#claims % CLAIMS_PER_PROBE !== 0) return undefined;
+    const { snapshot = null, readySince = 0 } = (await probe()) ?? {};
     const isHeld = snapshot !== null && snapshot === this.#snapshot;
     this.#floor = isHeld ? { moment: readySince - SLACK_MS, until: this.#clock.now() + FLOOR_MS } : undefined;
     this.#snapshot = snapshot;
@@ -53,8 +53,11 @@ export class Hints {
   }
 }
 
-export async function survey(session: Session, queue: string): Promise<Survey> {
-  const firstOfTier = session.first(1, session.inStage(sql`tier, moment`, queue, READY, sql`AND tier > tiers.tier`));
+export async function probeSnapshot(session: Session, queue: string): Promise<SnapshotProbe> {
+  const firstOfTier = session.first(
+    1,
+    session.selectByStage(sql`tier, moment`, queue, READY, sql`AND tier > tiers.tier`),
+  );
   const [row] = await session.run`WITH RECURSIVE tiers (tier, moment) AS (
       SELECT -32768, ${session.now} UNION ALL SELECT head.* FROM tiers, LATERAL (${firstOfTier}) head)
     SELECT min(moment) AS since, (

@@ -10,13 +10,13 @@ const TABLES = ['jobs', 'notes', 'rates'] as const;
 const BOUNDS = raw(`'{${2 ** 17},${2 ** 20}}'::bigint[]`);
 
 /** Passes a number as a parameter that the planner cannot see, so that all values share one statement and one plan. */
-export const varying = (number: number): Sql => sql`(SELECT ${String(number)}::text::bigint)`;
+export const opaqueParam = (number: number): Sql => sql`(SELECT ${String(number)}::text::bigint)`;
 
 /**
  * Runs prepared statements of PostgreSQL, with one plan for each size class of the tables. A plan that was made for an
  * empty table scans it, and the server would keep that plan through a burst, until the next ANALYZE.
  */
-export class Plans {
+export class PlanCache {
   /** The size class of each table as one digit, as of the last statement. */
   #classes = '000';
 

@@ -2,11 +2,11 @@
 import type { Row } from '../../../io/sql/query.js';
 import { NOTHING, type Locking } from '../../../io/sql/session.js';
 import { raw, sql, textOf, type Sql } from '../../../io/sql/template.js';
-import { MAX_ANSWER_BYTES, MAX_BATCH, type Claim, type Claimed, type Settlement } from '../engine.js';
-import { LOCKED_MS, receiptOf } from './claim.js';
-import { firstNotes } from './notes.js';
-import { Plans, varying } from './plans.js';
-import { settling } from './postgres.js';
+import { MAX_RESPONSE_BYTES, MAX_BATCH, type Claim, type Claimed, type Settlement } from '../engine.js';
+import { LOCKED_RETRY_MS, receiptOf } from './claim.js';
+import { selectWakeups } from './wakeups.js';
+import { PlanCache, opaqueParam } from './plans.js';
+import { settleCtes } from './postgres.js';
 import { bytesOf, JOB } from './rows.js';
 import type { Session } from './session.js';
 import { DELAYED, HELD, LATER, NEXT, PARENT, READY, RUNNING, STARTED, THROTTLED } from './tables.js';
@@ -16,7 +16,7 @@ import { claimedJobOf, nextToken } from './tokens.js';
  * How long a worker waits while another claim is processing the wake-up rows. That claim wakes it sooner, unless it
  * fails.
  */
-const READING_MS = 1000;
+const WAKEUP_WAIT_MS = 1000;
 
 /**
  * The largest response that fits into the socket buffers. With a larger one, a frozen process could keep the statement
@@ -41,7 +41,7 @@ interface ClaimRequest {
 }
 
 /** The answer to a claim, and whether it has left work that other workers may not know of. */
-export interface Served {
+export interface ClaimOutcome {
   readonly claimed: Claimed;
   readonly leavesWork: boolean;
 }
@@ -50,37 +50,37 @@ export interface Served {
 export async function claimInPostgres(
   session: Session,
   request: ClaimRequest,
-  plans = new Plans(),
-): Promise<{ readonly settled: readonly string[]; readonly served: Served | Need }> {
+  plans = new PlanCache(),
+): Promise<{ readonly settled: readonly string[]; readonly served: ClaimOutcome | Fallback }> {
   const { claim, queue, settlements, withKeys } = request;
   const hasSettlements = settlements.length > 0;
   const ready = readyJobs(session, request, raw('1'));
-  const ofKeys = sql`'drawn', (SELECT max(seq) FROM drawn), 'hasFreed', EXISTS (SELECT FROM placed WHERE stage >= ${DELAYED}),
+  const keyFields = sql`'drawn', (SELECT max(seq) FROM drawn), 'hasFreed', EXISTS (SELECT FROM placed WHERE stage >= ${DELAYED}),
     'notes', CASE WHEN EXISTS (SELECT FROM heard) OR NOT EXISTS (SELECT FROM noted) THEN NULL
       WHEN EXISTS (SELECT FROM turn) OR EXISTS (SELECT FROM noted WHERE NOT is_locked) THEN 'unread' ELSE 'taken' END,`;
-  const steps = [
-    ...(hasSettlements ? [settling(session, queue, settlements)] : []),
-    looking(session, request),
-    ...(withKeys ? [readingNotes(session, queue)] : []),
-    starting(session, request),
+  const ctes = [
+    ...(hasSettlements ? [settleCtes(session, queue, settlements)] : []),
+    precheckCtes(session, request),
+    ...(withKeys ? [wakeupCtes(session, queue)] : []),
+    startCtes(session, request),
   ];
   const selection = sql`json_build_object('isOpen', is_open, 'waitMs', wait_ms, 'need', coalesce(need, (SELECT max(need) FROM picked)),
-      ${hasSettlements ? raw("'settled', ARRAY(SELECT path FROM settled),") : NOTHING} ${withKeys ? ofKeys : NOTHING}
-      'hasMore', (SELECT count(*) FROM started) = ${varying(claim.maxJobs)}
+      ${hasSettlements ? raw("'settled', ARRAY(SELECT path FROM settled),") : NOTHING} ${withKeys ? keyFields : NOTHING}
+      'hasMore', (SELECT count(*) FROM started) = ${opaqueParam(claim.maxJobs)}
         OR (SELECT count(*) FROM chosen WHERE was_ready) < (SELECT count(*) FROM (${ready}) waiting),
       'order', ARRAY(SELECT seq FROM picked ORDER BY tier, moment, seq),
       'rows', (SELECT json_agg(started) FROM started))::text AS answer FROM seen`;
-  const [row] = await plans.run(session, steps, selection);
-  const answer = JSON.parse(textOf(row!['answer'])) as Answer;
-  return { settled: answer.settled ?? [], served: servedOf(answer, request) };
+  const [row] = await plans.run(session, ctes, selection);
+  const answer = JSON.parse(textOf(row!['answer'])) as StatementResult;
+  return { settled: answer.settled ?? [], served: toClaimOutcome(answer, request) };
 }
 
 /** Why the statement started no job, and so how the claim must be retried. */
-type Need = 'keys' | 'settling' | 'transaction';
+type Fallback = 'keys' | 'settling' | 'transaction';
 
-interface Answer {
+interface StatementResult {
   readonly isOpen: boolean;
-  readonly need: Need | null;
+  readonly need: Fallback | null;
   /** The time until the first delay or lease ends. */
   readonly waitMs: number | null;
   /** Whether ready jobs may be left. */
@@ -96,7 +96,7 @@ interface Answer {
   readonly notes?: 'unread' | 'taken' | null;
 }
 
-function servedOf(answer: Answer, { queue, claim }: ClaimRequest): Served | Need {
+function toClaimOutcome(answer: StatementResult, { queue, claim }: ClaimRequest): ClaimOutcome | Fallback {
   const { isOpen, need, waitMs, hasMore, hasFreed = false, notes, drawn } = answer;
   if (!isOpen) return { claimed: { jobs: [], nextInMs: null }, leavesWork: false };
   if (need !== null) return need;
@@ -106,8 +106,8 @@ function servedOf(answer: Answer, { queue, claim }: ClaimRequest): Served | Need
   const waits = [waitMs ?? Infinity];
   if (hasStarted) waits.push(claim.ttlMs);
   if (hasFreed) waits.push(0);
-  if (hasMore || notes === 'unread') waits.push(hasStarted ? 0 : LOCKED_MS);
-  if (notes === 'taken') waits.push(READING_MS);
+  if (hasMore || notes === 'unread') waits.push(hasStarted ? 0 : LOCKED_RETRY_MS);
+  if (notes === 'taken') waits.push(WAKEUP_WAIT_MS);
   const nextInMs = Math.min(...waits);
   return {
     claimed: { jobs, nextInMs: nextInMs === Infinity ? null : nextInMs },
@@ -118,23 +118,23 @@ function servedOf(answer: Answer, { queue, claim }: ClaimRequest): Served | Need
 const MAY_START = raw('(SELECT is_open AND need IS NULL FROM seen)');
 
 function readyJobs(session: Session, { queue, floor, claim }: ClaimRequest, columns: Sql, locking?: Locking): Sql {
-  const isRecent = floor === undefined ? NOTHING : sql`AND moment >= ${varying(floor)}`;
-  const ready = session.inStage(columns, queue, READY, sql`${isRecent} AND ${MAY_START}`);
-  return session.first(claim.maxJobs <= FEW_JOBS ? FEW_JOBS : MAX_BATCH, ready, locking, varying(claim.maxJobs));
+  const isRecent = floor === undefined ? NOTHING : sql`AND moment >= ${opaqueParam(floor)}`;
+  const ready = session.selectByStage(columns, queue, READY, sql`${isRecent} AND ${MAY_START}`);
+  return session.first(claim.maxJobs <= FEW_JOBS ? FEW_JOBS : MAX_BATCH, ready, locking, opaqueParam(claim.maxJobs));
 }
 
 /** The CTEs `noted` and `seen`, which decide whether this statement can serve the claim. */
-function looking(session: Session, { queue, settlements, withKeys, floor }: ClaimRequest): Sql {
+function precheckCtes(session: Session, { queue, settlements, withKeys, floor }: ClaimRequest): Sql {
   const firstIn = (stage: number, condition?: Sql): Sql =>
-    floor === undefined ? session.firstMoment(queue, stage, condition) : raw('NULL::bigint');
-  const ofSettlements = sql`WHEN (SELECT count(*) FROM settled WHERE job_key IS NULL) < ${varying(settlements.length)} THEN 'settling'`;
-  const ofNotes = withKeys
+    floor === undefined ? session.firstTime(queue, stage, condition) : raw('NULL::bigint');
+  const settlementCheck = sql`WHEN (SELECT count(*) FROM settled WHERE job_key IS NULL) < ${opaqueParam(settlements.length)} THEN 'settling'`;
+  const wakeupCheck = withKeys
     ? sql`WHEN paused IS NULL OR (SELECT count(*) = ${MAX_BATCH} OR count(path) > 0 FROM noted) THEN 'transaction'`
     : raw("WHEN EXISTS (SELECT FROM noted) THEN 'keys'");
-  return sql`noted AS MATERIALIZED (${firstNotes(session, queue, withKeys ? MAX_BATCH : 1, raw(', ctid AS address, NOT xmax = 0 AS is_locked'))}),
+  return sql`noted AS MATERIALIZED (${selectWakeups(session, queue, withKeys ? MAX_BATCH : 1, raw(', ctid AS address, NOT xmax = 0 AS is_locked'))}),
     seen AS MATERIALIZED (
-      SELECT wait_ms, paused IS DISTINCT FROM 1 AS is_open, CASE ${settlements.length > 0 ? ofSettlements : NOTHING}
-        WHEN wait_ms <= 0 OR ${firstIn(DELAYED, sql`AND tier = ${THROTTLED}`)} IS NOT NULL THEN 'transaction' ${ofNotes} END AS need
+      SELECT wait_ms, paused IS DISTINCT FROM 1 AS is_open, CASE ${settlements.length > 0 ? settlementCheck : NOTHING}
+        WHEN wait_ms <= 0 OR ${firstIn(DELAYED, sql`AND tier = ${THROTTLED}`)} IS NOT NULL THEN 'transaction' ${wakeupCheck} END AS need
       FROM (SELECT least(${firstIn(DELAYED)}, ${firstIn(RUNNING)}) - ${session.now} AS wait_ms,
         (SELECT paused FROM ${session.table('queues')} WHERE queue = ${queue}) AS paused OFFSET 0) timed)`;
 }
@@ -145,11 +145,12 @@ function looking(session: Session, { queue, settlements, withKeys, floor }: Clai
  * A statement takes its snapshot before it gets the queue lock. If another transaction has consumed some of the wake-up
  * rows in between, this statement processes none.
  */
-function readingNotes(session: Session, queue: string): Sql {
+function wakeupCtes(session: Session, queue: string): Sql {
   const { now } = session;
   const jobs = session.table('jobs');
   const notes = session.table('notes');
-  const inLine = (condition: Sql): Sql => session.inLine(raw('ctid AS address'), raw('lines.line'), condition);
+  const selectByKey = (condition: Sql): Sql =>
+    session.selectByKey(raw('ctid AS address'), raw('lines.line'), condition);
   return sql`turn AS MATERIALIZED (
       SELECT FROM ${session.table('queues')} WHERE queue = ${queue} AND ${MAY_START} AND EXISTS (SELECT FROM noted) FOR UPDATE SKIP LOCKED),
     remaining AS MATERIALIZED (
@@ -159,8 +160,8 @@ function readingNotes(session: Session, queue: string): Sql {
         AND (SELECT count(*) FROM remaining) = (SELECT count(*) FROM noted) RETURNING line, moment),
     fronts AS MATERIALIZED (
       SELECT left_at, (SELECT count(*) FROM ${jobs} WHERE line = lines.line AND standing = ${STARTED}) AS started,
-        coalesce((${session.first(1, inLine(sql`standing > ${LATER} AND standing <= ${NEXT}`))}),
-          (${session.first(1, inLine(sql`standing <= ${LATER}`))})) AS address
+        coalesce((${session.first(1, selectByKey(sql`standing > ${LATER} AND standing <= ${NEXT}`))}),
+          (${session.first(1, selectByKey(sql`standing <= ${LATER}`))})) AS address
       FROM (SELECT line, least(max(moment), ${now}) AS left_at FROM heard GROUP BY line) lines),
     freed AS MATERIALIZED (
       SELECT address, seq, line, bytes, stage,
@@ -173,19 +174,19 @@ function readingNotes(session: Session, queue: string): Sql {
 }
 
 /** The CTEs up to `started`, which select and start the jobs. */
-function starting(session: Session, request: ClaimRequest): Sql {
+function startCtes(session: Session, request: ClaimRequest): Sql {
   const { queue, claim, withKeys } = request;
   const { now } = session;
   const jobs = session.table('jobs');
   const columns = sql`ctid AS address, seq, line, tier, moment, ${bytesOf('postgres')}, true AS was_ready`;
   const ready = readyJobs(session, request, columns, 'skip');
   const readyOrFreed = sql`(${ready}) UNION ALL SELECT address, seq, line, tier, moment, bytes, false FROM freed WHERE stage = ${READY}
-    ORDER BY tier, moment, seq LIMIT ${varying(claim.maxJobs)}`;
+    ORDER BY tier, moment, seq LIMIT ${opaqueParam(claim.maxJobs)}`;
   // A worker with a higher `keyConcurrency` may have started another job of the key.
   const isCrowded = sql`EXISTS (SELECT FROM ${jobs} WHERE line = job.line AND standing = ${STARTED} AND seq <> job.seq OFFSET 0)`;
   const isLarge = sql`sum(bytes + ${ROW_BYTES}) OVER () > ${BUFFERED_BYTES} AND EXISTS (SELECT FROM turn)`;
   const need = withKeys ? sql`${isLarge} OR ${isCrowded} THEN 'transaction'` : raw("line IS NOT NULL THEN 'keys'");
-  const ofKeys = sql`drawn AS (
+  const keyCtes = sql`drawn AS (
       INSERT INTO ${session.table('notes')} (queue, line, moment) SELECT ${queue}::text, line, ${now} FROM chosen WHERE line IS NOT NULL
       RETURNING seq),
     placed AS (
@@ -198,10 +199,10 @@ function starting(session: Session, request: ClaimRequest): Sql {
     receipt AS (
       INSERT INTO ${session.table('rates')} (line, queue, full_at) SELECT ${receiptOf(queue, claim)}::text, ${queue}::text, 0
       FROM picked HAVING bool_and(need IS NULL) ON CONFLICT DO NOTHING RETURNING line),
-    chosen AS MATERIALIZED (SELECT * FROM picked WHERE bytes_before <= ${MAX_ANSWER_BYTES} AND EXISTS (SELECT FROM receipt)),
-    ${withKeys ? ofKeys : NOTHING}
+    chosen AS MATERIALIZED (SELECT * FROM picked WHERE bytes_before <= ${MAX_RESPONSE_BYTES} AND EXISTS (SELECT FROM receipt)),
+    ${withKeys ? keyCtes : NOTHING}
     started AS (
-      UPDATE ${jobs} SET stage = ${RUNNING}, tier = 0, moment = ${now} + ${varying(Math.ceil(claim.ttlMs))}, standing = ${STARTED},
+      UPDATE ${jobs} SET stage = ${RUNNING}, tier = 0, moment = ${now} + ${opaqueParam(Math.ceil(claim.ttlMs))}, standing = ${STARTED},
         claim = ${claim.id}, attempts = attempts + 1, token = ${token}
       WHERE ctid = ANY (ARRAY(SELECT address FROM chosen)) RETURNING ${JOB})`;
 }

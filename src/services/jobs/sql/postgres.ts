@@ -5,14 +5,14 @@
 import { prepared } from '../../../io/sql/prepared.js';
 import type { Row } from '../../../io/sql/query.js';
 import type { Settlement } from '../engine.js';
-import { varying, type Plans } from './plans.js';
+import { opaqueParam, type PlanCache } from './plans.js';
 import { IS_MARKED } from './rows.js';
-import { channelOf } from '../../../io/sql/wakes.js';
+import { channelOf } from '../../../io/sql/wake-notifier.js';
 import type { Session } from './session.js';
 import { NOTHING, type Columns } from '../../../io/sql/session.js';
 import { MICROS } from '../../../io/sql/time.js';
 import { raw, sql, textOrNull, type Sql } from '../../../io/sql/template.js';
-import { movementOf, READY, RUNNING, within } from './tables.js';
+import { transitionOf, READY, RUNNING, qualify } from './tables.js';
 
 const ADDED = `queue text, path text, job_key text, line text, stage smallint, tier integer, moment bigint, priority smallint,
   added_at bigint, run_at bigint, input text, meta text, children integer, family text, parent text`;
@@ -27,7 +27,7 @@ const PREPARED = raw(prepared(''));
  * Sets a lock timeout below `deadlock_timeout`. An add that waits for an id in a user's transaction then fails before
  * the deadlock detector could abort that transaction.
  */
-const GIVE_WAY = raw("WHERE (SELECT set_config('lock_timeout', '500', true)) IS NOT NULL");
+const SET_LOCK_TIMEOUT = raw("WHERE (SELECT set_config('lock_timeout', '500', true)) IS NOT NULL");
 
 /**
  * Inserts jobs with their wake-up rows and size deltas, and returns the `path` of each new job. Workers are notified on
@@ -36,11 +36,11 @@ const GIVE_WAY = raw("WHERE (SELECT set_config('lock_timeout', '500', true)) IS 
 export function insertInPostgres(
   session: Session,
   rows: readonly Columns[],
-  isForeign: boolean,
+  inUserTransaction: boolean,
 ): Promise<readonly Row[]> {
   const { typed, names } = 'attempts' in rows[0]! ? COLUMNS.moved : COLUMNS.added;
-  const given = sql`SELECT * FROM ${recordsOf(rows, typed)} ${isForeign ? NOTHING : GIVE_WAY}`;
-  return session.run`WITH ${inserting(session, names, given)} SELECT path FROM added ${isForeign ? NOTHING : PREPARED}`;
+  const source = sql`SELECT * FROM ${recordsOf(rows, typed)} ${inUserTransaction ? NOTHING : SET_LOCK_TIMEOUT}`;
+  return session.run`WITH ${insertCtes(session, names, source)} SELECT path FROM added ${inUserTransaction ? NOTHING : PREPARED}`;
 }
 
 /**
@@ -48,7 +48,7 @@ export function insertInPostgres(
  * has more than `maxSize` jobs. Also returns the queue's `size`, and its number of rows in `sizes` as `parts`. Do not
  * use it in a user's transaction.
  */
-export async function insertIfRoom(
+export async function insertWithinLimit(
   session: Session,
   queue: string,
   rows: readonly Columns[],
@@ -56,10 +56,10 @@ export async function insertIfRoom(
 ): Promise<{ readonly paths: string[]; readonly size: number; readonly parts: number }> {
   const { typed, names } = COLUMNS.added;
   const sizes = sql`FROM ${session.table('sizes')} WHERE queue = ${queue}`;
-  const given = sql`SELECT ${FROM_NOW} FROM ${recordsOf(rows, typed)}, measured ${GIVE_WAY} AND size <= ${varying(maxSize)}`;
+  const source = sql`SELECT ${FROM_NOW} FROM ${recordsOf(rows, typed)}, measured ${SET_LOCK_TIMEOUT} AND size <= ${opaqueParam(maxSize)}`;
   const found =
     await session.run`WITH measured AS (SELECT ${session.now} AS clock, coalesce(sum(amount), 0) AS size, count(*) AS parts ${sizes}),
-    ${inserting(session, names, given)} SELECT path, size, parts FROM measured LEFT JOIN added ON true ${PREPARED}`;
+    ${insertCtes(session, names, source)} SELECT path, size, parts FROM measured LEFT JOIN added ON true ${PREPARED}`;
   const { size, parts } = found[0] ?? {};
   return { paths: found.flatMap((row) => textOrNull(row['path']) ?? []), size: Number(size), parts: Number(parts) };
 }
@@ -67,9 +67,9 @@ export async function insertIfRoom(
 const recordsOf = (rows: readonly Columns[], typed: Sql): Sql =>
   sql`json_to_recordset(${JSON.stringify(rows)}::text::json) AS given (${typed})`;
 
-function inserting(session: Session, names: Sql, given: Sql): Sql {
+function insertCtes(session: Session, names: Sql, source: Sql): Sql {
   return sql`added AS (
-      INSERT INTO ${session.table('jobs')} (${names}) ${given}
+      INSERT INTO ${session.table('jobs')} (${names}) ${source}
       ON CONFLICT (path) DO NOTHING RETURNING queue, path, line, priority, finished_at),
     noted AS (
       INSERT INTO ${session.table('notes')} (queue, line, moment)
@@ -84,26 +84,26 @@ export async function settleInPostgres(
   session: Session,
   queue: string,
   settlements: readonly Settlement[],
-  plans: Plans,
+  plans: PlanCache,
 ): Promise<string[]> {
   const rows = await plans.run(
     session,
-    [settling(session, queue, settlements)],
+    [settleCtes(session, queue, settlements)],
     raw('path FROM given LEFT JOIN settled ON true'),
   );
   return rows.flatMap((row) => textOrNull(row['path']) ?? []);
 }
 
 /** The CTEs of {@link settleInPostgres}, which a claim can include in its own statement. */
-export function settling(session: Session, queue: string, settlements: readonly Settlement[]): Sql {
+export function settleCtes(session: Session, queue: string, settlements: readonly Settlement[]): Sql {
   const { now } = session;
-  const given = settlements.map((settlement, place) => {
+  const changes = settlements.map((settlement, place) => {
     const { id, claim, progress, checkpoint, outcome, isUncounted } = settlement;
-    const { stage, ms } = movementOf(settlement);
+    const { stage, ms } = transitionOf(settlement);
     const change = { claim, progress, checkpoint, outcome, place, uncounted: Number(isUncounted === true), stage, ms };
-    return `${JSON.stringify(within(queue, id))}:${JSON.stringify(change)}`;
+    return `${JSON.stringify(qualify(queue, id))}:${JSON.stringify(change)}`;
   });
-  return sql`given AS MATERIALIZED (SELECT ${`{${given.join()}}`}::text::jsonb AS changes),
+  return sql`given AS MATERIALIZED (SELECT ${`{${changes.join()}}`}::text::jsonb AS changes),
     settled AS (
       UPDATE ${session.table('jobs')} job SET (stage, tier, moment, run_at, finished_at, line, attempts, progress, checkpoint, outcome) = (
         SELECT stage, CASE stage WHEN ${READY} THEN -job.priority ELSE 0 END,

@@ -1,5 +1,5 @@
 import { InvalidOptionError } from '../../../base/core/errors.js';
-import type { Answer } from '../engine-parts.js';
+import type { EngineResult } from '../engine-parts.js';
 import {
   MAX_BATCH,
   type ChildOutcome,
@@ -9,14 +9,14 @@ import {
   type JobState,
   type StoredJob,
 } from '../engine.js';
-import { frontsOf } from './notes.js';
-import { bytesOf, fitting, JOB, jobOf, entryOf, type Entry } from './rows.js';
+import { readKeyHeads } from './wakeups.js';
+import { bytesOf, truncateToResponse, JOB, jobOf, entryOf, type Entry } from './rows.js';
 import type { Session } from './session.js';
 import { numberOrNull, raw, sql, textOf, textOrNull } from '../../../io/sql/template.js';
-import { DELAYED, HELD, LATER, READY, RUNNING, STAGES, STARTED, stateOf, within } from './tables.js';
+import { DELAYED, HELD, LATER, READY, RUNNING, STAGES, STARTED, stateOf, qualify } from './tables.js';
 
 export async function get(session: Session, queue: string, id: string): Promise<StoredJob | null> {
-  const [row] = await session.run`SELECT ${JOB} FROM ${session.table('jobs')} WHERE path = ${within(queue, id)}`;
+  const [row] = await session.run`SELECT ${JOB} FROM ${session.table('jobs')} WHERE path = ${qualify(queue, id)}`;
   return row === undefined ? null : jobOf(queue, row);
 }
 
@@ -32,14 +32,14 @@ export async function list(
     state === 'done' || state === 'dead'
       ? session.first(
           limit + 1,
-          session.finished(
-            session.sized,
+          session.selectFinished(
+            session.entryColumns,
             queue,
             STAGES[state],
             sql`AND moment <= ${moment} AND (moment < ${moment} OR seq < ${seq})`,
           ),
         )
-      : sql`SELECT ${session.sized} FROM ${session.table('jobs')}
+      : sql`SELECT ${session.entryColumns} FROM ${session.table('jobs')}
           WHERE queue = ${queue} AND stage ${raw(state === 'running' ? '=' : '<')} ${RUNNING} AND seq > ${seq} ORDER BY seq LIMIT ${limit + 1}`;
   return pageOf(session, queue, await session.entries(query), page);
 }
@@ -48,13 +48,15 @@ export async function listKey(
   session: Session,
   queue: string,
   { key, after, limit }: Parameters<Required<JobEngine>['listKey']>[1],
-): Answer<'listKey'> {
-  const line = within(queue, key);
+): EngineResult<'listKey'> {
+  const queueKey = qualify(queue, key);
   const [, seq] = cursorOf(after);
-  const { started, next } = (await frontsOf(session, [line])).get(line)!;
-  const first = await session.reread(next !== undefined && next.seq > seq ? [next] : [], session.sized);
+  const { started, next } = (await readKeyHeads(session, [queueKey])).get(queueKey)!;
+  const first = await session.reread(next !== undefined && next.seq > seq ? [next] : [], session.entryColumns);
   const isLater = sql`standing BETWEEN ${LATER} AND ${LATER} AND seq > ${seq}`;
-  const later = await session.entries(session.first(limit + 1, session.inLine(session.sized, line, isLater)));
+  const later = await session.entries(
+    session.first(limit + 1, session.selectByKey(session.entryColumns, queueKey, isLater)),
+  );
   return { ...(await pageOf(session, queue, [...first.map(entryOf), ...later], { state: 'waiting', limit })), started };
 }
 
@@ -71,7 +73,7 @@ async function pageOf(
   found: readonly Entry[],
   { state, limit }: { readonly state: JobState; readonly limit: number },
 ): Promise<JobPage<StoredJob>> {
-  const entries = fitting(found.slice(0, limit));
+  const entries = truncateToResponse(found.slice(0, limit));
   const jobs = (await session.reread(entries)).map((row) => jobOf(queue, row));
   const last = entries.at(-1);
   return {
@@ -86,11 +88,11 @@ export async function childOutcomes(
   id: string,
   from: number,
 ): Promise<ChildOutcome[]> {
-  const family = (await session.find([within(queue, id)])).get(within(queue, id))?.family ?? null;
+  const family = (await session.find([qualify(queue, id)])).get(qualify(queue, id))?.family ?? null;
   const rest = sql`FROM ${session.table('children')} WHERE family = ${family} AND state IS NOT NULL AND place >= ${from} ORDER BY place`;
   const sizes = await session.run`SELECT ${bytesOf(session.dialect, 'outcome')} ${rest}`;
   const rows =
-    await session.run`SELECT state, outcome ${rest} LIMIT ${fitting(sizes.map((row) => ({ bytes: Number(row['bytes']) }))).length}`;
+    await session.run`SELECT state, outcome ${rest} LIMIT ${truncateToResponse(sizes.map((row) => ({ bytes: Number(row['bytes']) }))).length}`;
   return rows.map((row) => ({
     state: textOf(row['state']) as ChildOutcome['state'],
     outcome: textOrNull(row['outcome']),
@@ -115,12 +117,12 @@ export async function counts(session: Session, queue: string): Promise<JobCounts
   return counts;
 }
 
-export async function stalls(session: Session, queue: string): Answer<'stalls'> {
+export async function stalls(session: Session, queue: string): EngineResult<'stalls'> {
   const { now } = session;
   // Only the buckets of the queue itself have no slash in their names.
   const debts = sql`SELECT line FROM ${session.table('rates', 'by_order')} WHERE queue = ${queue} AND full_at > ${now} AND line NOT LIKE '%/%'`;
   const [row] =
-    await session.run`SELECT ${now} AS now, ${session.firstMoment(queue, RUNNING)} AS lease, ${session.count(debts)} AS debts`;
+    await session.run`SELECT ${now} AS now, ${session.firstTime(queue, RUNNING)} AS lease, ${session.count(debts)} AS debts`;
   const [blocked] = await session.run`SELECT job_key, run_at FROM ${session.table('jobs')} job
     WHERE queue = ${queue} AND stage <= ${HELD} AND run_at <= ${now}
       AND EXISTS (SELECT 1 FROM ${session.table('jobs', 'by_line')} WHERE line = job.line AND standing = ${STARTED})

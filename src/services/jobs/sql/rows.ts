@@ -1,7 +1,7 @@
 import type { SqlDialect } from '../../../io/sql/database.js';
 import type { Row } from '../../../io/sql/query.js';
-import { markIn, MARKS } from '../engine-parts.js';
-import { MAX_ANSWER_BYTES, type CancelMode, type StoredJob } from '../engine.js';
+import { cancelMarkOf, CANCEL_MARKS } from '../engine-parts.js';
+import { MAX_RESPONSE_BYTES, type CancelMode, type StoredJob } from '../engine.js';
 import { numberOrNull, raw, sql, textOf, textOrNull, type Sql } from '../../../io/sql/template.js';
 import { RUNNING, stateOf } from './tables.js';
 
@@ -32,12 +32,12 @@ export type Parent = readonly [queue: string, id: string, family: string, place:
 
 export const ENTRY = raw('seq, path, line, stage, tier, moment, standing, priority, run_at, claim, family, parent');
 
-export const IS_MARKED = raw(`(outcome IN ('${MARKS.dead}', '${MARKS.removed}')) IS TRUE`);
+export const IS_MARKED = raw(`(outcome IN ('${CANCEL_MARKS.dead}', '${CANCEL_MARKS.removed}')) IS TRUE`);
 
 export const MARKED_ENTRY = sql`${ENTRY}, CASE WHEN ${IS_MARKED} THEN outcome END AS mark`;
 
 function markOf(row: Row, outcome: string | null): CancelMode | undefined {
-  return Number(row['stage']) === RUNNING ? markIn(outcome) : undefined;
+  return Number(row['stage']) === RUNNING ? cancelMarkOf(outcome) : undefined;
 }
 
 export function entryOf(row: Row): Entry {
@@ -67,9 +67,9 @@ export function bytesOf(dialect: SqlDialect, columns = 'input meta progress chec
 }
 
 /** The leading items, up to and including the first that exceeds the response size limit. */
-export function fitting<Item extends { readonly bytes: number }>(items: readonly Item[]): Item[] {
+export function truncateToResponse<Item extends { readonly bytes: number }>(items: readonly Item[]): Item[] {
   let bytes = 0;
-  return items.filter((item) => (bytes += item.bytes) - item.bytes <= MAX_ANSWER_BYTES);
+  return items.filter((item) => (bytes += item.bytes) - item.bytes <= MAX_RESPONSE_BYTES);
 }
 
 export const JOB = raw(`seq, path, job_key, priority, input, meta, stage, attempts, token, children, added_at, run_at,

@@ -1,6 +1,6 @@
 import { NOTHING, SqlSession, type Columns, type Locking } from '../../../io/sql/session.js';
 import { affectedRows, type Row } from '../../../io/sql/query.js';
-import { inParts, joined, raw, sql, type Sql } from '../../../io/sql/template.js';
+import { toBatches, joinSql, raw, sql, type Sql } from '../../../io/sql/template.js';
 import { bytesOf, ENTRY, entryOf, JOB, MARKED_ENTRY, type Entry } from './rows.js';
 import type { Table } from './tables.js';
 
@@ -10,18 +10,18 @@ export type JobChange = Columns & { readonly seq: number };
 /** Accesses the job tables through one connection. `tables.ts` explains the columns. */
 export class Session extends SqlSession<Table> {
   /** A query for the jobs in a stage, in scheduling order. */
-  inStage(columns: Sql, queue: string, stage: number, condition = NOTHING): Sql {
+  selectByStage(columns: Sql, queue: string, stage: number, condition = NOTHING): Sql {
     return sql`SELECT ${columns} FROM ${this.table('jobs', 'by_order')}
       WHERE queue = ${queue} AND stage = ${stage} ${condition} ORDER BY tier, moment, seq`;
   }
 
   /** An expression for the timestamp (`moment`) of the first job in a stage. */
-  firstMoment(queue: string, stage: number, condition?: Sql): Sql {
-    return sql`(${this.first(1, this.inStage(raw('moment'), queue, stage, condition))})`;
+  firstTime(queue: string, stage: number, condition?: Sql): Sql {
+    return sql`(${this.first(1, this.selectByStage(raw('moment'), queue, stage, condition))})`;
   }
 
   /** A query for finished jobs, the newest first. */
-  finished(columns: Sql, queue: string, stage: number, condition = NOTHING): Sql {
+  selectFinished(columns: Sql, queue: string, stage: number, condition = NOTHING): Sql {
     return sql`SELECT ${columns} FROM ${this.table('jobs', 'by_order')}
       WHERE queue = ${queue} AND stage = ${stage} AND tier = 0 ${condition} ORDER BY moment DESC, seq DESC`;
   }
@@ -30,9 +30,9 @@ export class Session extends SqlSession<Table> {
    * A query for the jobs of one key. Write a condition on `standing` as a range: with `=`, PostgreSQL might scan the
    * whole table by `seq`.
    */
-  inLine(columns: Sql, line: Sql | string, condition: Sql, order: 'ASC' | 'DESC' = 'ASC'): Sql {
+  selectByKey(columns: Sql, key: Sql | string, condition: Sql, order: 'ASC' | 'DESC' = 'ASC'): Sql {
     return sql`SELECT ${columns} FROM ${this.table('jobs', 'by_line')}
-      WHERE line = ${line} AND ${condition} ORDER BY standing ${raw(order)}, seq ${raw(order)}`;
+      WHERE line = ${key} AND ${condition} ORDER BY standing ${raw(order)}, seq ${raw(order)}`;
   }
 
   /** An expression for the number of rows of a query. */
@@ -45,7 +45,7 @@ export class Session extends SqlSession<Table> {
   }
 
   /** The columns of an {@link Entry}, including its size in `bytes`. */
-  get sized(): Sql {
+  get entryColumns(): Sql {
     return sql`${ENTRY}, ${bytesOf(this.dialect)}`;
   }
 
@@ -56,22 +56,22 @@ export class Session extends SqlSession<Table> {
   /** Returns the existing jobs by path. With `locking`, it also locks them and reads their cancellation marks. */
   async find(paths: readonly string[], locking?: Locking): Promise<Map<string, Entry>> {
     const columns = locking === undefined ? ENTRY : MARKED_ENTRY;
-    const isLockedAtOnce = this.dialect !== 'mysql' || locking === undefined;
-    const rows = await this.each(paths, (part) => {
-      const found = sql`SELECT ${columns} FROM ${this.table('jobs', 'by_path')} WHERE path IN (${part})`;
-      return isLockedAtOnce && locking ? sql`${found} ORDER BY path ${this.lock(locking)}` : found;
+    const locksByPath = this.dialect !== 'mysql' || locking === undefined;
+    const rows = await this.runBatched(paths, (batch) => {
+      const found = sql`SELECT ${columns} FROM ${this.table('jobs', 'by_path')} WHERE path IN (${batch})`;
+      return locksByPath && locking ? sql`${found} ORDER BY path ${this.lock(locking)}` : found;
     });
     // MySQL locks by primary key instead. A next-key lock on the path could wait for another transaction's insert.
-    const entries = isLockedAtOnce ? rows : await this.reread(rows.map(entryOf), columns, locking);
+    const entries = locksByPath ? rows : await this.reread(rows.map(entryOf), columns, locking);
     return new Map(entries.map(entryOf).map((entry) => [entry.path, entry]));
   }
 
   /** Reads columns of the given jobs, in the given order. Skips jobs that no longer exist. */
   async reread(entries: readonly Entry[], columns = JOB, locking?: Locking): Promise<Row[]> {
     const seqs = entries.map(({ seq }) => seq);
-    const rows = await this.each(
+    const rows = await this.runBatched(
       seqs,
-      (part) => sql`SELECT ${columns} ${this.from('jobs', 'seq', part)} ${this.lock(locking)}`,
+      (batch) => sql`SELECT ${columns} ${this.from('jobs', 'seq', batch)} ${this.lock(locking)}`,
     );
     const bySeq = new Map(rows.map((row) => [Number(row['seq']), row]));
     return entries.filter(({ seq }) => bySeq.has(seq)).map(({ seq }) => bySeq.get(seq)!);
@@ -83,23 +83,23 @@ export class Session extends SqlSession<Table> {
    */
   async update(changes: readonly JobChange[], condition = NOTHING): Promise<number> {
     let count = 0;
-    for (const part of inParts(changes)) {
-      const names = new Set(part.flatMap((row) => Object.keys(row).filter((name) => row[name] !== undefined)));
+    for (const batch of toBatches(changes)) {
+      const names = new Set(batch.flatMap((row) => Object.keys(row).filter((name) => row[name] !== undefined)));
       names.delete('seq');
       const assignments = [...names].map((name) => {
-        if (part.every((row) => row[name] === part[0]![name])) return sql`${raw(name)} = ${part[0]![name]!}`;
-        const cases = part.flatMap((row) => (row[name] === undefined ? [] : sql`WHEN ${row.seq} THEN ${row[name]}`));
-        return sql`${raw(name)} = CASE seq ${joined(cases, ' ')} ELSE ${raw(name)} END`;
+        if (batch.every((row) => row[name] === batch[0]![name])) return sql`${raw(name)} = ${batch[0]![name]!}`;
+        const cases = batch.flatMap((row) => (row[name] === undefined ? [] : sql`WHEN ${row.seq} THEN ${row[name]}`));
+        return sql`${raw(name)} = CASE seq ${joinSql(cases, ' ')} ELSE ${raw(name)} END`;
       });
       const rows = await this.run`UPDATE ${this.table('jobs', 'PRIMARY')} SET ${assignments}
-        WHERE seq IN (${part.map(({ seq }) => seq)}) ${condition}`;
+        WHERE seq IN (${batch.map(({ seq }) => seq)}) ${condition}`;
       count += affectedRows(rows) ?? 0;
     }
     return count;
   }
 
   /** Deletes jobs, with the outcomes of their children. */
-  async erase(entries: readonly Entry[]): Promise<void> {
+  async deleteJobs(entries: readonly Entry[]): Promise<void> {
     const [seqs, paths] = [entries.map(({ seq }) => seq), entries.map(({ path }) => path)];
     const families = entries.flatMap(({ family }) => family ?? []);
     await this.delete('jobs', 'seq', seqs);

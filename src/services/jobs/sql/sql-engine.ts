@@ -6,21 +6,21 @@ import { isLockTimeout } from '../../../io/sql/errors.js';
 import type { Locking } from '../../../io/sql/session.js';
 import { afterCommit } from '../../../io/sql/statements.js';
 import type * as Seam from '../engine.js';
-import { Access, type Connections } from '../../../io/sql/access.js';
-import type { Answer, Page } from '../engine-parts.js';
+import { TableAccess, type Connections } from '../../../io/sql/table-access.js';
+import type { EngineResult, Page } from '../engine-parts.js';
 import { add } from './add.js';
 import { cancel, remove, retry, runNow } from './changes.js';
-import { hasLimits, look } from './claim.js';
-import { Exchanger, type Change } from './exchanger.js';
+import { hasLimits, readSummary } from './claim.js';
+import { Exchanger, type RunChange } from './exchanger.js';
 import * as reads from './reads.js';
-import { Recent } from './recent.js';
+import { BoundedCache } from './bounded-cache.js';
 import * as schedules from './schedules.js';
 import { Session } from './session.js';
-import { schemaOf, stateOf, within } from './tables.js';
-import { skipNumbers } from './tokens.js';
-import { planSweep, sweep, tidy, type SweepRule } from './upkeep.js';
+import { schemaOf, stateOf, qualify } from './tables.js';
+import { advanceSerials } from './tokens.js';
+import { planSweep, sweep, compactQueue, type SweepRule } from './maintenance.js';
 import { upsert } from './upsert.js';
-import { Wakes } from '../../../io/sql/wakes.js';
+import { WakeNotifier } from '../../../io/sql/wake-notifier.js';
 
 /** How long `add` and `close` wait for work in the background. */
 const BACKGROUND_MS = 1000;
@@ -37,15 +37,15 @@ type Work<Result> = (session: Session) => Promise<Result>;
 export class SqlEngine implements Seam.JobEngine {
   readonly name: string;
   readonly caps: Seam.JobCapabilities;
-  readonly access: Access<Session>;
+  readonly access: TableAccess<Session>;
   readonly #connections: Connections;
   readonly #isPostgres: boolean;
-  readonly #wakes: Wakes;
+  readonly #wakes: WakeNotifier;
   readonly #exchanger: Exchanger;
   /** The background compactions in flight, by queue. */
-  readonly #tidying = new Map<string, Promise<unknown>>();
+  readonly #compactions = new Map<string, Promise<unknown>>();
   /** The number of unfinished jobs in each queue at its last compaction. */
-  readonly #sizes = new Recent<number>();
+  readonly #sizes = new BoundedCache<number>();
   #closing: Promise<void> | undefined;
 
   constructor(connections: Connections, prefix: string) {
@@ -61,7 +61,7 @@ export class SqlEngine implements Seam.JobEngine {
       maxDelay: true,
       takesHistory: true,
     };
-    this.access = new Access(connections, {
+    this.access = new TableAccess(connections, {
       what: 'jobs',
       schema: schemaOf(dialect, prefix),
       lastTable: `${prefix}_jobs`,
@@ -69,15 +69,15 @@ export class SqlEngine implements Seam.JobEngine {
     });
     this.#connections = connections;
     this.#isPostgres = dialect === 'postgres';
-    this.#wakes = new Wakes(connections, prefix);
+    this.#wakes = new WakeNotifier(connections, prefix);
     this.#exchanger = new Exchanger(this.access, this.#change);
   }
 
-  async add(jobs: readonly Seam.NewJob[], options: Parameters<Seam.JobEngine['add']>[1] = {}): Answer<'add'> {
+  async add(jobs: readonly Seam.NewJob[], options: Parameters<Seam.JobEngine['add']>[1] = {}): EngineResult<'add'> {
     const { signal, query, givesWay = false } = options;
     if (query === undefined) {
       const isOneStatement = this.#isPostgres && jobs.every(({ children }) => children === null);
-      const added = await this.access[isOneStatement ? 'alone' : 'transaction'](signal, (session) =>
+      const added = await this.access[isOneStatement ? 'autocommit' : 'transaction'](signal, (session) =>
         this.#adding(jobs)(session).catch((error: unknown) => {
           if (!givesWay || !isLockTimeout(error)) throw error;
           throw new QuorateError('conflict', 'an open transaction is adding a job with the same id'); // no `cause`, or it would be retried
@@ -85,19 +85,19 @@ export class SqlEngine implements Seam.JobEngine {
       );
       if (new Set(jobs.map(({ key }) => key)).size >= MANY_KEYS) {
         const { clock } = this.access.database;
-        await waitAtMost({ clock, timeoutMs: BACKGROUND_MS }, this.#tidyOnce(jobs[0]!.queue));
+        await waitAtMost({ clock, timeoutMs: BACKGROUND_MS }, this.#compactOnce(jobs[0]!.queue));
       }
       this.#wakeFor(jobs);
       return added;
     }
-    const added = await this.access.within(query, signal, this.#adding(jobs, true));
+    const added = await this.access.inUserTransaction(query, signal, this.#adding(jobs, true));
     afterCommit(query, () => this.#wakeFor(jobs));
     return added;
   }
 
-  #adding(jobs: readonly Seam.NewJob[], isForeign = false): Work<readonly boolean[]> {
-    const onUntidy = (queue: string): void => void this.#tidyOnce(queue);
-    return (session) => add(session, jobs, { isForeign, lastSizes: this.#sizes, onUntidy });
+  #adding(jobs: readonly Seam.NewJob[], inUserTransaction = false): Work<readonly boolean[]> {
+    const onNeedsCompaction = (queue: string): void => void this.#compactOnce(queue);
+    return (session) => add(session, jobs, { inUserTransaction, lastSizes: this.#sizes, onNeedsCompaction });
   }
 
   /** Wakes the local workers. The insert statement has already notified other processes. */
@@ -109,7 +109,7 @@ export class SqlEngine implements Seam.JobEngine {
     for (const queue of new Set(jobs.flatMap(queuesOf))) this.#wakes.wake(`ready ${queue}`);
   }
 
-  async upsert(queue: string, jobs: readonly Seam.UpsertedJob[], { signal }: CallOptions = {}): Answer<'upsert'> {
+  async upsert(queue: string, jobs: readonly Seam.UpsertedJob[], { signal }: CallOptions = {}): EngineResult<'upsert'> {
     const answers = await this.access.transaction(signal, async (session) => {
       const { ids, additions } = await upsert(session, queue, jobs);
       await this.#adding(additions)(session);
@@ -119,11 +119,11 @@ export class SqlEngine implements Seam.JobEngine {
     return answers;
   }
 
-  async claim(queue: string, claim: Seam.Claim, options?: CallOptions): Answer<'claim'> {
+  async claim(queue: string, claim: Seam.Claim, options?: CallOptions): EngineResult<'claim'> {
     return (await this.exchange(queue, [], claim, options)).claimed!;
   }
 
-  async settle(queue: string, settlements: readonly Seam.Settlement[], options?: CallOptions): Answer<'settle'> {
+  async settle(queue: string, settlements: readonly Seam.Settlement[], options?: CallOptions): EngineResult<'settle'> {
     return (await this.exchange(queue, settlements, null, options)).answers.map(Boolean);
   }
 
@@ -132,7 +132,7 @@ export class SqlEngine implements Seam.JobEngine {
     settlements: readonly Seam.Settlement[],
     claim: Seam.Claim | null,
     { signal }: CallOptions = {},
-  ): Answer<'exchange'> {
+  ): EngineResult<'exchange'> {
     const { answers, served } = await this.#exchanger.exchange({ queue, signal }, settlements, claim);
     const endings = settlements.filter(({ type }) => type !== 'renew');
     // Wake no other worker if this claim has taken all the jobs that the settlements unblocked.
@@ -143,19 +143,19 @@ export class SqlEngine implements Seam.JobEngine {
     return { answers, claimed: served?.claimed ?? null };
   }
 
-  async retry(queue: string, ids: readonly string[], { signal }: CallOptions = {}): Answer<'retry'> {
+  async retry(queue: string, ids: readonly string[], { signal }: CallOptions = {}): EngineResult<'retry'> {
     const answers = await this.#change(signal, (session) => retry(session, queue, ids));
     this.#wakes.announce(`ready ${queue}`);
     return answers;
   }
 
-  async runNow(queue: string, ids: readonly string[], { signal }: CallOptions = {}): Answer<'runNow'> {
+  async runNow(queue: string, ids: readonly string[], { signal }: CallOptions = {}): EngineResult<'runNow'> {
     const answers = await this.#change(signal, (session) => runNow(session, queue, ids));
     this.#wakes.announce(`ready ${queue}`);
     return answers;
   }
 
-  async remove(queue: string, ids: readonly string[], { signal }: CallOptions = {}): Answer<'remove'> {
+  async remove(queue: string, ids: readonly string[], { signal }: CallOptions = {}): EngineResult<'remove'> {
     const answers = await this.#change(signal, (session) => remove(session, queue, ids));
     this.#wakes.announce(`ready ${queue}`, `finished ${queue}`, `cancelled ${queue}`);
     return answers;
@@ -166,16 +166,16 @@ export class SqlEngine implements Seam.JobEngine {
     ids: readonly string[],
     mode: Seam.CancelMode,
     { signal }: CallOptions = {},
-  ): Answer<'cancel'> {
+  ): EngineResult<'cancel'> {
     const answers = await this.#change(signal, (session) => cancel(session, queue, ids, mode));
     this.#wakes.announce(`ready ${queue}`, `finished ${queue}`, `cancelled ${queue}`);
     return answers;
   }
 
-  readonly #change: Change = async (signal, work, ifLost) => {
+  readonly #change: RunChange = async (signal, work, ifLost) => {
     const { answers, parentQueues } = await this.access.transaction(signal, work, ifLost);
     for (const queue of parentQueues) {
-      await this.#tidy(queue, 'skip', signal).catch(ignore);
+      await this.#compact(queue, 'skip', signal).catch(ignore);
       this.#wakes.announce(`ready ${queue}`);
     }
     return answers;
@@ -185,91 +185,96 @@ export class SqlEngine implements Seam.JobEngine {
     queue: string,
     rule: SweepRule,
     { signal, onCancelled }: Parameters<Seam.JobEngine['sweep']>[2] = {},
-  ): Answer<'sweep'> {
-    const { isUntidy, isOld } = await this.access.read(signal, (session) => planSweep(session, queue, rule));
-    if (isUntidy) await this.#tidy(queue, 'wait', signal);
+  ): EngineResult<'sweep'> {
+    const { needsCompaction, isOld } = await this.access.read(signal, (session) => planSweep(session, queue, rule));
+    if (needsCompaction) await this.#compact(queue, 'wait', signal);
     if (isOld === undefined) return 0;
-    const { removed, cancelled } = await this.access[this.#isPostgres ? 'alone' : 'transaction'](signal, (session) =>
-      sweep(session, queue, rule, isOld),
+    const { removed, cancelled } = await this.access[this.#isPostgres ? 'autocommit' : 'transaction'](
+      signal,
+      (session) => sweep(session, queue, rule, isOld),
     );
     onCancelled?.(cancelled);
     return removed;
   }
 
-  async #tidy(queue: string, locking: Locking, signal?: AbortSignal): Promise<void> {
-    const tidied = await this.access.transaction(signal, (session) => tidy(session, queue, locking));
-    if (tidied === undefined) return;
-    this.#sizes.set(queue, tidied.size);
-    if (tidied.hasFreed) this.#wakes.announce(`ready ${queue}`);
+  async #compact(queue: string, locking: Locking, signal?: AbortSignal): Promise<void> {
+    const result = await this.access.transaction(signal, (session) => compactQueue(session, queue, locking));
+    if (result === undefined) return;
+    this.#sizes.set(queue, result.size);
+    if (result.hasFreed) this.#wakes.announce(`ready ${queue}`);
   }
 
   /** Compacts a queue in the background, unless a compaction is already in flight. */
-  #tidyOnce(queue: string): Promise<unknown> {
-    const tidying =
-      this.#tidying.get(queue) ??
-      this.#tidy(queue, 'wait')
+  #compactOnce(queue: string): Promise<unknown> {
+    const compaction =
+      this.#compactions.get(queue) ??
+      this.#compact(queue, 'wait')
         .catch(ignore)
-        .then(() => this.#tidying.delete(queue));
-    this.#tidying.set(queue, tidying);
-    return tidying;
+        .then(() => this.#compactions.delete(queue));
+    this.#compactions.set(queue, compaction);
+    return compaction;
   }
 
-  get(queue: string, id: string, { signal }: CallOptions = {}): Answer<'get'> {
+  get(queue: string, id: string, { signal }: CallOptions = {}): EngineResult<'get'> {
     return this.access.read(signal, (session) => reads.get(session, queue, id));
   }
 
-  async states(queue: string, ids: readonly string[], { signal }: CallOptions = {}): Answer<'states'> {
-    const paths = ids.map((id) => within(queue, id));
+  async states(queue: string, ids: readonly string[], { signal }: CallOptions = {}): EngineResult<'states'> {
+    const paths = ids.map((id) => qualify(queue, id));
     const found = await this.access.read(signal, (session) => session.find(paths));
     return paths.map((path) => (found.has(path) ? stateOf(found.get(path)!.stage) : null));
   }
 
-  list(queue: string, page: Page<'list'>, { signal }: CallOptions = {}): Answer<'list'> {
+  list(queue: string, page: Page<'list'>, { signal }: CallOptions = {}): EngineResult<'list'> {
     return this.access.read(signal, (session) => reads.list(session, queue, page));
   }
 
-  listKey(queue: string, page: Page<'listKey'>, { signal }: CallOptions = {}): Answer<'listKey'> {
+  listKey(queue: string, page: Page<'listKey'>, { signal }: CallOptions = {}): EngineResult<'listKey'> {
     return this.access.read(signal, (session) => reads.listKey(session, queue, page));
   }
 
-  childOutcomes(queue: string, id: string, from: number, { signal }: CallOptions = {}): Answer<'childOutcomes'> {
+  childOutcomes(queue: string, id: string, from: number, { signal }: CallOptions = {}): EngineResult<'childOutcomes'> {
     return this.access.read(signal, (session) => reads.childOutcomes(session, queue, id, from));
   }
 
-  async counts(queue: string, { signal }: CallOptions = {}): Answer<'counts'> {
-    if ((await this.access.read(signal, (session) => look(session, queue, {}))).hasNotes)
-      await this.#tidy(queue, 'skip', signal).catch(ignore);
+  async counts(queue: string, { signal }: CallOptions = {}): EngineResult<'counts'> {
+    if ((await this.access.read(signal, (session) => readSummary(session, queue, {}))).hasNotes)
+      await this.#compact(queue, 'skip', signal).catch(ignore);
     return this.access.read(signal, (session) => reads.counts(session, queue));
   }
 
-  stalls(queue: string, { signal }: CallOptions = {}): Answer<'stalls'> {
+  stalls(queue: string, { signal }: CallOptions = {}): EngineResult<'stalls'> {
     return this.access.read(signal, (session) => reads.stalls(session, queue));
   }
 
-  queues({ signal }: CallOptions = {}): Answer<'queues'> {
+  queues({ signal }: CallOptions = {}): EngineResult<'queues'> {
     return this.access.read(signal, reads.queues);
   }
 
-  raiseTokens(floor: number, { signal }: CallOptions = {}): Answer<'raiseTokens'> {
-    return this.access.transaction(signal, (session) => skipNumbers(session, floor));
+  raiseTokens(floor: number, { signal }: CallOptions = {}): EngineResult<'raiseTokens'> {
+    return this.access.transaction(signal, (session) => advanceSerials(session, floor));
   }
 
-  async setPaused(queue: string, isPaused: boolean, { signal }: CallOptions = {}): Answer<'setPaused'> {
+  async setPaused(queue: string, isPaused: boolean, { signal }: CallOptions = {}): EngineResult<'setPaused'> {
     await this.access.transaction(signal, (session) =>
       session.upsert('queues', 'queue', 'paused', [{ queue, paused: Number(isPaused) }]),
     );
     this.#wakes.announce(`ready ${queue}`);
   }
 
-  schedules(queue: string, name: string | null, { signal }: CallOptions = {}): Answer<'schedules'> {
+  schedules(queue: string, name: string | null, { signal }: CallOptions = {}): EngineResult<'schedules'> {
     return this.access.read(signal, (session) => schedules.read(session, queue, name));
   }
 
-  listSchedules(queue: string, page: Page<'listSchedules'>, { signal }: CallOptions = {}): Answer<'listSchedules'> {
+  listSchedules(
+    queue: string,
+    page: Page<'listSchedules'>,
+    { signal }: CallOptions = {},
+  ): EngineResult<'listSchedules'> {
     return this.access.read(signal, (session) => schedules.list(session, queue, page.after, page.limit));
   }
 
-  dueSchedules(queue: string, limit: number, { signal }: CallOptions = {}): Answer<'dueSchedules'> {
+  dueSchedules(queue: string, limit: number, { signal }: CallOptions = {}): EngineResult<'dueSchedules'> {
     return this.access.read(signal, (session) => schedules.due(session, queue, limit));
   }
 
@@ -277,7 +282,7 @@ export class SqlEngine implements Seam.JobEngine {
     queue: string,
     change: Seam.ScheduleChange,
     { signal }: CallOptions = {},
-  ): Answer<'changeSchedule'> {
+  ): EngineResult<'changeSchedule'> {
     const isChanged = await this.access.transaction(signal, async (session) => {
       if (!(await schedules.change(session, queue, change))) return false;
       await this.#adding(change.jobs)(session);
@@ -306,7 +311,7 @@ export class SqlEngine implements Seam.JobEngine {
     this.access.close();
     await waitAtMost(
       { clock: database.clock, timeoutMs: BACKGROUND_MS },
-      Promise.all([this.#wakes.close(), ...this.#tidying.values()]),
+      Promise.all([this.#wakes.close(), ...this.#compactions.values()]),
     );
     await close?.();
   }

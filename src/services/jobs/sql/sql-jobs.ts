@@ -1,5 +1,5 @@
 import { checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.js';
-import { borrowed, type Connections } from '../../../io/sql/access.js';
+import { borrowConnections, type Connections } from '../../../io/sql/table-access.js';
 import type { Database } from '../../../io/sql/database.js';
 import { checkDatabase, checkTable } from '../../../io/sql/table.js';
 import { Jobs } from '../jobs.js';
@@ -55,5 +55,5 @@ export function sqlJobs(options: SqlJobsOptions): SqlJobs {
     checkOptions('options', options, 'an object with database'),
     `database prefix ${LINK_KEYS}`,
   );
-  return new SqlJobs(borrowed(checkDatabase(options.database), options), options);
+  return new SqlJobs(borrowConnections(checkDatabase(options.database), options), options);
 }

@@ -1,5 +1,5 @@
 import type { SqlDialect } from '../../../io/sql/database.js';
-import { creationOf, exactTypes } from '../../../io/sql/schema.js';
+import { createTableSql, exactTypes } from '../../../io/sql/schema.js';
 import { columnTypes } from '../../../io/sql/table.js';
 import type { JobState, Settlement } from '../engine.js';
 
@@ -33,21 +33,21 @@ export function stateOf(stage: number): JobState {
 }
 
 /** The stage that a settlement moves its job to, and for how long. */
-export function movementOf(settlement: Settlement): { readonly stage: number; readonly ms: number } {
+export function transitionOf(settlement: Settlement): { readonly stage: number; readonly ms: number } {
   if (settlement.type === 'renew') return { stage: RUNNING, ms: Math.ceil(settlement.ttlMs) };
   if (settlement.type !== 'retry') return { stage: STAGES[settlement.type], ms: 0 };
   return { stage: settlement.delayMs > 0 ? DELAYED : READY, ms: Math.ceil(settlement.delayMs) };
 }
 
 /** The columns that determine a job's position in the index `order`. */
-interface Place {
+interface IndexPosition {
   readonly stage: number;
   readonly tier: number;
   readonly moment: number;
 }
 
 /** The index position of a job that its key has not blocked since the time `since`. */
-export function placeOf(job: { priority: number; runAt: number | null }, since: number, now: number): Place {
+export function positionOf(job: { priority: number; runAt: number | null }, since: number, now: number): IndexPosition {
   if (job.runAt === null) return { stage: PARENT, tier: 0, moment: since };
   if (job.runAt > now) return { stage: DELAYED, tier: 0, moment: job.runAt };
   return { stage: READY, tier: -job.priority, moment: Math.max(job.runAt, since) };
@@ -57,7 +57,7 @@ export function placeOf(job: { priority: number; runAt: number | null }, since: 
  * Prefixes a job id (for the column `path`) or a key (for `line`) with its queue. That way no two indexes begin with
  * the same column, and the planner cannot pick the wrong one, whatever its statistics say.
  */
-export const within = (queue: string, name: string): string => `${queue}/${name}`;
+export const qualify = (queue: string, name: string): string => `${queue}/${name}`;
 
 const TABLES = ['queues', 'schedules', 'rates', 'sizes', 'notes', 'children', 'ids', 'jobs'] as const;
 export type Table = (typeof TABLES)[number];
@@ -98,7 +98,7 @@ const INDEXES: readonly (readonly [Table, name: string, columns: string, only?: 
 export function schemaOf(dialect: SqlDialect, prefix: string): readonly string[] {
   const columns = columnsOf(dialect);
   return TABLES.filter((table) => table !== 'ids' || dialect === 'mysql').flatMap((table) =>
-    creationOf(dialect, `${prefix}_${table}`, {
+    createTableSql(dialect, `${prefix}_${table}`, {
       columns: columns[table],
       indexes: INDEXES.filter(([of]) => of === table).map(([, ...index]) => index),
       isBusy: table === 'jobs',

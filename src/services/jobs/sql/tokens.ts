@@ -36,9 +36,9 @@ export function tombstones(session: Session, jobs: Sql): Sql {
 
 /** Writes the tombstones of jobs. Call it before deleting them. */
 export async function leaveTombstones(session: Session, entries: readonly Entry[], condition = NOTHING): Promise<void> {
-  const rows = await session.each(
+  const rows = await session.runBatched(
     entries.map(({ seq }) => seq),
-    (part) => tombstones(session, sql`${session.from('jobs', 'seq', part)} ${condition}`),
+    (batch) => tombstones(session, sql`${session.from('jobs', 'seq', batch)} ${condition}`),
   );
   const columnsOf = ({ line, queue, full_at }: Row) => ({
     line: textOf(line),
@@ -52,7 +52,7 @@ export async function leaveTombstones(session: Session, entries: readonly Entry[
 export const movedToken = (token: number): number => (token < MAX_STORED / 2 ? token : 1);
 
 /** Inserts a wake-up row for each keyed job, and returns increasing serial numbers, by the job's `seq`. */
-export async function drawNumbers(
+export async function allocateSerials(
   session: Session,
   queue: string,
   entries: readonly Entry[],
@@ -69,7 +69,7 @@ export async function drawNumbers(
 }
 
 /** Advances the serial numbers of wake-up rows beyond `floor`. They never decrease. */
-export async function skipNumbers(session: Session, floor: number): Promise<void> {
+export async function advanceSerials(session: Session, floor: number): Promise<void> {
   if (session.dialect === 'postgres') {
     const name = sql`pg_get_serial_sequence('${session.table('notes')}', 'seq') name`;
     await session.run`SELECT pg_advisory_xact_lock(hashtext(name))::text FROM ${name}`; // or a concurrent lower value could win
@@ -84,32 +84,32 @@ export async function skipNumbers(session: Session, floor: number): Promise<void
  * Advances the serial numbers to the current time in microseconds, beyond any that a restore has lost. Does nothing if
  * the role lacks permission.
  */
-export async function skipToClock(session: Session): Promise<void> {
+export async function advanceSerialsToClock(session: Session): Promise<void> {
   const isAllowed =
     session.dialect === 'postgres'
       ? sql`WHERE has_sequence_privilege(pg_get_serial_sequence('${session.table('notes')}', 'seq'), 'UPDATE')`
       : NOTHING;
   const [row] = await session.run`SELECT ${session.now} AS clock ${isAllowed}`;
-  if (row !== undefined) await skipNumbers(session, 1000 * Number(row['clock']));
+  if (row !== undefined) await advanceSerials(session, 1000 * Number(row['clock']));
 }
 
 /**
  * The new value of the column `token` for a job that starts.
  *
- * @param drawn - the serial number, needed if the job may have a key
+ * @param serial - the serial number, needed if the job may have a key
  */
-export function nextToken(session: Session, drawn?: Sql | number): Sql {
+export function nextToken(session: Session, serial?: Sql | number): Sql {
   const isSqlite = session.dialect === 'sqlite';
   const [greatest, least] = isSqlite ? [raw('max'), raw('min')] : [raw('greatest'), raw('least')];
   const passedAt = sql`SELECT full_at FROM ${session.table('rates')} tombstone WHERE tombstone.line = ${tombstoneOf(session)}`;
   const seconds = sql`(${greatest}(${session.now}, coalesce((${passedAt}), 0)) - ${raw(String(EPOCH_MS))}) / 1000`;
   const byClock = isSqlite ? sql`CAST(${seconds} AS integer)` : sql`floor(${seconds})`;
-  if (drawn === undefined) return sql`${greatest}(token + 1, ${byClock})`;
-  return sql`${greatest}(token + 1, CASE WHEN line IS NULL THEN ${byClock} ELSE ${least}(${drawn}, ${MAX_STORED - OFFSET}) + ${OFFSET} END)`;
+  if (serial === undefined) return sql`${greatest}(token + 1, ${byClock})`;
+  return sql`${greatest}(token + 1, CASE WHEN line IS NULL THEN ${byClock} ELSE ${least}(${serial}, ${MAX_STORED - OFFSET}) + ${OFFSET} END)`;
 }
 
 /** Decodes a claimed job, and restores its full token if that was too large for the column. */
-export function claimedJobOf(queue: string, row: Row, drawn: number, wasLost: boolean): Claimed['jobs'][number] {
+export function claimedJobOf(queue: string, row: Row, serial: number, wasLost: boolean): Claimed['jobs'][number] {
   const job = jobOf(queue, row);
-  return Object.assign(job, { wasLost, token: job.token < MAX_STORED ? job.token : drawn + OFFSET });
+  return Object.assign(job, { wasLost, token: job.token < MAX_STORED ? job.token : serial + OFFSET });
 }

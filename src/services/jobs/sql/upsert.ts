@@ -2,10 +2,10 @@ import { sql, textOf } from '../../../io/sql/template.js';
 import type { NewJob, UpsertedJob } from '../engine.js';
 import { dueAtOf, isDistinct } from '../engine-parts.js';
 import { reschedule } from './changes.js';
-import { frontsOf, inLines } from './notes.js';
+import { readKeyHeads, queryPerKey } from './wakeups.js';
 import { ENTRY, entryOf, type Entry } from './rows.js';
 import type { Session } from './session.js';
-import { LATER, STARTED, within } from './tables.js';
+import { LATER, STARTED, qualify } from './tables.js';
 
 type Replaceable = Entry & { readonly addedAt: number };
 
@@ -19,21 +19,21 @@ export async function upsert(
   jobs: readonly UpsertedJob[],
 ): Promise<{ readonly ids: readonly string[]; readonly additions: readonly NewJob[] }> {
   await session.lockQueue(queue, 'wait');
-  const known = new Set((await session.find(jobs.map(({ id }) => within(queue, id)))).keys());
-  const waiting = await replaceableIn(session, [...new Set(jobs.map(({ key }) => within(queue, key!)))]);
+  const existing = new Set((await session.find(jobs.map(({ id }) => qualify(queue, id)))).keys());
+  const waiting = await lockReplaceable(session, [...new Set(jobs.map(({ key }) => qualify(queue, key!)))]);
   const replacements = new Map<Replaceable, NewJob>();
   const additions = new Map<string, NewJob>();
   const ids = jobs.map((job) => {
-    const line = within(queue, job.key!);
-    if (known.has(within(queue, job.id))) return job.id;
-    const entry = waiting.get(line);
+    const queueKey = qualify(queue, job.key!);
+    if (existing.has(qualify(queue, job.id))) return job.id;
+    const entry = waiting.get(queueKey);
     if (entry !== undefined) {
       if (job.ifWaiting === 'replace') replacements.set(entry, job);
       return entry.path.slice(queue.length + 1);
     }
-    const { id, maxJobs } = additions.get(line) ?? job;
-    if (job.ifWaiting === 'replace' || !additions.has(line)) additions.set(line, { ...job, id, maxJobs });
-    known.add(within(queue, id));
+    const { id, maxJobs } = additions.get(queueKey) ?? job;
+    if (job.ifWaiting === 'replace' || !additions.has(queueKey)) additions.set(queueKey, { ...job, id, maxJobs });
+    existing.add(qualify(queue, id));
     return id;
   });
   const now = await session.time();
@@ -46,16 +46,16 @@ export async function upsert(
 }
 
 /** Locks the last unstarted job of each key, and returns the ones that an upsert may keep or replace. */
-async function replaceableIn(session: Session, lines: readonly string[]): Promise<Map<string, Replaceable>> {
-  const later = await inLines(session, lines, 1, (line) =>
-    session.inLine(ENTRY, line, sql`standing <= ${LATER}`, 'DESC'),
+async function lockReplaceable(session: Session, keys: readonly string[]): Promise<Map<string, Replaceable>> {
+  const queued = await queryPerKey(session, keys, 1, (line) =>
+    session.selectByKey(ENTRY, line, sql`standing <= ${LATER}`, 'DESC'),
   );
-  const long = new Set(later.map(({ line }) => line));
-  const fronts = await frontsOf(
+  const keysWithBacklog = new Set(queued.map(({ line }) => line));
+  const heads = await readKeyHeads(
     session,
-    lines.filter((line) => !long.has(line)),
+    keys.filter((line) => !keysWithBacklog.has(line)),
   );
-  const last = [...later, ...[...fronts.values()].flatMap(({ next }) => next ?? [])];
+  const last = [...queued, ...[...heads.values()].flatMap(({ next }) => next ?? [])];
   // Reread them: a claim without limits does not take the queue lock, so it may have started one meanwhile.
   const rows = await session.reread(last, sql`${ENTRY}, added_at, token, meta`, 'wait');
   const locked = rows

@@ -1,10 +1,10 @@
 import { QuorateError } from '../../../base/core/errors.js';
 import { MICROS } from '../../../io/sql/time.js';
 import type { Query } from '../../../io/sql/query.js';
-import type { Mark, Observation, Probe } from '../observation.js';
-import { textsOf } from './row.js';
+import type { LogMark, Observation, Probe } from '../observation.js';
+import { queryStrings } from './row.js';
 
-const SHARED = { time: `${MICROS.mysql} DIV 1000`, readonly: '@@global.read_only' } as const;
+const COMMON_COLUMNS = { time: `${MICROS.mysql} DIV 1000`, readonly: '@@global.read_only' } as const;
 
 const FILTERS = ['do_db', 'ignore_db', 'do_table', 'ignore_table', 'wild_do_table', 'wild_ignore_table'];
 
@@ -16,14 +16,14 @@ const FILTERS = ['do_db', 'ignore_db', 'do_table', 'ignore_table', 'wild_do_tabl
  */
 export function mysqlProbe(onFilter?: (rules: string) => void): Probe {
   let probe: Probe | undefined;
-  let known = '';
+  let reportedRules = '';
   return async (query) => {
     try {
       if (probe === undefined) {
-        const isMariadb = /MariaDB/i.test((await textsOf(query, { version: 'VERSION()' })).version);
+        const isMariadb = /MariaDB/i.test((await queryStrings(query, { version: 'VERSION()' })).version);
         const rules = await filterOf(query, isMariadb).catch(() => ''); // in MySQL, the user may lack the privilege
-        if (rules !== '' && rules !== known) onFilter?.((known = rules));
-        probe = isMariadb ? askMariadb : askMysql;
+        if (rules !== '' && rules !== reportedRules) onFilter?.((reportedRules = rules));
+        probe = isMariadb ? probeMariadb : probeMysql;
       }
       return await probe(query);
     } catch (error) {
@@ -47,9 +47,9 @@ async function filterOf(query: Query, isMariadb: boolean): Promise<string> {
 
 const isOn = (value: string): boolean => value !== '0' && value !== 'OFF';
 
-async function askMariadb(query: Query): Promise<Observation> {
-  const { time, readonly, id, binlog, applied, copied, logged } = await textsOf(query, {
-    ...SHARED,
+async function probeMariadb(query: Query): Promise<Observation> {
+  const { time, readonly, id, binlog, applied, copied, logged } = await queryStrings(query, {
+    ...COMMON_COLUMNS,
     id: '@@global.server_id',
     binlog: '@@global.log_bin',
     applied: '@@global.gtid_current_pos',
@@ -57,7 +57,7 @@ async function askMariadb(query: Query): Promise<Observation> {
     logged: '@@global.gtid_binlog_state', // the last GTID of each server, so it shows where a former primary's writes end
   });
   const isWritable = !isOn(readonly);
-  if (isWritable && !isOn(binlog)) throw withoutGtids('it takes writes and has no binary log', 'log_bin');
+  if (isWritable && !isOn(binlog)) throw noGtidsError('it takes writes and has no binary log', 'log_bin');
   // A replica logs a change before it becomes visible, so its binary log is ignored.
   const marks = parseGtids(isWritable ? `${copied},${logged}` : applied);
   const history = isWritable ? highestOf(marks, ({ log, writer }) => `${log}-${writer}`) : [];
@@ -65,25 +65,25 @@ async function askMariadb(query: Query): Promise<Observation> {
 }
 
 /** Reads a list such as `0-1-850,0-2-950`. */
-function parseGtids(text: string): Mark[] {
+function parseGtids(text: string): LogMark[] {
   const gtids = text.matchAll(/(\d+)-(\d+)-(\d+)/g);
   return Array.from(gtids, ([, log, writer, index]) => ({ log: log!, writer: writer!, index: Number(index) }));
 }
 
-function highestOf(marks: readonly Mark[], keyOf: (mark: Mark) => string): Mark[] {
+function highestOf(marks: readonly LogMark[], keyOf: (mark: LogMark) => string): LogMark[] {
   const ascending = [...marks].sort((a, b) => a.index - b.index);
   return [...new Map(ascending.map((mark) => [keyOf(mark), mark])).values()];
 }
 
-async function askMysql(query: Query): Promise<Observation> {
-  const { time, readonly, uuid, mode, ordered, executed } = await textsOf(query, {
-    ...SHARED,
+async function probeMysql(query: Query): Promise<Observation> {
+  const { time, readonly, uuid, mode, ordered, executed } = await queryStrings(query, {
+    ...COMMON_COLUMNS,
     uuid: '@@global.server_uuid',
     mode: '@@global.gtid_mode',
     ordered: '@@global.replica_preserve_commit_order',
     executed: '@@global.gtid_executed',
   });
-  if (mode !== 'ON') throw withoutGtids(`its gtid_mode is ${mode}`, 'gtid_mode and enforce_gtid_consistency');
+  if (mode !== 'ON') throw noGtidsError(`its gtid_mode is ${mode}`, 'gtid_mode and enforce_gtid_consistency');
   const isWritable = !isOn(readonly);
   const position = parseGtidSet(executed, isWritable || isOn(ordered));
   const writer = writerOf(uuid);
@@ -102,8 +102,8 @@ function writerOf(uuid: string): string {
  *
  * @param isOrdered - whether the server commits in order. If not, a gap may be a transaction that is still being applied
  */
-function parseGtidSet(text: string, isOrdered: boolean): Mark[] {
-  const marks = new Map<string, Mark>();
+function parseGtidSet(text: string, isOrdered: boolean): LogMark[] {
+  const marks = new Map<string, LogMark>();
   for (const set of text.split(',')) {
     const [uuid = '', ...parts] = set.trim().split(':');
     let log = uuid;
@@ -116,7 +116,7 @@ function parseGtidSet(text: string, isOrdered: boolean): Mark[] {
   return [...marks.values()];
 }
 
-function withoutGtids(problem: string, settings: string): QuorateError {
+function noGtidsError(problem: string, settings: string): QuorateError {
   return new QuorateError(
     'wrong-server',
     `${problem}, so the router cannot read its replication position; turn on ${settings}`,

@@ -1,8 +1,8 @@
 import { evictOldest } from '../../../base/collections/evict.js';
 import { faultOf } from '../../../io/sql/errors.js';
 import type { Query } from '../../../io/sql/query.js';
-import type { Mark, Observation, Probe } from '../observation.js';
-import { textsOf } from './row.js';
+import type { LogMark, Observation, Probe } from '../observation.js';
+import { queryStrings } from './row.js';
 
 const onPrimary = (expression: string): string => `CASE WHEN NOT standby THEN ${expression} END`;
 
@@ -38,21 +38,21 @@ const UNFLUSHED_MS = 50;
 type Answer = Record<keyof typeof COLUMNS, string>;
 
 /** Where each ancestor of a timeline ended, by cluster and timeline. Shared by the probes of all servers. */
-export type Timelines = Map<string, readonly Mark[]>;
+export type Timelines = Map<string, readonly LogMark[]>;
 
 /** Creates the probe of one PostgreSQL server. */
 export function postgresProbe(timelines: Timelines): Probe {
   const flushLeftovers = flusher();
-  let highestShown = 1;
+  let highestSeen = 1;
   return async (query): Promise<Observation> => {
-    const answer = await textsOf(query, COLUMNS, FROM);
+    const answer = await queryStrings(query, COLUMNS, FROM);
     const isWritable = answer.standby === 'false';
     const index = isWritable ? endOfLastRecord(answer) : parseLsn(answer.replayed);
     const mark = { log: answer.cluster, writer: answer.timeline, index };
     const serverTimeMs = Number(answer.time);
     if (isWritable) await flushLeftovers(query, index, parseLsn(answer.flushed), serverTimeMs);
-    const history = isWritable ? [mark, ...(await earlierTimelines(query, answer, timelines, highestShown))] : [];
-    highestShown = Math.max(highestShown, Number(answer.timeline));
+    const history = isWritable ? [mark, ...(await earlierTimelines(query, answer, timelines, highestSeen))] : [];
+    highestSeen = Math.max(highestSeen, Number(answer.timeline));
     return { isWritable, writer: mark.writer, timeline: Number(mark.writer), position: [mark], history, serverTimeMs };
   };
 }
@@ -95,15 +95,15 @@ async function earlierTimelines(
   query: Query,
   answer: Answer,
   timelines: Timelines,
-  highestShown: number,
-): Promise<readonly Mark[]> {
+  highestSeen: number,
+): Promise<readonly LogMark[]> {
   const { cluster: log, replayed, received } = answer;
   const timeline = Number(answer.timeline);
   let ends = timeline === 1 ? [] : timelines.get(`${log}/${timeline}`);
   if (ends !== undefined) return ends;
   ends = await readHistoryFile(query, log, timeline);
   // The replay position stays where the server was promoted. After a restart it has received nothing, and that position means something else.
-  if (ends === undefined && received !== '' && highestShown === timeline - 1) {
+  if (ends === undefined && received !== '' && highestSeen === timeline - 1) {
     const before = timelines.get(`${log}/${timeline - 1}`) ?? [];
     const fork = parseLsn(replayed);
     const earlier = before.map((mark) => ({ ...mark, index: Math.min(mark.index, fork) }));
@@ -116,10 +116,10 @@ async function earlierTimelines(
 }
 
 /** Reads a timeline's history file; `undefined` if the user lacks the permission. */
-async function readHistoryFile(query: Query, log: string, timeline: number): Promise<Mark[] | undefined> {
+async function readHistoryFile(query: Query, log: string, timeline: number): Promise<LogMark[] | undefined> {
   const file = `pg_wal/${timeline.toString(16).toUpperCase().padStart(8, '0')}.history`;
   try {
-    const { text } = await textsOf(query, { text: `pg_read_file('${file}')` });
+    const { text } = await queryStrings(query, { text: `pg_read_file('${file}')` });
     const lines = text.matchAll(/^(\d+)\t(\w+\/\w+)/gm);
     return Array.from(lines, ([, writer, lsn]) => ({ log, writer: writer!, index: parseLsn(lsn!) }));
   } catch (error) {

@@ -4,7 +4,7 @@ import type { Query } from '../../../io/sql/query.js';
 /**
  * Queries one row, and returns its values as strings, whatever types the driver uses. NULL becomes the empty string.
  */
-export async function textsOf<Column extends string>(
+export async function queryStrings<Column extends string>(
   query: Query,
   columns: Readonly<Record<Column, string>>,
   from = '',

@@ -3,20 +3,20 @@ import type { Clock } from '../../../base/core/clock.js';
 import { MalformedError } from '../../../base/core/errors.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import type { Report } from '../../../base/core/report.js';
-import { findDamage, type Range, type RecordFile } from '../../../io/driver/record-files.js';
+import { findDamage, type FrameRange, type RecordFile } from '../../../io/driver/record-files.js';
 import type { Disk } from './disk.js';
 import { SEGMENT_NAME } from './partition.js';
 import type { StreamsState } from './state.js';
 
 /** Small enough not to delay heartbeats. */
-const PIECE_BYTES = 256 * 1024;
+const CHUNK_BYTES = 256 * 1024;
 
 /**
  * Requests a chunk of a file from a member that has applied `index`. The response is `null` if a later command has
  * dropped the file. A length of 0 means that the sender found no intact copy, and prompts the receiver to verify its
  * own.
  */
-export interface PieceRequest {
+export interface FileChunkRequest {
   readonly index: number;
   readonly name: string;
   readonly position: number;
@@ -26,21 +26,21 @@ export interface PieceRequest {
 }
 
 /** @throws MalformedError */
-export function parsePieceRequest(body: unknown): PieceRequest {
-  const { index, name, position, length, relay } = Object(body) as PieceRequest;
+export function parseChunkRequest(body: unknown): FileChunkRequest {
+  const { index, name, position, length, relay } = Object(body) as FileChunkRequest;
   const isValid = [index, position, length, relay].every((number) => Number.isSafeInteger(number) && number >= 0);
   if (isValid && typeof name === 'string' && SEGMENT_NAME.test(name))
-    return { index, name, position, length: Math.min(length, PIECE_BYTES), relay };
+    return { index, name, position, length: Math.min(length, CHUNK_BYTES), relay };
   throw new MalformedError('the request for a file of records is invalid');
 }
 
 /** A range of a file that this member may lack. */
-export interface Gap extends Range {
+export interface FileGap extends FrameRange {
   readonly name: string;
 }
 
 /** The dependencies for fetching files from other members. */
-export interface Sources {
+export interface FileSources {
   readonly clock: Clock;
   readonly random: () => number;
   readonly signal: AbortSignal;
@@ -48,38 +48,42 @@ export interface Sources {
   /** The maximum size of a response from `member`. Default: unlimited. */
   readonly maxBytesFrom?: (member: NodeId) => number;
   readonly others: () => readonly NodeId[];
-  readonly ask: (member: NodeId, request: PieceRequest) => Promise<unknown>;
+  readonly ask: (member: NodeId, request: FileChunkRequest) => Promise<unknown>;
 }
 
 /**
  * Reconciles the local files with the state from a snapshot. Removes data that the state does not reference, and
  * returns the ranges that may be missing.
  *
- * @param trusted - returns the position up to which a file is known to be correct
+ * @param trustedEnd - returns the position up to which a file is known to be correct
  */
-export async function findGaps(disk: Disk, state: StreamsState, trusted: (file: RecordFile) => number): Promise<Gap[]> {
+export async function findGaps(
+  disk: Disk,
+  state: StreamsState,
+  trustedEnd: (file: RecordFile) => number,
+): Promise<FileGap[]> {
   const segments = state.segments();
   await disk.setManifest(state.index, segments.values()); // makes backups fail until the gaps are filled
   const sizes = await disk.list();
   for (const name of sizes.keys()) if (!segments.has(name)) await disk.remove(name);
-  const gaps: Gap[] = [];
+  const gaps: FileGap[] = [];
   for (const segment of segments.values()) {
     const { name, from, to } = segment;
     const end = from + (sizes.get(name) ?? 0);
     if (end > to) await disk.truncate(name, to - from);
-    let have = Math.min(trusted(segment), to);
-    if (have > end) have = from; // the file may end in the middle of a record
-    if (have === to) continue;
-    if (end > from) disk.adopt(name);
-    gaps.push({ name, from: have, to });
+    let validEnd = Math.min(trustedEnd(segment), to);
+    if (validEnd > end) validEnd = from; // the file may end in the middle of a record
+    if (validEnd === to) continue;
+    if (end > from) disk.markUnsynced(name);
+    gaps.push({ name, from: validEnd, to });
   }
   return gaps;
 }
 
 /** One attempt to fetch ranges from the other members. All members write the same bytes. */
-export class Round {
+export class FetchRound {
   hasFetched = false;
-  readonly #sources: Sources;
+  readonly #sources: FileSources;
   readonly #members: readonly NodeId[];
   /**
    * Members whose request failed. They are skipped for the rest of the round, since each request could time out again.
@@ -89,7 +93,7 @@ export class Round {
   readonly #dropped = new Set<string>();
   readonly #relay: number;
 
-  constructor(sources: Sources, relay: number) {
+  constructor(sources: FileSources, relay: number) {
     this.#sources = sources;
     this.#members = sources.others();
     this.#relay = relay;
@@ -104,19 +108,19 @@ export class Round {
   }
 
   /** Copies the intact frames of a range from the other members, and returns the ranges that are still missing. */
-  async fetch(disk: Disk, file: RecordFile, range: Range, index: number): Promise<Range[]> {
+  async fetch(disk: Disk, file: RecordFile, range: FrameRange, index: number): Promise<FrameRange[]> {
     const { name } = file;
     const write = (at: number, bytes: Uint8Array): Promise<void> => {
       this.hasFetched = true;
       return disk.write(name, at, bytes);
     };
-    const left = [range];
+    const missing = [range];
     for (const member of this.#members) {
       const read = (position: number, length: number) => this.#read(member, { index, name, position, length });
-      for (const part of left.splice(0)) left.push(...(await findDamage(file, part, read, write)));
+      for (const part of missing.splice(0)) missing.push(...(await findDamage(file, part, read, write)));
       if (this.#dropped.has(name)) return [];
     }
-    return left;
+    return missing;
   }
 
   /** Asks the responsive members to verify their copies of a file, so that the leader's status shows the damage. */
@@ -126,18 +130,18 @@ export class Round {
       if (!this.#failed.has(member)) this.#sources.ask(member, request).catch(() => null); // the next round retries
   }
 
-  async #read(member: NodeId, wanted: Omit<PieceRequest, 'relay'>): Promise<Uint8Array> {
-    const pieceBytes = Math.min(PIECE_BYTES, this.#sources.maxBytesFrom?.(member) ?? Infinity);
-    const pieces: Uint8Array[] = [];
-    for (let done = 0; done < wanted.length && !this.#failed.has(member); done += pieceBytes) {
-      const length = Math.min(pieceBytes, wanted.length - done);
+  async #read(member: NodeId, wanted: Omit<FileChunkRequest, 'relay'>): Promise<Uint8Array> {
+    const chunkBytes = Math.min(CHUNK_BYTES, this.#sources.maxBytesFrom?.(member) ?? Infinity);
+    const chunks: Uint8Array[] = [];
+    for (let done = 0; done < wanted.length && !this.#failed.has(member); done += chunkBytes) {
+      const length = Math.min(chunkBytes, wanted.length - done);
       const request = { ...wanted, position: wanted.position + done, length, relay: this.#relay };
-      const piece = await this.#sources.ask(member, request).catch(() => void this.#failed.add(member));
-      if (piece === null) this.#dropped.add(wanted.name);
-      if (!isBytes(piece)) break;
-      pieces.push(piece);
-      if (piece.length < length) break;
+      const chunk = await this.#sources.ask(member, request).catch(() => void this.#failed.add(member));
+      if (chunk === null) this.#dropped.add(wanted.name);
+      if (!isBytes(chunk)) break;
+      chunks.push(chunk);
+      if (chunk.length < length) break;
     }
-    return joinBytes(pieces);
+    return joinBytes(chunks);
   }
 }

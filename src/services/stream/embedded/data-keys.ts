@@ -39,7 +39,7 @@ export class DataKeys {
 
   constructor(cryptography: Cryptography | undefined, saved: readonly DataKey[] = []) {
     this.#cryptography = cryptography;
-    if (saved.length > 0) this.#use(saved);
+    if (saved.length > 0) this.#addKeys(saved);
   }
 
   /** `undefined` until the first key is added. */
@@ -47,8 +47,8 @@ export class DataKeys {
     return this.#cipher;
   }
 
-  has(madeFor: string): boolean {
-    return this.#keys.has(madeFor);
+  has(label: string): boolean {
+    return this.#keys.has(label);
   }
 
   /** @throws QuorateError with code `not-supported` */
@@ -57,12 +57,12 @@ export class DataKeys {
   }
 
   /** A repeated request keeps the first key, which may have encrypted records. @throws as {@link generate} */
-  add(madeFor: string, key: Uint8Array): void {
-    if (!this.has(madeFor)) this.#use([[madeFor, key]]);
+  add(label: string, key: Uint8Array): void {
+    if (!this.has(label)) this.#addKeys([[label, key]]);
   }
 
-  #use(added: readonly DataKey[]): void {
-    for (const [madeFor, key] of added) this.#keys.set(madeFor, Uint8Array.from(key));
+  #addKeys(added: readonly DataKey[]): void {
+    for (const [label, key] of added) this.#keys.set(label, Uint8Array.from(key));
     this.#cipher = this.#platform().cipherOf([...this.#keys.values()].reverse());
   }
 
@@ -72,7 +72,7 @@ export class DataKeys {
 
   #platform(): Cryptography {
     if (this.#cryptography !== undefined) return this.#cryptography;
-    const what = 'a member has the option encryption, but openStreamsReplica cannot encrypt records';
-    throw new QuorateError('not-supported', `${what}; open all members with openStreams`);
+    const problem = 'a member has the option encryption, but openStreamsReplica cannot encrypt records';
+    throw new QuorateError('not-supported', `${problem}; open all members with openStreams`);
   }
 }

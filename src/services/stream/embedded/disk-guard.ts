@@ -7,7 +7,7 @@ import { parseCapacity } from '../../../replication/state/capacity.js';
 import type { Peers } from '../../../replication/state/peers.js';
 import { streamFull } from '../errors.js';
 import type { StreamsMachine } from './machine.js';
-import { countOf, type AppendChange } from './protocol.js';
+import { recordCountOf, type AppendChange } from './protocol.js';
 
 /** The margin left for other components' writes is a tenth of the disk, capped at this size. */
 const MAX_MARGIN_BYTES = 256 * 1024 ** 2;
@@ -19,12 +19,12 @@ const [FRAME_BYTES, ENTRY_BYTES] = [100, 300];
 const [RENEW_MS, STALE_MS] = [500, 2000];
 
 /** How long the leader waits for a member's measurement. */
-const ASK_MS = 250;
+const MEASURE_TIMEOUT_MS = 250;
 
 /** A member checks its own disk each time its log has grown by this much. */
 const CHECK_BYTES = 64 * 1024;
 
-interface GuardParts {
+interface DiskGuardDeps {
   readonly id: NodeId;
   readonly clock: Clock;
   readonly machine: Pick<StreamsMachine<unknown>, 'sizes'>;
@@ -38,39 +38,39 @@ interface GuardParts {
 export class DiskGuard {
   /** Set once the member is open, if it has a disk. */
   peers: Pick<Peers, 'others' | 'reachable' | 'ask'> | undefined;
-  readonly #parts: GuardParts;
+  readonly #deps: DiskGuardDeps;
   /** By member: the value of `#admitted` at which its disk reaches the reserve. */
   #ceilings = new Map<NodeId, number>();
   /** Running totals of disk space: `#admitted` for all admitted appends, and `#completed` for the finished ones. */
   #admitted = 0;
-  #ended = 0;
+  #completed = 0;
   #measuredAt = -Infinity;
   #measuring: Promise<void> | undefined;
   /** Appends share this wait, so that they keep their order. */
   #waiting: Promise<void> | undefined;
   #checkedAtBytes = 0;
 
-  constructor(parts: GuardParts) {
-    this.#parts = parts;
+  constructor(deps: DiskGuardDeps) {
+    this.#deps = deps;
   }
 
   /** How many bytes appends must leave free. */
   reserveOf(disk: DiskUsage): number {
-    const { snapshot, growth } = this.#parts.machine.sizes;
+    const { snapshot, growth } = this.#deps.machine.sizes;
     return 2 * snapshot + growth + marginOf(disk);
   }
 
   /** Whether free space is close to the reserve, in which case this member reclaims space immediately. */
-  isLow(disk = this.#parts.measure()): boolean {
+  isLow(disk = this.#deps.measure()): boolean {
     return disk !== null && this.#spareOf(disk) < marginOf(disk);
   }
 
   /** Whether space is low, and a snapshot would fit and would free a useful amount of the log. */
   shouldCompact(): boolean {
-    const { snapshot, log } = this.#parts.machine.sizes;
+    const { snapshot, log } = this.#deps.machine.sizes;
     if (Math.abs(log - this.#checkedAtBytes) < CHECK_BYTES) return false;
     this.#checkedAtBytes = log;
-    const disk = this.#parts.measure();
+    const disk = this.#deps.measure();
     if (disk === null || !this.isLow(disk)) return false;
     return log > (snapshot + marginOf(disk)) / 4 && disk.limit - disk.used > snapshot;
   }
@@ -78,22 +78,22 @@ export class DiskGuard {
   /** Runs an append if all reachable members have space for it. @throws QuorateError with code `stream-full` */
   async admit(request: AppendChange, append: () => Promise<unknown>): Promise<unknown> {
     // A record is written twice: to the log, and to its file.
-    const bytes = 2 * request.records.length + FRAME_BYTES * countOf(request) + ENTRY_BYTES;
-    const age = this.#parts.clock.now() - this.#measuredAt;
-    if (age > STALE_MS || this.#lacking(bytes) !== undefined) this.#waiting = this.#measure();
+    const bytes = 2 * request.records.length + FRAME_BYTES * recordCountOf(request) + ENTRY_BYTES;
+    const age = this.#deps.clock.now() - this.#measuredAt;
+    if (age > STALE_MS || this.#findFullMember(bytes) !== undefined) this.#waiting = this.#measure();
     else if (age > RENEW_MS) void this.#measure();
     if (this.#waiting !== undefined) await this.#waiting;
     this.#waiting = undefined;
-    const member = this.#lacking(bytes);
+    const member = this.#findFullMember(bytes);
     if (member !== undefined) {
       const remedy = `enlarge it, or remove records with quorate stream trim ${seePage('full-disk')}`;
       throw streamFull(request, `the disk of the member ${member} is nearly full; ${remedy}`);
     }
     this.#admitted += bytes;
-    return append().finally(() => (this.#ended += bytes));
+    return append().finally(() => (this.#completed += bytes));
   }
 
-  #lacking(bytes: number): NodeId | undefined {
+  #findFullMember(bytes: number): NodeId | undefined {
     for (const [member, ceiling] of this.#ceilings) if (this.#admitted + bytes > ceiling) return member;
     return undefined;
   }
@@ -108,18 +108,18 @@ export class DiskGuard {
 
   /** A member that is down does not block appends. A connected but slow member keeps its last measurement. */
   async #measureAll(): Promise<void> {
-    const { id, clock, measure } = this.#parts;
-    const [peers, ended] = [this.peers!, this.#ended];
+    const { id, clock, measure } = this.#deps;
+    const [peers, completed] = [this.peers!, this.#completed];
     const ceilingOf = async (member: NodeId): Promise<[NodeId, number]> => {
-      const disk = member === id ? measure() : await this.#ask(member);
-      return [member, disk ? ended + this.#spareOf(disk) : (this.#ceilings.get(member) ?? Infinity)];
+      const disk = member === id ? measure() : await this.#fetchUsage(member);
+      return [member, disk ? completed + this.#spareOf(disk) : (this.#ceilings.get(member) ?? Infinity)];
     };
     this.#ceilings = new Map(await Promise.all([id, ...peers.reachable(peers.others)].map(ceilingOf)));
     this.#measuredAt = clock.now();
   }
 
-  async #ask(member: NodeId): Promise<DiskUsage | undefined> {
-    const answer = await this.peers!.ask(member, { $cluster: 'capacity' }, { timeoutMs: ASK_MS }).catch(
+  async #fetchUsage(member: NodeId): Promise<DiskUsage | undefined> {
+    const answer = await this.peers!.ask(member, { $cluster: 'capacity' }, { timeoutMs: MEASURE_TIMEOUT_MS }).catch(
       // Release 0.3.0 refuses the request, so a member that was rolled back loses its last measurement.
       (error: unknown) => isQuorateError(error, 'timeout') || this.#ceilings.delete(member),
     );

@@ -16,11 +16,11 @@ export const SUFFIX = '.records';
  * The sync marker file. It holds a checksum (u32) and the log index (f64) up to which the other files are complete and
  * durable.
  */
-const SYNCED = `synced${SUFFIX}`;
-const SYNCED_BYTES = 12;
+const SYNC_MARKER = `synced${SUFFIX}`;
+const SYNC_MARKER_BYTES = 12;
 
 /** Buffered writes are flushed at this size, or earlier for a read. Until then the journal holds the data. */
-const UNWRITTEN_BYTES = 1024 ** 2;
+const MAX_BUFFERED_BYTES = 1024 ** 2;
 
 /** The end of a file, which is still in memory. */
 interface Tail {
@@ -35,7 +35,7 @@ export class Disk {
   readonly #tails = new Map<string, Tail>();
   readonly #unsynced = new Set<string>();
   #manifest: { readonly name: string; readonly bytes: Uint8Array } | undefined;
-  #unwritten = 0;
+  #bufferedBytes = 0;
   #calls: Promise<unknown> = Promise.resolve();
   #syncs: Promise<unknown> = Promise.resolve();
   /** The first write error. All later calls fail with it, because the contents of the files are unknown. */
@@ -58,7 +58,7 @@ export class Disk {
     }
     tail.frame.at = tail.length;
     tail.length += bytes;
-    this.#unwritten += bytes;
+    this.#bufferedBytes += bytes;
     return tail.frame;
   }
 
@@ -66,9 +66,9 @@ export class Disk {
    * Flushes the buffer if it is full, and returns a promise that the next command must await (backpressure).
    * @throws the error of an earlier write
    */
-  relieve(): Promise<unknown> | undefined {
+  flushIfFull(): Promise<unknown> | undefined {
     if (this.#failure !== null) throw this.#failure;
-    if (this.#unwritten < UNWRITTEN_BYTES) return undefined;
+    if (this.#bufferedBytes < MAX_BUFFERED_BYTES) return undefined;
     const earlier = this.#calls;
     this.#flush();
     return earlier;
@@ -76,51 +76,51 @@ export class Disk {
 
   async list(): Promise<Map<string, number>> {
     this.#flush();
-    const all = await this.#call(() => this.#files.list());
+    const all = await this.#enqueue(() => this.#files.list());
     return new Map(
-      [...all].filter(([name]) => name.endsWith(SUFFIX) && name !== SYNCED && name !== this.#manifest?.name),
+      [...all].filter(([name]) => name.endsWith(SUFFIX) && name !== SYNC_MARKER && name !== this.#manifest?.name),
     );
   }
 
   read(name: string, position: number, length: number): Promise<Uint8Array> {
     this.#flush([name]);
-    return this.#call(() => this.#files.read(name, position, length).catch(emptyIfBadSector));
+    return this.#enqueue(() => this.#files.read(name, position, length).catch(emptyIfBadSector));
   }
 
   write(name: string, position: number, bytes: Uint8Array): Promise<void> {
     this.#flush([name]);
     this.#unsynced.add(name);
-    return this.#change(() => this.#files.write(name, position, bytes));
+    return this.#enqueueWrite(() => this.#files.write(name, position, bytes));
   }
 
   truncate(name: string, size: number): Promise<void> {
     this.#unsynced.add(name);
-    return this.#change(() => this.#files.truncate(name, size));
+    return this.#enqueueWrite(() => this.#files.truncate(name, size));
   }
 
   remove(name: string): Promise<void> {
     this.#flush([name]);
     this.#unsynced.delete(name);
-    return this.#syncs.then(() => this.#change(() => this.#files.remove(name))); // a running sync may use the file
+    return this.#syncs.then(() => this.#enqueueWrite(() => this.#files.remove(name))); // a running sync may use the file
   }
 
   /** Includes a file in the next sync, because an earlier process may have left its data in the OS page cache. */
-  adopt(name: string): void {
+  markUnsynced(name: string): void {
     this.#unsynced.add(name);
   }
 
   /** Makes all writes durable, and then records in the sync marker that the files are complete up to `index`. */
   sync(index: number): Promise<void> {
-    return this.#inTurn(async () => {
+    return this.#enqueueSync(async () => {
       this.#flush();
       const names = [...this.#unsynced];
       this.#unsynced.clear();
-      await this.#call(async () => {});
-      await this.#orFail(this.#files.sync(names));
-      const note = new Uint8Array(SYNCED_BYTES);
-      viewOf(note).setFloat64(4, index, true);
-      viewOf(note).setUint32(0, checksum(note, 4, SYNCED_BYTES, 1), true);
-      await this.#writeDurably(SYNCED, note);
+      await this.#enqueue(async () => {});
+      await this.#trackFailure(this.#files.sync(names));
+      const marker = new Uint8Array(SYNC_MARKER_BYTES);
+      viewOf(marker).setFloat64(4, index, true);
+      viewOf(marker).setUint32(0, checksum(marker, 4, SYNC_MARKER_BYTES, 1), true);
+      await this.#writeDurably(SYNC_MARKER, marker);
     });
   }
 
@@ -130,39 +130,40 @@ export class Disk {
    */
   setManifest(index: number, files: Iterable<RecordFile>): Promise<void> {
     const manifest = { name: manifestName(index), bytes: encodeManifest(files) };
-    return this.#inTurn(async () => {
+    return this.#enqueueSync(async () => {
       const old = this.#manifest?.name ?? manifest.name;
       this.#manifest = manifest;
       await this.#writeDurably(manifest.name, manifest.bytes);
-      if (old !== manifest.name) await this.#change(() => this.#files.remove(old));
+      if (old !== manifest.name) await this.#enqueueWrite(() => this.#files.remove(old));
     });
   }
 
   /** Writes the manifest again if it is damaged or missing. */
   renewManifest(): Promise<void> {
-    return this.#inTurn(async () => {
+    return this.#enqueueSync(async () => {
       const { name, bytes } = this.#manifest!;
       if (decodeManifest(await this.read(name, 0, bytes.length)) === undefined) await this.#writeDurably(name, bytes);
     });
   }
 
   async #writeDurably(name: string, bytes: Uint8Array): Promise<void> {
-    await this.#change(() => this.#files.write(name, 0, bytes));
-    await this.#orFail(this.#files.sync([name]));
+    await this.#enqueueWrite(() => this.#files.write(name, 0, bytes));
+    await this.#trackFailure(this.#files.sync([name]));
   }
 
-  #inTurn(sync: () => Promise<void>): Promise<void> {
+  #enqueueSync(sync: () => Promise<void>): Promise<void> {
     const synced = this.#syncs.then(sync);
     this.#syncs = synced.catch(() => {});
     return synced;
   }
 
   /** Returns the index in the sync marker, or 0 if there is no valid marker. */
-  async synced(): Promise<number> {
-    const note = await this.read(SYNCED, 0, SYNCED_BYTES);
+  async readSyncedIndex(): Promise<number> {
+    const marker = await this.read(SYNC_MARKER, 0, SYNC_MARKER_BYTES);
     const isValid =
-      note.length === SYNCED_BYTES && viewOf(note).getUint32(0, true) === checksum(note, 4, note.length, 1);
-    return isValid ? viewOf(note).getFloat64(4, true) : 0;
+      marker.length === SYNC_MARKER_BYTES &&
+      viewOf(marker).getUint32(0, true) === checksum(marker, 4, marker.length, 1);
+    return isValid ? viewOf(marker).getFloat64(4, true) : 0;
   }
 
   /**
@@ -180,16 +181,16 @@ export class Disk {
       const tail = this.#tails.get(name);
       if (tail === undefined) continue;
       this.#tails.delete(name);
-      this.#unwritten -= tail.length;
+      this.#bufferedBytes -= tail.length;
       this.write(name, tail.position, tail.frame.bytes.subarray(0, tail.length)).catch(() => {}); // later calls throw it
     }
   }
 
-  #change(change: () => Promise<void>): Promise<void> {
-    return this.#call(() => this.#orFail(change()));
+  #enqueueWrite(change: () => Promise<void>): Promise<void> {
+    return this.#enqueue(() => this.#trackFailure(change()));
   }
 
-  async #orFail(change: Promise<void>): Promise<void> {
+  async #trackFailure(change: Promise<void>): Promise<void> {
     try {
       await change;
     } catch (error) {
@@ -197,7 +198,7 @@ export class Disk {
     }
   }
 
-  #call<Result>(call: () => Promise<Result>): Promise<Result> {
+  #enqueue<Result>(call: () => Promise<Result>): Promise<Result> {
     const result = this.#calls.then(async () => {
       if (this.#failure !== null) throw this.#failure;
       return call().catch((error: unknown) => Promise.reject(diskError('journal-read', 'read', error)));
@@ -215,10 +216,11 @@ function emptyIfBadSector(error: unknown): Uint8Array {
 
 function diskError(code: 'journal-failed' | 'journal-read', verb: string, cause: unknown): QuorateError {
   if (isQuorateError(cause)) return cause;
-  const { code: system, message } = Object(cause) as NodeError;
-  const what = `the files of the records cannot be ${verb} (${message ?? String(cause)})`;
-  if (system !== 'ENOSPC' && system !== 'EDQUOT') return new QuorateError(code, `${what}; check the disk`, { cause });
-  return new QuorateError('journal-full', `${what}; make room on the disk, and start the member again`, { cause });
+  const { code: systemCode, message } = Object(cause) as NodeError;
+  const problem = `the files of the records cannot be ${verb} (${message ?? String(cause)})`;
+  if (systemCode !== 'ENOSPC' && systemCode !== 'EDQUOT')
+    return new QuorateError(code, `${problem}; check the disk`, { cause });
+  return new QuorateError('journal-full', `${problem}; make room on the disk, and start the member again`, { cause });
 }
 
 interface NodeError {

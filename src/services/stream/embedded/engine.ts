@@ -2,37 +2,45 @@ import type { Cancel, Clock } from '../../../base/core/clock.js';
 import { isTemporary, withUnknownOutcome } from '../../../base/core/error-meaning.js';
 import { ClosedError, isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import { checkClock, systemRandom } from '../../../base/core/system.js';
-import { pauseUntilNews, retryTemporary } from '../../../base/waiting/index.js';
+import { backOffUntilWoken, retryTemporary } from '../../../base/waiting/index.js';
 import { unlessRefused } from '../../../io/client/errors.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
-import { isWorthRepeating } from '../../../replication/sessions/attempts.js';
+import { isWorthRepeating } from '../../../replication/sessions/retrying-call.js';
 import type { AskOptions } from '../../../replication/sessions/leader-route.js';
-import type { ClientSettings, WithRoom } from '../../../replication/state/client.js';
+import type { ClientSettings, WithPayloadLimit } from '../../../replication/state/client.js';
 import type { CoordinationStore } from '../../coordination/store.js';
 import { ATTEMPT_MS } from '../../engine-client/link.js';
 import type * as Seam from '../engine.js';
 import { refusalOf } from '../errors.js';
 import { storeGroups } from '../groups/store-groups.js';
 import { decodeFrames, encodeRecords } from './frames.js';
-import { WATCH_MS, type KeyPage, type News, type OfStream, type Outcome, type Page, type Request } from './protocol.js';
+import {
+  WATCH_MS,
+  type KeyPage,
+  type StreamUpdate,
+  type StreamRef,
+  type AppendOutcome,
+  type Page,
+  type StreamsRequest,
+} from './protocol.js';
 
 type Answer<Name extends 'open' | 'list' | 'append' | 'read' | 'bounds' | 'readKey'> = ReturnType<
   Seam.StreamEngine[Name]
 >;
 
 /** How an engine reaches the leader, as a member or as a client. */
-export interface StreamsAccess extends WithRoom {
+export interface StreamsAccess extends WithPayloadLimit {
   /** The store for consumer groups. Closing it closes the member or the client. */
   readonly store: CoordinationStore;
-  ask(request: Request, options: AskOptions): Promise<unknown>;
+  ask(request: StreamsRequest, options: AskOptions): Promise<unknown>;
   /** Returns a signal that aborts when the leader changes. */
   readonly news: () => AbortSignal;
   /** Subscribes to a stream's changes. Only members provide this; clients poll instead. */
-  follow?(stream: OfStream, tell: (news: News) => void): Cancel;
+  follow?(stream: StreamRef, notify: (news: StreamUpdate) => void): Cancel;
   close(): Promise<void>;
 }
 
-const CHANGES: readonly Request['$stream'][] = ['open', 'append', 'erase', 'trim', 'sweep', 'delete'];
+const WRITE_REQUESTS: readonly StreamsRequest['$stream'][] = ['open', 'append', 'erase', 'trim', 'sweep', 'delete'];
 
 /** The same backoff as for a session's retries. */
 const BACK_OFF = { backoffMs: 20, maxBackoffMs: 1000 };
@@ -66,8 +74,8 @@ export class EmbeddedEngine implements Seam.StreamEngine {
   }
 
   open(definition: Seam.StreamDefinition, options?: CallOptions): Answer<'open'> {
-    const given = Object.entries(definition).filter(([, value]) => value !== undefined);
-    return this.#ask({ ...(Object.fromEntries(given) as typeof definition), $stream: 'open' }, options);
+    const definedFields = Object.entries(definition).filter(([, value]) => value !== undefined);
+    return this.#ask({ ...(Object.fromEntries(definedFields) as typeof definition), $stream: 'open' }, options);
   }
 
   list(options?: CallOptions): Answer<'list'> {
@@ -88,7 +96,7 @@ export class EmbeddedEngine implements Seam.StreamEngine {
       records.push(...append.records);
     }
     const request = { $stream: 'append', name, id, appends, records: encodeRecords(records) } as const;
-    return (await this.#ask<Outcome[]>(request, options)).map((outcome) => {
+    return (await this.#ask<AppendOutcome[]>(request, options)).map((outcome) => {
       if ('code' in outcome) return { refused: refusalOf(outcome) };
       return { added: outcome[0], next: outcome[1], version: versioned ? outcome[2] : null };
     });
@@ -143,10 +151,10 @@ export class EmbeddedEngine implements Seam.StreamEngine {
 
   watch({ name, id }: Seam.StreamInfo, wake: (partition: number | null) => void): Cancel {
     if (this.#closing !== undefined) return () => {};
-    const tell = ({ partitions }: News): void => {
+    const notify = ({ partitions }: StreamUpdate): void => {
       for (const partition of partitions ?? [null]) wake(partition);
     };
-    const stop = this.#access.follow?.({ name, id }, tell) ?? this.#poll({ name, id }, tell);
+    const stop = this.#access.follow?.({ name, id }, notify) ?? this.#poll({ name, id }, notify);
     this.#watches.add(stop);
     wake(null);
     return () => void (this.#watches.delete(stop), stop());
@@ -155,26 +163,26 @@ export class EmbeddedEngine implements Seam.StreamEngine {
   /**
    * Long-polls the leader. Each response covers all changes since the previous response, even across a leader change.
    */
-  #poll(stream: OfStream, tell: (news: News) => void): Cancel {
-    const end = new AbortController();
-    const { signal } = end;
+  #poll(stream: StreamRef, notify: (leaderChanged: StreamUpdate) => void): Cancel {
+    const controller = new AbortController();
+    const { signal } = controller;
     const limit = { signal, timeoutMs: WATCH_MS + ATTEMPT_MS, idempotent: true };
     const loop = async (): Promise<void> => {
       for (let after = 0, failures = 0; !signal.aborted;) {
-        const news = this.#access.news();
+        const leaderChanged = this.#access.news();
         // Errors are ignored here: watchers also read periodically, and see the error then.
         const answer = await this.#access.ask({ $stream: 'watch', ...stream, after }, limit).catch(() => null);
         if (signal.aborted) return;
         if (answer === null) {
-          failures = await pauseUntilNews({ ...this.#retries, signal }, failures + 1, news);
+          failures = await backOffUntilWoken({ ...this.#retries, signal }, failures + 1, leaderChanged);
         } else {
-          [after, failures] = [(answer as News).index, 0];
-          tell(answer as News);
+          [after, failures] = [(answer as StreamUpdate).index, 0];
+          notify(answer as StreamUpdate);
         }
       }
     };
     void loop();
-    return () => end.abort();
+    return () => controller.abort();
   }
 
   close(): Promise<void> {
@@ -183,7 +191,7 @@ export class EmbeddedEngine implements Seam.StreamEngine {
   }
 
   /** Retries until a leader responds. Every request is idempotent; appends are deduplicated by record id. */
-  async #ask<Result>(request: Request, { signal }: CallOptions = {}): Promise<Result> {
+  async #ask<Result>(request: StreamsRequest, { signal }: CallOptions = {}): Promise<Result> {
     const { clock } = this.#retries;
     const deadline = clock.now() + this.#callTimeoutMs;
     let mayHaveHappened = false;
@@ -193,17 +201,17 @@ export class EmbeddedEngine implements Seam.StreamEngine {
       return this.#access.ask(request, { signal, timeoutMs: ATTEMPT_MS, idempotent: true });
     };
     const mayRetry = (error: unknown): boolean => {
-      const passes = isWorthRepeating(error);
-      mayHaveHappened ||= passes && CHANGES.includes(request.$stream); // an attempt may have reached a former leader
-      return passes && clock.now() < deadline;
+      const isRetryable = isWorthRepeating(error);
+      mayHaveHappened ||= isRetryable && WRITE_REQUESTS.includes(request.$stream); // an attempt may have reached a former leader
+      return isRetryable && clock.now() < deadline;
     };
     try {
       return (await retryTemporary({ ...this.#retries, signal }, attempt, mayRetry)) as Result;
     } catch (error) {
       if (!isQuorateError(error) || error === signal?.reason) throw error;
       const { message, outcome } = error;
-      const told = isTemporary(error) ? new QuorateError('unavailable', message, { cause: error, outcome }) : error;
-      throw mayHaveHappened ? withUnknownOutcome(told) : told;
+      const failure = isTemporary(error) ? new QuorateError('unavailable', message, { cause: error, outcome }) : error;
+      throw mayHaveHappened ? withUnknownOutcome(failure) : failure;
     }
   }
 }

@@ -34,9 +34,9 @@ export function memorySegmentFiles(): SegmentFiles {
   const files = new Map<string, Uint8Array>();
   const resize = (name: string, size: number): Uint8Array => {
     const old = files.get(name) ?? new Uint8Array(0);
-    const hasRoom = size >= old.length && size <= old.buffer.byteLength;
-    const file = new Uint8Array(hasRoom ? old.buffer : new ArrayBuffer(2 * size), 0, size);
-    if (!hasRoom) file.set(old.subarray(0, size));
+    const fitsBuffer = size >= old.length && size <= old.buffer.byteLength;
+    const file = new Uint8Array(fitsBuffer ? old.buffer : new ArrayBuffer(2 * size), 0, size);
+    if (!fitsBuffer) file.set(old.subarray(0, size));
     files.set(name, file);
     return file;
   };

@@ -2,7 +2,7 @@ import { decodeText, encodeText } from '../../../base/codec/utf8.js';
 import { allocateBytes, joinBytes } from '../../../base/core/bytes.js';
 import { MalformedError } from '../../../base/core/errors.js';
 import { wordAt } from '../../../base/hashing/mix.js';
-import { BODY_SEED, checksum, isSealed } from '../../../io/driver/record-files.js';
+import { BODY_SEED, checksum, hasValidChecksum } from '../../../io/driver/record-files.js';
 import { recordBytes, type NewRecord, type StoredRecord } from '../engine.js';
 
 /*
@@ -56,7 +56,7 @@ export function encodeRecords(records: readonly NewRecord[]): Uint8Array {
 }
 
 /** The offsets of a record's fields within an encoded append. */
-export interface SentRecord {
+export interface RecordOffsets {
   /** The record's size according to `recordBytes`. */
   readonly counted: number;
   readonly body: number;
@@ -68,8 +68,8 @@ export interface SentRecord {
 }
 
 /** Locates the records in the output of {@link encodeRecords}. @throws MalformedError */
-export function sentRecords(bytes: Uint8Array): SentRecord[] {
-  const records: SentRecord[] = [];
+export function locateRecords(bytes: Uint8Array): RecordOffsets[] {
+  const records: RecordOffsets[] = [];
   for (let at = 0; at < bytes.length;) {
     const body = at + SIZES_BYTES;
     const end = body + (wordAt(bytes, at) >>> 0);
@@ -83,9 +83,9 @@ export function sentRecords(bytes: Uint8Array): SentRecord[] {
   return records;
 }
 
-export function isIntact(bytes: Uint8Array, { body, end }: SentRecord): boolean {
+export function isIntact(bytes: Uint8Array, { body, end }: RecordOffsets): boolean {
   const kind = bytes[body + KIND];
-  return kind !== ERASED && kind !== ENCRYPTED && isSealed(bytes, body, end, BODY_SEED);
+  return kind !== ERASED && kind !== ENCRYPTED && hasValidChecksum(bytes, body, end, BODY_SEED);
 }
 
 export function encryptedBody(ciphertext: Uint8Array): Uint8Array {
@@ -97,7 +97,7 @@ export function encryptedBody(ciphertext: Uint8Array): Uint8Array {
 }
 
 /** Back pointers from a record of a versioned stream to earlier records of the same key. */
-export interface Links {
+export interface KeyLinks {
   readonly version: number;
   readonly previous: number;
   readonly leap: number;
@@ -133,7 +133,7 @@ export class Frame {
     return this.#number(TIME);
   }
 
-  get links(): Links {
+  get links(): KeyLinks {
     return { version: this.#number(VERSION), previous: this.#number(PREVIOUS), leap: this.#number(LEAP_TO) };
   }
 
@@ -159,16 +159,23 @@ export class Frame {
   }
 
   /** @param seed - the checksum seed for the frame's position, so that the frame is invalid at any other position */
-  hasHead(seed: number): boolean {
+  hasValidHead(seed: number): boolean {
     const end = this.at + this.headBytes;
-    return end <= this.bytes.length && isSealed(this.bytes, this.at, end, seed);
+    return end <= this.bytes.length && hasValidChecksum(this.bytes, this.at, end, seed);
   }
 
-  hasBody(): boolean {
-    return this.end <= this.bytes.length && isSealed(this.bytes, this.at + this.headBytes, this.end, BODY_SEED);
+  hasValidBody(): boolean {
+    return this.end <= this.bytes.length && hasValidChecksum(this.bytes, this.at + this.headBytes, this.end, BODY_SEED);
   }
 
-  write(sent: Uint8Array, record: SentRecord, offset: number, time: number, links: Links | null, seed: number): void {
+  write(
+    encoded: Uint8Array,
+    record: RecordOffsets,
+    offset: number,
+    time: number,
+    links: KeyLinks | null,
+    seed: number,
+  ): void {
     const { at, bytes } = this;
     const view = this.#view;
     view.setUint32(at + BODY_BYTES, record.end - record.body, true);
@@ -181,7 +188,7 @@ export class Frame {
       view.setFloat64(at + LEAP_TO, links.leap, true);
     }
     view.setUint32(at, checksum(bytes, at + 4, at + this.headBytes, seed), true);
-    bytes.set(sent.subarray(record.body, record.end), at + this.headBytes);
+    bytes.set(encoded.subarray(record.body, record.end), at + this.headBytes);
   }
 
   /** Returns the zeroed body that replaces the frame's body when the record is erased. */

@@ -3,7 +3,7 @@ import type { NodeId } from '../../../base/core/node-id.js';
 import type { RecordFile } from '../../../io/driver/record-files.js';
 import type { CommittedCommand, StateMachine } from '../../../replication/log/state-machine.js';
 import { encodeCount, SnapshotReader } from '../../../replication/sessions/snapshot-reader.js';
-import { findGaps, parsePieceRequest, type Gap, type Sources } from './catch-up.js';
+import { findGaps, parseChunkRequest, type FileGap, type FileSources } from './catch-up.js';
 import type { Cryptography } from './data-keys.js';
 import { Disk } from './disk.js';
 import type { SegmentFiles } from './files.js';
@@ -33,41 +33,41 @@ export class StreamsMachine<Answer> implements StateMachine<Answer> {
   readonly sizes = { snapshot: 0, log: 0, growth: 0 };
   readonly #store: StateMachine<Answer>;
   readonly #disk: Disk;
-  readonly #sources: Sources;
+  readonly #sources: FileSources;
   readonly #cryptography: Cryptography | undefined;
-  readonly #over = new AbortController();
+  readonly #shutdown = new AbortController();
   /** Pending while the files are being reconciled with the state, using other members' copies. Otherwise `null`. */
-  #settling: Promise<void> | null = null;
+  #reconciling: Promise<void> | null = null;
   /** The ranges that were missing at startup. They are fetched once the node is running. */
-  #gaps: readonly Gap[] | undefined;
+  #gaps: readonly FileGap[] | undefined;
   /** Erasures up to this log index have been applied to the files. */
   #erasedUpTo = 0;
   /** Up to this index, other members may copy the files. */
-  #offered = -1;
+  #servableIndex = -1;
   #isRunning = false;
   /** Whether the snapshot lists files, but none were found at startup. */
   #hasNoFiles = false;
   /** The number of dropped files that the most recently started snapshot no longer needs. */
-  #unneeded = 0;
+  #deletableCount = 0;
 
   constructor(
     store: StateMachine<Answer>,
     files: SegmentFiles,
-    sources: Omit<Sources, 'signal'>,
+    sources: Omit<FileSources, 'signal'>,
     cryptography?: Cryptography,
   ) {
     this.#cryptography = cryptography;
     this.#store = store;
     this.#disk = new Disk(files);
-    this.#sources = { ...sources, signal: this.#over.signal };
+    this.#sources = { ...sources, signal: this.#shutdown.signal };
     const others = (): readonly NodeId[] => (this.#isRunning ? sources.others() : []);
     this.repairs = new Repairs(this.#disk, { ...this.#sources, others }, () => this.state);
     this.state = new StreamsState(this.#disk, undefined, cryptography);
   }
 
   /** Resolves when the files become readable; `null` if they already are. */
-  get settling(): Promise<void> | null {
-    return this.#settling;
+  get reconciling(): Promise<void> | null {
+    return this.#reconciling;
   }
 
   /**
@@ -79,48 +79,48 @@ export class StreamsMachine<Answer> implements StateMachine<Answer> {
   start(): void {
     this.#isRunning = true;
     if (this.#sources.others().length === 0) this.#requireFiles();
-    this.#begin();
-    void this.repairs.scan(() => this.#settling !== null);
+    this.#startReconciling();
+    void this.repairs.scan(() => this.#reconciling !== null);
   }
 
   /** Throws if all files are missing, which suggests a wrong directory rather than damage. */
   #requireFiles(): void {
     if (!this.#hasNoFiles) return;
-    const what = `all files of records are missing, such as ${this.#gaps![0]!.name}, and there is no other member`;
-    throw new QuorateError('journal-missing-file', `${what}; put them back, or restore a backup`);
+    const problem = `all files of records are missing, such as ${this.#gaps![0]!.name}, and there is no other member`;
+    throw new QuorateError('journal-missing-file', `${problem}; put them back, or restore a backup`);
   }
 
-  #begin(): void {
-    if (this.#offered >= 0 || this.#settling !== null) return;
+  #startReconciling(): void {
+    if (this.#servableIndex >= 0 || this.#reconciling !== null) return;
     const gaps = this.#gaps ?? findGaps(this.#disk, this.state, () => 0); // without a snapshot, the log has everything
-    this.#settling = this.#settle(gaps, (found) => {
+    this.#reconciling = this.#reconcile(gaps, (found) => {
       this.repairs.add(found);
       return this.repairs.round(); // a single round, since other members may be reconciling too
     });
-    this.#settling.catch(() => {}); // the next command fails with it
+    this.#reconciling.catch(() => {}); // the next command fails with it
   }
 
-  async #settle(
-    finding: readonly Gap[] | Promise<readonly Gap[]>,
-    fetch: (gaps: readonly Gap[]) => Promise<unknown>,
+  async #reconcile(
+    pendingGaps: readonly FileGap[] | Promise<readonly FileGap[]>,
+    fetch: (gaps: readonly FileGap[]) => Promise<unknown>,
   ): Promise<void> {
     const [disk, { index, streams }] = [this.#disk, this.state];
-    const gaps = await finding;
+    const gaps = await pendingGaps;
     if (gaps.length > 0) {
       await disk.sync(0); // fetched data must not be trusted after a crash
       await fetch(gaps);
     }
-    const partitions = this.#erasedUpTo < index ? [...streams.values()].flatMap((one) => one.partitions) : [];
+    const partitions = this.#erasedUpTo < index ? [...streams.values()].flatMap((stream) => stream.partitions) : [];
     for (const partition of partitions)
       for (const { last } of partition.keys.erasedAfter(this.#erasedUpTo)) await this.#erase({ partition, last });
     await disk.sync(index);
-    [this.#settling, this.#gaps, this.#offered] = [null, [], index];
+    [this.#reconciling, this.#gaps, this.#servableIndex] = [null, [], index];
   }
 
   apply(entries: readonly CommittedCommand[]): readonly Answer[] | Promise<readonly Answer[]> {
     if (!this.#isRunning) this.#requireFiles(); // the first member of a restored cluster
-    this.#begin();
-    const earlier = this.#settling ?? this.#disk.relieve();
+    this.#startReconciling();
+    const earlier = this.#reconciling ?? this.#disk.flushIfFull();
     return earlier === undefined ? this.#apply(entries) : earlier.then(() => this.#apply(entries));
   }
 
@@ -131,16 +131,18 @@ export class StreamsMachine<Answer> implements StateMachine<Answer> {
       if (!isCommand(data)) this.sizes.growth += data.length;
     }
     this.onLogGrown();
-    const own = entries.filter(({ data }) => isCommand(data));
-    if (own.length === 0) return this.#store.apply(entries);
-    const answers = own.map(({ data, index }) => state.apply(decodeStored(data) as Command, index)) as Answer[];
+    const streamEntries = entries.filter(({ data }) => isCommand(data));
+    if (streamEntries.length === 0) return this.#store.apply(entries);
+    const answers = streamEntries.map(({ data, index }) =>
+      state.apply(decodeStored(data) as Command, index),
+    ) as Answer[];
     const finish = (): readonly Answer[] => {
-      this.#offered = state.index;
+      this.#servableIndex = state.index;
       this.onApplied();
-      if (own.length === entries.length) return answers;
-      const ofStore = this.#store.apply(entries.filter(({ data }) => !isCommand(data))) as readonly Answer[];
-      let [next, nextOfStore] = [0, 0];
-      return entries.map(({ data }) => (isCommand(data) ? answers[next++]! : ofStore[nextOfStore++]!));
+      if (streamEntries.length === entries.length) return answers;
+      const storeAnswers = this.#store.apply(entries.filter(({ data }) => !isCommand(data))) as readonly Answer[];
+      let [next, nextStoreAnswer] = [0, 0];
+      return entries.map(({ data }) => (isCommand(data) ? answers[next++]! : storeAnswers[nextStoreAnswer++]!));
     };
     return state.erasures.length === 0 ? finish() : this.#eraseAll(state.erasures.splice(0)).then(finish);
   }
@@ -160,14 +162,14 @@ export class StreamsMachine<Answer> implements StateMachine<Answer> {
   }
 
   snapshot(): AsyncIterable<Uint8Array> {
-    this.#unneeded = this.state.dropped.length;
+    this.#deletableCount = this.state.dropped.length;
     this.state.needsSnapshot = false;
     this.state.droppedBytes = 0;
-    return this.#measured(this.#chunks(this.state.save(), this.state.segments().values(), this.#store.snapshot()));
+    return this.#trackSize(this.#chunks(this.state.save(), this.state.segments().values(), this.#store.snapshot()));
   }
 
   /** Passes a snapshot through, and updates the sizes at its end. */
-  async *#measured(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+  async *#trackSize(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
     const { sizes } = this;
     const { growth } = sizes;
     let bytes = 0;
@@ -196,7 +198,7 @@ export class StreamsMachine<Answer> implements StateMachine<Answer> {
       for (let at = 0; at < block.length; at += CHUNK_BYTES) yield block.subarray(at, at + CHUNK_BYTES);
     }
     yield* store;
-    await this.#settling;
+    await this.#reconciling;
     await this.#disk.sync(head.index);
     await this.#disk.setManifest(head.index, files);
   }
@@ -206,13 +208,13 @@ export class StreamsMachine<Answer> implements StateMachine<Answer> {
    * them.
    */
   async snapshotStored(): Promise<void> {
-    const names = this.state.dropped.splice(0, this.#unneeded);
-    this.#unneeded = 0;
+    const names = this.state.dropped.splice(0, this.#deletableCount);
+    this.#deletableCount = 0;
     await Promise.all(names.map((name) => this.#disk.remove(name)));
   }
 
   async restore(chunks: AsyncIterable<Uint8Array>): Promise<void> {
-    const reader = new SnapshotReader(this.#measured(chunks));
+    const reader = new SnapshotReader(this.#trackSize(chunks));
     const state = new StreamsState(this.#disk, await readSaved(reader), this.#cryptography);
     if (this.#isRunning) await this.#install(state);
     else await this.#recover(state);
@@ -223,7 +225,7 @@ export class StreamsMachine<Answer> implements StateMachine<Answer> {
   /** Restores the state at startup. The files match the snapshot, unless the member crashed while fetching them. */
   async #recover(state: StreamsState): Promise<void> {
     this.state = state;
-    this.#erasedUpTo = await this.#disk.synced();
+    this.#erasedUpTo = await this.#disk.readSyncedIndex();
     const isSynced = this.#erasedUpTo >= state.index;
     if (this.#erasedUpTo > state.index) await this.#disk.sync(state.index); // must precede the truncation of later data
     this.#gaps = await findGaps(this.#disk, state, ({ from, to }) => (isSynced ? to : from));
@@ -232,28 +234,29 @@ export class StreamsMachine<Answer> implements StateMachine<Answer> {
 
   /** Installs another member's snapshot. The leader considers this member caught up only once it has the files. */
   async #install(state: StreamsState): Promise<void> {
-    await this.#settling;
-    const had = this.state.segments();
-    const trusted = ({ name, from }: RecordFile): number => had.get(name)?.to ?? from;
-    [this.#erasedUpTo, this.#offered, this.#unneeded] = [this.state.index, -1, 0];
+    await this.#reconciling;
+    const oldSegments = this.state.segments();
+    const trusted = ({ name, from }: RecordFile): number => oldSegments.get(name)?.to ?? from;
+    [this.#erasedUpTo, this.#servableIndex, this.#deletableCount] = [this.state.index, -1, 0];
     this.state = state;
-    this.#settling = this.#settle(findGaps(this.#disk, state, trusted), (gaps) => {
+    this.#reconciling = this.#reconcile(findGaps(this.#disk, state, trusted), (gaps) => {
       this.repairs.add(gaps, this.#erasedUpTo);
       return this.repairs.untilFetched(gaps);
     });
-    await this.#settling;
+    await this.#reconciling;
   }
 
   /** Serves a chunk of a file to a member that lacks it. @throws QuorateError with code `unavailable` */
-  async piece(body: unknown): Promise<unknown> {
-    const { relay, ...request } = parsePieceRequest(body);
+  async serveChunk(body: unknown): Promise<unknown> {
+    const { relay, ...request } = parseChunkRequest(body);
     const { index, name, position, length } = request;
     const others = relay > 0 ? this.#sources.others() : [];
     if (others.length > 0) return this.#sources.ask(others[relay % others.length]!, { ...request, relay: 0 });
-    if (index > this.#offered) throw new QuorateError('unavailable', `this member has not reached index ${index} yet`);
+    if (index > this.#servableIndex)
+      throw new QuorateError('unavailable', `this member has not reached index ${index} yet`);
     if (length === 0) this.repairs.verify(name);
-    const piece = await this.#disk.read(name, position, length);
-    return piece.length < length && index < this.state.index && !this.state.segments().has(name) ? null : piece;
+    const chunk = await this.#disk.read(name, position, length);
+    return chunk.length < length && index < this.state.index && !this.state.segments().has(name) ? null : chunk;
   }
 
   firstCommand(): Uint8Array {
@@ -270,7 +273,7 @@ export class StreamsMachine<Answer> implements StateMachine<Answer> {
   }
 
   close(): Promise<void> {
-    this.#over.abort(new ClosedError('the member'));
+    this.#shutdown.abort(new ClosedError('the member'));
     return this.#disk.close();
   }
 }

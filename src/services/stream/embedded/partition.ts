@@ -3,8 +3,8 @@ import { QuorateError } from '../../../base/core/errors.js';
 import { derive32 } from '../../../base/hashing/mix.js';
 import { findDamage, seedAt, type RecordFile } from '../../../io/driver/record-files.js';
 import { SUFFIX, type Disk } from './disk.js';
-import { Frame, headBytes, type Links, type SentRecord } from './frames.js';
-import { Keys, NOWHERE } from './tables.js';
+import { Frame, headBytes, type KeyLinks, type RecordOffsets } from './frames.js';
+import { KeyIndex, NO_POSITION } from './tables.js';
 
 /** The read size for walking backwards through a key's records. */
 const BLOCK_BYTES = 32 * 1024;
@@ -36,7 +36,7 @@ export class DamageError extends QuorateError {
 export type SavedPartition = readonly [marks: number[], segments: number[], erasedBytes: number, changedAt: number];
 
 /** Distinguishes a stream's files and digests from those of all other streams. */
-export interface Origin {
+export interface StreamIdentity {
   /** The index of the command that created the stream. */
   readonly index: number;
   readonly seed: number;
@@ -50,14 +50,14 @@ export const SEGMENT_NAME = /^\d+-\d+-\d+\.records$/;
 const STRIDE_BYTES = 256 * 1024;
 
 /** Called with each frame and its position. Returns whether to continue. */
-type Visit = (frame: Frame, position: number) => boolean;
+type FrameVisitor = (frame: Frame, position: number) => boolean;
 
-type Wanted = (mark: Mark, counted: number) => boolean;
+type MarkPredicate = (mark: Mark, counted: number) => boolean;
 
 /** Maps the records of a partition to positions in its segment files. */
 export class Partition {
   readonly seed: number;
-  readonly keys: Keys;
+  readonly keys: KeyIndex;
   readonly end: { -readonly [Field in keyof Mark]: number };
   /** The total `recordBytes` of the erased records. */
   erasedBytes: number;
@@ -74,18 +74,18 @@ export class Partition {
   /** The time of the first record in the last file. A snapshot does not have it, so no command may depend on it. */
   #lastBegunAt = -Infinity;
 
-  constructor(disk: Disk, origin: Origin, number: number, saved?: SavedPartition, keys?: Uint32Array) {
+  constructor(disk: Disk, identity: StreamIdentity, number: number, saved?: SavedPartition, keys?: Uint32Array) {
     const [marks, segments, erasedBytes, changedAt] = saved ?? [Array<number>(8).fill(0), [], 0, 0];
     for (let at = 0; at < marks.length; at += 4)
       this.#marks.push({ offset: marks[at]!, position: marks[at + 1]!, counted: marks[at + 2]!, time: marks[at + 3]! });
     this.end = this.#marks.pop()!;
-    this.seed = derive32(origin.seed, number);
-    this.keys = new Keys(keys);
+    this.seed = derive32(identity.seed, number);
+    this.keys = new KeyIndex(keys);
     this.erasedBytes = erasedBytes;
     this.changedAt = changedAt;
     this.#disk = disk;
-    this.#prefix = `${origin.index}-${number}-`;
-    this.#isVersioned = origin.isVersioned;
+    this.#prefix = `${identity.index}-${number}-`;
+    this.#isVersioned = identity.isVersioned;
     this.#segments = segments;
     this.#lastName = this.#segment(segments.length - 1).name;
   }
@@ -116,7 +116,7 @@ export class Partition {
   }
 
   /** @param segmentBytes - the file size at which a new segment is started */
-  append(sent: Uint8Array, record: SentRecord, time: number, links: Links | null, segmentBytes: number): void {
+  append(encoded: Uint8Array, record: RecordOffsets, time: number, links: KeyLinks | null, segmentBytes: number): void {
     const { end } = this;
     end.time = time;
     if (end.position - (this.#segments.at(-1) ?? -Infinity) >= segmentBytes) {
@@ -127,7 +127,7 @@ export class Partition {
     const bytes = headBytes(this.#isVersioned) + record.end - record.body;
     this.#disk
       .extend(this.#lastName, end.position - this.#segments.at(-1)!, bytes, this.#isVersioned)
-      .write(sent, record, end.offset, time, links, seedAt(this.seed, end.position));
+      .write(encoded, record, end.offset, time, links, seedAt(this.seed, end.position));
     end.offset++;
     end.position += bytes;
     end.counted += record.counted;
@@ -149,27 +149,27 @@ export class Partition {
   /**
    * Returns the mark of the first matching record, or the end.
    *
-   * @param isWanted - receives a record's mark, and its `recordBytes` or 0. Once true, it must be true for all later
+   * @param matches - receives a record's mark, and its `recordBytes` or 0. Once true, it must be true for all later
    *   records
    * @throws DamageError if the matching record may be damaged
    */
-  async find(isWanted: Wanted): Promise<Mark> {
-    const passed = countWhile(this.#marks.length, (at) => !isWanted(this.#marks[at]!, 0));
-    if (passed === 0) return this.start;
+  async find(matches: MarkPredicate): Promise<Mark> {
+    const skipped = countWhile(this.#marks.length, (at) => !matches(this.#marks[at]!, 0));
+    if (skipped === 0) return this.start;
     const end = { ...this.end };
-    const next = this.#marks[passed] ?? end;
-    let { counted, position, time } = this.#marks[passed - 1]!;
+    const next = this.#marks[skipped] ?? end;
+    let { counted, position, time } = this.#marks[skipped - 1]!;
     let found: Mark = end;
     await this.scan(position, end.position, (frame) => {
       const mark = { offset: frame.offset, position, counted, time: frame.time };
-      if (isWanted(mark, frame.counted)) found = { ...mark, time }; // so a trim keeps the time of its last record
+      if (matches(mark, frame.counted)) found = { ...mark, time }; // so a trim keeps the time of its last record
       time = frame.time;
       counted += frame.counted;
       position += frame.end - frame.at;
       return found === end;
     }).catch(async (error: unknown) => {
       if (!(error instanceof DamageError) || position < this.start.position) throw error;
-      found = await this.#findBackward(position, next, isWanted);
+      found = await this.#findBackward(position, next, matches);
     });
     return found;
   }
@@ -178,26 +178,27 @@ export class Partition {
    * Like {@link find}, but searches backwards from `next` to the damage. Damaged records count as empty, so retention
    * never drops too much.
    */
-  async #findBackward(from: number, next: Mark, isWanted: Wanted): Promise<Mark> {
+  async #findBackward(from: number, next: Mark, matches: MarkPredicate): Promise<Mark> {
     let found = next;
     let intactTo = from;
     for (const { frame, position } of (await this.#intactFrames(from, next.position)).reverse()) {
       const mark = { offset: frame.offset, position, counted: found.counted - frame.counted, time: frame.time };
-      if (!isWanted(mark, frame.counted)) {
+      if (!matches(mark, frame.counted)) {
         intactTo = position + frame.end;
         if (intactTo === found.position) return { ...found, time: frame.time };
         break;
       }
       found = mark;
     }
-    if (intactTo < found.position && isWanted({ ...found, offset: found.offset - 1 }, 0)) throw this.damaged(intactTo);
+    if (intactTo < found.position && matches({ ...found, offset: found.offset - 1 }, 0))
+      throw this.damageError(intactTo);
     return found;
   }
 
   /** The offset of the first intact record from a position on, or of the end. */
   async nextIntact(position: number): Promise<number> {
     let from = position;
-    for (const mark of [...this.#marks, { ...this.end }].filter((one) => one.position > position)) {
+    for (const mark of [...this.#marks, { ...this.end }].filter((candidate) => candidate.position > position)) {
       const [first] = await this.#intactFrames(from, mark.position);
       if (first !== undefined) return first.frame.offset;
       from = mark.position;
@@ -207,7 +208,7 @@ export class Partition {
 
   async #intactFrames(from: number, to: number): Promise<{ frame: Frame; position: number }[]> {
     const frames: { frame: Frame; position: number }[] = [];
-    for (const file of this.segments.filter((one) => one.from < to && one.to > from)) {
+    for (const file of this.segments.filter((candidate) => candidate.from < to && candidate.to > from)) {
       const range = { from: Math.max(from, file.from), to: Math.min(to, file.to) };
       const read = (at: number, length: number) => this.#disk.read(file.name, at, length);
       await findDamage(file, range, read, async (first, bytes) => {
@@ -219,12 +220,12 @@ export class Partition {
   }
 
   /** Visits the frames between two positions, and verifies their heads. @throws DamageError */
-  async scan(from: number, to: number, visit: Visit): Promise<void> {
+  async scan(from: number, to: number, visit: FrameVisitor): Promise<void> {
     for (let position = from, needed = STRIDE_BYTES; position < to;) {
-      const asked = needed;
-      const frame = await this.#read(position, Math.min(asked, to - position));
+      const readBytes = needed;
+      const frame = await this.#read(position, Math.min(readBytes, to - position));
       for (needed = STRIDE_BYTES; frame.at + frame.headBytes <= frame.bytes.length; frame.at = frame.end) {
-        if (!frame.hasHead(seedAt(this.seed, position))) throw this.damaged(position);
+        if (!frame.hasValidHead(seedAt(this.seed, position))) throw this.damageError(position);
         if (frame.end > frame.bytes.length) {
           needed = Math.max(needed, frame.end - frame.at);
           break;
@@ -232,13 +233,13 @@ export class Partition {
         if (!visit(frame, position)) return;
         position += frame.end - frame.at;
       }
-      if (frame.at === 0 && needed <= asked) throw this.damaged(position); // the file ends mid-frame
+      if (frame.at === 0 && needed <= readBytes) throw this.damageError(position); // the file ends mid-frame
     }
   }
 
   /** Reads up to `bytes` bytes of the frame at `position`. @throws DamageError */
   async frameAt(position: number, bytes: number): Promise<Frame> {
-    return this.#checked(await this.#read(position, bytes), position);
+    return this.#verifyHead(await this.#read(position, bytes), position);
   }
 
   /**
@@ -257,13 +258,13 @@ export class Partition {
         block = { from, bytes: (await this.#read(from, position - from + bytes)).bytes };
       }
       last = position;
-      return this.#checked(new Frame(block.bytes.subarray(position - block.from), this.#isVersioned), position);
+      return this.#verifyHead(new Frame(block.bytes.subarray(position - block.from), this.#isVersioned), position);
     };
   }
 
   /** Overwrites the bodies of a key's records, newest first. Idempotent. @throws DamageError */
   async erase(last: number): Promise<void> {
-    for (let position = last; position !== NOWHERE;) {
+    for (let position = last; position !== NO_POSITION;) {
       const frame = await this.frameAt(position, headBytes(true));
       const { name, from } = this.#segmentAt(position);
       await this.#disk.write(name, position - from + frame.headBytes, frame.erasedBody());
@@ -271,19 +272,19 @@ export class Partition {
     }
   }
 
-  damaged(position: number): DamageError {
+  damageError(position: number): DamageError {
     return new DamageError(this.#segmentAt(position), position);
   }
 
   async #read(position: number, bytes: number): Promise<Frame> {
     const { name, from, to } = this.#segmentAt(position);
-    if (position < from || position >= to) throw this.damaged(position); // it was trimmed meanwhile
+    if (position < from || position >= to) throw this.damageError(position); // it was trimmed meanwhile
     return new Frame(await this.#disk.read(name, position - from, Math.min(bytes, to - position)), this.#isVersioned);
   }
 
-  #checked(frame: Frame, position: number): Frame {
-    if (frame.hasHead(seedAt(this.seed, position))) return frame;
-    throw this.damaged(position);
+  #verifyHead(frame: Frame, position: number): Frame {
+    if (frame.hasValidHead(seedAt(this.seed, position))) return frame;
+    throw this.damageError(position);
   }
 
   #segmentAt(position: number): RecordFile {

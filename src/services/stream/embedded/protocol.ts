@@ -1,20 +1,20 @@
 import { messagePackCodec } from '../../../base/codec/messagepack.js';
 import { isBytes, joinBytes } from '../../../base/core/bytes.js';
 import { MalformedError, QuorateError } from '../../../base/core/errors.js';
-import type { WithRoom } from '../../../replication/state/client.js';
+import type { WithPayloadLimit } from '../../../replication/state/client.js';
 import { MAX_PARTITIONS, type StreamDefinition } from '../engine.js';
 import type { Nonces } from './data-keys.js';
-import { isIntact, sentRecords } from './frames.js';
+import { isIntact, locateRecords } from './frames.js';
 import type { Mark } from './partition.js';
 
 /** Identifies a stream. */
-export interface OfStream {
+export interface StreamRef {
   readonly name: string;
   readonly id: string;
 }
 
 /** Identifies a partition. */
-export interface OfPartition extends OfStream {
+export interface PartitionRef extends StreamRef {
   readonly partition: number;
 }
 
@@ -22,35 +22,36 @@ export interface OfPartition extends OfStream {
 export type Change =
   | ({ readonly $stream: 'open' } & StreamDefinition)
   /** `appends` has three numbers per append: the partition, the expected version or -1, and the record count. */
-  | ({ readonly $stream: 'append'; readonly appends: readonly number[]; readonly records: Uint8Array } & OfStream)
-  | ({ readonly $stream: 'erase'; readonly key: string } & OfPartition)
-  | ({ readonly $stream: 'delete' } & OfStream);
+  | ({ readonly $stream: 'append'; readonly appends: readonly number[]; readonly records: Uint8Array } & StreamRef)
+  | ({ readonly $stream: 'erase'; readonly key: string } & PartitionRef)
+  | ({ readonly $stream: 'delete' } & StreamRef);
 
 /** A request from an engine to the leader. */
-export type Request =
+export type StreamsRequest =
   | Change
   /** A member asks for a new data key. `madeFor` is the key's label; see `DataKey`. */
   | { readonly $stream: 'rekey'; readonly madeFor: string }
   | { readonly $stream: 'list'; readonly only?: string }
-  | ({ readonly $stream: 'bounds'; readonly withTimes?: boolean } & OfStream)
-  | ({ readonly $stream: 'sweep' } & OfStream)
-  | ({ readonly $stream: 'read'; readonly from: number } & OfPartition & WithRoom)
-  | ({ readonly $stream: 'offsetAt'; readonly time: number } & OfPartition)
-  | ({ readonly $stream: 'readKey'; readonly key: string; readonly afterVersion: number } & OfPartition & WithRoom)
-  | ({ readonly $stream: 'trim'; readonly before: number } & OfPartition)
-  | ({ readonly $stream: 'watch'; readonly after: number } & OfStream);
+  | ({ readonly $stream: 'bounds'; readonly withTimes?: boolean } & StreamRef)
+  | ({ readonly $stream: 'sweep' } & StreamRef)
+  | ({ readonly $stream: 'read'; readonly from: number } & PartitionRef & WithPayloadLimit)
+  | ({ readonly $stream: 'offsetAt'; readonly time: number } & PartitionRef)
+  | ({ readonly $stream: 'readKey'; readonly key: string; readonly afterVersion: number } & PartitionRef &
+      WithPayloadLimit)
+  | ({ readonly $stream: 'trim'; readonly before: number } & PartitionRef)
+  | ({ readonly $stream: 'watch'; readonly after: number } & StreamRef);
 
 /**
  * Trims partitions. The leader looks up the new start marks in its files, so that applying the command needs no disk
  * read.
  */
-export type Cut = { readonly $stream: 'cut'; readonly starts: readonly (readonly [number, Mark])[] } & OfStream;
+export type TrimChange = { readonly $stream: 'cut'; readonly starts: readonly (readonly [number, Mark])[] } & StreamRef;
 
 /**
  * Values that the leader adds to each command, so that all members apply it identically regardless of their clocks and
  * options.
  */
-export interface Stamp {
+export interface CommandStamp {
   readonly time: number;
   readonly maxKeys: number;
   readonly segmentBytes: number;
@@ -59,7 +60,7 @@ export interface Stamp {
 export type AppendChange = Extract<Change, { $stream: 'append' }>;
 
 /** How many records an append has. */
-export function countOf({ appends }: AppendChange): number {
+export function recordCountOf({ appends }: AppendChange): number {
   return appends.reduce((sum, number, at) => (at % 3 === 2 ? sum + number : sum), 0);
 }
 
@@ -67,19 +68,19 @@ export function countOf({ appends }: AppendChange): number {
  * The commands of format 2. They halt members of release 0.2.0, so the leader uses them only where format 1 is not
  * enough.
  */
-export type NewerChange =
+export type Format2Change =
   | { readonly $stream: 'addKey'; readonly madeFor: string; readonly key: Uint8Array }
   | ({ readonly $stream: 'appendEncrypted'; readonly nonces: Nonces } & Omit<AppendChange, '$stream'>)
   /** Like `open`, but dead-letter streams count toward a separate limit. */
   | ({ readonly $stream: 'openMore' } & StreamDefinition);
 
 /** Members that read format 2 announce this feature. */
-export const NEWER_FEATURE = 'streams-2';
+export const FORMAT_2_FEATURE = 'streams-2';
 
-export type Command = (Change | Cut | NewerChange) & Stamp;
+export type Command = (Change | TrimChange | Format2Change) & CommandStamp;
 
 /** The result of an append. */
-export type Outcome = readonly [added: number, next: number, version: number] | { code: string; message: string };
+export type AppendOutcome = readonly [added: number, next: number, version: number] | { code: string; message: string };
 
 /** The answer to `read`. */
 export type Page = { readonly frames: Uint8Array; readonly next: number; readonly end: number };
@@ -88,51 +89,51 @@ export type Page = { readonly frames: Uint8Array; readonly next: number; readonl
 export type KeyPage = { readonly frames: Uint8Array; readonly version: number };
 
 /** The response to `watch`: the partitions that changed up to `index`, or `null` if any may have changed. */
-export type News = { readonly index: number; readonly partitions: readonly number[] | null };
+export type StreamUpdate = { readonly index: number; readonly partitions: readonly number[] | null };
 
 /** How long a watch waits on the leader, in milliseconds. */
 export const WATCH_MS = 10_000;
 
-type Test = (value: unknown) => boolean;
+type Validator = (value: unknown) => boolean;
 
-const isText: Test = (value) => typeof value === 'string';
+const isString: Validator = (value) => typeof value === 'string';
 const isCount = (value: unknown): value is number => Number.isSafeInteger(value) && (value as number) >= 0;
-const isNumber: Test = (value) => typeof value === 'number' && !Number.isNaN(value);
-const isLimit: Test = (value) => value === undefined || value === null || isNumber(value);
-const OF_STREAM = { name: isText, id: isText };
-const OF_PARTITION = { ...OF_STREAM, partition: isCount };
+const isNumber: Validator = (value) => typeof value === 'number' && !Number.isNaN(value);
+const isLimit: Validator = (value) => value === undefined || value === null || isNumber(value);
+const STREAM_FIELDS = { name: isString, id: isString };
+const PARTITION_FIELDS = { ...STREAM_FIELDS, partition: isCount };
 
-const FIELDS: Readonly<Record<Request['$stream'], Readonly<Record<string, Test>>>> = {
+const FIELDS: Readonly<Record<StreamsRequest['$stream'], Readonly<Record<string, Validator>>>> = {
   open: {
-    ...OF_STREAM,
+    ...STREAM_FIELDS,
     partitions: (value) => isCount(value) && value >= 1 && value <= MAX_PARTITIONS,
-    hash: isText,
+    hash: isString,
     versioned: (value) => typeof value === 'boolean',
     maxBytes: isLimit,
     maxAgeMs: isLimit,
   },
-  append: { ...OF_STREAM, appends: Array.isArray, records: isBytes },
-  erase: { ...OF_PARTITION, key: isText },
-  delete: OF_STREAM,
+  append: { ...STREAM_FIELDS, appends: Array.isArray, records: isBytes },
+  erase: { ...PARTITION_FIELDS, key: isString },
+  delete: STREAM_FIELDS,
   list: {},
-  rekey: { madeFor: isText },
-  bounds: OF_STREAM,
-  sweep: OF_STREAM,
-  read: { ...OF_PARTITION, from: isCount, roomBytes: isLimit },
-  offsetAt: { ...OF_PARTITION, time: isNumber },
-  readKey: { ...OF_PARTITION, key: isText, afterVersion: isCount, roomBytes: isLimit },
-  trim: { ...OF_PARTITION, before: isNumber },
-  watch: { ...OF_STREAM, after: isCount },
+  rekey: { madeFor: isString },
+  bounds: STREAM_FIELDS,
+  sweep: STREAM_FIELDS,
+  read: { ...PARTITION_FIELDS, from: isCount, roomBytes: isLimit },
+  offsetAt: { ...PARTITION_FIELDS, time: isNumber },
+  readKey: { ...PARTITION_FIELDS, key: isString, afterVersion: isCount, roomBytes: isLimit },
+  trim: { ...PARTITION_FIELDS, before: isNumber },
+  watch: { ...STREAM_FIELDS, after: isCount },
 };
 
-/** Whether a request body is a {@link Request}, as opposed to a request for the consumer group store. */
-export function isOfStreams(body: unknown): boolean {
-  return typeof (Object(body) as Partial<Request>).$stream === 'string';
+/** Whether a request body is a {@link StreamsRequest}, as opposed to a request for the consumer group store. */
+export function isStreamsRequest(body: unknown): boolean {
+  return typeof (Object(body) as Partial<StreamsRequest>).$stream === 'string';
 }
 
 /** Validates a request, so that `apply` cannot fail on it. @throws MalformedError */
-export function parseRequest(body: unknown): Request {
-  const request = body as Request & Readonly<Record<string, unknown>>;
+export function parseRequest(body: unknown): StreamsRequest {
+  const request = body as StreamsRequest & Readonly<Record<string, unknown>>;
   const type = request.$stream;
   if (!Object.hasOwn(FIELDS, type))
     throw new MalformedError('the type of the request is unknown; if the client is newer, upgrade the members');
@@ -144,7 +145,7 @@ export function parseRequest(body: unknown): Request {
 }
 
 function checkAppend(appends: readonly number[], bytes: Uint8Array): void {
-  const records = sentRecords(bytes);
+  const records = locateRecords(bytes);
   let count = 0;
   for (let at = 0; at < appends.length; at += 3) {
     const size = appends[at + 2];

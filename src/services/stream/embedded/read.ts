@@ -6,13 +6,13 @@ import type { Cipher } from './data-keys.js';
 import { headBytes, LEAP, type Frame } from './frames.js';
 import { DamageError, type Mark, type Partition } from './partition.js';
 import type { KeyPage, Page } from './protocol.js';
-import { cipherGroup, digestOfKey, partitionOf, shareOf, type StoredStream } from './state.js';
+import { cipherGroup, digestOfKey, partitionOf, maxPartitionBytes, type StoredStream } from './state.js';
 
 /** The maximum number of bookmarks per partition. */
-const MOST_BOOKMARKS = 64;
+const MAX_BOOKMARKS = 64;
 
 /** Most records are read with one call of this size. */
-const USUAL_BYTES = 1024;
+const TYPICAL_FRAME_BYTES = 1024;
 
 /** Maps the end offsets of recent pages to file positions, so that a sequential reader needs no search. */
 const bookmarks = new WeakMap<Partition, Map<number, number>>();
@@ -24,20 +24,21 @@ type Decrypt = (frame: Frame, position: number) => Uint8Array;
  * Creates the `Decrypt` function of a partition. It treats a record as damaged if decryption fails, or if the record is
  * plaintext in a range that should be encrypted.
  */
-export function decrypting(cipher: Cipher, stream: StoredStream, number: number): Decrypt {
+export function createDecrypt(cipher: Cipher, stream: StoredStream, number: number): Decrypt {
   const partition = partitionOf(stream, number);
   const { versioned } = stream.info;
   return (frame, position) => {
     const { ciphertext, offset } = frame;
     if (ciphertext === undefined) {
-      if (position >= stream.plainEnds[number]! && !(versioned && frame.isErased)) throw partition.damaged(position);
+      if (position >= stream.plainEnds[number]! && !(versioned && frame.isErased))
+        throw partition.damageError(position);
       return frame.bytes.subarray(frame.at, frame.end);
     }
     const group = cipherGroup(stream.info, number, frame.time, versioned ? frame.links : null);
     try {
       return frame.withBody(cipher.open({ group, index: offset, data: ciphertext }).data);
     } catch {
-      throw partition.damaged(position);
+      throw partition.damageError(position);
     }
   };
 }
@@ -48,38 +49,38 @@ export async function readPage(
   partition: Partition,
   number: number,
   from: number,
-  roomBytes = Infinity,
+  maxBytes = Infinity,
   decrypt?: Decrypt,
 ): Promise<Page> {
   const { offset: end, position: to } = partition.end;
   const gaps = info.gaps?.filter((gap) => gap.partition === number) ?? [];
-  const pastGaps = (offset: number): number =>
+  const skipGaps = (offset: number): number =>
     gaps.reduce((at, gap) => (at >= gap.from ? Math.max(at, gap.to) : at), offset);
-  let [next, count, counted] = [pastGaps(from), 0, 0];
+  let [next, count, counted] = [skipGaps(from), 0, 0];
   if (next < partition.start.offset) throw trimmed(info, number, from, partition.start.offset);
   if (next >= end) return { frames: new Uint8Array(0), next, end };
-  const known = bookmarks.get(partition) ?? new Map<number, number>();
-  bookmarks.set(partition, known);
-  let position = known.get(from) ?? (await partition.find(({ offset }) => offset >= from)).position;
-  const last = position + roomBytes;
-  const pieces: { readonly bytes: Uint8Array; to: number }[] = [];
+  const positions = bookmarks.get(partition) ?? new Map<number, number>();
+  bookmarks.set(partition, positions);
+  let position = positions.get(from) ?? (await partition.find(({ offset }) => offset >= from)).position;
+  const last = position + maxBytes;
+  const chunks: { readonly bytes: Uint8Array; to: number }[] = [];
   await partition
     .scan(position, to, (frame) => {
-      if (frame.offset !== next || !frame.hasBody()) throw partition.damaged(position);
+      if (frame.offset !== next || !frame.hasValidBody()) throw partition.damageError(position);
       if (count > 0 && position + frame.end - frame.at > last) return false;
-      if (decrypt !== undefined) pieces.push({ bytes: decrypt(frame, position), to: Infinity });
-      else if (frame.at === 0) pieces.push({ bytes: frame.bytes, to: frame.end });
-      else pieces.at(-1)!.to = frame.end;
+      if (decrypt !== undefined) chunks.push({ bytes: decrypt(frame, position), to: Infinity });
+      else if (frame.at === 0) chunks.push({ bytes: frame.bytes, to: frame.end });
+      else chunks.at(-1)!.to = frame.end;
       position += frame.end - frame.at;
       counted += frame.counted;
-      next = pastGaps(next + 1);
+      next = skipGaps(next + 1);
       return ++count < MAX_RECORDS && counted <= MAX_PAGE_BYTES;
     })
     .catch((error: unknown) => {
       if (count === 0 || !(error instanceof DamageError)) throw error; // otherwise the page ends before the damage
     });
-  evictOldest(known.set(next, position), MOST_BOOKMARKS);
-  const frames = pieces.map((piece) => piece.bytes.subarray(0, piece.to));
+  evictOldest(positions.set(next, position), MAX_BOOKMARKS);
+  const frames = chunks.map((chunk) => chunk.bytes.subarray(0, chunk.to));
   return { frames: frames.length === 1 ? frames[0]! : joinBytes(frames), next, end };
 }
 
@@ -89,7 +90,7 @@ export async function readKey(
   partition: Partition,
   key: string,
   after: number,
-  roomBytes = Infinity,
+  maxBytes = Infinity,
   decrypt?: Decrypt,
 ): Promise<KeyPage> {
   const { version, last, erasedAt } = partition.keys.get(digestOfKey(partition, key));
@@ -99,7 +100,7 @@ export async function readKey(
   const found: { readonly position: number; readonly head: Frame }[] = [];
   const frameAt = partition.walkBack();
   for (let [at, position] = [version, last]; at > after;) {
-    const head = await frameAt(position, at > highest ? headBytes(true) : USUAL_BYTES);
+    const head = await frameAt(position, at > highest ? headBytes(true) : TYPICAL_FRAME_BYTES);
     if (at <= highest) found.push({ position, head });
     const leapsTo = Math.floor((at - 1) / LEAP) * LEAP;
     [at, position] = leapsTo >= highest ? [leapsTo, head.links.leap] : [at - 1, head.links.previous];
@@ -109,9 +110,9 @@ export async function readKey(
   for (let counted = 0; counted <= MAX_PAGE_BYTES && found.length > 0;) {
     const { position, head } = found.pop()!;
     bytes += head.end;
-    if (frames.length > 0 && bytes > roomBytes) break;
+    if (frames.length > 0 && bytes > maxBytes) break;
     const frame = head.end > head.bytes.length ? await partition.frameAt(position, head.end) : head;
-    if (!frame.hasBody()) throw partition.damaged(position);
+    if (!frame.hasValidBody()) throw partition.damageError(position);
     if (frame.isErased) throw keyErased(info, key);
     frames.push(decrypt?.(frame, position) ?? frame.bytes.subarray(0, frame.end));
     counted += frame.counted;
@@ -120,8 +121,8 @@ export async function readKey(
 }
 
 /** Finds the oldest record within the stream's retention limits. */
-export function firstKept(info: StreamInfo, partition: Partition, time: number): Promise<Mark> {
-  const excess = partition.end.counted - shareOf(info);
+export function findFirstRetained(info: StreamInfo, partition: Partition, time: number): Promise<Mark> {
+  const excess = partition.end.counted - maxPartitionBytes(info);
   const oldest = time - (info.maxAgeMs ?? Infinity);
   return partition.find((mark, counted) => mark.counted + counted > excess && mark.time >= oldest);
 }

@@ -1,33 +1,33 @@
 import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import { backOffMs, deferred, pauseInBackground, WakeablePause, type Deferred } from '../../../base/waiting/index.js';
-import { findDamage, type Range, type ReadFile, type RecordFile } from '../../../io/driver/record-files.js';
+import { findDamage, type FrameRange, type ReadFile, type RecordFile } from '../../../io/driver/record-files.js';
 import type { MemberProblem } from '../../../replication/log/problems.js';
 import { BACK_OFF } from '../../engine-client/link.js';
-import { Round, type Gap, type Sources } from './catch-up.js';
+import { FetchRound, type FileGap, type FileSources } from './catch-up.js';
 import type { Disk } from './disk.js';
 import { DamageError, type Partition } from './partition.js';
 import type { StreamsState } from './state.js';
 
 /** The number of failed repair rounds before a file counts as lost. This gives the other members time to start. */
-const QUIET_ROUNDS = 6;
+const GRACE_ROUNDS = 6;
 
 /** The maximum backoff between repair rounds, and the delay before each scan, in milliseconds. */
-export const REST_MS = 20_000;
+export const REPAIR_INTERVAL_MS = 20_000;
 
 /** The scan reads about 1 MB a second, in at most 100 calls. */
 const SCAN_BYTES_PER_MS = 1000;
 const SCAN_CALL_MS = 10;
 
 /** The maximum number of damaged files listed in a status. */
-const MOST_PROBLEMS = 10;
+const MAX_PROBLEMS = 10;
 
 export const REMEDY =
   'start the other members, or put the file back; if no copy is left, move readers past the damage, or trim or delete the stream';
 
 /** The ranges of a file that may be damaged. Each repair round narrows them down. */
 interface Damage {
-  ranges: readonly Range[];
+  ranges: readonly FrameRange[];
   rounds: number;
   isReported: boolean;
   /** Any member that has applied this log index can serve the ranges. */
@@ -39,15 +39,15 @@ interface Damage {
 /** Tracks the damaged or missing ranges of a member's files, and fetches them from other members in the background. */
 export class Repairs {
   readonly #disk: Disk;
-  readonly #sources: Sources;
+  readonly #sources: FileSources;
   readonly #state: () => StreamsState;
   readonly #damage = new Map<string, Damage>();
   readonly #pause: WakeablePause;
-  #nextRound: Deferred<Round> | undefined;
+  #nextRound: Deferred<FetchRound> | undefined;
   #nextRelay = 0;
   #isRunning = false;
 
-  constructor(disk: Disk, sources: Sources, state: () => StreamsState) {
+  constructor(disk: Disk, sources: FileSources, state: () => StreamsState) {
     this.#disk = disk;
     this.#sources = sources;
     this.#state = state;
@@ -56,8 +56,8 @@ export class Repairs {
 
   /** The files that a round has failed to repair. */
   problems(member: NodeId): MemberProblem[] {
-    const lasting = [...this.#damage].filter(([, { rounds }]) => rounds > 0).slice(0, MOST_PROBLEMS);
-    return lasting.map(([name, { ranges }]) => {
+    const unrepaired = [...this.#damage].filter(([, { rounds }]) => rounds > 0).slice(0, MAX_PROBLEMS);
+    return unrepaired.map(([name, { ranges }]) => {
       const message = this.#describe(name, ranges);
       return { member, reason: 'journal-corrupt', message, remedy: REMEDY, isRunning: true };
     });
@@ -81,26 +81,26 @@ export class Repairs {
   }
 
   /** Schedules the ranges for verification and repair in the next round. */
-  add(gaps: readonly Gap[], erasedUpTo = 0): void {
+  add(gaps: readonly FileGap[], erasedUpTo = 0): void {
     for (const gap of gaps) {
-      const known = this.#damage.get(gap.name);
-      const from = Math.min(gap.from, known?.ranges[0]?.from ?? Infinity);
-      const to = Math.max(gap.to, known?.ranges.at(-1)?.to ?? 0);
+      const existing = this.#damage.get(gap.name);
+      const from = Math.min(gap.from, existing?.ranges[0]?.from ?? Infinity);
+      const to = Math.max(gap.to, existing?.ranges.at(-1)?.to ?? 0);
       this.#damage.set(gap.name, {
         ranges: [{ from, to }],
-        rounds: known?.rounds ?? 0,
-        isReported: known?.isReported ?? false,
+        rounds: existing?.rounds ?? 0,
+        isReported: existing?.isReported ?? false,
         index: this.#state().index,
-        erasedUpTo: Math.min(erasedUpTo, known?.erasedUpTo ?? Infinity),
+        erasedUpTo: Math.min(erasedUpTo, existing?.erasedUpTo ?? Infinity),
       });
     }
     this.#wake();
   }
 
   /** Resolves after a repair round that starts after this call. Rejects on a disk error. */
-  round(): Promise<Round> {
+  round(): Promise<FetchRound> {
     this.#sources.signal.throwIfAborted();
-    const { promise } = (this.#nextRound ??= deferred<Round>());
+    const { promise } = (this.#nextRound ??= deferred<FetchRound>());
     this.#wake();
     return promise;
   }
@@ -108,14 +108,14 @@ export class Repairs {
   /**
    * Resolves when the gaps are filled, or when other members have responded for several rounds without supplying data.
    */
-  async untilFetched(gaps: readonly Gap[]): Promise<void> {
+  async untilFetched(gaps: readonly FileGap[]): Promise<void> {
     const { clock, random, signal } = this.#sources;
-    for (let rounds = 1, fruitless = 0; fruitless < QUIET_ROUNDS; rounds++) {
+    for (let rounds = 1, emptyRounds = 0; emptyRounds < GRACE_ROUNDS; rounds++) {
       if (rounds % 2 === 0) this.#nextRelay = rounds / 2; // a new member knows only the leader, whose copy may be damaged
       const round = await this.round();
       if (!gaps.some(({ name }) => this.#damage.has(name))) return;
-      if (round.hasFetched) fruitless = 0;
-      else if (round.someAnswered) fruitless++;
+      if (round.hasFetched) emptyRounds = 0;
+      else if (round.someAnswered) emptyRounds++;
       await pauseInBackground(clock, backOffMs(BACK_OFF, rounds, random), signal);
     }
   }
@@ -147,16 +147,16 @@ export class Repairs {
     for (let number = 1; this.#nextRound !== undefined || (this.#damage.size > 0 && !signal.aborted); number++) {
       const waiting = this.#nextRound;
       this.#nextRound = undefined;
-      const round = new Round(this.#sources, this.#nextRelay);
+      const round = new FetchRound(this.#sources, this.#nextRelay);
       this.#nextRelay = 0;
       await this.#repairAll(round).then(() => waiting?.resolve(round), waiting?.reject ?? this.#reportUnreadable);
       if (this.#damage.size > 0)
-        await this.#pause.wait(backOffMs({ ...BACK_OFF, maxBackoffMs: REST_MS }, number, random), signal);
+        await this.#pause.wait(backOffMs({ ...BACK_OFF, maxBackoffMs: REPAIR_INTERVAL_MS }, number, random), signal);
     }
     this.#isRunning = false;
   }
 
-  async #repairAll(round: Round): Promise<void> {
+  async #repairAll(round: FetchRound): Promise<void> {
     await this.#disk.list(); // closes files that were deleted or replaced
     const files = this.#state().segments();
     const changed = new Map<string, Damage>();
@@ -167,16 +167,16 @@ export class Repairs {
       if (bytesIn(damage.ranges) < before) changed.set(name, damage);
       if (this.#damage.get(name) !== damage) continue; // more damage was added meanwhile
       if (damage.ranges.length === 0) this.#damage.delete(name);
-      else if (damage.rounds++ >= QUIET_ROUNDS) this.#tellOf(name, damage, round);
+      else if (damage.rounds++ >= GRACE_ROUNDS) this.#reportLoss(name, damage, round);
     }
-    await this.#removeAgain(changed);
+    await this.#reapplyRemovals(changed);
   }
 
   /**
    * Reports persistent damage as data loss, but only if all members responded: a member that is down or starting may
    * have a copy.
    */
-  #tellOf(name: string, damage: Damage, round: Round): void {
+  #reportLoss(name: string, damage: Damage, round: FetchRound): void {
     round.announceDamage(name, damage.index);
     if (damage.isReported || !round.allAnswered) return;
     damage.isReported = true;
@@ -187,16 +187,16 @@ export class Repairs {
    * Returns the ranges that remain damaged. Only verified frames are written, so differently damaged copies combine
    * into an intact file.
    */
-  async #repair(file: RecordFile, { ranges, index }: Damage, round: Round): Promise<Range[]> {
-    const left: Range[] = [];
+  async #repair(file: RecordFile, { ranges, index }: Damage, round: FetchRound): Promise<FrameRange[]> {
+    const remaining: FrameRange[] = [];
     for (const range of ranges)
       for (const damaged of await findDamage(file, range, (at, length) => this.#disk.read(file.name, at, length)))
-        left.push(...(await round.fetch(this.#disk, file, damaged, index)));
-    return left.filter(({ to }) => to > file.start);
+        remaining.push(...(await round.fetch(this.#disk, file, damaged, index)));
+    return remaining.filter(({ to }) => to > file.start);
   }
 
   /** Reapplies drops and erasures, since a repair may restore a dropped file or erased records. */
-  async #removeAgain(changed: ReadonlyMap<string, Damage>): Promise<void> {
+  async #reapplyRemovals(changed: ReadonlyMap<string, Damage>): Promise<void> {
     const state = this.#state();
     const files = state.segments();
     const partitions = new Map<Partition, number>();
@@ -210,32 +210,34 @@ export class Repairs {
   }
 
   /** Scrubs all files in a throttled loop, until the member closes. */
-  async scan(isSettling: () => boolean): Promise<void> {
+  async scan(isReconciling: () => boolean): Promise<void> {
     const { clock, signal } = this.#sources;
     for (;;) {
-      await pauseInBackground(clock, REST_MS, signal);
+      await pauseInBackground(clock, REPAIR_INTERVAL_MS, signal);
       if (signal.aborted) return;
-      if (!isSettling()) await this.#scanOnce().catch(this.#reportUnreadable);
+      if (!isReconciling()) await this.#scanOnce().catch(this.#reportUnreadable);
     }
   }
 
   async #scanOnce(): Promise<void> {
     const { clock, random, signal } = this.#sources;
     const files = [...this.#state().streams.values()].flatMap(({ partitions }) =>
-      partitions.flatMap((one) => one.segments),
+      partitions.flatMap((item) => item.segments),
     );
     const sizes = await this.#disk.list();
     await this.#disk.renewManifest();
     // Check truncated files first. Then start at a random file, so that restarts do not starve the end of the list.
     const first = Math.floor(random() * files.length);
-    const short = files.filter(({ name, from, to }) => (sizes.get(name) ?? 0) < to - from);
-    for (const file of new Set([...short, ...files.slice(first), ...files.slice(0, first)])) {
-      const slowly: ReadFile = async (at, length) => {
+    const truncated = files.filter(({ name, from, to }) => (sizes.get(name) ?? 0) < to - from);
+    for (const file of new Set([...truncated, ...files.slice(first), ...files.slice(0, first)])) {
+      const throttledRead: ReadFile = async (at, length) => {
         await pauseInBackground(clock, Math.max(length / SCAN_BYTES_PER_MS, SCAN_CALL_MS), signal);
         return this.#disk.read(file.name, at, length);
       };
-      const ranges = await findDamage(file, { from: file.start, to: file.to }, slowly).catch(this.#reportUnreadable);
-      const error = ranges?.map(({ from }) => new DamageError(file, from)).find((one) => !this.has(one));
+      const ranges = await findDamage(file, { from: file.start, to: file.to }, throttledRead).catch(
+        this.#reportUnreadable,
+      );
+      const error = ranges?.map(({ from }) => new DamageError(file, from)).find((item) => !this.has(item));
       if (error === undefined || !this.#state().segments().has(file.name)) continue;
       this.suspect(error);
       this.#sources.report(error);
@@ -247,13 +249,13 @@ export class Repairs {
     if (isQuorateError(error, 'journal-read')) this.#sources.report(error);
   };
 
-  #describe(name: string, ranges: readonly Range[]): string {
+  #describe(name: string, ranges: readonly FrameRange[]): string {
     const stream = [...this.#state().streams.values()].find(({ index }) => name.startsWith(`${index}-`));
     const owner = stream === undefined ? 'a deleted stream' : `the stream ${JSON.stringify(stream.info.name)}`;
     return `${bytesIn(ranges)} bytes of ${owner} are damaged or missing in ${name}, and no other member has sent them`;
   }
 }
 
-function bytesIn(ranges: readonly Range[]): number {
+function bytesIn(ranges: readonly FrameRange[]): number {
   return ranges.reduce((sum, { from, to }) => sum + to - from, 0);
 }

@@ -11,28 +11,33 @@ import { internalsOf } from '../../../replication/log/node-internals.js';
 import { RaftNode } from '../../../replication/raft/node.js';
 import { capacityOf } from '../../../replication/state/capacity.js';
 import { CLIENT_KEYS, openClient } from '../../../replication/state/client.js';
-import type { ClientOptions, StateClient, WithNews, WithRoom } from '../../../replication/state/client.js';
+import type {
+  ClientOptions,
+  StateClient,
+  WithRouteSignal,
+  WithPayloadLimit,
+} from '../../../replication/state/client.js';
 import { clusterCallsOf, type ClusterCalls } from '../../../replication/state/cluster/calls.js';
 import type { CollectionMachine } from '../../../replication/state/machine.js';
 import { membersLacking, type Peers } from '../../../replication/state/peers.js';
 import { LOG_REPLICA_KEYS, openReplicaOn, REPLICA_KEYS, tuningOf } from '../../../replication/state/replica.js';
 import type { NodeParts, Replica, ReplicaOptions } from '../../../replication/state/replica.js';
 import type { OnRequest } from '../../../replication/state/service.js';
-import { storeOf } from '../../coordination/embedded/client.js';
-import { openMemberBy, type StoreSettings, type WithoutState } from '../../coordination/embedded/replica.js';
+import { toStoreClient } from '../../coordination/embedded/client.js';
+import { openStoreMember, type StoreSettings, type WithoutState } from '../../coordination/embedded/replica.js';
 import { storeState } from '../../coordination/embedded/state.js';
 import { ATTEMPT_MS, LINK_KEYS } from '../../engine-client/link.js';
-import { operated } from '../../engine-client/member.js';
+import { operatorViewOf } from '../../engine-client/member.js';
 import { Streams, type StreamsOptions } from '../streams.js';
-import type { Sources } from './catch-up.js';
+import type { FileSources } from './catch-up.js';
 import type { Cryptography } from './data-keys.js';
 import { DiskGuard } from './disk-guard.js';
 import { EmbeddedEngine, type StreamsAccess } from './engine.js';
 import type { SegmentFiles } from './files.js';
 import { StreamsMachine } from './machine.js';
-import { isOfStreams, NEWER_FEATURE, parseRequest } from './protocol.js';
+import { isStreamsRequest, FORMAT_2_FEATURE, parseRequest } from './protocol.js';
 import { StreamsService } from './service.js';
-import { runUpkeep, type UpkeepParts } from './upkeep.js';
+import { runMaintenance, type StreamMaintenanceDeps } from './maintenance.js';
 
 /** The Raft group name for streams. It lets another replicated state share the transport and journal. */
 export const GROUP = 'streams';
@@ -50,7 +55,7 @@ export interface StreamsLimits {
 }
 
 /** The upper bound for `maxKeys`. */
-export const MOST_KEYS = 2 ** 26;
+export const MAX_KEYS_LIMIT = 2 ** 26;
 
 export const LIMIT_KEYS = 'maxKeys segmentBytes';
 
@@ -109,22 +114,22 @@ export function openStreamsClient(options: StreamsClientOptions): ClientStreams 
   const keys = `${CLIENT_KEYS} transport members` as const;
   checkOptionKeys('openStreamsClient', checkOptions('options', options), `${keys} ${LINK_KEYS}`);
   const client = openClient({ group: GROUP, ...pickOptions(options, keys), state: storeState });
-  return clientStreams(client, clusterCallsOf(client), options);
+  return createClientStreams(client, clusterCallsOf(client), options);
 }
 
 /** Creates `ClientStreams` on top of a state client. */
-export function clientStreams<Cluster>(
+export function createClientStreams<Cluster>(
   client: StateClient<typeof storeState>,
   cluster: Cluster,
   options: Omit<StreamsClientOptions, 'transport' | 'members'>,
 ): ClientStreams<Cluster> {
   try {
-    const store = storeOf(client, options);
+    const store = toStoreClient(client, options);
     const access = {
       store,
       ask: client.ask.bind(client),
-      news: (client as WithNews).news!,
-      roomBytes: (client as WithRoom).roomBytes,
+      news: (client as WithRouteSignal).news!,
+      roomBytes: (client as WithPayloadLimit).roomBytes,
       close: () => store.close(),
     };
     return Object.assign(new Streams(new EmbeddedEngine(access, options), pickOptions(options, LINK_KEYS)), {
@@ -143,7 +148,7 @@ type Options = Omit<StreamsReplicaOptions, 'transport' | 'journal' | 'files' | '
 const LOG_DEFAULTS = { snapshotEveryBytes: 32 * 1024 ** 2, logMemoryBytes: 8 * 1024 ** 2 };
 
 /** The platform-specific dependencies for storing records. */
-export interface Platform {
+export interface StreamsPlatform {
   readonly files: SegmentFiles;
   readonly cryptography?: Cryptography;
 }
@@ -151,53 +156,53 @@ export interface Platform {
 /** Opens a replica with `open`, and returns the streams that it hosts. */
 export async function openMemberStreams(
   options: Options,
-  platform: Platform,
+  platform: StreamsPlatform,
   open: (
     settings: StoreSettings,
     openNode: (parts: NodeParts) => Promise<Node>,
   ) => Promise<Replica<typeof storeState, Node>>,
 ): Promise<MemberStreams> {
-  const records = new Records(options, platform);
+  const host = new StreamsHost(options, platform);
   let replica: Replica<typeof storeState, Node> | undefined;
   try {
     const storeOptions = { group: GROUP, ...pickOptions(options, 'clock random group onError log') };
-    const store = await openMemberBy(
+    const store = await openStoreMember(
       storeOptions,
       async (settings) => {
-        const onRequest = records.answering(settings.onRequest);
+        const onRequest = host.wrapHandler(settings.onRequest);
         const state = { ...settings.state, part: 'streams' } as const;
-        return (replica = await open({ ...settings, state, onRequest }, (parts) => records.openNode(parts)));
+        return (replica = await open({ ...settings, state, onRequest }, (parts) => host.openNode(parts)));
       },
       undefined,
       'consumer-groups',
     );
-    records.watchCapacity(replica!);
-    const streams = records.streamsOn(replica!, store, () => store.close().finally(() => records.close()));
-    return Object.assign(streams, { member: operated(replica!) });
+    host.watchCapacity(replica!);
+    const streams = host.createStreams(replica!, store, () => store.close().finally(() => host.close()));
+    return Object.assign(streams, { member: operatorViewOf(replica!) });
   } catch (error) {
     await replica?.close();
-    await records.close();
+    await host.close();
     throw error;
   }
 }
 
 /** Adds stream hosting to a member of a coordination store. */
-export class Records {
+export class StreamsHost {
   readonly #options: Options;
-  readonly #platform: Platform;
+  readonly #platform: StreamsPlatform;
   readonly #limits: Required<StreamsLimits>;
-  readonly #opened: { close(): unknown }[] = [];
+  readonly #resources: { close(): unknown }[] = [];
   #service: StreamsService | undefined;
   #guard: DiskGuard | undefined;
-  #upkeep: Omit<UpkeepParts, 'askLeader'> | undefined;
+  #maintenance: Omit<StreamMaintenanceDeps, 'askLeader'> | undefined;
   #closing: Promise<unknown> | undefined;
 
   /** @throws InvalidOptionError */
-  constructor(options: Options, platform: Platform) {
+  constructor(options: Options, platform: StreamsPlatform) {
     this.#options = options;
     this.#platform = platform;
     this.#limits = {
-      maxKeys: checkNumber('maxKeys', options.maxKeys ?? 1_000_000, { min: 1, max: MOST_KEYS }),
+      maxKeys: checkNumber('maxKeys', options.maxKeys ?? 1_000_000, { min: 1, max: MAX_KEYS_LIMIT }),
       segmentBytes: checkNumber('segmentBytes', options.segmentBytes ?? 16 * 1024 ** 2, { min: 1, max: 2 ** 30 }),
     };
   }
@@ -209,16 +214,16 @@ export class Records {
   }
 
   /** Returns a request handler that serves stream requests, and passes all other requests to `fallback`. */
-  answering(others: OnRequest): OnRequest {
+  wrapHandler(fallback: OnRequest): OnRequest {
     return (body, signal) =>
-      isOfStreams(body) ? this.service.answer(parseRequest(body), signal) : others(body, signal);
+      isStreamsRequest(body) ? this.service.answer(parseRequest(body), signal) : fallback(body, signal);
   }
 
   /**
    * Opens the node with a state machine that combines the records and the store.
-   * @param timed - the state machine that provides the time
+   * @param timeSource - the state machine that provides the time
    */
-  async openNode(parts: NodeParts, timed = parts.stateMachine): Promise<Node> {
+  async openNode(parts: NodeParts, timeSource = parts.stateMachine): Promise<Node> {
     const { transport, group, stateMachine: store } = parts;
     const { random = systemRandom } = this.#options;
     const clock = checkClock(parts.clock);
@@ -226,7 +231,7 @@ export class Records {
     const channel = transport.channel(`${group}/files`);
     const requests = new ChannelRequests(channel, pickOptions(parts, 'clock onError log'));
     const { files, cryptography } = this.#platform;
-    const sources: Omit<Sources, 'signal'> = {
+    const sources: Omit<FileSources, 'signal'> = {
       ...{ clock, random, report },
       // Followers first, to keep load off the leader. A new member knows only the leader until it has the files.
       others: () => {
@@ -238,31 +243,41 @@ export class Records {
       ask: (member, request) => requests.request(member, request),
     };
     const machine = new StreamsMachine(store, files, sources, cryptography);
-    this.#opened.push(machine, requests);
+    this.#resources.push(machine, requests);
     const node: Node = await RaftNode.open({ ...LOG_DEFAULTS, ...parts, stateMachine: machine });
-    this.#opened.unshift(node);
+    this.#resources.unshift(node);
     keepInCluster(requests, node);
     machine.start();
     internalsOf(node).findProblems = () => machine.repairs.problems(transport.id);
-    requests.serve((body) => machine.piece(body));
-    const stamp = () => ({ time: (timed as CollectionMachine).time.read(), ...this.#limits });
-    const keyWanted = (): string | undefined => {
+    requests.serve((body) => machine.serveChunk(body));
+    const stamp = () => ({ time: (timeSource as CollectionMachine).time.read(), ...this.#limits });
+    const missingKeyLabel = (): string | undefined => {
       const keyId = cryptography?.keyIdOf(parts.journal);
-      const madeFor = `${transport.id} ${keyId}`;
-      return keyId === undefined || machine.state.dataKeys.has(madeFor) ? undefined : madeFor;
+      const label = `${transport.id} ${keyId}`;
+      return keyId === undefined || machine.state.dataKeys.has(label) ? undefined : label;
     };
-    const outdated = (): string[] => membersLacking(NEWER_FEATURE, Object.keys(node.status().addresses), transport);
+    const outdatedMembers = (): string[] =>
+      membersLacking(FORMAT_2_FEATURE, Object.keys(node.status().addresses), transport);
     const measure = () => internalsOf(node).measureDisk?.() ?? null;
     const guard = (this.#guard = new DiskGuard({ id: transport.id, clock, machine, measure }));
     internalsOf(node).diskGuard = guard;
-    const service = new StreamsService({ node, machine, clock, report, stamp, keyWanted, outdated, guard });
+    const service = new StreamsService({
+      node,
+      machine,
+      clock,
+      report,
+      stamp,
+      missingKeyLabel,
+      outdatedMembers,
+      guard,
+    });
     this.#service = service;
-    const over = new AbortController();
-    this.#opened.push(service, { close: () => over.abort() });
+    const shutdown = new AbortController();
+    this.#resources.push(service, { close: () => shutdown.abort() });
     const isLeader = (): boolean => node.status().leader === transport.id;
     const reporting = pickOptions(parts, 'onError log');
-    this.#upkeep = { clock, signal: over.signal, reporting, machine, isLeader, keyWanted };
-    node.on('leader', () => service.release());
+    this.#maintenance = { clock, signal: shutdown.signal, reporting, machine, isLeader, missingKeyLabel };
+    node.on('leader', () => service.releaseWatches());
     node.on('snapshot', () => service.snapshotStored());
     onNodeFailure(node, () => void this.close());
     return node;
@@ -273,7 +288,7 @@ export class Records {
    * @param host - the replica that owns the node
    */
   watchCapacity(host: { readonly node: Node; readonly peers?: Peers }): void {
-    const [capacity, { machine }] = [capacityOf(host), this.#upkeep!];
+    const [capacity, { machine }] = [capacityOf(host), this.#maintenance!];
     const remedy = 'raise maxKeys, or --max-keys, on all members, or delete a versioned stream';
     const keys = { resource: 'stream-keys', unit: 'keys', limit: this.#limits.maxKeys, remedy } as const;
     capacity.add(() => ({ ...keys, used: machine.state.keyCount }));
@@ -285,23 +300,23 @@ export class Records {
    * Creates the `Streams` and starts background maintenance. Call it once the node is open.
    * @param store - stores the consumer groups
    */
-  streamsOn(replica: Pick<Replica, 'ask'>, store: StreamsAccess['store'], close: () => Promise<void>): Streams {
+  createStreams(replica: Pick<Replica, 'ask'>, store: StreamsAccess['store'], close: () => Promise<void>): Streams {
     const access: StreamsAccess = {
       store,
       ask: replica.ask.bind(replica),
-      news: (replica as WithNews).news!,
-      roomBytes: (replica as WithRoom).roomBytes,
-      follow: (stream, tell) => this.service.follow(stream, 0, tell),
+      news: (replica as WithRouteSignal).news!,
+      roomBytes: (replica as WithPayloadLimit).roomBytes,
+      follow: (stream, notify) => this.service.follow(stream, 0, notify),
       close,
     };
     const streams = new Streams(new EmbeddedEngine(access, this.#options), pickOptions(this.#options, LINK_KEYS));
-    const parts = this.#upkeep!;
+    const parts = this.#maintenance!;
     const limit = { signal: parts.signal, timeoutMs: ATTEMPT_MS, idempotent: true };
-    void runUpkeep({ ...parts, askLeader: (request) => access.ask(request, limit) });
+    void runMaintenance({ ...parts, askLeader: (request) => access.ask(request, limit) });
     return streams;
   }
 
   close(): Promise<unknown> {
-    return (this.#closing ??= Promise.all(this.#opened.map(async (part) => part.close())));
+    return (this.#closing ??= Promise.all(this.#resources.map(async (part) => part.close())));
   }
 }

@@ -6,43 +6,43 @@ import { NotLeaderError } from '../../../replication/log/log-errors.js';
 import type { ReplicatedLog } from '../../../replication/log/replicated-log.js';
 import { MAX_STREAMS, type StreamDefinition, type StreamInfo } from '../engine.js';
 import { streamFull } from '../errors.js';
-import { hasRoomFor } from '../stream-count.js';
-import type { Round } from './catch-up.js';
+import { canCreateStream } from '../stream-count.js';
+import type { FetchRound } from './catch-up.js';
 import type { DiskGuard } from './disk-guard.js';
 import type { StreamsMachine } from './machine.js';
 import { DamageError, type Mark, type Partition } from './partition.js';
-import { countOf, encodeStored, WATCH_MS } from './protocol.js';
+import { recordCountOf, encodeStored, WATCH_MS } from './protocol.js';
 import type {
   AppendChange,
   Change,
-  Cut,
+  TrimChange,
   Format,
-  NewerChange,
-  News,
-  OfPartition,
-  OfStream,
-  Request,
-  Stamp,
+  Format2Change,
+  StreamUpdate,
+  PartitionRef,
+  StreamRef,
+  StreamsRequest,
+  CommandStamp,
 } from './protocol.js';
-import { decrypting, firstKept, readKey, readPage } from './read.js';
+import { createDecrypt, findFirstRetained, readKey, readPage } from './read.js';
 import { REMEDY } from './repairs.js';
 import { partitionOf, withLimits } from './state.js';
 
 /** The dependencies of a {@link StreamsService}. */
-export interface ServiceParts {
+export interface StreamsServiceDeps {
   readonly node: ReplicatedLog;
   readonly machine: StreamsMachine<unknown>;
   readonly clock: Clock;
   readonly report: Report;
-  readonly stamp: () => Stamp;
+  readonly stamp: () => CommandStamp;
   /** Returns the label of the data key that must be created, if this member has a new journal key. */
-  readonly keyWanted: () => string | undefined;
+  readonly missingKeyLabel: () => string | undefined;
   /** The connected members that cannot read format 2. */
-  readonly outdated: () => readonly string[];
+  readonly outdatedMembers: () => readonly string[];
   readonly guard?: DiskGuard;
 }
 
-type Query = Exclude<Request, { $stream: 'append' | 'erase' | 'delete' | 'rekey' | 'watch' }>;
+type Query = Exclude<StreamsRequest, { $stream: 'append' | 'erase' | 'delete' | 'rekey' | 'watch' }>;
 
 /** How long dropped files wait for a regular snapshot before an extra one is considered, in milliseconds. */
 export const RECLAIM_MS = 10_000;
@@ -54,42 +54,42 @@ const MAX_RECLAIM_MS = 3_600_000;
 const SMALL_SNAPSHOT_BYTES = 256 * 1024;
 
 /** With `maxAgeMs`, a segment is rolled over after this fraction of that age, but no sooner than `RECLAIM_MS`. */
-const FILE_AGE = 1 / 8;
+const SEGMENT_AGE_RATIO = 1 / 8;
 
 /** Serves the stream requests that members and clients send to this member. */
 export class StreamsService {
-  readonly #parts: ServiceParts;
+  readonly #deps: StreamsServiceDeps;
   readonly #listeners = new Set<() => void>();
   /** The pending long polls of clients. */
-  readonly #waiting = new Set<WakeablePause>();
+  readonly #longPolls = new Set<WakeablePause>();
   #cancelReclaim: Cancel | undefined;
   /** The creation of this member's data key. All appends await this one promise, which preserves their order. */
-  #ownKey: Promise<unknown> | undefined;
+  #keyCreation: Promise<unknown> | undefined;
 
-  constructor(parts: ServiceParts) {
-    this.#parts = parts;
-    parts.machine.onApplied = () => {
+  constructor(deps: StreamsServiceDeps) {
+    this.#deps = deps;
+    deps.machine.onApplied = () => {
       for (const listener of this.#listeners) listener();
       this.#reclaimSoon();
     };
-    parts.machine.onLogGrown = () => {
-      if (parts.guard?.shouldCompact() === true) queueMicrotask(() => this.#snapshot());
+    deps.machine.onLogGrown = () => {
+      if (deps.guard?.shouldCompact() === true) queueMicrotask(() => this.#snapshot());
     };
   }
 
   /** @throws NotLeaderError, and the errors of `StreamEngine` methods */
-  async answer(request: Request, signal: AbortSignal | undefined): Promise<unknown> {
-    const { node, machine, guard } = this.#parts;
+  async answer(request: StreamsRequest, signal: AbortSignal | undefined): Promise<unknown> {
+    const { node, machine, guard } = this.#deps;
     const { id, leader } = node.status();
     if (leader !== id) throw new NotLeaderError(leader);
     if (request.$stream === 'append')
       return guard?.peers === undefined ? this.#append(request) : guard.admit(request, () => this.#append(request));
     if (request.$stream === 'rekey') return this.#addKey(request.madeFor);
     if (request.$stream === 'erase' || request.$stream === 'delete') return this.#propose(request);
-    if (request.$stream === 'watch') return this.#news(request, signal);
+    if (request.$stream === 'watch') return this.#longPoll(request, signal);
     await node.read({ signal });
     try {
-      if (machine.settling !== null) await unlessAborted(machine.settling, signal);
+      if (machine.reconciling !== null) await unlessAborted(machine.reconciling, signal);
       return await this.#queryAndRepair(request, signal);
     } catch (error) {
       // Propose a no-op: applying it stops this member, so the caller retries on the next leader.
@@ -100,14 +100,14 @@ export class StreamsService {
   }
 
   async #append(request: AppendChange): Promise<unknown> {
-    const madeFor = this.#parts.keyWanted();
-    if (madeFor !== undefined) this.#ownKey ??= this.#addKey(madeFor).finally(() => (this.#ownKey = undefined));
-    if (this.#ownKey !== undefined) await this.#ownKey;
-    const { cipher } = this.#parts.machine.state.dataKeys;
+    const label = this.#deps.missingKeyLabel();
+    if (label !== undefined) this.#keyCreation ??= this.#addKey(label).finally(() => (this.#keyCreation = undefined));
+    if (this.#keyCreation !== undefined) await this.#keyCreation;
+    const { cipher } = this.#deps.machine.state.dataKeys;
     const stamp = this.#stampFor(request);
     if (cipher === undefined) return this.#propose(request, 1, stamp);
     return this.#propose(
-      { ...request, $stream: 'appendEncrypted', nonces: cipher.reserve(countOf(request)) },
+      { ...request, $stream: 'appendEncrypted', nonces: cipher.reserve(recordCountOf(request)) },
       2,
       stamp,
     );
@@ -117,46 +117,47 @@ export class StreamsService {
    * Rolls over old segments of a stream with `maxAgeMs`, since retention deletes only whole files. It does so by
    * lowering `segmentBytes` for this command, which members of all versions honour.
    */
-  #stampFor(request: AppendChange): Stamp {
-    const stamp = this.#parts.stamp();
-    const stream = this.#parts.machine.state.streams.get(request.name);
+  #stampFor(request: AppendChange): CommandStamp {
+    const stamp = this.#deps.stamp();
+    const stream = this.#deps.machine.state.streams.get(request.name);
     if (stream === undefined || stream.info.maxAgeMs === null) return stamp;
     const { appends, records } = request;
-    const oldest = stamp.time - Math.max(stream.info.maxAgeMs * FILE_AGE, RECLAIM_MS);
+    const oldest = stamp.time - Math.max(stream.info.maxAgeMs * SEGMENT_AGE_RATIO, RECLAIM_MS);
     const touched = new Set(appends.filter((_, at) => at % 3 === 0));
     const sizes = Array.from(touched, (number) => stream.partitions[number]?.lastBytesIfOlder(oldest) ?? Infinity);
     // The limit applies to the whole batch, so keep it high enough to avoid one file per record.
-    const least = countOf(request) > 4 * touched.size ? Math.ceil(records.length / touched.size / 4) : 1;
-    return { ...stamp, segmentBytes: Math.min(stamp.segmentBytes, Math.max(Math.min(...sizes), least)) };
+    const minBytes = recordCountOf(request) > 4 * touched.size ? Math.ceil(records.length / touched.size / 4) : 1;
+    return { ...stamp, segmentBytes: Math.min(stamp.segmentBytes, Math.max(Math.min(...sizes), minBytes)) };
   }
 
-  async #addKey(madeFor: string): Promise<unknown> {
-    const outdated = this.#parts.outdated().join(', ');
+  async #addKey(label: string): Promise<unknown> {
+    const outdated = this.#deps.outdatedMembers().join(', ');
     if (outdated !== '') {
-      const what = `the version of quorate on ${outdated} cannot encrypt records`;
-      throw new QuorateError('not-supported', `${what}; upgrade all members before you set the option encryption`);
+      const problem = `the version of quorate on ${outdated} cannot encrypt records`;
+      throw new QuorateError('not-supported', `${problem}; upgrade all members before you set the option encryption`);
     }
-    return this.#propose({ $stream: 'addKey', madeFor, key: this.#parts.machine.state.dataKeys.generate() }, 2);
+    return this.#propose({ $stream: 'addKey', madeFor: label, key: this.#deps.machine.state.dataKeys.generate() }, 2);
   }
 
   /** Format 1 has one limit for all streams. Beyond it, a stream is created only if all members read format 2. */
   async #open(definition: StreamDefinition): Promise<unknown> {
-    const { machine, outdated } = this.#parts;
+    const { machine, outdatedMembers: outdated } = this.#deps;
     try {
       return await this.#propose({ ...definition, $stream: 'open' });
     } catch (error) {
-      if (!isQuorateError(error, 'stream-full') || !hasRoomFor(definition.name, machine.state.streams)) throw error;
+      if (!isQuorateError(error, 'stream-full') || !canCreateStream(definition.name, machine.state.streams))
+        throw error;
       if (outdated().length === 0) return this.#propose({ ...definition, $stream: 'openMore' }, 2);
-      const what = `the version of quorate on ${outdated().join(', ')} allows ${MAX_STREAMS} streams with those of dead letters`;
-      throw streamFull(definition, `${what}; upgrade all members, or delete some streams`);
+      const problem = `the version of quorate on ${outdated().join(', ')} allows ${MAX_STREAMS} streams with those of dead letters`;
+      throw streamFull(definition, `${problem}; upgrade all members, or delete some streams`);
     }
   }
 
   /** Runs a query. If the query hits damaged data, attempts a repair and retries. */
   async #queryAndRepair(request: Query, signal: AbortSignal | undefined): Promise<unknown> {
-    const { machine, report } = this.#parts;
+    const { machine, report } = this.#deps;
     const { repairs } = machine;
-    const tried = new Map<string, Round>();
+    const tried = new Map<string, FetchRound>();
     for (;;) {
       try {
         return await this.#query(request);
@@ -164,7 +165,7 @@ export class StreamsService {
         if (!(error instanceof DamageError)) throw error;
         const file = machine.state.segments().get(error.file.name);
         const earlier = tried.get(error.message);
-        if (earlier !== undefined) throw await this.#unreadable(error, file?.partition, earlier);
+        if (earlier !== undefined) throw await this.#unreadableError(error, file?.partition, earlier);
         // A command may have dropped the record meanwhile.
         if (file !== undefined && error.position >= file.start && !repairs.has(error)) {
           repairs.suspect(error);
@@ -176,15 +177,19 @@ export class StreamsService {
   }
 
   /** Builds the error for unrepaired damage. It is temporary if a member that did not respond may have a copy. */
-  async #unreadable(damage: DamageError, partition: Partition | undefined, round: Round): Promise<QuorateError> {
+  async #unreadableError(
+    damage: DamageError,
+    partition: Partition | undefined,
+    round: FetchRound,
+  ): Promise<QuorateError> {
     const next = await partition?.nextIntact(damage.position);
-    const what = `on the member ${this.#parts.node.status().id}, ${damage.message}, and no other member has sent a copy`;
+    const problem = `on the member ${this.#deps.node.status().id}, ${damage.message}, and no other member has sent a copy`;
     const where = next === undefined ? '' : `. The partition can be read again from offset ${next}`;
-    return new QuorateError(round.allAnswered ? damage.code : 'unavailable', `${what}; ${REMEDY}${where}`);
+    return new QuorateError(round.allAnswered ? damage.code : 'unavailable', `${problem}; ${REMEDY}${where}`);
   }
 
   async #query(request: Query): Promise<unknown> {
-    const { state } = this.#parts.machine;
+    const { state } = this.#deps.machine;
     if (request.$stream === 'list' && request.only !== undefined) {
       const info = state.streams.get(request.only)?.info;
       return info === undefined ? [] : [info];
@@ -197,9 +202,9 @@ export class StreamsService {
     }
     const stream = state.find(request);
     const { info, partitions } = stream;
-    const partition = (of: OfPartition): Partition => partitionOf(stream, of.partition);
+    const partition = (ref: PartitionRef): Partition => partitionOf(stream, ref.partition);
     const { cipher } = state.dataKeys;
-    const decrypt = (of: OfPartition) => cipher && decrypting(cipher, stream, of.partition);
+    const decrypt = (ref: PartitionRef) => cipher && createDecrypt(cipher, stream, ref.partition);
     switch (request.$stream) {
       case 'bounds':
         return partitions.map(({ start, end, bytes }) => ({
@@ -222,26 +227,28 @@ export class StreamsService {
       case 'offsetAt':
         return (await partition(request).find(({ time }) => time >= request.time)).offset;
       case 'trim':
-        return this.#cut(request, [request.partition], (one) => one.find(({ offset }) => offset >= request.before));
+        return this.#trim(request, [request.partition], (target) =>
+          target.find(({ offset }) => offset >= request.before),
+        );
       case 'sweep': {
-        const { time } = this.#parts.stamp();
-        return this.#cut(request, [...partitions.keys()], (one) =>
-          firstKept(info, one, time).catch((error: unknown) => {
+        const { time } = this.#deps.stamp();
+        return this.#trim(request, [...partitions.keys()], (target) =>
+          findFirstRetained(info, target, time).catch((error: unknown) => {
             if (!(error instanceof DamageError)) throw error;
-            this.#parts.machine.repairs.suspect(error);
-            return one.start; // trim nothing until the damage is repaired or has expired
+            this.#deps.machine.repairs.suspect(error);
+            return target.start; // trim nothing until the damage is repaired or has expired
           }),
         );
       }
     }
   }
 
-  async #cut(
-    { name, id }: OfStream,
+  async #trim(
+    { name, id }: StreamRef,
     numbers: readonly number[],
-    find: (of: Partition) => Promise<Mark>,
+    find: (ref: Partition) => Promise<Mark>,
   ): Promise<null> {
-    const stream = this.#parts.machine.state.find({ name, id });
+    const stream = this.#deps.machine.state.find({ name, id });
     const starts: (readonly [number, Mark])[] = [];
     for (const number of stream.info.versioned ? [] : numbers) {
       const partition = partitionOf(stream, number);
@@ -252,8 +259,12 @@ export class StreamsService {
     return null;
   }
 
-  async #propose(change: Change | Cut | NewerChange, format?: Format, stamp = this.#parts.stamp()): Promise<unknown> {
-    const answer = await this.#parts.node.propose(encodeStored({ ...change, ...stamp }, format));
+  async #propose(
+    change: Change | TrimChange | Format2Change,
+    format?: Format,
+    stamp = this.#deps.stamp(),
+  ): Promise<unknown> {
+    const answer = await this.#deps.node.propose(encodeStored({ ...change, ...stamp }, format));
     if (answer instanceof QuorateError) throw answer;
     return answer;
   }
@@ -264,45 +275,48 @@ export class StreamsService {
   }
 
   /** Calls `notify` whenever this member applies a change to the stream. */
-  follow(of: OfStream, after: number, tell: (news: News) => void): Cancel {
+  follow(ref: StreamRef, after: number, notify: (update: StreamUpdate) => void): Cancel {
     let seen = after;
-    let wasThere = true;
+    let existed = true;
     const listener = (): void => {
-      const { index, streams } = this.#parts.machine.state;
-      const stream = streams.get(of.name);
-      const isThere = stream?.info.id === of.id;
+      const { index, streams } = this.#deps.machine.state;
+      const stream = streams.get(ref.name);
+      const exists = stream?.info.id === ref.id;
       const changed: number[] = [];
-      if (isThere) stream.partitions.forEach(({ changedAt }, number) => changedAt > seen && changed.push(number));
-      if (changed.length > 0 || (wasThere && !isThere && index > seen))
-        tell({ index, partitions: isThere ? changed : null });
-      if (index > seen) [seen, wasThere] = [index, isThere];
+      if (exists) stream.partitions.forEach(({ changedAt }, number) => changedAt > seen && changed.push(number));
+      if (changed.length > 0 || (existed && !exists && index > seen))
+        notify({ index, partitions: exists ? changed : null });
+      if (index > seen) [seen, existed] = [index, exists];
     };
     this.#listeners.add(listener);
     listener();
     return () => void this.#listeners.delete(listener);
   }
 
-  async #news(request: OfStream & { readonly after: number }, signal: AbortSignal | undefined): Promise<News> {
-    const { clock, machine } = this.#parts;
+  async #longPoll(
+    request: StreamRef & { readonly after: number },
+    signal: AbortSignal | undefined,
+  ): Promise<StreamUpdate> {
+    const { clock, machine } = this.#deps;
     if (request.after === 0 && machine.state.index > 0) return { index: machine.state.index, partitions: null };
     const pause = new WakeablePause(clock);
-    let news: News | undefined;
-    const stop = this.follow(request, request.after, (first) => ((news ??= first), pause.wake()));
-    this.#waiting.add(pause);
+    let update: StreamUpdate | undefined;
+    const stop = this.follow(request, request.after, (first) => ((update ??= first), pause.wake()));
+    this.#longPolls.add(pause);
     await pause.wait(WATCH_MS, signal);
-    this.#waiting.delete(pause);
+    this.#longPolls.delete(pause);
     stop();
-    return news ?? { index: request.after, partitions: [] };
+    return update ?? { index: request.after, partitions: [] };
   }
 
   /** Completes all pending long polls, so that clients switch to the new leader. */
-  release(): void {
-    for (const pause of this.#waiting) pause.wake();
+  releaseWatches(): void {
+    for (const pause of this.#longPolls) pause.wake();
   }
 
   /** Removes the files that the new snapshot does not need. */
   snapshotStored(): void {
-    this.#parts.machine.snapshotStored().catch(() => {}); // the next command fails with it
+    this.#deps.machine.snapshotStored().catch(() => {}); // the next command fails with it
     this.#cancelReclaim?.();
     this.#cancelReclaim = undefined;
     this.#reclaimSoon();
@@ -313,7 +327,7 @@ export class StreamsService {
    * frees as much as it writes, unless disk space is low.
    */
   #reclaimSoon(waitedMs = RECLAIM_MS): void {
-    const { machine, clock, guard } = this.#parts;
+    const { machine, clock, guard } = this.#deps;
     if (machine.state.dropped.length === 0 && !machine.state.needsSnapshot) return;
     this.#cancelReclaim ??= clock.after(RECLAIM_MS, () => {
       this.#cancelReclaim = undefined;
@@ -325,13 +339,13 @@ export class StreamsService {
   }
 
   #snapshot(): void {
-    const { node, report } = this.#parts;
+    const { node, report } = this.#deps;
     node.snapshot().catch((error: unknown) => isQuorateError(error, 'closed') || report(error));
   }
 
   close(): void {
     this.#cancelReclaim?.();
-    this.release();
+    this.releaseWatches();
   }
 }
 

@@ -4,13 +4,13 @@ import { bytesOf, hashKey32 } from '../../../base/hashing/key.js';
 import type { RecordFile } from '../../../io/driver/record-files.js';
 import * as Seam from '../engine.js';
 import { keyErased, streamDeleted, streamFull, versionConflict } from '../errors.js';
-import { hasRoomFor, tooManyStreams } from '../stream-count.js';
+import { canCreateStream, tooManyStreams } from '../stream-count.js';
 import { DataKeys, type Cryptography, type DataKey, type Nonces } from './data-keys.js';
 import type { Disk } from './disk.js';
-import { encryptedBody, sentRecords, type Links, type SentRecord } from './frames.js';
+import { encryptedBody, locateRecords, type KeyLinks, type RecordOffsets } from './frames.js';
 import { Partition, type SavedPartition } from './partition.js';
-import type { Command, OfStream, Outcome, Stamp } from './protocol.js';
-import { digestOf, KnownIds, NEW_KEY, type Digest, type Span } from './tables.js';
+import type { Command, StreamRef, AppendOutcome, CommandStamp } from './protocol.js';
+import { digestOf, RecentRecordIds, NEW_KEY, type Digest, type GenerationSpan } from './tables.js';
 
 /** A stream in a member's state. */
 export interface StoredStream {
@@ -30,7 +30,7 @@ export interface SavedState {
   readonly head: {
     readonly index: number;
     readonly time: number;
-    readonly spans: readonly Span[];
+    readonly spans: readonly GenerationSpan[];
     readonly streams: readonly (readonly [Seam.StreamInfo, index: number, readonly SavedPartition[]])[];
     /** Only in format 2. `plainEnds` has the order of `streams`. */
     readonly encrypted?: { readonly keys: readonly DataKey[]; readonly plainEnds: readonly number[][] };
@@ -45,12 +45,12 @@ export interface Erasure {
 }
 
 /** One append of a command. */
-interface Part {
+interface PartitionAppend {
   readonly number: number;
   readonly partition: Partition;
   readonly expected: number;
   readonly bytes: Uint8Array;
-  readonly records: readonly SentRecord[];
+  readonly records: readonly RecordOffsets[];
   /** The nonces for the records, if they must be encrypted. */
   readonly nonces: Nonces | undefined;
 }
@@ -79,14 +79,14 @@ export class StreamsState {
    */
   needsSnapshot = false;
   readonly #disk: Disk;
-  readonly #known: KnownIds;
-  #keys = 0;
+  readonly #recentIds: RecentRecordIds;
+  #keyCount = 0;
 
   constructor(disk: Disk, saved?: SavedState, cryptography?: Cryptography) {
     const tables = [...(saved?.tables ?? [])].reverse();
     this.dataKeys = new DataKeys(cryptography, saved?.head.encrypted?.keys);
     this.#disk = disk;
-    this.#known = new KnownIds(saved?.head.spans.map((span) => [span, tables.pop()!]));
+    this.#recentIds = new RecentRecordIds(saved?.head.spans.map((span) => [span, tables.pop()!]));
     if (saved === undefined) return;
     ({ index: this.index, time: this.time } = saved.head);
     for (const [at, [info, index, partitions]] of saved.head.streams.entries()) {
@@ -97,30 +97,30 @@ export class StreamsState {
 
   /** How many keys all versioned streams have. */
   get keyCount(): number {
-    return this.#keys;
+    return this.#keyCount;
   }
 
   save(): SavedState {
-    const [known, all] = [this.#known.save(), [...this.streams.values()]];
+    const [generations, all] = [this.#recentIds.save(), [...this.streams.values()]];
     const streams = all.map(
-      ({ info, index, partitions }) => [info, index, partitions.map((one) => one.save())] as const,
+      ({ info, index, partitions }) => [info, index, partitions.map((item) => item.save())] as const,
     );
     const keys = all.flatMap(({ info, partitions }) =>
-      info.versioned ? partitions.map((one) => one.keys.save()) : [],
+      info.versioned ? partitions.map((item) => item.keys.save()) : [],
     );
     const encrypted = this.dataKeys.cipher && {
       keys: this.dataKeys.save(),
-      plainEnds: all.map((one) => [...one.plainEnds]),
+      plainEnds: all.map((item) => [...item.plainEnds]),
     };
     return {
       head: {
         index: this.index,
         time: this.time,
-        spans: known.map(([span]) => span),
+        spans: generations.map(([span]) => span),
         streams,
         ...(encrypted && { encrypted }),
       },
-      tables: [...known.map(([, rows]) => rows), ...keys],
+      tables: [...generations.map(([, rows]) => rows), ...keys],
     };
   }
 
@@ -128,14 +128,14 @@ export class StreamsState {
   segments(): Map<string, RecordFile & { readonly partition: Partition }> {
     const partitions = [...this.streams.values()].flatMap((stream) => stream.partitions);
     return new Map(
-      partitions.flatMap((partition) => partition.segments.map((one) => [one.name, { ...one, partition }])),
+      partitions.flatMap((partition) => partition.segments.map((item) => [item.name, { ...item, partition }])),
     );
   }
 
   /** @throws `streamDeleted` */
-  find(of: OfStream): StoredStream {
-    const stream = this.streams.get(of.name);
-    if (stream?.info.id !== of.id) throw streamDeleted(of as Seam.StreamInfo);
+  find(ref: StreamRef): StoredStream {
+    const stream = this.streams.get(ref.name);
+    if (stream?.info.id !== ref.id) throw streamDeleted(ref as Seam.StreamInfo);
     return stream;
   }
 
@@ -155,7 +155,7 @@ export class StreamsState {
   apply(command: Command, index: number): unknown {
     this.index = index;
     this.time = Math.max(this.time, command.time);
-    this.#known.expire(this.time);
+    this.#recentIds.expire(this.time);
     if (command.$stream === 'addKey') {
       this.dataKeys.add(command.madeFor, command.key); // an error here is local, and must stop this member
       return null;
@@ -174,7 +174,7 @@ export class StreamsState {
     switch (command.$stream) {
       case 'append':
       case 'appendEncrypted':
-        return partsOf(stream, command).map((part) => this.#append(stream, part, command));
+        return splitAppends(stream, command).map((part) => this.#append(stream, part, command));
       case 'erase':
         return this.#erase(stream.info, partitionOf(stream, command.partition), command.key, command);
       case 'cut':
@@ -183,7 +183,7 @@ export class StreamsState {
       case 'delete':
         for (const { segments, keys } of stream.partitions) {
           this.#drop(segments);
-          this.#keys -= keys.size;
+          this.#keyCount -= keys.size;
         }
         return this.streams.delete(command.name);
     }
@@ -200,9 +200,9 @@ export class StreamsState {
     const { name, id, partitions, hash, versioned } = definition;
     this.needsSnapshot ||= definition.$stream === 'openMore';
     if (!this.streams.has(name)) {
-      const hasRoom =
-        definition.$stream === 'open' ? this.streams.size < Seam.MAX_STREAMS : hasRoomFor(name, this.streams);
-      if (!hasRoom) throw tooManyStreams(definition);
+      const canCreate =
+        definition.$stream === 'open' ? this.streams.size < Seam.MAX_STREAMS : canCreateStream(name, this.streams);
+      if (!canCreate) throw tooManyStreams(definition);
       this.#create({ name, id, partitions, hash, versioned, maxBytes: null, maxAgeMs: null }, this.index);
     }
     const stream = this.streams.get(name)!;
@@ -216,40 +216,46 @@ export class StreamsState {
     nextKeys?: () => Uint32Array | undefined,
     savedPlainEnds?: number[],
   ): void {
-    const origin = { index, seed: hashKey32(`${index} ${info.id}`), isVersioned: info.versioned };
+    const identity = { index, seed: hashKey32(`${index} ${info.id}`), isVersioned: info.versioned };
     const partitions = Array.from(
       { length: info.partitions },
-      (_, number) => new Partition(this.#disk, origin, number, saved?.[number], nextKeys?.()),
+      (_, number) => new Partition(this.#disk, identity, number, saved?.[number], nextKeys?.()),
     );
-    for (const { keys } of partitions) this.#keys += keys.size;
+    for (const { keys } of partitions) this.#keyCount += keys.size;
     const plainEnds = savedPlainEnds ?? partitions.map(({ end }) => end.position);
     this.streams.set(info.name, { info, index, partitions, plainEnds });
   }
 
-  #append(stream: StoredStream, part: Part, stamp: Stamp): Outcome {
+  #append(stream: StoredStream, part: PartitionAppend, stamp: CommandStamp): AppendOutcome {
     const { info } = stream;
     const { partition, bytes, records } = part;
     const { end, keys, seed } = partition;
-    const refused = info.versioned ? this.#refusal(info, part, stamp) : undefined;
+    const refused = info.versioned ? this.#findRefusal(info, part, stamp) : undefined;
     if (refused !== undefined) return { code: refused.code, message: refused.message };
-    const segmentBytes = Math.min(stamp.segmentBytes, Math.max(shareOf(info) / 4, SMALL_SEGMENT_BYTES));
+    const segmentBytes = Math.min(stamp.segmentBytes, Math.max(maxPartitionBytes(info) / 4, SMALL_SEGMENT_BYTES));
     const [before, keysBefore] = [end.offset, keys.size];
     let version: number | undefined;
     for (let at = 0; at < records.length; at++) {
       const record = records[at]!;
       const id = digestOf(bytes, record.id, record.key - 1, seed);
-      version = this.#known.versionOf(id);
+      version = this.#recentIds.versionOf(id);
       if (version !== undefined) continue;
       const links = info.versioned ? keys.extend(keyDigest(part, record), end.position, record.counted) : null;
       this.#write(stream, part, at, links, segmentBytes);
       partition.changedAt = this.index;
-      this.#known.add(id, (version = links?.version ?? 0), this.time);
+      this.#recentIds.add(id, (version = links?.version ?? 0), this.time);
     }
-    this.#keys += keys.size - keysBefore;
+    this.#keyCount += keys.size - keysBefore;
     return [end.offset - before, end.offset, version!];
   }
 
-  #write({ info, plainEnds }: StoredStream, part: Part, at: number, links: Links | null, segmentBytes: number): void {
+  #write(
+    { info, plainEnds }: StoredStream,
+    part: PartitionAppend,
+    at: number,
+    links: KeyLinks | null,
+    segmentBytes: number,
+  ): void {
     const { number, partition, bytes, nonces } = part;
     const record = part.records[at]!;
     if (nonces === undefined) {
@@ -266,13 +272,13 @@ export class StreamsState {
     partition.append(body, { ...record, body: 0, end: body.length }, this.time, links, segmentBytes);
   }
 
-  #refusal(info: Seam.StreamInfo, part: Part, { maxKeys }: Stamp): QuorateError | undefined {
+  #findRefusal(info: Seam.StreamInfo, part: PartitionAppend, { maxKeys }: CommandStamp): QuorateError | undefined {
     const { partition, expected, bytes } = part;
-    const textOf = ({ key, keyEnd }: SentRecord): string => decoder.decode(bytes.subarray(key, keyEnd));
+    const textOf = ({ key, keyEnd }: RecordOffsets): string => decoder.decode(bytes.subarray(key, keyEnd));
     const newKeys = new Set<string>();
     let counted = 0;
     for (const record of part.records) {
-      if (this.#known.versionOf(digestOf(bytes, record.id, record.key - 1, partition.seed)) !== undefined) continue;
+      if (this.#recentIds.versionOf(digestOf(bytes, record.id, record.key - 1, partition.seed)) !== undefined) continue;
       const digest = keyDigest(part, record);
       const key = partition.keys.get(digest);
       if (key.erasedAt > 0) return keyErased(info, textOf(record));
@@ -281,17 +287,17 @@ export class StreamsState {
       if (key === NEW_KEY) newKeys.add(digest.join());
       counted += record.counted;
     }
-    if (counted > 0 && partition.bytes + counted > shareOf(info))
+    if (counted > 0 && partition.bytes + counted > maxPartitionBytes(info))
       return streamFull(info, `it may have ${info.maxBytes} bytes; raise maxBytes`);
-    return newKeys.size > 0 && this.#keys + newKeys.size > maxKeys ? tooManyKeys(info, maxKeys) : undefined;
+    return newKeys.size > 0 && this.#keyCount + newKeys.size > maxKeys ? tooManyKeys(info, maxKeys) : undefined;
   }
 
-  #erase(info: Seam.StreamInfo, partition: Partition, text: string, { maxKeys }: Stamp): void {
+  #erase(info: Seam.StreamInfo, partition: Partition, text: string, { maxKeys }: CommandStamp): void {
     if (!info.versioned) return;
     const digest = digestOfKey(partition, text);
     const key = partition.keys.get(digest);
-    if (key === NEW_KEY && this.#keys >= maxKeys) throw tooManyKeys(info, maxKeys);
-    if (key === NEW_KEY) this.#keys++;
+    if (key === NEW_KEY && this.#keyCount >= maxKeys) throw tooManyKeys(info, maxKeys);
+    if (key === NEW_KEY) this.#keyCount++;
     partition.keys.erase(digest, this.index);
     partition.erasedBytes += key.bytes;
     this.erasures.push({ partition, last: key.last });
@@ -308,13 +314,13 @@ export function withLimits(info: Seam.StreamInfo, definition: Seam.StreamDefinit
  * Returns the associated data that the cipher authenticates along with the offset. A record therefore cannot be
  * decrypted at another location, or with another head.
  */
-export function cipherGroup({ id }: Seam.StreamInfo, partition: number, time: number, links: Links | null): string {
+export function cipherGroup({ id }: Seam.StreamInfo, partition: number, time: number, links: KeyLinks | null): string {
   const linked = links === null ? '' : `/${links.version}/${links.previous}/${links.leap}`;
   return `${id}/${partition}/${time}${linked}`;
 }
 
 /** Each partition's share of `maxBytes`. */
-export function shareOf({ maxBytes, partitions }: Seam.StreamInfo): number {
+export function maxPartitionBytes({ maxBytes, partitions }: Seam.StreamInfo): number {
   return (maxBytes ?? Infinity) / partitions;
 }
 
@@ -329,15 +335,18 @@ export function digestOfKey({ seed }: Partition, key: string): Digest {
   return digestOf(bytes, 0, bytes.length, seed);
 }
 
-function keyDigest({ bytes, partition }: Part, { key, keyEnd }: SentRecord): Digest {
+function keyDigest({ bytes, partition }: PartitionAppend, { key, keyEnd }: RecordOffsets): Digest {
   return digestOf(bytes, key, keyEnd, partition.seed);
 }
 
-function partsOf(stream: StoredStream, command: Command & { $stream: 'append' | 'appendEncrypted' }): Part[] {
+function splitAppends(
+  stream: StoredStream,
+  command: Command & { $stream: 'append' | 'appendEncrypted' },
+): PartitionAppend[] {
   const { appends, records: bytes } = command;
   const reserved = command.$stream === 'append' ? undefined : command.nonces;
-  const all = sentRecords(bytes);
-  const parts: Part[] = [];
+  const all = locateRecords(bytes);
+  const parts: PartitionAppend[] = [];
   for (let at = 0, first = 0; at < appends.length; at += 3) {
     const number = appends[at]!;
     const nonces = reserved && { head: reserved.head, first: reserved.first + first };

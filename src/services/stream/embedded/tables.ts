@@ -1,6 +1,6 @@
 import { mix32 } from '../../../base/hashing/mix.js';
-import { KNOWN_MS } from '../engine.js';
-import { LEAP, type Links } from './frames.js';
+import { DEDUPE_WINDOW_MS } from '../engine.js';
+import { LEAP, type KeyLinks } from './frames.js';
 
 /** A 96-bit hash of an id or a key. */
 export type Digest = readonly [number, number, number];
@@ -21,7 +21,7 @@ export function digestOf(bytes: Uint8Array, from: number, to: number, seed: numb
   return [a, b, mix32(c ^ b)];
 }
 
-function powerOfTwoFrom(count: number): number {
+function ceilPowerOfTwo(count: number): number {
   return 1 << (32 - Math.clz32(count - 1));
 }
 
@@ -37,7 +37,7 @@ class Table {
     this.#width = DIGEST_WORDS + fields;
     this.words = words;
     this.size = words.length / this.#width;
-    this.#index();
+    this.#rehash();
   }
 
   /** A view of the rows, not a copy. */
@@ -62,20 +62,20 @@ class Table {
     const row = this.size++ * this.#width;
     if (row === this.words.length) {
       const old = this.words;
-      (this.words = new Uint32Array(powerOfTwoFrom(this.size) * this.#width)).set(old);
+      (this.words = new Uint32Array(ceilPowerOfTwo(this.size) * this.#width)).set(old);
     }
     for (let word = 0; word < DIGEST_WORDS; word++) this.words[row + word] = digest[word]!;
-    if (2 * this.size > this.#slots.length) this.#index();
-    else this.#place(row);
+    if (2 * this.size > this.#slots.length) this.#rehash();
+    else this.#insertSlot(row);
     return row + DIGEST_WORDS;
   }
 
-  #index(): void {
-    this.#slots = new Uint32Array(2 * powerOfTwoFrom(Math.max(this.size, 1)));
-    for (let row = 0; row < this.size; row++) this.#place(row * this.#width);
+  #rehash(): void {
+    this.#slots = new Uint32Array(2 * ceilPowerOfTwo(Math.max(this.size, 1)));
+    for (let row = 0; row < this.size; row++) this.#insertSlot(row * this.#width);
   }
 
-  #place(row: number): void {
+  #insertSlot(row: number): void {
     const mask = this.#slots.length - 1;
     let slot = this.words[row]! & mask;
     while (this.#slots[slot] !== 0) slot = (slot + 1) & mask;
@@ -87,20 +87,20 @@ const GENERATION_IDS = 2 ** 18;
 const FULL_GENERATIONS = 4;
 
 /** An id is remembered for `DEDUPE_WINDOW_MS`, unless this many newer ids arrive first. */
-export const KNOWN_IDS = FULL_GENERATIONS * GENERATION_IDS;
+export const MAX_RECENT_IDS = FULL_GENERATIONS * GENERATION_IDS;
 
 /** The arrival times of the first and the last record id in a generation: a set of ids that expire together. */
-export type Span = readonly [first: number, last: number];
+export type GenerationSpan = readonly [first: number, last: number];
 
 /**
  * The recent record ids of all streams, for deduplication, each with its record's version. Ids expire one generation at
  * a time.
  */
-export class KnownIds {
+export class RecentRecordIds {
   /** Ordered from oldest to newest. */
   readonly #generations: { readonly first: number; last: number; readonly table: Table }[];
 
-  constructor(saved: readonly (readonly [Span, Uint32Array])[] = []) {
+  constructor(saved: readonly (readonly [GenerationSpan, Uint32Array])[] = []) {
     this.#generations = saved.map(([[first, last], rows]) => ({ first, last, table: new Table(1, rows) }));
   }
 
@@ -115,7 +115,7 @@ export class KnownIds {
 
   add(id: Digest, version: number, time: number): void {
     let newest = this.#generations.at(-1);
-    if (newest === undefined || newest.table.size === GENERATION_IDS || time - newest.first > KNOWN_MS) {
+    if (newest === undefined || newest.table.size === GENERATION_IDS || time - newest.first > DEDUPE_WINDOW_MS) {
       if (this.#generations.length > FULL_GENERATIONS) this.#generations.shift();
       this.#generations.push((newest = { first: time, last: time, table: new Table(1) }));
     }
@@ -125,17 +125,17 @@ export class KnownIds {
   }
 
   expire(time: number): void {
-    while (time - (this.#generations[0]?.last ?? time) > KNOWN_MS) this.#generations.shift();
+    while (time - (this.#generations[0]?.last ?? time) > DEDUPE_WINDOW_MS) this.#generations.shift();
   }
 
   /** Rows never change, so they need no copy. */
-  save(): (readonly [Span, Uint32Array])[] {
+  save(): (readonly [GenerationSpan, Uint32Array])[] {
     return this.#generations.map(({ first, last, table }) => [[first, last], table.rows]);
   }
 }
 
 /** A key of a versioned stream. Its position fields refer to frames in the key's partition. */
-export interface Key {
+export interface KeyIndexEntry {
   readonly version: number;
   readonly last: number;
   /** The position of the key's last record whose version is a multiple of `LEAP`. */
@@ -154,12 +154,12 @@ const [LAST, LEAP_TO, BYTES, KEY_FIELDS] = [1, 3, 5, 7];
 const ERASED = 2 ** 32 - 1;
 
 /** The sentinel position for "no record". */
-export const NOWHERE = Number.MAX_SAFE_INTEGER;
+export const NO_POSITION = Number.MAX_SAFE_INTEGER;
 
-export const NEW_KEY: Key = { version: 0, last: NOWHERE, leap: NOWHERE, bytes: 0, erasedAt: 0 };
+export const NEW_KEY: KeyIndexEntry = { version: 0, last: NO_POSITION, leap: NO_POSITION, bytes: 0, erasedAt: 0 };
 
 /** The keys of a partition, in 48 bytes each. */
-export class Keys {
+export class KeyIndex {
   readonly #table: Table;
 
   constructor(rows?: Uint32Array) {
@@ -170,13 +170,13 @@ export class Keys {
     return this.#table.size;
   }
 
-  get(digest: Digest): Key {
+  get(digest: Digest): KeyIndexEntry {
     const at = this.#table.find(digest);
     return at < 0 ? NEW_KEY : this.#keyAt(at);
   }
 
   /** Registers a new record of the key at `position`, and returns the links for the record's head. */
-  extend(digest: Digest, position: number, bytes: number): Links {
+  extend(digest: Digest, position: number, bytes: number): KeyLinks {
     const key = this.get(digest);
     const version = key.version + 1;
     this.#set(digest, version, position, version % LEAP === 0 ? position : key.leap, key.bytes + bytes);
@@ -184,10 +184,10 @@ export class Keys {
   }
 
   erase(digest: Digest, index: number): void {
-    this.#set(digest, ERASED, this.get(digest).last, NOWHERE, index);
+    this.#set(digest, ERASED, this.get(digest).last, NO_POSITION, index);
   }
 
-  *erasedAfter(index: number): Generator<Key> {
+  *erasedAfter(index: number): Generator<KeyIndexEntry> {
     const { rows } = this.#table;
     for (let at = DIGEST_WORDS; at < rows.length; at += DIGEST_WORDS + KEY_FIELDS)
       if (rows[at] === ERASED && this.#number(at + BYTES) > index) yield this.#keyAt(at);
@@ -197,7 +197,7 @@ export class Keys {
     return this.#table.rows.slice();
   }
 
-  #keyAt(at: number): Key {
+  #keyAt(at: number): KeyIndexEntry {
     const [version, last, bytes] = [this.#table.words[at]!, this.#number(at + LAST), this.#number(at + BYTES)];
     if (version === ERASED) return { ...NEW_KEY, last, erasedAt: bytes };
     return { version, last, leap: this.#number(at + LEAP_TO), bytes, erasedAt: 0 };

@@ -3,20 +3,20 @@ import { InvalidOptionError, isQuorateError, QuorateError } from '../../../base/
 import { warnOfJsonChange } from '../../../base/core/json-loss.js';
 import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import type { StandardSchema } from '../../../base/core/standard-schema.js';
-import { backOffMs, checkSignal, KeyTurns, pause, withLimit } from '../../../base/waiting/index.js';
+import { backOffMs, checkSignal, KeyedMutex, pause, withLimit } from '../../../base/waiting/index.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import type { DriverQuery } from '../../../io/sql/query.js';
 import { signalOf } from '../../coordination/waits.js';
-import { checkLabel } from '../../engine-client/texts.js';
+import { checkLabel } from '../../engine-client/strings.js';
 import type { AppendResult } from '../appender.js';
-import { KNOWN_MS, type InTransaction } from '../engine.js';
+import { DEDUPE_WINDOW_MS, type InTransaction } from '../engine.js';
 import type { Log } from '../log.js';
 import type { Position } from '../position.js';
 import { queryOf } from '../read.js';
 import { checkHeaders, parseData, toNewRecord } from '../record.js';
 import type { Stream } from '../stream.js';
 import { partsOf } from './checks.js';
-import { COMMAND_ID, Histories, type Current } from './histories.js';
+import { COMMAND_ID, Histories, type LoadedKey } from './histories.js';
 import { Snapshots, type SnapshotOptions } from './snapshots.js';
 
 /**
@@ -124,7 +124,7 @@ export class Aggregate<State, Command, Written, Event = Written> {
   readonly #maxAttempts: number;
   readonly #snapshots: Snapshots;
   readonly #histories: Histories<State, Event>;
-  readonly #turns = new KeyTurns<string>('commands for one key');
+  readonly #keyQueues = new KeyedMutex<string>('commands for one key');
 
   /** @throws InvalidOptionError */
   constructor(
@@ -192,14 +192,14 @@ export class Aggregate<State, Command, Written, Event = Written> {
     const {
       id,
       expected,
-      headers: given = {},
+      headers: userHeaders = {},
     } = checkOptionKeys(
       'execute',
       checkOptions('options', options),
       'id expected headers query signal',
       this.#log.link.reporting,
     );
-    const headers = checkHeaders(given);
+    const headers = checkHeaders(userHeaders);
     if (COMMAND_ID in headers)
       throw new InvalidOptionError(`headers.${COMMAND_ID}`, headers[COMMAND_ID], 'left out; use the option id instead');
     const call = {
@@ -213,7 +213,9 @@ export class Aggregate<State, Command, Written, Event = Written> {
     if (!('query' in options)) {
       const { clock, timeoutMs } = this.#log.link;
       const what = `the earlier commands for the key ${JSON.stringify(key)}`;
-      return this.#turns.startWithin(key, { clock, timeoutMs, what, signal: call.signal }, () => this.#execute(call));
+      return this.#keyQueues.startWithin(key, { clock, timeoutMs, what, signal: call.signal }, () =>
+        this.#execute(call),
+      );
     }
     const { name, caps } = this.#log.link.engine;
     if (!caps.transactions)
@@ -237,24 +239,25 @@ export class Aggregate<State, Command, Written, Event = Written> {
   async #execute(call: Call<Command>): Promise<CommandResult<State, Event, Position | null>> {
     const { key, id, expected, signal } = call;
     const { clock, random } = this.#log.link;
-    const named = (): string => `the key ${JSON.stringify(key)} of the stream ${this.#log.name}`;
-    const conflict = (why: string): QuorateError =>
-      new QuorateError('conflict', `another writer changed ${named()} ${why}`);
-    for (let attempt = 1, outdated = -1; ; attempt++) {
+    const describeKey = (): string => `the key ${JSON.stringify(key)} of the stream ${this.#log.name}`;
+    const conflict = (detail: string): QuorateError =>
+      new QuorateError('conflict', `another writer changed ${describeKey()} ${detail}`);
+    for (let attempt = 1, conflictedVersion = -1; ; attempt++) {
       const current = await this.#histories.read(key, call);
-      if (call.query !== undefined && current.version === outdated)
+      if (call.query !== undefined && current.version === conflictedVersion)
         throw conflict('after your transaction began; roll it back, and begin again');
-      const known = current.commands.find(([other]) => other === id);
-      if (known !== undefined) return resultOf(current, await this.#histories.eventsOf(key, known, call), true);
+      const priorCommand = current.commands.find(([other]) => other === id);
+      if (priorCommand !== undefined)
+        return resultOf(current, await this.#histories.eventsOf(key, priorCommand, call), true);
       if (expected !== undefined && expected !== current.version) {
-        const message = `${named()} has version ${current.version}, and ${expected} was expected; load it again`;
+        const message = `${describeKey()} has version ${current.version}, and ${expected} was expected; load it again`;
         throw Object.assign(new QuorateError('conflict', message), { actualVersion: current.version });
       }
       const result = await this.#attempt(call, current);
       if (result !== undefined) return result;
       if (attempt === this.#maxAttempts)
         throw conflict(`during ${attempt} attempts; send its commands to one process, or raise maxAttempts`);
-      outdated = current.version;
+      conflictedVersion = current.version;
       await pause(clock, backOffMs(BACK_OFF, attempt, random), signal);
     }
   }
@@ -262,7 +265,7 @@ export class Aggregate<State, Command, Written, Event = Written> {
   /** Runs `decide` once and appends its events. Returns `undefined` after a conflict. */
   async #attempt(
     call: Call<Command>,
-    current: Current<State>,
+    current: LoadedKey<State>,
   ): Promise<CommandResult<State, Event, Position | null> | undefined> {
     const { link } = this.#log;
     const decide = (): unknown => this.#decide(call.command, this.#histories.copyOf(current));
@@ -274,17 +277,20 @@ export class Aggregate<State, Command, Written, Event = Written> {
     // A schema may turn the strings back into their types.
     if (!this.#schema) warnOfJsonChange(`an event of the stream ${this.#log.name}`, list, link.reporting);
     if (records.length === 0) return resultOf(current, [], false);
-    const asRead = async ({ data }: { readonly data: string }): Promise<Event> =>
+    const parseEvent = async ({ data }: { readonly data: string }): Promise<Event> =>
       (this.#schema ? await parseData(this.#schema, JSON.parse(data), 'an event') : JSON.parse(data)) as Event;
     // Parse twice, since `evolve` may mutate the events that it receives.
-    const [events, own] = [await Promise.all(records.map(asRead)), await Promise.all(records.map(asRead))];
-    const state = this.#histories.fold(current.state, own);
+    const [events, eventsToFold] = [
+      await Promise.all(records.map(parseEvent)),
+      await Promise.all(records.map(parseEvent)),
+    ];
+    const state = this.#histories.fold(current.state, eventsToFold);
     const appended = await this.#append(call, records, current.version);
     if (appended === undefined) return undefined;
     const { position } = appended;
     const after = { state, position, version: current.version + records.length };
     if (position !== null)
-      this.#histories.appended(call.key, current, { ...after, position }, records.at(-1)!, call.id);
+      this.#histories.cacheAfterAppend(call.key, current, { ...after, position }, records.at(-1)!, call.id);
     return resultOf(after, events, false);
   }
 
@@ -302,7 +308,7 @@ export class Aggregate<State, Command, Written, Event = Written> {
     } catch (error) {
       if (!isQuorateError(error, 'conflict') || error.outcome === 'unknown') throw error;
       // Once the ids have expired, the engine mistakes our own retried append for another writer's.
-      if (!engine.caps.deduplicates || clock.now() - since >= KNOWN_MS) throw withUnknownOutcome(error);
+      if (!engine.caps.deduplicates || clock.now() - since >= DEDUPE_WINDOW_MS) throw withUnknownOutcome(error);
       return undefined;
     }
   }

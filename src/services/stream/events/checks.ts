@@ -1,11 +1,11 @@
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { warn, type LogOptions } from '../../../base/core/report.js';
-import { checkSync, isGenerator, unlessThrown } from '../../../base/core/returned.js';
+import { checkSync, isGenerator, tryOrUndefined } from '../../../base/core/callback-results.js';
 import type { Log } from '../log.js';
 import type { Offsets } from '../position.js';
 import { JSON_FORMAT } from '../record.js';
 import type { Stream, StreamParts } from '../stream.js';
-import { toStateText } from './state-text.js';
+import { serializeState } from './state-text.js';
 
 const SHARED_STATE =
   'the results of initial share an object that was changed, so keys get the state of other keys; return structuredClone(state)';
@@ -15,21 +15,21 @@ const SHARED_STATE =
  * whether it changes.
  */
 export function checkedInitial<State>({ name, link }: Log, initial: () => State): () => State {
-  const make = (): State => checkSync('initial', initial());
-  let spare: { readonly state: State; readonly text: string | undefined } | undefined;
+  const create = (): State => checkSync('initial', initial());
+  let canary: { readonly state: State; readonly text: string | undefined } | undefined;
   return () => {
-    const state = spare === undefined ? make() : spare.state;
-    const text = textOf(state);
-    spare ??= { state, text };
-    if (text !== spare.text)
+    const state = canary === undefined ? create() : canary.state;
+    const text = trySerialize(state);
+    canary ??= { state, text };
+    if (text !== canary.text)
       link.warnOnce(`shared ${name}`, 'invalid-option', () => `in the stream ${name}, ${SHARED_STATE}`);
-    return make();
+    return create();
   };
 }
 
-function textOf(state: unknown): string | undefined {
+function trySerialize(state: unknown): string | undefined {
   // `Snapshots` reports a state that cannot be encoded.
-  return unlessThrown(() => toStateText(state));
+  return tryOrUndefined(() => serializeState(state));
 }
 
 /** Checks what `evolve` returned. A `switch` without a case for an event returns `undefined`. @throws InvalidOptionError */
@@ -50,6 +50,6 @@ export function partsOf(stream: Pick<Stream, 'parts'>): StreamParts {
 /** Warns if a projection is built from a stream whose first records are gone. */
 export function warnIfTrimmed({ name, link }: Log, start: Offsets, options: LogOptions): void {
   if ([...start.values()].every((offset) => offset === 0)) return;
-  const found = `the stream ${name} was trimmed, so a projection that is not built yet may lack its oldest records`;
-  warn(link.reportingOf(options), 'trimmed', `${found}; if it needs them all, use a stream without retention`);
+  const problem = `the stream ${name} was trimmed, so a projection that is not built yet may lack its oldest records`;
+  warn(link.reportingOf(options), 'trimmed', `${problem}; if it needs them all, use a stream without retention`);
 }

@@ -21,7 +21,7 @@ const MAX_COMMANDS = 1000;
 const EMPTY: History = { version: 0, last: '', commands: [], stored: 0 };
 
 /** A key's state and history, freshly read from the stream. */
-export interface Current<State> extends History {
+export interface LoadedKey<State> extends History {
   readonly state: State;
   /** `null` in a transaction, if the last event has no offset yet. */
   readonly position: Position | null;
@@ -29,7 +29,7 @@ export interface Current<State> extends History {
   readonly snapshot: Snapshot | undefined;
 }
 
-interface Rules<State, Event> {
+interface Reducer<State, Event> {
   readonly initial: () => State;
   readonly evolve: (state: State, event: Event) => State;
 }
@@ -39,16 +39,16 @@ export class Histories<State, Event> {
   readonly #log: Log;
   readonly #schema: StandardSchema | undefined;
   readonly #snapshots: Snapshots;
-  readonly #rules: Rules<State, Event>;
+  readonly #reducer: Reducer<State, Event>;
 
   /** @throws InvalidOptionError */
-  constructor(log: Log, schema: StandardSchema | undefined, snapshots: Snapshots, rules: Rules<State, Event>) {
+  constructor(log: Log, schema: StandardSchema | undefined, snapshots: Snapshots, reducer: Reducer<State, Event>) {
     this.#log = log;
     this.#schema = schema;
     this.#snapshots = snapshots;
-    this.#rules = {
-      initial: checkedInitial(log, checkFunction('initial', rules.initial, 'a function that makes the first state')),
-      evolve: checkFunction('evolve', rules.evolve),
+    this.#reducer = {
+      initial: checkedInitial(log, checkFunction('initial', reducer.initial, 'a function that makes the first state')),
+      evolve: checkFunction('evolve', reducer.evolve),
     };
   }
 
@@ -56,23 +56,28 @@ export class Histories<State, Event> {
    * Loads a key's current state. Inside a transaction it skips the snapshot store, which might need a second
    * connection.
    */
-  async read(key: string, options: InTransaction): Promise<Current<State>> {
+  async read(key: string, options: InTransaction): Promise<LoadedKey<State>> {
     const snapshots = this.#snapshots;
     const { query, signal } = options;
     try {
       const base = query === undefined ? await snapshots.get(key, signal) : snapshots.peek(key);
-      const continued = await this.#replay(key, base, options);
-      const read = continued ?? (await this.#replay(key, undefined, options))!;
+      const fromSnapshot = await this.#replay(key, base, options);
+      const read = fromSnapshot ?? (await this.#replay(key, undefined, options))!;
       const position = read.version === 0 ? await this.#startOf(key, options) : read.position;
       // A transaction may not see the newest events.
-      if (continued === undefined && query === undefined && base!.isTentative !== true) {
-        if (base!.last.startsWith(markOf(position!, { id: '' }))) snapshots.reportLoss(key, base!);
+      if (fromSnapshot === undefined && query === undefined && base!.isTentative !== true) {
+        if (base!.last.startsWith(recordRefOf(position!, { id: '' }))) snapshots.reportLoss(key, base!);
         else snapshots.warnOfNewStream();
       }
-      const taken = read.version === base?.version && continued !== undefined ? base : snapshots.take(read, read.state);
-      return { ...read, position, snapshot: taken && read.version > 0 ? this.#keep(key, taken, query) : taken };
+      const snapshot =
+        read.version === base?.version && fromSnapshot !== undefined ? base : snapshots.take(read, read.state);
+      return {
+        ...read,
+        position,
+        snapshot: snapshot && read.version > 0 ? this.#saveSnapshot(key, snapshot, query) : snapshot,
+      };
     } catch (error) {
-      if (isQuorateError(error, 'erased')) snapshots.forget(key);
+      if (isQuorateError(error, 'erased')) snapshots.deleteInBackground(key);
       throw error;
     }
   }
@@ -81,40 +86,40 @@ export class Histories<State, Event> {
    * Saves a snapshot. A snapshot from a transaction is cached immediately: after a rollback, the next read does not
    * find its last event and ignores it. The snapshot store receives it only after the commit.
    */
-  #keep(key: string, given: Snapshot, query: DriverQuery | undefined): Snapshot {
+  #saveSnapshot(key: string, source: Snapshot, query: DriverQuery | undefined): Snapshot {
     const snapshots = this.#snapshots;
-    const snapshot = { ...given, isTentative: query !== undefined };
-    if (query === undefined) return snapshots.keep(key, snapshot);
-    if (!mayReuseIds.has(this.#log.link)) snapshots.remember(key, snapshot);
+    const snapshot = { ...source, isTentative: query !== undefined };
+    if (query === undefined) return snapshots.save(key, snapshot);
+    if (!mayReuseIds.has(this.#log.link)) snapshots.cache(key, snapshot);
     afterCommit(query, () => {
-      if ((snapshots.peek(key)?.stored ?? 0) <= snapshot.stored) snapshots.keep(key, snapshot);
+      if ((snapshots.peek(key)?.stored ?? 0) <= snapshot.stored) snapshots.save(key, snapshot);
     });
     return snapshot;
   }
 
   /** Returns a defensive copy of the state for user code, if the state can be copied. */
-  copyOf({ state, snapshot }: Current<State>): State {
+  copyOf({ state, snapshot }: LoadedKey<State>): State {
     return snapshot === undefined ? state : (snapshot.state.copy() as State);
   }
 
   fold(state: State, events: readonly Event[]): State {
-    const { evolve } = this.#rules;
+    const { evolve } = this.#reducer;
     return events.reduce((state, event) => checkEvolved(evolve(state, event)), state);
   }
 
   /** Caches the state after a command, so that the next call need not read the command's events. */
-  appended(
+  cacheAfterAppend(
     key: string,
-    { snapshot: before }: Current<State>,
+    { snapshot: before }: LoadedKey<State>,
     { state, version, position }: { readonly state: State; readonly version: number; readonly position: Position },
     record: Pick<StreamRecord, 'id'>,
     commandId: string | undefined,
   ): void {
     if (before === undefined) return;
     const commands = [...before.commands];
-    note(commands, commandId, before.version);
-    const snapshot = this.#snapshots.take({ ...before, version, commands, last: markOf(position, record) }, state);
-    if (snapshot !== undefined) this.#snapshots.keep(key, snapshot);
+    recordCommand(commands, commandId, before.version);
+    const snapshot = this.#snapshots.take({ ...before, version, commands, last: recordRefOf(position, record) }, state);
+    if (snapshot !== undefined) this.#snapshots.save(key, snapshot);
   }
 
   /** Returns the events that an earlier command caused. */
@@ -136,23 +141,23 @@ export class Histories<State, Event> {
     key: string,
     base: Snapshot | undefined,
     options: InTransaction,
-  ): Promise<Omit<Current<State>, 'snapshot'> | undefined> {
-    const { initial, evolve } = this.#rules;
-    const { version, commands: known, stored } = base ?? EMPTY;
-    const commands = [...known];
+  ): Promise<Omit<LoadedKey<State>, 'snapshot'> | undefined> {
+    const { initial, evolve } = this.#reducer;
+    const { version, commands: baseCommands, stored } = base ?? EMPTY;
+    const commands = [...baseCommands];
     let state = base === undefined ? initial() : (base.state.copy() as State);
     let last: StreamRecord<Event> | undefined;
     for await (const batch of this.#batches(key, Math.max(0, version - 1), options))
       for (const record of batch) {
         if (base === undefined || last !== undefined) {
           state = checkEvolved(evolve(state, record.data));
-          note(commands, record.headers[COMMAND_ID], record.version! - 1);
-        } else if (markOf(record.position, record) !== base.last) return undefined;
+          recordCommand(commands, record.headers[COMMAND_ID], record.version! - 1);
+        } else if (recordRefOf(record.position, record) !== base.last) return undefined;
         last = record;
       }
     if (last === undefined) return base === undefined ? { ...EMPTY, state, position: null } : undefined;
     const position = last.offset < 0 ? null : last.position;
-    return { state, position, commands, stored, version: last.version!, last: markOf(last.position, last) };
+    return { state, position, commands, stored, version: last.version!, last: recordRefOf(last.position, last) };
   }
 
   #batches(key: string, afterVersion: number, options: InTransaction): AsyncIterable<readonly StreamRecord<Event>[]> {
@@ -169,12 +174,12 @@ export class Histories<State, Event> {
   }
 }
 
-function markOf(position: Position, { id }: Pick<StreamRecord, 'id'>): string {
+function recordRefOf(position: Position, { id }: Pick<StreamRecord, 'id'>): string {
   return position.slice(0, position.indexOf(':') + 1) + id;
 }
 
 /** Adds an event's command id to the list of recent commands. */
-function note(commands: History['commands'][number][], id: string | undefined, before: number): void {
+function recordCommand(commands: History['commands'][number][], id: string | undefined, before: number): void {
   if (id === undefined || commands.at(-1)?.[0] === id) return;
   if (commands.push([id, before]) > MAX_COMMANDS) commands.shift();
 }

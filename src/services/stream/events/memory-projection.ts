@@ -1,14 +1,14 @@
 import { ClosedError } from '../../../base/core/errors.js';
 import { checkFunction, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { checkSync } from '../../../base/core/returned.js';
+import { checkSync } from '../../../base/core/callback-results.js';
 import { reporter, warner, type WarnOnce, type Report, type ReportOptions } from '../../../base/core/report.js';
 import type { StandardSchema } from '../../../base/core/standard-schema.js';
 import { checkSignal, deferred, unlessAborted, withAnySignal } from '../../../base/waiting/index.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import { Cursor, type PartitionPage } from '../cursor.js';
-import { withinWait, type GroupWaitOptions } from '../groups/group.js';
-import type { From, Log, Opened } from '../log.js';
-import { checkPosition, positionHead, type Offsets, type Position } from '../position.js';
+import { withWaitOptions, type GroupWaitOptions } from '../groups/group.js';
+import type { From, Log, OpenedStream } from '../log.js';
+import { checkPosition, positionPrefix, type Offsets, type Position } from '../position.js';
 import { checkRounding, parseRecord, toRecord, type StreamRecord } from '../record.js';
 import type { Stream, StreamParts } from '../stream.js';
 import { checkEvolved, partsOf, warnIfTrimmed } from './checks.js';
@@ -65,7 +65,7 @@ export async function openMemoryProjection<State, Written, Event>(
 export class MemoryProjection<State> implements AsyncDisposable {
   readonly #log: Log;
   readonly #warnOnce: WarnOnce;
-  readonly #opened: Opened;
+  readonly #opened: OpenedStream;
   readonly #schema: StandardSchema | undefined;
   readonly #evolve: MemoryProjectionOptions<State, unknown>['evolve'];
   /** The next offset to apply in each partition. All earlier records are in the state. */
@@ -76,22 +76,30 @@ export class MemoryProjection<State> implements AsyncDisposable {
   #state: State;
   #failure: { readonly error: unknown } | undefined;
   /** Resolves after the next page is applied. */
-  #moved = deferred();
+  #pageApplied = deferred();
 
   /** @internal */
-  constructor(parts: StreamParts, opened: Opened, start: Offsets, options: MemoryProjectionOptions<State, unknown>) {
+  constructor(
+    parts: StreamParts,
+    opened: OpenedStream,
+    start: Offsets,
+    options: MemoryProjectionOptions<State, unknown>,
+  ) {
     const { log } = parts.appender;
     const reporting = log.link.reportingOf(options);
     this.#warnOnce = warner(reporting);
-    const trouble = `a projection of the stream ${log.name} has trouble`;
+    const errorContext = `a projection of the stream ${log.name} has trouble`;
     this.#log = log;
     this.#opened = opened;
     this.#schema = parts.schema;
     this.#evolve = options.evolve;
     this.#offsets = new Map(start);
     this.#state = checkSync('initial', options.initial());
-    const disown = log.link.own(this);
-    this.#following = this.#follow(reporter(reporting, trouble), log.link.reporter(reporting, trouble)).finally(disown);
+    const unregister = log.link.own(this);
+    this.#following = this.#follow(
+      reporter(reporting, errorContext),
+      log.link.reporter(reporting, errorContext),
+    ).finally(unregister);
   }
 
   /**
@@ -111,7 +119,7 @@ export class MemoryProjection<State> implements AsyncDisposable {
    * @throws TimeoutError if the wait takes longer than `timeoutMs`
    */
   async waitFor(position: Position, options: GroupWaitOptions = {}): Promise<State> {
-    return this.#until('waitFor', checkPosition('position', position), options, this.#log.link.timeoutMs);
+    return this.#waitUntil('waitFor', checkPosition('position', position), options, this.#log.link.timeoutMs);
   }
 
   /**
@@ -120,7 +128,7 @@ export class MemoryProjection<State> implements AsyncDisposable {
    * @throws TimeoutError if the wait takes longer than `timeoutMs`
    */
   async untilCaughtUp(options: GroupWaitOptions = {}): Promise<State> {
-    return this.#until('untilCaughtUp', 'end', options, Infinity);
+    return this.#waitUntil('untilCaughtUp', 'end', options, Infinity);
   }
 
   /** Stops following. Closing twice is harmless. */
@@ -152,28 +160,29 @@ export class MemoryProjection<State> implements AsyncDisposable {
   /** Applies all records of a page synchronously, so that no reader sees a partly applied page. */
   async #apply({ partition, records: stored, next }: PartitionPage): Promise<void> {
     const [schema, evolve] = [this.#schema, this.#evolve];
-    const head = positionHead(this.#opened.info, partition);
+    const head = positionPrefix(this.#opened.info, partition);
     const plain = stored.map((record) => toRecord(record, partition, head));
     for (const record of plain) checkRounding(record, this.#log.name, this.#warnOnce);
-    const records = schema === undefined ? plain : await Promise.all(plain.map((one) => parseRecord(schema, one)));
+    const records =
+      schema === undefined ? plain : await Promise.all(plain.map((record) => parseRecord(schema, record)));
     for (const record of records) this.#state = checkEvolved(evolve(this.#state, record.data, record));
     this.#offsets.set(partition, next);
-    this.#moved.resolve();
-    this.#moved = deferred();
+    this.#pageApplied.resolve();
+    this.#pageApplied = deferred();
   }
 
-  #until(call: string, place: From, options: GroupWaitOptions, usualMs: number): Promise<State> {
+  #waitUntil(call: string, target: From, options: GroupWaitOptions, defaultTimeoutMs: number): Promise<State> {
     const [log, opened] = [this.#log, this.#opened];
     const wait = async (signal: AbortSignal): Promise<State> => {
       signal.throwIfAborted();
-      const offsets = await log.link.call(signal, (signal) => log.offsetsOf(opened.info, place, signal));
+      const offsets = await log.link.call(signal, (signal) => log.offsetsOf(opened.info, target, signal));
       const isBehind = ([partition, offset]: [number, number]): boolean => this.#offsets.get(partition)! < offset;
       for (const [partition] of [...offsets].filter(isBehind)) opened.tail.appended(partition); // sooner than the next poll
-      while ([...offsets].some(isBehind)) await unlessAborted(this.#moved.promise, signal);
+      while ([...offsets].some(isBehind)) await unlessAborted(this.#pageApplied.promise, signal);
       return this.state;
     };
-    return withinWait(log, { call, options, usualMs, whom: 'a projection' }, (given) =>
-      withAnySignal([given, this.#stopped.signal], wait),
+    return withWaitOptions(log, { call, options, usualMs: defaultTimeoutMs, whom: 'a projection' }, (waitSignal) =>
+      withAnySignal([waitSignal, this.#stopped.signal], wait),
     );
   }
 }

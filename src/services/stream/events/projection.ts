@@ -1,6 +1,6 @@
 import { ClosedError, InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { checkHandler } from '../../../base/core/returned.js';
+import { checkHandler } from '../../../base/core/callback-results.js';
 import { reporter } from '../../../base/core/report.js';
 import { checkSignal, retryForever, WakeablePause, withAnySignal } from '../../../base/waiting/index.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
@@ -9,16 +9,22 @@ import { signalOf } from '../../coordination/waits.js';
 import { BACK_OFF } from '../../engine-client/link.js';
 import type { StreamInfo } from '../engine.js';
 import { Consumer } from '../groups/consumer.js';
-import { Group, untilFound, withinWait, type GroupStatus, type GroupWaitOptions } from '../groups/group.js';
+import { Group, pollUntilFound, withWaitOptions, type GroupStatus, type GroupWaitOptions } from '../groups/group.js';
 import type { PositionTable } from '../groups/position-table.js';
-import { hasGoneBack, isAt, progressOf, type Watched } from '../groups/progress.js';
-import { tableOf, type ConsumeOptions, type Delivery, type DeliveryIn, type GroupOptions } from '../groups/rules.js';
+import { hasRolledBack, hasReached, progressOf, type GroupRef } from '../groups/progress.js';
+import {
+  createPositionTable,
+  type ConsumeOptions,
+  type Delivery,
+  type DeliveryIn,
+  type GroupOptions,
+} from '../groups/rules.js';
 import type { Log } from '../log.js';
 import { checkPosition, type Position } from '../position.js';
 import type { StreamRecord } from '../record.js';
 import type { Stream } from '../stream.js';
 import { partsOf, warnIfTrimmed } from './checks.js';
-import { usableOf, Versions, type MarkRecord, type Marks } from './versions.js';
+import { usableVersionsOf, ProjectionVersions, type MarkRecord, type VersionMarks } from './versions.js';
 
 /** How long `run` waits for the positions in the database, in milliseconds. */
 const CHECK_MS = 2000;
@@ -72,7 +78,7 @@ export class Projection<Written = unknown, Event = Written> {
   readonly name: string;
   readonly #stream: Stream<Written, Event>;
   readonly #log: Log;
-  readonly #versions: Versions;
+  readonly #versions: ProjectionVersions;
   readonly #table: PositionTable | undefined;
 
   /**
@@ -88,8 +94,8 @@ export class Projection<Written = unknown, Event = Written> {
       throw new InvalidOptionError('name', name, '1 to 40 letters, digits, _ and -');
     this.name = name;
     this.#stream = stream;
-    this.#versions = new Versions(this.#log.link, name);
-    this.#table = tableOf(
+    this.#versions = new ProjectionVersions(this.#log.link, name);
+    this.#table = createPositionTable(
       checkOptionKeys('Projection', checkOptions('options', options), 'database table'),
       this.#log.link.engine,
     );
@@ -142,7 +148,7 @@ export class Projection<Written = unknown, Event = Written> {
     const rules = { ...rest, from: 'start', whenTrimmed: 'stop' } as const;
     const claimed = new WakeablePause(clock);
     const onClaim = async (isBehind: boolean, signal: AbortSignal): Promise<void> => {
-      if (isBehind) await this.#withdraw(version, signal);
+      if (isBehind) await this.#markBehind(version, signal);
       claimed.wake(); // an earlier owner may have marked the version as behind
     };
     const consumer = new Consumer(this.#stream.parts, group, handler, rules, { mayGiveUp: false, onClaim });
@@ -155,7 +161,7 @@ export class Projection<Written = unknown, Event = Written> {
       }
       if (ready.has(version) && latest !== version) await this.#mark({ mark: 'started', version }, signal);
       for (;;) {
-        await this.#announce(version, maxLagMs, signal);
+        await this.#markWhenReady(version, maxLagMs, signal);
         await claimed.wait(Infinity, signal);
       }
     };
@@ -166,14 +172,14 @@ export class Projection<Written = unknown, Event = Written> {
     const close = async (): Promise<void> => {
       closing.abort(new ClosedError('the projector'));
       await Promise.all([consumer.close(), announcing]);
-      disown();
+      unregister();
     };
-    const disown = link.own({ close });
+    const unregister = link.own({ close });
     const check = async (signal: AbortSignal): Promise<void> =>
-      onClaim(await hasGoneBack({ log: this.#log, group }, signal), signal);
+      onClaim(await hasRolledBack({ log: this.#log, group }, signal), signal);
     // A dead process may keep the partitions for a while. If the database does not answer now, each claim checks again.
     if (ready.has(version))
-      await withAnySignal([signal, closing.signal], (either) => link.attempt(either, check, CHECK_MS)).catch(
+      await withAnySignal([signal, closing.signal], (combined) => link.attempt(combined, check, CHECK_MS)).catch(
         () => null,
       );
     return { consumer, close, [Symbol.asyncDispose]: close };
@@ -198,10 +204,10 @@ export class Projection<Written = unknown, Event = Written> {
    */
   async untilReady(version: number, options: GroupWaitOptions = {}): Promise<void> {
     const whom = `the projection ${this.#groupOf(version)}`;
-    await withinWait(this.#log, { call: 'untilReady', options, usualMs: Infinity, whom }, (given) =>
-      untilFound(this.#log, given, async (signal) => {
+    await withWaitOptions(this.#log, { call: 'untilReady', options, usualMs: Infinity, whom }, (waitSignal) =>
+      pollUntilFound(this.#log, waitSignal, async (signal) => {
         // The order matters: a claim marks the version as behind before it corrects the engine's positions.
-        if (await hasGoneBack(this.#watched(version), signal)) return undefined;
+        if (await hasRolledBack(this.#groupRefOf(version), signal)) return undefined;
         const { ready } = this.#requireUsable(await this.#marks(signal), version);
         return ready.has(version) ? true : undefined;
       }),
@@ -219,11 +225,11 @@ export class Projection<Written = unknown, Event = Written> {
     const log = this.#log;
     checkPosition('position', position);
     const wait = { call: 'waitFor', options, usualMs: log.link.timeoutMs, whom: `the projection ${this.name}` };
-    return withinWait(log, wait, async (given) => {
-      const offsets = await log.call(given, (info, signal) => log.offsetsOf(info, position, signal));
-      return untilFound(log, given, async (signal) => {
+    return withWaitOptions(log, wait, async (waitSignal) => {
+      const offsets = await log.call(waitSignal, (info, signal) => log.offsetsOf(info, position, signal));
+      return pollUntilFound(log, waitSignal, async (signal) => {
         const version = await this.current({ signal });
-        return version !== null && (await isAt(this.#watched(version), offsets, signal)) ? version : undefined;
+        return version !== null && (await hasReached(this.#groupRefOf(version), offsets, signal)) ? version : undefined;
       });
     });
   }
@@ -231,9 +237,9 @@ export class Projection<Written = unknown, Event = Written> {
   /** Returns the versions of the projection, each with its lag. */
   async status(options?: CallOptions): Promise<ProjectionStatus> {
     const signal = signalOf('status', options, this.#log.link.reporting);
-    const form = new RegExp(`^${this.name}-v([1-9]\\d{0,5})$`);
+    const groupPattern = new RegExp(`^${this.name}-v([1-9]\\d{0,5})$`);
     const [groups, marks] = await Promise.all([this.#stream.groups({ signal }), this.#verifiedMarks(signal)]);
-    const numbers = groups.flatMap((group) => form.exec(group)?.[1] ?? []).map(Number);
+    const numbers = groups.flatMap((group) => groupPattern.exec(group)?.[1] ?? []).map(Number);
     const statusOf = async (version: number): Promise<ProjectionStatus['versions'][number]> => ({
       ...(await new Group(this.#stream.parts, this.#groupOf(version), this.#table).status({ signal })),
       ...{ version, isReady: marks.ready.has(version) },
@@ -257,7 +263,7 @@ export class Projection<Written = unknown, Event = Written> {
   }
 
   /** Marks a version as ready once it catches up with the end of the stream within `maxLagMs`. */
-  async #announce(version: number, maxLagMs: number, signal: AbortSignal): Promise<void> {
+  async #markWhenReady(version: number, maxLagMs: number, signal: AbortSignal): Promise<void> {
     const { clock } = this.#log.link;
     const group = this.#stream.group(this.#groupOf(version));
     const info = await this.#info(signal);
@@ -268,7 +274,7 @@ export class Projection<Written = unknown, Event = Written> {
     }
   }
 
-  async #withdraw(version: number, signal: AbortSignal): Promise<void> {
+  async #markBehind(version: number, signal: AbortSignal): Promise<void> {
     if ((await this.#marks(signal)).ready.has(version)) await this.#mark({ mark: 'behind', version }, signal);
   }
 
@@ -276,20 +282,20 @@ export class Projection<Written = unknown, Event = Written> {
    * Marks a stopped version as behind if another version has overtaken it. Otherwise readers would switch to older
    * data.
    */
-  async #beforeStart(version: number, signal = this.#log.link.closed): Promise<Marks> {
+  async #beforeStart(version: number, signal = this.#log.link.closed): Promise<VersionMarks> {
     const marks = this.#requireUsable(await this.#marks(signal), version);
-    const others = usableOf(marks).filter((other) => other !== version && marks.ready.has(other));
+    const others = usableVersionsOf(marks).filter((other) => other !== version && marks.ready.has(other));
     if (!marks.ready.has(version) || others.length === 0) return marks;
-    const [own, ...rest] = await Promise.all(
-      [version, ...others].map((one) => progressOf(this.#log, this.#groupOf(one), signal)),
+    const [progress, ...rest] = await Promise.all(
+      [version, ...others].map((candidate) => progressOf(this.#log, this.#groupOf(candidate), signal)),
     );
-    if (!own!.isRunning && rest.some(({ handled }) => handled > own!.handled))
+    if (!progress!.isRunning && rest.some(({ handled }) => handled > progress!.handled))
       await this.#mark({ mark: 'behind', version, wasStopped: true }, signal);
     return marks;
   }
 
-  async #currentOf(marks: Marks, signal = this.#log.link.closed): Promise<number | null> {
-    const usable = usableOf(marks);
+  async #currentOf(marks: VersionMarks, signal = this.#log.link.closed): Promise<number | null> {
+    const usable = usableVersionsOf(marks);
     const ready = usable.filter((version) => marks.ready.has(version));
     if (usable.length < 2) return ready[0] ?? null;
     let furthest: { readonly version: number; readonly handled: number } | undefined;
@@ -310,29 +316,29 @@ export class Projection<Written = unknown, Event = Written> {
     return this.#log.call(signal, async (info) => info);
   }
 
-  async #marks(signal: AbortSignal | undefined): Promise<Marks> {
+  async #marks(signal: AbortSignal | undefined): Promise<VersionMarks> {
     return this.#versions.marksOf(await this.#info(signal), signal);
   }
 
   /** Returns the marks, but treats a version as not ready if the user's database has lost its records. */
-  async #verifiedMarks(signal = this.#log.link.closed): Promise<Marks> {
+  async #verifiedMarks(signal = this.#log.link.closed): Promise<VersionMarks> {
     const before = await this.#marks(signal);
     if (this.#table === undefined) return before;
     const intact: number[] = [];
-    for (const version of usableOf(before))
-      if (!(await hasGoneBack(this.#watched(version), signal, this.#log.link.timeoutMs))) intact.push(version);
+    for (const version of usableVersionsOf(before))
+      if (!(await hasRolledBack(this.#groupRefOf(version), signal, this.#log.link.timeoutMs))) intact.push(version);
     const marks = await this.#marks(signal); // a claim may have marked a version as behind and corrected its offsets meanwhile
     return { ...marks, ready: new Set(intact.filter((version) => marks.ready.has(version))) };
   }
 
-  #watched(version: number): Watched {
+  #groupRefOf(version: number): GroupRef {
     return { log: this.#log, group: this.#groupOf(version), table: this.#table };
   }
 
-  #requireUsable(marks: Marks, version: number): Marks {
+  #requireUsable(marks: VersionMarks, version: number): VersionMarks {
     if (!marks.dropped.has(version)) return marks;
-    const what = `version ${version} of the projection ${this.name} was dropped`;
-    throw new QuorateError('conflict', `${what}; to build it again, give it a new version number`);
+    const problem = `version ${version} of the projection ${this.name} was dropped`;
+    throw new QuorateError('conflict', `${problem}; to build it again, give it a new version number`);
   }
 
   /** @throws InvalidOptionError */

@@ -8,7 +8,7 @@ import type { CallOptions } from '../../../io/requests/call-options.js';
 import type { CoordinationStore } from '../../coordination/store.js';
 import type { Log } from '../log.js';
 import { StateCopy } from './state-copy.js';
-import { parseState, toStateText } from './state-text.js';
+import { parseState, serializeState } from './state-text.js';
 
 /**
  * A store in which processes share snapshots. It may lose or evict them. Each method may return a promise. A `Map`
@@ -82,21 +82,21 @@ const FORMAT = 1;
  */
 export class Snapshots {
   readonly #log: Log;
-  readonly #shared: Required<SnapshotOptions> | undefined;
+  readonly #storeOptions: Required<SnapshotOptions> | undefined;
   readonly #maxBytes: number;
   readonly #initial: () => unknown;
   readonly #report: Report;
   /** An LRU cache, with the most recently used entry last. */
-  readonly #kept = new Map<string, { readonly snapshot: Snapshot; readonly bytes: number }>();
+  readonly #cache = new Map<string, { readonly snapshot: Snapshot; readonly bytes: number }>();
   #bytes = 0;
-  #hasComplained = false;
+  #hasReportedUncopyable = false;
 
   /** @throws InvalidOptionError */
   constructor(log: Log, options: SnapshotOptions | undefined, maxBytes: number, initial: () => unknown) {
     const { clock, reporting } = log.link;
     this.#log = log;
     this.#initial = initial;
-    this.#shared = options === undefined ? undefined : checkSnapshotOptions(options);
+    this.#storeOptions = options === undefined ? undefined : checkSnapshotOptions(options);
     this.#maxBytes = checkNumber('cacheBytes', maxBytes, { min: 0 });
     this.#report = reporter(
       { ...reporting, clock },
@@ -106,18 +106,18 @@ export class Snapshots {
 
   /** Returns the cached snapshot, without querying the store. */
   peek(key: string): Snapshot | undefined {
-    return this.#kept.get(key)?.snapshot;
+    return this.#cache.get(key)?.snapshot;
   }
 
   /** Returns the snapshot from the cache, or else from the store. @throws the signal's abort reason */
   async get(key: string, signal: AbortSignal | undefined): Promise<Snapshot | undefined> {
-    if (this.#kept.has(key) || this.#shared === undefined) return this.peek(key);
+    if (this.#cache.has(key) || this.#storeOptions === undefined) return this.peek(key);
     try {
-      const text = await this.#ask(key, signal, (store, name, options) => store.get(name, options));
+      const text = await this.#callStore(key, signal, (store, name, options) => store.get(name, options));
       return text === undefined || text === null ? undefined : this.#parse(key, text);
     } catch (error) {
       signal?.throwIfAborted();
-      this.#failed(error);
+      this.#reportFailure(error);
       return undefined;
     }
   }
@@ -129,37 +129,39 @@ export class Snapshots {
     } catch (cause) {
       const remedy = 'use only plain objects, arrays, Map, Set and Date';
       const message = `a state of the stream ${this.#log.name} cannot be copied, so each call reads all its events; ${remedy}`;
-      if (!this.#hasComplained) this.#report(new QuorateError('not-encodable', message, { cause }));
-      this.#hasComplained = true;
+      if (!this.#hasReportedUncopyable) this.#report(new QuorateError('not-encodable', message, { cause }));
+      this.#hasReportedUncopyable = true;
       return undefined;
     }
   }
 
   /** Caches a snapshot, and also writes it to the store once every `every` events. */
-  keep(key: string, given: Snapshot): Snapshot {
-    const isDue = given.version - given.stored >= (this.#shared?.every ?? Infinity);
-    const snapshot = isDue ? { ...given, stored: given.version } : given;
-    if (isDue) this.#store(key, snapshot).catch((error: unknown) => this.#failed(error));
-    this.remember(key, snapshot);
+  save(key: string, source: Snapshot): Snapshot {
+    const isDue = source.version - source.stored >= (this.#storeOptions?.every ?? Infinity);
+    const snapshot = isDue ? { ...source, stored: source.version } : source;
+    if (isDue) this.#store(key, snapshot).catch((error: unknown) => this.#reportFailure(error));
+    this.cache(key, snapshot);
     return snapshot;
   }
 
   /** Keeps a snapshot in memory only. */
-  remember(key: string, snapshot: Snapshot): void {
+  cache(key: string, snapshot: Snapshot): void {
     this.#evict(key);
-    const texts = key.length + snapshot.last.length + snapshot.state.bytes;
-    const bytes = snapshot.commands.reduce((sum, [id]) => sum + 64 + id.length, 256 + texts);
+    const payloadBytes = key.length + snapshot.last.length + snapshot.state.bytes;
+    const bytes = snapshot.commands.reduce((sum, [id]) => sum + 64 + id.length, 256 + payloadBytes);
     if (bytes > this.#maxBytes) return;
-    this.#kept.set(key, { snapshot, bytes });
+    this.#cache.set(key, { snapshot, bytes });
     this.#bytes += bytes;
-    while (this.#bytes > this.#maxBytes) this.#evict(this.#kept.keys().next().value!);
+    while (this.#bytes > this.#maxBytes) this.#evict(this.#cache.keys().next().value!);
   }
 
   /** Reports that the stream lacks the last event of a snapshot, and drops the snapshot from memory. */
   reportLoss(key: string, { version }: Snapshot): void {
-    const what = `the key ${JSON.stringify(key)} of the stream ${this.#log.name} had version ${version}, but that event is gone`;
+    const problem = `the key ${JSON.stringify(key)} of the stream ${this.#log.name} had version ${version}, but that event is gone`;
     this.#evict(key);
-    this.#report(new QuorateError('state-damaged', `${what}; unless you restored a backup, find out what removed it`));
+    this.#report(
+      new QuorateError('state-damaged', `${problem}; unless you restored a backup, find out what removed it`),
+    );
   }
 
   /**
@@ -167,40 +169,47 @@ export class Snapshots {
    * been intended.
    */
   warnOfNewStream(): void {
-    const what = `the stream ${this.#log.name} was created again, so keys that had events look new`;
-    this.#log.link.warnOnce(what, 'stream-deleted', () => `${what}; unless you deleted it, restore the server's data`);
+    const problem = `the stream ${this.#log.name} was created again, so keys that had events look new`;
+    this.#log.link.warnOnce(
+      problem,
+      'stream-deleted',
+      () => `${problem}; unless you deleted it, restore the server's data`,
+    );
   }
 
   /** Removes the snapshots of a key. @throws the store's error */
   async delete(key: string, signal?: AbortSignal): Promise<void> {
     this.#evict(key);
-    if (this.#shared !== undefined) await this.#ask(key, signal, (store, name, options) => store.delete(name, options));
+    if (this.#storeOptions !== undefined)
+      await this.#callStore(key, signal, (store, name, options) => store.delete(name, options));
   }
 
   /** Runs `delete` in the background. */
-  forget(key: string): void {
-    this.delete(key).catch((error: unknown) => this.#failed(error));
+  deleteInBackground(key: string): void {
+    this.delete(key).catch((error: unknown) => this.#reportFailure(error));
   }
 
   #evict(key: string): void {
-    this.#bytes -= this.#kept.get(key)?.bytes ?? 0;
-    this.#kept.delete(key);
+    this.#bytes -= this.#cache.get(key)?.bytes ?? 0;
+    this.#cache.delete(key);
   }
 
   async #store(key: string, snapshot: Snapshot): Promise<void> {
     const log = this.#log;
     const { version, last, commands, stored, state } = snapshot;
-    const packed = { version, last, commands, stored, state: toStateText(state.copy()) };
-    const { schemaVersion } = this.#shared!;
-    const body = JSON.stringify({ format: FORMAT, schemaVersion, fields: this.#fields(), snapshot: packed });
-    await this.#ask(key, undefined, (store, name, options) => store.set(name, `${checksumOf(body)} ${body}`, options));
+    const packed = { version, last, commands, stored, state: serializeState(state.copy()) };
+    const { schemaVersion } = this.#storeOptions!;
+    const body = JSON.stringify({ format: FORMAT, schemaVersion, fields: this.#fieldsChecksum(), snapshot: packed });
+    await this.#callStore(key, undefined, (store, name, options) =>
+      store.set(name, `${checksumOf(body)} ${body}`, options),
+    );
     // Another process may have erased the key, and deleted its snapshot before this one arrived.
-    const look = (signal: AbortSignal): Promise<unknown> =>
+    const checkErased = (signal: AbortSignal): Promise<unknown> =>
       log.use(signal, ({ info }) => {
-        const place = { partition: log.partitionOf(info, key), key, afterVersion: version };
-        return log.link.engine.readKey(info, place, { signal });
+        const keyQuery = { partition: log.partitionOf(info, key), key, afterVersion: version };
+        return log.link.engine.readKey(info, keyQuery, { signal });
       });
-    await log.link.attempt(log.link.closed, look).catch((error: unknown) => {
+    await log.link.attempt(log.link.closed, checkErased).catch((error: unknown) => {
       if (!isQuorateError(error, 'erased')) throw error;
       return this.delete(key);
     });
@@ -211,14 +220,14 @@ export class Snapshots {
     if (text !== `${checksumOf(body)} ${body}`)
       throw new QuorateError('state-damaged', `the snapshot of ${JSON.stringify(key)} is damaged; it will be replaced`);
     const { format, schemaVersion, fields, snapshot } = JSON.parse(body) as Record<string, unknown>;
-    if (format !== FORMAT || schemaVersion !== this.#shared!.schemaVersion) return undefined;
-    if (fields !== undefined && fields !== this.#fields()) return undefined;
+    if (format !== FORMAT || schemaVersion !== this.#storeOptions!.schemaVersion) return undefined;
+    if (fields !== undefined && fields !== this.#fieldsChecksum()) return undefined;
     const packed = snapshot as History & { readonly state: string };
     return this.take(packed, parseState(packed.state));
   }
 
   /** A checksum of the initial state's field names. It differs for most other aggregates, and after a field was added. */
-  #fields(): number {
+  #fieldsChecksum(): number {
     return checksumOf(
       Object.keys(this.#initial() ?? {})
         .sort()
@@ -226,21 +235,21 @@ export class Snapshots {
     );
   }
 
-  #ask<Result>(
+  #callStore<Result>(
     key: string,
-    given: AbortSignal | undefined,
+    callerSignal: AbortSignal | undefined,
     request: (store: SnapshotStore, name: string, options: CallOptions) => Result | PromiseLike<Result>,
   ): Promise<Result> {
-    const { store, timeoutMs } = this.#shared!;
+    const { store, timeoutMs } = this.#storeOptions!;
     const { name, link } = this.#log;
-    return withAnySignal([given, link.closed], (signal) =>
+    return withAnySignal([callerSignal, link.closed], (signal) =>
       withLimit({ clock: link.clock, timeoutMs, signal, what: 'the store of snapshots' }, (signal) =>
         request(store, `${name}/${key}`, { signal }),
       ),
     );
   }
 
-  #failed(error: unknown): void {
+  #reportFailure(error: unknown): void {
     if (!this.#log.link.closed.aborted) this.#report(error);
   }
 }

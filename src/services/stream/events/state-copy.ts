@@ -24,13 +24,13 @@ export class StateCopy {
       bytes += VALUE_BYTES + (typeof value === 'string' ? value.length : 0);
       const kind = kindOf(value);
       if (kind === 'primitive') return value;
-      const known = copies.get(value);
-      isTree &&= known === undefined;
-      if (known !== undefined) return known;
-      const made = SHALLOW[kind](value as never);
-      copies.set(value, made);
-      if (kind === 'Object' || kind === 'bare') for (const name in made) bytes += name.length;
-      return replaceParts(made, copy);
+      const existing = copies.get(value);
+      isTree &&= existing === undefined;
+      if (existing !== undefined) return existing;
+      const clone = SHALLOW_COPY[kind](value as never);
+      copies.set(value, clone);
+      if (kind === 'Object' || kind === 'bare') for (const name in clone) bytes += name.length;
+      return copyChildren(clone, copy);
     };
     this.#state = copy(state);
     this.#isTree = isTree;
@@ -42,7 +42,7 @@ export class StateCopy {
   }
 }
 
-const SHALLOW = {
+const SHALLOW_COPY = {
   Object: (value: object): object => ({ ...value }),
   bare: (value: object): object => Object.assign(Object.create(null) as object, value),
   Array: (value: unknown[]): object => [...value],
@@ -53,23 +53,24 @@ const SHALLOW = {
 
 function copyTree(value: unknown): unknown {
   if (typeof value !== 'object' || value === null) return value;
-  const kind = Object.getPrototypeOf(value) === Object.prototype ? 'Object' : (kindOf(value) as keyof typeof SHALLOW);
-  return replaceParts(SHALLOW[kind](value as never), copyTree);
+  const kind =
+    Object.getPrototypeOf(value) === Object.prototype ? 'Object' : (kindOf(value) as keyof typeof SHALLOW_COPY);
+  return copyChildren(SHALLOW_COPY[kind](value as never), copyTree);
 }
 
 /** Turns a shallow copy into a deep copy, in place. */
-function replaceParts(whole: object, copy: (part: unknown) => unknown): object {
-  if (Array.isArray(whole)) {
-    for (let at = 0; at < whole.length; at++) whole[at] = copy(whole[at]);
-  } else if (whole instanceof Map || whole instanceof Set) {
-    const entries: [unknown, unknown][] = [...whole.entries()];
-    whole.clear();
+function copyChildren(container: object, copy: (part: unknown) => unknown): object {
+  if (Array.isArray(container)) {
+    for (let at = 0; at < container.length; at++) container[at] = copy(container[at]);
+  } else if (container instanceof Map || container instanceof Set) {
+    const entries: [unknown, unknown][] = [...container.entries()];
+    container.clear();
     for (const [key, value] of entries)
-      if (whole instanceof Map) whole.set(copy(key), copy(value));
-      else whole.add(copy(value));
+      if (container instanceof Map) container.set(copy(key), copy(value));
+      else container.add(copy(value));
   } else {
-    const fields = whole as Record<string, unknown>;
+    const fields = container as Record<string, unknown>;
     for (const name of Object.keys(fields)) fields[name] = copy(fields[name]);
   }
-  return whole;
+  return container;
 }

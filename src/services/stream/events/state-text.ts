@@ -12,7 +12,7 @@ type Packed = null | boolean | number | string | [string, ...Packed[]];
  *
  * @throws NotEncodableError for a function, a symbol or an instance of a class
  */
-export function toStateText(state: unknown): string {
+export function serializeState(state: unknown): string {
   const seen = new Map<unknown, number>();
   const pack = (value: unknown): Packed => {
     if (value === null || typeof value === 'string' || typeof value === 'boolean') return value;
@@ -50,10 +50,10 @@ export function kindOf(value: unknown): Kind {
   throw new NotEncodableError('', 'has an instance of a class, or a symbol as a key');
 }
 
-/** Parses the output of {@link toStateText}. */
+/** Parses the output of {@link serializeState}. */
 export function parseState(text: string): unknown {
   const seen: unknown[] = [];
-  const note = <Value>(value: Value): Value => (seen.push(value), value);
+  const track = <Value>(value: Value): Value => (seen.push(value), value);
   const unpack = (packed: Packed): unknown => {
     if (!Array.isArray(packed)) return packed;
     const [type, ...parts] = packed;
@@ -61,18 +61,20 @@ export function parseState(text: string): unknown {
     if (type === 'number') return Number(parts[0]);
     if (type === 'bigint') return BigInt(parts[0] as string);
     if (type === 'same') return seen[parts[0] as number];
-    if (type === 'Date') return note(dateAt(unpack(parts[0]!) as number));
-    if (type === 'Array') return parts.reduce((list, part) => (list.push(unpack(part)), list), note<unknown[]>([]));
-    if (type === 'Set') return parts.reduce((set, part) => set.add(unpack(part)), note(new Set()));
-    const whole = note<object>(type === 'Map' ? new Map() : type === 'bare' ? (Object.create(null) as object) : {});
-    for (let at = 0; at < parts.length; at += 2) put(whole, unpack(parts[at]!), unpack(parts[at + 1]!));
-    return whole;
+    if (type === 'Date') return track(dateAt(unpack(parts[0]!) as number));
+    if (type === 'Array') return parts.reduce((list, part) => (list.push(unpack(part)), list), track<unknown[]>([]));
+    if (type === 'Set') return parts.reduce((set, part) => set.add(unpack(part)), track(new Set()));
+    const container = track<object>(
+      type === 'Map' ? new Map() : type === 'bare' ? (Object.create(null) as object) : {},
+    );
+    for (let at = 0; at < parts.length; at += 2) put(container, unpack(parts[at]!), unpack(parts[at + 1]!));
+    return container;
   };
   return unpack(JSON.parse(text) as Packed);
 }
 
-function put(whole: object, key: unknown, value: unknown): void {
-  if (whole instanceof Map) whole.set(key, value);
-  else if (key !== '__proto__') (whole as Record<string, unknown>)[key as string] = value;
-  else Object.defineProperty(whole, key, { value, writable: true, enumerable: true, configurable: true });
+function put(container: object, key: unknown, value: unknown): void {
+  if (container instanceof Map) container.set(key, value);
+  else if (key !== '__proto__') (container as Record<string, unknown>)[key as string] = value;
+  else Object.defineProperty(container, key, { value, writable: true, enumerable: true, configurable: true });
 }

@@ -1,6 +1,6 @@
 import { describeValue, QuorateError } from '../../../base/core/errors.js';
 import { checkFunction, checkList, checkRecord } from '../../../base/core/options.js';
-import { isGenerator } from '../../../base/core/returned.js';
+import { isGenerator } from '../../../base/core/callback-results.js';
 import { checkSchema, type SchemaResult, type StandardSchema } from '../../../base/core/standard-schema.js';
 
 /** An event that {@link upcasting} can read. */
@@ -34,10 +34,10 @@ export function upcasting<Event extends VersionedEvent, Written = Event>(
   upcasters: NoInfer<Upcasters<Event>>,
   schema?: StandardSchema<unknown, Event>,
 ): StandardSchema<Written, Event> {
-  const given = checkRecord<Step[]>('upcasters', upcasters as never, 'an object with a list for each type');
+  const entries = checkRecord<Step[]>('upcasters', upcasters as never, 'an object with a list for each type');
   const stepsOf = (type: string, steps: Step[]): Step[] =>
     checkList(`upcasters.${type}`, steps, 'functions').map((step) => checkFunction(`an upcaster of ${type}`, step));
-  const byType = new Map(given.map(([type, steps]) => [type, stepsOf(type, steps)]));
+  const byType = new Map(entries.map(([type, steps]) => [type, stepsOf(type, steps)]));
   if (schema !== undefined) checkSchema('schema', schema);
   const validate = (value: unknown): SchemaResult<Event> | Promise<SchemaResult<Event>> => {
     const { type, schemaVersion = 1 } = Object(value) as VersionedEvent;
@@ -55,8 +55,8 @@ type Step = (old: object) => unknown;
 function upcast<Event extends VersionedEvent>(event: Event, from: number, steps: readonly Step[] | undefined): Event {
   const { type } = event;
   if (steps === undefined || from > steps.length + 1) {
-    const what = `this program does not know version ${from} of the event ${describeValue(type)}`;
-    throw new QuorateError('unknown-format', `${what}; run a newer program, or add the event to its upcasters`);
+    const problem = `this program does not know version ${from} of the event ${describeValue(type)}`;
+    throw new QuorateError('unknown-format', `${problem}; run a newer program, or add the event to its upcasters`);
   }
   for (let version = from; version <= steps.length; version++) {
     const next = steps[version - 1]!(event);
@@ -68,8 +68,8 @@ function upcast<Event extends VersionedEvent>(event: Event, from: number, steps:
       Array.isArray(next) ||
       isGenerator(next)
     ) {
-      const what = `the upcaster of ${type} from version ${version} returned ${describeValue(next)}`;
-      throw new QuorateError('invalid-input', `${what}; it must return the event, and not be async`);
+      const problem = `the upcaster of ${type} from version ${version} returned ${describeValue(next)}`;
+      throw new QuorateError('invalid-input', `${problem}; it must return the event, and not be async`);
     }
     event = { ...next, type, schemaVersion: version + 1 } as Event;
   }

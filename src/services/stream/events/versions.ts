@@ -17,7 +17,7 @@ export interface MarkRecord {
 }
 
 /** The status of a projection's versions, computed from their marks. */
-export interface Marks {
+export interface VersionMarks {
   readonly ready: ReadonlySet<number>;
   /** The versions that were ever ready, including versions that are now behind. */
   readonly wasReady: ReadonlySet<number>;
@@ -29,21 +29,21 @@ export interface Marks {
 }
 
 /** The marks that this process has read so far. */
-interface Read {
+interface MarksCache {
   /** The id of the stream of marks, and the key in it. */
-  readonly of: string;
+  readonly cacheKey: string;
   readonly next: number;
-  readonly marks: Marks;
+  readonly marks: VersionMarks;
 }
 
 /** The stream in which all projections on an engine record which versions are ready. */
 const STREAM = 'quorate.projections';
 
 /** The marks of one projection, which all processes see. */
-export class Versions {
+export class ProjectionVersions {
   readonly #appender: Appender;
   readonly #name: string;
-  #read: Read | undefined;
+  #cache: MarksCache | undefined;
 
   constructor(link: StreamLink, name: string) {
     this.#appender = new Appender(new Log(link, STREAM, {}), new Set());
@@ -51,20 +51,20 @@ export class Versions {
   }
 
   /** Reads all marks that were acknowledged before this call. This usually takes one request. */
-  marksOf(stream: StreamInfo, given: AbortSignal | undefined): Promise<Marks> {
+  marksOf(stream: StreamInfo, callerSignal: AbortSignal | undefined): Promise<VersionMarks> {
     const { log } = this.#appender;
     const key = this.#keyOf(stream);
-    return log.call(given, async (info, signal) => {
-      const [of, partition] = [`${info.id} ${key}`, log.partitionOf(info, key)];
-      const known = this.#read?.of === of ? this.#read : undefined;
+    return log.call(callerSignal, async (info, signal) => {
+      const [cacheKey, partition] = [`${info.id} ${key}`, log.partitionOf(info, key)];
+      const cached = this.#cache?.cacheKey === cacheKey ? this.#cache : undefined;
       const marks = {
-        ready: new Set(known?.marks.ready),
-        wasReady: new Set(known?.marks.wasReady),
-        wasStopped: new Set(known?.marks.wasStopped),
-        dropped: new Set(known?.marks.dropped),
-        latest: known?.marks.latest,
+        ready: new Set(cached?.marks.ready),
+        wasReady: new Set(cached?.marks.wasReady),
+        wasStopped: new Set(cached?.marks.wasStopped),
+        dropped: new Set(cached?.marks.dropped),
+        latest: cached?.marks.latest,
       };
-      let next = known?.next ?? (await log.offsetsOf(info, 'start', signal, [partition])).get(partition)!;
+      let next = cached?.next ?? (await log.offsetsOf(info, 'start', signal, [partition])).get(partition)!;
       for (let hasMore = true; hasMore;) {
         const page = await log.read(info, partition, next, signal);
         for (const { data } of page.records.filter((record) => record.key === key)) {
@@ -79,7 +79,7 @@ export class Versions {
         hasMore = page.next > next && page.next < page.end;
         next = page.next;
       }
-      this.#read = { of, next, marks };
+      this.#cache = { cacheKey, next, marks };
       return marks;
     });
   }
@@ -98,6 +98,6 @@ export class Versions {
 }
 
 /** The versions that were ready once and are not dropped, the highest first. */
-export function usableOf({ wasReady, dropped }: Marks): readonly number[] {
+export function usableVersionsOf({ wasReady, dropped }: VersionMarks): readonly number[] {
   return [...wasReady].filter((version) => !dropped.has(version)).sort((a, b) => b - a);
 }

@@ -2,8 +2,8 @@ import { countWhile } from '../../../base/collections/search.js';
 import { isQuorateError } from '../../../base/core/errors.js';
 import { pauseInBackground, WakeablePause } from '../../../base/waiting/index.js';
 import { MAX_PAGE_BYTES, MAX_RECORDS, type Assignment, type StoredRecord } from '../engine.js';
-import type { Verdict } from './handling.js';
-import { lengthOf } from './intake.js';
+import type { FailureVerdict } from './record-processor.js';
+import { lengthOf } from './read-limiter.js';
 import type { PartitionRun } from './partition-run.js';
 
 const RETRIES_IN_ORDER = 3;
@@ -20,13 +20,13 @@ const CHECKPOINT_MS = 1000;
  */
 const [WINDOW_RECORDS, WINDOW_LENGTH] = [10 * MAX_RECORDS, 2 * MAX_PAGE_BYTES];
 
-interface Open {
+interface WindowEntry {
   readonly record: StoredRecord;
   isDone: boolean;
   attempts: number;
   /** The next record with the same key. `next` is the next record of the partition. */
-  nextOfKey?: Open;
-  next?: Open;
+  nextOfKey?: WindowEntry;
+  next?: WindowEntry;
 }
 
 /**
@@ -35,42 +35,45 @@ interface Open {
  */
 export async function handleByKey(run: PartitionRun): Promise<void> {
   const { assignment, source } = run;
-  const lanes = new Lanes(run, assignment.offset ?? (await source.first(assignment.partition, run.releasing)));
+  const scheduler = new KeyScheduler(
+    run,
+    assignment.offset ?? (await source.first(assignment.partition, run.releasing)),
+  );
   try {
-    await lanes.work();
+    await scheduler.work();
   } catch (error) {
-    if (isQuorateError(error, 'foreign-position')) await run.goBack();
+    if (isQuorateError(error, 'foreign-position')) await run.rewind();
     throw error;
   }
 }
 
-class Lanes {
+class KeyScheduler {
   readonly #run: PartitionRun;
   /** The last record of each key that has unfinished records. */
-  readonly #lastOfKey = new Map<string | null, Open>();
+  readonly #lastOfKey = new Map<string | null, WindowEntry>();
   /** The queue of records that are only waiting for a handler slot. */
-  readonly #ready: Open[] = [];
-  readonly #room: WakeablePause;
+  readonly #ready: WindowEntry[] = [];
+  readonly #progress: WakeablePause;
   readonly #window = { records: 0, length: 0 };
   /** The records that the previous owner finished out of order. Cleared once they have all been read. */
-  #unread: Assignment['passed'];
+  #inherited: Assignment['passed'];
   /** The window: a linked list that starts at the oldest unfinished record. */
-  #oldest: Open | undefined;
-  #newest: Open | undefined;
+  #oldest: WindowEntry | undefined;
+  #newest: WindowEntry | undefined;
   #readUntil: number;
   #highestBegun = -1;
   /** The number of `#schedule` calls in flight. */
-  #offers = 0;
+  #scheduledCount = 0;
   #isCheckpointDue = false;
   readonly #ended = new AbortController();
 
   constructor(run: PartitionRun, from: number) {
     this.#run = run;
-    this.#room = new WakeablePause(run.source.log.link.clock);
-    this.#unread = run.assignment.passed;
-    run.passed = this.#unread;
+    this.#progress = new WakeablePause(run.source.log.link.clock);
+    this.#inherited = run.assignment.passed;
+    run.passed = this.#inherited;
     this.#readUntil = from;
-    run.begin(from, run.handover.last);
+    run.begin(from, run.committer.last);
   }
 
   async work(): Promise<void> {
@@ -79,22 +82,22 @@ class Lanes {
     try {
       while (!run.releasing.aborted) {
         if (window.records >= WINDOW_RECORDS || window.length >= WINDOW_LENGTH) {
-          await this.#room.wait(Infinity, run.releasing);
+          await this.#progress.wait(Infinity, run.releasing);
           continue;
         }
         const page = await run.read(this.#readUntil);
-        if (this.#unread !== undefined && !(await run.has(this.#unread))) this.#unread = undefined;
-        const { offset = -1, open = [] } = this.#unread ?? {};
+        if (this.#inherited !== undefined && !(await run.serverHas(this.#inherited))) this.#inherited = undefined;
+        const { offset = -1, open = [] } = this.#inherited ?? {};
         const unfinished = new Set(open);
         for (const record of page.records) this.#add(record, record.offset <= offset && !unfinished.has(record.offset));
-        if (page.next > offset) this.#unread = undefined;
+        if (page.next > offset) this.#inherited = undefined;
         this.#readUntil = page.next;
         this.#advance();
       }
     } finally {
-      while (this.#offers > 0) await this.#room.wait(Infinity);
+      while (this.#scheduledCount > 0) await this.#progress.wait(Infinity);
       this.#ended.abort();
-      run.passed = this.#passed();
+      run.passed = this.#finishedAhead();
     }
   }
 
@@ -102,22 +105,22 @@ class Lanes {
     this.#isCheckpointDue = true;
     await pauseInBackground(this.#run.source.log.link.clock, CHECKPOINT_MS, this.#ended.signal);
     this.#isCheckpointDue = false;
-    if (!this.#ended.signal.aborted) this.#run.checkpoint(this.#passed());
+    if (!this.#ended.signal.aborted) this.#run.checkpoint(this.#finishedAhead());
   }
 
   #add(record: StoredRecord, isDone: boolean): void {
-    const open: Open = { record, isDone, attempts: 0 };
-    if (this.#oldest === undefined) this.#oldest = open;
-    else this.#newest!.next = open;
-    this.#newest = open;
+    const entry: WindowEntry = { record, isDone, attempts: 0 };
+    if (this.#oldest === undefined) this.#oldest = entry;
+    else this.#newest!.next = entry;
+    this.#newest = entry;
     this.#window.records++;
     this.#window.length += lengthOf(record);
     if (isDone) return;
     const { key } = record;
     const before = this.#lastOfKey.get(key);
-    this.#lastOfKey.set(key, open);
-    if (before !== undefined) return void (before.nextOfKey = open);
-    void this.#offer(open);
+    this.#lastOfKey.set(key, entry);
+    if (before !== undefined) return void (before.nextOfKey = entry);
+    void this.#schedule(entry);
   }
 
   /**
@@ -125,8 +128,8 @@ class Lanes {
    * deterministically, so no key may overtake a record's first retries. After those the record yields, since it may
    * depend on a later record.
    */
-  #keepsPlace({ attempts }: Open): boolean {
-    const { concurrency, mayGiveUp } = this.#run.handling.parts.rules;
+  #keepsSlot({ attempts }: WindowEntry): boolean {
+    const { concurrency, mayGiveUp } = this.#run.processor.parts.rules;
     return concurrency === 1 && !mayGiveUp && attempts <= RETRIES_IN_ORDER;
   }
 
@@ -134,52 +137,53 @@ class Lanes {
    * Queues a record and requests a slot. Keys take turns, except that a consumer with a single slot keeps the log
    * order.
    */
-  async #offer(open: Open): Promise<void> {
+  async #schedule(entry: WindowEntry): Promise<void> {
     const ready = this.#ready;
-    const isEarlier = (at: number): boolean => ready[at]!.record.offset < open.record.offset;
-    if (this.#run.handling.parts.rules.concurrency === 1) ready.splice(countWhile(ready.length, isEarlier), 0, open);
-    else ready.push(open);
-    this.#offers++;
+    const isEarlier = (at: number): boolean => ready[at]!.record.offset < entry.record.offset;
+    if (this.#run.processor.parts.rules.concurrency === 1) ready.splice(countWhile(ready.length, isEarlier), 0, entry);
+    else ready.push(entry);
+    this.#scheduledCount++;
     try {
-      await this.#run.handling.inPlace((leave) => this.#handle(ready.shift()!, leave));
+      await this.#run.processor.withSlot((releaseSlot) => this.#handle(ready.shift()!, releaseSlot));
     } catch (error) {
       this.#run.fail(error);
     }
-    if (--this.#offers === 0) this.#room.wake();
+    if (--this.#scheduledCount === 0) this.#progress.wake();
   }
 
   /** Makes one attempt, and then finishes, retries or dead-letters the record. */
-  async #handle(open: Open, leave: () => void): Promise<void> {
+  async #handle(entry: WindowEntry, releaseSlot: () => void): Promise<void> {
     const run = this.#run;
-    const { record } = open;
+    const { record } = entry;
     const crash = run.crashes.blame(record.offset);
-    open.attempts = crash?.attempts ?? open.attempts + 1;
+    entry.attempts = crash?.attempts ?? entry.attempts + 1;
     const result =
       crash === undefined
-        ? await run.watch(record, () => this.#attempt(record, open.attempts, leave))
-        : run.handling.judge(run.originalOf(record), open.attempts, crash.error, true);
+        ? await run.watch(record, () => this.#attempt(record, entry.attempts, releaseSlot))
+        : run.processor.handleFailure(run.originalOf(record), entry.attempts, crash.error, true);
     if (result === false) return;
-    if (result === true) return this.#finish(open);
-    if (!this.#keepsPlace(open)) leave();
-    if ('death' in result) return run.bury(record, result.death).then(() => this.#finish(open));
-    if (result.isUncounted) open.attempts--;
-    await pauseInBackground(run.source.log.link.clock, result.pauseMs, run.releasing);
-    if (!run.releasing.aborted) void this.#offer(open);
+    if (result === true) return this.#finish(entry);
+    if (!this.#keepsSlot(entry)) releaseSlot();
+    if ('deadLetterCause' in result)
+      return run.deadLetter(record, result.deadLetterCause).then(() => this.#finish(entry));
+    if (result.isUncounted) entry.attempts--;
+    await pauseInBackground(run.source.log.link.clock, result.backoffMs, run.releasing);
+    if (!run.releasing.aborted) void this.#schedule(entry);
   }
 
-  #finish(open: Open): void {
-    open.isDone = true;
-    if (!this.#isCheckpointDue && (open !== this.#oldest || this.#run.passed !== undefined))
+  #finish(entry: WindowEntry): void {
+    entry.isDone = true;
+    if (!this.#isCheckpointDue && (entry !== this.#oldest || this.#run.passed !== undefined))
       void this.#checkpointSoon();
     this.#advance();
-    if (open.nextOfKey === undefined) this.#lastOfKey.delete(open.record.key);
-    else void this.#offer(open.nextOfKey);
+    if (entry.nextOfKey === undefined) this.#lastOfKey.delete(entry.record.key);
+    else void this.#schedule(entry.nextOfKey);
   }
 
   /** Returns whether the record is finished, or a verdict on its failure. */
-  async #attempt(record: StoredRecord, attempt: number, onStuck: () => void): Promise<boolean | Verdict> {
+  async #attempt(record: StoredRecord, attempt: number, onStuck: () => void): Promise<boolean | FailureVerdict> {
     const run = this.#run;
-    const { assignment, handling, signal } = run;
+    const { assignment, processor: handling, signal } = run;
     // A draining run still finishes records below `#highestBegun`, so that the next owner repeats nothing.
     if (signal.aborted || (run.releasing.aborted && (record.offset > this.#highestBegun || !run.closesGaps)))
       return false;
@@ -188,7 +192,7 @@ class Lanes {
     try {
       await run.attempt(record, { attempt }, onStuck);
     } catch (error) {
-      return !run.signal.aborted && handling.judge(run.originalOf(record), attempt, error);
+      return !run.signal.aborted && handling.handleFailure(run.originalOf(record), attempt, error);
     }
     // A handler may return early because of its signal.
     if (!run.signal.aborted) handling.counts.handled++;
@@ -201,23 +205,23 @@ class Lanes {
       this.#window.length -= lengthOf(this.#oldest.record);
     }
     this.#run.advance(this.#oldest?.record.offset ?? this.#readUntil);
-    this.#room.wake();
+    this.#progress.wake();
   }
 
   /**
    * Describes the records that finished out of order, including those of the previous owner. The window keeps the
    * result below 200 kB.
    */
-  #passed(): Assignment['passed'] {
+  #finishedAhead(): Assignment['passed'] {
     const open: number[] = [];
     let last: StoredRecord | undefined;
-    for (let each = this.#oldest; each !== undefined; each = each.next) {
-      if (each.isDone) last = each.record;
-      else open.push(each.record.offset);
+    for (let entry = this.#oldest; entry !== undefined; entry = entry.next) {
+      if (entry.isDone) last = entry.record;
+      else open.push(entry.record.offset);
     }
-    const unread = this.#unread;
-    if (unread !== undefined)
-      return { ...unread, open: [...open, ...unread.open.filter((at) => at >= this.#readUntil)] };
+    const inherited = this.#inherited;
+    if (inherited !== undefined)
+      return { ...inherited, open: [...open, ...inherited.open.filter((at) => at >= this.#readUntil)] };
     return last && { offset: last.offset, id: last.id, open: open.filter((at) => at < last.offset) };
   }
 }

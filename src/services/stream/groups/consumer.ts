@@ -1,6 +1,6 @@
 import { ClosedError, isQuorateError, TimeoutError } from '../../../base/core/errors.js';
 import { reasonOf } from '../../../base/core/reason.js';
-import { reporter, warner, warningTo, type Report } from '../../../base/core/report.js';
+import { reporter, warner, redirectWarnings, type Report } from '../../../base/core/report.js';
 import { holdProcess, linkAbort, pauseInBackground, retryForever, withAnySignal } from '../../../base/waiting/index.js';
 import { GRACE_MS, Runner } from '../../../base/waiting/runner.js';
 import { addWork } from '../../../base/waiting/work.js';
@@ -9,20 +9,20 @@ import { signalOf } from '../../coordination/waits.js';
 import { BACK_OFF } from '../../engine-client/link.js';
 import { countBetween } from '../count.js';
 import type { Assignment, StreamInfo } from '../engine.js';
-import type { From, Log, Opened } from '../log.js';
+import type { From, Log, OpenedStream } from '../log.js';
 import type { Offsets } from '../position.js';
 import type { StreamParts } from '../stream.js';
-import { Trail } from '../trail.js';
-import { Batching } from './batching.js';
+import { TruncationCheck } from '../truncation-check.js';
+import { BatchLimiter } from './batch-limiter.js';
 import { handleByKey } from './by-key.js';
-import { openLetter } from './dead-letters.js';
-import { deadLogOf, Group, untilAt } from './group.js';
-import { Handling } from './handling.js';
+import { decodeDeadLetter } from './dead-letters.js';
+import { findDeadRange, Group, waitForOffsets } from './group.js';
+import { RecordProcessor } from './record-processor.js';
 import { handleInTransactions } from './in-transactions.js';
-import { PartitionRun, type Source } from './partition-run.js';
-import { addLocal } from './progress.js';
+import { PartitionRun, type ConsumerSource } from './partition-run.js';
+import { registerLocalConsumer } from './progress.js';
 import { RestoreWatch } from './reconcile.js';
-import { rulesOf, type ConsumeOptions, type FailedRecord } from './rules.js';
+import { resolveConsumerRules, type ConsumeOptions, type FailedRecord } from './rules.js';
 
 /** A consumer's current activity, and its counters since it started. */
 export interface ConsumerStatus {
@@ -57,7 +57,7 @@ export class Consumer implements AsyncDisposable {
   /** The consumer's group, for the lag, dead letters, `untilCaughtUp`, `pause` and `seek`. */
   readonly group: Group;
   readonly #parts: StreamParts;
-  readonly #handling: Handling;
+  readonly #handling: RecordProcessor;
   readonly #report: Report;
   readonly #reportEngine: Report;
   /** Detects restores of the user's database; `undefined` without a database. */
@@ -68,8 +68,8 @@ export class Consumer implements AsyncDisposable {
   /** Aborts when the consumer pauses or closes. */
   #draining = new AbortController();
   /** The active group memberships: the consumer's own, and one per dead-letter replay. */
-  readonly #serving = new Set<Promise<unknown>>();
-  readonly #release: readonly (() => void)[];
+  readonly #memberships = new Set<Promise<unknown>>();
+  readonly #cleanups: readonly (() => void)[];
   #isClosed = false;
 
   /** @internal */
@@ -78,20 +78,22 @@ export class Consumer implements AsyncDisposable {
     group: string,
     handler: (...values: never[]) => unknown,
     options: ConsumeOptions,
-    { mayGiveUp = true, onClaim }: { mayGiveUp?: boolean; onClaim?: Handling['parts']['onClaim'] } = {},
+    { mayGiveUp = true, onClaim }: { mayGiveUp?: boolean; onClaim?: RecordProcessor['parts']['onClaim'] } = {},
   ) {
     const { link, name: stream } = parts.appender.log;
     const { clock } = link;
-    const checked = warningTo(link.warnOnce, () => rulesOf(options, link.newId(), link.defaultAttempts, link.engine));
+    const checked = redirectWarnings(link.warnOnce, () =>
+      resolveConsumerRules(options, link.newId(), link.defaultAttempts, link.engine),
+    );
     const rules = { ...checked, mayGiveUp };
     const reporting = link.reportingOf(options);
     const report = reporter<[FailedRecord]>(reporting, 'a record failed', (record) => ({ ...record }));
     this.group = new Group(parts, group);
     this.#parts = parts;
-    const trouble = `a consumer of the stream ${stream} in the group ${group} has trouble`;
-    this.#report = reporter(reporting, trouble);
+    const errorContext = `a consumer of the stream ${stream} in the group ${group} has trouble`;
+    this.#report = reporter(reporting, errorContext);
     // With positions in the user's table, an outage may be that of another database.
-    this.#reportEngine = rules.table ? this.#report : link.reporter(reporting, trouble);
+    this.#reportEngine = rules.table ? this.#report : link.reporter(reporting, errorContext);
     const [{ schema }, dead] = [parts, parts.deadOf(group)];
     const { timeoutMs } = rules;
     const tooLong = (_: string, cause: unknown): Error =>
@@ -99,7 +101,7 @@ export class Consumer implements AsyncDisposable {
     const name = `the handler of the group ${group} of the stream ${stream}`;
     const warnOnce = warner(reporting);
     const runner = new Runner({ name, warnOnce, clock, timeoutMs, tooLong, report: this.#report });
-    this.#handling = new Handling({
+    this.#handling = new RecordProcessor({
       link,
       stream,
       group,
@@ -111,12 +113,12 @@ export class Consumer implements AsyncDisposable {
       report,
       warnOnce,
       runner,
-      batching: new Batching(clock, this.#report),
+      batchLimiter: new BatchLimiter(clock, this.#report),
       logging: reporting,
       onClaim,
     });
     this.#restores = rules.table && new RestoreWatch(rules.table, this.#handling.parts, this.#runs);
-    this.#release = [
+    this.#cleanups = [
       link.own(this),
       addWork({
         kind: 'handlers',
@@ -125,7 +127,7 @@ export class Consumer implements AsyncDisposable {
         isBusy: () => this.#handling.counts.running > 0,
         drain: () => this.#suspend(),
         resume: () => {
-          if (this.#serving.size > 0 || this.#isClosed || link.isClosing) return;
+          if (this.#memberships.size > 0 || this.#isClosed || link.isClosing) return;
           this.#draining = new AbortController();
           this.#track(this.#consume());
         },
@@ -141,7 +143,7 @@ export class Consumer implements AsyncDisposable {
       const lag = countBetween(link.engine, source.opened.info, partition, offset ?? end, end);
       return { partition, offset, lag, stalledMs: lag === 0 ? 0 : link.clock.now() - progressAt };
     });
-    const hasClosed = this.#isClosed && this.#serving.size === 0;
+    const hasClosed = this.#isClosed && this.#memberships.size === 0;
     return {
       ...{ stream, group, ...this.#handling.counts },
       state: hasClosed ? 'closed' : this.#draining.signal.aborted ? 'draining' : 'consuming',
@@ -172,7 +174,7 @@ export class Consumer implements AsyncDisposable {
   async close(): Promise<void> {
     this.#isClosed = true;
     await this.#suspend();
-    for (const release of this.#release) release();
+    for (const release of this.#cleanups) release();
   }
 
   /** The same as {@link Consumer.close}. */
@@ -183,12 +185,12 @@ export class Consumer implements AsyncDisposable {
   /** Drains the handlers and leaves the group, until work resumes. */
   #suspend(): Promise<unknown> {
     this.#draining.abort(new ClosedError('the consumer'));
-    return Promise.all(this.#serving);
+    return Promise.all(this.#memberships);
   }
 
   #track(membership: Promise<unknown>): void {
-    const ended: Promise<unknown> = membership.then(() => this.#serving.delete(ended));
-    this.#serving.add(ended);
+    const ended: Promise<unknown> = membership.then(() => this.#memberships.delete(ended));
+    this.#memberships.add(ended);
   }
 
   /** Joins the group, and rejoins after a failure or after the stream was deleted. */
@@ -196,7 +198,10 @@ export class Consumer implements AsyncDisposable {
     const { log } = this.#parts.appender;
     const { link, stream, group, rules } = this.#handling.parts;
     const { signal } = this.#draining;
-    const releases = [holdProcess(link.clock), addLocal(link, { stream, group, applied: this.#restores?.applied })];
+    const releases = [
+      holdProcess(link.clock),
+      registerLocalConsumer(link, { stream, group, applied: this.#restores?.applied }),
+    ];
     const serve = async (): Promise<void> => {
       const opened = await link.attempt(signal, (signal) => log.open(signal));
       const ends = (signal: AbortSignal): Promise<Offsets> => startsAtEnd(log, opened.info, group, signal);
@@ -211,27 +216,27 @@ export class Consumer implements AsyncDisposable {
         signal.throwIfAborted();
       });
     };
-    const failed = (error: unknown): void => {
+    const onFailure = (error: unknown): void => {
       this.#problems.set(-1, reasonOf(error));
       this.#reportEngine(error);
     };
-    await retryForever({ ...BACK_OFF, clock: link.clock, random: link.random, signal }, serve, failed).catch(
-      (error: unknown) => signal.aborted || (failed(error), void this.close()), // the engine was closed
+    await retryForever({ ...BACK_OFF, clock: link.clock, random: link.random, signal }, serve, onFailure).catch(
+      (error: unknown) => signal.aborted || (onFailure(error), void this.close()), // the engine was closed
     );
     for (const release of releases) release();
   }
 
   async #replay(signal: AbortSignal): Promise<number> {
     const { link, group, dead } = this.#handling.parts;
-    const { count, until } = (await deadLogOf(dead.log, group, signal)) ?? { count: 0, until: 0 };
+    const { count, until } = (await findDeadRange(dead.log, group, signal)) ?? { count: 0, until: 0 };
     if (count === 0) return 0;
     const [origin, opened] = await link.call(signal, (signal) =>
       Promise.all([this.#parts.appender.log.open(signal), dead.log.open(signal)]),
     );
     await this.#restores?.beforeReplay(this.#parts.appender.log, origin.info, signal);
-    const source = { ...sourceOf(dead.log, opened, 'start'), origin: origin.info, originalOf: openLetter };
+    const source = { ...sourceOf(dead.log, opened, 'start'), origin: origin.info, originalOf: decodeDeadLetter };
     await this.#serve({ ...source, skipsTrimmed: true, until }, signal, (signal) =>
-      untilAt({ log: dead.log, group }, new Map([[0, until]]), signal),
+      waitForOffsets({ log: dead.log, group }, new Map([[0, until]]), signal),
     );
     if (link.engine.caps.administers)
       await dead.log.call(signal, (info, signal) => link.engine.trim(info, 0, until, { signal }));
@@ -242,29 +247,33 @@ export class Consumer implements AsyncDisposable {
    * Joins the group on `source`, and leaves when `wait` settles. The signal passed to `wait` also aborts if the stream
    * is deleted.
    */
-  async #serve(source: Source, given: AbortSignal, wait: (signal: AbortSignal) => Promise<void>): Promise<void> {
+  async #serve(
+    source: ConsumerSource,
+    callerSignal: AbortSignal,
+    wait: (signal: AbortSignal) => Promise<void>,
+  ): Promise<void> {
     const { link, group, rules } = this.#handling.parts;
-    const over = new AbortController();
+    const stop = new AbortController();
     const run = (assignment: Assignment): Promise<void> =>
       this.#work(assignment, source).catch((error: unknown) => {
         if (!isQuorateError(error, 'stream-deleted')) throw error;
-        over.abort(error);
+        stop.abort(error);
         return pauseInBackground(link.clock, Infinity, assignment.releasing);
       });
     const { id, ttlMs } = rules;
     const drainMs = rules.drainMs + GRACE_MS; // aborted handlers keep their partition while they clean up
     const member = { id, ttlMs, drainMs, starts: source.starts, report: this.#reportEngine, run };
-    const membership = await link.engine.groups.join(source.opened.info, group, member, { signal: given });
-    const unlink = linkAbort(over, [given]);
+    const membership = await link.engine.groups.join(source.opened.info, group, member, { signal: callerSignal });
+    const unlink = linkAbort(stop, [callerSignal]);
     try {
-      await wait(over.signal);
+      await wait(stop.signal);
     } finally {
       unlink();
       await membership.close();
     }
   }
 
-  async #work(assignment: Assignment, source: Source): Promise<void> {
+  async #work(assignment: Assignment, source: ConsumerSource): Promise<void> {
     const { table } = this.#handling.parts.rules;
     const { partition, releasing } = assignment;
     const run = new PartitionRun(assignment, source, this.#handling, this.#report, this.#reportEngine);
@@ -296,15 +305,15 @@ async function startsAtEnd(log: Log, info: StreamInfo, group: string, signal: Ab
 
 function sourceOf(
   log: Log,
-  opened: Opened,
+  opened: OpenedStream,
   from: From,
   starts?: Offsets,
-): Omit<Source, 'origin' | 'skipsTrimmed' | 'until'> {
+): Omit<ConsumerSource, 'origin' | 'skipsTrimmed' | 'until'> {
   const first = async (partition: number, signal: AbortSignal): Promise<number> => {
     if (starts !== undefined) return starts.get(partition)!;
     const offsets = log.link.call(signal, (signal) => log.startsOf(opened.info, from, signal, [partition]));
     return (await log.noticing(opened, offsets)).get(partition)!;
   };
-  const trail = new Trail(log.link.engine, opened.info);
-  return { log, opened, trail, starts, first, originalOf: (record, partition) => ({ record, partition }) };
+  const truncationCheck = new TruncationCheck(log.link.engine, opened.info);
+  return { log, opened, truncationCheck, starts, first, originalOf: (record, partition) => ({ record, partition }) };
 }

@@ -25,13 +25,13 @@ export interface DeadLetter<Data = unknown> {
 }
 
 /** Why a record was dead-lettered. */
-export interface Death {
+export interface DeadLetterCause {
   readonly attempts: number;
   readonly error: string;
 }
 
 /** A record and its original partition. */
-export interface Original {
+export interface OriginalRecord {
   readonly record: StoredRecord;
   readonly partition: number;
 }
@@ -39,31 +39,36 @@ export interface Original {
 /** A dead letter is a copy of the record under a new id. This header holds the original metadata and the failure. */
 const HEADER = 'quorate-dead';
 
-type Note = Death & Pick<StoredRecord, 'id' | 'offset' | 'time' | 'version'> & { readonly partition: number };
+type LetterMetadata = DeadLetterCause &
+  Pick<StoredRecord, 'id' | 'offset' | 'time' | 'version'> & { readonly partition: number };
 
-export function deathOf(attempts: number, thrown: unknown): Death {
+export function deadLetterCauseOf(attempts: number, thrown: unknown): DeadLetterCause {
   return { attempts, error: storableReason(reasonWithCauses(thrown)) };
 }
 
 /** @param letterId - must be deterministic, so that a repeated write of the same failure is deduplicated */
-export function toLetter(letterId: string, { record, partition }: Original, death: Death): NewRecord {
+export function encodeDeadLetter(
+  letterId: string,
+  { record, partition }: OriginalRecord,
+  cause: DeadLetterCause,
+): NewRecord {
   const { id, key, data, headers, offset, time, version } = record;
-  const note: Note = { ...death, id, partition, offset, time, version };
-  return { id: letterId, key, data, headers: { ...headers, [HEADER]: JSON.stringify(note) } };
+  const metadata: LetterMetadata = { ...cause, id, partition, offset, time, version };
+  return { id: letterId, key, data, headers: { ...headers, [HEADER]: JSON.stringify(metadata) } };
 }
 
 /**
  * Extracts the original record from a dead letter. A record without our header, such as one from another program, is
  * returned unchanged.
  */
-export function openLetter(letter: StoredRecord): Original & Death {
+export function decodeDeadLetter(letter: StoredRecord): OriginalRecord & DeadLetterCause {
   const { [HEADER]: text = '{}', ...headers } = letter.headers;
-  const { partition = 0, attempts = 0, error = '', ...origin } = JSON.parse(text) as Partial<Note>;
+  const { partition = 0, attempts = 0, error = '', ...origin } = JSON.parse(text) as Partial<LetterMetadata>;
   return { record: { ...letter, ...origin, headers }, partition, attempts, error };
 }
 
 export function toDeadLetter(letter: StoredRecord, format: Format): DeadLetter {
-  const { record, partition, attempts, error } = openLetter(letter);
+  const { record, partition, attempts, error } = decodeDeadLetter(letter);
   const { id, offset } = record;
   return { id, ...decodedOrText(record, format), partition, offset, attempts, error, deadAt: letter.time };
 }

@@ -1,7 +1,7 @@
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { hashKey128 } from '../../../base/hashing/key.js';
-import { checkSignal, doubled, pause, withAnySignal, withLimit } from '../../../base/waiting/index.js';
+import { checkSignal, exponentialMs, pause, withAnySignal, withLimit } from '../../../base/waiting/index.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import { signalOf } from '../../coordination/waits.js';
 import { countBetween } from '../count.js';
@@ -14,7 +14,7 @@ import type { Format } from '../record.js';
 import type { StreamParts } from '../stream.js';
 import { toDeadLetter, type DeadLetter } from './dead-letters.js';
 import type { PositionTable } from './position-table.js';
-import { correctedStatus, isAt, type Watched } from './progress.js';
+import { correctedStatus, hasReached, type GroupRef } from './progress.js';
 
 /** The progress of a consumer group. */
 export interface GroupStatus {
@@ -61,7 +61,7 @@ export interface DeadLettersOptions extends CallOptions {
 }
 
 /** The minimum and maximum interval for polling a group's position, in milliseconds. */
-const [MIN_LOOK_MS, MAX_LOOK_MS] = [8, 256];
+const [MIN_POLL_MS, MAX_POLL_MS] = [8, 256];
 
 /** @throws InvalidOptionError */
 export function checkGroupName(name: string): string {
@@ -73,32 +73,32 @@ export function checkGroupName(name: string): string {
 export class Group<Data = unknown> {
   readonly name: string;
   readonly #log: Log;
-  readonly #dead: Log;
+  readonly #deadLog: Log;
   readonly #format: Format;
   readonly #groups: GroupEngine;
-  readonly #watched: Watched;
+  readonly #ref: GroupRef;
 
   /** @internal */
   constructor(parts: StreamParts, name: string, table?: PositionTable) {
     this.name = name;
     this.#log = parts.appender.log;
     this.#format = parts.format;
-    this.#dead = parts.deadOf(name).log;
+    this.#deadLog = parts.deadOf(name).log;
     this.#groups = this.#log.link.engine.groups;
-    this.#watched = { log: this.#log, group: name, table };
+    this.#ref = { log: this.#log, group: name, table };
   }
 
   /** Returns the group's members, its lag and its number of dead letters. */
   async status(options?: CallOptions): Promise<GroupStatus> {
-    const given = signalOf('status', options, this.#log.link.reporting);
-    if (await this.#log.isMissing(given)) return unusedStatus(this.#log.name, this.name);
-    const [info, stored, bounds] = await this.#log.call(given, async (info, signal) => [
+    const callerSignal = signalOf('status', options, this.#log.link.reporting);
+    if (await this.#log.isMissing(callerSignal)) return unusedStatus(this.#log.name, this.name);
+    const [info, stored, bounds] = await this.#log.call(callerSignal, async (info, signal) => [
       info,
       await this.#groups.get(info, this.name, { signal }),
       await this.#log.link.engine.bounds(info, { signal }),
     ]);
-    const dead = (await deadLogOf(this.#dead, this.name, given))?.count ?? 0;
-    const applied = await correctedStatus(this.#watched, stored, given);
+    const dead = (await findDeadRange(this.#deadLog, this.name, callerSignal))?.count ?? 0;
+    const applied = await correctedStatus(this.#ref, stored, callerSignal);
     return groupStatus(this.#log.link.engine, info, { group: this.name, dead, ...applied }, bounds);
   }
 
@@ -108,7 +108,7 @@ export class Group<Data = unknown> {
    * @throws TimeoutError if the wait takes longer than `timeoutMs`
    */
   async untilCaughtUp(options: GroupWaitOptions = {}): Promise<void> {
-    return this.#until('untilCaughtUp', 'end', options, Infinity);
+    return this.#waitUntil('untilCaughtUp', 'end', options, Infinity);
   }
 
   /**
@@ -117,7 +117,7 @@ export class Group<Data = unknown> {
    * @throws TimeoutError if the wait takes longer than `timeoutMs`
    */
   async waitFor(position: Position, options: GroupWaitOptions = {}): Promise<void> {
-    return this.#until('waitFor', checkPosition('position', position), options, this.#log.link.timeoutMs);
+    return this.#waitUntil('waitFor', checkPosition('position', position), options, this.#log.link.timeoutMs);
   }
 
   /**
@@ -156,13 +156,13 @@ export class Group<Data = unknown> {
       this.#log.link.reporting,
     );
     checkNumber('limit', limit, { min: 1, max: MAX_RECORDS });
-    const dead = await deadLogOf(this.#dead, this.name, options.signal);
+    const dead = await findDeadRange(this.#deadLog, this.name, options.signal);
     if (dead === undefined || dead.count === 0) return [];
-    const { engine } = this.#dead.link;
+    const { engine } = this.#deadLog.link;
     const letters: StoredRecord[] = [];
     // An engine may end a page early, as Kafka does with what it has fetched.
     for (let from = dead.from, bytes = 0; from < dead.until && letters.length < limit && bytes <= MAX_PAGE_BYTES;) {
-      const page = await this.#dead.call(options.signal, (info, signal) => engine.read(info, 0, from, { signal }));
+      const page = await this.#deadLog.call(options.signal, (info, signal) => engine.read(info, 0, from, { signal }));
       letters.push(...page.records);
       bytes = page.records.reduce((sum, record) => sum + recordBytes(record), bytes);
       from = page.next > from ? page.next : dead.until;
@@ -172,11 +172,11 @@ export class Group<Data = unknown> {
 
   /** Deletes the group's dead letters, and returns their number. */
   async dropDead(options?: CallOptions): Promise<number> {
-    const given = signalOf('dropDead', options, this.#log.link.reporting);
-    const dead = await deadLogOf(this.#dead, this.name, given);
+    const callerSignal = signalOf('dropDead', options, this.#log.link.reporting);
+    const dead = await findDeadRange(this.#deadLog, this.name, callerSignal);
     if (dead === undefined || dead.count === 0) return 0;
-    const { engine } = this.#dead.link;
-    await this.#dead.call(given, async (info, signal) => {
+    const { engine } = this.#deadLog.link;
+    await this.#deadLog.call(callerSignal, async (info, signal) => {
       await this.#groups.seek(info, this.name, new Map([[0, dead.until]]), { signal });
       if (engine.caps.administers) await engine.trim(info, 0, dead.until, { signal });
     });
@@ -190,17 +190,17 @@ export class Group<Data = unknown> {
    * @throws QuorateError with code `conflict` if the group still has consumers
    */
   async delete(options?: CallOptions): Promise<void> {
-    const given = signalOf('delete', options, this.#log.link.reporting);
-    if (await this.#log.isMissing(given)) return;
-    await this.requireUnused(given);
-    if ((await deadLogOf(this.#dead, this.name, given)) !== undefined) {
-      await this.#dead.call(given, async (info, signal) => {
+    const callerSignal = signalOf('delete', options, this.#log.link.reporting);
+    if (await this.#log.isMissing(callerSignal)) return;
+    await this.requireUnused(callerSignal);
+    if ((await findDeadRange(this.#deadLog, this.name, callerSignal)) !== undefined) {
+      await this.#deadLog.call(callerSignal, async (info, signal) => {
         await this.#groups.remove(info, this.name, { signal });
-        await this.#dead.link.engine.delete(info, { signal });
+        await this.#deadLog.link.engine.delete(info, { signal });
       });
-      this.#dead.forget();
+      this.#deadLog.forget();
     }
-    await this.#log.call(given, (info, signal) => this.#groups.remove(info, this.name, { signal }));
+    await this.#log.call(callerSignal, (info, signal) => this.#groups.remove(info, this.name, { signal }));
   }
 
   /** @internal */
@@ -218,14 +218,18 @@ export class Group<Data = unknown> {
     return this.#log.call(signalOf(call, options, this.#log.link.reporting), request);
   }
 
-  #until(call: string, place: From, options: GroupWaitOptions, usualMs: number): Promise<void> {
+  #waitUntil(call: string, target: From, options: GroupWaitOptions, defaultTimeoutMs: number): Promise<void> {
     const log = this.#log;
-    return withinWait(log, { call, options, usualMs, whom: `the group ${this.name}` }, async (given) => {
-      if (place === 'end')
-        await untilFound(log, given, async (signal) => ((await log.isMissing(signal)) ? undefined : true));
-      const offsets = await log.call(given, (info, signal) => log.offsetsOf(info, place, signal));
-      await untilAt(this.#watched, offsets, given);
-    });
+    return withWaitOptions(
+      log,
+      { call, options, usualMs: defaultTimeoutMs, whom: `the group ${this.name}` },
+      async (callerSignal) => {
+        if (target === 'end')
+          await pollUntilFound(log, callerSignal, async (signal) => ((await log.isMissing(signal)) ? undefined : true));
+        const offsets = await log.call(callerSignal, (info, signal) => log.offsetsOf(info, target, signal));
+        await waitForOffsets(this.#ref, offsets, callerSignal);
+      },
+    );
   }
 }
 
@@ -257,20 +261,20 @@ export function groupStatus(
  *
  * @throws TimeoutError if the wait takes longer than `timeoutMs`; InvalidOptionError
  */
-export function withinWait<Result>(
+export function withWaitOptions<Result>(
   log: Log,
   wait: { readonly call: string; readonly options: GroupWaitOptions; readonly usualMs: number; readonly whom: string },
   action: (signal: AbortSignal) => Promise<Result>,
 ): Promise<Result> {
-  const { call, options, usualMs, whom } = wait;
-  const { timeoutMs = usualMs } = checkOptionKeys(
+  const { call, options, usualMs: defaultTimeoutMs, whom: subject } = wait;
+  const { timeoutMs = defaultTimeoutMs } = checkOptionKeys(
     call,
     checkOptions('options', options),
     'timeoutMs signal',
     log.link.reporting,
   );
   checkNumber('timeoutMs', timeoutMs, { min: 0, max: Infinity, integer: false });
-  const what = `the wait for ${whom} of the stream ${log.name}`;
+  const what = `the wait for ${subject} of the stream ${log.name}`;
   const signal = checkSignal(options.signal);
   return withLimit({ clock: log.link.clock, timeoutMs, signal, what, outcome: 'failed' }, action);
 }
@@ -279,29 +283,31 @@ export function withinWait<Result>(
  * Polls with backoff until `check` returns a value. All waiters in a process poll at the same times, so that they share
  * requests.
  */
-export function untilFound<Found>(
+export function pollUntilFound<Found>(
   log: Log,
-  given: AbortSignal,
-  look: (signal: AbortSignal) => Promise<Found | undefined>,
+  callerSignal: AbortSignal,
+  check: (signal: AbortSignal) => Promise<Found | undefined>,
 ): Promise<Found> {
   const { clock, closed } = log.link;
-  return withAnySignal([given, closed], async (either) => {
-    for (let looks = 0; ; looks++) {
-      const found = await look(either);
+  return withAnySignal([callerSignal, closed], async (signal) => {
+    for (let polls = 0; ; polls++) {
+      const found = await check(signal);
       if (found !== undefined) return found;
-      const everyMs = doubled(MIN_LOOK_MS, looks, MAX_LOOK_MS);
-      await pause(clock, everyMs - (clock.now() % everyMs), either);
+      const everyMs = exponentialMs(MIN_POLL_MS, polls, MAX_POLL_MS);
+      await pause(clock, everyMs - (clock.now() % everyMs), signal);
     }
   });
 }
 
 /** Waits until a group has committed at least `offsets`. */
-export async function untilAt(watched: Watched, offsets: Offsets, given: AbortSignal): Promise<void> {
-  await untilFound(watched.log, given, async (signal) => ((await isAt(watched, offsets, signal)) ? true : undefined));
+export async function waitForOffsets(ref: GroupRef, offsets: Offsets, callerSignal: AbortSignal): Promise<void> {
+  await pollUntilFound(ref.log, callerSignal, async (signal) =>
+    (await hasReached(ref, offsets, signal)) ? true : undefined,
+  );
 }
 
 /** The name of a group's dead-letter stream. It is unambiguous because group names contain no dot. */
-export function deadName(stream: string, group: string): string {
+export function deadLetterStreamName(stream: string, group: string): string {
   const name = `${stream}.${group}.dead`;
   return name.length <= MAX_NAME_LENGTH ? name : `${stream.slice(0, 160)}-${hashKey128(stream)}.${group}.dead`;
 }
@@ -313,18 +319,18 @@ type DeadRange = Readonly<Record<'from' | 'until' | 'count', number>>;
  * Returns the range of a group's dead letters, or `undefined` if the dead-letter stream does not exist. Never creates
  * the stream.
  */
-export async function deadLogOf(
+export async function findDeadRange(
   dead: Log,
   group: string,
-  given: AbortSignal | undefined,
+  callerSignal: AbortSignal | undefined,
 ): Promise<DeadRange | undefined> {
   const { engine } = dead.link;
-  if ((await dead.link.call(given, (signal) => dead.stored(signal))) === undefined) return undefined;
-  return dead.call(given, (info, signal) => deadRange(engine, info, group, signal));
+  if ((await dead.link.call(callerSignal, (signal) => dead.stored(signal))) === undefined) return undefined;
+  return dead.call(callerSignal, (info, signal) => readDeadRange(engine, info, group, signal));
 }
 
 /** @param info - the dead-letter stream */
-export async function deadRange(
+export async function readDeadRange(
   engine: StreamEngine,
   info: StreamInfo,
   group: string,

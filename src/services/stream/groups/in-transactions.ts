@@ -5,71 +5,72 @@ import { faultOf } from '../../../io/sql/errors.js';
 import type { Query } from '../../../io/sql/query.js';
 import { statementsOf } from '../../../io/sql/statements.js';
 import type { RecordPage, StoredRecord } from '../engine.js';
-import type { Death } from './dead-letters.js';
-import type { Verdict } from './handling.js';
+import type { DeadLetterCause } from './dead-letters.js';
+import type { FailureVerdict } from './record-processor.js';
 import type { PartitionRun } from './partition-run.js';
-import type { Claim, PositionTable } from './position-table.js';
+import type { PositionClaim, PositionTable } from './position-table.js';
 import { reconcile } from './reconcile.js';
-import type { Repeats } from './repeats.js';
-import { isIn } from './resume.js';
+import type { DeadLetterReplayGuard } from './replay-guard.js';
+import { isInRange } from './resume.js';
 
 /** The limits of one transaction's batch, in records and in milliseconds. */
 const [MAX_RECORDS, MAX_MS] = [100, 50];
 
 /** Error codes that are not the record's fault. They end the run, and the next run rereads the position. */
-const OF_THE_DATABASE = ['not-held', 'commit-unknown', 'database-unavailable', 'missing-table', 'no-permission'];
+const DATABASE_ERROR_CODES = ['not-held', 'commit-unknown', 'database-unavailable', 'missing-table', 'no-permission'];
 
 /** Handles each record exactly once: one after another, in transactions that also move the position. */
 export async function handleInTransactions(run: PartitionRun, table: PositionTable): Promise<void> {
-  const { claim, offset, death, last, skips, repeats } = await reconcile(table, run);
+  const { claim, offset, death, last, skips, replayGuard } = await reconcile(table, run);
   run.begin(offset, last);
-  if (last !== undefined) await run.requireLast(last);
-  const transactions = new Transactions(run, table, claim, repeats);
-  if (death !== null) transactions.failure = { offset, attempts: 0, verdict: { death: JSON.parse(death) as Death } };
+  if (last !== undefined) await run.verifyLastRecord(last);
+  const transactions = new TransactionRunner(run, table, claim, replayGuard);
+  if (death !== null)
+    transactions.failure = { offset, attempts: 0, verdict: { deadLetterCause: JSON.parse(death) as DeadLetterCause } };
   for (;;) {
     const page = await run.read(run.offset!);
-    const records = page.records.filter((record) => !skips.some((range) => isIn(range, record.offset)));
+    const records = page.records.filter((record) => !skips.some((range) => isInRange(range, record.offset)));
     await transactions.handle({ ...page, records });
   }
 }
 
-class Transactions {
+class TransactionRunner {
   /** The record that failed last, until it is finished. */
-  failure: { readonly offset: number; readonly attempts: number; readonly verdict: Verdict } | undefined;
+  failure: { readonly offset: number; readonly attempts: number; readonly verdict: FailureVerdict } | undefined;
   readonly #run: PartitionRun;
   readonly #table: PositionTable;
-  readonly #claim: Claim;
-  readonly #repeats: Repeats;
+  readonly #claim: PositionClaim;
+  readonly #replayGuard: DeadLetterReplayGuard;
   /** Records below this offset get a transaction each, since one of them made a commit fail. */
-  #aloneUntil = 0;
+  #isolateUntil = 0;
 
-  constructor(run: PartitionRun, table: PositionTable, claim: Claim, repeats: Repeats) {
+  constructor(run: PartitionRun, table: PositionTable, claim: PositionClaim, replayGuard: DeadLetterReplayGuard) {
     this.#run = run;
     this.#table = table;
     this.#claim = claim;
-    this.#repeats = repeats;
+    this.#replayGuard = replayGuard;
   }
 
   /** @throws the reason of `releasing` */
   async handle({ records, next }: RecordPage): Promise<void> {
     const run = this.#run;
-    if (records.length === 0) return this.#write(next, null);
+    if (records.length === 0) return this.#commitPosition(next, null);
     for (let at = 0; at < records.length;) {
       const record = records[at]!;
       const offsetAfter = (count: number): number => records[at + count]?.offset ?? next;
       const crash = run.crashes.blame(record.offset);
       if (crash !== undefined) this.#fail(record, crash.error, crash.attempts);
       const verdict = this.failure?.offset === record.offset ? this.failure.verdict : undefined;
-      if (verdict !== undefined && 'death' in verdict) {
-        await this.#write(record.offset, JSON.stringify(verdict.death));
-        await run.bury(record, verdict.death);
-        await this.#write(offsetAfter(1), null);
+      if (verdict !== undefined && 'deadLetterCause' in verdict) {
+        await this.#commitPosition(record.offset, JSON.stringify(verdict.deadLetterCause));
+        await run.deadLetter(record, verdict.deadLetterCause);
+        await this.#commitPosition(offsetAfter(1), null);
         at++;
         continue;
       }
-      if (verdict !== undefined) await pauseInBackground(run.source.log.link.clock, verdict.pauseMs, run.releasing);
-      at += await run.handling.inPlace(() =>
-        run.watch(record, () => this.#try(this.#batchOf(records, at), offsetAfter)),
+      if (verdict !== undefined) await pauseInBackground(run.source.log.link.clock, verdict.backoffMs, run.releasing);
+      at += await run.processor.withSlot(() =>
+        run.watch(record, () => this.#runBatch(this.#batchOf(records, at), offsetAfter)),
       );
     }
   }
@@ -77,38 +78,39 @@ class Transactions {
   /** A record that has failed, or may have crashed a process, is alone in its transaction. */
   #batchOf(records: readonly StoredRecord[], at: number): readonly StoredRecord[] {
     const batch = records.slice(at, at + MAX_RECORDS);
-    const alone = batch.findIndex(
+    const firstIsolated = batch.findIndex(
       ({ offset }) =>
-        offset < this.#aloneUntil || offset === this.failure?.offset || this.#run.crashes.isSuspect(offset),
+        offset < this.#isolateUntil || offset === this.failure?.offset || this.#run.crashes.isSuspect(offset),
     );
-    return alone === -1 ? batch : batch.slice(0, Math.max(1, alone));
+    return firstIsolated === -1 ? batch : batch.slice(0, Math.max(1, firstIsolated));
   }
 
   /** Runs one transaction, and returns the number of records that it finished. */
-  async #try(batch: readonly StoredRecord[], offsetAfter: (count: number) => number): Promise<number> {
+  async #runBatch(batch: readonly StoredRecord[], offsetAfter: (count: number) => number): Promise<number> {
     const run = this.#run;
-    const { assignment, handling, signal } = run;
+    const { assignment, processor, signal } = run;
     const { clock } = run.source.log.link;
-    const { batching } = handling.parts;
+    const { batchLimiter } = processor.parts;
     // SQLite runs one transaction at a time, so its conflicts are not caused by batches.
-    const limit = this.#table.database.dialect === 'sqlite' ? 0 : batching.limit;
+    const limit = this.#table.database.dialect === 'sqlite' ? 0 : batchLimiter.limit;
     let tries = 0;
     let done = 0;
     let current: StoredRecord | undefined;
     const work = async (query: Query): Promise<void> => {
-      const isRepeat = tries++ > 0; // the database retries only after a conflict
-      if (isRepeat) batching.lower(limit);
-      const until = clock.now() + (isRepeat ? 0 : MAX_MS);
+      const isRetry = tries++ > 0; // the database retries only after a conflict
+      if (isRetry) batchLimiter.lower(limit);
+      const until = clock.now() + (isRetry ? 0 : MAX_MS);
       // An error that a handler has caught may have ended the transaction, and the next record would get the blame.
-      const goesOn = (): boolean => clock.now() < until && !run.releasing.aborted && !statementsOf(query)?.hasFailed;
-      for (done = 0; done === 0 || (done < batch.length && goesOn() && batching.extend(this)); done++) {
+      const canContinue = (): boolean =>
+        clock.now() < until && !run.releasing.aborted && !statementsOf(query)?.hasFailed;
+      for (done = 0; done === 0 || (done < batch.length && canContinue() && batchLimiter.tryExtend(this)); done++) {
         current = batch[done]!;
-        if (!(await this.#repeats.take(query, run.originalOf(current)))) continue;
+        if (!(await this.#replayGuard.tryClaim(query, run.originalOf(current)))) continue;
         await run.attempt(current, { attempt: this.#attemptsOf(current) + 1, query });
       }
       current = undefined;
       signal.throwIfAborted();
-      await this.#move(query, offsetAfter(done), null);
+      await this.#writePosition(query, offsetAfter(done), null);
     };
     run.releasing.throwIfAborted();
     assignment.requireValid();
@@ -116,17 +118,17 @@ class Transactions {
       await this.#table.database.transaction(work);
     } catch (error) {
       signal.throwIfAborted();
-      if (isOfTheDatabase(error, current !== undefined)) throw error;
+      if (isDatabaseError(error, current !== undefined)) throw error;
       const failed = current ?? (done === 1 ? batch[0] : undefined);
-      if (limit > 0 && faultOf(error) === 'conflict') batching.lower(limit);
+      if (limit > 0 && faultOf(error) === 'conflict') batchLimiter.lower(limit);
       else if (failed !== undefined) this.#fail(failed, error);
-      else if (done > 1) this.#aloneUntil = offsetAfter(done);
+      else if (done > 1) this.#isolateUntil = offsetAfter(done);
       else throw error; // no transaction was begun
       return 0;
     } finally {
-      batching.end(this);
+      batchLimiter.end(this);
     }
-    handling.counts.handled += done;
+    processor.counts.handled += done;
     run.advance(offsetAfter(done));
     return done;
   }
@@ -137,23 +139,28 @@ class Transactions {
 
   #fail(record: StoredRecord, error: unknown, crashes?: number): void {
     const attempt = crashes ?? this.#attemptsOf(record) + 1;
-    const verdict = this.#run.handling.judge(this.#run.originalOf(record), attempt, error, crashes !== undefined);
+    const verdict = this.#run.processor.handleFailure(
+      this.#run.originalOf(record),
+      attempt,
+      error,
+      crashes !== undefined,
+    );
     this.failure = { offset: record.offset, attempts: 'isUncounted' in verdict ? attempt - 1 : attempt, verdict };
   }
 
-  #move(query: Query, offset: number, death: string | null): Promise<void> {
+  #writePosition(query: Query, offset: number, death: string | null): Promise<void> {
     const run = this.#run;
     return this.#table.write(query, this.#claim, { offset, death, last: run.lastBefore(offset) }, run.offset!);
   }
 
-  async #write(offset: number, death: string | null): Promise<void> {
-    await this.#table.database.transaction((query) => this.#move(query, offset, death));
+  async #commitPosition(offset: number, death: string | null): Promise<void> {
+    await this.#table.database.transaction((query) => this.#writePosition(query, offset, death));
     this.#run.advance(offset);
   }
 }
 
 /** Whether an error is the database's fault, not the record's. For a handler's error, only a lost connection counts. */
-function isOfTheDatabase(error: unknown, isOfHandler: boolean): boolean {
-  if (isOfHandler) return causesOf(error).some((cause) => isQuorateError(cause, 'database-unavailable'));
-  return OF_THE_DATABASE.some((code) => isQuorateError(error, code));
+function isDatabaseError(error: unknown, isFromHandler: boolean): boolean {
+  if (isFromHandler) return causesOf(error).some((cause) => isQuorateError(cause, 'database-unavailable'));
+  return DATABASE_ERROR_CODES.some((code) => isQuorateError(error, code));
 }

@@ -6,22 +6,22 @@ import { linkAbort, pauseInBackground, WakeablePause, withAnySignal } from '../.
 import type { Query } from '../../../io/sql/query.js';
 import { Cursor } from '../cursor.js';
 import type { Assignment, GroupMember, RecordPage, StoredRecord, StreamInfo } from '../engine.js';
-import type { Log, Opened } from '../log.js';
-import { fingerprintOf, type Fingerprint, type Trail } from '../trail.js';
-import { Crashes } from './crashes.js';
-import type { Death, Original } from './dead-letters.js';
-import type { Handling } from './handling.js';
-import { Handover } from './handover.js';
+import type { Log, OpenedStream } from '../log.js';
+import { fingerprintOf, type Fingerprint, type TruncationCheck } from '../truncation-check.js';
+import { CrashDetector } from './crash-detector.js';
+import type { DeadLetterCause, OriginalRecord } from './dead-letters.js';
+import type { RecordProcessor } from './record-processor.js';
+import { OffsetCommitter } from './offset-committer.js';
 
 /** The log that a consumer reads: its stream, or its dead-letter stream. */
-export interface Source {
+export interface ConsumerSource {
   readonly log: Log;
-  readonly opened: Opened;
+  readonly opened: OpenedStream;
   /** Shared across runs, so that a new run cannot continue past a lost record. */
-  readonly trail: Trail;
+  readonly truncationCheck: TruncationCheck;
   /** The stream that the records were appended to. */
   readonly origin: StreamInfo;
-  readonly originalOf: (record: StoredRecord, partition: number) => Original;
+  readonly originalOf: (record: StoredRecord, partition: number) => OriginalRecord;
   /** The start offsets for `from: 'end'`. See `GroupMember`. */
   readonly starts: GroupMember['starts'];
   /** Returns the start offset for a partition that has no position. */
@@ -37,10 +37,10 @@ const COMMIT_MS = 100;
 /** The work on one partition assignment: reads its pages, and commits progress. */
 export class PartitionRun {
   readonly assignment: Assignment;
-  readonly source: Source;
-  readonly handling: Handling;
-  readonly handover: Handover;
-  readonly crashes: Crashes;
+  readonly source: ConsumerSource;
+  readonly processor: RecordProcessor;
+  readonly committer: OffsetCommitter;
+  readonly crashes: CrashDetector;
   /** All records before this offset are done. `null` until the position is loaded. */
   offset: number | null = null;
   /** The records after `offset` that finished out of order. Stored with each commit. */
@@ -52,28 +52,34 @@ export class PartitionRun {
   readonly #report: Report;
   readonly #reportEngine: Report;
   readonly #releasing = new AbortController();
-  readonly #over = new AbortController();
+  readonly #stopped = new AbortController();
   /** Aborts when handlers have only their grace period left. */
-  readonly #left = new AbortController();
-  readonly #moved: WakeablePause;
+  readonly #abandoned = new AbortController();
+  readonly #commitWakeUp: WakeablePause;
   /** The unfinished pages, oldest first. */
-  readonly #held: (RecordPage & { readonly release: () => void })[] = [];
+  readonly #pendingPages: (RecordPage & { readonly release: () => void })[] = [];
   /** The last finished record before the pending pages. */
   #last: Fingerprint | undefined;
   #closesGaps = true;
   #cursor: Cursor | undefined;
 
-  constructor(assignment: Assignment, source: Source, handling: Handling, report: Report, reportEngine = report) {
+  constructor(
+    assignment: Assignment,
+    source: ConsumerSource,
+    processor: RecordProcessor,
+    report: Report,
+    reportEngine = report,
+  ) {
     const { clock, engine } = source.log.link;
     const lastBefore = engine.caps.reusesOffsets === true ? (offset: number) => this.lastBefore(offset) : undefined;
     this.assignment = assignment;
     this.source = source;
-    this.handling = handling;
-    this.handover = new Handover(assignment, handling.parts.rules.table !== undefined, lastBefore);
-    this.crashes = new Crashes(source.log.link, this.handover.note, () => this.#saveNote());
+    this.processor = processor;
+    this.committer = new OffsetCommitter(assignment, processor.parts.rules.table !== undefined, lastBefore);
+    this.crashes = new CrashDetector(source.log.link, this.committer.metadata, () => this.#saveMetadata());
     this.#report = report;
     this.#reportEngine = reportEngine;
-    this.#moved = new WakeablePause(clock);
+    this.#commitWakeUp = new WakeablePause(clock);
     this.progressAt = clock.now();
   }
 
@@ -84,7 +90,7 @@ export class PartitionRun {
 
   /** Aborts when handlers must stop. */
   get signal(): AbortSignal {
-    return this.#over.signal;
+    return this.#stopped.signal;
   }
 
   /** Whether a draining run may still start records that precede an already started record. */
@@ -96,8 +102,8 @@ export class PartitionRun {
   async run(work: (run: PartitionRun) => Promise<void>): Promise<void> {
     const { assignment } = this;
     const unlink = [
-      linkAbort(this.#left, [assignment.signal]),
-      linkAbort(this.#over, [this.#left.signal]),
+      linkAbort(this.#abandoned, [assignment.signal]),
+      linkAbort(this.#stopped, [this.#abandoned.signal]),
       linkAbort(this.#releasing, [assignment.releasing, this.signal]),
     ];
     const finished = new AbortController();
@@ -109,11 +115,11 @@ export class PartitionRun {
       if (error !== this.releasing.reason) throw error;
     } finally {
       this.#cursor?.close();
-      this.#release(Infinity);
-      this.crashes.survive();
+      this.#releasePages(Infinity);
+      this.crashes.markSurvived();
       finished.abort();
       await committing;
-      await this.#saveNote();
+      await this.#saveMetadata();
       for (const end of unlink) end();
     }
     if (!assignment.signal.aborted && this.signal.reason !== assignment.releasing.reason) this.signal.throwIfAborted();
@@ -121,14 +127,14 @@ export class PartitionRun {
 
   /** Ends the run with an error. Handlers are aborted. */
   fail(error: unknown): void {
-    this.#over.abort(error ?? new ClosedError('the partition'));
+    this.#stopped.abort(error ?? new ClosedError('the partition'));
   }
 
   /** Starts at a stored position, which follows the record `last`. */
   begin(offset: number, last: Fingerprint | undefined): void {
     const { partition, seek } = this.assignment;
     this.#last = last;
-    this.source.trail.resume(partition, offset, last, seek?.id);
+    this.source.truncationCheck.resume(partition, offset, last, seek?.id);
     this.advance(offset);
   }
 
@@ -138,19 +144,19 @@ export class PartitionRun {
    *
    * @throws QuorateError with code `foreign-position`
    */
-  async requireLast(last: Fingerprint): Promise<void> {
-    const { log, trail } = this.source;
+  async verifyLastRecord(last: Fingerprint): Promise<void> {
+    const { log, truncationCheck } = this.source;
     if (log.link.engine.caps.reusesOffsets === true) return;
     const found = await this.#recordAt(last.offset).catch((error: unknown) => {
       if (isTemporary(error)) throw error; // permanent damage to a finished record must not stop the group
     });
-    if (found !== undefined) trail.requireSame(this.assignment.partition, this.offset!, last, found);
+    if (found !== undefined) truncationCheck.requireSame(this.assignment.partition, this.offset!, last, found);
   }
 
   /** Returns the fingerprint of the record before `offset`, if known. It is stored with the position. */
   lastBefore(offset: number): Fingerprint | undefined {
     let last: StoredRecord | undefined;
-    for (const { records, next } of this.#held) {
+    for (const { records, next } of this.#pendingPages) {
       last = records[countWhile(records.length, (at) => records[at]!.offset < offset) - 1] ?? last;
       if (next >= offset) break;
     }
@@ -164,14 +170,14 @@ export class PartitionRun {
     if (offset === this.offset) return;
     this.offset = offset;
     this.progressAt = this.source.log.link.clock.now();
-    this.#moved.wake();
-    this.#release(offset);
+    this.#commitWakeUp.wake();
+    this.#releasePages(offset);
   }
 
   /** Commits the records that finished out of order, even if the position has not advanced. */
   checkpoint(passed: Assignment['passed']): void {
     this.passed = passed;
-    this.#moved.wake();
+    this.#commitWakeUp.wake();
   }
 
   /** Waits for the next page. @throws the reason of `releasing`; the engine's error */
@@ -184,7 +190,7 @@ export class PartitionRun {
       const page = await (this.assignment.read?.(from, this.releasing) ?? this.#follow(from));
       if (this.offset === from) this.progressAt = log.link.clock.now();
       this.end = page.end;
-      this.#held.push({ ...page, release: this.handling.intake.hold(page.records) });
+      this.#pendingPages.push({ ...page, release: this.processor.readLimiter.hold(page.records) });
       await this.crashes.begin(page);
       if (page.next <= until) return page;
       return { records: page.records.filter(({ offset }) => offset < until), next: until, end: until };
@@ -199,18 +205,18 @@ export class PartitionRun {
   }
 
   /** After the server has lost records, rewinds the position to a record that is known to have survived, if any. */
-  async goBack(): Promise<void> {
-    const { log, opened, trail } = this.source;
+  async rewind(): Promise<void> {
+    const { log, opened, truncationCheck } = this.source;
     const [{ link }, { info }, { partition }] = [log, opened, this.assignment];
     const { start } = (await link.call(this.signal, (signal) => log.bounds(info, signal, [partition])))[partition]!;
-    const intact = await trail.intactUntil(partition, start, (from) =>
+    const intact = await truncationCheck.intactUntil(partition, start, (from) =>
       link.call(this.signal, (signal) => log.read(info, partition, from, signal)),
     );
     if (intact !== undefined && intact < this.offset!) this.advance(intact);
   }
 
   /** Whether the server still has a record. If not, earlier offsets may have been reused for other records. */
-  async has({ offset, id }: Pick<StoredRecord, 'offset' | 'id'>): Promise<boolean> {
+  async serverHas({ offset, id }: Pick<StoredRecord, 'offset' | 'id'>): Promise<boolean> {
     return (await this.#recordAt(offset))?.id === id;
   }
 
@@ -227,7 +233,7 @@ export class PartitionRun {
     }
   }
 
-  originalOf(record: StoredRecord): Original {
+  originalOf(record: StoredRecord): OriginalRecord {
     return this.source.originalOf(record, this.assignment.partition);
   }
 
@@ -238,22 +244,22 @@ export class PartitionRun {
    */
   attempt(
     record: StoredRecord,
-    given: { readonly attempt: number; readonly query?: Query },
+    context: { readonly attempt: number; readonly query?: Query },
     onStuck?: () => void,
   ): Promise<void> {
-    const delivery = { ...given, signal: this.signal, token: this.assignment.token };
-    const hold = { holdUntil: this.#left.signal, onStuck };
-    return this.handling.attempt(this.source.origin, this.originalOf(record), delivery, hold);
+    const delivery = { ...context, signal: this.signal, token: this.assignment.token };
+    const hold = { holdUntil: this.#abandoned.signal, onStuck };
+    return this.processor.attempt(this.source.origin, this.originalOf(record), delivery, hold);
   }
 
   /** Dead-letters a record. The letter's id is deterministic, so a duplicate from another owner is dropped. */
-  bury(record: StoredRecord, death: Death): Promise<void> {
+  deadLetter(record: StoredRecord, cause: DeadLetterCause): Promise<void> {
     const { partition, seek } = this.assignment;
     const { reusesOffsets, transactions } = this.source.log.link.engine.caps;
     // A dead letter can outlive a lost record whose offset is then reused. An SQL database loses both together.
     const print = reusesOffsets === true && !transactions ? `:${fingerprintOf(record).print}` : '';
     const letterId = `${this.source.opened.info.id}:${partition}.${record.offset}:${seek?.id ?? ''}${print}`;
-    return this.handling.bury(letterId, this.originalOf(record), death, this.signal);
+    return this.processor.deadLetter(letterId, this.originalOf(record), cause, this.signal);
   }
 
   /**
@@ -266,21 +272,27 @@ export class PartitionRun {
       : attempt();
   }
 
-  async #saveNote(): Promise<void> {
+  async #saveMetadata(): Promise<void> {
     if (this.offset === null || this.assignment.signal.aborted) return;
-    await this.handover.save(this.offset).catch((error: unknown) => this.fail(error));
+    await this.committer.save(this.offset).catch((error: unknown) => this.fail(error));
   }
 
   #follow(from: number): Promise<RecordPage> {
-    const { log, opened, trail } = this.source;
-    this.#cursor ??= new Cursor(log, opened, new Map([[this.assignment.partition, from]]), this.#reportEngine, trail);
-    return this.#cursor.next(this.releasing, (signal, read) => this.handling.intake.inTurn(signal, read));
+    const { log, opened, truncationCheck } = this.source;
+    this.#cursor ??= new Cursor(
+      log,
+      opened,
+      new Map([[this.assignment.partition, from]]),
+      this.#reportEngine,
+      truncationCheck,
+    );
+    return this.#cursor.next(this.releasing, (signal, read) => this.processor.readLimiter.schedule(signal, read));
   }
 
-  #release(offset: number): void {
-    while (this.#held.length > 0 && this.#held[0]!.next <= offset) {
-      this.#last = this.lastBefore(Math.min(this.offset!, this.#held[0]!.next));
-      this.#held.shift()!.release();
+  #releasePages(offset: number): void {
+    while (this.#pendingPages.length > 0 && this.#pendingPages[0]!.next <= offset) {
+      this.#last = this.lastBefore(Math.min(this.offset!, this.#pendingPages[0]!.next));
+      this.#pendingPages.shift()!.release();
     }
   }
 
@@ -289,16 +301,16 @@ export class PartitionRun {
    * of `drainMs`.
    */
   async #limitDrain(finished: AbortSignal): Promise<void> {
-    const { link, group, rules } = this.handling.parts;
+    const { link, group, rules } = this.processor.parts;
     await withAnySignal([this.releasing, finished], (either) => pauseInBackground(link.clock, Infinity, either));
     await pauseInBackground(link.clock, rules.drainMs / 2, finished);
     this.#closesGaps = false;
     await pauseInBackground(link.clock, rules.drainMs / 2, finished);
-    if (finished.aborted || this.#left.signal.aborted) return;
+    if (finished.aborted || this.#abandoned.signal.aborted) return;
     const timeout = new TimeoutError(`the request to stop the handler of the group ${group}`, rules.drainMs);
     const { releasing } = this.assignment;
     if (releasing.aborted) this.#report(timeout);
-    this.#left.abort(releasing.aborted ? releasing.reason : timeout);
+    this.#abandoned.abort(releasing.aborted ? releasing.reason : timeout);
   }
 
   async #commit(finished: AbortSignal): Promise<void> {
@@ -307,10 +319,10 @@ export class PartitionRun {
     for (let committed = assignment.offset, passed; !assignment.signal.aborted;) {
       if (this.offset !== null && (this.offset !== committed || this.passed !== passed)) {
         [committed, passed] = [this.offset, this.passed];
-        await this.handover.commit(committed, passed);
+        await this.committer.commit(committed, passed);
         await pauseInBackground(clock, COMMIT_MS - (clock.now() % COMMIT_MS), finished);
       } else if (finished.aborted) return;
-      else await this.#moved.wait(Infinity, finished);
+      else await this.#commitWakeUp.wait(Infinity, finished);
     }
   }
 }

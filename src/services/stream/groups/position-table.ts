@@ -1,20 +1,20 @@
 import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import type { LogOptions } from '../../../base/core/report.js';
-import { END_IF_SILENT } from '../../../io/sql/access.js';
-import { writeAlone } from '../../../io/sql/autocommit.js';
-import { prepareLocated } from '../../../io/sql/format.js';
+import { SET_IDLE_TIMEOUT } from '../../../io/sql/table-access.js';
+import { autocommitWrite } from '../../../io/sql/autocommit.js';
+import { locateAndPrepare } from '../../../io/sql/format.js';
 import type { Database, SqlDialect } from '../../../io/sql/database.js';
 import type { Query, Row } from '../../../io/sql/query.js';
-import { creationOf } from '../../../io/sql/schema.js';
+import { createTableSql } from '../../../io/sql/schema.js';
 import { statement } from '../../../io/sql/statement.js';
 import { checkDatabase, checkTable, columnTypes } from '../../../io/sql/table.js';
 import { textOf, textOrNull } from '../../../io/sql/template.js';
 import type { Assignment, StreamInfo } from '../engine.js';
 import type { Offsets } from '../position.js';
 import { SharedRequests } from '../shared-requests.js';
-import type { Fingerprint } from '../trail.js';
-import type { Note } from './handover.js';
-import { newSeekOf, resume, type Resumption, type Told } from './resume.js';
+import type { Fingerprint } from '../truncation-check.js';
+import type { CommitMetadata } from './offset-committer.js';
+import { newSeekOf, resume, type ResumePoint, type EnginePosition } from './resume.js';
 
 /** The column `owner` has the owner, padded to this width, and then the fingerprint of the last record (decision 35). */
 const OWNER_WIDTH = 64;
@@ -22,7 +22,7 @@ const OWNED = `name = $1 AND substr(owner, 1, ${OWNER_WIDTH}) = $2`;
 const LAST = `substr(owner, ${OWNER_WIDTH + 1})`;
 
 /** Identifies a row of positions and its writer. `owner` is new for each claim. */
-export interface Claim {
+export interface PositionClaim {
   readonly name: string;
   readonly owner: string;
 }
@@ -47,7 +47,7 @@ export function rowName({ id }: StreamInfo, group: string, partition: number): s
 /** The statements that create a table of positions. */
 export function positionSchemaOf(dialect: SqlDialect, table: string): readonly string[] {
   const { name, text } = columnTypes[dialect];
-  return creationOf(dialect, table, {
+  return createTableSql(dialect, table, {
     columns: `name ${name} NOT NULL PRIMARY KEY, owner ${name} NOT NULL, place bigint NOT NULL, seek ${name} NOT NULL, death ${text}`,
   });
 }
@@ -59,7 +59,7 @@ export class PositionTable {
   readonly shared = new SharedRequests();
   /** The table name, qualified with its schema once that is known. */
   #table: string;
-  #isThere = false;
+  #exists = false;
   readonly #logging: LogOptions;
   readonly #qualifier: string | undefined;
 
@@ -84,38 +84,41 @@ export class PositionTable {
    * @param first - returns the start offset for a new group
    */
   async claim(
-    claim: Claim,
-    assignment: Told & Pick<Assignment, 'requireValid'>,
+    claim: PositionClaim,
+    assignment: EnginePosition & Pick<Assignment, 'requireValid'>,
     first: () => Promise<number>,
-    note: Note = {},
-  ): Promise<StoredOffset & Resumption> {
+    metadata: CommitMetadata = {},
+  ): Promise<StoredOffset & ResumePoint> {
     const { database } = this;
-    if (!this.#isThere) await this.prepare(claim.name);
+    if (!this.#exists) await this.prepare(claim.name);
     const table = this.#table;
-    this.#isThere = false; // until the statements below succeed
+    this.#exists = false; // until the statements below succeed
     const owner = database.dialect === 'mysql' ? `CONCAT($2, ${LAST})` : `$2 || ${LAST}`;
-    const take = async (query: Query): Promise<Row | undefined> => {
+    const takeOwnership = async (query: Query): Promise<Row | undefined> => {
       await this.#run(query, `UPDATE ${table} SET owner = ${owner} WHERE name = $1`, claim);
       assignment.requireValid(); // a late claim would apply an outdated seek
       return (
         await this.#run(query, `SELECT place, seek, death, ${LAST} AS fingerprint FROM ${table} WHERE ${OWNED}`, claim)
       )[0];
     };
-    const found = await writeAlone(database, take);
+    const found = await autocommitWrite(database, takeOwnership);
     let row = found;
     if (row === undefined) {
-      const offset = await startOf(assignment, note, first);
-      row = await writeAlone(database, async (query) => (await this.insert(query, claim, offset), take(query)));
+      const offset = await startOf(assignment, metadata, first);
+      row = await autocommitWrite(
+        database,
+        async (query) => (await this.insert(query, claim, offset), takeOwnership(query)),
+      );
     }
-    if (row === undefined) throw taken(claim);
+    if (row === undefined) throw notOwnerError(claim);
     const before = { offset: Number(row['place']), seek: textOf(row['seek']) };
     // A new row has not been rolled back, so a new seek moves it immediately.
-    const next = resume(before, assignment, found === undefined ? { ...note, at: undefined } : note);
+    const next = resume(before, assignment, found === undefined ? { ...metadata, at: undefined } : metadata);
     const seek = assignment.seek?.id ?? before.seek;
     const moves = next.offset !== before.offset || seek !== before.seek;
     // A restored engine may name an older seek, which must not clear the evidence of that restore.
-    const isSought = seek !== before.seek && newSeekOf(assignment, note) !== null;
-    const last = isSought || next.offset !== before.offset ? undefined : parseLast(textOf(row['fingerprint']));
+    const hasNewSeek = seek !== before.seek && newSeekOf(assignment, metadata) !== null;
+    const last = hasNewSeek || next.offset !== before.offset ? undefined : parseLast(textOf(row['fingerprint']));
     const move = async (query: Query): Promise<void> => {
       await this.#run(
         query,
@@ -126,10 +129,10 @@ export class PositionTable {
         ownerText(claim, last),
       );
       if ((await this.#run(query, `SELECT 1 AS held FROM ${table} WHERE ${OWNED}`, claim)).length === 0)
-        throw taken(claim);
+        throw notOwnerError(claim);
     };
-    if (moves) await writeAlone(database, move);
-    this.#isThere = true;
+    if (moves) await autocommitWrite(database, move);
+    this.#exists = true;
     return { ...next, last, death: moves ? null : textOrNull(row['death']) };
   }
 
@@ -137,15 +140,15 @@ export class PositionTable {
   async read(stream: StreamInfo, group: string): Promise<Offsets> {
     const { database } = this;
     const names = Array.from({ length: stream.partitions }, (_, partition) => rowName(stream, group, partition));
-    const marks = names.map((_, at) => `$${at + 1}`).join(', ');
+    const placeholders = names.map((_, at) => `$${at + 1}`).join(', ');
     const select = statement(
       database.dialect,
-      `SELECT name, place FROM ${await this.#tableFor(names[0]!)} WHERE name IN (${marks})`,
+      `SELECT name, place FROM ${await this.#tableFor(names[0]!)} WHERE name IN (${placeholders})`,
     );
     try {
       // SQLite's open transaction may be waiting for this read, so read through it. If it ends first, fall back to a
       // connection.
-      const open = this.#isThere ? database.openTransaction : undefined;
+      const open = this.#exists ? database.openTransaction : undefined;
       const rows =
         (open && (await select(open, ...names).catch(() => undefined))) ??
         (await database.retryConflicts(() => database.connection((query) => select(query, ...names))));
@@ -162,12 +165,12 @@ export class PositionTable {
    * @param from - the offset that the row must have. A restore or a failover can move it back and keep its owner
    * @throws QuorateError with code `not-held`
    */
-  async write(query: Query, claim: Claim, { offset, death, last }: StoredOffset, from: number): Promise<void> {
+  async write(query: Query, claim: PositionClaim, { offset, death, last }: StoredOffset, from: number): Promise<void> {
     const table = this.#table;
     const update = `UPDATE ${table} SET place = $3, death = $4, owner = $6 WHERE place = $5 AND ${OWNED}`;
     const isMysql = this.database.dialect === 'mysql';
     // Without an idle timeout, a process that freezes here would keep the row locked against the next owner.
-    const held = this.database.dialect === 'postgres' ? END_IF_SILENT : '1';
+    const held = this.database.dialect === 'postgres' ? SET_IDLE_TIMEOUT : '1';
     let rows = await this.#run(
       query,
       isMysql ? update : `${update} RETURNING ${held} AS held`,
@@ -184,13 +187,13 @@ export class PositionTable {
         claim,
         offset,
       );
-    if (rows.length === 0) throw taken(claim);
+    if (rows.length === 0) throw notOwnerError(claim);
   }
 
   /** Adds a row, unless it exists. */
-  async insert(query: Query, claim: Claim, offset: number): Promise<void> {
-    const [ignore, unlessThere] = this.database.dialect === 'mysql' ? [' IGNORE', ''] : ['', ' ON CONFLICT DO NOTHING'];
-    const insert = `INSERT${ignore} INTO ${this.#table} (name, owner, place, seek) VALUES ($1, $2, $3, '')${unlessThere}`;
+  async insert(query: Query, claim: PositionClaim, offset: number): Promise<void> {
+    const [ignore, onConflict] = this.database.dialect === 'mysql' ? [' IGNORE', ''] : ['', ' ON CONFLICT DO NOTHING'];
+    const insert = `INSERT${ignore} INTO ${this.#table} (name, owner, place, seek) VALUES ($1, $2, $3, '')${onConflict}`;
     await this.#run(query, insert, claim, offset);
   }
 
@@ -198,7 +201,7 @@ export class PositionTable {
   async prepare(row: string): Promise<void> {
     const [before, name] = [this.#table, await this.#tableFor(row)];
     const schema = positionSchemaOf(this.database.dialect, name);
-    const { qualifier } = await prepareLocated(this.database, schema, undefined, this.#logging);
+    const { qualifier } = await locateAndPrepare(this.database, schema, undefined, this.#logging);
     if (this.#table === before) this.#table = qualifier + name;
   }
 
@@ -225,12 +228,12 @@ export class PositionTable {
     return candidates[0]!;
   }
 
-  #run(query: Query, text: string, claim: Claim, ...values: readonly unknown[]): Promise<readonly Row[]> {
+  #run(query: Query, text: string, claim: PositionClaim, ...values: readonly unknown[]): Promise<readonly Row[]> {
     return statement(this.database.dialect, text)(query, claim.name, ownerText(claim), ...values);
   }
 }
 
-function ownerText({ owner }: Claim, last?: Fingerprint): string {
+function ownerText({ owner }: PositionClaim, last?: Fingerprint): string {
   return owner.padEnd(OWNER_WIDTH, '.') + (last === undefined ? '' : `${last.offset}:${last.print}`);
 }
 
@@ -240,13 +243,17 @@ function parseLast(text: string): Fingerprint | undefined {
 }
 
 /** The initial offset of a new row, before {@link resume} adjusts it. It skips no unhandled record. */
-async function startOf(told: Told, note: Note, first: () => Promise<number>): Promise<number> {
-  if (newSeekOf(told, note) !== null) return 0;
-  if (!told.isCopy && told.offset !== null) return told.offset;
-  return Math.min(await first(), told.offset ?? Infinity, told.seek?.offset ?? Infinity);
+async function startOf(
+  position: EnginePosition,
+  metadata: CommitMetadata,
+  first: () => Promise<number>,
+): Promise<number> {
+  if (newSeekOf(position, metadata) !== null) return 0;
+  if (!position.isCopy && position.offset !== null) return position.offset;
+  return Math.min(await first(), position.offset ?? Infinity, position.seek?.offset ?? Infinity);
 }
 
-function taken({ name }: Claim): QuorateError {
+function notOwnerError({ name }: PositionClaim): QuorateError {
   return new QuorateError(
     'not-held',
     `another consumer now owns the position ${name}, or the database was restored; nothing was written`,

@@ -8,28 +8,28 @@ import type { PositionTable } from './position-table.js';
 const STATUS_MS = 250;
 
 /** A consumer in this process, as seen by calls that wait for its group. */
-interface Local {
+interface LocalConsumer {
   readonly stream: string;
   readonly group: string;
   /** Reads the positions from the consumer's database; `undefined` if it has none. */
   readonly applied: ((info: StreamInfo) => Promise<Offsets>) | undefined;
 }
 
-const locals = new WeakMap<StreamLink, Set<Local>>();
+const localConsumers = new WeakMap<StreamLink, Set<LocalConsumer>>();
 
 /** Registers a consumer with all handles of its group, until the returned function is called. */
-export function addLocal(link: StreamLink, local: Local): Cancel {
-  const all = locals.get(link) ?? new Set();
-  locals.set(link, all.add(local));
+export function registerLocalConsumer(link: StreamLink, local: LocalConsumer): Cancel {
+  const all = localConsumers.get(link) ?? new Set();
+  localConsumers.set(link, all.add(local));
   return () => void all.delete(local);
 }
 
-function localOf(log: Log, group: string): Local | undefined {
-  return [...(locals.get(log.link) ?? [])].find((local) => local.stream === log.name && local.group === group);
+function findLocalConsumer(log: Log, group: string): LocalConsumer | undefined {
+  return [...(localConsumers.get(log.link) ?? [])].find((local) => local.stream === log.name && local.group === group);
 }
 
-function storedOf(log: Log, group: string, given: AbortSignal): Promise<StoredGroup> {
-  return log.shared.ask(`group ${group}`, given, (signal) =>
+function fetchGroup(log: Log, group: string, callerSignal: AbortSignal): Promise<StoredGroup> {
+  return log.shared.ask(`group ${group}`, callerSignal, (signal) =>
     log.call(signal, (info, signal) => log.link.engine.groups.get(info, group, { signal })),
   );
 }
@@ -40,9 +40,9 @@ export async function progressOf(
   group: string,
   signal: AbortSignal,
 ): Promise<{ readonly isRunning: boolean; readonly handled: number }> {
-  const { members, partitions } = await storedOf(log, group, signal);
+  const { members, partitions } = await fetchGroup(log, group, signal);
   const handled = partitions.reduce((sum, { offset }) => sum + (offset ?? 0), 0);
-  return { isRunning: localOf(log, group) !== undefined || members.length > 0, handled };
+  return { isRunning: findLocalConsumer(log, group) !== undefined || members.length > 0, handled };
 }
 
 /** The offsets that were set for a group, and that no consumer has confirmed by a commit yet. */
@@ -51,7 +51,7 @@ export async function pendingSeeks(
   group: string,
   signal: AbortSignal,
 ): Promise<{ readonly isPaused: boolean; readonly offsets: Offsets }> {
-  const { isPaused, partitions, copies } = await storedOf(log, group, signal);
+  const { isPaused, partitions, copies } = await fetchGroup(log, group, signal);
   const offsets = new Map<number, number>();
   for (const [partition, { offset }] of partitions.entries())
     if (offset !== null && copies !== undefined && copies[partition] === undefined) offsets.set(partition, offset);
@@ -59,7 +59,7 @@ export async function pendingSeeks(
 }
 
 /** Identifies a group, and its position table if the caller specified one. */
-export interface Watched {
+export interface GroupRef {
   readonly log: Log;
   readonly group: string;
   readonly table?: PositionTable | undefined;
@@ -69,28 +69,29 @@ export interface Watched {
  * Whether a group has committed at least `offsets`. If this process has the group's database, the database must confirm
  * it.
  */
-export async function isAt(watched: Watched, offsets: Offsets, signal: AbortSignal): Promise<boolean> {
+export async function hasReached(ref: GroupRef, offsets: Offsets, signal: AbortSignal): Promise<boolean> {
   const reaches = ({ partitions }: StoredGroup): boolean =>
     [...offsets].every(([partition, offset]) => (partitions[partition]!.offset ?? -1) >= offset);
-  const { log, group } = watched;
+  const { log, group } = ref;
   const stored = await log.shared.ask(
     `offsets ${group}`,
     signal,
-    (given, only) => log.call(given, (info, signal) => log.link.engine.groups.get(info, group, { signal, only })),
+    (callerSignal, only) =>
+      log.call(callerSignal, (info, signal) => log.link.engine.groups.get(info, group, { signal, only })),
     offsets.keys(),
   );
   // No timeout here: the wait has its own, and should outlast a database outage.
-  return reaches(stored) && reaches(await corrected(watched, stored, signal, Infinity));
+  return reaches(stored) && reaches(await clampToDatabase(ref, stored, signal, Infinity));
 }
 
 /**
  * Whether the group's database lacks records that the group has committed. False if this process does not have the
  * database.
  */
-export async function hasGoneBack(watched: Watched, signal: AbortSignal, limitMs = Infinity): Promise<boolean> {
-  if (readerOf(watched) === undefined) return false;
-  const stored = await storedOf(watched.log, watched.group, signal);
-  const { partitions } = await corrected(watched, stored, signal, limitMs);
+export async function hasRolledBack(ref: GroupRef, signal: AbortSignal, timeoutMs = Infinity): Promise<boolean> {
+  if (readerOf(ref) === undefined) return false;
+  const stored = await fetchGroup(ref.log, ref.group, signal);
+  const { partitions } = await clampToDatabase(ref, stored, signal, timeoutMs);
   return partitions.some(({ offset }, partition) => offset !== stored.partitions[partition]!.offset);
 }
 
@@ -99,30 +100,30 @@ export async function hasGoneBack(watched: Watched, signal: AbortSignal, limitMs
  * database.
  */
 export async function correctedStatus(
-  watched: Watched,
+  ref: GroupRef,
   stored: StoredGroup,
   signal: AbortSignal | undefined,
 ): Promise<StoredGroup> {
-  if (watched.table !== undefined) return corrected(watched, stored, signal, watched.log.link.timeoutMs);
-  const result = await corrected(watched, stored, signal, STATUS_MS).catch(() => stored);
+  if (ref.table !== undefined) return clampToDatabase(ref, stored, signal, ref.log.link.timeoutMs);
+  const result = await clampToDatabase(ref, stored, signal, STATUS_MS).catch(() => stored);
   signal?.throwIfAborted();
   return result;
 }
 
 /** Lowers the engine's copies of positions to those in the database, if this process has it. */
-async function corrected(
-  watched: Watched,
+async function clampToDatabase(
+  ref: GroupRef,
   stored: StoredGroup,
-  given: AbortSignal | undefined,
-  limitMs: number,
+  callerSignal: AbortSignal | undefined,
+  timeoutMs: number,
 ): Promise<StoredGroup> {
-  const { log, group, table } = watched;
+  const { log, group, table } = ref;
   const { copies = [] } = stored;
-  const read = readerOf(watched);
+  const read = readerOf(ref);
   if (read === undefined || !copies.includes(true)) return stored;
   const ask = (signal: AbortSignal): Promise<Offsets> =>
     (table ?? log).shared.ask(`applied ${group}`, signal, (signal) => log.use(signal, ({ info }) => read(info)));
-  const applied = await log.link.call(given, ask, limitMs);
+  const applied = await log.link.call(callerSignal, ask, timeoutMs);
   const partitions = stored.partitions.map(({ offset, owner }, partition) => ({
     offset: copies[partition] ? Math.min(offset!, applied.get(partition) ?? 0) : offset,
     owner,
@@ -130,6 +131,6 @@ async function corrected(
   return { ...stored, partitions };
 }
 
-function readerOf({ log, group, table }: Watched): Local['applied'] {
-  return table === undefined ? localOf(log, group)?.applied : (info) => table.read(info, group);
+function readerOf({ log, group, table }: GroupRef): LocalConsumer['applied'] {
+  return table === undefined ? findLocalConsumer(log, group)?.applied : (info) => table.read(info, group);
 }

@@ -5,51 +5,52 @@ import { pauseInBackground, waitAtMost } from '../../../base/waiting/index.js';
 import type { StreamInfo } from '../engine.js';
 import type { Log } from '../log.js';
 import type { Offsets } from '../position.js';
-import { deadRange, untilFound } from './group.js';
-import type { Handling } from './handling.js';
+import { readDeadRange, pollUntilFound } from './group.js';
+import type { RecordProcessor } from './record-processor.js';
 import type { PartitionRun } from './partition-run.js';
-import { rowName, type Claim, type PositionTable, type StoredOffset } from './position-table.js';
-import { hasGoneBack, pendingSeeks } from './progress.js';
-import { Repeats } from './repeats.js';
-import { newSeekOf, type Resumption } from './resume.js';
+import { rowName, type PositionClaim, type PositionTable, type StoredOffset } from './position-table.js';
+import { hasRolledBack, pendingSeeks } from './progress.js';
+import { DeadLetterReplayGuard } from './replay-guard.js';
+import { newSeekOf, type ResumePoint } from './resume.js';
 
 /** How long a wait gives the database to confirm positions, in milliseconds. */
 const CONFIRM_MS = 1000;
 
-type Parts = Handling['parts'];
+type Parts = RecordProcessor['parts'];
 
 /** Where a partition continues, which ranges it skips, and which records may reach it twice. */
-type Reconciled = StoredOffset & Resumption & { readonly claim: Claim; readonly repeats: Repeats };
+type ReconcileResult = StoredOffset &
+  ResumePoint & { readonly claim: PositionClaim; readonly replayGuard: DeadLetterReplayGuard };
 
 /** Claims a partition's row, and compares it with the engine's copy. Only this moves a partition after a restore. */
-export async function reconcile(table: PositionTable, run: PartitionRun): Promise<Reconciled> {
-  const { assignment, source, handover, releasing } = run;
-  const { parts } = run.handling;
+export async function reconcile(table: PositionTable, run: PartitionRun): Promise<ReconcileResult> {
+  const { assignment, source, committer, releasing } = run;
+  const { parts } = run.processor;
   const { partition } = assignment;
   const claim = { name: rowName(source.opened.info, parts.group, partition), owner: source.log.link.newId() };
   assignment.requireValid();
-  const position = await table.claim(claim, assignment, () => source.first(partition, releasing), handover.note);
+  const position = await table.claim(claim, assignment, () => source.first(partition, releasing), committer.metadata);
   const { offset } = position;
   const isBehind = assignment.isCopy && offset < (assignment.offset ?? 0);
-  if (isBehind) warn(parts.logging, 'foreign-position', wentBack(parts));
+  if (isBehind) warn(parts.logging, 'foreign-position', rollbackMessage(parts));
   await parts.onClaim?.(isBehind, releasing);
 
-  const repeats = new Repeats(table, source.origin, parts.group);
+  const replayGuard = new DeadLetterReplayGuard(table, source.origin, parts.group);
   if (source.until === Infinity) {
-    const seek = newSeekOf(assignment, handover.note);
-    if (isBehind || seek !== null) await repeats.add(parts.dead.log, new Map([[partition, offset]]), releasing);
-    await repeats.load(partition);
-    const anewFrom = assignment.offset === null ? offset : seek?.offset;
-    if (anewFrom !== undefined) await repeats.reset(anewFrom);
-  } else await repeats.load(); // a replay has dead letters of all partitions
+    const seek = newSeekOf(assignment, committer.metadata);
+    if (isBehind || seek !== null) await replayGuard.add(parts.dead.log, new Map([[partition, offset]]), releasing);
+    await replayGuard.load(partition);
+    const resetFrom = assignment.offset === null ? offset : seek?.offset;
+    if (resetFrom !== undefined) await replayGuard.reset(resetFrom);
+  } else await replayGuard.load(); // a replay has dead letters of all partitions
 
   // The engine's copy changes last, since only that copy shows a restore.
   if (assignment.seek !== null) {
-    handover.note.seek = assignment.seek.id;
-    handover.note.skips = position.skips;
-    await handover.save(offset);
+    committer.metadata.seek = assignment.seek.id;
+    committer.metadata.skips = position.skips;
+    await committer.save(offset);
   }
-  return { ...position, claim, repeats };
+  return { ...position, claim, replayGuard };
 }
 
 /** Detects a restore that no write reveals, because the partition is idle or the group is paused. */
@@ -91,24 +92,26 @@ export class RestoreWatch {
   /** Adds replay guards for partitions that have not been reconciled yet, as in a paused group. */
   async beforeReplay(log: Log, info: StreamInfo, signal: AbortSignal): Promise<void> {
     const [table, { link, group, dead }] = [this.#table, this.#parts];
-    await this.#untilSought(log, info, signal);
-    if (!(await hasGoneBack({ log, group, table }, signal))) return;
+    await this.#waitForSeeks(log, info, signal);
+    if (!(await hasRolledBack({ log, group, table }, signal))) return;
     const applied = await link.call(signal, () => table.read(info, group));
-    await new Repeats(table, info, group).add(dead.log, withDefault(info, applied, 0), signal);
+    await new DeadLetterReplayGuard(table, info, group).add(dead.log, withDefault(info, applied, 0), signal);
   }
 
   /** A seek reapplies all later records, so it must reach the database before their dead letters are replayed. */
-  async #untilSought(log: Log, info: StreamInfo, given: AbortSignal): Promise<void> {
+  async #waitForSeeks(log: Log, info: StreamInfo, callerSignal: AbortSignal): Promise<void> {
     const { group, dead } = this.#parts;
-    const { offsets } = await pendingSeeks(log, group, given);
+    const { offsets } = await pendingSeeks(log, group, callerSignal);
     if (offsets.size === 0) return;
-    const partitions = [...(await new Repeats(this.#table, info, group).add(dead.log, offsets, given))];
-    await untilFound(log, given, async (signal) => {
+    const partitions = [
+      ...(await new DeadLetterReplayGuard(this.#table, info, group).add(dead.log, offsets, callerSignal)),
+    ];
+    await pollUntilFound(log, callerSignal, async (signal) => {
       const pending = await pendingSeeks(log, group, signal);
       if (!partitions.some((partition) => pending.offsets.has(partition))) return true;
       if (!pending.isPaused) return undefined;
-      const what = `the paused group ${group} was moved back before its dead letters, so a replay would apply them twice`;
-      throw new QuorateError('conflict', `${what}; resume it first`);
+      const problem = `the paused group ${group} was moved back before its dead letters, so a replay would apply them twice`;
+      throw new QuorateError('conflict', `${problem}; resume it first`);
     });
   }
 
@@ -118,7 +121,7 @@ export class RestoreWatch {
     const applied = await this.#table.read(info, this.#parts.group);
     for (const { run, offset } of reached)
       if ((applied.get(run.assignment.partition) ?? 0) < offset)
-        run.fail(new QuorateError('not-held', wentBack(this.#parts)));
+        run.fail(new QuorateError('not-held', rollbackMessage(this.#parts)));
     return applied;
   }
 
@@ -126,13 +129,13 @@ export class RestoreWatch {
   async #skipLostReplays(signal: AbortSignal): Promise<void> {
     const [table, { link, stream, group, dead, logging }] = [this.#table, this.#parts];
     const info = await dead.log.stored(signal);
-    if (info === undefined || !(await hasGoneBack({ log: dead.log, group, table }, signal))) return;
-    const found = `the database lacks what replayDead has applied in the group ${group} of the stream ${stream}`;
+    if (info === undefined || !(await hasRolledBack({ log: dead.log, group, table }, signal))) return;
+    const problem = `the database lacks what replayDead has applied in the group ${group} of the stream ${stream}`;
     const remedy = 'if it was restored, append again the records that were dead letters at its backup, or rebuild it';
-    warn(logging, 'foreign-position', `${found}; ${remedy}`);
-    const { from } = await deadRange(link.engine, info, group, signal);
-    const told = { offset: from, isCopy: false, seek: null, requireValid: () => signal.throwIfAborted() };
-    await table.claim({ name: rowName(info, group, 0), owner: link.newId() }, told, async () => from);
+    warn(logging, 'foreign-position', `${problem}; ${remedy}`);
+    const { from } = await readDeadRange(link.engine, info, group, signal);
+    const position = { offset: from, isCopy: false, seek: null, requireValid: () => signal.throwIfAborted() };
+    await table.claim({ name: rowName(info, group, 0), owner: link.newId() }, position, async () => from);
   }
 }
 
@@ -140,7 +143,7 @@ function withDefault({ partitions }: StreamInfo, offsets: Offsets, missing: numb
   return new Map(Array.from({ length: partitions }, (_, partition) => [partition, offsets.get(partition) ?? missing]));
 }
 
-function wentBack({ stream, group }: Parts): string {
-  const found = `the database lacks records that the group ${group} of the stream ${stream} has handled`;
-  return `${found}, so they are handled again; unless it is new or restored, check that all consumers use the same database`;
+function rollbackMessage({ stream, group }: Parts): string {
+  const problem = `the database lacks records that the group ${group} of the stream ${stream} has handled`;
+  return `${problem}, so they are handled again; unless it is new or restored, check that all consumers use the same database`;
 }

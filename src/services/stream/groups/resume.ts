@@ -1,5 +1,5 @@
 import type { Assignment } from '../engine.js';
-import type { Note, Range } from './handover.js';
+import type { CommitMetadata, OffsetRange } from './offset-committer.js';
 
 /**
  * How many skipped ranges a partition remembers. A restored database receives the records of older ranges after all.
@@ -7,42 +7,46 @@ import type { Note, Range } from './handover.js';
 const MAX_SKIPS = 16;
 
 /** A partition's position according to the engine. */
-export type Told = Pick<Assignment, 'offset' | 'isCopy' | 'seek'>;
+export type EnginePosition = Pick<Assignment, 'offset' | 'isCopy' | 'seek'>;
 
 /** The offset at which a database resumes, and the ranges that it skips from there. */
-export interface Resumption {
+export interface ResumePoint {
   readonly offset: number;
-  readonly skips: readonly Range[];
+  readonly skips: readonly OffsetRange[];
 }
 
 /**
  * Returns the seek that no database has applied yet, if any. Without metadata, a seek counts as applied once the
  * engine's copy of the position has moved on.
  */
-export function newSeekOf({ offset, isCopy, seek }: Told, note: Note): Assignment['seek'] {
-  return seek === null || seek.id === note.seek || (isCopy && offset !== seek.offset) ? null : seek;
+export function newSeekOf({ offset, isCopy, seek }: EnginePosition, metadata: CommitMetadata): Assignment['seek'] {
+  return seek === null || seek.id === metadata.seek || (isCopy && offset !== seek.offset) ? null : seek;
 }
 
 /**
  * Decides where a position row resumes. A seek moves a database only once. A database that is restored afterwards
  * resumes from its own position, and omits only the ranges that seeks have skipped.
  */
-export function resume(row: { readonly offset: number; readonly seek: string }, told: Told, note: Note): Resumption {
-  const limit = told.seek === null || told.seek.id === note.seek ? Infinity : told.seek.offset;
-  const skips = (note.skips ?? []).map(([from, to]): Range => [from, Math.min(to, limit)]);
-  const seek = newSeekOf(told, note);
+export function resume(
+  row: { readonly offset: number; readonly seek: string },
+  position: EnginePosition,
+  metadata: CommitMetadata,
+): ResumePoint {
+  const limit = position.seek === null || position.seek.id === metadata.seek ? Infinity : position.seek.offset;
+  const skips = (metadata.skips ?? []).map(([from, to]): OffsetRange => [from, Math.min(to, limit)]);
+  const seek = newSeekOf(position, metadata);
   let { offset } = row;
   if (seek !== null && seek.id !== row.seek) {
-    const { at = offset } = note;
+    const { at = offset } = metadata;
     // A rolled-back row first catches up to the group's position before the seek.
     skips.push([at < seek.offset ? Math.max(offset, at) : offset, seek.offset]);
     offset = Math.min(offset, seek.offset);
   }
-  if (!told.isCopy) offset = Math.max(offset, told.offset ?? 0); // consumers without a database have got this far
-  for (const range of skips) if (isIn(range, offset)) offset = range[1];
+  if (!position.isCopy) offset = Math.max(offset, position.offset ?? 0); // consumers without a database have got this far
+  for (const range of skips) if (isInRange(range, offset)) offset = range[1];
   return { offset, skips: skips.filter(([from, to]) => from < to).slice(-MAX_SKIPS) };
 }
 
-export function isIn([from, to]: Range, offset: number): boolean {
+export function isInRange([from, to]: OffsetRange, offset: number): boolean {
   return from <= offset && offset < to;
 }

@@ -6,7 +6,7 @@ import { checkMaxStuck } from '../../../base/waiting/runner.js';
 import type { Database } from '../../../io/sql/database.js';
 import type { Query } from '../../../io/sql/query.js';
 import { checkTtl } from '../../coordination/session.js';
-import { checkLabel } from '../../engine-client/texts.js';
+import { checkLabel } from '../../engine-client/strings.js';
 import { checkFrom, type From } from '../log.js';
 import { PositionTable } from './position-table.js';
 
@@ -139,7 +139,7 @@ export const namedSchemas = /* @__PURE__ */ new WeakMap<
 >();
 
 /** @throws InvalidOptionError */
-export function tableOf(options: GroupOptions & LogOptions, engine?: object): PositionTable | undefined {
+export function createPositionTable(options: GroupOptions & LogOptions, engine?: object): PositionTable | undefined {
   const { table = 'quorate_stream_positions' } = options;
   const hasDatabase = 'database' in options || 'table' in options; // `database: undefined` must not silently disable exactly-once
   const app = engine && namedSchemas.get(engine);
@@ -161,7 +161,7 @@ export interface ConsumerRules extends BackOff, Required<Omit<ConsumeOptions, 'o
 }
 
 /** @throws InvalidOptionError */
-export function rulesOf(
+export function resolveConsumerRules(
   options: Partial<ConsumeInOptions>,
   newId: string,
   defaultAttempts = 10,
@@ -179,7 +179,7 @@ export function rulesOf(
     id = newId,
   } = options;
   const { whenTrimmed = 'stop' } = options;
-  const table = tableOf(options, engine);
+  const table = createPositionTable(options, engine);
   const { concurrency = table === undefined ? 16 : 4, maxBackoffMs = Math.max(60_000, backoffMs) } = options;
   if (!['stop', 'skip'].includes(whenTrimmed))
     throw new InvalidOptionError('whenTrimmed', whenTrimmed, "'stop' or 'skip'");

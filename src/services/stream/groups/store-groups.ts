@@ -5,11 +5,11 @@ import type { CallOptions } from '../../../io/requests/call-options.js';
 import { notHeldError } from '../../coordination/errors.js';
 import type { Entry } from '../../coordination/entry.js';
 import type { CoordinationStore } from '../../coordination/store.js';
-import { inBackground, retryCall } from '../../coordination/waits.js';
+import { backgroundRetryOptions, retryCall } from '../../coordination/waits.js';
 import { ATTEMPT_MS } from '../../engine-client/link.js';
-import type { OwnedShard } from '../../shards/holding.js';
+import type { OwnedShard } from '../../shards/ownership.js';
 import { prefixOf, ShardView } from '../../shards/layout.js';
-import { joinShards, labelOf } from '../../shards/shards.js';
+import { joinShards, randomLabel } from '../../shards/shards.js';
 import { MAX_STREAMS, type Assignment, type GroupEngine, type GroupMember, type StreamInfo } from '../engine.js';
 import { groupInUse, isLossOfRecords } from '../errors.js';
 
@@ -17,7 +17,7 @@ import { groupInUse, isLossOfRecords } from '../errors.js';
  * A group's control record, with the pause and seeks that operators requested. Members watch it, and write it only when
  * they join.
  */
-interface Control {
+interface GroupControl {
   readonly isPaused: boolean;
   /** The latest seek of each partition. */
   readonly seeks: Readonly<Record<number, Assignment['seek']>>;
@@ -36,7 +36,7 @@ interface Progress extends Committed {
   readonly seek: string | null;
 }
 
-const UNTOUCHED: Control = { isPaused: false, seeks: {} };
+const DEFAULT_CONTROL: GroupControl = { isPaused: false, seeks: {} };
 
 /** The store keys of a group. */
 function keysOf(stream: StreamInfo, group: string): Readonly<Record<'control' | 'positions' | 'shards', string>> {
@@ -58,7 +58,7 @@ function parse<Value>(entry: Entry | null | undefined): Value | undefined {
 }
 
 /** Up to this many positions are read one by one. On NATS a listing costs a request for each partition. */
-const FEW_POSITIONS = 4;
+const MAX_SINGLE_READS = 4;
 
 /** The stored positions of a group: at least those of the partitions in `only`, or all. */
 async function positionsOf(
@@ -67,7 +67,7 @@ async function positionsOf(
   only: readonly number[] | undefined,
   options: CallOptions,
 ): Promise<readonly Entry[]> {
-  if (only === undefined || only.length > FEW_POSITIONS) return (await store.list(prefix, options)).entries;
+  if (only === undefined || only.length > MAX_SINGLE_READS) return (await store.list(prefix, options)).entries;
   const found = await Promise.all(only.map((partition) => store.get(prefix + partition, options)));
   return found.filter((entry) => entry !== null);
 }
@@ -87,10 +87,14 @@ function offsetOf(progress: Progress | undefined, seek: Assignment['seek'] = nul
  * yourself.
  */
 export function storeGroups(store: CoordinationStore): GroupEngine {
-  const change = async (key: string, update: (control: Control) => Control, options?: CallOptions): Promise<void> => {
+  const updateControl = async (
+    key: string,
+    update: (control: GroupControl) => GroupControl,
+    options?: CallOptions,
+  ): Promise<void> => {
     for (let isDone = false; !isDone;) {
       const entry = await store.get(key, options);
-      const text = JSON.stringify(update(parse<Control>(entry) ?? UNTOUCHED));
+      const text = JSON.stringify(update(parse<GroupControl>(entry) ?? DEFAULT_CONTROL));
       const conditions = { ...options, ifRevision: entry?.revision ?? 0n };
       isDone = text === entry?.text || (await unlessRefused('conflict', store.put(key, text, conditions))) !== null;
     }
@@ -105,7 +109,7 @@ export function storeGroups(store: CoordinationStore): GroupEngine {
       const keys = keysOf(stream, group);
       const spreads = (firstGroup ??= keys.shards) !== keys.shards;
       const starts = member.starts && Object.fromEntries(member.starts);
-      await change(keys.control, (control) => ({ ...control, starts: control.starts ?? starts }), options);
+      await updateControl(keys.control, (control) => ({ ...control, starts: control.starts ?? starts }), options);
       return Membership.open(store, { ...keys, count: stream.partitions, spreads }, member, options);
     },
     async list(stream, options) {
@@ -124,11 +128,11 @@ export function storeGroups(store: CoordinationStore): GroupEngine {
       const stored = Array.from({ length: stream.partitions }, (_, at) =>
         parse<Progress>(byKey.get(keys.positions + at)),
       );
-      const control = parse<Control>(entry);
+      const control = parse<GroupControl>(entry);
       // A position may reflect a seek that was made after the control record was read.
-      const mayBeOld = stored.some((progress, at) => progress?.seek && progress.seek !== control?.seeks[at]?.id);
+      const mayBeStale = stored.some((progress, at) => progress?.seek && progress.seek !== control?.seeks[at]?.id);
       const { isPaused, seeks, starts } =
-        (mayBeOld ? parse<Control>(await store.get(keys.control, options)) : control) ?? UNTOUCHED;
+        (mayBeStale ? parse<GroupControl>(await store.get(keys.control, options)) : control) ?? DEFAULT_CONTROL;
       const copies = stored.map((progress, at) =>
         progress?.offset === offsetOf(progress, seeks[at]) && progress.offset !== null ? progress.isCopy : undefined,
       );
@@ -139,11 +143,11 @@ export function storeGroups(store: CoordinationStore): GroupEngine {
       return { isPaused, members: Array.from(view.members.values(), ({ id }) => id), partitions, copies };
     },
     setPaused: (stream, group, isPaused, options) =>
-      change(keysOf(stream, group).control, (control) => ({ ...control, isPaused }), options),
-    seek(stream, group, offsets, { id = labelOf(store), ...options } = {}) {
+      updateControl(keysOf(stream, group).control, (control) => ({ ...control, isPaused }), options),
+    seek(stream, group, offsets, { id = randomLabel(store), ...options } = {}) {
       const seeks = Object.fromEntries(Array.from(offsets, ([partition, offset]) => [partition, { id, offset }]));
-      const update = (control: Control): Control => ({ ...control, seeks: { ...control.seeks, ...seeks } });
-      return change(keysOf(stream, group).control, update, options);
+      const update = (control: GroupControl): GroupControl => ({ ...control, seeks: { ...control.seeks, ...seeks } });
+      return updateControl(keysOf(stream, group).control, update, options);
     },
     async remove(stream, group, options = {}) {
       const keys = keysOf(stream, group);
@@ -160,7 +164,7 @@ export function storeGroups(store: CoordinationStore): GroupEngine {
  * Sends an owner's request, with retries. A request that hangs times out and is retried too, since the session keeps
  * the partition meanwhile.
  */
-function ask<Result>(
+function callStore<Result>(
   store: CoordinationStore,
   signal: AbortSignal,
   request: (signal: AbortSignal) => Promise<Result>,
@@ -169,38 +173,38 @@ function ask<Result>(
   return retryCall(store, signal, () => withLimit(limit, request));
 }
 
-type Place = ReturnType<typeof keysOf> & { readonly count: number; readonly spreads: boolean };
+type GroupLayout = ReturnType<typeof keysOf> & { readonly count: number; readonly spreads: boolean };
 
 /** The membership of this process in one group. */
 class Membership {
   readonly #store: CoordinationStore;
-  readonly #place: Place;
+  readonly #layout: GroupLayout;
   readonly #member: GroupMember;
   /** Called with each new version of the control record. */
-  readonly #listeners = new Set<(control: Control) => void>();
+  readonly #listeners = new Set<(control: GroupControl) => void>();
 
-  constructor(store: CoordinationStore, place: Place, member: GroupMember) {
+  constructor(store: CoordinationStore, layout: GroupLayout, member: GroupMember) {
     this.#store = store;
-    this.#place = place;
+    this.#layout = layout;
     this.#member = member;
   }
 
   static async open(
     store: CoordinationStore,
-    place: Place,
+    layout: GroupLayout,
     member: GroupMember,
     options: CallOptions | undefined,
   ): Promise<{ close(): Promise<void> }> {
-    const membership = new Membership(store, place, member);
+    const membership = new Membership(store, layout, member);
     const { id, ttlMs, drainMs, report } = member;
-    const run = (shard: OwnedShard): Promise<void> => membership.#own(shard, () => shards.failed(shard.shard));
+    const run = (shard: OwnedShard): Promise<void> => membership.#runShard(shard, () => shards.failed(shard.shard));
     // A failover may roll tokens back. That is harmless, because the positions that store them are rolled back too.
     const rules = { id, ttlMs, drainMs, run, onError: report, unsafe: true, ...options };
-    const shards = await joinShards(store, { name: place.shards, count: place.count, ...rules }, place.spreads);
+    const shards = await joinShards(store, { name: layout.shards, count: layout.count, ...rules }, layout.spreads);
     const closing = new AbortController();
     const { signal } = closing;
     // This rejects only when the membership or the store is closed.
-    const watching = retryForever(inBackground(store, signal), () => membership.#watch(signal), report).catch(
+    const watching = retryForever(backgroundRetryOptions(store, signal), () => membership.#watch(signal), report).catch(
       () => null,
     );
     return {
@@ -213,20 +217,20 @@ class Membership {
   }
 
   async #watch(signal: AbortSignal): Promise<void> {
-    const key = this.#place.control;
+    const key = this.#layout.control;
     for await (const event of this.#store.watch(key, { signal, onError: this.#member.report })) {
       const entries = event.type === 'resync' ? event.entries : event.type === 'put' ? [event.entry] : [];
-      const control = parse<Control>(entries.find((entry) => entry.key === key));
+      const control = parse<GroupControl>(entries.find((entry) => entry.key === key));
       if (control !== undefined) for (const listener of this.#listeners) listener(control);
     }
   }
 
   /** Works on a partition, and restarts after each pause, seek and failure. */
-  async #own(shard: OwnedShard, failed: () => void): Promise<void> {
-    const options = inBackground(this.#store, shard.releasing);
+  async #runShard(shard: OwnedShard, onFailure: () => void): Promise<void> {
+    const options = backgroundRetryOptions(this.#store, shard.releasing);
     const report = (error: unknown): void => {
       this.#member.report(error);
-      if (!isLossOfRecords(error)) failed();
+      if (!isLossOfRecords(error)) onFailure();
     };
     for (;;) await retryForever(options, () => this.#work(shard), report);
   }
@@ -237,22 +241,22 @@ class Membership {
     const partition = shard.shard;
     const releasing = new AbortController();
     const release = (): void => releasing.abort(new ClosedError(`partition ${partition} of this consumer`));
-    const gistOf = ({ isPaused, seeks }: Control): string => `${isPaused} ${seeks[partition]?.id}`;
-    let [heard, obeyed]: (string | undefined)[] = [];
-    const listener = (control: Control): void => {
-      heard = gistOf(control);
-      if (obeyed !== undefined && heard !== obeyed) release();
+    const summarize = ({ isPaused, seeks }: GroupControl): string => `${isPaused} ${seeks[partition]?.id}`;
+    let [observed, applied]: (string | undefined)[] = [];
+    const listener = (control: GroupControl): void => {
+      observed = summarize(control);
+      if (applied !== undefined && observed !== applied) release();
     };
     const unlink = linkAbort(releasing, [shard.releasing]);
     this.#listeners.add(listener);
     try {
       // Read the control record directly, since the watch may lag behind what an earlier owner has seen.
-      const read = (signal: AbortSignal): Promise<Entry | null> => store.get(this.#place.control, { signal });
-      const control = parse<Control>(await ask(store, shard.releasing, read)) ?? UNTOUCHED;
-      obeyed = gistOf(control);
-      if (heard !== undefined && heard !== obeyed) return;
+      const read = (signal: AbortSignal): Promise<Entry | null> => store.get(this.#layout.control, { signal });
+      const control = parse<GroupControl>(await callStore(store, shard.releasing, read)) ?? DEFAULT_CONTROL;
+      applied = summarize(control);
+      if (observed !== undefined && observed !== applied) return;
       if (control.isPaused) return await untilAborted(releasing.signal);
-      const position = new StoredPosition(store, this.#place.positions + partition, shard, control.seeks[partition]);
+      const position = new StoredPosition(store, this.#layout.positions + partition, shard, control.seeks[partition]);
       const { token, signal } = shard;
       await this.#member.run({
         ...{ partition, token, signal, releasing: releasing.signal, seek: position.seek },
@@ -281,7 +285,7 @@ class StoredPosition {
   readonly #store: CoordinationStore;
   readonly #key: string;
   readonly #shard: OwnedShard;
-  #known: { readonly progress: Progress | undefined; readonly revision: bigint } | undefined;
+  #cached: { readonly progress: Progress | undefined; readonly revision: bigint } | undefined;
 
   constructor(store: CoordinationStore, key: string, shard: OwnedShard, seek: Assignment['seek'] = null) {
     this.#store = store;
@@ -302,28 +306,28 @@ class StoredPosition {
   }
 
   /** @throws QuorateError with code `not-held` */
-  async write(after: (progress: Progress | undefined) => Committed): Promise<Committed> {
+  async write(update: (progress: Progress | undefined) => Committed): Promise<Committed> {
     const [store, shard] = [this.#store, this.#shard];
     for (;;) {
-      const { progress, revision } = this.#known ?? (await this.#read());
+      const { progress, revision } = this.#cached ?? (await this.#read());
       if (BigInt(progress?.token ?? 0) > shard.token) throw notHeldError(shard);
-      const committed = after(progress);
+      const committed = update(progress);
       const next = { token: String(shard.token), ...committed, seek: this.seek?.id ?? null };
       const conditions = { ifRevision: revision, ...(store.caps.guards && { guard: shard }) };
       const put = (signal: AbortSignal): Promise<bigint> => (
         shard.requireValid(),
         store.put(this.#key, JSON.stringify(next), { ...conditions, signal })
       );
-      this.#known = undefined;
-      const written = await unlessRefused('conflict', ask(store, shard.signal, put));
+      this.#cached = undefined;
+      const written = await unlessRefused('conflict', callStore(store, shard.signal, put));
       if (written === null) continue; // a conflict with the previous owner, or with our own attempt whose response was lost
-      this.#known = { progress: next, revision: written };
+      this.#cached = { progress: next, revision: written };
       return committed;
     }
   }
 
   async #read(): Promise<{ readonly progress: Progress | undefined; readonly revision: bigint }> {
-    const entry = await ask(this.#store, this.#shard.signal, (signal) => this.#store.get(this.#key, { signal }));
+    const entry = await callStore(this.#store, this.#shard.signal, (signal) => this.#store.get(this.#key, { signal }));
     return { progress: parse<Progress>(entry), revision: entry?.revision ?? 0n };
   }
 }

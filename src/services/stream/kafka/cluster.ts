@@ -12,7 +12,7 @@ interface RawMessage extends KafkaMessage {
 }
 
 /** The answer to a fetch, for one partition. It may begin before the offset that was asked for. */
-export interface Fetched {
+export interface FetchedPartition {
   readonly partition: number;
   readonly highWatermark: string;
   readonly messages: readonly RawMessage[];
@@ -27,7 +27,7 @@ export interface Broker {
     isolationLevel: number;
     maxWaitTime: number;
     topics: PerPartition<{ fetchOffset: string; maxBytes: number }>;
-  }): Promise<{ responses: { topicName: string; partitions: Fetched[] }[] }>;
+  }): Promise<{ responses: { topicName: string; partitions: FetchedPartition[] }[] }>;
   listOffsets(request: {
     isolationLevel: number;
     topics: PerPartition<{ timestamp: number }>;
@@ -63,14 +63,17 @@ export function clusterOf(kafka: KafkaClient): Cluster | null {
 }
 
 /** Returns the committed records from an offset on, without transaction markers and aborted records. */
-export function committedOf({ messages, abortedTransactions = [] }: Fetched, from: number): KafkaMessage[] {
-  const ahead = [...abortedTransactions].sort((a, b) => Number(b.firstOffset) - Number(a.firstOffset));
-  const aborting = new Set<string>();
+export function committedMessagesOf(
+  { messages, abortedTransactions = [] }: FetchedPartition,
+  from: number,
+): KafkaMessage[] {
+  const upcomingAborts = [...abortedTransactions].sort((a, b) => Number(b.firstOffset) - Number(a.firstOffset));
+  const abortedProducers = new Set<string>();
   return messages.filter(({ offset, isControlRecord = false, batchContext }) => {
-    while (ahead.length > 0 && Number(ahead.at(-1)!.firstOffset) <= Number(offset))
-      aborting.add(ahead.pop()!.producerId);
-    if (isControlRecord) aborting.delete(batchContext!.producerId);
-    const isAborted = batchContext?.inTransaction === true && aborting.has(batchContext.producerId);
+    while (upcomingAborts.length > 0 && Number(upcomingAborts.at(-1)!.firstOffset) <= Number(offset))
+      abortedProducers.add(upcomingAborts.pop()!.producerId);
+    if (isControlRecord) abortedProducers.delete(batchContext!.producerId);
+    const isAborted = batchContext?.inTransaction === true && abortedProducers.has(batchContext.producerId);
     return !isControlRecord && !isAborted && Number(offset) >= from;
   });
 }
@@ -79,7 +82,7 @@ export function committedOf({ messages, abortedTransactions = [] }: Fetched, fro
  * Returns the offset for the next fetch. It follows the batch, since compaction may have removed the batch's last
  * records.
  */
-export function nextOf({ messages }: Fetched, from: number): number {
+export function nextOffsetOf({ messages }: FetchedPartition, from: number): number {
   const { offset, batchContext: batch } = messages.at(-1)!;
   return 1 + Math.max(from, batch === undefined ? Number(offset) : Number(batch.firstOffset) + batch.lastOffsetDelta);
 }

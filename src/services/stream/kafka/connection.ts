@@ -6,7 +6,7 @@ import type { KafkaConnection } from './client.js';
 import { fromKafka } from './errors.js';
 
 /** Connects a client, and leaves no socket open if that fails. */
-export async function connected<Client extends KafkaConnection>(client: Client): Promise<Client> {
+export async function connectClient<Client extends KafkaConnection>(client: Client): Promise<Client> {
   try {
     await client.connect();
     return client;
@@ -29,7 +29,7 @@ export async function disconnectAfter(
   await waitAtMost({ clock, timeoutMs: ATTEMPT_MS }, Promise.allSettled([disconnected]));
 }
 
-interface Open<Client> {
+interface ActiveClient<Client> {
   readonly client: Promise<Client>;
   readonly calls: Set<Promise<unknown>>;
 }
@@ -42,8 +42,8 @@ interface Open<Client> {
 export class Connection<Client extends KafkaConnection> {
   readonly #clock: Clock;
   readonly #connect: () => Promise<Client>;
-  readonly #ending = new Set<Promise<unknown>>();
-  #open: Open<Client> | undefined;
+  readonly #disconnects = new Set<Promise<unknown>>();
+  #active: ActiveClient<Client> | undefined;
   #isClosed = false;
 
   constructor(clock: Clock, connect: () => Promise<Client>) {
@@ -58,29 +58,31 @@ export class Connection<Client extends KafkaConnection> {
   async use<Result>(request: (client: Client) => Promise<Result>, signal?: AbortSignal): Promise<Result> {
     if (this.#isClosed) throw new ClosedError('the engine');
     signal?.throwIfAborted();
-    const open = (this.#open ??= { client: this.#connect(), calls: new Set() });
-    const call: Promise<Result> = open.client
+    const active = (this.#active ??= { client: this.#connect(), calls: new Set() });
+    const call: Promise<Result> = active.client
       .then(request)
       .catch((error: unknown) => {
-        if (this.#open === open) this.#retire();
+        if (this.#active === active) this.#retire();
         throw fromKafka(error);
       })
-      .finally(() => open.calls.delete(call));
-    open.calls.add(call);
+      .finally(() => active.calls.delete(call));
+    active.calls.add(call);
     return unlessAborted(call, signal);
   }
 
   async close(): Promise<void> {
     this.#isClosed = true;
     this.#retire();
-    await Promise.all(this.#ending);
+    await Promise.all(this.#disconnects);
   }
 
   #retire(): void {
-    if (this.#open === undefined) return;
-    const { calls, client } = this.#open;
-    const ended: Promise<unknown> = disconnectAfter(this.#clock, calls, client).then(() => this.#ending.delete(ended));
-    this.#ending.add(ended);
-    this.#open = undefined;
+    if (this.#active === undefined) return;
+    const { calls, client } = this.#active;
+    const ended: Promise<unknown> = disconnectAfter(this.#clock, calls, client).then(() =>
+      this.#disconnects.delete(ended),
+    );
+    this.#disconnects.add(ended);
+    this.#active = undefined;
   }
 }

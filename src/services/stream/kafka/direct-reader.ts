@@ -1,9 +1,9 @@
-import { whileHeld } from '../../../base/waiting/index.js';
+import { holdProcessUntil } from '../../../base/waiting/index.js';
 import type { RecordPage, StreamInfo } from '../engine.js';
-import { committedOf, nextOf } from './cluster.js';
+import { committedMessagesOf, nextOffsetOf } from './cluster.js';
 import { findKafkaError } from './errors.js';
 import type { Leaders } from './leaders.js';
-import { endAfter, firstPage, Reader } from './reader.js';
+import { checkInRange, firstPage, Reader } from './reader.js';
 import { isTombstone, toStored } from './record.js';
 import type { Topics } from './topics.js';
 
@@ -11,7 +11,7 @@ import type { Topics } from './topics.js';
 export type PartitionReader = Pick<Reader, 'read' | 'forget'> & Partial<Pick<Reader, 'start' | 'close'>>;
 
 /** Creates the best reader that the client supports. */
-export function readerOf(topics: Topics, stream: StreamInfo): PartitionReader {
+export function createReader(topics: Topics, stream: StreamInfo): PartitionReader {
   const { leaders } = topics;
   return leaders === null ? new Reader(topics, stream) : new DirectReader(topics, leaders, stream);
 }
@@ -22,7 +22,7 @@ class DirectReader implements PartitionReader {
   readonly #leaders: Leaders;
   readonly #stream: StreamInfo;
   /** By partition, the records of the last fetch that did not fit into a page. */
-  readonly #rests = new Map<number, RecordPage>();
+  readonly #leftovers = new Map<number, RecordPage>();
 
   constructor(topics: Topics, leaders: Leaders, stream: StreamInfo) {
     this.#topics = topics;
@@ -31,28 +31,31 @@ class DirectReader implements PartitionReader {
   }
 
   async read(partition: number, from: number, signal?: AbortSignal): Promise<RecordPage> {
-    const rest = this.#rests.get(partition);
-    const all = rest?.records[0]?.offset === from ? rest : await this.#fetch(partition, from, signal);
+    const leftover = this.#leftovers.get(partition);
+    const all = leftover?.records[0]?.offset === from ? leftover : await this.#fetch(partition, from, signal);
     const page = firstPage(all);
-    this.#rests.set(partition, { ...all, records: all.records.slice(page.records.length) });
+    this.#leftovers.set(partition, { ...all, records: all.records.slice(page.records.length) });
     return page;
   }
 
   forget(partition: number): void {
-    this.#rests.delete(partition);
+    this.#leftovers.delete(partition);
   }
 
   async #fetch(partition: number, from: number, signal: AbortSignal | undefined): Promise<RecordPage> {
     const stream = this.#stream;
     try {
-      const fetched = await whileHeld(this.#topics.clock, this.#leaders.fetch(stream.name, partition, from, signal));
-      const messages = committedOf(fetched, from);
+      const fetched = await holdProcessUntil(
+        this.#topics.clock,
+        this.#leaders.fetch(stream.name, partition, from, signal),
+      );
+      const messages = committedMessagesOf(fetched, from);
       this.#topics.hasReadTombstone ||= messages.some(isTombstone);
       const records = messages.map((message) => toStored(stream, partition, message));
-      return { records, next: nextOf(fetched, from), end: Number(fetched.highWatermark) };
+      return { records, next: nextOffsetOf(fetched, from), end: Number(fetched.highWatermark) };
     } catch (error) {
       if (findKafkaError(error, /^(OFFSET_OUT_OF_RANGE|UNKNOWN_TOPIC)/) !== undefined)
-        await endAfter(this.#topics, stream, partition, from, signal); // throws the exact error
+        await checkInRange(this.#topics, stream, partition, from, signal); // throws the exact error
       throw error;
     }
   }

@@ -9,7 +9,7 @@ import * as Seam from '../engine.js';
 import { trimmed } from '../errors.js';
 import { Streams, type StreamsOptions } from '../streams.js';
 import type { KafkaClient } from './client.js';
-import { readerOf, type PartitionReader } from './direct-reader.js';
+import { createReader, type PartitionReader } from './direct-reader.js';
 import { GroupIds } from './group-ids.js';
 import { KafkaGroups } from './groups.js';
 import { partitionOf } from './record.js';
@@ -68,7 +68,7 @@ class KafkaStreamEngine implements Seam.StreamEngine {
   readonly #topics: Topics;
   readonly #writer: Writer;
   /** The open readers by `keyOf`, each with a function that cancels its idle timer. */
-  readonly #readers = new Map<string, { readonly reader: PartitionReader; readonly keep: Cancel }>();
+  readonly #readers = new Map<string, { readonly reader: PartitionReader; readonly cancelIdleTimer: Cancel }>();
   #closing: Promise<void> | undefined;
 
   constructor(options: KafkaStreamsOptions) {
@@ -131,7 +131,7 @@ class KafkaStreamEngine implements Seam.StreamEngine {
   }
 
   async delete(stream: Seam.StreamInfo, options?: CallOptions): Promise<void> {
-    await this.#endReader(keyOf(stream));
+    await this.#closeReader(keyOf(stream));
     await this.#topics.delete(stream, options?.signal);
   }
 
@@ -145,23 +145,23 @@ class KafkaStreamEngine implements Seam.StreamEngine {
   }
 
   async #close(): Promise<void> {
-    await Promise.all([this.groups.close(), ...[...this.#readers.keys()].map((key) => this.#endReader(key))]);
+    await Promise.all([this.groups.close(), ...[...this.#readers.keys()].map((key) => this.#closeReader(key))]);
     await Promise.all([this.#writer.close(), this.#topics.close()]);
   }
 
   #readerOf(stream: Seam.StreamInfo): PartitionReader {
     if (this.#closing !== undefined) throw new ClosedError('the engine');
     const key = keyOf(stream);
-    const { reader = readerOf(this.#topics, stream), keep } = this.#readers.get(key) ?? {};
-    keep?.();
-    this.#readers.set(key, { reader, keep: after(this.#clock, IDLE_MS, () => void this.#endReader(key)) });
+    const { reader = createReader(this.#topics, stream), cancelIdleTimer } = this.#readers.get(key) ?? {};
+    cancelIdleTimer?.();
+    this.#readers.set(key, { reader, cancelIdleTimer: after(this.#clock, IDLE_MS, () => void this.#closeReader(key)) });
     return reader;
   }
 
-  async #endReader(key: string): Promise<void> {
-    const { reader, keep } = this.#readers.get(key) ?? {};
+  async #closeReader(key: string): Promise<void> {
+    const { reader, cancelIdleTimer } = this.#readers.get(key) ?? {};
     this.#readers.delete(key);
-    keep?.();
+    cancelIdleTimer?.();
     await reader?.close?.();
   }
 }

@@ -14,7 +14,7 @@ interface KafkaError extends Error {
 }
 
 /** Kafka errors that a retry cannot fix, each with our error code and the remedy. */
-const REFUSALS: readonly (readonly [RegExp, ErrorCode, string])[] = [
+const PERMANENT_ERRORS: readonly (readonly [RegExp, ErrorCode, string])[] = [
   [/AUTHORIZATION_FAILED|SASL_?Authentication|SASL_MECHANISM/i, 'unauthorized', 'check the credentials and their ACLs'],
   [/^(MESSAGE|RECORD_LIST)_TOO_LARGE/, 'too-large', 'raise max.message.bytes of the topic to 1 MiB'],
   [/^INVALID_SESSION_TIMEOUT/, 'not-supported', 'set ttlMs within the session timeouts that the broker allows'],
@@ -31,8 +31,8 @@ const REFUSALS: readonly (readonly [RegExp, ErrorCode, string])[] = [
 /** Searches an error and its nested errors for the first whose type or name matches `kind`. */
 export function findKafkaError(error: unknown, kind: RegExp): Error | undefined {
   const all = causesOf(error).flatMap((cause: KafkaError) => {
-    const within = [...(cause.groups ?? []), ...(cause.partitions ?? [])].map((part) => part.error);
-    return [cause, ...[...(cause.errors ?? []), ...within].flatMap(causesOf)];
+    const nested = [...(cause.groups ?? []), ...(cause.partitions ?? [])].map((part) => part.error);
+    return [cause, ...[...(cause.errors ?? []), ...nested].flatMap(causesOf)];
   });
   return all.find(({ type, name }: KafkaError) => kind.test(type ?? name));
 }
@@ -40,7 +40,7 @@ export function findKafkaError(error: unknown, kind: RegExp): Error | undefined 
 /** Translates a kafkajs error. Any error that is not known to be permanent is treated as temporary. */
 export function fromKafka(cause: unknown): QuorateError {
   if (isQuorateError(cause)) return cause;
-  for (const [kind, code, remedy] of REFUSALS) {
+  for (const [kind, code, remedy] of PERMANENT_ERRORS) {
     const refusal = findKafkaError(cause, kind);
     if (refusal !== undefined) return new QuorateError(code, `Kafka refuses: ${refusal.message}; ${remedy}`, { cause });
   }
@@ -48,7 +48,7 @@ export function fromKafka(cause: unknown): QuorateError {
 }
 
 /** The result of a request, or `null` if it fails with an error of this kind. */
-export function unlessKafka<Result>(kind: RegExp, request: Promise<Result>): Promise<Result | null> {
+export function ignoreKafkaError<Result>(kind: RegExp, request: Promise<Result>): Promise<Result | null> {
   return request.catch((error: unknown) => {
     if (findKafkaError(error, kind) === undefined) throw error;
     return null;
@@ -56,7 +56,7 @@ export function unlessKafka<Result>(kind: RegExp, request: Promise<Result>): Pro
 }
 
 export function layoutChanged({ name, partitions }: StreamInfo, now: number | 'more'): QuorateError {
-  const what = `the topic ${name} had ${partitions} partitions and has ${now}, so keys now map to other partitions`;
+  const problem = `the topic ${name} had ${partitions} partitions and has ${now}, so keys now map to other partitions`;
   const remedy = 'stop the writers, then restart first the consumers and then the writers with the new partition count';
-  return new QuorateError('layout-differs', `${what}; ${remedy}`);
+  return new QuorateError('layout-differs', `${problem}; ${remedy}`);
 }

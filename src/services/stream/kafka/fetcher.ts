@@ -1,7 +1,7 @@
 import type { Clock } from '../../../base/core/clock.js';
-import { deferred, doubled, unlessAborted, WakeablePause } from '../../../base/waiting/index.js';
+import { deferred, exponentialMs, unlessAborted, WakeablePause } from '../../../base/waiting/index.js';
 import { MAX_PAGE_BYTES } from '../engine.js';
-import type { Broker, Fetched } from './cluster.js';
+import type { Broker, FetchedPartition } from './cluster.js';
 import { findKafkaError } from './errors.js';
 
 /**
@@ -14,13 +14,13 @@ const MAX_WAIT_MS = 500;
 const READ_COMMITTED = 1;
 
 /** Errors that a single partition can cause. kafkajs fails the whole request, and does not identify the partition. */
-const OF_A_PARTITION = /^[A-Z_]+$|^KafkaJS(NotImplemented|UnsupportedMagicByte)|^(Range)?Error$/;
+const PARTITION_ERRORS = /^[A-Z_]+$|^KafkaJS(NotImplemented|UnsupportedMagicByte)|^(Range)?Error$/;
 
-interface Read {
+interface PendingRead {
   readonly topic: string;
   readonly partition: number;
   readonly from: number;
-  readonly resolve: (fetched: Fetched) => void;
+  readonly resolve: (fetched: FetchedPartition) => void;
   readonly reject: (error: unknown) => void;
 }
 
@@ -29,7 +29,7 @@ export class Fetcher {
   readonly #clock: Clock;
   readonly #send: Broker['fetch'];
   readonly #pause: WakeablePause;
-  readonly #reads = new Set<Read>();
+  readonly #reads = new Set<PendingRead>();
   #idleRounds = 0;
   #isRunning = false;
 
@@ -40,8 +40,8 @@ export class Fetcher {
   }
 
   /** Waits for an answer with at least one message. */
-  fetch(topic: string, partition: number, from: number, signal: AbortSignal | undefined): Promise<Fetched> {
-    const { promise, resolve, reject } = deferred<Fetched>();
+  fetch(topic: string, partition: number, from: number, signal: AbortSignal | undefined): Promise<FetchedPartition> {
+    const { promise, resolve, reject } = deferred<FetchedPartition>();
     const read = { topic, partition, from, resolve, reject };
     this.#reads.add(read);
     this.#idleRounds = 0;
@@ -53,7 +53,7 @@ export class Fetcher {
   async #run(): Promise<void> {
     this.#isRunning = true;
     while (this.#reads.size > 0) {
-      const waitMs = doubled(MIN_WAIT_MS, this.#idleRounds++, MAX_WAIT_MS);
+      const waitMs = exponentialMs(MIN_WAIT_MS, this.#idleRounds++, MAX_WAIT_MS);
       const until = this.#clock.now() + waitMs;
       await this.#request(this.#nextReads(), waitMs);
       // A broker may answer early with nothing, as for a batch that compaction has emptied.
@@ -63,13 +63,13 @@ export class Fetcher {
   }
 
   /** A request has one offset for each partition, so reads at different offsets take turns. */
-  #nextReads(): Read[][] {
-    const byPartition = new Map<string, Read[]>();
+  #nextReads(): PendingRead[][] {
+    const byPartition = new Map<string, PendingRead[]>();
     for (const read of [...this.#reads]) {
       const key = `${read.topic} ${read.partition}`;
-      const same = byPartition.get(key) ?? [];
-      if (same.length > 0 && same[0]!.from !== read.from) continue;
-      byPartition.set(key, [...same, read]);
+      const partitionReads = byPartition.get(key) ?? [];
+      if (partitionReads.length > 0 && partitionReads[0]!.from !== read.from) continue;
+      byPartition.set(key, [...partitionReads, read]);
       this.#reads.delete(read);
       this.#reads.add(read);
     }
@@ -77,9 +77,9 @@ export class Fetcher {
   }
 
   /** Sends a fetch. If one partition fails the request, bisects the request until only that partition fails. */
-  async #request(byPartition: readonly Read[][], maxWaitTime: number): Promise<void> {
+  async #request(byPartition: readonly PendingRead[][], maxWaitTime: number): Promise<void> {
     const topics = byPartition
-      .map((same) => same[0]!)
+      .map((partitionReads) => partitionReads[0]!)
       .map(({ topic, partition, from }) => ({
         topic,
         partitions: [{ partition, fetchOffset: `${from}`, maxBytes: MAX_PAGE_BYTES }],
@@ -88,9 +88,10 @@ export class Fetcher {
     try {
       const { responses } = await this.#send({ isolationLevel: READ_COMMITTED, maxWaitTime, topics });
       for (const { topicName, partitions } of responses)
-        for (const fetched of partitions) if (fetched.messages.length > 0) this.#answer(reads, topicName, fetched);
+        for (const fetched of partitions)
+          if (fetched.messages.length > 0) this.#resolveReads(reads, topicName, fetched);
     } catch (error) {
-      if (byPartition.length > 1 && findKafkaError(error, OF_A_PARTITION) !== undefined) {
+      if (byPartition.length > 1 && findKafkaError(error, PARTITION_ERRORS) !== undefined) {
         const half = byPartition.length >> 1;
         await this.#request(byPartition.slice(0, half), 0);
         await this.#request(byPartition.slice(half), 0);
@@ -98,7 +99,7 @@ export class Fetcher {
     }
   }
 
-  #answer(reads: readonly Read[], topic: string, fetched: Fetched): void {
+  #resolveReads(reads: readonly PendingRead[], topic: string, fetched: FetchedPartition): void {
     this.#idleRounds = 0;
     for (const read of reads)
       if (read.topic === topic && read.partition === fetched.partition && this.#reads.delete(read))

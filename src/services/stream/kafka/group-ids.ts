@@ -1,6 +1,6 @@
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkOptions } from '../../../base/core/options.js';
-import { checkLabel } from '../../engine-client/texts.js';
+import { checkLabel } from '../../engine-client/strings.js';
 import type { StreamInfo } from '../engine.js';
 
 /** `STREAM.GROUP`. Group names have no dot, so no two pairs of stream and group give the same string. */
@@ -12,10 +12,10 @@ export class GroupIds {
   readonly #pairs = new Map<string, string>();
 
   /** @throws InvalidOptionError */
-  constructor(given: Readonly<Record<string, string>> = {}) {
-    if (Symbol.iterator in checkOptions('groupIds', given))
-      throw new InvalidOptionError('groupIds', given, 'a plain object');
-    for (const [pair, id] of Object.entries(given)) {
+  constructor(overrides: Readonly<Record<string, string>> = {}) {
+    if (Symbol.iterator in checkOptions('groupIds', overrides))
+      throw new InvalidOptionError('groupIds', overrides, 'a plain object');
+    for (const [pair, id] of Object.entries(overrides)) {
       const option = `groupIds['${pair}']`;
       if (!PAIR.test(pair))
         throw new InvalidOptionError('a key of groupIds', pair, 'STREAM.GROUP, such as orders.billing');

@@ -1,5 +1,5 @@
 import { ClosedError, QuorateError } from '../../../base/core/errors.js';
-import { systemLabel } from '../../../base/core/system.js';
+import { systemRandomId } from '../../../base/core/system.js';
 import { pause, pauseInBackground, withAnySignal, type RetryOptions } from '../../../base/waiting/index.js';
 import { unavailableError, unlessRefused } from '../../../io/client/errors.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
@@ -7,18 +7,18 @@ import { MAX_STREAMS } from '../engine.js';
 import { groupInUse } from '../errors.js';
 import type { GroupEngine, GroupMember, StoredGroup, StreamInfo } from '../engine.js';
 import type { KafkaAdmin } from './client.js';
-import { findKafkaError, unlessKafka } from './errors.js';
+import { findKafkaError, ignoreKafkaError } from './errors.js';
 import type { GroupIds } from './group-ids.js';
-import { readMarks } from './marks.js';
+import { readCommits } from './commits.js';
 import { Membership } from './membership.js';
 import { MIN_TTL_MS } from './session.js';
 import type { Topics } from './topics.js';
 
 /** How often a seek checks whether a rebalance has finished, in milliseconds. */
-const LOOK_MS = 20;
+const POLL_MS = 20;
 
 /** A group's members in this process. Kafka cannot pause a group, so a pause lasts only as long as these members do. */
-interface Local {
+interface LocalGroup {
   readonly members: Set<Membership>;
   isPaused: boolean;
 }
@@ -27,23 +27,23 @@ interface Local {
 export class KafkaGroups implements GroupEngine {
   readonly #topics: Topics;
   readonly #ids: GroupIds;
-  readonly #retrying: RetryOptions;
+  readonly #retryOptions: RetryOptions;
   /** The local groups by Kafka group id. */
-  readonly #local = new Map<string, Local>();
+  readonly #local = new Map<string, LocalGroup>();
   /** All memberships, including temporary ones that joined only to seek. */
-  readonly #all = new Set<Membership>();
+  readonly #memberships = new Set<Membership>();
   readonly #closed = new AbortController();
 
-  constructor(topics: Topics, retrying: RetryOptions) {
+  constructor(topics: Topics, retryOptions: RetryOptions) {
     this.#topics = topics;
     this.#ids = topics.groupIds;
-    this.#retrying = retrying;
+    this.#retryOptions = retryOptions;
   }
 
   async join(stream: StreamInfo, group: string, member: GroupMember): Promise<{ close(): Promise<void> }> {
     const id = this.#ids.idOf(stream, group);
     const local = this.#local.get(id) ?? { members: new Set(), isPaused: false };
-    const membership = this.#enter(stream, group, member, () => local.isPaused);
+    const membership = this.#createMembership(stream, group, member, () => local.isPaused);
     this.#local.set(id, local);
     local.members.add(membership);
     membership.reader.start?.(); // so that the member and its reader wait for their first rebalance in parallel
@@ -55,7 +55,7 @@ export class KafkaGroups implements GroupEngine {
   }
 
   async list(stream: StreamInfo, options?: CallOptions): Promise<readonly string[]> {
-    const listed = await this.#askIfAble((admin) => admin.listGroups(), options);
+    const listed = await this.#callIfSupported((admin) => admin.listGroups(), options);
     const ids = new Set([...(listed?.groups ?? []).map(({ groupId }) => groupId), ...this.#local.keys()]);
     return [...ids]
       .flatMap((id) => this.#ids.groupOf(stream, id) ?? [])
@@ -65,37 +65,37 @@ export class KafkaGroups implements GroupEngine {
 
   /** A consumer in another process is listed under its Kafka member id until its first commit reveals its own id. */
   async get(stream: StreamInfo, group: string, options?: CallOptions): Promise<StoredGroup> {
-    const [marks, others] = await Promise.all([
-      readMarks(this.#topics, stream, group, options?.signal),
-      this.#others(stream, group, options),
+    const [commits, others] = await Promise.all([
+      readCommits(this.#topics, stream, group, options?.signal),
+      this.#remoteMemberIds(stream, group, options),
     ]);
-    const here = this.#here(stream, group);
-    const partitions = marks.map(({ offset, owner = null, member = '' }, partition) => {
-      const holder = here.find(({ holdings }) => holdings.has(partition));
+    const localMembers = this.#localMembers(stream, group);
+    const partitions = commits.map(({ offset, owner = null, member = '' }, partition) => {
+      const holder = localMembers.find(({ ownedPartitions: owned }) => owned.has(partition));
       return { offset, owner: holder?.member.id ?? (others.includes(member) ? owner : null) };
     });
     const members = [
-      ...here.map(({ member }) => member.id),
-      ...others.map((id) => marks.find(({ member }) => member === id)?.owner ?? id),
+      ...localMembers.map(({ member }) => member.id),
+      ...others.map((id) => commits.find(({ member }) => member === id)?.owner ?? id),
     ];
     // The commits of other programs have neither `isCopy` nor `seek`.
-    const copies = marks.map(
+    const copies = commits.map(
       ({ offset, isCopy, seek }) => isCopy ?? (offset !== null && seek === null ? false : undefined),
     );
     return { isPaused: this.#local.get(this.#ids.idOf(stream, group))?.isPaused ?? false, members, partitions, copies };
   }
 
   async setPaused(stream: StreamInfo, group: string, isPaused: boolean, options?: CallOptions): Promise<void> {
-    const others = await this.#others(stream, group, options);
+    const others = await this.#remoteMemberIds(stream, group, options);
     const local = this.#local.get(this.#ids.idOf(stream, group));
-    const what = `Kafka cannot ${isPaused ? 'pause' : 'resume'} the group ${group} of the stream ${stream.name} from outside`;
+    const problem = `Kafka cannot ${isPaused ? 'pause' : 'resume'} the group ${group} of the stream ${stream.name} from outside`;
     const remedy = 'call this in each process that has a consumer';
-    if (local === undefined) throw new QuorateError('not-supported', `${what}; ${remedy}`);
+    if (local === undefined) throw new QuorateError('not-supported', `${problem}; ${remedy}`);
     local.isPaused = isPaused;
-    for (const membership of local.members) membership.steer();
+    for (const membership of local.members) membership.updateWork();
     if (!isPaused || others.length === 0) return;
     const state = `the consumers of this process are paused, and ${others.length} others are not affected`;
-    throw new QuorateError('not-supported', `${what}: ${state}; ${remedy}`, { outcome: 'unknown' });
+    throw new QuorateError('not-supported', `${problem}: ${state}; ${remedy}`, { outcome: 'unknown' });
   }
 
   /** Only the owner of a partition can set its offset. If this process has no member, a temporary member joins. */
@@ -105,72 +105,87 @@ export class KafkaGroups implements GroupEngine {
     offsets: ReadonlyMap<number, number>,
     options?: CallOptions & { readonly id?: string },
   ): Promise<void> {
-    const others = await this.#others(stream, group, options);
+    const others = await this.#remoteMemberIds(stream, group, options);
     const failed = new AbortController();
     const move = (members: () => readonly Membership[]): Promise<void> =>
       withAnySignal([options?.signal, this.#closed.signal, failed.signal], async (signal) => {
-        while (!members().every(({ isSettled }) => isSettled)) await pause(this.#retrying.clock, LOOK_MS, signal);
-        if (!(await seekWith(members(), offsets, options?.id))) throw heldElsewhere(stream, group);
+        while (!members().every(({ isSettled }) => isSettled)) await pause(this.#retryOptions.clock, POLL_MS, signal);
+        if (!(await seekWith(members(), offsets, options?.id))) throw seekConflictError(stream, group);
       });
-    if (this.#here(stream, group).length > 0) return move(() => this.#here(stream, group));
-    if (others.length > 0) throw heldElsewhere(stream, group);
+    if (this.#localMembers(stream, group).length > 0) return move(() => this.#localMembers(stream, group));
+    if (others.length > 0) throw seekConflictError(stream, group);
     const report = (error: unknown): void => failed.abort(error);
-    const run: GroupMember['run'] = ({ releasing }) => pauseInBackground(this.#retrying.clock, Infinity, releasing);
-    const visitor = this.#enter(stream, group, { id: 'seek', ttlMs: MIN_TTL_MS, drainMs: 0, report, run }, () => true);
-    await move(() => [visitor]).finally(() => this.#leave(visitor));
+    const run: GroupMember['run'] = ({ releasing }) => pauseInBackground(this.#retryOptions.clock, Infinity, releasing);
+    const tempMember = this.#createMembership(
+      stream,
+      group,
+      { id: 'seek', ttlMs: MIN_TTL_MS, drainMs: 0, report, run },
+      () => true,
+    );
+    await move(() => [tempMember]).finally(() => this.#leave(tempMember));
   }
 
   async remove(stream: StreamInfo, group: string, options?: CallOptions): Promise<void> {
-    if (this.#here(stream, group).length > 0) throw groupInUse(stream, group);
+    if (this.#localMembers(stream, group).length > 0) throw groupInUse(stream, group);
     const removal = this.#topics.admin.use(
       (admin) => admin.deleteGroups([this.#ids.idOf(stream, group)]),
       options?.signal,
     );
-    await unlessKafka(/^GROUP_ID_NOT_FOUND/, removal).catch((error: unknown) => {
+    await ignoreKafkaError(/^GROUP_ID_NOT_FOUND/, removal).catch((error: unknown) => {
       throw findKafkaError(error, /^NON_EMPTY_GROUP/) === undefined ? error : groupInUse(stream, group);
     });
   }
 
   async close(): Promise<void> {
     this.#closed.abort(new ClosedError('the engine'));
-    await Promise.all(Array.from(this.#all, (membership) => this.#leave(membership)));
+    await Promise.all(Array.from(this.#memberships, (membership) => this.#leave(membership)));
   }
 
-  #enter(stream: StreamInfo, group: string, member: GroupMember, isPaused: () => boolean): Membership {
+  #createMembership(stream: StreamInfo, group: string, member: GroupMember, isPaused: () => boolean): Membership {
     this.#closed.signal.throwIfAborted();
     const hasOthers = (signal: AbortSignal): Promise<boolean> =>
-      this.#others(stream, group, { signal }).then(
+      this.#remoteMemberIds(stream, group, { signal }).then(
         ({ length }) => length > 0,
         () => false,
       );
-    const place = { topics: this.#topics, retrying: this.#retrying, stream, group, isPaused, hasOthers };
-    const membership = new Membership(place, member);
-    this.#all.add(membership);
+    const context = { topics: this.#topics, retryOptions: this.#retryOptions, stream, group, isPaused, hasOthers };
+    const membership = new Membership(context, member);
+    this.#memberships.add(membership);
     return membership;
   }
 
   async #leave(membership: Membership): Promise<void> {
     await membership.close();
-    this.#all.delete(membership);
+    this.#memberships.delete(membership);
   }
 
-  #here(stream: StreamInfo, group: string): readonly Membership[] {
+  #localMembers(stream: StreamInfo, group: string): readonly Membership[] {
     return [...(this.#local.get(this.#ids.idOf(stream, group))?.members ?? [])];
   }
 
   /** Returns the Kafka member ids of consumers in other processes; empty if the broker cannot list them. */
-  async #others(stream: StreamInfo, group: string, options: CallOptions | undefined): Promise<readonly string[]> {
-    const described = await this.#askIfAble((admin) => admin.describeGroups([this.#ids.idOf(stream, group)]), options);
-    const here = this.#here(stream, group);
+  async #remoteMemberIds(
+    stream: StreamInfo,
+    group: string,
+    options: CallOptions | undefined,
+  ): Promise<readonly string[]> {
+    const described = await this.#callIfSupported(
+      (admin) => admin.describeGroups([this.#ids.idOf(stream, group)]),
+      options,
+    );
+    const localMembers = this.#localMembers(stream, group);
     const ids = (described?.groups[0]?.members ?? []).map(({ memberId }) => memberId);
-    const others = ids.filter((id) => !here.some(({ memberId }) => memberId === id));
+    const others = ids.filter((id) => !localMembers.some(({ memberId }) => memberId === id));
     // Kafka lists a joining member before that member learns its id, so discount local members without an id.
-    return others.slice(here.filter(({ memberId }) => memberId === '').length);
+    return others.slice(localMembers.filter(({ memberId }) => memberId === '').length);
   }
 
   /** Makes an admin request, or returns `null` if the broker does not support it. */
-  #askIfAble<Result>(request: (admin: KafkaAdmin) => Promise<Result>, options?: CallOptions): Promise<Result | null> {
-    return this.#topics.admin.use((admin) => unlessKafka(/DoesNotSupportApiKey/, request(admin)), options?.signal);
+  #callIfSupported<Result>(
+    request: (admin: KafkaAdmin) => Promise<Result>,
+    options?: CallOptions,
+  ): Promise<Result | null> {
+    return this.#topics.admin.use((admin) => ignoreKafkaError(/DoesNotSupportApiKey/, request(admin)), options?.signal);
   }
 }
 
@@ -178,16 +193,16 @@ export class KafkaGroups implements GroupEngine {
 async function seekWith(
   members: readonly Membership[],
   offsets: ReadonlyMap<number, number>,
-  id = systemLabel(),
+  id = systemRandomId(),
 ): Promise<boolean> {
-  const holdings = new Map(members.flatMap((member) => [...member.holdings]));
-  if (![...offsets.keys()].every((partition) => holdings.has(partition))) return false;
-  const seeks = Array.from(offsets, ([partition, offset]) => holdings.get(partition)!.seek({ id, offset }));
+  const owned = new Map(members.flatMap((member) => [...member.ownedPartitions]));
+  if (![...offsets.keys()].every((partition) => owned.has(partition))) return false;
+  const seeks = Array.from(offsets, ([partition, offset]) => owned.get(partition)!.seek({ id, offset }));
   if ((await unlessRefused('not-held', Promise.all(seeks))) !== null) return true;
   throw unavailableError('Kafka', 'the group was rebalanced during the seek');
 }
 
-function heldElsewhere({ name }: StreamInfo, group: string): QuorateError {
-  const what = `Kafka cannot seek while other processes consume in the group ${group} of the stream ${name}`;
-  return new QuorateError('conflict', `${what}; close those consumers, call seek again, then restart them`);
+function seekConflictError({ name }: StreamInfo, group: string): QuorateError {
+  const problem = `Kafka cannot seek while other processes consume in the group ${group} of the stream ${name}`;
+  return new QuorateError('conflict', `${problem}; close those consumers, call seek again, then restart them`);
 }

@@ -1,12 +1,12 @@
 import { evictOldest } from '../../../base/collections/evict.js';
 import type { Clock } from '../../../base/core/clock.js';
 import { ClosedError } from '../../../base/core/errors.js';
-import { KeyTurns, unlessAborted } from '../../../base/waiting/index.js';
+import { KeyedMutex, unlessAborted } from '../../../base/waiting/index.js';
 import { unavailableError } from '../../../io/client/errors.js';
 import { MAX_PARTITIONS, MAX_STREAMS } from '../engine.js';
-import type { Cluster, Fetched } from './cluster.js';
+import type { Cluster, FetchedPartition } from './cluster.js';
 import { disconnectAfter } from './connection.js';
-import { fromKafka, unlessKafka } from './errors.js';
+import { fromKafka, ignoreKafkaError } from './errors.js';
 import { Fetcher } from './fetcher.js';
 
 /** The special timestamps that request a partition's start and end offsets from Kafka. */
@@ -18,7 +18,7 @@ export class Leaders {
   readonly #cluster: Cluster;
   readonly #clock: Clock;
   /** The id of the leader, by topic and partition. */
-  readonly #known = new Map<string, string>();
+  readonly #leaderIds = new Map<string, string>();
   /** The in-flight metadata requests, by topic. */
   readonly #lookups = new Map<string, ReturnType<Cluster['metadata']>>();
   /** The fetchers by broker id. */
@@ -27,7 +27,7 @@ export class Leaders {
    * Serializes requests. After a broker closes an idle connection, kafkajs would open and leak a connection for each
    * concurrent request.
    */
-  readonly #turns = new KeyTurns<string>('requests to a broker');
+  readonly #queues = new KeyedMutex<string>('requests to a broker');
   readonly #calls = new Set<Promise<unknown>>();
   #isClosed = false;
 
@@ -37,15 +37,15 @@ export class Leaders {
   }
 
   /** Waits for an answer with at least one message. */
-  fetch(topic: string, partition: number, from: number, signal: AbortSignal | undefined): Promise<Fetched> {
-    return this.#ask(topic, partition, signal, (nodeId) =>
+  fetch(topic: string, partition: number, from: number, signal: AbortSignal | undefined): Promise<FetchedPartition> {
+    return this.#withLeader(topic, partition, signal, (nodeId) =>
       this.#fetcherOf(nodeId).fetch(topic, partition, from, signal),
     );
   }
 
   /** The offset of the first record at or after a time; -1 if there is none. */
   offsetAt(topic: string, partition: number, time: number, signal: AbortSignal | undefined): Promise<number> {
-    return this.#ask(topic, partition, signal, (nodeId) => this.#listOffset(nodeId, topic, partition, time));
+    return this.#withLeader(topic, partition, signal, (nodeId) => this.#listOffset(nodeId, topic, partition, time));
   }
 
   close(): Promise<void> {
@@ -53,7 +53,7 @@ export class Leaders {
     return disconnectAfter(this.#clock, this.#calls, this.#cluster);
   }
 
-  async #ask<Result>(
+  async #withLeader<Result>(
     topic: string,
     partition: number,
     signal: AbortSignal | undefined,
@@ -62,12 +62,12 @@ export class Leaders {
     signal?.throwIfAborted();
     const key = `${topic} ${partition}`;
     try {
-      const nodeId = this.#known.get(key) ?? (await unlessAborted(this.#find(topic, partition), signal));
-      this.#known.set(key, nodeId);
-      evictOldest(this.#known, MAX_STREAMS * MAX_PARTITIONS);
+      const nodeId = this.#leaderIds.get(key) ?? (await unlessAborted(this.#findLeader(topic, partition), signal));
+      this.#leaderIds.set(key, nodeId);
+      evictOldest(this.#leaderIds, MAX_STREAMS * MAX_PARTITIONS);
       return await unlessAborted(request(nodeId), signal);
     } catch (error) {
-      this.#known.delete(key);
+      this.#leaderIds.delete(key);
       signal?.throwIfAborted();
       throw fromKafka(error);
     }
@@ -77,14 +77,14 @@ export class Leaders {
    * Finds a partition's leader. kafkajs returns no metadata for a topic while any partition lacks a leader, so the
    * fallback probes all brokers.
    */
-  async #find(topic: string, partition: number): Promise<string> {
+  async #findLeader(topic: string, partition: number): Promise<string> {
     const lookup =
       this.#lookups.get(topic) ??
       this.#call('metadata', () => this.#cluster.metadata({ topics: [topic] })).finally(() =>
         this.#lookups.delete(topic),
       );
     this.#lookups.set(topic, lookup);
-    const metadata = await unlessKafka(/_NOT_AVAILABLE$/, lookup);
+    const metadata = await ignoreKafkaError(/_NOT_AVAILABLE$/, lookup);
     const entry = metadata?.topicMetadata[0]?.partitionMetadata.find(({ partitionId }) => partitionId === partition);
     if (entry !== undefined && entry.leader >= 0) return `${entry.leader}`;
     const probe = (nodeId: string): Promise<string> =>
@@ -115,7 +115,7 @@ export class Leaders {
 
   /** Sends a request after the earlier requests in `queue`. `close` waits for it. */
   #call<Result>(queue: string, request: () => Promise<Result>): Promise<Result> {
-    return this.#turns.run(queue, undefined, async () => {
+    return this.#queues.run(queue, undefined, async () => {
       if (this.#isClosed) throw new ClosedError('the engine');
       const call = this.#cluster.connect().then(request);
       this.#calls.add(call);

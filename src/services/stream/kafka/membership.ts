@@ -2,22 +2,22 @@ import { ClosedError, QuorateError } from '../../../base/core/errors.js';
 import { linkAbort, pauseInBackground, retryForever, waitAtMost, WakeablePause } from '../../../base/waiting/index.js';
 import type { RetryOptions } from '../../../base/waiting/index.js';
 import { unavailableError } from '../../../io/client/errors.js';
-import { Failures } from '../../shards/failures.js';
+import { ShardFailures } from '../../shards/failures.js';
 import type { GroupMember, StreamInfo } from '../engine.js';
 import { isLossOfRecords } from '../errors.js';
-import { readerOf, type PartitionReader } from './direct-reader.js';
+import { createReader, type PartitionReader } from './direct-reader.js';
 import { fromKafka, layoutChanged } from './errors.js';
-import { Holding, type Holder } from './holding.js';
-import { readMarks, toMetadata, type Mark } from './marks.js';
+import { OwnedPartition, type PartitionOwner } from './owned-partition.js';
+import { readCommits, toMetadata, type KafkaCommit } from './commits.js';
 import { Session } from './session.js';
-import { isUsedWhole, type Topics } from './topics.js';
+import { usesAllPartitions, type Topics } from './topics.js';
 
 /** The group that a {@link Membership} joins, and its dependencies. */
-interface Place {
+interface MembershipContext {
   readonly topics: Topics;
   readonly stream: StreamInfo;
   readonly group: string;
-  readonly retrying: RetryOptions;
+  readonly retryOptions: RetryOptions;
   readonly isPaused: () => boolean;
   /** Whether other processes are known to be in the group. */
   readonly hasOthers: (signal: AbortSignal) => Promise<boolean>;
@@ -27,81 +27,88 @@ interface Place {
  * One consumer in a Kafka group. It fetches nothing, so that neither a slow handler nor a moved leader disturbs its
  * heartbeats.
  */
-export class Membership implements Holder {
+export class Membership implements PartitionOwner {
   readonly name: string;
   readonly member: GroupMember;
   readonly reader: PartitionReader;
-  readonly retrying: RetryOptions;
-  readonly holdings = new Map<number, Holding>();
+  readonly retryOptions: RetryOptions;
+  readonly ownedPartitions = new Map<number, OwnedPartition>();
   joins = 0;
   isRebalancing = true;
   /** The member's id in Kafka. */
   memberId = '';
-  readonly #place: Place;
+  readonly #context: MembershipContext;
   readonly #closed = new AbortController();
   readonly #renewed: WakeablePause;
-  readonly #failures: Failures;
-  readonly #staying: Promise<unknown>;
+  readonly #failures: ShardFailures;
+  readonly #sessionLoop: Promise<unknown>;
   /** The partitions whose last commit the broker has acknowledged. */
   readonly #confirmed = new Set<number>();
   #session: Session | undefined;
   #assigned: readonly number[] = [];
   #validUntil = -Infinity;
-  #marks: Promise<readonly Mark[]> | undefined;
+  #pendingRead: Promise<readonly KafkaCommit[]> | undefined;
   #closing: Promise<void> | undefined;
 
-  constructor(place: Place, member: GroupMember) {
+  constructor(context: MembershipContext, member: GroupMember) {
     const { signal } = this.#closed;
-    this.name = `the group ${place.group} of the stream ${place.stream.name}`;
+    this.name = `the group ${context.group} of the stream ${context.stream.name}`;
     this.member = member;
-    this.reader = readerOf(place.topics, place.stream);
-    this.retrying = place.retrying;
-    this.#place = place;
-    this.#failures = new Failures(place.retrying.clock);
-    this.#renewed = new WakeablePause(place.retrying.clock);
+    this.reader = createReader(context.topics, context.stream);
+    this.retryOptions = context.retryOptions;
+    this.#context = context;
+    this.#failures = new ShardFailures(context.retryOptions.clock);
+    this.#renewed = new WakeablePause(context.retryOptions.clock);
     // This rejects only when the membership or the engine is closed.
-    this.#staying = retryForever({ ...place.retrying, signal }, () => this.#stay(), member.report).catch(() => null);
+    this.#sessionLoop = retryForever(
+      { ...context.retryOptions, signal },
+      () => this.#runSession(),
+      member.report,
+    ).catch(() => null);
   }
 
   get isWorking(): boolean {
-    return !this.isRebalancing && !this.#place.isPaused() && this.#closing === undefined;
+    return !this.isRebalancing && !this.#context.isPaused() && this.#closing === undefined;
   }
 
   /** Whether the member holds all partitions that Kafka has assigned to it. */
   get isSettled(): boolean {
-    return !this.isRebalancing && this.#assigned.every((partition) => this.holdings.get(partition)?.isOver === false);
+    return (
+      !this.isRebalancing && this.#assigned.every((partition) => this.ownedPartitions.get(partition)?.isLost === false)
+    );
   }
 
   /** Starts or stops the work on the member's partitions after `isWorking` has changed. */
-  steer(): void {
-    for (const holding of this.holdings.values()) void (this.isWorking ? holding.wake() : holding.release());
+  updateWork(): void {
+    for (const owned of this.ownedPartitions.values()) void (this.isWorking ? owned.wake() : owned.release());
   }
 
   /** Kafka cannot move a single partition. So the member leaves for a while if all of its partitions keep failing. */
-  failed(partition: number, error: unknown): void {
+  reportFailure(partition: number, error: unknown): void {
     this.member.report(error);
     if (!isLossOfRecords(error)) this.#failures.add(partition);
     const session = this.#session;
-    const why = `all partitions of ${this.name} keep failing in this process; it leaves them to the others for a while`;
-    void this.#shouldStayOut().then((should) => should && session?.fail(new QuorateError('not-held', why)));
+    const reason = `all partitions of ${this.name} keep failing in this process; it leaves them to the others for a while`;
+    void this.#shouldStayOut().then((should) => should && session?.fail(new QuorateError('not-held', reason)));
   }
 
   checkSession(): void {
-    if (this.retrying.clock.now() >= this.#validUntil) this.#keep([], 'Kafka has not confirmed the session in time');
+    if (this.retryOptions.clock.now() >= this.#validUntil)
+      this.#setOwned([], 'Kafka has not confirmed the session in time');
   }
 
   /**
    * Reads the group's committed offsets and their metadata. Partitions whose work starts at the same time share one
    * request.
    */
-  marks(): Promise<readonly Mark[]> {
-    const { topics, stream, group } = this.#place;
-    return (this.#marks ??= readMarks(topics, stream, group).finally(() => (this.#marks = undefined)));
+  readCommits(): Promise<readonly KafkaCommit[]> {
+    const { topics, stream, group } = this.#context;
+    return (this.#pendingRead ??= readCommits(topics, stream, group).finally(() => (this.#pendingRead = undefined)));
   }
 
-  async commit(partition: number, mark: Mark): Promise<void> {
-    const metadata = toMetadata({ ...mark, owner: this.member.id, member: this.memberId });
-    const offsets = [{ topic: this.#place.stream.name, partition, offset: String(mark.offset), metadata }];
+  async commit(partition: number, commit: KafkaCommit): Promise<void> {
+    const metadata = toMetadata({ ...commit, owner: this.member.id, member: this.memberId });
+    const offsets = [{ topic: this.#context.stream.name, partition, offset: String(commit.offset), metadata }];
     this.#confirmed.delete(partition);
     await this.#session?.consumer.commitOffsets(offsets).catch((error: unknown) => Promise.reject(fromKafka(error)));
     // A crashing kafkajs consumer resolves without sending the request.
@@ -114,69 +121,72 @@ export class Membership implements Holder {
   }
 
   async #close(): Promise<void> {
-    const released = Promise.all(Array.from(this.holdings.values(), (holding) => holding.release()));
-    await waitAtMost({ clock: this.retrying.clock, timeoutMs: this.member.drainMs }, released);
+    const released = Promise.all(Array.from(this.ownedPartitions.values(), (owned) => owned.release()));
+    await waitAtMost({ clock: this.retryOptions.clock, timeoutMs: this.member.drainMs }, released);
     this.#closed.abort(new ClosedError('the consumer'));
-    await Promise.all([this.#staying, this.reader.close?.()]);
+    await Promise.all([this.#sessionLoop, this.reader.close?.()]);
   }
 
   async #shouldStayOut(): Promise<boolean> {
     const declined = this.#failures.declined();
     const isFailing = this.#assigned.length > 0 && this.#assigned.every((partition) => partition in declined);
-    return isFailing && this.#place.hasOthers(this.#closed.signal);
+    return isFailing && this.#context.hasOthers(this.#closed.signal);
   }
 
   /** Runs one Kafka session. @throws the error that ended it */
-  async #stay(): Promise<void> {
-    const { topics, stream, group } = this.#place;
-    const { clock } = this.retrying;
+  async #runSession(): Promise<void> {
+    const { topics, stream, group } = this.#context;
+    const { clock } = this.retryOptions;
     while (this.joins > 0 && (await this.#shouldStayOut()))
       await pauseInBackground(clock, this.member.ttlMs, this.#closed.signal);
     this.#closed.signal.throwIfAborted();
     const session = (this.#session = new Session(topics, topics.groupIds.idOf(stream, group), this.member.ttlMs));
-    const over = new AbortController();
-    const unlink = linkAbort(over, [session.signal, this.#closed.signal]);
+    const sessionEnd = new AbortController();
+    const unlink = linkAbort(sessionEnd, [session.signal, this.#closed.signal]);
     this.#listen(session);
     session.start(stream.name);
-    for (; !over.signal.aborted; this.checkSession())
-      await this.#renewed.wait(this.holdings.size === 0 ? Infinity : this.#validUntil - clock.now(), over.signal);
+    for (; !sessionEnd.signal.aborted; this.checkSession())
+      await this.#renewed.wait(
+        this.ownedPartitions.size === 0 ? Infinity : this.#validUntil - clock.now(),
+        sessionEnd.signal,
+      );
     unlink();
     this.isRebalancing = true;
-    this.#keep([], 'the consumer has left the group');
+    this.#setOwned([], 'the consumer has left the group');
     await session.close();
-    throw over.signal.reason;
+    throw sessionEnd.signal.reason;
   }
 
   #listen(session: Session): void {
-    const { stream } = this.#place;
-    const { clock } = this.retrying;
+    const { stream } = this.#context;
+    const { clock } = this.retryOptions;
     let answeredAt = -Infinity;
     /** Extends the lease. @param since - a time before the acknowledged request was sent */
     const renew = (since: number): void => {
       this.checkSession();
       answeredAt = clock.now();
       this.#validUntil = since + this.member.ttlMs;
-      if (answeredAt < this.#validUntil) this.#keep(this.#assigned, 'Kafka has given it to another consumer');
+      if (answeredAt < this.#validUntil) this.#setOwned(this.#assigned, 'Kafka has given it to another consumer');
       this.#renewed.wake();
     };
     session.on('group_join', ({ memberId, memberAssignment }) => {
       const partitions = memberAssignment[stream.name] ?? [];
       session.consumer.pause([{ topic: stream.name, partitions }]);
       this.#assigned = partitions.filter((partition) => partition < stream.partitions);
-      if (this.#assigned.length < partitions.length && isUsedWhole(stream.name))
+      if (this.#assigned.length < partitions.length && usesAllPartitions(stream.name))
         this.member.report(layoutChanged(stream, 'more'));
-      this.#marks = undefined;
+      this.#pendingRead = undefined;
       this.memberId = memberId;
       this.joins++;
       this.isRebalancing = false;
       renew(clock.now());
-      this.steer();
+      this.updateWork();
     });
     session.on('heartbeat', () => renew(answeredAt));
     // The client joins again without waiting. A run whose partition stays can finish, and commits under the new generation.
     session.on('rebalancing', () => {
       this.isRebalancing = true;
-      this.steer();
+      this.updateWork();
     });
     session.on('commit_offsets', ({ topics }) => {
       for (const { partition } of topics.flatMap(({ partitions }) => partitions)) this.#confirmed.add(partition);
@@ -184,12 +194,13 @@ export class Membership implements Holder {
   }
 
   /** Makes `partitions` the exact set of partitions that this member owns. */
-  #keep(partitions: readonly number[], why: string): void {
-    for (const [partition, holding] of this.holdings) {
-      if (!partitions.includes(partition)) holding.lose(why);
-      if (holding.isOver) this.holdings.delete(partition);
+  #setOwned(partitions: readonly number[], reason: string): void {
+    for (const [partition, owned] of this.ownedPartitions) {
+      if (!partitions.includes(partition)) owned.lose(reason);
+      if (owned.isLost) this.ownedPartitions.delete(partition);
     }
     for (const partition of partitions)
-      if (!this.holdings.has(partition)) this.holdings.set(partition, new Holding(this, partition));
+      if (!this.ownedPartitions.has(partition))
+        this.ownedPartitions.set(partition, new OwnedPartition(this, partition));
   }
 }

@@ -1,17 +1,17 @@
 import { ClosedError } from '../../../base/core/errors.js';
-import { systemLabel } from '../../../base/core/system.js';
-import { KeyTurns, onAbort, WakeablePause, whileHeld, withAnySignal } from '../../../base/waiting/index.js';
+import { systemRandomId } from '../../../base/core/system.js';
+import { KeyedMutex, onAbort, WakeablePause, holdProcessUntil, withAnySignal } from '../../../base/waiting/index.js';
 import { MAX_PAGE_BYTES, MAX_RECORDS, recordBytes } from '../engine.js';
 import { trimmed } from '../errors.js';
 import type { RecordPage, StoredRecord, StreamInfo } from '../engine.js';
-import { beyondEnd } from '../log.js';
+import { beyondEndError } from '../log.js';
 import type { KafkaMessage } from './client.js';
 import { isTombstone, toStored } from './record.js';
 import { MIN_TTL_MS, Session } from './session.js';
 import type { Topics } from './topics.js';
 
 /** How long a lagging reader waits for data before it checks that its records still exist, in milliseconds. */
-const PATIENCE_MS = 2000;
+const STALL_CHECK_MS = 2000;
 
 /** The prefetched records of a partition, from `from` up to `next`. */
 class Window {
@@ -22,7 +22,7 @@ class Window {
   /**
    * Whether offsets may be missing because of retention. The client skips them silently, as it skips compacted offsets.
    */
-  isInDoubt = true;
+  mayHaveGap = true;
   /** Whether the next batch may have been fetched before the last seek. */
   maybeStale = true;
   readonly changed: WakeablePause;
@@ -44,8 +44,9 @@ class Window {
   }
 
   dropBelow(from: number): void {
-    const kept = this.#records.findIndex(({ offset }) => offset >= from);
-    for (const record of this.#records.splice(0, kept === -1 ? Infinity : kept)) this.bytes -= recordBytes(record);
+    const firstKept = this.#records.findIndex(({ offset }) => offset >= from);
+    for (const record of this.#records.splice(0, firstKept === -1 ? Infinity : firstKept))
+      this.bytes -= recordBytes(record);
     this.from = from;
   }
 
@@ -63,7 +64,7 @@ export function firstPage({ records, next, end }: RecordPage): RecordPage {
 }
 
 /** The end of a partition. @throws QuorateError with code `trimmed` or `foreign-position` if `from` is out of range */
-export async function endAfter(
+export async function checkInRange(
   topics: Topics,
   stream: StreamInfo,
   partition: number,
@@ -72,7 +73,7 @@ export async function endAfter(
 ): Promise<number> {
   const { start, end } = await topics.boundsOf(stream, partition, signal);
   if (from < start) throw trimmed(stream, partition, from, start);
-  if (from > end) throw beyondEnd(stream, partition, from);
+  if (from > end) throw beyondEndError(stream, partition, from);
   return end;
 }
 
@@ -85,8 +86,8 @@ export class Reader {
   readonly #stream: StreamInfo;
   readonly #windows = new Map<number, Window>();
   readonly #fetching = new Set<number>();
-  readonly #turns = new KeyTurns<number>('reads of one partition');
-  readonly #ending = new Set<Promise<unknown>>();
+  readonly #readQueues = new KeyedMutex<number>('reads of one partition');
+  readonly #closingSessions = new Set<Promise<unknown>>();
   #session: Session | undefined;
   #hasJoined = false;
   #isClosed = false;
@@ -107,18 +108,21 @@ export class Reader {
    *
    * @throws QuorateError with code `trimmed` or `foreign-position`; the error that crashed the consumer
    */
-  read(partition: number, from: number, given?: AbortSignal): Promise<RecordPage> {
-    return this.#turns.run(partition, given, () =>
-      withAnySignal([given, this.start().signal], async (signal) => {
+  read(partition: number, from: number, callerSignal?: AbortSignal): Promise<RecordPage> {
+    return this.#readQueues.run(partition, callerSignal, () =>
+      withAnySignal([callerSignal, this.start().signal], async (signal) => {
         for (;;) {
           signal.throwIfAborted();
           const window = this.#windowAt(partition, from);
-          if (window.isInDoubt) await this.#check(partition, window, signal);
+          if (window.mayHaveGap) await this.#check(partition, window, signal);
           else if (window.next > from) return window.page();
           else {
             const isBehind = from < window.end;
-            await whileHeld(this.#topics.clock, window.changed.wait(isBehind ? PATIENCE_MS : Infinity, signal));
-            window.isInDoubt ||= isBehind && window.next === from;
+            await holdProcessUntil(
+              this.#topics.clock,
+              window.changed.wait(isBehind ? STALL_CHECK_MS : Infinity, signal),
+            );
+            window.mayHaveGap ||= isBehind && window.next === from;
           }
         }
       }),
@@ -129,18 +133,18 @@ export class Reader {
   forget(partition: number): void {
     this.#windows.get(partition)?.changed.wake();
     this.#windows.delete(partition);
-    this.#steer(partition);
+    this.#updateFetching(partition);
   }
 
   async close(): Promise<void> {
     this.#isClosed = true;
     await this.#session?.close();
-    await Promise.all(this.#ending);
+    await Promise.all(this.#closingSessions);
   }
 
   #newSession(): Session {
     const { name } = this.#stream;
-    const session = new Session(this.#topics, `${name}.reader:${systemLabel()}`, MIN_TTL_MS);
+    const session = new Session(this.#topics, `${name}.reader:${systemRandomId()}`, MIN_TTL_MS);
     const batches = new Map<number, readonly KafkaMessage[]>();
     // Each join resets the client to the start of all partitions.
     session.on('group_join', ({ memberAssignment }) => {
@@ -152,15 +156,15 @@ export class Reader {
     });
     session.on('end_batch_process', ({ partition, firstOffset, lastOffset, highWatermark }) => {
       const [first, last, end] = [Number(firstOffset ?? lastOffset), Number(lastOffset), Number(highWatermark)];
-      this.#take(partition, { first, last, end }, batches.get(partition) ?? []);
+      this.#onBatch(partition, { first, last, end }, batches.get(partition) ?? []);
       batches.delete(partition);
     });
     onAbort(session.signal, () => {
       this.#session = undefined;
       this.#hasJoined = false;
       this.#windows.clear();
-      const ended: Promise<unknown> = session.close().then(() => this.#ending.delete(ended));
-      this.#ending.add(ended);
+      const ended: Promise<unknown> = session.close().then(() => this.#closingSessions.delete(ended));
+      this.#closingSessions.add(ended);
     });
     session.start(name, (messages, partition) => batches.set(partition, messages));
     return session;
@@ -173,15 +177,15 @@ export class Reader {
       this.#seek(partition, window);
     }
     window.dropBelow(from);
-    this.#steer(partition);
+    this.#updateFetching(partition);
     return window;
   }
 
   async #check(partition: number, window: Window, signal: AbortSignal): Promise<void> {
     const { from } = window;
-    window.isInDoubt = false; // reset before the request, so that a gap that appears meanwhile is checked too
+    window.mayHaveGap = false; // reset before the request, so that a gap that appears meanwhile is checked too
     try {
-      window.end = await endAfter(this.#topics, this.#stream, partition, from, signal);
+      window.end = await checkInRange(this.#topics, this.#stream, partition, from, signal);
     } catch (error) {
       this.forget(partition);
       throw error;
@@ -189,18 +193,22 @@ export class Reader {
   }
 
   /** @param batch - the batch's offset range, and the partition's end offset */
-  #take(partition: number, batch: Record<'first' | 'last' | 'end', number>, messages: readonly KafkaMessage[]): void {
+  #onBatch(
+    partition: number,
+    batch: Record<'first' | 'last' | 'end', number>,
+    messages: readonly KafkaMessage[],
+  ): void {
     const window = this.#windows.get(partition);
     if (window === undefined || batch.end < window.next) return this.forget(partition);
     const followsGap = batch.first > window.next;
     if (batch.last < window.next || (followsGap && window.maybeStale)) this.#seek(partition, window);
     else {
-      window.isInDoubt ||= followsGap;
+      window.mayHaveGap ||= followsGap;
       window.end = batch.end;
       this.#topics.hasReadTombstone ||= messages.some(isTombstone);
       const records = messages.map((message) => toStored(this.#stream, partition, message));
       window.add(records, batch.last + 1);
-      this.#steer(partition);
+      this.#updateFetching(partition);
     }
     window.maybeStale = false;
   }
@@ -208,16 +216,18 @@ export class Reader {
   #seek(partition: number, window: Window): void {
     if (!this.#hasJoined) return;
     window.maybeStale = true;
-    this.#session?.do((consumer) => consumer.seek({ topic: this.#stream.name, partition, offset: `${window.next}` }));
-    this.#steer(partition);
+    this.#session?.withConsumer((consumer) =>
+      consumer.seek({ topic: this.#stream.name, partition, offset: `${window.next}` }),
+    );
+    this.#updateFetching(partition);
   }
 
   /** Pauses or resumes fetching a partition, depending on whether its window has free capacity. */
-  #steer(partition: number): void {
-    const hasRoom = (this.#windows.get(partition)?.bytes ?? Infinity) < 2 * MAX_PAGE_BYTES;
-    if (!this.#hasJoined || hasRoom === this.#fetching.has(partition)) return;
-    this.#fetching[hasRoom ? 'add' : 'delete'](partition);
+  #updateFetching(partition: number): void {
+    const hasCapacity = (this.#windows.get(partition)?.bytes ?? Infinity) < 2 * MAX_PAGE_BYTES;
+    if (!this.#hasJoined || hasCapacity === this.#fetching.has(partition)) return;
+    this.#fetching[hasCapacity ? 'add' : 'delete'](partition);
     const partitions = [{ topic: this.#stream.name, partitions: [partition] }];
-    this.#session?.do((consumer) => (hasRoom ? consumer.resume(partitions) : consumer.pause(partitions)));
+    this.#session?.withConsumer((consumer) => (hasCapacity ? consumer.resume(partitions) : consumer.pause(partitions)));
   }
 }

@@ -45,19 +45,21 @@ export function isTombstone({ key, value }: KafkaMessage): boolean {
 export function toMessage(partition: number, record: NewRecord, isCompacted = false): OutgoingMessage {
   const { key, headers } = keyAndHeaders(record);
   const isText = Bytes.JSON_NULL in record && !(isCompacted && mayDelete(record));
-  const value = isText ? record.data : toSent(Bytes.fromData(record.data));
+  const value = isText ? record.data : toKafkaValue(Bytes.fromData(record.data));
   return { partition, key, value, headers: { ...headers, [ID_HEADER]: record.id } };
 }
 
 function keyAndHeaders(record: NewRecord): { readonly key: Bytes.Value | null; readonly headers: object } {
   if (!(Bytes.EXACT in record.headers)) return record;
   const { key, headers } = Bytes.exactOf(record);
-  const lists = Object.entries(headers).map(([name, text]) => [name, Bytes.unescapeValues(text).map(toSent)] as const);
-  return { key: key && toSent(Bytes.unescapeValue(key)), headers: Object.fromEntries(lists) };
+  const lists = Object.entries(headers).map(
+    ([name, text]) => [name, Bytes.unescapeValues(text).map(toKafkaValue)] as const,
+  );
+  return { key: key && toKafkaValue(Bytes.unescapeValue(key)), headers: Object.fromEntries(lists) };
 }
 
 /** kafkajs would write a plain `Uint8Array` as a list of numbers. Wherever it runs, there is a `Buffer`. */
-function toSent(value: Bytes.Value | null): Bytes.Value | null {
+function toKafkaValue(value: Bytes.Value | null): Bytes.Value | null {
   if (value === null || typeof value === 'string') return value;
   // eslint-disable-next-line no-restricted-globals -- a Buffer needs no clock, randomness or I/O
   const platform = globalThis as { readonly Buffer?: { from(bytes: Uint8Array): Uint8Array } };
@@ -70,9 +72,9 @@ function toSent(value: Bytes.Value | null): Bytes.Value | null {
  */
 export function toStored(stream: StreamInfo, partition: number, message: KafkaMessage): StoredRecord {
   const exact: Bytes.ExactHeader[] = [];
-  const all = Object.entries(message.headers ?? {}).map(([name, given]) => {
+  const all = Object.entries(message.headers ?? {}).map(([name, raw]) => {
     // kafkajs reads a header without a value, but cannot write one.
-    const values = (Array.isArray(given) ? given : [given]).map((value) => value ?? '');
+    const values = (Array.isArray(raw) ? raw : [raw]).map((value) => value ?? '');
     const text = values.length === 1 && name !== Bytes.EXACT ? Bytes.plainText(values[0]!) : undefined;
     if (text === undefined && name !== ID_HEADER) exact.push([name, Bytes.escapeValues(values)]);
     return [name, text ?? Bytes.lossyText(values.at(-1) ?? '')] as const;

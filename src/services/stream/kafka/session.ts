@@ -32,7 +32,7 @@ export class Session {
   readonly consumer: KafkaConsumer;
   readonly heartbeatMs: number;
   readonly #clock: Clock;
-  readonly #over = new AbortController();
+  readonly #ended = new AbortController();
   #starting: Promise<void> = Promise.resolve();
   #closing: Promise<void> | undefined;
 
@@ -54,16 +54,18 @@ export class Session {
 
   /** A signal that aborts when the session ends, with the cause as its reason. */
   get signal(): AbortSignal {
-    return this.#over.signal;
+    return this.#ended.signal;
   }
 
   /** Listens to an event until the session is over. A listener that throws ends the session. */
   on<Name extends keyof Events>(name: Name, listener: (payload: Events[Name]) => void): void {
-    this.consumer.on(`consumer.${name}`, ({ payload }: { payload: Events[Name] }) => this.do(() => listener(payload)));
+    this.consumer.on(`consumer.${name}`, ({ payload }: { payload: Events[Name] }) =>
+      this.withConsumer(() => listener(payload)),
+    );
   }
 
   /** Calls the consumer unless the session is over. An error ends the session. */
-  do(action: (consumer: KafkaConsumer) => void): void {
+  withConsumer(action: (consumer: KafkaConsumer) => void): void {
     try {
       if (!this.signal.aborted) action(this.consumer);
     } catch (error) {
@@ -74,21 +76,24 @@ export class Session {
   /**
    * Joins the group in the background.
    *
-   * @param take - called with each batch of messages, before the consumer emits the event for that batch
+   * @param onBatch - called with each batch of messages, before the consumer emits the event for that batch
    */
-  start(topic: string, take: (messages: readonly KafkaMessage[], partition: number) => void = () => {}): void {
+  start(topic: string, onBatch: (messages: readonly KafkaMessage[], partition: number) => void = () => {}): void {
     const { consumer, signal } = this;
     const start = async (): Promise<void> => {
       await consumer.connect();
       await consumer.subscribe({ topics: [topic], fromBeginning: true });
       if (signal.aborted) return;
-      await consumer.run({ autoCommit: false, eachBatch: async ({ batch }) => take(batch.messages, batch.partition) });
+      await consumer.run({
+        autoCommit: false,
+        eachBatch: async ({ batch }) => onBatch(batch.messages, batch.partition),
+      });
     };
     this.#starting = start().catch((error: unknown) => this.fail(error));
   }
 
   fail(error: unknown): void {
-    this.#over.abort(fromKafka(error));
+    this.#ended.abort(fromKafka(error));
   }
 
   /** Leaves the group. First waits for a join that is in progress, since kafkajs cannot cancel a join. */

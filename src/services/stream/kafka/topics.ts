@@ -11,19 +11,19 @@ import { streamDeleted } from '../errors.js';
 import type { Bounds, StreamDefinition, StreamInfo } from '../engine.js';
 import type { KafkaAdmin, KafkaClient } from './client.js';
 import { clusterOf } from './cluster.js';
-import { connected, Connection } from './connection.js';
-import { findKafkaError, fromKafka, layoutChanged, unlessKafka } from './errors.js';
+import { connectClient, Connection } from './connection.js';
+import { findKafkaError, fromKafka, layoutChanged, ignoreKafkaError } from './errors.js';
 import { GroupIds } from './group-ids.js';
 import { EARLIEST, LATEST, Leaders } from './leaders.js';
 
 /** How long a topic's partition count is cached, in milliseconds. */
-const BELIEVED_MS = 5000;
+const METADATA_TTL_MS = 5000;
 
 /** How long a call waits for the partition count to be refreshed, in milliseconds. */
 const RECHECK_MS = 1000;
 
 /** Kafka's resource type code for topics. */
-const TOPIC = 2;
+const TOPIC_RESOURCE = 2;
 
 const HIDDEN_POLICY =
   'the data null is written as JSON, and deletes no key; if the topic is compacted, grant the ACL DescribeConfigs';
@@ -31,13 +31,13 @@ const HIDDEN_POLICY =
 const NO_TOPIC = /^UNKNOWN_TOPIC_OR_PARTITION/;
 
 /** False for a dead-letter topic, which uses only partition 0 even if the broker created more. */
-export function isUsedWhole(name: string): boolean {
+export function usesAllPartitions(name: string): boolean {
   return !/.\.[\w-]{1,48}\.dead$/.test(name);
 }
 
 /** kafkajs-compatible clients do not expose topic ids, so the stream's id is derived from the topic name. */
 function infoOf(name: string, partitions: number): StreamInfo {
-  const layout = { partitions: isUsedWhole(name) ? partitions : 1, hash: 'murmur2', versioned: false };
+  const layout = { partitions: usesAllPartitions(name) ? partitions : 1, hash: 'murmur2', versioned: false };
   return { name, id: `kafka-${hashKey128(name).slice(0, 20)}`, ...layout, maxBytes: null, maxAgeMs: null };
 }
 
@@ -50,7 +50,7 @@ export class Topics {
   /** Whether a reader has seen a tombstone, in which case an appended `null` may be a copy of it. */
   hasReadTombstone = false;
   /** The cached metadata of each topic and the time when it was fetched, oldest first. */
-  readonly #seen = new Map<
+  readonly #metadata = new Map<
     string,
     { readonly partitions: number; readonly at: number; isCompacted?: boolean | null }
   >();
@@ -62,7 +62,7 @@ export class Topics {
     this.groupIds = groupIds;
     this.kafka = kafka;
     this.clock = clock;
-    this.admin = new Connection(clock, async () => connected(kafka.admin()));
+    this.admin = new Connection(clock, async () => connectClient(kafka.admin()));
   }
 
   /** `null` if the client gives no access to its brokers. */
@@ -81,19 +81,19 @@ export class Topics {
     const { name } = definition;
     if (definition.versioned)
       throw new QuorateError('not-supported', 'Kafka does not support versioned streams; use another engine');
-    let partitions = await this.#look(name, signal);
+    let partitions = await this.#fetchPartitionCount(name, signal);
     if (partitions === null) {
       await this.#create(definition, signal);
-      partitions = await this.#look(name, signal);
+      partitions = await this.#fetchPartitionCount(name, signal);
     }
     if (partitions === null) throw unavailableError('Kafka', `the topic ${name} does not exist; create it`);
     if (partitions <= MAX_PARTITIONS) return infoOf(name, partitions);
-    const what = `the topic ${name} has ${partitions} partitions, but a stream may have at most ${MAX_PARTITIONS}`;
-    throw new QuorateError('layout-differs', `${what}; use another topic`);
+    const problem = `the topic ${name} has ${partitions} partitions, but a stream may have at most ${MAX_PARTITIONS}`;
+    throw new QuorateError('layout-differs', `${problem}; use another topic`);
   }
 
   async find(name: string, signal?: AbortSignal): Promise<StreamInfo | undefined> {
-    const partitions = await this.#look(name, signal);
+    const partitions = await this.#fetchPartitionCount(name, signal);
     return partitions === null ? undefined : infoOf(name, partitions);
   }
 
@@ -112,25 +112,25 @@ export class Topics {
    *
    * @throws QuorateError with code `stream-deleted` or `layout-differs`
    */
-  async checked<Result>(
+  async withLayoutCheck<Result>(
     stream: StreamInfo,
     signal: AbortSignal | undefined,
     request: () => Promise<Result>,
   ): Promise<Result> {
-    const seen = this.#seen.get(stream.name);
-    const isFresh = seen !== undefined && this.clock.now() - seen.at < BELIEVED_MS;
-    const partitions = isFresh ? seen.partitions : await this.#recheck(stream, signal);
+    const cached = this.#metadata.get(stream.name);
+    const isFresh = cached !== undefined && this.clock.now() - cached.at < METADATA_TTL_MS;
+    const partitions = isFresh ? cached.partitions : await this.#recheck(stream, signal);
     if (partitions === null) throw streamDeleted(stream);
-    if (partitions !== stream.partitions && isUsedWhole(stream.name)) throw layoutChanged(stream, partitions);
+    if (partitions !== stream.partitions && usesAllPartitions(stream.name)) throw layoutChanged(stream, partitions);
     return request().catch((error: unknown) => {
-      const last = this.#seen.get(stream.name);
-      if (last !== undefined) this.#seen.set(stream.name, { ...last, at: -Infinity });
+      const last = this.#metadata.get(stream.name);
+      if (last !== undefined) this.#metadata.set(stream.name, { ...last, at: -Infinity });
       throw error;
     });
   }
 
   async bounds(stream: StreamInfo, signal?: AbortSignal): Promise<Bounds[]> {
-    const all = await this.ask(stream, signal, (admin) => admin.fetchTopicOffsets(stream.name));
+    const all = await this.callAdmin(stream, signal, (admin) => admin.fetchTopicOffsets(stream.name));
     return Array.from({ length: stream.partitions }, (_, partition) => {
       const { low, high } = entryOf(all, partition);
       // The client fetches the start after the end, so the start may be higher.
@@ -142,7 +142,7 @@ export class Topics {
     const { leaders } = this;
     if (leaders === null) return (await this.bounds(stream, signal))[partition]!;
     const at = (time: number): Promise<number> => leaders.offsetAt(stream.name, partition, time, signal);
-    const [start, end] = await this.checked(stream, signal, () => Promise.all([at(EARLIEST), at(LATEST)]));
+    const [start, end] = await this.withLayoutCheck(stream, signal, () => Promise.all([at(EARLIEST), at(LATEST)]));
     return { start, end: Math.max(start, end) };
   }
 
@@ -154,7 +154,7 @@ export class Topics {
       const offset = await leaders.offsetAt(stream.name, partition, since, signal);
       return offset < 0 ? end : offset;
     }
-    const all = await this.ask(stream, signal, (admin) => admin.fetchTopicOffsetsByTimestamp(stream.name, since));
+    const all = await this.callAdmin(stream, signal, (admin) => admin.fetchTopicOffsetsByTimestamp(stream.name, since));
     return Number(entryOf(all, partition).offset);
   }
 
@@ -162,13 +162,13 @@ export class Topics {
     const { start, end } = (await this.bounds(stream, signal))[partition]!;
     const offset = Math.min(before, end);
     const records = { topic: stream.name, partitions: [{ partition, offset: String(offset) }] };
-    if (offset > start) await this.ask(stream, signal, (admin) => admin.deleteTopicRecords(records));
+    if (offset > start) await this.callAdmin(stream, signal, (admin) => admin.deleteTopicRecords(records));
   }
 
   async delete({ name }: StreamInfo, signal?: AbortSignal): Promise<void> {
-    if ((await this.#look(name, signal)) === null) return;
-    await this.#askController((admin) => admin.deleteTopics({ topics: [name] }), signal);
-    this.#seen.delete(name);
+    if ((await this.#fetchPartitionCount(name, signal)) === null) return;
+    await this.#callController((admin) => admin.deleteTopics({ topics: [name] }), signal);
+    this.#metadata.delete(name);
   }
 
   /**
@@ -176,19 +176,19 @@ export class Topics {
    * count.
    */
   async isCompacted(name: string, signal?: AbortSignal): Promise<boolean | null> {
-    const seen = this.#seen.get(name);
-    if (seen?.isCompacted !== undefined) return seen.isCompacted;
-    const resources = [{ type: TOPIC, name, configNames: ['cleanup.policy'] }];
-    const asking = this.#askController(async (admin) => {
+    const cached = this.#metadata.get(name);
+    if (cached?.isCompacted !== undefined) return cached.isCompacted;
+    const resources = [{ type: TOPIC_RESOURCE, name, configNames: ['cleanup.policy'] }];
+    const pending = this.#callController(async (admin) => {
       const answer = await admin.describeConfigs?.({ resources, includeSynonyms: false });
       return answer?.resources[0]?.configEntries[0]?.configValue.includes('compact') ?? false;
     }, signal);
-    const unlessDenied = unlessKafka(/AUTHORIZATION_FAILED/, asking).then((answer) => {
+    const unlessDenied = ignoreKafkaError(/AUTHORIZATION_FAILED/, pending).then((answer) => {
       if (answer === null) this.warnAbout(name, 'unsafe-setting', HIDDEN_POLICY);
       return answer ?? false;
     });
-    const isCompacted = await unlessKafka(/DoesNotSupportApiKey/, unlessDenied);
-    if (seen !== undefined) seen.isCompacted = isCompacted;
+    const isCompacted = await ignoreKafkaError(/DoesNotSupportApiKey/, unlessDenied);
+    if (cached !== undefined) cached.isCompacted = isCompacted;
     return isCompacted;
   }
 
@@ -199,12 +199,12 @@ export class Topics {
   }
 
   /** Makes an admin request for a stream. */
-  ask<Result>(
+  callAdmin<Result>(
     stream: StreamInfo,
     signal: AbortSignal | undefined,
     request: (admin: KafkaAdmin) => Promise<Result>,
   ): Promise<Result> {
-    return this.checked(stream, signal, () => this.admin.use(request, signal));
+    return this.withLayoutCheck(stream, signal, () => this.admin.use(request, signal));
   }
 
   /**
@@ -212,47 +212,47 @@ export class Topics {
    * while any partition lacks a leader.
    */
   async #recheck({ name }: StreamInfo, signal: AbortSignal | undefined): Promise<number | null> {
-    const last = this.#seen.get(name);
-    if (last === undefined) return this.#look(name, signal);
-    const looking = this.#look(name, undefined).catch((error: unknown) => {
+    const last = this.#metadata.get(name);
+    if (last === undefined) return this.#fetchPartitionCount(name, signal);
+    const lookup = this.#fetchPartitionCount(name, undefined).catch((error: unknown) => {
       if (!isTemporary(error)) throw error;
       return undefined;
     });
-    const partitions = await unlessAborted(waitAtMost({ clock: this.clock, timeoutMs: RECHECK_MS }, looking), signal);
+    const partitions = await unlessAborted(waitAtMost({ clock: this.clock, timeoutMs: RECHECK_MS }, lookup), signal);
     if (partitions !== undefined) return partitions;
-    if (this.#seen.get(name) === last) this.#seen.set(name, { ...last, at: this.clock.now() });
+    if (this.#metadata.get(name) === last) this.#metadata.set(name, { ...last, at: this.clock.now() });
     return last.partitions;
   }
 
   /** Fetches a topic's partition count; `null` if the topic does not exist. */
-  async #look(name: string, signal: AbortSignal | undefined): Promise<number | null> {
+  async #fetchPartitionCount(name: string, signal: AbortSignal | undefined): Promise<number | null> {
     const at = this.clock.now();
-    const looking = this.admin.use((admin) => admin.fetchTopicMetadata({ topics: [name] }), signal);
-    const partitions = (await unlessKafka(NO_TOPIC, looking))?.topics[0]?.partitions.length ?? null;
-    this.#seen.delete(name);
-    if (partitions !== null) this.#seen.set(name, { partitions, at });
-    evictOldest(this.#seen, MAX_STREAMS);
+    const lookup = this.admin.use((admin) => admin.fetchTopicMetadata({ topics: [name] }), signal);
+    const partitions = (await ignoreKafkaError(NO_TOPIC, lookup))?.topics[0]?.partitions.length ?? null;
+    this.#metadata.delete(name);
+    if (partitions !== null) this.#metadata.set(name, { partitions, at });
+    evictOldest(this.#metadata, MAX_STREAMS);
     return partitions;
   }
 
   /** A new stream keeps all records, as on the other engines. */
   async #create({ name, partitions }: StreamDefinition, signal: AbortSignal | undefined): Promise<void> {
     const topic = { topic: name, numPartitions: partitions, configEntries: [{ name: 'retention.ms', value: '-1' }] };
-    const creating = this.#askController((admin) => admin.createTopics({ topics: [topic] }), signal);
-    if ((await unlessKafka(/DoesNotSupportApiKey/, creating)) !== null) return;
+    const creating = this.#callController((admin) => admin.createTopics({ topics: [topic] }), signal);
+    if ((await ignoreKafkaError(/DoesNotSupportApiKey/, creating)) !== null) return;
     // A broker without `CreateTopics` may auto-create a topic when a consumer subscribes to it.
     const consumer = this.kafka.consumer({ groupId: name, allowAutoTopicCreation: true });
-    const asking = connected(consumer)
+    const pending = connectClient(consumer)
       .then(() => consumer.subscribe({ topics: [name], fromBeginning: true }).finally(() => consumer.disconnect()))
       .catch((error: unknown) => Promise.reject(fromKafka(error)));
-    await unlessAborted(unlessKafka(NO_TOPIC, asking), signal);
+    await unlessAborted(ignoreKafkaError(NO_TOPIC, pending), signal);
   }
 
   /**
    * Makes a request to the controller. A cluster without one is either in an election, or supports no admin calls.
    * Listing groups distinguishes the two cases.
    */
-  #askController<Result>(
+  #callController<Result>(
     request: (admin: KafkaAdmin) => Promise<Result>,
     signal: AbortSignal | undefined,
   ): Promise<Result> {
@@ -270,7 +270,7 @@ export class Topics {
  * incomplete.
  */
 export function entryOf<Entry extends { readonly partition: number }>(all: readonly Entry[], partition: number): Entry {
-  const entry = all.find((one) => one.partition === partition);
+  const entry = all.find((candidate) => candidate.partition === partition);
   if (entry === undefined) throw unavailableError('Kafka', `its answer lacks partition ${partition}`);
   return entry;
 }

@@ -1,11 +1,11 @@
 import { isTemporary, withUnknownOutcome } from '../../../base/core/error-meaning.js';
 import { warn, type LogOptions } from '../../../base/core/report.js';
-import { KeyTurns } from '../../../base/waiting/index.js';
+import { KeyedMutex } from '../../../base/waiting/index.js';
 import { unavailableError } from '../../../io/client/errors.js';
 import { MAX_APPEND_BYTES, recordBytes, type Append, type Appended, type StreamInfo } from '../engine.js';
 import type { KafkaProducer } from './client.js';
-import { connected, Connection } from './connection.js';
-import { unlessKafka } from './errors.js';
+import { connectClient, Connection } from './connection.js';
+import { ignoreKafkaError } from './errors.js';
 import { lacksExactKey, mayDelete, toMessage } from './record.js';
 import type { Topics } from './topics.js';
 
@@ -27,16 +27,16 @@ const WRITTEN_AS_TEXT =
 export class Writer {
   readonly #topics: Topics;
   readonly #producer: Connection<KafkaProducer>;
-  readonly #turns = new KeyTurns<string>('appends to one stream');
+  readonly #queues = new KeyedMutex<string>('appends to one stream');
 
   constructor(topics: Topics, logging: LogOptions) {
     // Idempotent and plain producers both wait for all in-sync replicas. Without a partitioner kafkajs prints a
     // warning.
     const connect = (idempotent: boolean): Promise<KafkaProducer> =>
-      connected(topics.kafka.producer({ idempotent, allowAutoTopicCreation: false, createPartitioner }));
+      connectClient(topics.kafka.producer({ idempotent, allowAutoTopicCreation: false, createPartitioner }));
     this.#topics = topics;
     this.#producer = new Connection(topics.clock, async () => {
-      const producer = await unlessKafka(NO_PRODUCER_ID, connect(true));
+      const producer = await ignoreKafkaError(NO_PRODUCER_ID, connect(true));
       if (producer !== null) return producer;
       const risk = 'Kafka gives no producer id, so retries may duplicate records; grant the ACL IdempotentWrite';
       warn(logging, 'unsafe-setting', risk);
@@ -45,18 +45,22 @@ export class Writer {
   }
 
   append(stream: StreamInfo, appends: readonly Append[], signal?: AbortSignal): Promise<Appended[]> {
-    return this.#turns.run(stream.name, signal, () =>
-      this.#topics.checked(stream, signal, async () => {
+    return this.#queues.run(stream.name, signal, () =>
+      this.#topics.withLayoutCheck(stream, signal, async () => {
         const hasNull = appends.some(({ records }) => records.some(mayDelete));
         const isCompacted = hasNull && (await this.#topics.isCompacted(stream.name, signal));
         if (isCompacted === null) this.#topics.warnAbout(stream.name, 'unsafe-setting', UNKNOWN_POLICY);
         if (appends.some(({ records }) => records.some(lacksExactKey)))
           this.#topics.warnAbout(stream.name, 'not-encodable', WRITTEN_AS_TEXT);
-        const deletes = isCompacted ?? this.#topics.hasReadTombstone;
+        const nullIsTombstone = isCompacted ?? this.#topics.hasReadTombstone;
         const answers = new Map<Append, Appended>();
-        for (let left = appends; left.length > 0; left = left.filter((append) => !answers.has(append))) {
+        for (
+          let remaining = appends;
+          remaining.length > 0;
+          remaining = remaining.filter((append) => !answers.has(append))
+        ) {
           signal?.throwIfAborted();
-          await this.#send(stream.name, nextRequest(left), answers, deletes).catch((error: unknown) => {
+          await this.#send(stream.name, nextRequest(remaining), answers, nullIsTombstone).catch((error: unknown) => {
             throw appends.length === 1 || isTemporary(error) ? error : withUnknownOutcome(error);
           });
         }
@@ -77,7 +81,7 @@ export class Writer {
     isCompacted: boolean,
   ): Promise<void> {
     const messages = appends.flatMap(({ partition, records }) =>
-      records.map((one) => toMessage(partition, one, isCompacted)),
+      records.map((record) => toMessage(partition, record, isCompacted)),
     );
     return this.#producer.use(async (producer) => {
       const written = await producer.send({ topic, messages });

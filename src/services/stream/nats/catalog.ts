@@ -2,14 +2,14 @@ import type { StreamConfig } from '@nats-io/jetstream';
 import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import type { Entry } from '../../coordination/entry.js';
 import { risksOf } from '../../coordination/nats/bucket.js';
-import { isAnswer } from '../../coordination/nats/errors.js';
+import { isJetStreamError } from '../../coordination/nats/errors.js';
 import type { CoordinationStore } from '../../coordination/store.js';
-import { KNOWN_MS, type StreamDefinition, type StreamInfo } from '../engine.js';
+import { DEDUPE_WINDOW_MS, type StreamDefinition, type StreamInfo } from '../engine.js';
 import { streamFull } from '../errors.js';
 import { MAX_LISTED } from '../stream-count.js';
 import { findDeleted } from './keys.js';
 import { describeLimits, hasLimits, type Partition } from './partition.js';
-import { damaged, NANOS_PER_MS, type Server, type Signal } from './server.js';
+import { damagedError, NANOS_PER_MS, type Server, type Signal } from './server.js';
 
 /** Options of {@link Catalog}. */
 export interface CatalogOptions {
@@ -22,7 +22,7 @@ export interface CatalogOptions {
 }
 
 /** A stream's entry in the store. Any process can finish a creation or deletion that another process began. */
-interface Listed {
+interface CatalogEntry {
   readonly info: StreamInfo;
   readonly state: 'creating' | 'ready' | 'deleting';
   readonly revision: bigint;
@@ -31,7 +31,7 @@ interface Listed {
 const PREFIX = 'streams/';
 
 /** How many partitions are created or deleted at once. */
-const AT_ONCE = 16;
+const CONCURRENCY = 16;
 
 /** The longest `max_age` whose nanoseconds NATS can hold: about 250 years. */
 const MAX_AGE_MS = 8e12;
@@ -50,18 +50,18 @@ export class Catalog {
   async open(definition: StreamDefinition, signal: Signal): Promise<StreamInfo> {
     const { name, id, partitions, hash, versioned } = definition;
     for (;;) {
-      const listed = await this.#get(name, signal);
-      if (listed?.state === 'deleting') {
-        await this.#remove(listed, signal);
+      const entry = await this.#get(name, signal);
+      if (entry?.state === 'deleting') {
+        await this.#remove(entry, signal);
         continue;
       }
-      const stored = listed?.info ?? { name, id, partitions, hash, versioned, maxBytes: null, maxAgeMs: null };
+      const stored = entry?.info ?? { name, id, partitions, hash, versioned, maxBytes: null, maxAgeMs: null };
       const { maxBytes = stored.maxBytes, maxAgeMs = stored.maxAgeMs } = definition;
       const info = { ...stored, maxBytes, maxAgeMs: stored.versioned ? null : maxAgeMs };
-      if (listed === null || describeLimits(info) !== describeLimits(stored))
-        await this.#put({ state: 'creating', revision: 0n, ...listed, info }, signal);
-      else if (listed.state === 'creating') await this.#create(listed, signal);
-      else if (await this.#verify(listed, signal)) return info;
+      if (entry === null || describeLimits(info) !== describeLimits(stored))
+        await this.#put({ state: 'creating', revision: 0n, ...entry, info }, signal);
+      else if (entry.state === 'creating') await this.#create(entry, signal);
+      else if (await this.#verify(entry, signal)) return info;
     }
   }
 
@@ -77,39 +77,43 @@ export class Catalog {
 
   async delete({ name, id }: StreamInfo, signal: Signal): Promise<void> {
     for (;;) {
-      const listed = await this.#get(name, signal);
-      if (listed?.info.id !== id) return;
-      if (listed.state === 'deleting') await this.#remove(listed, signal);
-      else await this.#put({ ...listed, state: 'deleting' }, signal);
+      const entry = await this.#get(name, signal);
+      if (entry?.info.id !== id) return;
+      if (entry.state === 'deleting') await this.#remove(entry, signal);
+      else await this.#put({ ...entry, state: 'deleting' }, signal);
     }
   }
 
-  async #create(listed: Listed, signal: Signal): Promise<void> {
+  async #create(entry: CatalogEntry, signal: Signal): Promise<void> {
     const { server, replicas } = this.#options;
-    const { info } = listed;
-    await this.#each(info, async ({ name, filter }) => {
+    const { info } = entry;
+    await this.#forEachPartition(info, async ({ name, filter }) => {
       const config = { name, subjects: [filter], num_replicas: replicas, allow_direct: false, ...settingsOf(info) };
       await server
         .run(signal, 'failed', ({ manager }) =>
-          manager.streams.add({ ...config, deny_purge: info.versioned, duplicate_window: KNOWN_MS * NANOS_PER_MS }),
+          manager.streams.add({
+            ...config,
+            deny_purge: info.versioned,
+            duplicate_window: DEDUPE_WINDOW_MS * NANOS_PER_MS,
+          }),
         )
         .catch((error: unknown) => {
-          if (isAnswer(error, 'too-many-streams'))
+          if (isJetStreamError(error, 'too-many-streams'))
             throw streamFull(info, 'each partition is a stream of JetStream; raise max_streams of the account');
-          if (!isAnswer(error, 'stream-exists')) throw error;
+          if (!isJetStreamError(error, 'stream-exists')) throw error;
         });
     });
-    if (await this.#put({ ...listed, state: 'ready' }, signal)) return;
+    if (await this.#put({ ...entry, state: 'ready' }, signal)) return;
     // The stream may have been deleted meanwhile, and the partitions created here would keep its subjects occupied.
-    if ((await this.#get(info.name, signal))?.info.id !== info.id) await this.#drop(info, signal);
+    if ((await this.#get(info.name, signal))?.info.id !== info.id) await this.#dropPartitions(info, signal);
   }
 
   /** Checks the settings of all partitions, and updates their limits. Returns true if nothing had to change. */
-  async #verify(listed: Listed, signal: Signal): Promise<boolean> {
-    const { info } = listed;
+  async #verify(entry: CatalogEntry, signal: Signal): Promise<boolean> {
+    const { info } = entry;
     const missing: string[] = [];
     let isChanged = false;
-    await this.#each(info, async (partition) => {
+    await this.#forEachPartition(info, async (partition) => {
       const found = await partition.info(signal).catch((error: unknown) => {
         if (!isQuorateError(error, 'stream-deleted')) throw error;
       });
@@ -130,27 +134,27 @@ export class Catalog {
     // Recreating the partitions under the old id would reuse old offsets for new records.
     if (missing.length === info.partitions) {
       const lost = `all partitions of the stream ${info.name} are gone from NATS, so it begins again without records`;
-      if (await this.#unlist(listed, signal))
+      if (await this.#deleteEntry(entry, signal))
         this.#options.warn(`${lost}; find out what removed them`, 'stream-deleted');
-    } else if ((await this.#get(info.name, signal))?.revision === listed.revision)
-      throw damaged(`${missing[0]} is missing; restore it, or delete the other partitions of ${info.name} too`);
+    } else if ((await this.#get(info.name, signal))?.revision === entry.revision)
+      throw damagedError(`${missing[0]} is missing; restore it, or delete the other partitions of ${info.name} too`);
     return false;
   }
 
   async #warnOfDeleted(partition: Partition, signal: Signal): Promise<void> {
     const sequence = await findDeleted(partition, signal).catch(() => undefined); // the stream is usable without this check
     if (sequence === undefined) return;
-    const what = `message ${sequence} of ${partition.name} was deleted, so its key may have gone back to an earlier version`;
-    this.#options.warn(`${what}; restore the stream, and remove records only with erase`, 'state-damaged');
+    const problem = `message ${sequence} of ${partition.name} was deleted, so its key may have gone back to an earlier version`;
+    this.#options.warn(`${problem}; restore the stream, and remove records only with erase`, 'state-damaged');
   }
 
-  async #remove(listed: Listed, signal: Signal): Promise<void> {
-    await this.#drop(listed.info, signal);
-    await this.#unlist(listed, signal);
+  async #remove(entry: CatalogEntry, signal: Signal): Promise<void> {
+    await this.#dropPartitions(entry.info, signal);
+    await this.#deleteEntry(entry, signal);
   }
 
-  #drop(info: StreamInfo, signal: Signal): Promise<void> {
-    return this.#each(info, async (partition) => {
+  #dropPartitions(info: StreamInfo, signal: Signal): Promise<void> {
+    return this.#forEachPartition(info, async (partition) => {
       await partition
         .run(signal, 'unknown', ({ manager }) => manager.streams.delete(partition.name))
         .catch((error: unknown) => {
@@ -159,27 +163,29 @@ export class Catalog {
     });
   }
 
-  async #each(info: StreamInfo, action: (partition: Partition) => Promise<void>): Promise<void> {
+  async #forEachPartition(info: StreamInfo, action: (partition: Partition) => Promise<void>): Promise<void> {
     const all = this.#options.partitionsOf(info);
-    for (let at = 0; at < all.length; at += AT_ONCE) await Promise.all(all.slice(at, at + AT_ONCE).map(action));
+    for (let at = 0; at < all.length; at += CONCURRENCY) await Promise.all(all.slice(at, at + CONCURRENCY).map(action));
   }
 
-  async #get(name: string, signal: Signal): Promise<Listed | null> {
+  async #get(name: string, signal: Signal): Promise<CatalogEntry | null> {
     const entry = await this.#options.store.get(PREFIX + name, { signal });
     return entry === null ? null : parse(entry);
   }
 
-  #put({ info, state, revision: ifRevision }: Listed, signal: Signal): Promise<boolean> {
-    return won(this.#options.store.put(PREFIX + info.name, JSON.stringify({ info, state }), { signal, ifRevision }));
+  #put({ info, state, revision: ifRevision }: CatalogEntry, signal: Signal): Promise<boolean> {
+    return succeeded(
+      this.#options.store.put(PREFIX + info.name, JSON.stringify({ info, state }), { signal, ifRevision }),
+    );
   }
 
-  #unlist({ info, revision: ifRevision }: Listed, signal: Signal): Promise<boolean> {
-    return won(this.#options.store.delete(PREFIX + info.name, { signal, ifRevision }));
+  #deleteEntry({ info, revision: ifRevision }: CatalogEntry, signal: Signal): Promise<boolean> {
+    return succeeded(this.#options.store.delete(PREFIX + info.name, { signal, ifRevision }));
   }
 }
 
 /** Whether a conditional write succeeded; false if another process changed the key first. */
-function won(write: Promise<unknown>): Promise<boolean> {
+function succeeded(write: Promise<unknown>): Promise<boolean> {
   return write.then(
     () => true,
     (error: unknown) => {
@@ -189,32 +195,32 @@ function won(write: Promise<unknown>): Promise<boolean> {
   );
 }
 
-function parse({ key, text, revision }: Entry): Listed {
+function parse({ key, text, revision }: Entry): CatalogEntry {
   try {
-    return { ...(JSON.parse(text) as Listed), revision };
+    return { ...(JSON.parse(text) as CatalogEntry), revision };
   } catch {
-    throw damaged(`the key ${key} of the bucket for streams is not JSON; restore it`);
+    throw damagedError(`the key ${key} of the bucket for streams is not JSON; restore it`);
   }
 }
 
 /** NATS refuses a `max_age` below its duplicate window. */
 function settingsOf(info: StreamInfo): Pick<StreamConfig, 'description' | 'max_age'> {
-  const maxAgeMs = info.maxAgeMs === null || info.maxAgeMs > MAX_AGE_MS ? 0 : Math.max(info.maxAgeMs, KNOWN_MS);
+  const maxAgeMs = info.maxAgeMs === null || info.maxAgeMs > MAX_AGE_MS ? 0 : Math.max(info.maxAgeMs, DEDUPE_WINDOW_MS);
   return { description: describeLimits(info), max_age: maxAgeMs * NANOS_PER_MS };
 }
 
 /** @throws QuorateError with code `not-supported` for settings that would lose or duplicate records */
 function requireSafe({ name, filter, stream }: Partition, config: StreamConfig): void {
-  const needs: readonly (readonly [boolean, string])[] = [
+  const requirements: readonly (readonly [boolean, string])[] = [
     [config.subjects.join() === filter, `only the subject ${filter}`],
     [config.no_ack !== true, 'no_ack turned off, or appends get no answer'],
     [
-      config.duplicate_window >= KNOWN_MS * NANOS_PER_MS,
+      config.duplicate_window >= DEDUPE_WINDOW_MS * NANOS_PER_MS,
       'a duplicate_window of 2 minutes, or retries duplicate records',
     ],
     [!(stream.versioned && hasLimits(config)), 'no limit on age, bytes or messages, since it is versioned'],
   ];
-  const wanted = needs.find(([isMet]) => !isMet)?.[1];
-  if (wanted !== undefined)
-    throw new QuorateError('not-supported', `NATS: the stream ${name} must have ${wanted}; edit it in NATS`);
+  const unmet = requirements.find(([isMet]) => !isMet)?.[1];
+  if (unmet !== undefined)
+    throw new QuorateError('not-supported', `NATS: the stream ${name} must have ${unmet}; edit it in NATS`);
 }

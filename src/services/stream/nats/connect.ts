@@ -52,10 +52,14 @@ export async function connectNatsStreams(options: NatsStreamsOptions): Promise<S
   const store = await connectNats({ ...access, bucket: `${prefix}_streams`, replicas });
   let engine: NatsStreamEngine | undefined;
   try {
-    const use = { purpose: 'streams', hints: `${prefix}.stream.appended`, onReconnect: () => engine?.wakeAll() };
-    const server = new Server(await openLink(access, settings, use), settings);
-    const tell = (message: string, code = 'unsafe-setting'): void => warn(options, code, message);
-    engine = new NatsStreamEngine({ server, store, prefix, replicas, warn: tell });
+    const linkOptions = {
+      purpose: 'streams',
+      hints: `${prefix}.stream.appended`,
+      onReconnect: () => engine?.wakeAll(),
+    };
+    const server = new Server(await openLink(access, settings, linkOptions), settings);
+    const onWarning = (message: string, code = 'unsafe-setting'): void => warn(options, code, message);
+    engine = new NatsStreamEngine({ server, store, prefix, replicas, warn: onWarning });
     return new Streams(engine, pickOptions(options, LINK_KEYS));
   } catch (error) {
     await (engine ?? store).close();

@@ -3,7 +3,7 @@ import type { Cancel } from '../../../base/core/clock.js';
 import { withUnknownOutcome } from '../../../base/core/error-meaning.js';
 import { isQuorateError } from '../../../base/core/errors.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
-import { isAnswer } from '../../coordination/nats/errors.js';
+import { isJetStreamError } from '../../coordination/nats/errors.js';
 import type { Append, Appended, Bounds, GroupEngine, StreamDefinition, StreamEngine, StreamInfo } from '../engine.js';
 import { streamFull } from '../errors.js';
 import { storeGroups } from '../groups/store-groups.js';
@@ -23,7 +23,7 @@ export interface NatsStreamEngineOptions extends Omit<CatalogOptions, 'partition
 type Answer<Name extends 'read' | 'bounds' | 'readKey'> = ReturnType<StreamEngine[Name]>;
 
 /** The maximum number of streams whose partitions are cached. */
-const MOST_STREAMS = 2000;
+const MAX_CACHED_STREAMS = 2000;
 
 /**
  * Streams on JetStream. Each partition is a separate JetStream stream, so that sequence numbers count the partition's
@@ -50,7 +50,7 @@ export class NatsStreamEngine implements StreamEngine {
 
   constructor(options: NatsStreamEngineOptions) {
     this.#options = options;
-    this.#catalog = new Catalog({ ...options, partitionsOf: (stream) => this.#all(stream) });
+    this.#catalog = new Catalog({ ...options, partitionsOf: (stream) => this.#partitionsOf(stream) });
     this.groups = storeGroups(options.store);
   }
 
@@ -76,18 +76,22 @@ export class NatsStreamEngine implements StreamEngine {
     const answers: Appended[] = [];
     const results = await Promise.allSettled(
       numbers.map(async (number) => {
-        const places = [...appends.keys()].filter((at) => appends[at]!.partition === number);
-        const own = places.map((at) => appends[at]!);
-        const got = await this.#append(this.#all(stream)[number]!, own, options?.signal);
-        for (const [n, at] of places.entries()) answers[at] = got[n]!;
+        const indexes = [...appends.keys()].filter((at) => appends[at]!.partition === number);
+        const partitionAppends = indexes.map((at) => appends[at]!);
+        const partitionAnswers = await this.#append(
+          this.#partitionsOf(stream)[number]!,
+          partitionAppends,
+          options?.signal,
+        );
+        for (const [n, at] of indexes.entries()) answers[at] = partitionAnswers[n]!;
       }),
     );
-    this.#tell(stream, numbers);
+    this.#publishHint(stream, numbers);
     const failure = results.find((result) => result.status === 'rejected');
     if (failure === undefined) return answers;
     const error: unknown = failure.reason;
     if (isQuorateError(error, 'stream-deleted') || error === options?.signal?.reason) throw error;
-    const isFull = isQuorateError(error, 'store-full') || isAnswer(error, 'server-full');
+    const isFull = isQuorateError(error, 'store-full') || isJetStreamError(error, 'server-full');
     throw withUnknownOutcome(isFull ? streamFull(stream, 'raise the limits of the account or the server') : error);
   }
 
@@ -97,34 +101,34 @@ export class NatsStreamEngine implements StreamEngine {
   }
 
   read(stream: StreamInfo, partition: number, from: number, options?: CallOptions): Answer<'read'> {
-    return readPage(this.#all(stream)[partition]!, from, options?.signal);
+    return readPage(this.#partitionsOf(stream)[partition]!, from, options?.signal);
   }
 
   async bounds(stream: StreamInfo, options?: CallOptions): Answer<'bounds'> {
-    const states = await Promise.all(this.#all(stream).map((partition) => partition.state(options?.signal)));
+    const states = await Promise.all(this.#partitionsOf(stream).map((partition) => partition.state(options?.signal)));
     return states.map((state) => ({ ...boundsOf(stream, state), bytes: state.bytes }));
   }
 
   async boundsOf(stream: StreamInfo, partition: number, options?: CallOptions): Promise<Bounds> {
-    return boundsOf(stream, await this.#all(stream)[partition]!.state(options?.signal));
+    return boundsOf(stream, await this.#partitionsOf(stream)[partition]!.state(options?.signal));
   }
 
   async offsetAt(stream: StreamInfo, number: number, since: number, { signal }: CallOptions = {}): Promise<number> {
-    const partition = this.#all(stream)[number]!;
+    const partition = this.#partitionsOf(stream)[number]!;
     return offsetOf(stream, await partition.search(signal, await partition.state(signal), ({ time }) => time >= since));
   }
 
-  readKey(stream: StreamInfo, place: Parameters<StreamEngine['readKey']>[1], options?: CallOptions): Answer<'readKey'> {
-    return readKey(this.#all(stream)[place.partition]!, place, options?.signal);
+  readKey(stream: StreamInfo, query: Parameters<StreamEngine['readKey']>[1], options?: CallOptions): Answer<'readKey'> {
+    return readKey(this.#partitionsOf(stream)[query.partition]!, query, options?.signal);
   }
 
   async erase(stream: StreamInfo, partition: number, key: string, options?: CallOptions): Promise<void> {
-    await eraseKey(this.#all(stream)[partition]!, key, options?.signal);
-    this.#tell(stream, [partition]);
+    await eraseKey(this.#partitionsOf(stream)[partition]!, key, options?.signal);
+    this.#publishHint(stream, [partition]);
   }
 
   async trim(stream: StreamInfo, number: number, before: number, { signal }: CallOptions = {}): Promise<void> {
-    const partition = this.#all(stream)[number]!;
+    const partition = this.#partitionsOf(stream)[number]!;
     const state = await partition.state(signal);
     await partition.purge(signal, state, Math.min(before, state.last) + 1);
   }
@@ -132,13 +136,14 @@ export class NatsStreamEngine implements StreamEngine {
   async sweep(stream: StreamInfo, options?: CallOptions): Promise<boolean> {
     const now = this.#options.server.clock.wall();
     let hasMore = false;
-    for (const partition of this.#all(stream)) if (await sweepPlain(partition, now, options?.signal)) hasMore = true;
+    for (const partition of this.#partitionsOf(stream))
+      if (await sweepPlain(partition, now, options?.signal)) hasMore = true;
     return hasMore;
   }
 
   async delete(stream: StreamInfo, options?: CallOptions): Promise<void> {
     await this.#catalog.delete(stream, options?.signal);
-    this.#tell(stream, []);
+    this.#publishHint(stream, []);
   }
 
   watch({ id }: StreamInfo, wake: (partition: number | null) => void): Cancel {
@@ -162,7 +167,7 @@ export class NatsStreamEngine implements StreamEngine {
   #listen(watchers: readonly { readonly id: string; readonly wake: (partition: null) => void }[]): void {
     const { server } = this.#options;
     const listening = server.run(undefined, 'failed', ({ connection }) => {
-      server.open.link.hear((hint) => this.#hear(hint));
+      server.open.link.subscribeToHints((hint) => this.#onHint(hint));
       return connection.flush();
     });
     const wake = (): void => {
@@ -176,12 +181,12 @@ export class NatsStreamEngine implements StreamEngine {
    * stored.
    * @param partitions - empty for all partitions
    */
-  #tell({ id }: StreamInfo, partitions: readonly number[]): void {
+  #publishHint({ id }: StreamInfo, partitions: readonly number[]): void {
     const { link, connection } = this.#options.server.open;
-    if (!connection.isClosed()) link.tell([id, ...partitions].join(' '));
+    if (!connection.isClosed()) link.publishHint([id, ...partitions].join(' '));
   }
 
-  #hear(hint: string): void {
+  #onHint(hint: string): void {
     const [id, ...partitions] = hint.split(' ');
     for (const watcher of this.#watchers) {
       if (watcher.id !== id) continue;
@@ -190,14 +195,14 @@ export class NatsStreamEngine implements StreamEngine {
     }
   }
 
-  #all(stream: StreamInfo): readonly Partition[] {
+  #partitionsOf(stream: StreamInfo): readonly Partition[] {
     const { server, prefix } = this.#options;
     const key = `${stream.name} ${stream.id} ${stream.partitions} ${stream.versioned}`;
     const all =
       this.#partitions.get(key) ??
       Array.from({ length: stream.partitions }, (_, number) => new Partition(server, prefix, stream, number));
     this.#partitions.set(key, all);
-    evictOldest(this.#partitions, MOST_STREAMS);
+    evictOldest(this.#partitions, MAX_CACHED_STREAMS);
     return all;
   }
 }

@@ -1,4 +1,4 @@
-import { unlessThrown } from '../../../base/core/returned.js';
+import { tryOrUndefined } from '../../../base/core/callback-results.js';
 import { encoder } from '../../../base/core/utf8.js';
 import { decoder } from '../../coordination/entry.js';
 import { decodeKey } from '../../coordination/nats/keys.js';
@@ -8,7 +8,7 @@ import { MAX_RECORDS, type NewRecord, type StoredRecord } from '../engine.js';
 type Header = readonly [name: string, value: string];
 
 /** A message to publish. */
-export interface Draft {
+export interface MessageDraft {
   readonly subject: string;
   readonly headers: readonly Header[];
   readonly payload: Uint8Array;
@@ -58,17 +58,17 @@ function quote(text: string): string {
 function unquote(lines: string): string {
   const value = lines.includes('\n') ? lines.split('\n')[0]! : lines;
   // Another client's value may not be JSON.
-  return unlessThrown(() => (value.startsWith('"') ? (JSON.parse(value) as string) : value)) ?? value;
+  return tryOrUndefined(() => (value.startsWith('"') ? (JSON.parse(value) as string) : value)) ?? value;
 }
 
 const RESERVED = /Nats-|^Quorate-/;
 
 function headersOf({ headers, data }: NewRecord): Header[] {
-  const own = Object.entries(headers).map(([name, value]): Header => [
+  const userHeaders = Object.entries(headers).map(([name, value]): Header => [
     RESERVED.test(name) ? name.replaceAll('-', '~') : name,
     quote(value),
   ]);
-  return data === LITERAL_NULL ? [...own, [LITERAL, 'true']] : own;
+  return data === LITERAL_NULL ? [...userHeaders, [LITERAL, 'true']] : userHeaders;
 }
 
 function payloadOf({ data }: NewRecord): Uint8Array {
@@ -77,14 +77,14 @@ function payloadOf({ data }: NewRecord): Uint8Array {
 }
 
 /** Encodes a record of an unversioned stream as a message. */
-export function plainDraft(subject: string, record: NewRecord): Draft {
+export function plainDraft(subject: string, record: NewRecord): MessageDraft {
   const headers: Header[] = [[ID, quote(record.id)], ...headersOf(record)];
   if (record.key !== null) headers.push([KEY, quote(record.key)]);
   return { subject, headers, payload: payloadOf(record) };
 }
 
 /** Returns the header that makes JetStream store a message only directly after the given message. */
-export function onlyAfter({ headers }: Draft): Header {
+export function onlyAfter({ headers }: MessageDraft): Header {
   return ['Nats-Expected-Last-Msg-Id', headers[0]![1]];
 }
 
@@ -101,7 +101,7 @@ export interface Slot {
  * concurrent messages that expect the same sequence. It never accepts two with the same id, so with replicas the
  * message id identifies the slot.
  */
-function claim({ subject, previous, isReplicated }: Slot, id: string | null): Header[] {
+function slotHeaders({ subject, previous, isReplicated }: Slot, id: string | null): Header[] {
   const headers: Header[] = [];
   if (isReplicated) headers.push([ID, quote(previous > 0 ? `after ${previous}` : `first ${subject}`)]);
   if (id !== null) headers.push([isReplicated ? OWN_ID : ID, quote(id)]);
@@ -109,10 +109,10 @@ function claim({ subject, previous, isReplicated }: Slot, id: string | null): He
 }
 
 /** Encodes records of one key as a single message. @param version - the key's version before this message */
-export function versionedDraft(slot: Slot, records: readonly NewRecord[], version: number): Draft {
+export function versionedDraft(slot: Slot, records: readonly NewRecord[], version: number): MessageDraft {
   const { subject, previous } = slot;
   const first = records[0]!;
-  const headers = claim(slot, first.id);
+  const headers = slotHeaders(slot, first.id);
   headers.push([PREVIOUS, String(previous)], [VERSION, String(version + records.length)]);
   if (records.length === 1) return { subject, headers: [...headers, ...headersOf(first)], payload: payloadOf(first) };
   const fields = records.flatMap(({ id, data, headers }) => {
@@ -124,13 +124,13 @@ export function versionedDraft(slot: Slot, records: readonly NewRecord[], versio
 }
 
 /** Whether JetStream deduplicates a message by its slot, rather than by the id of its first record. */
-export function namesSlot({ headers }: Draft): boolean {
+export function hasSlotId({ headers }: MessageDraft): boolean {
   return headers.some(([name]) => name === OWN_ID);
 }
 
 /** Builds the marker that becomes the last message of an erased key. */
-export function erasedDraft(slot: Slot): Draft {
-  return { subject: slot.subject, headers: [...claim(slot, null), [ERASED, 'true']], payload: new Uint8Array() };
+export function erasedDraft(slot: Slot): MessageDraft {
+  return { subject: slot.subject, headers: [...slotHeaders(slot, null), [ERASED, 'true']], payload: new Uint8Array() };
 }
 
 export function isErased(message: Message | null): boolean {
@@ -157,20 +157,20 @@ export function headerBytes(headers: readonly Header[]): number {
 type Content = Omit<NewRecord, 'key'>;
 
 function contentOf({ subject, sequence, headers, payload }: Message): Content {
-  const own: Header[] = [];
+  const userHeaders: Header[] = [];
   const exact: ExactHeader[] = [];
   for (const [name, lines] of headers) {
     if (RESERVED.test(name)) continue;
     const value = unquote(lines);
     const hasPlainName = /^[\w.~-]{1,64}$/.test(name);
-    if (hasPlainName) own.push([name.replaceAll('~', '-'), value]);
-    const isWhole = hasPlainName && (value === lines || quote(value) === lines);
-    if (!isWhole) exact.push([name, escapeValues(lines.split('\n'))]);
+    if (hasPlainName) userHeaders.push([name.replaceAll('~', '-'), value]);
+    const isLossless = hasPlainName && (value === lines || quote(value) === lines);
+    if (!isLossless) exact.push([name, escapeValues(lines.split('\n'))]);
   }
   const literal = toData(payload);
   const data = literal === LITERAL_NULL && !headers.has(LITERAL) ? toData(null) : literal;
   const id = unquote(headers.get(OWN_ID) ?? headers.get(ID) ?? '') || `${subject}:${sequence}`;
-  return { id, data, headers: withExact(Object.fromEntries(own), null, exact) };
+  return { id, data, headers: withExact(Object.fromEntries(userHeaders), null, exact) };
 }
 
 function contentsOf({ payload }: Message): Content[] {

@@ -1,30 +1,30 @@
-import { KNOWN_MS, MAX_PAGE_BYTES, MAX_RECORDS, type StoredRecord } from '../engine.js';
+import { DEDUPE_WINDOW_MS, MAX_PAGE_BYTES, MAX_RECORDS, type StoredRecord } from '../engine.js';
 import { keyErased } from '../errors.js';
 import { erasedDraft, isErased, previousOf, versionedRecords, versionOf, type Head, type Message } from './format.js';
 import { firstPage } from './pages.js';
-import { outOfDate, type Partition } from './partition.js';
-import { damaged, type Signal } from './server.js';
+import { staleResponseError, type Partition } from './partition.js';
+import { damagedError, type Signal } from './server.js';
 
 /** The location of a recent record, as looked up by its id. */
-export type Known = Pick<StoredRecord, 'offset' | 'time' | 'version'>;
+export type RecordLocation = Pick<StoredRecord, 'offset' | 'time' | 'version'>;
 
 /** The state of a key that an append needs. */
 export interface KeyState extends Head {
   /** The record ids from the two minutes before the key's last message, oldest first. */
-  readonly ids: ReadonlyMap<string, Known>;
+  readonly ids: ReadonlyMap<string, RecordLocation>;
 }
 
 /**
  * The maximum number of a key's messages that are found by following back pointers. Older messages are found by a
  * search.
  */
-const MOST_STEPS = 16;
+const MAX_BACK_STEPS = 16;
 
 /** The maximum number of record ids that a process caches. */
-const MOST_IDS = 100_000;
+const MAX_CACHED_IDS = 100_000;
 
 /** The last message of a key, and its version. `null` for a key that was erased. */
-async function lastOf(
+async function readLast(
   partition: Partition,
   key: string,
   signal: Signal,
@@ -34,7 +34,7 @@ async function lastOf(
   if (isErased(last)) return null;
   const version = last === null ? 0 : versionOf(last);
   if (version !== null) return { last, version };
-  throw damaged(`another program published to ${subject}; delete message ${last!.sequence} of ${partition.name}`);
+  throw damagedError(`another program published to ${subject}; delete message ${last!.sequence} of ${partition.name}`);
 }
 
 /**
@@ -48,19 +48,19 @@ async function* history(
   signal: Signal,
 ): AsyncGenerator<readonly Message[], void> {
   const newest = [last];
-  const goesOn = (message: Message): boolean => previousOf(message) > 0 && hasEarlier(message);
-  while (goesOn(newest[0]!) && newest.length < MOST_STEPS) {
+  const needsEarlier = (message: Message): boolean => previousOf(message) > 0 && hasEarlier(message);
+  while (needsEarlier(newest[0]!) && newest.length < MAX_BACK_STEPS) {
     const message = await partition.get(signal, { seq: previousOf(newest[0]!) });
     if (message === null) break;
     newest.unshift(message);
   }
   const { subject, sequence: end } = newest[0]!;
-  if (goesOn(newest[0]!)) {
-    const after = await partition.search(signal, { first: 1, last: end, subject }, goesOn);
+  if (needsEarlier(newest[0]!)) {
+    const after = await partition.search(signal, { first: 1, last: end, subject }, needsEarlier);
     // The search ends directly after the last message that needs no earlier one.
     for (let from = Math.max(1, after - 1); from < end;) {
       const messages = await partition.scan(signal, { from, subject, count: MAX_RECORDS });
-      if (messages.length === 0) throw outOfDate();
+      if (messages.length === 0) throw staleResponseError();
       yield messages.filter(({ sequence }) => sequence < end);
       from = messages.at(-1)!.sequence + 1;
     }
@@ -74,21 +74,21 @@ export async function readKey(
   { key, afterVersion }: { readonly key: string; readonly afterVersion: number },
   signal: Signal,
 ): Promise<{ readonly records: readonly StoredRecord[]; readonly version: number }> {
-  const found = await lastOf(partition, key, signal);
+  const found = await readLast(partition, key, signal);
   if (found === null) throw keyErased(partition.stream, key);
   const { last, version } = found;
   if (last === null || version <= afterVersion) return { records: [], version };
   const hasEarlier = (message: Message): boolean => versionedRecords(message)[0]!.version! > afterVersion + 1;
   let records: readonly StoredRecord[] = [];
   for await (const messages of history(partition, last, hasEarlier, signal)) {
-    const all = [...records, ...messages.flatMap(versionedRecords).filter((one) => one.version! > afterVersion)];
+    const all = [...records, ...messages.flatMap(versionedRecords).filter((record) => record.version! > afterVersion)];
     records = firstPage(all);
     if (records.length < all.length) break;
   }
-  if (records.length > 0 && records.every((one, at) => one.version === afterVersion + 1 + at))
+  if (records.length > 0 && records.every((record, at) => record.version === afterVersion + 1 + at))
     return { records, version };
-  if ((await lastOf(partition, key, signal)) === null) throw keyErased(partition.stream, key);
-  throw damaged(`messages of ${last.subject} were removed from ${partition.name}; restore them, or erase the key`);
+  if ((await readLast(partition, key, signal)) === null) throw keyErased(partition.stream, key);
+  throw damagedError(`messages of ${last.subject} were removed from ${partition.name}; restore them, or erase the key`);
 }
 
 /**
@@ -102,12 +102,12 @@ export async function eraseKey(partition: Partition, key: string, signal: Signal
     const last = await partition.get(signal, { last_by_subj: subject });
     if (isErased(last)) break;
     const previous = last?.sequence ?? 0;
-    if (previous === tried) throw outOfDate();
+    if (previous === tried) throw staleResponseError();
     await partition.publish(signal, [erasedDraft(partition.slotOf(key, (tried = previous)))]);
   }
   for (let from = 1; ;) {
     const message = await partition.next(signal, from, subject);
-    if (message === null) throw outOfDate();
+    if (message === null) throw staleResponseError();
     if (isErased(message)) return;
     const { sequence } = message;
     await partition
@@ -146,22 +146,22 @@ export async function findDeleted(partition: Partition, signal: Signal): Promise
  */
 export class KeyStates {
   /** An LRU cache, with the least recently used key first. */
-  readonly #seen = new Map<string, { readonly sequence: number; readonly ids: Map<string, Known> }>();
+  readonly #cache = new Map<string, { readonly sequence: number; readonly ids: Map<string, RecordLocation> }>();
   #count = 0;
 
   /** `null` for a key that was erased. */
   async load(partition: Partition, key: string, signal: Signal): Promise<KeyState | null> {
     const name = `${partition.name} ${key}`;
-    const found = await lastOf(partition, key, signal);
-    const seen = this.#take(name);
+    const found = await readLast(partition, key, signal);
+    const cached = this.#evict(name);
     if (found === null) return null;
     const { last, version } = found;
     if (last === null) return { sequence: 0, version, ids: new Map() };
     const { sequence } = last;
-    const { sequence: known = 0, ids = new Map<string, Known>() } =
-      seen !== undefined && seen.sequence <= sequence ? seen : {};
-    const since = last.time - KNOWN_MS;
-    const hasEarlier = (message: Message): boolean => previousOf(message) > known && message.time >= since;
+    const { sequence: cachedSequence = 0, ids = new Map<string, RecordLocation>() } =
+      cached !== undefined && cached.sequence <= sequence ? cached : {};
+    const since = last.time - DEDUPE_WINDOW_MS;
+    const hasEarlier = (message: Message): boolean => previousOf(message) > cachedSequence && message.time >= since;
     for await (const messages of history(partition, last, hasEarlier, signal))
       for (const { id, offset, time, version } of messages.flatMap(versionedRecords)) {
         ids.delete(id);
@@ -171,20 +171,20 @@ export class KeyStates {
       if (time >= since) break;
       ids.delete(id);
     }
-    this.#take(name);
-    for (const oldest of this.#seen.keys()) {
-      if (this.#count + ids.size <= MOST_IDS) break;
-      this.#take(oldest);
+    this.#evict(name);
+    for (const oldest of this.#cache.keys()) {
+      if (this.#count + ids.size <= MAX_CACHED_IDS) break;
+      this.#evict(oldest);
     }
-    this.#seen.set(name, { sequence, ids });
+    this.#cache.set(name, { sequence, ids });
     this.#count += ids.size;
     return { sequence, version, ids };
   }
 
-  #take(name: string): { readonly sequence: number; readonly ids: Map<string, Known> } | undefined {
-    const seen = this.#seen.get(name);
-    this.#seen.delete(name);
-    this.#count -= seen?.ids.size ?? 0;
-    return seen;
+  #evict(name: string): { readonly sequence: number; readonly ids: Map<string, RecordLocation> } | undefined {
+    const cached = this.#cache.get(name);
+    this.#cache.delete(name);
+    this.#count -= cached?.ids.size ?? 0;
+    return cached;
   }
 }

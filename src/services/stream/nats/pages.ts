@@ -9,7 +9,7 @@ import {
 } from '../engine.js';
 import { trimmed } from '../errors.js';
 import { plainRecord, VERSIONED_STRIDE, versionedRecords } from './format.js';
-import { outOfDate, type Partition, type State } from './partition.js';
+import { staleResponseError, type Partition, type NatsPartitionState } from './partition.js';
 import type { Signal } from './server.js';
 
 /** The first offset of a message. */
@@ -18,7 +18,7 @@ export function offsetOf({ versioned }: StreamLayout, sequence: number): number 
 }
 
 /** A versioned stream always starts at 0: erasing a key may remove the first message, but that is not a trim. */
-export function boundsOf(layout: StreamLayout, { first, last }: State): Bounds {
+export function boundsOf(layout: StreamLayout, { first, last }: NatsPartitionState): Bounds {
   return { start: layout.versioned ? 0 : first - 1, end: offsetOf(layout, last + 1) };
 }
 
@@ -33,13 +33,13 @@ export function firstPage(records: readonly StoredRecord[]): readonly StoredReco
 /** Implements `StreamEngine.read`. */
 export async function readPage(partition: Partition, from: number, signal: Signal): Promise<RecordPage> {
   const { stream } = partition;
-  const look = async (): Promise<State & Bounds> => {
+  const readState = async (): Promise<NatsPartitionState & Bounds> => {
     const state = await partition.state(signal);
     const bounds = boundsOf(stream, state);
     if (from < bounds.start) throw trimmed(stream, partition.number, from, bounds.start);
     return { ...state, ...bounds };
   };
-  const state = await look();
+  const state = await readState();
   const { end, last } = state;
   if (from >= end) return { records: [], next: from, end };
   const first = Math.floor(from / offsetOf(stream, 2)) + 1;
@@ -49,9 +49,9 @@ export async function readPage(partition: Partition, from: number, signal: Signa
   const reached = messages.at(-1)?.sequence ?? last;
   if (reached + 1 - first > messages.length) {
     // JetStream skips missing messages. They were either just trimmed, or deleted individually.
-    const now = await look();
-    if (now.messages === now.last + 1 - (stream.versioned ? 1 : now.first)) throw outOfDate();
-    if (stream.versioned && found.length === 0) throw outOfDate(); // nothing deletes the last message
+    const now = await readState();
+    if (now.messages === now.last + 1 - (stream.versioned ? 1 : now.first)) throw staleResponseError();
+    if (stream.versioned && found.length === 0) throw staleResponseError(); // nothing deletes the last message
   }
   const all = stream.versioned
     ? messages.flatMap(versionedRecords).filter(({ offset }) => offset >= from)

@@ -2,15 +2,15 @@ import type { StreamConfig, StreamInfo as JetStreamInfo } from '@nats-io/jetstre
 import { QuorateError, type Outcome } from '../../../base/core/errors.js';
 import { unavailableError } from '../../../io/client/errors.js';
 import type { JetStream } from '../../coordination/nats/connection.js';
-import { hadNoResponders, isAnswer } from '../../coordination/nats/errors.js';
+import { hadNoResponders, isJetStreamError } from '../../coordination/nats/errors.js';
 import { encodePart } from '../../coordination/nats/keys.js';
 import { MAX_PAGE_BYTES, type StreamInfo, type StreamRetention } from '../engine.js';
 import { streamDeleted } from '../errors.js';
-import { headerBytes, type Draft, type Message, type Slot } from './format.js';
-import { damaged, toMap, type Range, type Server, type Signal } from './server.js';
+import { headerBytes, type MessageDraft, type Message, type Slot } from './format.js';
+import { damagedError, toMap, type Range, type Server, type Signal } from './server.js';
 
 /** A partition's state, as reported by its leader. */
-export interface State extends StreamRetention {
+export interface NatsPartitionState extends StreamRetention {
   /** The range of message sequences. `first` is above `last` if the partition is empty. */
   readonly first: number;
   readonly last: number;
@@ -23,13 +23,13 @@ export interface State extends StreamRetention {
 export type Ack = { readonly sequence: number; readonly isNew: boolean } | null;
 
 /** Up to this many messages are fetched individually, which is cheaper than creating a consumer. */
-const MOST_GETS = 32;
+const MAX_SINGLE_GETS = 32;
 
 /** The per-message overhead of JetStream's file store and our headers, minus the 32 bytes that `recordBytes` counts. */
 const [PLAIN_BYTES, VERSIONED_BYTES] = [32, 113];
 
 /** The error for a response that is known to be stale. */
-export function outOfDate(): QuorateError {
+export function staleResponseError(): QuorateError {
   return unavailableError('NATS', 'the leader of a stream is changing', { outcome: 'failed' });
 }
 
@@ -79,51 +79,51 @@ export class Partition {
     const info = await this.run(signal, 'failed', ({ manager }) => manager.streams.info(this.name));
     this.replicas = info.config.num_replicas;
     // Without a leader any replica answers, and a new leader may not have applied its log yet.
-    if (this.replicas > 1 && (!info.cluster?.leader || info.state.last_seq < latest)) throw outOfDate();
+    if (this.replicas > 1 && (!info.cluster?.leader || info.state.last_seq < latest)) throw staleResponseError();
     this.#latest = Math.max(this.#latest, info.state.last_seq);
     return info;
   }
 
-  async state(signal: Signal): Promise<State> {
+  async state(signal: Signal): Promise<NatsPartitionState> {
     const { config, state } = await this.info(signal);
     const { messages, last_seq: last } = state;
     if (this.stream.versioned && messages < last && hasLimits(config))
-      throw damaged(
+      throw damagedError(
         `${this.name} is versioned, but has a limit that drops messages; remove the limit, and restore them`,
       );
-    const added =
+    const overhead =
       this.subject.length + headerBytes([this.#guard]) + (this.stream.versioned ? VERSIONED_BYTES : PLAIN_BYTES);
-    const bytes = Math.max(0, state.bytes - messages * added);
-    return { ...limitsIn(config.description), first: Math.max(state.first_seq, 1), last, messages, bytes };
+    const bytes = Math.max(0, state.bytes - messages * overhead);
+    return { ...parseLimits(config.description), first: Math.max(state.first_seq, 1), last, messages, bytes };
   }
 
   /**
    * Returns an error if the message exceeds the server's size limit.
    * @param spareBytes - reserved for headers that may be added
    */
-  oversize({ headers, payload }: Draft, spareBytes = 0): QuorateError | undefined {
+  sizeError({ headers, payload }: MessageDraft, spareBytes = 0): QuorateError | undefined {
     const { maxPayloadBytes } = this.#server;
-    const roughly = headers.reduce((sum, [name, value]) => sum + name.length + 3 * value.length + 4, 1024);
-    if (payload.length + roughly <= maxPayloadBytes) return undefined;
+    const headerEstimate = headers.reduce((sum, [name, value]) => sum + name.length + 3 * value.length + 4, 1024);
+    if (payload.length + headerEstimate <= maxPayloadBytes) return undefined;
     const bytes = payload.length + headerBytes([...headers, this.#guard]) + spareBytes;
     if (bytes <= maxPayloadBytes) return undefined;
-    const what = `a message for the stream ${this.stream.name} has ${bytes} bytes, but NATS accepts at most ${maxPayloadBytes}`;
-    return new QuorateError('too-large', `${what}; store less, or raise max_payload`);
+    const problem = `a message for the stream ${this.stream.name} has ${bytes} bytes, but NATS accepts at most ${maxPayloadBytes}`;
+    return new QuorateError('too-large', `${problem}; store less, or raise max_payload`);
   }
 
   /** Publishes messages concurrently. After an error, any of them may have been stored. */
-  async publish(signal: Signal, drafts: readonly Draft[]): Promise<readonly Ack[]> {
-    const send = async ({ client }: JetStream, draft: Draft): Promise<Ack> => {
+  async publish(signal: Signal, drafts: readonly MessageDraft[]): Promise<readonly Ack[]> {
+    const send = async ({ client }: JetStream, draft: MessageDraft): Promise<Ack> => {
       const headers = this.#server.open.headers();
       for (const [name, value] of draft.headers) headers.append(name, value);
       headers.append(...this.#guard);
       try {
         const { seq: sequence, duplicate } = await client.publish(draft.subject, draft.payload, { headers });
-        if (sequence === 0) throw outOfDate(); // a newer server's reply to a duplicate whose original is not stored yet
+        if (sequence === 0) throw staleResponseError(); // a newer server's reply to a duplicate whose original is not stored yet
         this.#latest = Math.max(this.#latest, sequence);
         return { sequence, isNew: !duplicate };
       } catch (error) {
-        if (isAnswer(error, 'conflict') || isAnswer(error, 'other-last-id')) return null;
+        if (isJetStreamError(error, 'conflict') || isJetStreamError(error, 'other-last-id')) return null;
         throw error;
       }
     };
@@ -153,9 +153,9 @@ export class Partition {
   async scan(signal: Signal, range: Range, averageBytes = 0): Promise<readonly Message[]> {
     const { from, subject } = range;
     const count = Math.min(range.count, Math.ceil(MAX_PAGE_BYTES / averageBytes) + 1);
-    const pulled = count > MOST_GETS ? await this.#server.pull(signal, this.name, range) : [];
+    const pulled = count > MAX_SINGLE_GETS ? await this.#server.pull(signal, this.name, range) : [];
     if (pulled.length > 0) return pulled;
-    const length = subject === undefined ? Math.min(count, MOST_GETS) : 1;
+    const length = subject === undefined ? Math.min(count, MAX_SINGLE_GETS) : 1;
     const found = await Promise.all(Array.from({ length }, (_, at) => this.next(signal, from + at, subject)));
     const messages: Message[] = [];
     for (const message of found) {
@@ -167,25 +167,25 @@ export class Partition {
 
   /**
    * Binary-searches for the sequence at which matching messages begin.
-   * @param isWanted - once true for a message, must be true for all later messages
+   * @param matches - once true for a message, must be true for all later messages
    */
   async search(
     signal: Signal,
     { first, last, subject }: { readonly first: number; readonly last: number; readonly subject?: string },
-    isWanted: (message: Message) => boolean,
+    matches: (message: Message) => boolean,
   ): Promise<number> {
     let [low, high] = [first, last + 1];
     while (low < high) {
       const middle = Math.floor((low + high) / 2);
       const message = await this.next(signal, middle, subject);
-      if (message === null || message.sequence >= high || isWanted(message)) high = middle;
+      if (message === null || message.sequence >= high || matches(message)) high = middle;
       else low = message.sequence + 1;
     }
     return low;
   }
 
   /** Removes the messages below a sequence, which is at most one above the last. */
-  async purge(signal: Signal, { first }: State, seq: number): Promise<void> {
+  async purge(signal: Signal, { first }: NatsPartitionState, seq: number): Promise<void> {
     // NATS treats a purge below sequence 1 as a purge of everything.
     if (seq > first) await this.run(signal, 'unknown', ({ manager }) => manager.streams.purge(this.name, { seq }));
   }
@@ -199,7 +199,8 @@ export class Partition {
     try {
       return await this.#server.run(signal, outcome, action);
     } catch (error) {
-      if (!isAnswer(error, 'no-stream') && !isAnswer(error, 'other-stream') && !hadNoResponders(error)) throw error;
+      if (!isJetStreamError(error, 'no-stream') && !isJetStreamError(error, 'other-stream') && !hadNoResponders(error))
+        throw error;
       // A stream without a leader causes the same errors, so check whether it still exists.
       const names = await this.#server.run(signal, 'failed', ({ manager }) =>
         manager.streams.names(this.filter).next(),
@@ -219,7 +220,7 @@ export function describeLimits({ maxBytes, maxAgeMs }: StreamRetention): string 
   return JSON.stringify({ maxBytes, maxAgeMs });
 }
 
-function limitsIn(description = ''): StreamRetention {
+function parseLimits(description = ''): StreamRetention {
   const [, bytes, age] = /^\{"maxBytes":(\w+),"maxAgeMs":(\w+)\}$/.exec(description) ?? [];
   return { maxBytes: Number(bytes) || null, maxAgeMs: Number(age) || null };
 }

@@ -1,12 +1,12 @@
-import { KNOWN_MS, MAX_RECORDS, recordBytes, type Append, type Appended } from '../engine.js';
-import { onlyAfter, plainDraft, plainRecord, type Draft } from './format.js';
-import type { Ack, Partition, State } from './partition.js';
+import { DEDUPE_WINDOW_MS, MAX_RECORDS, recordBytes, type Append, type Appended } from '../engine.js';
+import { onlyAfter, plainDraft, plainRecord, type MessageDraft } from './format.js';
+import type { Ack, Partition, NatsPartitionState } from './partition.js';
 import type { Signal } from './server.js';
 
-interface Unsent {
+interface PendingMessage {
   readonly id: string;
   readonly key: string | null;
-  readonly draft: Draft;
+  readonly draft: MessageDraft;
 }
 
 /** The ids that a chained message may reference. Their length is limited, so that the header's size is bounded. */
@@ -14,7 +14,7 @@ const LINKED_ID = /^[!#-~]{1,40}$/;
 const LINK_BYTES = 'Nats-Expected-Last-Msg-Id: \r\n'.length + 40;
 
 /** The `recordBytes` of the smallest record. */
-const LEAST_BYTES = 34;
+const MIN_RECORD_BYTES = 34;
 
 /** Appends to a partition that is not versioned: one message for each record. */
 export async function appendPlain(
@@ -22,7 +22,7 @@ export async function appendPlain(
   appends: readonly Append[],
   signal: Signal,
 ): Promise<Appended[]> {
-  const unsent = new Map<string, Unsent>();
+  const unsent = new Map<string, PendingMessage>();
   const plans = appends.map(({ records }) => {
     const all = records.map((record) => ({
       id: record.id,
@@ -30,10 +30,10 @@ export async function appendPlain(
       draft: plainDraft(partition.subject, record),
     }));
     for (const { draft } of all) {
-      const refused = partition.oversize(draft, LINK_BYTES);
+      const refused = partition.sizeError(draft, LINK_BYTES);
       if (refused !== undefined) return { refused };
     }
-    return { records, firsts: all.filter((one) => !unsent.has(one.id) && unsent.set(one.id, one)) };
+    return { records, firsts: all.filter((message) => !unsent.has(message.id) && unsent.set(message.id, message)) };
   });
   const acks = await publishInOrder(partition, [...unsent.values()], signal);
   return plans.map((plan) => {
@@ -50,16 +50,16 @@ export async function appendPlain(
  */
 async function publishInOrder(
   partition: Partition,
-  all: readonly Unsent[],
+  all: readonly PendingMessage[],
   signal: Signal,
 ): Promise<ReadonlyMap<string, NonNullable<Ack>>> {
   const acks = new Map<string, NonNullable<Ack>>();
-  for (let unsent = all, most = MAX_RECORDS; unsent.length > 0; unsent = unsent.filter(({ id }) => !acks.has(id))) {
+  for (let unsent = all, maxChain = MAX_RECORDS; unsent.length > 0; unsent = unsent.filter(({ id }) => !acks.has(id))) {
     const distinct = countDistinct(unsent);
     if (distinct < unsent.length && partition.replicas === undefined) await partition.info(signal);
     // No chains with replicas: each replica checks a chain independently, and newer servers remember the id of a
     // refused message.
-    const linked = distinct < unsent.length && partition.replicas === 1 ? Math.min(countLinkable(unsent), most) : 0;
+    const linked = distinct < unsent.length && partition.replicas === 1 ? Math.min(countLinkable(unsent), maxChain) : 0;
     const drafts = unsent.slice(0, Math.max(distinct, linked)).map(({ draft }, at) => {
       const isLinked = linked > distinct && at > 0;
       return isLinked ? { ...draft, headers: [...draft.headers, onlyAfter(unsent[at - 1]!.draft)] } : draft;
@@ -67,19 +67,19 @@ async function publishInOrder(
     const before = acks.size;
     for (const [at, ack] of (await partition.publish(signal, drafts)).entries())
       if (ack !== null) acks.set(unsent[at]!.id, ack);
-    most = 2 * (acks.size - before) + 8;
+    maxChain = 2 * (acks.size - before) + 8;
   }
   return acks;
 }
 
 /** The length of the longest prefix in which no key repeats. */
-function countDistinct(unsent: readonly Unsent[]): number {
+function countDistinct(unsent: readonly PendingMessage[]): number {
   const keys = new Set<string>();
   const at = unsent.findIndex(({ key }) => key !== null && keys.size === keys.add(key).size);
   return at < 0 ? unsent.length : at;
 }
 
-function countLinkable(unsent: readonly Unsent[]): number {
+function countLinkable(unsent: readonly PendingMessage[]): number {
   return unsent.findIndex(({ draft }) => !LINKED_ID.test(onlyAfter(draft)[1])) + 1 || unsent.length;
 }
 
@@ -93,20 +93,22 @@ export async function sweepPlain(partition: Partition, now: number, signal: Sign
   const state = await partition.state(signal);
   const { maxAgeMs } = state;
   if (partition.stream.versioned) return false;
-  const isShort = maxAgeMs !== null && maxAgeMs < KNOWN_MS;
+  const isShort = maxAgeMs !== null && maxAgeMs < DEDUPE_WINDOW_MS;
   const byAge = isShort ? await partition.search(signal, state, ({ time }) => time >= now - maxAgeMs) : 0;
   const byBytes = await firstToKeep(partition, state, signal);
   await partition.purge(signal, state, Math.max(byAge, byBytes));
   return byBytes > state.first;
 }
 
-async function firstToKeep(partition: Partition, state: State, signal: Signal): Promise<number> {
+async function firstToKeep(partition: Partition, state: NatsPartitionState, signal: Signal): Promise<number> {
   const { first, last, messages, bytes, maxBytes } = state;
-  const atLeast = Math.max(bytes - messages * LINK_BYTES, messages * LEAST_BYTES);
-  let excess = atLeast - (maxBytes ?? Infinity) / partition.stream.partitions;
-  if (excess < LEAST_BYTES) return first;
-  const count = Math.min(MAX_RECORDS, messages, Math.ceil((excess * messages) / atLeast));
+  const minBytes = Math.max(bytes - messages * LINK_BYTES, messages * MIN_RECORD_BYTES);
+  let excess = minBytes - (maxBytes ?? Infinity) / partition.stream.partitions;
+  if (excess < MIN_RECORD_BYTES) return first;
+  const count = Math.min(MAX_RECORDS, messages, Math.ceil((excess * messages) / minBytes));
   const oldest = await partition.scan(signal, { from: first, count }, bytes / messages);
-  const dropped = oldest.filter((one) => one.sequence <= last && (excess -= recordBytes(plainRecord(one))) >= 0);
+  const dropped = oldest.filter(
+    (message) => message.sequence <= last && (excess -= recordBytes(plainRecord(message))) >= 0,
+  );
   return dropped.length === 0 ? first : dropped.at(-1)!.sequence + 1;
 }

@@ -23,7 +23,7 @@ export interface Range {
 /**
  * The timeout for pulling a page with a consumer, and how long consumers are avoided after a failure, in milliseconds.
  */
-const [PULL_MS, REST_MS] = [2000, 10_000];
+const [PULL_MS, PULL_COOLDOWN_MS] = [2000, 10_000];
 
 export const NANOS_PER_MS = 1_000_000;
 
@@ -32,7 +32,7 @@ export class Server {
   readonly open: OpenLink;
   readonly clock: Clock;
   readonly #calls: EngineCalls;
-  #pullsFrom = -Infinity;
+  #cooldownUntil = -Infinity;
 
   constructor(open: OpenLink, { clock, callTimeoutMs }: ServerSettings) {
     this.open = open;
@@ -46,8 +46,12 @@ export class Server {
   }
 
   /** @param outcome - the outcome to report if the request gets no response */
-  run<Result>(given: Signal, outcome: Outcome, action: (jetStream: JetStream) => Promise<Result>): Promise<Result> {
-    return this.#calls.run(given, (signal) => this.open.link.run(signal, outcome, action));
+  run<Result>(
+    callerSignal: Signal,
+    outcome: Outcome,
+    action: (jetStream: JetStream) => Promise<Result>,
+  ): Promise<Result> {
+    return this.#calls.run(callerSignal, (signal) => this.open.link.run(signal, outcome, action));
   }
 
   /**
@@ -56,15 +60,15 @@ export class Server {
    */
   async pull(signal: Signal, stream: string, range: Range): Promise<readonly Message[]> {
     const { clock } = this;
-    if (clock.now() < this.#pullsFrom) return [];
+    if (clock.now() < this.#cooldownUntil) return [];
     const limit = { clock, signal, what: 'a consumer', timeoutMs: PULL_MS };
     try {
       return await this.run(signal, 'failed', (jetStream) =>
-        withLimit(limit, (until) => this.#pull(jetStream, stream, range, until)),
+        withLimit(limit, (pullSignal) => this.#pull(jetStream, stream, range, pullSignal)),
       );
     } catch {
       signal?.throwIfAborted();
-      this.#pullsFrom = clock.now() + REST_MS;
+      this.#cooldownUntil = clock.now() + PULL_COOLDOWN_MS;
       return [];
     }
   }
@@ -134,7 +138,7 @@ export function toMap(headers: MsgHdrs | undefined): ReadonlyMap<string, string>
   return map;
 }
 
-/** The error for a state that only a manual change can cause. @param what - the problem and its remedy */
-export function damaged(what: string): QuorateError {
-  return new QuorateError('state-damaged', `NATS: ${what}`);
+/** The error for a state that only a manual change can cause. @param problem - the problem and its remedy */
+export function damagedError(problem: string): QuorateError {
+  return new QuorateError('state-damaged', `NATS: ${problem}`);
 }

@@ -1,14 +1,14 @@
 import type { QuorateError } from '../../../base/core/errors.js';
 import { recordBytes, type Append, type Appended, type NewRecord } from '../engine.js';
 import { keyErased, streamFull, versionConflict } from '../errors.js';
-import { namesSlot, VERSIONED_STRIDE, versionedDraft, versionedRecords, type Draft } from './format.js';
-import type { KeyState, KeyStates, Known } from './keys.js';
-import { outOfDate, type Ack, type Partition, type State } from './partition.js';
+import { hasSlotId, VERSIONED_STRIDE, versionedDraft, versionedRecords, type MessageDraft } from './format.js';
+import type { KeyState, KeyStates, RecordLocation } from './keys.js';
+import { staleResponseError, type Ack, type Partition, type NatsPartitionState } from './partition.js';
 import type { Signal } from './server.js';
 
 /** An append and its partial result. */
-interface Progress extends Append {
-  readonly runs: Run[];
+interface AppendProgress extends Append {
+  readonly batches: KeyBatch[];
   added: number;
   next: number;
   version: number | null;
@@ -18,8 +18,8 @@ interface Progress extends Append {
 }
 
 /** Consecutive records of an append that have the same key. They become one message. */
-interface Run {
-  readonly append: Progress;
+interface KeyBatch {
+  readonly append: AppendProgress;
   readonly key: string;
   readonly records: NewRecord[];
   /**
@@ -29,9 +29,9 @@ interface Run {
 }
 
 interface Attempt {
-  readonly run: Run;
+  readonly run: KeyBatch;
   readonly fresh: readonly NewRecord[];
-  readonly draft: Draft;
+  readonly draft: MessageDraft;
 }
 
 /**
@@ -44,7 +44,7 @@ export class VersionedAppends {
   readonly #signal: Signal;
   readonly #keys = new Map<string, KeyState | null>();
   /** The records that this call has written or seen, indexed both by `id` and by `key\0id`. */
-  readonly #known = new Map<string, Omit<Known, 'time'>>();
+  readonly #locations = new Map<string, Omit<RecordLocation, 'time'>>();
   #addedBytes = 0;
 
   constructor(partition: Partition, states: KeyStates, signal: Signal) {
@@ -54,19 +54,19 @@ export class VersionedAppends {
   }
 
   async write(appends: readonly Append[]): Promise<Appended[]> {
-    const all = appends.map(begin);
-    const open = new Set(all.flatMap(({ runs }) => runs));
-    const keys = new Set(Array.from(open, ({ key }) => key));
+    const all = appends.map(splitByKey);
+    const pending = new Set(all.flatMap(({ batches }) => batches));
+    const keys = new Set(Array.from(pending, ({ key }) => key));
     const [state] = await Promise.all([
       this.#partition.state(this.#signal),
       ...Array.from(keys, (key) => this.#load(key)),
     ]);
-    while (open.size > 0) {
-      const attempts = this.#nextAttempts(open, state);
+    while (pending.size > 0) {
+      const attempts = this.#nextAttempts(pending, state);
       if (attempts.length === 0) break;
       const drafts = attempts.map(({ draft }) => draft);
       const acks = await this.#partition.publish(this.#signal, drafts);
-      await Promise.all(attempts.map((attempt, at) => this.#learn(attempt, acks[at]!)));
+      await Promise.all(attempts.map((attempt, at) => this.#handleAck(attempt, acks[at]!)));
     }
     return all.map(({ refused, added, next, version }) => (refused ? { refused } : { added, next, version }));
   }
@@ -74,39 +74,43 @@ export class VersionedAppends {
   /**
    * Prepares the leading batches that are independent of each other, and removes batches with nothing left to write.
    */
-  #nextAttempts(open: Set<Run>, state: State): Attempt[] {
+  #nextAttempts(pending: Set<KeyBatch>, state: NatsPartitionState): Attempt[] {
     const attempts: Attempt[] = [];
     const [keys, ids] = [new Set<string>(), new Set<string>()];
-    for (const run of open) {
-      const { append, key, records } = run;
+    for (const batch of pending) {
+      const { append, key, records } = batch;
       if (keys.has(key) || records.some(({ id }) => ids.has(id))) break;
-      const fresh = this.#freshOf(run);
-      append.refused ??= this.#refusal(run, fresh, state);
+      const fresh = this.#freshOf(batch);
+      append.refused ??= this.#findRefusal(batch, fresh, state);
       if (append.refused !== undefined || fresh.length === 0) {
-        if (append.refused === undefined) this.#finish(run);
-        open.delete(run);
+        if (append.refused === undefined) this.#finish(batch);
+        pending.delete(batch);
         continue;
       }
       keys.add(key);
       for (const { id } of fresh) ids.add(id);
-      attempts.push({ run, fresh, draft: this.#draftOf(run, fresh) });
+      attempts.push({ run: batch, fresh, draft: this.#draftOf(batch, fresh) });
     }
     return attempts;
   }
 
-  #refusal({ append, key }: Run, fresh: readonly NewRecord[], state: State): QuorateError | undefined {
+  #findRefusal(
+    { append, key }: KeyBatch,
+    fresh: readonly NewRecord[],
+    state: NatsPartitionState,
+  ): QuorateError | undefined {
     const { stream } = this.#partition;
-    const { expected, runs, isAdmitted } = append;
-    const erased = (isAdmitted ? [{ key }] : runs).find((run) => this.#keys.get(run.key) === null);
-    if (erased !== undefined && isAdmitted && runs.length > 1) throw keyErased(stream, key); // other keys may already be written
+    const { expected, batches, isAdmitted } = append;
+    const erased = (isAdmitted ? [{ key }] : batches).find((batch) => this.#keys.get(batch.key) === null);
+    if (erased !== undefined && isAdmitted && batches.length > 1) throw keyErased(stream, key); // other keys may already be written
     if (erased !== undefined) return keyErased(stream, erased.key);
     const { version } = this.#keys.get(key)!;
     if (fresh.length > 0 && (expected ?? version) !== version) return versionConflict(stream, key, expected!, version);
     if (isAdmitted) return undefined;
     let bytes = 0;
-    for (const run of runs) {
-      const records = this.#freshOf(run);
-      const error = records.length > 0 ? this.#partition.oversize(this.#draftOf(run, records)) : undefined;
+    for (const batch of batches) {
+      const records = this.#freshOf(batch);
+      const error = records.length > 0 ? this.#partition.sizeError(this.#draftOf(batch, records)) : undefined;
       if (error !== undefined) return error;
       for (const record of records) bytes += recordBytes(record);
     }
@@ -117,12 +121,12 @@ export class VersionedAppends {
     return undefined;
   }
 
-  async #learn({ run, fresh, draft }: Attempt, ack: Ack): Promise<void> {
-    const { append, key } = run;
+  async #handleAck({ run: batch, fresh, draft }: Attempt, ack: Ack): Promise<void> {
+    const { append, key } = batch;
     const head = this.#keys.get(key)!;
-    if (ack === null || (!ack.isNew && namesSlot(draft))) {
+    if (ack === null || (!ack.isNew && hasSlotId(draft))) {
       await this.#load(key);
-      if (this.#keys.get(key)?.sequence === head.sequence) throw outOfDate();
+      if (this.#keys.get(key)?.sequence === head.sequence) throw staleResponseError();
       return;
     }
     const { sequence, isNew } = ack;
@@ -135,33 +139,33 @@ export class VersionedAppends {
     }
     // The first id is a duplicate, from another key or from a delayed earlier attempt.
     const message = await this.#partition.get(this.#signal, { seq: sequence });
-    if (append.expected !== null && message?.subject !== draft.subject) return void (run.sharesId = true);
-    this.#known.set(fresh[0]!.id, { offset, version: head.version });
+    if (append.expected !== null && message?.subject !== draft.subject) return void (batch.sharesId = true);
+    this.#locations.set(fresh[0]!.id, { offset, version: head.version });
     for (const record of message === null ? [] : versionedRecords(message))
       this.#remember(record.key!, record.id, record);
   }
 
-  #remember(key: string, id: string, known: Omit<Known, 'time'>): void {
-    this.#known.set(id, known).set(`${key}\0${id}`, known);
+  #remember(key: string, id: string, location: Omit<RecordLocation, 'time'>): void {
+    this.#locations.set(id, location).set(`${key}\0${id}`, location);
   }
 
-  #finish(run: Run): void {
-    const { append, records } = run;
-    for (const { id } of records) append.next = Math.max(append.next, this.#find(run, id)!.offset + 1);
-    if (records.at(-1) === append.records.at(-1)) append.version = this.#find(run, records.at(-1)!.id)!.version;
+  #finish(batch: KeyBatch): void {
+    const { append, records } = batch;
+    for (const { id } of records) append.next = Math.max(append.next, this.#find(batch, id)!.offset + 1);
+    if (records.at(-1) === append.records.at(-1)) append.version = this.#find(batch, records.at(-1)!.id)!.version;
   }
 
-  #freshOf(run: Run): NewRecord[] {
+  #freshOf(batch: KeyBatch): NewRecord[] {
     const ids = new Set<string>();
-    return run.records.filter(({ id }) => this.#find(run, id) === undefined && !ids.has(id) && ids.add(id));
+    return batch.records.filter(({ id }) => this.#find(batch, id) === undefined && !ids.has(id) && ids.add(id));
   }
 
   /** With `expected`, only an id of the same key is a duplicate. */
-  #find({ key, append }: Run, id: string): Omit<Known, 'time'> | undefined {
-    return this.#known.get(append.expected === null ? id : `${key}\0${id}`) ?? this.#keys.get(key)?.ids.get(id);
+  #find({ key, append }: KeyBatch, id: string): Omit<RecordLocation, 'time'> | undefined {
+    return this.#locations.get(append.expected === null ? id : `${key}\0${id}`) ?? this.#keys.get(key)?.ids.get(id);
   }
 
-  #draftOf({ key, sharesId = false }: Run, records: readonly NewRecord[]): Draft {
+  #draftOf({ key, sharesId = false }: KeyBatch, records: readonly NewRecord[]): MessageDraft {
     const { sequence, version } = this.#keys.get(key)!;
     const slot = this.#partition.slotOf(key, sequence);
     return versionedDraft({ ...slot, isReplicated: slot.isReplicated || sharesId }, records, version);
@@ -172,11 +176,11 @@ export class VersionedAppends {
   }
 }
 
-function begin(given: Append): Progress {
-  const append: Progress = { ...given, runs: [], added: 0, next: 0, version: null, isAdmitted: false };
-  for (const record of given.records) {
-    if (append.runs.at(-1)?.key !== record.key) append.runs.push({ append, key: record.key!, records: [] });
-    append.runs.at(-1)!.records.push(record);
+function splitByKey(request: Append): AppendProgress {
+  const append: AppendProgress = { ...request, batches: [], added: 0, next: 0, version: null, isAdmitted: false };
+  for (const record of request.records) {
+    if (append.batches.at(-1)?.key !== record.key) append.batches.push({ append, key: record.key!, records: [] });
+    append.batches.at(-1)!.records.push(record);
   }
   return append;
 }

@@ -5,11 +5,11 @@ import { SUFFIX } from '../embedded/disk.js';
 import type { SegmentFiles } from '../embedded/files.js';
 
 /** How many files stay open. */
-export const MOST_OPEN_FILES = 128;
+export const MAX_OPEN_FILES = 128;
 
-const PRIVATE_FILE = 0o600;
+const FILE_MODE = 0o600;
 
-function unlessMissing(error: unknown): undefined {
+function ignoreMissing(error: unknown): undefined {
   if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error;
   return undefined;
 }
@@ -32,7 +32,7 @@ export class DirectoryFiles implements SegmentFiles {
   }
 
   async read(name: string, position: number, length: number): Promise<Uint8Array> {
-    const handle = await this.#handle(name, 0).catch(unlessMissing);
+    const handle = await this.#handle(name, 0).catch(ignoreMissing);
     if (handle === undefined) return new Uint8Array(0);
     const bytes = new Uint8Array(Buffer.allocUnsafeSlow(length).buffer);
     return bytes.subarray(0, await readFully(handle, bytes, position));
@@ -74,9 +74,9 @@ export class DirectoryFiles implements SegmentFiles {
   }
 
   async #handle(name: string, flags: number): Promise<FileHandle> {
-    const handle = this.#handles.get(name) ?? (await open(this.#path(name), constants.O_RDWR | flags, PRIVATE_FILE));
+    const handle = this.#handles.get(name) ?? (await open(this.#path(name), constants.O_RDWR | flags, FILE_MODE));
     this.#handles.delete(name);
-    if (this.#handles.set(name, handle).size > MOST_OPEN_FILES) await this.#release(this.#handles.keys().next().value!);
+    if (this.#handles.set(name, handle).size > MAX_OPEN_FILES) await this.#release(this.#handles.keys().next().value!);
     return handle;
   }
 

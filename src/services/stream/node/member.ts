@@ -13,8 +13,8 @@ import type { InStatefulSet } from '../../../replication/state/node/stateful-set
 import type { WithoutState } from '../../coordination/embedded/replica.js';
 import { storeState } from '../../coordination/embedded/state.js';
 import { LINK_KEYS } from '../../engine-client/link.js';
-import { stopping } from '../../engine-client/node/stopping.js';
-import { clientStreams, GROUP, LIMIT_KEYS, openMemberStreams } from '../embedded/replica.js';
+import { closeOnSignals } from '../../engine-client/node/close-on-signals.js';
+import { createClientStreams, GROUP, LIMIT_KEYS, openMemberStreams } from '../embedded/replica.js';
 import type { ClientStreams, MemberStreams, StreamsLimits } from '../embedded/replica.js';
 import type { StreamsOptions } from '../streams.js';
 import { nodeCryptography } from './cryptography.js';
@@ -45,11 +45,11 @@ export async function openStreams(
 ): Promise<MemberStreams> {
   checkProtectedKeys('openStreams', checkOptions('options', options), `${MEMBER_KEYS} ${LINK_KEYS} ${LIMIT_KEYS}`);
   const files = new DirectoryFiles(checkDirectory('directory', options.directory));
-  const known = { ...pickMemberOptions(options), stopOnSignals: false };
+  const memberOptions = { ...pickMemberOptions(options), stopOnSignals: false };
   const streams = await openMemberStreams(options, { files, cryptography: nodeCryptography }, (settings, openNode) =>
-    openMemberOn({ ...known, ...settings }, openNode),
+    openMemberOn({ ...memberOptions, ...settings }, openNode),
   );
-  return stopping(streams, options);
+  return closeOnSignals(streams, options);
 }
 
 /**
@@ -64,5 +64,5 @@ export async function connectStreams(
   checkProtectedKeys('connectStreams', checkOptions('options', options), `${CONNECT_KEYS} ${LINK_KEYS} stopOnSignals`);
   const client = await connect({ group: GROUP, ...pickOptions(options, CONNECT_KEYS), state: storeState });
   const cluster = { ...clusterCallsOf(client), backUp: client.backUp.bind(client) };
-  return stopping(clientStreams(client, cluster, options), options);
+  return closeOnSignals(createClientStreams(client, cluster, options), options);
 }

@@ -44,14 +44,14 @@ export async function connectRedisStreams(options: RedisStreamsOptions): Promise
   checkOptionKeys('connectRedisStreams', checkOptions('options', options), `${SCRIPT_KEYS} ${LINK_KEYS}`);
   const settings = checkScriptOptions(options);
   const Redis = await loadRedis('streams on Redis');
-  const ofGroups = {
+  const storeSettings = {
     ...settings,
     keyPrefix: settings.prefix,
     pollMs: GROUPS_POLL_MS,
     letsProcessEnd: true,
     passesMaxmemory: true,
   };
-  const store = createStore(new RedisEngine(Redis, ofGroups), pickOptions(options, STORE_KEYS));
+  const store = createStore(new RedisEngine(Redis, storeSettings), pickOptions(options, STORE_KEYS));
   const engine = new RedisStreamEngine(Redis, settings, store);
   try {
     const streams = new Streams(engine, pickOptions(options, LINK_KEYS));

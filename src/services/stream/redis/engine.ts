@@ -1,7 +1,7 @@
 import type { Cancel } from '../../../base/core/clock.js';
 import { QuorateError } from '../../../base/core/errors.js';
 import type { RedisClient } from '../../../io/redis/connection.js';
-import { wordsOf } from '../../../io/redis/errors.js';
+import { rawMessageOf } from '../../../io/redis/errors.js';
 import { ScriptClient, type ScriptArgument, type ScriptSettings } from '../../../io/redis/script-client.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import type { CoordinationStore } from '../../coordination/store.js';
@@ -32,7 +32,7 @@ type Decision =
 type Answer<Name extends 'list' | 'append' | 'bounds' | 'readKey'> = ReturnType<Seam.StreamEngine[Name]>;
 
 /** The maximum partitions per script call. The script fetches some records of each partition, and they may be large. */
-const [BOUNDS_AT_ONCE, SWEPT_AT_ONCE] = [32, 8];
+const [BOUNDS_BATCH, SWEEP_BATCH] = [32, 8];
 
 const MAXMEMORY = 'Redis has reached maxmemory; lower maxBytes or maxAgeMs, trim streams, or raise maxmemory';
 
@@ -73,7 +73,7 @@ export class RedisStreamEngine implements Seam.StreamEngine {
     const limits = [maxBytes, maxAgeMs].map((limit) => (limit === null ? '' : limit));
     const args = ['open', name, id, partitions, hash, Number(versioned), ...limits];
     const stream = { maxBytes: null, maxAgeMs: null, ...definition };
-    return infoOf(name, await this.#run<InfoRow>(stream, numbersOf(stream), args, options));
+    return infoOf(name, await this.#run<InfoRow>(stream, allPartitionsOf(stream), args, options));
   }
 
   async list(options?: CallOptions): Answer<'list'> {
@@ -100,7 +100,7 @@ export class RedisStreamEngine implements Seam.StreamEngine {
     const sent = appends.map(({ partition, expected, records }) => ({
       partition: partitions.indexOf(partition) + 1,
       expected: expected ?? undefined,
-      records: records.map(toSent),
+      records: records.map(toScriptRecord),
     }));
     const args = ['append', stream.id, JSON.stringify(sent)];
     const decisions = await this.#run<Decision[]>(stream, partitions, args, options);
@@ -121,7 +121,7 @@ export class RedisStreamEngine implements Seam.StreamEngine {
 
   async bounds(stream: Seam.StreamInfo, options?: CallOptions): Answer<'bounds'> {
     const rows: [number, number, number][] = [];
-    for (const partitions of slicesOf(stream, BOUNDS_AT_ONCE))
+    for (const partitions of slicesOf(stream, BOUNDS_BATCH))
       rows.push(...(await this.#run<typeof rows>(stream, partitions, ['bounds', stream.id], options)));
     return rows.map(([start, end, bytes]) => ({ start, end, bytes }));
   }
@@ -151,29 +151,30 @@ export class RedisStreamEngine implements Seam.StreamEngine {
   }
 
   erase(stream: Seam.StreamInfo, partition: number, key: string, options?: CallOptions): Promise<void> {
-    return this.#inSteps(stream, partition, ['erase', stream.id, key], options);
+    return this.#runInSteps(stream, partition, ['erase', stream.id, key], options);
   }
 
   trim(stream: Seam.StreamInfo, partition: number, before: number, options?: CallOptions): Promise<void> {
-    return this.#inSteps(stream, partition, ['trim', stream.id, before], options);
+    return this.#runInSteps(stream, partition, ['trim', stream.id, before], options);
   }
 
   async sweep(stream: Seam.StreamInfo, options?: CallOptions): Promise<boolean> {
     let hasMore = false;
-    for (const partitions of slicesOf(stream, SWEPT_AT_ONCE))
+    for (const partitions of slicesOf(stream, SWEEP_BATCH))
       if ((await this.#run(stream, partitions, ['sweep', stream.id], options)) === 1) hasMore = true;
     return hasMore;
   }
 
   async delete(stream: Seam.StreamInfo, options?: CallOptions): Promise<void> {
-    await this.#run(stream, numbersOf(stream), ['delete', stream.name, stream.id], options);
+    await this.#run(stream, allPartitionsOf(stream), ['delete', stream.name, stream.id], options);
   }
 
   watch(stream: Seam.StreamInfo, wake: (partition: number | null) => void): Cancel {
     const head = `${stream.id} `;
     return this.#client.listen((message) => {
       if (message === null || message === stream.id) wake(null);
-      else if (message.startsWith(head)) for (const one of message.slice(head.length).split(' ')) wake(Number(one));
+      else if (message.startsWith(head))
+        for (const partition of message.slice(head.length).split(' ')) wake(Number(partition));
     });
   }
 
@@ -183,7 +184,7 @@ export class RedisStreamEngine implements Seam.StreamEngine {
   }
 
   /** Repeats an operation until it is complete. Redis serves other clients between the steps. */
-  async #inSteps(
+  async #runInSteps(
     stream: Seam.StreamInfo,
     partition: number,
     args: readonly ScriptArgument[],
@@ -208,35 +209,35 @@ export class RedisStreamEngine implements Seam.StreamEngine {
   }
 }
 
-function numbersOf({ partitions }: Seam.StreamInfo): number[] {
+function allPartitionsOf({ partitions }: Seam.StreamInfo): number[] {
   return Array.from({ length: partitions }, (_, partition) => partition);
 }
 
 function slicesOf(stream: Seam.StreamInfo, size: number): number[][] {
-  const all = numbersOf(stream);
+  const all = allPartitionsOf(stream);
   return Array.from({ length: Math.ceil(all.length / size) }, (_, at) => all.slice(at * size, (at + 1) * size));
 }
 
 /** Translates a script error into the matching `StreamEngine` error. */
 function refusalOf(stream: Seam.StreamInfo, error: unknown): QuorateError | undefined {
-  const [word, ...rest] = wordsOf(error).split(/[ ;]/);
-  if (word === 'DELETED') return streamDeleted(stream);
-  if (word === 'TRIMMED') return trimmed(stream, Number(rest[0]), Number(rest[1]), Number(rest[2]));
-  if (word === 'TOOMANY') return tooManyStreams(stream);
-  return word === 'OOM' ? streamFull(stream, MAXMEMORY) : undefined;
+  const [code, ...rest] = rawMessageOf(error).split(/[ ;]/);
+  if (code === 'DELETED') return streamDeleted(stream);
+  if (code === 'TRIMMED') return trimmed(stream, Number(rest[0]), Number(rest[1]), Number(rest[2]));
+  if (code === 'TOOMANY') return tooManyStreams(stream);
+  return code === 'OOM' ? streamFull(stream, MAXMEMORY) : undefined;
 }
 
 /** Translates errors about Redis keys that were lost or changed outside the script. */
 function layoutErrorOf(error: unknown): QuorateError | undefined {
-  const words = wordsOf(error);
-  const [, word, key] = /^(KEYSLOST|OTHERFORMAT) (.*?);/.exec(words) ?? [];
-  if (word === 'OTHERFORMAT')
+  const reply = rawMessageOf(error);
+  const [, code, key] = /^(KEYSLOST|OTHERFORMAT) (.*?);/.exec(reply) ?? [];
+  if (code === 'OTHERFORMAT')
     return new QuorateError('unknown-format', `the key ${key} in Redis has an unknown format; upgrade quorate`);
-  if (word === 'KEYSLOST') {
+  if (code === 'KEYSLOST') {
     const remedy = 'set maxmemory-policy noeviction, then restore a backup or delete the remaining keys';
     return new QuorateError('wrong-server', `Redis has lost the key ${key}, and still has keys ${key}:*; ${remedy}`);
   }
-  if (!words.includes('ID specified in XADD')) return undefined;
+  if (!reply.includes('ID specified in XADD')) return undefined;
   const message = 'another program has added an entry to a partition in Redis; stop it, and delete that key';
   return new QuorateError('wrong-server', message, { cause: error, outcome: 'unknown' });
 }
@@ -263,7 +264,7 @@ function appendedOf(stream: Seam.StreamInfo, { expected }: Seam.Append, decision
 }
 
 /** Encodes a record for the script. Empty fields are omitted, since JSON `null` is truthy in Lua. */
-function toSent(record: Seam.NewRecord): Record<string, string | undefined> {
+function toScriptRecord(record: Seam.NewRecord): Record<string, string | undefined> {
   const { id, key, data } = record;
   const headers = Object.keys(record.headers).length > 0 ? JSON.stringify(record.headers) : undefined;
   return { id, key: key ?? undefined, headers, data, bytes: String(Seam.recordBytes(record)) };

@@ -1,10 +1,10 @@
-import { KNOWN_MS, MAX_PAGE_BYTES, MAX_RECORDS, MAX_STREAMS } from '../engine.js';
+import { DEDUPE_WINDOW_MS, MAX_PAGE_BYTES, MAX_RECORDS, MAX_STREAMS } from '../engine.js';
 import { DEAD_SUFFIX, MAX_DEAD_STREAMS } from '../stream-count.js';
 import { LAYOUT } from './layout.js';
 
 /** Lua: the limits of one call. */
 const LIMITS = `
-local KNOWN_MS, MAX_PAGE_BYTES, MAX_RECORDS, MAX_STREAMS = ${KNOWN_MS}, ${MAX_PAGE_BYTES}, ${MAX_RECORDS}, ${MAX_STREAMS}
+local KNOWN_MS, MAX_PAGE_BYTES, MAX_RECORDS, MAX_STREAMS = ${DEDUPE_WINDOW_MS}, ${MAX_PAGE_BYTES}, ${MAX_RECORDS}, ${MAX_STREAMS}
 -- What one step removes from a partition.
 local STEP_RECORDS, STEP_BYTES = 10000, 16 * 2 ^ 20
 -- How many entries are fetched at once at most: they may be larger than the average.

@@ -2,9 +2,9 @@ import { hasCode, isLockTimeout } from '../../../io/sql/errors.js';
 import { NOTHING } from '../../../io/sql/session.js';
 import { sql, textOf, type Sql } from '../../../io/sql/template.js';
 import type { Append, Appended, StreamInfo } from '../engine.js';
-import { Admission, pathsOf } from './append.js';
-import { CONTENT, partOf, type Addition, type Session } from './tables.js';
-import { Held, LOCK_MS, readVersions } from './versions.js';
+import { AppendPlanner, pathsOf } from './append.js';
+import { CONTENT_COLUMNS, partOf, type NewRecordRow, type Session } from './tables.js';
+import { RowLockedError, LOCK_TIMEOUT_MS, readVersions } from './versions.js';
 
 const NOT_NULL_VIOLATION = '23502';
 
@@ -13,7 +13,7 @@ const NOT_NULL_VIOLATION = '23502';
  * the call needs `appendDirectly`: records are pending, the stream is deleted, or a versioned stream might not accept
  * every record.
  *
- * @throws Held if another writer has locked a key or an id, or has just changed it
+ * @throws RowLockedError if another writer has locked a key or an id, or has just changed it
  */
 export async function appendInOneStatement(
   session: Session,
@@ -22,23 +22,26 @@ export async function appendInOneStatement(
 ): Promise<readonly Appended[] | undefined> {
   const { versioned } = stream;
   const parts = [...new Set(appends.map(({ partition }) => partOf(stream, partition)))];
-  const known = await readVersions(session, versioned ? appends.flatMap((append) => pathsOf(stream, append)) : []);
-  const admission = new Admission(stream, new Map(known));
+  const storedVersions = await readVersions(
+    session,
+    versioned ? appends.flatMap((append) => pathsOf(stream, append)) : [],
+  );
+  const planner = new AppendPlanner(stream, new Map(storedVersions));
   const versions: (number | null)[] = [];
   for (const append of appends) {
-    const answer = admission.admit(append);
+    const answer = planner.admit(append);
     if ('refused' in answer || (versioned && answer.added < append.records.length)) return undefined;
     versions.push(answer.version);
   }
-  const { additions, changed } = admission;
+  const { additions, changed } = planner;
   const rows = await session.run`WITH locked AS MATERIALIZED (
       SELECT part, end_at, bytes AS used, greatest(last_at, ${session.now}) AS time FROM ${session.table('partitions')}
       WHERE part IN (${parts}) AND (SELECT min(part) FROM ${session.table('pending')} WHERE part IN (${parts})) IS NULL
       ORDER BY part FOR UPDATE),
     heads AS (SELECT * FROM locked ${versioned ? ifAllFit(session, stream, additions) : NOTHING}),
-    ${versioned ? swapVersions(session, known, changed) : NOTHING}
+    ${versioned ? swapVersions(session, storedVersions, changed) : NOTHING}
     ${addRecords(session, additions)}`.catch((error: unknown) => {
-    throw versioned && (isLockTimeout(error) || hasCode(error, NOT_NULL_VIOLATION)) ? new Held() : error;
+    throw versioned && (isLockTimeout(error) || hasCode(error, NOT_NULL_VIOLATION)) ? new RowLockedError() : error;
   });
   if (rows.length < parts.length) return undefined;
   const byPart = new Map(
@@ -54,7 +57,7 @@ export async function appendInOneStatement(
 }
 
 /** The SQL condition that the whole call fits into each `locked` partition, according to the stored size limit. */
-function ifAllFit(session: Session, { name }: StreamInfo, additions: readonly Addition[]): Sql {
+function ifAllFit(session: Session, { name }: StreamInfo, additions: readonly NewRecordRow[]): Sql {
   const bytes = additions.reduce((sum, addition) => sum + addition.bytes, 0);
   return sql`WHERE NOT EXISTS (
     SELECT 1 FROM locked, ${session.table('streams')} WHERE name = ${name} AND used + ${bytes} > max_bytes / parts)`;
@@ -64,25 +67,29 @@ function ifAllFit(session: Session, { name }: StreamInfo, additions: readonly Ad
  * A CTE that compares and swaps versions, if `heads` is not empty. An unexpected version is set to NULL, which fails
  * the whole statement. `count(*)` delays the short lock timeout until all partitions are locked.
  */
-function swapVersions(session: Session, known: ReadonlyMap<string, number>, changed: ReadonlyMap<string, number>): Sql {
+function swapVersions(
+  session: Session,
+  storedVersions: ReadonlyMap<string, number>,
+  changed: ReadonlyMap<string, number>,
+): Sql {
   const json = (versions: ReadonlyMap<string, number>): Sql =>
     sql`(SELECT ${JSON.stringify(Object.fromEntries(versions))}::text::jsonb)`;
   return sql`swapped AS (
     INSERT INTO ${session.table('versions')} AS v (path, version) SELECT key, value::bigint FROM jsonb_each_text(${json(changed)})
-    WHERE (SELECT set_config('lock_timeout', ${LOCK_MS}, true) FROM heads HAVING count(*) > 0) IS NOT NULL
+    WHERE (SELECT set_config('lock_timeout', ${LOCK_TIMEOUT_MS}, true) FROM heads HAVING count(*) > 0) IS NOT NULL
     ON CONFLICT (path) DO UPDATE
-    SET version = CASE WHEN v.version = coalesce((${json(known)} ->> v.path)::bigint, 0) THEN excluded.version END),`;
+    SET version = CASE WHEN v.version = coalesce((${json(storedVersions)} ->> v.path)::bigint, 0) THEN excluded.version END),`;
 }
 
 /** Writes the records with new ids at the ends of `heads`, and selects the end and the new ids of each partition. */
-function addRecords(session: Session, additions: readonly Addition[]): Sql {
+function addRecords(session: Session, additions: readonly NewRecordRow[]): Sql {
   const records = session.table('records');
   return sql`added AS (
-      INSERT INTO ${records} (place, appended_at, ${CONTENT})
-      SELECT end_at + row_number() OVER (PARTITION BY part ORDER BY turn) - 1, time, ${CONTENT}
+      INSERT INTO ${records} (place, appended_at, ${CONTENT_COLUMNS})
+      SELECT end_at + row_number() OVER (PARTITION BY part ORDER BY turn) - 1, time, ${CONTENT_COLUMNS}
       FROM ROWS FROM (json_to_recordset(${JSON.stringify(additions)}::text::json)
         AS (version bigint, bytes integer, part text, id text, record_key text, line text, headers text, data text))
-        WITH ORDINALITY given (${CONTENT}, turn) JOIN heads USING (part)
+        WITH ORDINALITY given (${CONTENT_COLUMNS}, turn) JOIN heads USING (part)
       WHERE (SELECT 1 FROM ${records} r WHERE r.id = given.id AND r.part = given.part) IS NULL
       ON CONFLICT (id, part) DO NOTHING RETURNING part, id, place, bytes, appended_at),
     sums AS (SELECT part, max(place) + 1 AS end_at, sum(bytes) AS bytes, max(appended_at) AS time, json_agg(id)::text AS ids FROM added GROUP BY part),

@@ -1,11 +1,11 @@
 import { QuorateError } from '../../../base/core/errors.js';
 import { sql, textOf } from '../../../io/sql/template.js';
-import { channelOf } from '../../../io/sql/wakes.js';
+import { channelOf } from '../../../io/sql/wake-notifier.js';
 import * as Seam from '../engine.js';
 import { keyErased, streamFull, versionConflict } from '../errors.js';
 import { find, requireStream } from './catalog.js';
-import { knownIn, Locked } from './partitions.js';
-import { additionOf, ERASED, lineOf, partOf, pathOf, type Addition, type Session } from './tables.js';
+import { findIds, LockedPartitions } from './partitions.js';
+import { toRecordRow, ERASED, keyPathOf, partOf, idPathOf, type NewRecordRow, type Session } from './tables.js';
 import { lockVersions, readVersions, saveVersions } from './versions.js';
 
 type Answers = readonly Seam.Appended[];
@@ -13,12 +13,12 @@ type Answers = readonly Seam.Appended[];
 /** The paths of the `versions` rows for an append's keys and ids. */
 export function pathsOf(stream: Seam.StreamInfo, { partition, records }: Seam.Append): string[] {
   const part = partOf(stream, partition);
-  return records.flatMap(({ key, id }) => [lineOf(part, key!), pathOf(part, id)]);
+  return records.flatMap(({ key, id }) => [keyPathOf(part, key!), idPathOf(part, id)]);
 }
 
 /** Decides which records of a call are written, and with which versions. */
-export class Admission {
-  readonly additions: Addition[] = [];
+export class AppendPlanner {
+  readonly additions: NewRecordRow[] = [];
   /** The new versions, by path. */
   readonly changed = new Map<string, number>();
   readonly #stream: Seam.StreamInfo;
@@ -33,26 +33,26 @@ export class Admission {
     this.#bytes = bytes;
   }
 
-  /** @param isHeld - whether another transaction has locked the append's keys */
-  admit({ partition, records, expected }: Seam.Append, isHeld = false): Seam.Appended {
+  /** @param isBlocked - whether another transaction has locked the append's keys */
+  admit({ partition, records, expected }: Seam.Append, isBlocked = false): Seam.Appended {
     const { versioned } = this.#stream;
     const part = partOf(this.#stream, partition);
     const ids = new Set<string>();
-    const fresh = records.filter(({ id }) => this.#versionOf(pathOf(part, id)) === 0 && !ids.has(id) && ids.add(id));
-    const refused = versioned && fresh.length > 0 ? this.#refusal(part, fresh, expected, isHeld) : undefined;
+    const fresh = records.filter(({ id }) => this.#versionOf(idPathOf(part, id)) === 0 && !ids.has(id) && ids.add(id));
+    const refused = versioned && fresh.length > 0 ? this.#findRefusal(part, fresh, expected, isBlocked) : undefined;
     if (refused !== undefined) return { refused };
     for (const record of fresh) {
-      const version = versioned ? this.#versionOf(lineOf(part, record.key!)) + 1 : null;
-      const addition = additionOf(part, record, version);
+      const version = versioned ? this.#versionOf(keyPathOf(part, record.key!)) + 1 : null;
+      const addition = toRecordRow(part, record, version);
       this.additions.push(addition);
       this.#bytes.set(part, (this.#bytes.get(part) ?? 0) + addition.bytes);
-      this.#set(pathOf(part, record.id), version ?? 1);
-      if (version !== null) this.#set(lineOf(part, record.key!), version);
+      this.#set(idPathOf(part, record.id), version ?? 1);
+      if (version !== null) this.#set(keyPathOf(part, record.key!), version);
     }
     return {
       added: fresh.length,
       next: null,
-      version: versioned ? this.#versionOf(pathOf(part, records.at(-1)!.id)) : null,
+      version: versioned ? this.#versionOf(idPathOf(part, records.at(-1)!.id)) : null,
     };
   }
 
@@ -64,18 +64,18 @@ export class Admission {
     await session.delete('versions', 'path', unused);
   }
 
-  #refusal(
+  #findRefusal(
     part: string,
     fresh: readonly Seam.NewRecord[],
     expected: number | null,
-    isHeld: boolean,
+    isBlocked: boolean,
   ): QuorateError | undefined {
     const stream = this.#stream;
     const key = fresh[0]!.key!;
-    if (isHeld) return heldOpen(stream, key);
-    const erased = fresh.find((record) => this.#versionOf(lineOf(part, record.key!)) === ERASED);
+    if (isBlocked) return keyLockedError(stream, key);
+    const erased = fresh.find((record) => this.#versionOf(keyPathOf(part, record.key!)) === ERASED);
     if (erased !== undefined) return keyErased(stream, erased.key!);
-    const version = this.#versionOf(lineOf(part, key));
+    const version = this.#versionOf(keyPathOf(part, key));
     if (expected !== null && expected !== version) return versionConflict(stream, key, expected, version);
     const bytes = fresh.reduce((sum, record) => sum + Seam.recordBytes(record), this.#bytes.get(part) ?? 0);
     if (bytes <= (stream.maxBytes ?? Infinity) / stream.partitions) return undefined;
@@ -92,16 +92,16 @@ export class Admission {
   }
 }
 
-function heldOpen({ name }: Seam.StreamInfo, key: string): QuorateError {
-  const what = `an append to the key ${JSON.stringify(key)} of the stream ${name}`;
+function keyLockedError({ name }: Seam.StreamInfo, key: string): QuorateError {
+  const subject = `an append to the key ${JSON.stringify(key)} of the stream ${name}`;
   return new QuorateError(
     'conflict',
-    `${what} is blocked by an open transaction with the same key or id; try again when it has ended`,
+    `${subject} is blocked by an open transaction with the same key or id; try again when it has ended`,
   );
 }
 
 /** For an unversioned stream, returns the paths of the appended ids that are already stored. */
-async function knownIds(
+async function findStoredIds(
   session: Session,
   tables: readonly ('pending' | 'records')[],
   appends: readonly Seam.Append[],
@@ -109,7 +109,7 @@ async function knownIds(
   const ids = appends.flatMap(({ records }) => records.map(({ id }) => id));
   const known = new Map<string, number>();
   for (const table of tables)
-    for (const [part, id] of await knownIn(session, table, ids)) known.set(pathOf(part, id), 1);
+    for (const [part, id] of await findIds(session, table, ids)) known.set(idPathOf(part, id), 1);
   return known;
 }
 
@@ -122,41 +122,41 @@ function withEnds(answers: Answers, appends: readonly Seam.Append[], endOf: (par
 /**
  * Appends in a transaction of our own.
  *
- * @param held - appends whose keys a user's transaction has locked. They are refused unless they are duplicates
- * @throws Held, Backlog
+ * @param blocked - appends whose keys a user's transaction has locked. They are refused unless they are duplicates
+ * @throws RowLockedError, Backlog
  */
 export async function appendDirectly(
   session: Session,
-  given: Seam.StreamInfo,
+  info: Seam.StreamInfo,
   appends: readonly Seam.Append[],
-  held: ReadonlySet<Seam.Append>,
+  blocked: ReadonlySet<Seam.Append>,
 ): Promise<Answers> {
-  const locked = await Locked.take(
+  const locked = await LockedPartitions.acquire(
     session,
-    given,
-    appends.map(({ partition }) => partOf(given, partition)),
+    info,
+    appends.map(({ partition }) => partOf(info, partition)),
   );
-  const paths = (isHeld: boolean): string[] =>
-    appends.filter((append) => held.has(append) === isHeld).flatMap((append) => pathsOf(given, append));
-  const ofKeys = given.versioned ? await lockVersions(session, paths(false), 'never') : undefined;
+  const paths = (isBlocked: boolean): string[] =>
+    appends.filter((append) => blocked.has(append) === isBlocked).flatMap((append) => pathsOf(info, append));
+  const lockedVersions = info.versioned ? await lockVersions(session, paths(false), 'never') : undefined;
   // This must follow the key locks, since a transaction may have committed earlier versions just before we acquired
   // them.
-  await locked.placeAll();
-  const stream = (given.versioned && (await find(session, given.name))) || given;
-  const versions = ofKeys ?? (await knownIds(session, ['records'], appends));
-  if (held.size > 0)
+  await locked.assignAllOffsets();
+  const stream = (info.versioned && (await find(session, info.name))) || info;
+  const versions = lockedVersions ?? (await findStoredIds(session, ['records'], appends));
+  if (blocked.size > 0)
     for (const [path, version] of await readVersions(session, paths(true)))
       if (version !== 0) versions.set(path, version);
-  const admission = new Admission(
+  const planner = new AppendPlanner(
     stream,
     versions,
     new Map(Array.from(locked.heads, ([part, { bytes }]) => [part, bytes])),
   );
-  const answers = appends.map((append) => admission.admit(append, held.has(append)));
-  await admission.save(session);
-  await locked.add(admission.additions);
+  const answers = appends.map((append) => planner.admit(append, blocked.has(append)));
+  await planner.save(session);
+  await locked.add(planner.additions);
   await locked.save();
-  return withEnds(answers, appends, (partition) => locked.heads.get(partOf(given, partition))!.end);
+  return withEnds(answers, appends, (partition) => locked.heads.get(partOf(info, partition))!.end);
 }
 
 /**
@@ -165,17 +165,17 @@ export async function appendDirectly(
  */
 export async function appendPending(
   session: Session,
-  given: Seam.StreamInfo,
+  info: Seam.StreamInfo,
   appends: readonly Seam.Append[],
 ): Promise<Answers> {
-  const stream = await requireStream(session, given);
+  const stream = await requireStream(session, info);
   const versions = stream.versioned
     ? await lockVersions(
         session,
         appends.flatMap((append) => pathsOf(stream, append)),
         'as-set',
       )
-    : await knownIds(session, ['pending', 'records'], appends); // in this order, since records move from `pending` to `records`
+    : await findStoredIds(session, ['pending', 'records'], appends); // in this order, since records move from `pending` to `records`
   const bytes = new Map<string, number>();
   if (stream.versioned && stream.maxBytes !== null) {
     const parts = [...new Set(appends.map(({ partition }) => partOf(stream, partition)))];
@@ -184,12 +184,12 @@ export async function appendPending(
       await session.run`SELECT part, bytes + (${pending}) AS bytes FROM ${session.table('partitions')} p WHERE part IN (${parts})`;
     for (const row of rows) bytes.set(textOf(row['part']), Number(row['bytes']));
   }
-  const admission = new Admission(stream, versions, bytes);
-  const answers = appends.map((append) => admission.admit(append));
-  await admission.save(session);
+  const planner = new AppendPlanner(stream, versions, bytes);
+  const answers = appends.map((append) => planner.admit(append));
+  await planner.save(session);
   await session.insert(
     'pending',
-    admission.additions.map((addition) => ({ ...addition, appended_at: session.now })),
+    planner.additions.map((addition) => ({ ...addition, appended_at: session.now })),
   );
   if (session.dialect === 'postgres')
     await session.run`SELECT pg_notify(${channelOf(session.prefix)}::text, ${stream.id}::text)`;

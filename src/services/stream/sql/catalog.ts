@@ -3,15 +3,15 @@ import { NOTHING } from '../../../io/sql/session.js';
 import { numberOrNull, raw, sql, textOf } from '../../../io/sql/template.js';
 import type { StreamDefinition, StreamInfo } from '../engine.js';
 import { streamDeleted } from '../errors.js';
-import { DEAD_SUFFIX, isOfDeadLetters, MAX_LISTED, mostStreamsLike, tooManyStreams } from '../stream-count.js';
+import { DEAD_SUFFIX, isDeadLetterStream, MAX_LISTED, streamQuotaOf, tooManyStreams } from '../stream-count.js';
 import { removeBelow } from './removal.js';
 import { partsOf, type Session } from './tables.js';
 
 /** The name prefix of a deleted stream while its rows are being purged. */
-const DELETED = '~';
+const DELETED_PREFIX = '~';
 
 /** How many rows one step of a deletion removes. */
-const STEP = 2000;
+const PURGE_BATCH = 2000;
 
 function infoOf(row: Row): StreamInfo {
   return {
@@ -34,7 +34,7 @@ export async function find(session: Session, name: string, isLatest = false): Pr
 
 export async function list(session: Session): Promise<StreamInfo[]> {
   const rows =
-    await session.run`SELECT * FROM ${session.table('streams')} WHERE name < ${DELETED} ORDER BY name LIMIT ${MAX_LISTED}`;
+    await session.run`SELECT * FROM ${session.table('streams')} WHERE name < ${DELETED_PREFIX} ORDER BY name LIMIT ${MAX_LISTED}`;
   return rows.map(infoOf);
 }
 
@@ -42,13 +42,13 @@ export async function list(session: Session): Promise<StreamInfo[]> {
 async function insert(session: Session, stream: StreamDefinition): Promise<StreamInfo | undefined> {
   const { name, id, partitions: parts, hash, versioned } = stream;
   const insertion = session.insertion('streams', [{ name, id, parts, hash, versioned: Number(versioned) }]);
-  const otherwise = session.dialect === 'mysql' ? 'ON DUPLICATE KEY UPDATE name = name' : 'ON CONFLICT DO NOTHING';
-  await session.run`${insertion} ${raw(otherwise)}`;
+  const onConflict = session.dialect === 'mysql' ? 'ON DUPLICATE KEY UPDATE name = name' : 'ON CONFLICT DO NOTHING';
+  await session.run`${insertion} ${raw(onConflict)}`;
   return find(session, name, true);
 }
 
 /** Returns `stream` with the definition's limits, or the same object if they are unchanged. */
-function limited(stream: StreamInfo, definition: StreamDefinition): StreamInfo {
+function withLimits(stream: StreamInfo, definition: StreamDefinition): StreamInfo {
   const { maxBytes = stream.maxBytes, maxAgeMs = stream.maxAgeMs } = definition;
   const limits = { maxBytes, maxAgeMs: stream.versioned ? null : maxAgeMs };
   return limits.maxBytes === stream.maxBytes && limits.maxAgeMs === stream.maxAgeMs ? stream : { ...stream, ...limits };
@@ -57,7 +57,7 @@ function limited(stream: StreamInfo, definition: StreamDefinition): StreamInfo {
 /** Returns the stored stream, provided that `open` would not change it. */
 export async function findAsDefined(session: Session, definition: StreamDefinition): Promise<StreamInfo | undefined> {
   const found = await find(session, definition.name);
-  return found !== undefined && limited(found, definition) === found ? found : undefined;
+  return found !== undefined && withLimits(found, definition) === found ? found : undefined;
 }
 
 /** Whether `open` in a transaction can use a stream that another connection creates meanwhile. */
@@ -72,18 +72,18 @@ export async function open(session: Session, definition: StreamDefinition): Prom
   const streams = session.table('streams');
   let stream = await find(session, definition.name);
   while (stream === undefined) {
-    const like = raw(isOfDeadLetters(definition.name) ? 'LIKE' : 'NOT LIKE');
+    const like = raw(isDeadLetterStream(definition.name) ? 'LIKE' : 'NOT LIKE');
     const [row] =
-      await session.run`SELECT count(*) AS streams FROM ${streams} WHERE name < ${DELETED} AND name ${like} ${DEAD_NAMES}`;
-    if (Number(row!['streams']) >= mostStreamsLike(definition.name)) throw tooManyStreams(definition);
+      await session.run`SELECT count(*) AS streams FROM ${streams} WHERE name < ${DELETED_PREFIX} AND name ${like} ${DEAD_NAMES}`;
+    if (Number(row!['streams']) >= streamQuotaOf(definition.name)) throw tooManyStreams(definition);
     stream = await insert(session, definition);
     const partitions = stream?.id === definition.id ? partsOf(stream).map((part) => ({ part })) : [];
     await session.upsert('partitions', 'part', 'part', partitions);
   }
-  const wanted = limited(stream, definition);
-  if (wanted !== stream)
-    await session.run`UPDATE ${streams} SET max_bytes = ${wanted.maxBytes}, max_age_ms = ${wanted.maxAgeMs} WHERE name = ${stream.name}`;
-  return wanted;
+  const updated = withLimits(stream, definition);
+  if (updated !== stream)
+    await session.run`UPDATE ${streams} SET max_bytes = ${updated.maxBytes}, max_age_ms = ${updated.maxAgeMs} WHERE name = ${stream.name}`;
+  return updated;
 }
 
 /**
@@ -97,8 +97,8 @@ export async function requireStream(session: Session, stream: StreamInfo): Promi
   else if (session.dialect === 'postgres') {
     // If the snapshot hides the stream, this insert causes a serialization failure, and the user retries the
     // transaction.
-    await insert(session, { ...stream, id: DELETED });
-    await session.delete('streams', 'name', [stream.name], sql`AND id = ${DELETED}`);
+    await insert(session, { ...stream, id: DELETED_PREFIX });
+    await session.delete('streams', 'name', [stream.name], sql`AND id = ${DELETED_PREFIX}`);
   }
   if (found?.id === stream.id) return found;
   throw streamDeleted(stream);
@@ -107,7 +107,7 @@ export async function requireStream(session: Session, stream: StreamInfo): Promi
 /** Deletes a stream logically. Its records remain until `purge` removes them. */
 export async function markDeleted(session: Session, stream: StreamInfo): Promise<void> {
   const { name, id } = stream;
-  await session.run`UPDATE ${session.table('streams')} SET name = ${DELETED + id} WHERE name = ${name} AND id = ${id}`;
+  await session.run`UPDATE ${session.table('streams')} SET name = ${DELETED_PREFIX + id} WHERE name = ${name} AND id = ${id}`;
   await session.delete('partitions', 'part', partsOf(stream).sort());
 }
 
@@ -116,19 +116,23 @@ export async function markDeleted(session: Session, stream: StreamInfo): Promise
  * remain.
  */
 export async function purge(session: Session): Promise<boolean> {
-  const [row] = await session.run`SELECT * FROM ${session.table('streams')} WHERE name > ${DELETED} LIMIT 1`;
+  const [row] = await session.run`SELECT * FROM ${session.table('streams')} WHERE name > ${DELETED_PREFIX} LIMIT 1`;
   if (row === undefined) return false;
   const { name, id } = infoOf(row);
-  const some = (table: 'records' | 'pending' | 'versions', columns: string, by: string): Promise<readonly Row[]> => {
+  const selectBatch = (
+    table: 'records' | 'pending' | 'versions',
+    columns: string,
+    by: string,
+  ): Promise<readonly Row[]> => {
     const isOfStream = sql`${raw(by)} > ${`${id}/`} AND ${raw(by)} < ${`${id}0`}`;
-    return session.run`${session.first(STEP, sql`SELECT ${raw(columns)} FROM ${session.table(table)} WHERE ${isOfStream} ORDER BY ${raw(columns)}`)}`;
+    return session.run`${session.first(PURGE_BATCH, sql`SELECT ${raw(columns)} FROM ${session.table(table)} WHERE ${isOfStream} ORDER BY ${raw(columns)}`)}`;
   };
-  const records = await some('records', 'part, place', 'part');
-  for (const [part, last] of new Map(records.map((one) => [textOf(one['part']), Number(one['place'])])))
+  const records = await selectBatch('records', 'part, place', 'part');
+  for (const [part, last] of new Map(records.map((item) => [textOf(item['part']), Number(item['place'])])))
     await removeBelow(session, part, last + 1);
-  const seqs = (await some('pending', 'part, seq', 'part')).map((one) => Number(one['seq']));
+  const seqs = (await selectBatch('pending', 'part, seq', 'part')).map((item) => Number(item['seq']));
   await session.delete('pending', 'seq', seqs);
-  const paths = (await some('versions', 'path', 'path')).map((one) => textOf(one['path']));
+  const paths = (await selectBatch('versions', 'path', 'path')).map((item) => textOf(item['path']));
   await session.delete('versions', 'path', paths);
   if (records.length + seqs.length + paths.length === 0) await session.delete('streams', 'name', [name]);
   return true;

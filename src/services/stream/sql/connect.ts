@@ -1,7 +1,7 @@
 import { checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import type { EngineTlsOptions } from '../../../io/client/tls.js';
 import { LINK_KEYS } from '../../engine-client/link.js';
-import { onOwnPool } from '../../engine-client/postgres.js';
+import { openWithPool } from '../../engine-client/postgres.js';
 import { SqlStreams, type SqlStreamsOptions } from './sql-streams.js';
 
 /** Options of {@link connectPostgresStreams}. */
@@ -39,5 +39,5 @@ export async function connectPostgresStreams(options: PostgresStreamsOptions): P
     checkOptions('options', options, 'an object with url'),
     `url tls maxConnections prefix store ${LINK_KEYS}`,
   );
-  return onOwnPool('connectPostgresStreams', options, (connections) => new SqlStreams(connections, options));
+  return openWithPool('connectPostgresStreams', options, (connections) => new SqlStreams(connections, options));
 }

@@ -1,10 +1,10 @@
-import { inParts, joined, sql, textOf } from '../../../io/sql/template.js';
+import { toBatches, joinSql, sql, textOf } from '../../../io/sql/template.js';
 import { MAX_RECORDS, type StreamInfo } from '../engine.js';
 import { streamDeleted } from '../errors.js';
-import { CONTENT, type Addition, type Session } from './tables.js';
+import { CONTENT_COLUMNS, type NewRecordRow, type Session } from './tables.js';
 
 /** The row of a partition. */
-interface Head {
+interface PartitionRow {
   start: number;
   end: number;
   bytes: number;
@@ -26,14 +26,14 @@ export class Backlog extends Error {
 }
 
 /** Returns the `[part, id]` pairs in a table that match `ids`. */
-export async function knownIn(
+export async function findIds(
   session: Session,
   table: 'records' | 'pending',
   ids: readonly string[],
 ): Promise<(readonly [part: string, id: string])[]> {
-  const rows = await session.each(
+  const rows = await session.runBatched(
     ids,
-    (some) => sql`SELECT part, id FROM ${session.table(table, 'by_id')} WHERE id IN (${some})`,
+    (batch) => sql`SELECT part, id FROM ${session.table(table, 'by_id')} WHERE id IN (${batch})`,
   );
   return rows.map((row) => [textOf(row['part']), textOf(row['id'])]);
 }
@@ -42,52 +42,52 @@ export async function knownIn(
  * Partitions that this transaction has locked. Offsets are assigned only under this lock, so records commit in offset
  * order.
  */
-export class Locked {
-  readonly heads: ReadonlyMap<string, Head>;
+export class LockedPartitions {
+  readonly heads: ReadonlyMap<string, PartitionRow>;
   /** The current time, by the database's clock. */
   readonly now: number;
   readonly #session: Session;
 
-  private constructor(session: Session, heads: ReadonlyMap<string, Head>, now: number) {
+  private constructor(session: Session, heads: ReadonlyMap<string, PartitionRow>, now: number) {
     this.#session = session;
     this.heads = heads;
     this.now = now;
   }
 
   /** @throws `streamDeleted` */
-  static async take(session: Session, stream: StreamInfo, given: readonly string[]): Promise<Locked> {
-    const parts = [...new Set(given)].sort();
+  static async acquire(session: Session, stream: StreamInfo, requested: readonly string[]): Promise<LockedPartitions> {
+    const parts = [...new Set(requested)].sort();
     const rows = await session.run`SELECT part, start_at, end_at, bytes, last_at, ${session.now} AS now
       ${session.from('partitions', 'part', parts)} ORDER BY part ${session.lock('wait')}`;
     if (rows.length < parts.length) throw streamDeleted(stream);
-    const heads = rows.map(({ part, start_at, end_at, bytes, last_at }): [string, Head] => [
+    const heads = rows.map(({ part, start_at, end_at, bytes, last_at }): [string, PartitionRow] => [
       textOf(part),
       { start: Number(start_at), end: Number(end_at), bytes: Number(bytes), lastAt: Number(last_at) },
     ]);
-    return new Locked(session, new Map(heads), Number(rows[0]!['now']));
+    return new LockedPartitions(session, new Map(heads), Number(rows[0]!['now']));
   }
 
   /**
    * Moves a batch of committed records from `pending` to `records`, assigning offsets. Returns whether more may remain.
    */
-  async placePending(): Promise<boolean> {
+  async assignOffsets(): Promise<boolean> {
     const session = this.#session;
     const pending = sql`SELECT seq, part, id, bytes, appended_at FROM ${session.table('pending', 'by_order')}
       WHERE part IN (${[...this.heads.keys()]}) ORDER BY part, seq`;
     const rows = await session.run`${session.first(MAX_RECORDS, pending)}`;
     // Deduplicate here, because concurrent transactions do not see each other's ids.
     const ids = rows.map((row) => textOf(row['id']));
-    const known = new Set((await knownIn(session, 'records', ids)).map((pair) => pair.join()));
+    const seen = new Set((await findIds(session, 'records', ids)).map((pair) => pair.join()));
     const moves = rows.flatMap((row, at) => {
       const part = textOf(row['part']);
-      if (known.size === known.add(`${part},${ids[at]}`).size) return [];
-      const { place, time } = this.#next(part, Number(row['bytes']), Number(row['appended_at']));
-      return sql`SELECT ${Number(row['seq'])} AS wanted, ${place} AS new_place, ${time} AS new_time`;
+      if (seen.size === seen.add(`${part},${ids[at]}`).size) return [];
+      const { place: offset, time } = this.#allocate(part, Number(row['bytes']), Number(row['appended_at']));
+      return sql`SELECT ${Number(row['seq'])} AS wanted, ${offset} AS new_place, ${time} AS new_time`;
     });
     const join = session.dialect === 'mysql' ? sql`STRAIGHT_JOIN` : sql`CROSS JOIN`;
-    for (const some of inParts(moves))
-      await session.run`INSERT INTO ${session.table('records')} (place, appended_at, ${CONTENT})
-        SELECT new_place, new_time, ${CONTENT} FROM (${joined(some, ' UNION ALL ')}) given ${join} ${session.table('pending', 'PRIMARY')}
+    for (const batch of toBatches(moves))
+      await session.run`INSERT INTO ${session.table('records')} (place, appended_at, ${CONTENT_COLUMNS})
+        SELECT new_place, new_time, ${CONTENT_COLUMNS} FROM (${joinSql(batch, ' UNION ALL ')}) given ${join} ${session.table('pending', 'PRIMARY')}
         WHERE seq = wanted`;
     await session.delete(
       'pending',
@@ -98,15 +98,15 @@ export class Locked {
   }
 
   /** Like `assignOffsets`, but throws `Backlog` if pending records may remain. */
-  async placeAll(): Promise<void> {
-    if (await this.placePending()) throw new Backlog([...this.heads.keys()]);
+  async assignAllOffsets(): Promise<void> {
+    if (await this.assignOffsets()) throw new Backlog([...this.heads.keys()]);
   }
 
   /** Writes records at the ends of their partitions. */
-  add(additions: readonly Addition[]): Promise<void> {
+  add(additions: readonly NewRecordRow[]): Promise<void> {
     const rows = additions.map((addition) => {
-      const { place, time } = this.#next(addition.part, addition.bytes, this.now);
-      return { ...addition, place, appended_at: time };
+      const { place: offset, time } = this.#allocate(addition.part, addition.bytes, this.now);
+      return { ...addition, place: offset, appended_at: time };
     });
     return this.#session.insert('records', rows);
   }
@@ -123,7 +123,7 @@ export class Locked {
     return this.#session.upsert('partitions', 'part', 'start_at, end_at, bytes, last_at', rows);
   }
 
-  #next(part: string, bytes: number, time: number): { readonly place: number; readonly time: number } {
+  #allocate(part: string, bytes: number, time: number): { readonly place: number; readonly time: number } {
     const head = this.heads.get(part)!;
     head.bytes += bytes;
     head.lastAt = Math.max(head.lastAt, time);

@@ -5,9 +5,9 @@ import { raw, sql, textOf, type Sql } from '../../../io/sql/template.js';
 import * as Seam from '../engine.js';
 import { keyErased, streamDeleted, trimmed } from '../errors.js';
 import { Backlog } from './partitions.js';
-import { ERASED, lineOf, partOf, RECORD, recordOf, type Session } from './tables.js';
+import { ERASED, keyPathOf, partOf, RECORD_COLUMNS, recordOf, type Session } from './tables.js';
 
-type KeyPlace = Parameters<Seam.StreamEngine['readKey']>[1];
+type KeyQuery = Parameters<Seam.StreamEngine['readKey']>[1];
 
 /** Whether the partition `p` has committed records without offsets. */
 export const hasPending = (session: Session): Sql =>
@@ -29,15 +29,15 @@ const lastTurnOf = (sizes: Sql): Sql =>
   sql`(SELECT CASE WHEN sum(bytes) <= ${Seam.MAX_PAGE_BYTES} THEN max(turn) ELSE ${LAST_TURN} END FROM (${sizes}) whole)`;
 
 /** Selects the records listed in `turns`. MySQL needs a join, since a subquery would not bound its index scan. */
-function pageOf(session: Session, place: Sql, source: Sql, turn: Sql, last = LAST_TURN): Sql {
+function pageOf(session: Session, offsetColumn: Sql, source: Sql, orderColumn: Sql, last = LAST_TURN): Sql {
   if (session.dialect === 'mysql')
-    return sql`SELECT ${place}, ${RECORD} FROM turns STRAIGHT_JOIN ${source} AND ${turn} = turn`;
-  const rows = sql`SELECT ${place}, ${RECORD} FROM ${source} AND ${turn} <= ${last} ORDER BY ${turn}`;
+    return sql`SELECT ${offsetColumn}, ${RECORD_COLUMNS} FROM turns STRAIGHT_JOIN ${source} AND ${orderColumn} = turn`;
+  const rows = sql`SELECT ${offsetColumn}, ${RECORD_COLUMNS} FROM ${source} AND ${orderColumn} <= ${last} ORDER BY ${orderColumn}`;
   return sql`SELECT * FROM (${session.first(Seam.MAX_RECORDS, rows)}) page`;
 }
 
-const PLACE = raw('place');
-const VERSION = raw('version');
+const OFFSET_COLUMN = raw('place');
+const VERSION_COLUMN = raw('version');
 
 /** @param mayLag - whether pending records are left out @throws Backlog */
 export async function bounds(
@@ -69,7 +69,8 @@ export async function read(
   const rest = sql`${session.table('records', 'PRIMARY')} WHERE part = ${part} AND place >= ${from}`;
   const sizes = session.first(Seam.MAX_RECORDS, sql`SELECT place AS turn, bytes FROM ${rest} ORDER BY place`);
   // An extra row without an id returns the partition's state from the same snapshot.
-  const rows = await session.run`${withTurns(sizes)} ${pageOf(session, PLACE, rest, PLACE, lastTurnOf(sizes))}
+  const rows =
+    await session.run`${withTurns(sizes)} ${pageOf(session, OFFSET_COLUMN, rest, OFFSET_COLUMN, lastTurnOf(sizes))}
     UNION ALL SELECT start_at, end_at, ${hasPending(session)}, NULL, NULL, NULL, NULL
     FROM ${session.table('partitions')} p WHERE part = ${part}`;
   const head = rows.find((row) => row['id'] === null);
@@ -106,44 +107,47 @@ export async function offsetAt(
 }
 
 /**
- * @param isForeign - whether this is the user's transaction, which may have its own pending records
+ * @param inUserTransaction - whether this is the user's transaction, which may have its own pending records
  * @throws Backlog
  */
 export async function readKey(
   session: Session,
   stream: Seam.StreamInfo,
-  { partition, key, afterVersion }: KeyPlace,
-  isForeign: boolean,
+  { partition, key, afterVersion }: KeyQuery,
+  inUserTransaction: boolean,
 ): ReturnType<Seam.StreamEngine['readKey']> {
   const part = partOf(stream, partition);
-  const line = lineOf(part, key);
-  const where = sql`WHERE line = ${line} AND version > ${afterVersion} AND version <= ${afterVersion + Seam.MAX_RECORDS}`;
-  const placed = sql`${session.table('records', 'by_line')} ${where}`;
+  const keyPath = keyPathOf(part, key);
+  const where = sql`WHERE line = ${keyPath} AND version > ${afterVersion} AND version <= ${afterVersion + Seam.MAX_RECORDS}`;
+  const sequenced = sql`${session.table('records', 'by_line')} ${where}`;
   const pending = sql`${session.table('pending', 'by_line')} ${where}`;
-  const sizes = sql`SELECT version AS turn, bytes FROM ${placed} UNION ALL SELECT version, bytes FROM ${pending}`;
-  const ifStreamExists = isForeign ? NOTHING : sql`FROM ${session.table('partitions')} WHERE part = ${part}`;
+  const sizes = sql`SELECT version AS turn, bytes FROM ${sequenced} UNION ALL SELECT version, bytes FROM ${pending}`;
+  const ifStreamExists = inUserTransaction ? NOTHING : sql`FROM ${session.table('partitions')} WHERE part = ${part}`;
   // An extra row without an id returns the key's version.
-  const rows = await session.run`${withTurns(sizes)} ${pageOf(session, PLACE, placed, VERSION)}
-    UNION ALL ${pageOf(session, raw('-1'), pending, VERSION)}
-    UNION ALL SELECT NULL, NULL, (SELECT version FROM ${session.table('versions')} WHERE path = ${line}), NULL, NULL, NULL, NULL
+  const rows = await session.run`${withTurns(sizes)} ${pageOf(session, OFFSET_COLUMN, sequenced, VERSION_COLUMN)}
+    UNION ALL ${pageOf(session, raw('-1'), pending, VERSION_COLUMN)}
+    UNION ALL SELECT NULL, NULL, (SELECT version FROM ${session.table('versions')} WHERE path = ${keyPath}), NULL, NULL, NULL, NULL
     ${ifStreamExists}`;
   const head = rows.find((row) => row['id'] === null);
   if (head === undefined) throw streamDeleted(stream);
   const version = Number(head['version'] ?? 0);
   if (version === ERASED) throw keyErased(stream, key);
   const records = recordsAmong(rows).sort((a, b) => a.version! - b.version!);
-  const named = (): string => `the key ${JSON.stringify(key)} of the stream ${stream.name}`;
-  const damaged = (what: string): QuorateError =>
+  const describeKey = (): string => `the key ${JSON.stringify(key)} of the stream ${stream.name}`;
+  const damaged = (problem: string): QuorateError =>
     new QuorateError(
       'state-damaged',
-      `${named()} has version ${version}, but ${what}; restore the rows that were deleted, or erase the key`,
+      `${describeKey()} has version ${version}, but ${problem}; restore the rows that were deleted, or erase the key`,
     );
-  if (records.some((one) => one.offset >= 0 && one.version! > version)) throw damaged('later records exist');
+  if (records.some((record) => record.offset >= 0 && record.version! > version)) throw damaged('later records exist');
   if (version <= afterVersion) return { records: [], version };
-  if (!isForeign && records.some(({ offset }) => offset < 0)) throw new Backlog([part]);
+  if (!inUserTransaction && records.some(({ offset }) => offset < 0)) throw new Backlog([part]);
   if (records.at(-1)?.version === afterVersion + records.length) return { records, version };
   // Only MySQL lets a transaction write on top of rows that it cannot read.
-  if (!isForeign || session.dialect !== 'mysql') throw damaged('some of its records are missing');
-  const what = `your transaction does not see all records of ${named()}`;
-  throw new QuorateError('conflict', `${what}, since another writer appended after it began; restart the transaction`);
+  if (!inUserTransaction || session.dialect !== 'mysql') throw damaged('some of its records are missing');
+  const problem = `your transaction does not see all records of ${describeKey()}`;
+  throw new QuorateError(
+    'conflict',
+    `${problem}, since another writer appended after it began; restart the transaction`,
+  );
 }

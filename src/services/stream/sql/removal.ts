@@ -1,35 +1,35 @@
 import type { Row } from '../../../io/sql/query.js';
 import { raw, sql, textOf, type Sql } from '../../../io/sql/template.js';
-import { KNOWN_MS, type StreamInfo } from '../engine.js';
-import { Locked } from './partitions.js';
+import { DEDUPE_WINDOW_MS, type StreamInfo } from '../engine.js';
+import { LockedPartitions } from './partitions.js';
 import { hasPending } from './reads.js';
-import { ERASED, lineOf, partsOf, type Session } from './tables.js';
+import { ERASED, keyPathOf, partsOf, type Session } from './tables.js';
 import { lockVersions, saveVersions } from './versions.js';
 
 /** How many records one transaction drops. */
-const STEP = 2000;
+const DROP_BATCH = 2000;
 
 /** Decides whether to drop a record. It is called from the oldest record on, until it returns false. */
-export type Rule = (
+export type DropRule = (
   record: { readonly offset: number; readonly time: number; readonly bytesAfter: number },
   now: number,
 ) => boolean;
 
 /** The rule that drops records beyond a stream's retention limits. */
-export function beyondRetention({ maxBytes, maxAgeMs, partitions }: StreamInfo): Rule {
+export function beyondRetention({ maxBytes, maxAgeMs, partitions }: StreamInfo): DropRule {
   return ({ time, bytesAfter }, now) =>
     bytesAfter >= (maxBytes ?? Infinity) / partitions || time < now - (maxAgeMs ?? Infinity);
 }
 
 /** The partitions where a sweep may have something to do. */
-export async function dueParts(session: Session, stream: StreamInfo): Promise<string[]> {
+export async function findPartsToSweep(session: Session, stream: StreamInfo): Promise<string[]> {
   const share = stream.maxBytes === null ? null : Math.floor(stream.maxBytes / stream.partitions);
   const oldest = (column: string): Sql =>
     sql`(SELECT ${raw(column)} FROM ${session.table('records', 'PRIMARY')} WHERE part = p.part ORDER BY place LIMIT 1)`;
   const rows = await session.run`SELECT part FROM (
       SELECT part, bytes, start_at, ${oldest('place')} AS place, ${session.now} - ${oldest('appended_at')} AS age, ${hasPending(session)}
       FROM ${session.table('partitions')} p WHERE part IN (${partsOf(stream)})) heads
-    WHERE pending IS NOT NULL OR bytes > ${share} OR age > ${stream.maxAgeMs} OR place < start_at AND age > ${KNOWN_MS}`;
+    WHERE pending IS NOT NULL OR bytes > ${share} OR age > ${stream.maxAgeMs} OR place < start_at AND age > ${DEDUPE_WINDOW_MS}`;
   return rows.map((row) => textOf(row['part']));
 }
 
@@ -38,14 +38,14 @@ export async function removeBelow(session: Session, part: string, offset: number
 }
 
 /** Two rows of `versions` describe the last trim: the first offset kept, and the time of the last record removed. */
-const trimPath = (part: string, what: 'start' | 'time'): string => `${part}/t${what}`;
+const trimPath = (part: string, field: 'start' | 'time'): string => `${part}/t${field}`;
 
 /** The time of the newest trimmed record; `null` if the last trim was made by a release that does not record it. */
 export async function trimmedTime(session: Session, part: string): Promise<number | null> {
-  const noted = (what: 'start' | 'time'): Sql =>
-    sql`(SELECT version FROM ${session.table('versions')} WHERE path = ${trimPath(part, what)})`;
-  const [row] = await session.run`SELECT ${noted('time')} AS newest FROM ${session.table('partitions')}
-    WHERE part = ${part} AND start_at = ${noted('start')}`;
+  const recorded = (field: 'start' | 'time'): Sql =>
+    sql`(SELECT version FROM ${session.table('versions')} WHERE path = ${trimPath(part, field)})`;
+  const [row] = await session.run`SELECT ${recorded('time')} AS newest FROM ${session.table('partitions')}
+    WHERE part = ${part} AND start_at = ${recorded('start')}`;
   return row === undefined ? null : Number(row['newest']);
 }
 
@@ -53,27 +53,27 @@ export async function trimmedTime(session: Session, part: string): Promise<numbe
  * Advances a partition's start, and returns whether more may remain to drop. Rows below the start are kept while
  * deduplication needs their ids.
  */
-export async function drop(session: Session, stream: StreamInfo, part: string, rule: Rule): Promise<boolean> {
-  const locked = await Locked.take(session, stream, [part]);
-  await locked.placeAll();
+export async function drop(session: Session, stream: StreamInfo, part: string, rule: DropRule): Promise<boolean> {
+  const locked = await LockedPartitions.acquire(session, stream, [part]);
+  await locked.assignAllOffsets();
   const head = locked.heads.get(part)!;
   /** Returns a batch of the oldest rows, or none if the first row fails `test`, which is the common case. */
   const oldest = async (condition: Sql, test: (row: Row) => boolean): Promise<readonly Row[]> => {
     const all = sql`SELECT place, bytes, appended_at FROM ${session.table('records', 'PRIMARY')} WHERE part = ${part} AND ${condition} ORDER BY place`;
     const [first] = await session.run`${all} LIMIT 1`;
     if (first === undefined || !test(first)) return [];
-    return session.run`${session.first(STEP, all)}`;
+    return session.run`${session.first(DROP_BATCH, all)}`;
   };
-  const goes = (row: Row): boolean =>
+  const shouldDrop = (row: Row): boolean =>
     rule(
       { offset: Number(row['place']), time: Number(row['appended_at']), bytesAfter: head.bytes - Number(row['bytes']) },
       locked.now,
     );
   const { start } = head;
   let dropped = 0;
-  const rows = await oldest(sql`place >= ${head.start}`, goes);
+  const rows = await oldest(sql`place >= ${head.start}`, shouldDrop);
   for (const row of rows) {
-    if (!goes(row)) break;
+    if (!shouldDrop(row)) break;
     [head.start, head.bytes, dropped] = [Number(row['place']) + 1, head.bytes - Number(row['bytes']), dropped + 1];
   }
   await locked.save();
@@ -82,25 +82,25 @@ export async function drop(session: Session, stream: StreamInfo, part: string, r
       [trimPath(part, 'start'), head.start],
       [trimPath(part, 'time'), Number(rows[dropped - 1]!['appended_at'])],
     ]);
-  const isForgotten = (row: Row): boolean => Number(row['appended_at']) < locked.now - KNOWN_MS;
-  const forgotten = (await oldest(sql`place < ${head.start}`, isForgotten)).filter(isForgotten);
-  if (forgotten.length > 0) await removeBelow(session, part, Number(forgotten.at(-1)!['place']) + 1);
+  const isExpired = (row: Row): boolean => Number(row['appended_at']) < locked.now - DEDUPE_WINDOW_MS;
+  const expired = (await oldest(sql`place < ${head.start}`, isExpired)).filter(isExpired);
+  if (expired.length > 0) await removeBelow(session, part, Number(expired.at(-1)!['place']) + 1);
   // Blank the remaining rows: without retention no sweep removes them, and dead letters must not outlast `dropDead`.
   if (dropped > 0 && (stream.maxBytes ?? stream.maxAgeMs) === null)
     await session.run`UPDATE ${session.table('records')} SET bytes = 0, record_key = NULL, headers = '', data = ''
       WHERE part = ${part} AND place >= ${start} AND place < ${head.start}`;
-  return dropped === STEP || forgotten.length === STEP;
+  return dropped === DROP_BATCH || expired.length === DROP_BATCH;
 }
 
-/** @throws Held, Backlog */
+/** @throws RowLockedError, Backlog */
 export async function erase(session: Session, stream: StreamInfo, part: string, key: string): Promise<void> {
-  const [line, records] = [lineOf(part, key), session.table('records')];
-  const locked = await Locked.take(session, stream, [part]);
-  await lockVersions(session, [line], 'never');
-  await locked.placeAll();
-  const [row] = await session.run`SELECT sum(bytes) AS bytes FROM ${records} WHERE line = ${line}`;
-  await session.run`DELETE FROM ${records} WHERE line = ${line}`;
-  await saveVersions(session, [[line, ERASED]]);
+  const [keyPath, records] = [keyPathOf(part, key), session.table('records')];
+  const locked = await LockedPartitions.acquire(session, stream, [part]);
+  await lockVersions(session, [keyPath], 'never');
+  await locked.assignAllOffsets();
+  const [row] = await session.run`SELECT sum(bytes) AS bytes FROM ${records} WHERE line = ${keyPath}`;
+  await session.run`DELETE FROM ${records} WHERE line = ${keyPath}`;
+  await saveVersions(session, [[keyPath, ERASED]]);
   locked.heads.get(part)!.bytes -= Number(row!['bytes']);
   await locked.save();
 }

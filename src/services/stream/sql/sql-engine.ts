@@ -1,10 +1,10 @@
 import type { Cancel } from '../../../base/core/clock.js';
 import { waitAtMost } from '../../../base/waiting/index.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
-import { Access, type Connections } from '../../../io/sql/access.js';
+import { TableAccess, type Connections } from '../../../io/sql/table-access.js';
 import { SqlSession } from '../../../io/sql/session.js';
 import { afterCommit } from '../../../io/sql/statements.js';
-import { Wakes } from '../../../io/sql/wakes.js';
+import { WakeNotifier } from '../../../io/sql/wake-notifier.js';
 import { storeSchemaOf } from '../../coordination/sql/tables.js';
 import type { CoordinationStore } from '../../coordination/store.js';
 import type * as Seam from '../engine.js';
@@ -14,13 +14,13 @@ import { storeGroups } from '../groups/store-groups.js';
 import { appendInOneStatement } from './append-postgres.js';
 import { appendDirectly, appendPending } from './append.js';
 import * as catalog from './catalog.js';
-import { noteSession, readAsGuest, withOffsets } from './guest-reads.js';
-import { HeldKeys } from './held-keys.js';
-import { Backlog, Locked } from './partitions.js';
+import { trackSession, readInOpenTransaction, withOffsets } from './borrowed-reads.js';
+import { LockedKeys } from './locked-keys.js';
+import { Backlog, LockedPartitions } from './partitions.js';
 import * as reads from './reads.js';
-import { beyondRetention, drop, dueParts, erase, trimmedTime, type Rule } from './removal.js';
+import { beyondRetention, drop, findPartsToSweep, erase, trimmedTime, type DropRule } from './removal.js';
 import { partOf, partsOf, schemaOf, type Session } from './tables.js';
-import { unlessHeld } from './versions.js';
+import { unlessRowLocked } from './versions.js';
 
 /** How long `close` waits for the last wake-up notifications to be sent. */
 const CLOSE_MS = 1000;
@@ -39,15 +39,15 @@ export class SqlStreamEngine implements Seam.StreamEngine {
   readonly name: string;
   readonly caps: Seam.StreamCapabilities;
   readonly groups: Seam.GroupEngine;
-  readonly access: Access<Session>;
+  readonly access: TableAccess<Session>;
   readonly #connections: Connections;
   readonly #ownStore: CoordinationStore | undefined;
-  readonly #wakes: Wakes;
-  readonly #heldKeys: HeldKeys;
+  readonly #notifier: WakeNotifier;
+  readonly #lockedKeys: LockedKeys;
   #closing: Promise<void> | undefined;
 
-  /** @param isOwn - whether the store has its tables under the same prefix, and is closed with the engine */
-  constructor(connections: Connections, prefix: string, store: CoordinationStore, isOwn: boolean) {
+  /** @param ownsStore - whether the store has its tables under the same prefix, and is closed with the engine */
+  constructor(connections: Connections, prefix: string, store: CoordinationStore, ownsStore: boolean) {
     const { dialect } = connections.database;
     const wakes = connections.listen !== undefined;
     this.name = dialect;
@@ -62,24 +62,24 @@ export class SqlStreamEngine implements Seam.StreamEngine {
       reusesOffsets: true,
     };
     this.groups = storeGroups(store);
-    this.access = new Access<Session>(connections, {
+    this.access = new TableAccess<Session>(connections, {
       what: 'streams',
       schema: [
-        ...(isOwn ? storeSchemaOf(dialect, prefix) : []),
+        ...(ownsStore ? storeSchemaOf(dialect, prefix) : []),
         ...positionSchemaOf(dialect, `${prefix}_positions`),
         ...schemaOf(dialect, prefix),
       ],
       lastTable: `${prefix}_records`,
       isDurable: true,
       sessionOf: (query, qualifier) => {
-        noteSession(connections.database, query);
+        trackSession(connections.database, query);
         return new SqlSession(dialect, prefix, query, qualifier);
       },
     });
     this.#connections = connections;
-    this.#ownStore = isOwn ? store : undefined;
-    this.#heldKeys = new HeldKeys(this.access);
-    this.#wakes = new Wakes(connections, prefix);
+    this.#ownStore = ownsStore ? store : undefined;
+    this.#lockedKeys = new LockedKeys(this.access);
+    this.#notifier = new WakeNotifier(connections, prefix);
   }
 
   async open(definition: Seam.StreamDefinition, { signal, query }: Seam.InTransaction = {}): Promise<Seam.StreamInfo> {
@@ -88,23 +88,23 @@ export class SqlStreamEngine implements Seam.StreamEngine {
     const open = (session: Session): Promise<Seam.StreamInfo> => catalog.open(session, definition);
     if (query === undefined)
       return (
-        (await readAsGuest(access, signal, find)) ??
+        (await readInOpenTransaction(access, signal, find)) ??
         (await access.read(signal, find)) ??
         access.transaction(signal, open)
       );
-    return access.within(query, signal, async (session) => {
+    return access.inUserTransaction(query, signal, async (session) => {
       const found = await find(session);
       if (found !== undefined) return found;
       if (!(await catalog.seesLaterCommits(session))) return open(session);
       // Prefer another connection, since a stream created in the user's transaction blocks all other users until the
       // commit. Errors are ignored here, because the fallback hits them again.
-      let made: Seam.StreamInfo | undefined;
+      let created: Seam.StreamInfo | undefined;
       const outside = access.transaction(signal, open).then(
-        (stream) => (made = stream),
+        (stream) => (created = stream),
         () => null,
       );
       await waitAtMost({ clock: access.database.clock, signal, timeoutMs: SECOND_CONNECTION_MS }, outside);
-      return made ?? catalog.open(session, { ...definition, id: `${definition.id.slice(-63)}_` }); // a distinct id shows which insert won
+      return created ?? catalog.open(session, { ...definition, id: `${definition.id.slice(-63)}_` }); // a distinct id shows which insert won
     });
   }
 
@@ -114,7 +114,7 @@ export class SqlStreamEngine implements Seam.StreamEngine {
 
   async find(name: string, { signal }: CallOptions = {}): Promise<Seam.StreamInfo | undefined> {
     const find = (session: Session): Promise<Seam.StreamInfo | undefined> => catalog.find(session, name);
-    return (await readAsGuest(this.access, signal, find)) ?? this.access.read(signal, find);
+    return (await readInOpenTransaction(this.access, signal, find)) ?? this.access.read(signal, find);
   }
 
   async append(
@@ -123,16 +123,20 @@ export class SqlStreamEngine implements Seam.StreamEngine {
     { signal, query }: Seam.InTransaction = {},
   ): Answer<'append'> {
     if (query !== undefined) {
-      const answers = await this.access.within(query, signal, (session) => appendPending(session, stream, appends));
-      afterCommit(query, () => this.#wakes.wake(stream.id));
+      const answers = await this.access.inUserTransaction(query, signal, (session) =>
+        appendPending(session, stream, appends),
+      );
+      afterCommit(query, () => this.#notifier.wake(stream.id));
       return answers;
     }
     let answers =
       this.name === 'postgres'
-        ? await unlessHeld(this.access.alone(signal, (session) => appendInOneStatement(session, stream, appends)))
+        ? await unlessRowLocked(
+            this.access.autocommit(signal, (session) => appendInOneStatement(session, stream, appends)),
+          )
         : undefined;
     answers ??= await this.#appendDirectly(stream, appends, signal);
-    this.#wakes.announce(stream.id);
+    this.#notifier.announce(stream.id);
     return answers;
   }
 
@@ -141,14 +145,14 @@ export class SqlStreamEngine implements Seam.StreamEngine {
    * the call.
    */
   async #appendDirectly(stream: Seam.StreamInfo, appends: readonly Seam.Append[], signal: Signal): Answer<'append'> {
-    const attempt = (held: ReadonlySet<Seam.Append>): Answer<'append'> =>
-      this.#change(stream, signal, (session) => appendDirectly(session, stream, appends, held));
-    const answers = await unlessHeld(attempt(new Set()));
+    const attempt = (blocked: ReadonlySet<Seam.Append>): Answer<'append'> =>
+      this.#runWrite(stream, signal, (session) => appendDirectly(session, stream, appends, blocked));
+    const answers = await unlessRowLocked(attempt(new Set()));
     if (answers !== undefined) return answers;
-    const held = await this.#heldKeys.among(stream, appends, signal);
-    return (await attempt(held)).map((answer, at) =>
-      'refused' in answer && held.has(appends[at]!) && appends[at]!.mayBePassed === true
-        ? { ...answer, untilFree: (until) => this.#heldKeys.untilFree(stream, appends[at]!, until) }
+    const blocked = await this.#lockedKeys.findBlocked(stream, appends, signal);
+    return (await attempt(blocked)).map((answer, at) =>
+      'refused' in answer && blocked.has(appends[at]!) && appends[at]!.mayBePassed === true
+        ? { ...answer, untilFree: (waitSignal) => this.#lockedKeys.untilFree(stream, appends[at]!, waitSignal) }
         : answer,
     );
   }
@@ -159,15 +163,15 @@ export class SqlStreamEngine implements Seam.StreamEngine {
     from: number,
     { signal }: CallOptions = {},
   ): Promise<Seam.RecordPage> {
-    return this.#look(stream, signal, (session, mayLag) => reads.read(session, stream, { partition, from }, mayLag));
+    return this.#runRead(stream, signal, (session, mayLag) => reads.read(session, stream, { partition, from }, mayLag));
   }
 
   bounds(stream: Seam.StreamInfo, { signal }: CallOptions = {}): Answer<'bounds'> {
-    return this.#look(stream, signal, (session, mayLag) => reads.bounds(session, stream, partsOf(stream), mayLag));
+    return this.#runRead(stream, signal, (session, mayLag) => reads.bounds(session, stream, partsOf(stream), mayLag));
   }
 
   offsetAt(stream: Seam.StreamInfo, partition: number, time: number, { signal }: CallOptions = {}): Promise<number> {
-    return this.#look(stream, signal, (session, mayLag) =>
+    return this.#runRead(stream, signal, (session, mayLag) =>
       reads.offsetAt(session, stream, { partition, time }, mayLag),
     );
   }
@@ -178,45 +182,45 @@ export class SqlStreamEngine implements Seam.StreamEngine {
 
   async readKey(
     stream: Seam.StreamInfo,
-    place: Parameters<Seam.StreamEngine['readKey']>[1],
+    keyQuery: Parameters<Seam.StreamEngine['readKey']>[1],
     { signal, query }: Seam.InTransaction = {},
   ): Answer<'readKey'> {
     const inside = async (session: Session): Answer<'readKey'> =>
-      reads.readKey(session, await catalog.requireStream(session, stream), place, true);
-    if (query !== undefined) return this.access.within(query, signal, inside);
-    const page = await readAsGuest(this.access, signal, async (session) => {
+      reads.readKey(session, await catalog.requireStream(session, stream), keyQuery, true);
+    if (query !== undefined) return this.access.inUserTransaction(query, signal, inside);
+    const page = await readInOpenTransaction(this.access, signal, async (session) => {
       const { records, version } = await inside(session);
-      return { records: await withOffsets(session, partOf(stream, place.partition), records), version };
+      return { records: await withOffsets(session, partOf(stream, keyQuery.partition), records), version };
     });
-    return page ?? this.#look(stream, signal, (session) => reads.readKey(session, stream, place, false));
+    return page ?? this.#runRead(stream, signal, (session) => reads.readKey(session, stream, keyQuery, false));
   }
 
   erase(stream: Seam.StreamInfo, partition: number, key: string, { signal }: CallOptions = {}): Promise<void> {
-    return this.#change(stream, signal, (session) => erase(session, stream, partOf(stream, partition), key));
+    return this.#runWrite(stream, signal, (session) => erase(session, stream, partOf(stream, partition), key));
   }
 
   async trim(stream: Seam.StreamInfo, partition: number, before: number, { signal }: CallOptions = {}): Promise<void> {
     while (await this.#drop(stream, partOf(stream, partition), signal, ({ offset }) => offset < before));
   }
 
-  async sweep(given: Seam.StreamInfo, { signal }: CallOptions = {}): Promise<boolean> {
-    const stream = await this.access.read(signal, (session) => catalog.find(session, given.name));
-    if (stream?.id !== given.id) throw streamDeleted(given);
+  async sweep(info: Seam.StreamInfo, { signal }: CallOptions = {}): Promise<boolean> {
+    const stream = await this.access.read(signal, (session) => catalog.find(session, info.name));
+    if (stream?.id !== info.id) throw streamDeleted(info);
     if (stream.versioned) return false;
     let hasMore = false;
-    for (const part of await this.access.read(signal, (session) => dueParts(session, stream)))
+    for (const part of await this.access.read(signal, (session) => findPartsToSweep(session, stream)))
       hasMore = (await this.#drop(stream, part, signal, beyondRetention(stream))) || hasMore;
     return hasMore;
   }
 
   async delete(stream: Seam.StreamInfo, { signal }: CallOptions = {}): Promise<void> {
     await this.access.transaction(signal, (session) => catalog.markDeleted(session, stream));
-    this.#wakes.announce(stream.id);
+    this.#notifier.announce(stream.id);
     while (await this.access.transaction(signal, catalog.purge, 'unknown'));
   }
 
   watch(stream: Seam.StreamInfo, wake: (partition: number | null) => void): Cancel {
-    return this.#closing === undefined ? this.#wakes.watch(stream.id, () => wake(null)) : () => {};
+    return this.#closing === undefined ? this.#notifier.watch(stream.id, () => wake(null)) : () => {};
   }
 
   close(): Promise<void> {
@@ -227,29 +231,29 @@ export class SqlStreamEngine implements Seam.StreamEngine {
     const { database, close } = this.#connections;
     this.access.close();
     await this.#ownStore?.close();
-    await waitAtMost({ clock: database.clock, timeoutMs: CLOSE_MS }, this.#wakes.close());
+    await waitAtMost({ clock: database.clock, timeoutMs: CLOSE_MS }, this.#notifier.close());
     await close?.();
   }
 
-  #drop(stream: Seam.StreamInfo, part: string, signal: Signal, rule: Rule): Promise<boolean> {
-    return this.#change(stream, signal, (session) => drop(session, stream, part, rule));
+  #drop(stream: Seam.StreamInfo, part: string, signal: Signal, rule: DropRule): Promise<boolean> {
+    return this.#runWrite(stream, signal, (session) => drop(session, stream, part, rule));
   }
 
   /**
    * Runs a read. Records committed before the call get their offsets first; records committed during it may wait for
    * the next read.
    */
-  #look<Result>(
+  #runRead<Result>(
     stream: Seam.StreamInfo,
     signal: Signal,
     work: (session: Session, mayLag: boolean) => Promise<Result>,
   ): Promise<Result> {
-    return this.#afterBacklog(stream, signal, (isRepeat) =>
-      this.access.read(signal, (session) => work(session, isRepeat)),
+    return this.#afterBacklog(stream, signal, (isRetry) =>
+      this.access.read(signal, (session) => work(session, isRetry)),
     );
   }
 
-  #change<Result>(
+  #runWrite<Result>(
     stream: Seam.StreamInfo,
     signal: Signal,
     work: (session: Session) => Promise<Result>,
@@ -261,20 +265,20 @@ export class SqlStreamEngine implements Seam.StreamEngine {
   async #afterBacklog<Result>(
     stream: Seam.StreamInfo,
     signal: Signal,
-    attempt: (isRepeat: boolean) => Promise<Result>,
+    attempt: (isRetry: boolean) => Promise<Result>,
   ): Promise<Result> {
-    for (let isRepeat = false; ; isRepeat = true) {
+    for (let isRetry = false; ; isRetry = true) {
       try {
-        return await attempt(isRepeat);
+        return await attempt(isRetry);
       } catch (error) {
         if (!(error instanceof Backlog)) throw error;
-        const place = async (session: Session): Promise<boolean> => {
-          const locked = await Locked.take(session, stream, error.parts);
-          const hasMore = await locked.placePending();
+        const assignBatch = async (session: Session): Promise<boolean> => {
+          const locked = await LockedPartitions.acquire(session, stream, error.parts);
+          const hasMore = await locked.assignOffsets();
           await locked.save();
           return hasMore;
         };
-        while (await this.access.transaction(signal, place));
+        while (await this.access.transaction(signal, assignBatch));
       }
     }
   }

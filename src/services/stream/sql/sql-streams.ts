@@ -1,7 +1,7 @@
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.js';
 import { checkClock } from '../../../base/core/system.js';
-import { borrowed, type Connections } from '../../../io/sql/access.js';
+import { borrowConnections, type Connections } from '../../../io/sql/table-access.js';
 import type { Database } from '../../../io/sql/database.js';
 import { checkDatabase, checkTable } from '../../../io/sql/table.js';
 import { createStore, STORE_KEYS } from '../../coordination/create-store.js';
@@ -75,5 +75,5 @@ export function sqlStreams(options: SqlStreamsOptions): SqlStreams {
     checkOptions('options', options, 'an object with database'),
     `database prefix store ${LINK_KEYS}`,
   );
-  return new SqlStreams(borrowed(checkDatabase(options.database), options), options);
+  return new SqlStreams(borrowConnections(checkDatabase(options.database), options), options);
 }

@@ -1,6 +1,6 @@
 import type { SqlDialect } from '../../../io/sql/database.js';
 import type { Row } from '../../../io/sql/query.js';
-import { creationOf, exactTypes, type TableShape } from '../../../io/sql/schema.js';
+import { createTableSql, exactTypes, type TableShape } from '../../../io/sql/schema.js';
 import type { Columns, SqlSession } from '../../../io/sql/session.js';
 import { columnTypes } from '../../../io/sql/table.js';
 import { numberOrNull, raw, textOf, textOrNull } from '../../../io/sql/template.js';
@@ -46,7 +46,7 @@ function shapesOf(dialect: SqlDialect): Readonly<Record<Table, TableShape>> {
 /** The statements that create the tables. The `records` table comes last. */
 export function schemaOf(dialect: SqlDialect, prefix: string): readonly string[] {
   return Object.entries(shapesOf(dialect)).flatMap(([table, shape]) =>
-    creationOf(dialect, `${prefix}_${table}`, shape),
+    createTableSql(dialect, `${prefix}_${table}`, shape),
   );
 }
 
@@ -58,27 +58,27 @@ export const partsOf = (stream: Pick<StreamInfo, 'id' | 'partitions'>): string[]
   Array.from({ length: stream.partitions }, (_, partition) => partOf(stream, partition));
 
 /** The value of the `line` and `path` columns for a key of a versioned stream. */
-export const lineOf = (part: string, key: string): string => `${part}/k${key}`;
+export const keyPathOf = (part: string, key: string): string => `${part}/k${key}`;
 
 /** The value of the `path` column for a record id. */
-export const pathOf = (part: string, id: string): string => `${part}/r${id}`;
+export const idPathOf = (part: string, id: string): string => `${part}/r${id}`;
 
 /** The version of a key that was erased. */
 export const ERASED = -1;
 
 /** The columns that are copied from `pending` to `records`. */
-export const CONTENT = raw('version, bytes, part, id, record_key, line, headers, data');
+export const CONTENT_COLUMNS = raw('version, bytes, part, id, record_key, line, headers, data');
 
 /** A record that is about to be written. */
-export interface Addition extends Columns {
+export interface NewRecordRow extends Columns {
   readonly part: string;
   readonly id: string;
   readonly bytes: number;
 }
 
-export function additionOf(part: string, record: NewRecord, version: number | null): Addition {
+export function toRecordRow(part: string, record: NewRecord, version: number | null): NewRecordRow {
   const { id, key, headers, data } = record;
-  const line = version === null ? null : lineOf(part, key!);
+  const line = version === null ? null : keyPathOf(part, key!);
   return {
     version,
     bytes: recordBytes(record),
@@ -92,7 +92,7 @@ export function additionOf(part: string, record: NewRecord, version: number | nu
 }
 
 /** The columns that {@link recordOf} needs in addition to `place`, which holds the offset. */
-export const RECORD = raw('appended_at, version, id, record_key, headers, data');
+export const RECORD_COLUMNS = raw('appended_at, version, id, record_key, headers, data');
 
 export function recordOf(row: Row): StoredRecord {
   const headers = textOf(row['headers']);

@@ -4,21 +4,22 @@ import { sql, textOf } from '../../../io/sql/template.js';
 import type { Session } from './tables.js';
 
 /**
- * A row-lock error, thrown when a user's transaction has locked a key or an id. It has no cause, so that it is not
- * retried as a conflict. Users see the class name as `error.name`, so it cannot change.
+ * Thrown when a user's transaction has locked a key or an id. It has no cause, so that it is not
+ * retried as a conflict.
  */
-export class Held extends QuorateError {
+export class RowLockedError extends QuorateError {
   constructor() {
     super('unavailable', 'an open transaction has appended to the key; try again when it has ended', {
       outcome: 'failed',
     });
+    this.name = 'Held'; // Compatibility: callers see this name.
   }
 }
 
-/** Returns the call's result, or `undefined` if it throws {@link Held}. */
-export function unlessHeld<Result>(call: Promise<Result>): Promise<Result | undefined> {
+/** Returns the call's result, or `undefined` if it throws {@link RowLockedError}. */
+export function unlessRowLocked<Result>(call: Promise<Result>): Promise<Result | undefined> {
   return call.catch((error: unknown) => {
-    if (error instanceof Held) return undefined;
+    if (error instanceof RowLockedError) return undefined;
     throw error;
   });
 }
@@ -27,54 +28,59 @@ export function unlessHeld<Result>(call: Promise<Result>): Promise<Result | unde
  * How long to wait for a row lock. Our own transactions use `never`, and fail fast. User transactions use `as-set`,
  * which keeps their lock timeout.
  */
-type Patience = 'never' | 'as-set';
+type LockWait = 'never' | 'as-set';
 
 /** The lock timeout for `never` on PostgreSQL, which has no NOWAIT for an insert. */
-export const LOCK_MS = '10';
+export const LOCK_TIMEOUT_MS = '10';
 
 /** MySQL's error code for a failed NOWAIT. MariaDB reports a lock timeout instead. */
-const WOULD_WAIT = 3572;
+const ER_LOCK_NOWAIT = 3572;
 
 /**
  * Locks keys and ids until the transaction ends, and returns their versions (0 if new). The versions are current at any
  * isolation level.
  *
- * @throws Held
+ * @throws RowLockedError
  */
 export async function lockVersions(
   session: Session,
-  given: readonly string[],
-  patience: Patience,
+  requested: readonly string[],
+  lockWait: LockWait,
 ): Promise<Map<string, number>> {
-  const paths = [...new Set(given)].sort();
-  const select = (some: readonly string[]) => sql`SELECT path, version ${session.from('versions', 'path', some)}`;
-  const insertion = (some: readonly string[]) =>
+  const paths = [...new Set(requested)].sort();
+  const select = (batch: readonly string[]) => sql`SELECT path, version ${session.from('versions', 'path', batch)}`;
+  const insertion = (batch: readonly string[]) =>
     session.insertion(
       'versions',
-      some.map((path) => ({ path, version: 0 })),
+      batch.map((path) => ({ path, version: 0 })),
     );
   try {
-    if (session.dialect === 'postgres' && patience !== 'as-set')
-      await session.run`SELECT set_config('lock_timeout', ${LOCK_MS}, true)`;
+    if (session.dialect === 'postgres' && lockWait !== 'as-set')
+      await session.run`SELECT set_config('lock_timeout', ${LOCK_TIMEOUT_MS}, true)`;
     if (session.dialect === 'mysql') {
-      if (patience === 'never') await session.each(paths, (some) => sql`${select(some)} FOR UPDATE NOWAIT`);
+      if (lockWait === 'never') await session.runBatched(paths, (batch) => sql`${select(batch)} FOR UPDATE NOWAIT`);
       // Insert the rows first, since locking a missing row would take a gap lock.
-      await session.each(paths, (some) => sql`${insertion(some)} ON DUPLICATE KEY UPDATE path = path`);
+      await session.runBatched(paths, (batch) => sql`${insertion(batch)} ON DUPLICATE KEY UPDATE path = path`);
     }
-    const rows = await session.each(paths, (some) =>
+    const rows = await session.runBatched(paths, (batch) =>
       session.dialect === 'mysql'
-        ? sql`${select(some)} FOR UPDATE`
-        : sql`${insertion(some)} ON CONFLICT (path) DO UPDATE SET version = ${session.table('versions')}.version RETURNING path, version`,
+        ? sql`${select(batch)} FOR UPDATE`
+        : sql`${insertion(batch)} ON CONFLICT (path) DO UPDATE SET version = ${session.table('versions')}.version RETURNING path, version`,
     );
     return new Map(rows.map((row) => [textOf(row['path']), Number(row['version'])]));
   } catch (error) {
-    throw patience !== 'as-set' && (isLockTimeout(error) || hasCode(error, WOULD_WAIT)) ? new Held() : error;
+    throw lockWait !== 'as-set' && (isLockTimeout(error) || hasCode(error, ER_LOCK_NOWAIT))
+      ? new RowLockedError()
+      : error;
   }
 }
 
 /** Reads the versions of keys and ids without locking. Paths without a row are omitted. */
 export async function readVersions(session: Session, paths: readonly string[]): Promise<Map<string, number>> {
-  const rows = await session.each(paths, (some) => sql`SELECT path, version ${session.from('versions', 'path', some)}`);
+  const rows = await session.runBatched(
+    paths,
+    (batch) => sql`SELECT path, version ${session.from('versions', 'path', batch)}`,
+  );
   return new Map(rows.map((row) => [textOf(row['path']), Number(row['version'])]));
 }
 

@@ -11,15 +11,15 @@ import { SqlTable } from '../../../io/sql/table.js';
 import { branchKinds, type Branch, type BranchContext, type BranchWork } from '../branch.js';
 import { BranchFence } from '../fence.js';
 import { lockTimeout, nameOf, type BranchNames } from '../finish.js';
-import type { Bracket, Dialect } from './dialect.js';
+import type { SetupAndTeardown, Dialect } from './dialect.js';
 import { mysql } from './dialects/mysql.js';
 import { postgres } from './dialects/postgres.js';
 import { sqlite } from './dialects/sqlite.js';
 import { Installer } from './installer.js';
-import { forgetChanges, readLog } from './log.js';
-import { CURRENT, LOG } from './names.js';
+import { releaseChanges, readLog } from './log.js';
+import { CURRENT_BRANCH, LOG } from './names.js';
 import { SchemaWatch } from './schema-watch.js';
-import { isPassing, Undo, undoRefused, type Approach } from './undo.js';
+import { isTransientUndoError, Undo, undoRefused, type UndoStrategy } from './undo.js';
 
 const dialects: Readonly<Record<SqlDialect, Dialect>> = { postgres, mysql, sqlite };
 
@@ -71,7 +71,7 @@ export class AtBranches {
       ({ serial, name }) => [`seq ${serial}`, ...names(name), `table_name ${name} NOT NULL`],
       'transaction_id',
     );
-    const current = new SqlTable(database, CURRENT, ({ name }) => names(name), null);
+    const current = new SqlTable(database, CURRENT_BRANCH, ({ name }) => names(name), null);
     this.#tables = database.dialect === 'sqlite' ? [log, current] : [log];
   }
 
@@ -130,7 +130,7 @@ export class AtBranches {
     checkFunction('work', work);
     const branch: Required<Branch<Result>> = {
       run: async (context) => this.#run(context, work),
-      confirm: (context) => this.#database.transaction((query) => forgetChanges(this.#dialect, query, context)),
+      confirm: (context) => this.#database.transaction((query) => releaseChanges(this.#dialect, query, context)),
       cancel: (context) => this.#cancel(context),
     };
     branchKinds.set(branch, 'AT');
@@ -141,7 +141,7 @@ export class AtBranches {
     const { transaction, branch } = context;
     const attempt = () =>
       this.#fence.run({ transaction, branch, operation: 'run' }, (query) =>
-        this.#within(this.#dialect.branch, query, context, async () => {
+        this.#withSessionState(this.#dialect.branch, query, context, async () => {
           const result = await work(query, context);
           await this.#watch.check(query, context);
           return result;
@@ -160,38 +160,38 @@ export class AtBranches {
   /** Tries each undo strategy in its own database transaction, so a failed attempt changes nothing. */
   async #cancel(context: BranchContext): Promise<void> {
     if ((await this.#undo(context, 'backward')) === null) return;
-    const obstacle = await this.#updateTables(context);
+    const installFailure = await this.#updateTables(context);
     const refusal = await this.#undo(context, 'backward');
     if (refusal === null) return;
     if (refusal.code === 'undo-refused') {
-      for (const approach of ['forward', 'unguarded', 'in-place'] as const)
-        if ((await this.#undo(context, approach)) === null) return;
+      for (const strategy of ['forward', 'unguarded', 'in-place'] as const)
+        if ((await this.#undo(context, strategy)) === null) return;
     }
-    if (obstacle === null) throw refusal;
-    const message = `${refusal.message}. If a table or its triggers have changed, call install for it first. The automatic install failed: ${obstacle}`;
+    if (installFailure === null) throw refusal;
+    const message = `${refusal.message}. If a table or its triggers have changed, call install for it first. The automatic install failed: ${installFailure}`;
     throw new QuorateError(refusal.code, message, { cause: refusal.cause });
   }
 
   /** @returns the reason why this strategy cannot restore the rows, or `null` on success */
-  async #undo(context: BranchContext, approach: Approach): Promise<QuorateError | null> {
+  async #undo(context: BranchContext, strategy: UndoStrategy): Promise<QuorateError | null> {
     const { transaction, branch } = context;
     const dialect = this.#dialect;
     let hasBegun = false;
     const undo = async (query: Query): Promise<void> => {
       hasBegun = true;
-      await new Undo(dialect, query, context, approach).run((tables) => this.#watch.checkUndo(query, context, tables));
-      await forgetChanges(dialect, query, context);
+      await new Undo(dialect, query, context, strategy).run((tables) => this.#watch.checkUndo(query, context, tables));
+      await releaseChanges(dialect, query, context);
     };
     try {
       await this.#fence.run({ transaction, branch, operation: 'cancel', undoes: 'run' }, (query) =>
-        this.#within(dialect.branch, query, context, () =>
-          this.#within(dialect.undo, query, context, () => undo(query)),
+        this.#withSessionState(dialect.branch, query, context, () =>
+          this.#withSessionState(dialect.undo, query, context, () => undo(query)),
         ),
       );
       return null;
     } catch (error) {
       if (isQuorateError(error, 'row-changed') || isQuorateError(error, 'undo-refused')) return error;
-      if (!hasBegun || isPassing(error) || isQuorateError(error)) throw error;
+      if (!hasBegun || isTransientUndoError(error) || isQuorateError(error)) throw error;
       return undoRefused(context, fullReasonOf(error), error);
     }
   }
@@ -202,19 +202,19 @@ export class AtBranches {
    * @returns the reason for the first failure, or `null`
    */
   async #updateTables(names: BranchNames): Promise<string | null> {
-    let obstacle: string | null = null;
+    let installFailure: string | null = null;
     for (const { name } of await this.#database.transaction((query) => readLog(this.#dialect, query, names))) {
       await this.#installer.update(name).catch((error: unknown) => {
-        if (isPassing(error)) throw error;
-        obstacle ??= fullReasonOf(error);
+        if (isTransientUndoError(error)) throw error;
+        installFailure ??= fullReasonOf(error);
       });
     }
-    return obstacle;
+    return installFailure;
   }
 
   /** Runs `work` between the statements that set and clear the session state that the triggers read. */
-  async #within<Result>(
-    { begin, end }: Bracket,
+  async #withSessionState<Result>(
+    { begin, end }: SetupAndTeardown,
     query: Query,
     names: BranchNames,
     work: () => Promise<Result>,

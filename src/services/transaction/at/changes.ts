@@ -34,7 +34,7 @@ export async function readChanges(
     ${key.map((column) => `u.${column[side]} IS NOT NULL`).join(' OR ')} AS ${side}_is_there,
     ${dialect.fingerprint(columns, (column) => `u.${column[side]}`)} AS ${side}_row,
     ${dialect.fingerprint(key, (column) => `u.${column[side]}`)} AS ${side}_key,
-    (SELECT ${now} FROM ${table.own} t WHERE ${hasKey(dialect, table, side)} LIMIT 1) AS ${side}_now`;
+    (SELECT ${now} FROM ${table.targetName} t WHERE ${hasKey(dialect, table, side)} LIMIT 1) AS ${side}_now`;
   const changes: Change[] = [];
   for (const chunk of inChunks(seqs)) {
     for (const row of await read(

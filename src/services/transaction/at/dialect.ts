@@ -1,5 +1,5 @@
 import type { Database, SqlDialect } from '../../../io/sql/database.js';
-import { withWrittenNames, type Query, type Row } from '../../../io/sql/query.js';
+import { withSnakeCaseColumns, type Query, type Row } from '../../../io/sql/query.js';
 import type { BranchNames } from '../finish.js';
 import type { TableName } from './names.js';
 
@@ -35,7 +35,7 @@ export interface Column extends CatalogColumn, Readonly<Record<Side, string>> {
 /** A table whose changes are recorded. */
 export interface TrackedTable extends TableName {
   /** The table reference for UPDATE and DELETE, which excludes inheriting tables. */
-  readonly own: string;
+  readonly targetName: string;
   /** All columns, except generated columns that are not part of the key. */
   readonly columns: readonly Column[];
   readonly key: readonly Column[];
@@ -61,7 +61,7 @@ export interface Restore {
 }
 
 /** Setup and teardown statements that surround some work. */
-export interface Bracket {
+export interface SetupAndTeardown {
   readonly begin: readonly string[];
   readonly end: readonly string[];
 }
@@ -70,7 +70,7 @@ export interface Bracket {
 export type LockTable = () => Promise<void>;
 
 /** A table that the running branch may have written to. */
-export interface Touched {
+export interface TouchedTable {
   readonly table: string;
   /** An opaque value that changes with the table's definition. */
   readonly version: string;
@@ -96,20 +96,20 @@ export interface Dialect {
   /** An SQL condition that lets a user's trigger detect an undo. */
   readonly isUndoing: string;
   /** Statements that identify the current branch to the triggers. `$1` is the transaction, `$2` the branch. */
-  readonly branch: Bracket;
+  readonly branch: SetupAndTeardown;
   /**
    * Statements around an undo. Where the database allows it, they defer constraints so that rows can be restored in any
    * order.
    */
-  readonly undo: Bracket;
+  readonly undo: SetupAndTeardown;
   /** Statements that run the constraint checks that the undo deferred. */
   readonly checkDeferred: readonly string[];
 
   /** Reads the columns of the table, its undo table or its lock table. Empty if that table does not exist. */
   columns(query: Query, name: TableName, of: 'table' | 'undo' | 'lock'): Promise<readonly CatalogColumn[]>;
   imageType(column: CatalogColumn): string;
-  /** @see TrackedTable.own */
-  own(query: Query, name: TableName): Promise<string>;
+  /** @see TrackedTable.targetName */
+  targetName(query: Query, name: TableName): Promise<string>;
   /** Reads the table's triggers, in firing order. */
   triggers(query: Query, name: TableName): Promise<readonly Trigger[]>;
   /**
@@ -117,17 +117,17 @@ export interface Dialect {
    */
   dependents(query: Query, name: TableName): Promise<readonly TableName[]>;
   /** If changes to the table can never be undone, describes the kind of table that is required instead. */
-  obstacle(query: Query, name: TableName): Promise<string | undefined>;
+  unmetRequirement(query: Query, name: TableName): Promise<string | undefined>;
   /** Warnings about changes to the table that might not be undone, each with its fix. */
-  doubts(query: Query, name: TableName): Promise<readonly string[]>;
+  warnings(query: Query, name: TableName): Promise<readonly string[]>;
   /** Whether some rows may be invisible to this connection's user. */
   hidesRows(query: Query, name: TableName): Promise<boolean>;
-  installed(query: Query): Promise<readonly TableName[]>;
+  installedTables(query: Query): Promise<readonly TableName[]>;
   /** Lists the tables that the branch may have written to. Runs in every branch, so it must be cheap. */
-  touched(query: Query, names: BranchNames): Promise<readonly Touched[]>;
+  touchedTables(query: Query, names: BranchNames): Promise<readonly TouchedTable[]>;
   /**
    * The installed tables of a schema that have lost a trigger; `null` if this user may not see triggers. Only needed
-   * where {@link touched} misses such migrations.
+   * where {@link touchedTables} misses such migrations.
    */
   withoutTriggers?(query: Query, schema: string | null): Promise<readonly TableName[] | null>;
   /**
@@ -167,9 +167,9 @@ export interface Dialect {
    * Statements that stop the user's triggers and settings from altering the restored row, in cases that the installed
    * triggers do not cover.
    */
-  guard(query: Query, table: TrackedTable, seqs: readonly string[]): Promise<Bracket>;
+  guard(query: Query, table: TrackedTable, seqs: readonly string[]): Promise<SetupAndTeardown>;
   /** Statements that disable a trigger within this transaction, or `null` if the database cannot do that. */
-  suspend(name: TableName, trigger: Trigger): Bracket | null;
+  suspend(name: TableName, trigger: Trigger): SetupAndTeardown | null;
   restore(restore: Restore): readonly string[];
   /** A statement that deletes changes from the log or an undo table without locking other rows. */
   deleteChanges(table: string, seqs: readonly string[]): string;
@@ -182,12 +182,12 @@ export const ALL_ROWS = `LIMIT ${Number.MAX_SAFE_INTEGER}`;
 
 /** Runs a statement without parameter substitution, because the user's identifiers may look like placeholders. */
 export async function read(query: Query, text: string): Promise<readonly Row[]> {
-  return withWrittenNames(await query(text));
+  return withSnakeCaseColumns(await query(text));
 }
 
 /** Runs statements without parameters, one after another. */
-export async function runAll(query: Query, texts: readonly string[]): Promise<void> {
-  for (const text of texts) await query(text);
+export async function runAll(query: Query, statements: readonly string[]): Promise<void> {
+  for (const text of statements) await query(text);
 }
 
 /** Drivers return an SQL boolean as a boolean, a number or a string. */

@@ -9,12 +9,12 @@ export const EVENTS = [
 ] as const;
 
 /** Formats each column and joins the results with commas. */
-export const list = (columns: readonly Column[], of: (column: Column, at: number) => string): string =>
-  columns.map(of).join(', ');
+export const list = (columns: readonly Column[], format: (column: Column, index: number) => string): string =>
+  columns.map(format).join(', ');
 
 /** Formats a condition for each column and joins the conditions with AND. */
-export const all = (columns: readonly Column[], of: (column: Column, at: number) => string): string =>
-  columns.map(of).join(' AND ');
+export const all = (columns: readonly Column[], format: (column: Column, index: number) => string): string =>
+  columns.map(format).join(' AND ');
 
 /**
  * A condition, for use in a trigger, that matches the lock of `row`. SQLite compares by the collation of the left side.
@@ -71,10 +71,10 @@ export function restoreFromImages(dialect: Pick<Dialect, 'name' | 'equals'>, res
       dialect.name === 'postgres'
         ? `EXISTS (SELECT 1 ${changes} AND ${hasKey(dialect, table, at)})`
         : all(table.key, keyOf); // SQLite would read the whole table for EXISTS
-    return [`DELETE FROM ${table.own} AS t WHERE ${found}`];
+    return [`DELETE FROM ${table.targetName} AS t WHERE ${found}`];
   }
   const settable = columns.filter(({ isIdentity }) => !isIdentity);
   if (settable.length === 0) return []; // the row is deleted and inserted instead
   const set = list(settable, (column) => `${column.name} = u.${column.old}`);
-  return [`UPDATE ${table.own} AS t SET ${set} ${changes} AND ${hasKey(dialect, table, at)}`];
+  return [`UPDATE ${table.targetName} AS t SET ${set} ${changes} AND ${hasKey(dialect, table, at)}`];
 }

@@ -3,7 +3,7 @@ import type { Query } from '../../../io/sql/query.js';
 import { read, runAll, type CatalogColumn, type Column, type Dialect, type TrackedTable } from './dialect.js';
 import { list } from './fragments.js';
 import { quoted, type TableName } from './names.js';
-import { fits, matchImages, type Description } from './tracked-table.js';
+import { isTypeCompatible, matchImages, type TableDescription } from './tracked-table.js';
 
 /** NULL is explicit because MySQL may default a timestamp column to NOT NULL. */
 const definition = (name: string, { imageType }: Column): string => `${name} ${imageType} NULL`;
@@ -15,10 +15,10 @@ export function createImages({ undo, columns }: TrackedTable): string {
 }
 
 /** The error for an operation that must wait until the table's open branches end. */
-export function tableInUse({ text }: TableName, what = ''): QuorateError {
+export function tableInUse({ text }: TableName, messagePrefix = ''): QuorateError {
   return new QuorateError(
     'table-in-use',
-    `${what}transactions that changed ${text} have not ended; try again after they end`,
+    `${messagePrefix}transactions that changed ${text} have not ended; try again after they end`,
   );
 }
 
@@ -34,7 +34,7 @@ export async function isInUse(query: Query, { undo, lock }: TableName): Promise<
  * @returns the dropped columns of which open branches had images
  * @throws QuorateError with code `table-in-use` if the primary key has changed while branches are open
  */
-export async function alterImages(dialect: Dialect, query: Query, description: Description): Promise<string[]> {
+export async function alterImages(dialect: Dialect, query: Query, description: TableDescription): Promise<string[]> {
   const { table, images, lockKey } = description;
   const matches = matchImages(dialect, description);
   const isOpen = await isInUse(query, table);
@@ -47,38 +47,39 @@ export async function alterImages(dialect: Dialect, query: Query, description: D
   const partsOf = ({ label }: CatalogColumn): string[] =>
     ['old_', 'new_', 'had_'].filter((prefix) => stored.includes(prefix + label));
   const name = (prefix: string, { label }: CatalogColumn): string => quoted(dialect.name, prefix + label);
-  const rename = (of: string, prefix: string, from: CatalogColumn, to: Column): string[] =>
-    from.label === to.label ? [] : [`ALTER TABLE ${of} RENAME COLUMN ${name(prefix, from)} TO ${name(prefix, to)}`];
+  const rename = (target: string, prefix: string, from: CatalogColumn, to: Column): string[] =>
+    from.label === to.label ? [] : [`ALTER TABLE ${target} RENAME COLUMN ${name(prefix, from)} TO ${name(prefix, to)}`];
 
-  const gone = images.filter((image) => ![...matches.values()].includes(image));
-  const texts = gone.flatMap((image) =>
+  const dropped = images.filter((image) => ![...matches.values()].includes(image));
+  const statements = dropped.flatMap((image) =>
     partsOf(image).map((prefix) => `ALTER TABLE ${table.undo} DROP COLUMN ${name(prefix, image)}`),
   );
-  for (const [at, column] of table.columns.entries()) {
+  for (const [index, column] of table.columns.entries()) {
     const image = matches.get(column);
     if (image === undefined) {
-      texts.push(...addImages(dialect, table, at, isOpen));
+      statements.push(...addImages(dialect, table, index, isOpen));
       continue;
     }
-    texts.push(...partsOf(image).flatMap((prefix) => rename(table.undo, prefix, image, column)));
-    if (!fits(image, column))
-      texts.push(
+    statements.push(...partsOf(image).flatMap((prefix) => rename(table.undo, prefix, image, column)));
+    if (!isTypeCompatible(image, column))
+      statements.push(
         ...[column.old, column.new].flatMap((side) => dialect.retype(table.undo, side, column.imageType, false)),
       );
     if (!column.isKey || hasOtherKey) continue;
-    texts.push(...rename(table.lock, 'new_', image, column));
-    if (lockOf(column)!.type !== column.type) texts.push(...dialect.retype(table.lock, column.new, column.type, true));
+    statements.push(...rename(table.lock, 'new_', image, column));
+    if (lockOf(column)!.type !== column.type)
+      statements.push(...dialect.retype(table.lock, column.new, column.type, true));
   }
-  texts.push(...(hasOtherKey ? dialect.rekeyLock(table, lockKey) : dialect.upgradeLock(table, lockKey)));
-  await runAll(query, texts);
-  return isOpen ? gone.map(({ label }) => label) : [];
+  statements.push(...(hasOtherKey ? dialect.rekeyLock(table, lockKey) : dialect.upgradeLock(table, lockKey)));
+  await runAll(query, statements);
+  return isOpen ? dropped.map(({ label }) => label) : [];
 }
 
 /** Adds the image columns in the table's column order, because renamed columns are matched by position. */
-function addImages(dialect: Dialect, { undo, columns }: TrackedTable, at: number, isOpen: boolean): string[] {
-  const column = columns[at]!;
-  const place = dialect.name === 'mysql' ? ` AFTER ${columns[at - 1]?.new ?? 'seq'}` : '';
-  const added = [definition(column.new, column) + place, definition(column.old, column) + place];
+function addImages(dialect: Dialect, { undo, columns }: TrackedTable, index: number, isOpen: boolean): string[] {
+  const column = columns[index]!;
+  const position = dialect.name === 'mysql' ? ` AFTER ${columns[index - 1]?.new ?? 'seq'}` : '';
+  const added = [definition(column.new, column) + position, definition(column.old, column) + position];
   if (isOpen && column.had === null) added.unshift(`${quoted(dialect.name, `had_${column.label}`)} smallint`);
   return added.map((text) => `ALTER TABLE ${undo} ADD COLUMN ${text}`);
 }

@@ -7,10 +7,10 @@ import { statement } from '../../../io/sql/statement.js';
 import { isOurs, runAll, type Dialect, type LockTable, type TrackedTable, type Trigger } from './dialect.js';
 import { EVENTS } from './fragments.js';
 import { alterImages, createImages, isInUse, tableInUse } from './images.js';
-import { forgetOrphans, orphanedLocks } from './log.js';
-import { digestOf, LOG, parseName, SHARE_LOG, type TableName } from './names.js';
-import { describeTable, hasOtherColumns, type Description } from './tracked-table.js';
-import { doubtsOfTriggers } from './user-triggers.js';
+import { deleteOrphans, orphanedLocks } from './log.js';
+import { digestOf, LOG, parseName, SHARE_LOG_ADVICE, type TableName } from './names.js';
+import { describeTable, hasChangedColumns, type TableDescription } from './tracked-table.js';
+import { triggerWarnings } from './user-triggers.js';
 
 /** Options of an {@link Installer}. */
 export interface InstallerOptions extends LogOptions {
@@ -18,7 +18,7 @@ export interface InstallerOptions extends LogOptions {
 }
 
 /** Replaces the stamp in the trigger bodies while the stamp is computed from them. */
-const NO_STAMP = 'quorate-stamp';
+const STAMP_PLACEHOLDER = 'quorate-stamp';
 
 const OTHER_LOG = `its changes are recorded in another ${LOG} than that of this connection, and `;
 
@@ -43,9 +43,9 @@ export class Installer {
     const [name, exact] = [parseName(this.#dialect.name, text), parseName(this.#dialect.name, text, true)];
     if (name.sql === exact.sql) return name;
     return this.#database.connection(async (query) => {
-      const isThere = async (each: TableName): Promise<boolean> =>
-        (await this.#dialect.columns(query, each, 'table')).length > 0;
-      return !(await isThere(name)) && (await isThere(exact)) ? exact : name;
+      const exists = async (candidate: TableName): Promise<boolean> =>
+        (await this.#dialect.columns(query, candidate, 'table')).length > 0;
+      return !(await exists(name)) && (await exists(exact)) ? exact : name;
     });
   }
 
@@ -54,17 +54,17 @@ export class Installer {
     const dialect = this.#dialect;
     const tables = await this.#database.connection(async (query) => {
       await describeTable(dialect, query, name);
-      const obstacle = await dialect.obstacle(query, name);
-      if (obstacle !== undefined) throw new InvalidOptionError('table', name.text, obstacle);
-      const { family, doubts } = await this.#survey(query, name);
-      for (const table of family) doubts.push(...(await doubtsOfTriggers(dialect, query, table)));
-      this.refuseOrWarn(name, doubts);
-      return family;
+      const requirement = await dialect.unmetRequirement(query, name);
+      if (requirement !== undefined) throw new InvalidOptionError('table', name.text, requirement);
+      const { family: cascadeTables, doubts: warnings } = await this.#collectCascade(query, name);
+      for (const table of cascadeTables) warnings.push(...(await triggerWarnings(dialect, query, table)));
+      this.refuseOrWarn(name, warnings);
+      return cascadeTables;
     });
     for (const table of tables.reverse()) {
       await this.update(table).catch(async (error: unknown) => {
         if (this.#options.strict || !isQuorateError(error, 'no-permission')) throw error;
-        if (table !== name) this.doubt(name, `its changes cascade to ${table.text}, but ${error.message}`);
+        if (table !== name) this.warnInexact(name, `its changes cascade to ${table.text}, but ${error.message}`);
         else if (lacksAlter(error.cause)) await this.#replace(name);
         else throw error;
       });
@@ -81,21 +81,21 @@ export class Installer {
     await this.#migrate(name, (query) => runAll(query, probes));
     await this.uninstall(name);
     await this.update(name);
-    this.doubt(name, 'it had no triggers for a moment during install; grant ALTER to avoid that');
+    this.warnInexact(name, 'it had no triggers for a moment during install; grant ALTER to avoid that');
   }
 
   /** Logs each warning. @throws InvalidOptionError instead, with `strict` */
-  refuseOrWarn(name: TableName, doubts: readonly string[]): void {
-    if (this.#options.strict && doubts.length > 0) {
-      const allowed = `a table that an undo restores exactly, but ${doubts.join('; and ')}`;
+  refuseOrWarn(name: TableName, warnings: readonly string[]): void {
+    if (this.#options.strict && warnings.length > 0) {
+      const allowed = `a table that an undo restores exactly, but ${warnings.join('; and ')}`;
       throw new InvalidOptionError('table', name.text, allowed);
     }
-    for (const doubt of doubts) this.doubt(name, doubt);
+    for (const warning of warnings) this.warnInexact(name, warning);
   }
 
   /** Warns that a table might not be restored exactly. */
-  doubt({ text }: TableName, doubt: string): void {
-    const message = `an undo might not restore ${text} exactly: ${doubt}. With strict: true, AtBranches refuses such a table`;
+  warnInexact({ text }: TableName, warning: string): void {
+    const message = `an undo might not restore ${text} exactly: ${warning}. With strict: true, AtBranches refuses such a table`;
     this.warn(message);
   }
 
@@ -104,23 +104,23 @@ export class Installer {
   }
 
   /** Collects a table and all installable tables that its changes cascade to, with their warnings. */
-  async #survey(query: Query, name: TableName): Promise<{ family: TableName[]; doubts: string[] }> {
+  async #collectCascade(query: Query, name: TableName): Promise<{ family: TableName[]; doubts: string[] }> {
     const dialect = this.#dialect;
-    const [family, doubts]: [TableName[], string[]] = [[name], []];
-    for (const table of family) {
-      doubts.push(...(await dialect.doubts(query, table)));
+    const [cascadeTables, warnings]: [TableName[], string[]] = [[name], []];
+    for (const table of cascadeTables) {
+      warnings.push(...(await dialect.warnings(query, table)));
       for (const dependent of await dialect.dependents(query, table)) {
-        if (family.some(({ sql }) => sql === dependent.sql)) continue;
+        if (cascadeTables.some(({ sql }) => sql === dependent.sql)) continue;
         try {
           await describeTable(dialect, query, dependent);
-          family.push(dependent);
+          cascadeTables.push(dependent);
         } catch (error) {
           if (!(error instanceof InvalidOptionError)) throw error;
-          doubts.push(`its changes cascade to ${dependent.text}, which must be ${error.allowed}`);
+          warnings.push(`its changes cascade to ${dependent.text}, which must be ${error.allowed}`);
         }
       }
     }
-    return { family, doubts };
+    return { family: cascadeTables, doubts: warnings };
   }
 
   /**
@@ -132,17 +132,17 @@ export class Installer {
     if ((await dialect.columns(query, name, 'undo')).length === 0) return { outdated: [], doubts: [] };
     if ((await dialect.columns(query, name, 'table')).length === 0)
       return { outdated: [], doubts: ['it is not found; if it was renamed, call install with its new name'] };
-    const { family, doubts } = await this.#survey(query, name);
-    const obstacle = await dialect.obstacle(query, name);
-    if (obstacle !== undefined) doubts.push(`it must be ${obstacle}`);
+    const { family: cascadeTables, doubts: warnings } = await this.#collectCascade(query, name);
+    const requirement = await dialect.unmetRequirement(query, name);
+    if (requirement !== undefined) warnings.push(`it must be ${requirement}`);
     const outdated: TableName[] = [];
     try {
-      for (const table of family) if (await this.#isOutdated(query, table)) outdated.push(table);
+      for (const table of cascadeTables) if (await this.#isOutdated(query, table)) outdated.push(table);
     } catch (error) {
       if (!(error instanceof InvalidOptionError)) throw error;
-      doubts.push(`it must be ${error.allowed}`);
+      warnings.push(`it must be ${error.allowed}`);
     }
-    return { outdated, doubts };
+    return { outdated, doubts: warnings };
   }
 
   async #isOutdated(query: Query, name: TableName): Promise<boolean> {
@@ -150,7 +150,7 @@ export class Installer {
     if (this.#dialect.name === 'sqlite') return !(await this.#isCurrent(query, description));
     // Database servers skip the trigger comparison: an earlier release's triggers also record everything, and the user
     // may lack permission to read them.
-    return hasOtherColumns(description) || (await this.#dialect.isUnrecorded?.(query, name)) === true;
+    return hasChangedColumns(description) || (await this.#dialect.isUnrecorded?.(query, name)) === true;
   }
 
   /**
@@ -158,9 +158,9 @@ export class Installer {
    *
    * @returns whether the triggers write to another log
    */
-  async #forgetOrphans(query: Query, name: TableName): Promise<boolean> {
+  async #deleteOrphans(query: Query, name: TableName): Promise<boolean> {
     const log = await this.#dialect.logOf(query, name);
-    if (log === 'own') await forgetOrphans(this.#dialect, query, name);
+    if (log === 'own') await deleteOrphans(this.#dialect, query, name);
     else if ((await orphanedLocks(query, name)).length > 0) throw tableInUse(name, OTHER_LOG);
     return log === 'other';
   }
@@ -182,28 +182,28 @@ export class Installer {
   update(name: TableName): Promise<void> {
     const dialect = this.#dialect;
     return this.#migrate(name, async (query, lock) => {
-      const found = await describeTable(dialect, query, name);
-      if (found.images.length === 0) await query(createImages(found.table));
-      if (found.lockKey.length === 0) await runAll(query, dialect.createLock(found.table));
-      const hasOtherLog = await this.#forgetOrphans(query, name);
-      if (await this.#isCurrent(query, found)) return;
+      const description = await describeTable(dialect, query, name);
+      if (description.images.length === 0) await query(createImages(description.table));
+      if (description.lockKey.length === 0) await runAll(query, dialect.createLock(description.table));
+      const hasOtherLog = await this.#deleteOrphans(query, name);
+      if (await this.#isCurrent(query, description)) return;
       await this.#releasePredecessors(query, name);
       await lock();
       if (hasOtherLog) {
         if (await isInUse(query, name)) throw tableInUse(name, OTHER_LOG);
-        this.warn(`${name.text} was installed for another ${LOG}; ${SHARE_LOG}`);
+        this.warn(`${name.text} was installed for another ${LOG}; ${SHARE_LOG_ADVICE}`);
       }
       // Only SQLite validates triggers when a table is altered. Elsewhere drop them last, because MariaDB and MySQL
       // cannot roll back DDL after a failure.
       if (dialect.name === 'sqlite') await this.#dropTriggers(query, name);
       for (const column of await alterImages(dialect, query, await describeTable(dialect, query, name)))
-        this.doubt(name, `its column ${column} is gone, and open branches have values of it`);
+        this.warnInexact(name, `its column ${column} is gone, and open branches have values of it`);
       const { table } = await describeTable(dialect, query, name);
-      const { texts } = await this.#triggersOf(query, table);
+      const { texts: statements } = await this.#triggersOf(query, table);
       const recorders = (await this.#dropTriggers(query, name)).filter(({ isBefore }) => !isBefore);
-      await runAll(query, texts);
+      await runAll(query, statements);
       // Warn now, because a later undo can no longer detect that triggers were missing.
-      if (dialect.withoutTriggers !== undefined && found.images.length > 0 && recorders.length < EVENTS.length)
+      if (dialect.withoutTriggers !== undefined && description.images.length > 0 && recorders.length < EVENTS.length)
         this.warn(
           `${name.text} had lost triggers; if branches wrote to it meanwhile and abort, restore those rows by hand`,
         );
@@ -217,7 +217,7 @@ export class Installer {
       const has = async (of: 'table' | 'undo' | 'lock'): Promise<boolean> =>
         (await dialect.columns(query, name, of)).length > 0;
       if ((await has('undo')) && (await has('lock'))) {
-        await this.#forgetOrphans(query, name);
+        await this.#deleteOrphans(query, name);
         const logged = statement(dialect.name, `SELECT seq FROM ${LOG} WHERE table_name = $1 LIMIT 1`);
         if ((await logged(query, name.text)).length > 0) throw tableInUse(name);
         await this.#releasePredecessors(query, name);
@@ -236,13 +236,13 @@ export class Installer {
   }
 
   async #triggersOf(query: Query, table: TrackedTable): Promise<{ texts: string[]; stamp: string }> {
-    const texts = await this.#dialect.createTriggers(query, table, NO_STAMP);
-    const stamp = `quorate ${digestOf(texts.join())}`;
-    return { texts: texts.map((text) => text.replace(NO_STAMP, stamp)), stamp };
+    const statements = await this.#dialect.createTriggers(query, table, STAMP_PLACEHOLDER);
+    const stamp = `quorate ${digestOf(statements.join())}`;
+    return { texts: statements.map((text) => text.replace(STAMP_PLACEHOLDER, stamp)), stamp };
   }
 
-  async #isCurrent(query: Query, description: Description): Promise<boolean> {
-    if (hasOtherColumns(description)) return false;
+  async #isCurrent(query: Query, description: TableDescription): Promise<boolean> {
+    if (hasChangedColumns(description)) return false;
     const { stamp } = await this.#triggersOf(query, description.table);
     const triggers = (await this.#dialect.triggers(query, description.table)).filter(isOurs);
     return (
@@ -260,13 +260,13 @@ export class Installer {
 
   async #migrate(name: TableName, work: (query: Query, lock: LockTable) => Promise<void>): Promise<void> {
     await this.#dialect.migrate(this.#database, name, work).catch((error: unknown) => {
-      throw isQuorateError(error) ? error : explained(name, error);
+      throw isQuorateError(error) ? error : toInstallError(name, error);
     });
   }
 }
 
 /** Converts a database error during an installation into an error that suggests a fix. */
-function explained({ text }: TableName, cause: unknown): unknown {
+function toInstallError({ text }: TableName, cause: unknown): unknown {
   const { errno } = Object(cause) as { readonly errno?: unknown };
   const reason = fullReasonOf(cause);
   const failure = (code: 'no-permission' | 'table-in-use', remedy: string): QuorateError =>

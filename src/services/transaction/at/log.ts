@@ -5,17 +5,17 @@ import { ALL_ROWS, read, type Dialect } from './dialect.js';
 import { LOG, parseName, type TableName } from './names.js';
 
 /** The sequence numbers of a branch's changes to one table. */
-export interface Logged {
+export interface TableLog {
   readonly name: TableName;
   readonly seqs: string[];
 }
 
 /** The maximum length of an IN list. MariaDB turns a list of 1,000 values into a subquery. */
-const MAX_NUMBERS = 500;
+const CHUNK_SIZE = 500;
 
 function chunksOf(seqs: readonly string[]): string[][] {
-  const length = Math.ceil(seqs.length / MAX_NUMBERS);
-  return Array.from({ length }, (_, at) => seqs.slice(at * MAX_NUMBERS, (at + 1) * MAX_NUMBERS));
+  const length = Math.ceil(seqs.length / CHUNK_SIZE);
+  return Array.from({ length }, (_, index) => seqs.slice(index * CHUNK_SIZE, (index + 1) * CHUNK_SIZE));
 }
 
 /** Splits sequence numbers into `seq IN (...)` conditions. */
@@ -23,9 +23,9 @@ export const inChunks = (seqs: readonly string[]): string[] =>
   chunksOf(seqs).map((chunk) => `seq IN (${chunk.join(', ')})`);
 
 /** The changes of a branch, by table. */
-export async function readLog(dialect: Dialect, query: Query, names: BranchNames): Promise<Logged[]> {
+export async function readLog(dialect: Dialect, query: Query, names: BranchNames): Promise<TableLog[]> {
   const select = `SELECT seq, table_name FROM ${LOG} WHERE transaction_id = $1 AND branch = $2 ORDER BY seq ${ALL_ROWS}`;
-  const tables = new Map<string, Logged>();
+  const tables = new Map<string, TableLog>();
   for (const row of await statement(dialect.name, select)(query, names.transaction, names.branch)) {
     const text = String(row['table_name']);
     if (!tables.has(text)) tables.set(text, { name: parseName(dialect.name, text), seqs: [] });
@@ -35,16 +35,16 @@ export async function readLog(dialect: Dialect, query: Query, names: BranchNames
 }
 
 /** Joins the changes of a table that was installed under several spellings, such as with and without its schema. */
-export async function joinSpellings(query: Query, log: readonly Logged[]): Promise<Logged[]> {
-  const isSame = async (one: Logged, other: Logged): Promise<boolean> =>
-    one.name.suffix.toLowerCase() === other.name.suffix.toLowerCase() &&
-    (await read(query, `SELECT 1 FROM ${one.name.undo} WHERE seq = ${other.seqs.at(-1)!}`)).length > 0;
-  const joined: Logged[] = [];
-  for (const logged of log) {
-    let at = 0;
-    while (at < joined.length && !(await isSame(joined[at]!, logged))) at++;
-    const first = joined[at];
-    joined[at] = first === undefined ? logged : { name: first.name, seqs: [...first.seqs, ...logged.seqs] };
+export async function mergeTableAliases(query: Query, log: readonly TableLog[]): Promise<TableLog[]> {
+  const isSame = async (left: TableLog, right: TableLog): Promise<boolean> =>
+    left.name.suffix.toLowerCase() === right.name.suffix.toLowerCase() &&
+    (await read(query, `SELECT 1 FROM ${left.name.undo} WHERE seq = ${right.seqs.at(-1)!}`)).length > 0;
+  const joined: TableLog[] = [];
+  for (const tableLog of log) {
+    let index = 0;
+    while (index < joined.length && !(await isSame(joined[index]!, tableLog))) index++;
+    const first = joined[index];
+    joined[index] = first === undefined ? tableLog : { name: first.name, seqs: [...first.seqs, ...tableLog.seqs] };
   }
   return joined;
 }
@@ -59,7 +59,7 @@ async function unlock(dialect: Dialect, query: Query, name: TableName, names: Br
 }
 
 /** Deletes a branch's log rows and images, and releases its row locks. Never waits for a row of another branch. */
-export async function forgetChanges(dialect: Dialect, query: Query, names: BranchNames): Promise<void> {
+export async function releaseChanges(dialect: Dialect, query: Query, names: BranchNames): Promise<void> {
   for (const { name, seqs } of await readLog(dialect, query, names)) {
     await deleteChanges(dialect, query, name.undo, seqs);
     await deleteChanges(dialect, query, LOG, seqs);
@@ -75,7 +75,7 @@ export function orphanedLocks(query: Query, { lock }: TableName): ReturnType<Que
 }
 
 /** Deletes the images and locks whose log rows were deleted by hand, because no branch would clean them up. */
-export async function forgetOrphans(dialect: Dialect, query: Query, name: TableName): Promise<void> {
+export async function deleteOrphans(dialect: Dialect, query: Query, name: TableName): Promise<void> {
   const images = await read(
     query,
     `SELECT seq FROM ${name.undo} u WHERE NOT EXISTS (SELECT 1 FROM ${LOG} l WHERE l.seq = u.seq) ${ALL_ROWS}`,

@@ -6,13 +6,14 @@ import type { SqlDialect } from '../../../io/sql/database.js';
 export const LOG = 'quorate_undo';
 
 /** The advice for programs that share a table but use different log tables. */
-export const SHARE_LOG = 'give all programs that install it or run branches on it the same default schema or database';
+export const SHARE_LOG_ADVICE =
+  'give all programs that install it or run branches on it the same default schema or database';
 
 /**
  * The table from which SQLite triggers read the current branch, since SQLite has no session variables. It has a row
  * only within a transaction.
  */
-export const CURRENT = 'quorate_branch';
+export const CURRENT_BRANCH = 'quorate_branch';
 
 /**
  * A special transaction id that disables recording and locking; earlier releases use it during an undo. The trailing
@@ -83,17 +84,17 @@ export function tableName(dialect: SqlDialect, schema: string | null, table: str
  * @throws InvalidOptionError
  */
 export function parseName(dialect: SqlDialect, text: string, keepsCase = dialect !== 'postgres'): TableName {
-  const isText = typeof text === 'string' && text.length <= MAX_TEXT_LENGTH;
-  const [, first, last] = (isText ? new RegExp(`^(?:(${PART})\\.)?(${PART})$`, 'u').exec(text) : null) ?? [];
+  const isValidString = typeof text === 'string' && text.length <= MAX_TEXT_LENGTH;
+  const [, first, last] = (isValidString ? new RegExp(`^(?:(${PART})\\.)?(${PART})$`, 'u').exec(text) : null) ?? [];
   if (last === undefined) {
     const allowed = `the name of a table as SQL writes it, such as accounts or shop."Order lines", of at most ${MAX_TEXT_LENGTH} characters`;
     throw new InvalidOptionError('table', text, allowed);
   }
-  const read = (part: string): string => {
+  const unquote = (part: string): string => {
     const quote = part[0]!;
     if ('"`'.includes(quote)) return part.slice(1, -1).replaceAll(quote + quote, quote);
     return keepsCase ? part : part.replace(/[A-Z]/g, (letter) => letter.toLowerCase());
   };
-  const schema = first === undefined ? null : read(first);
-  return tableName(dialect, dialect === 'sqlite' && schema === 'main' ? null : schema, read(last));
+  const schema = first === undefined ? null : unquote(first);
+  return tableName(dialect, dialect === 'sqlite' && schema === 'main' ? null : schema, unquote(last));
 }

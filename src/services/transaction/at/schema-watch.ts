@@ -5,21 +5,21 @@ import { faultOf, fullReasonOf } from '../../../io/sql/errors.js';
 import type { Query } from '../../../io/sql/query.js';
 import { nameOf, type BranchNames } from '../finish.js';
 import type { Change } from './changes.js';
-import type { Dialect, Touched } from './dialect.js';
+import type { Dialect, TouchedTable } from './dialect.js';
 import type { Installer } from './installer.js';
 import { parseName, type TableName } from './names.js';
-import { isPassing, undoRefused } from './undo.js';
+import { isTransientUndoError, undoRefused } from './undo.js';
 
 /** Thrown to roll back a branch whose work the triggers may have recorded only in part. */
-class OutdatedTables extends Error {
+class OutdatedTablesError extends Error {
   readonly tables: readonly TableName[];
   /** The table that the branch wrote to. */
-  readonly seen: Touched;
+  readonly touchedTable: TouchedTable;
 
-  constructor(tables: readonly TableName[], seen: Touched) {
-    super(`${seen.table} has changed since it was installed; call install for it`);
+  constructor(tables: readonly TableName[], touchedTable: TouchedTable) {
+    super(`${touchedTable.table} has changed since it was installed; call install for it`);
     this.tables = tables;
-    this.seen = seen;
+    this.touchedTable = touchedTable;
   }
 }
 
@@ -29,7 +29,8 @@ const [MAX_TABLES, MAX_UPDATES] = [10_000, 100];
 /** The interval between checks of all tables, in databases where a branch cannot detect every migration. */
 const SWEEP_MS = 60_000;
 
-const keyOf = ({ table, isWritten, doubt }: Touched): string => JSON.stringify([table, isWritten, doubt]);
+const keyOf = ({ table, isWritten, doubt: warning }: TouchedTable): string =>
+  JSON.stringify([table, isWritten, warning]);
 
 /**
  * Whether an error may come from a trigger that no longer matches its table. Searches the message for identifiers,
@@ -40,7 +41,7 @@ function mayBeOutdated(error: unknown): boolean {
     const { message, where } = Object(cause) as { readonly message?: unknown; readonly where?: unknown };
     return /quorate_undo_\w*"?\(|['`](old|new)_/.test(`${String(message)} ${String(where)}`);
   };
-  return !isPassing(error) && (faultOf(error) === 'missing' || causesOf(error).some(mentionsImages));
+  return !isTransientUndoError(error) && (faultOf(error) === 'missing' || causesOf(error).some(mentionsImages));
 }
 
 /** Notices when a migration has changed a table that a branch writes to, and installs that table again. */
@@ -69,15 +70,15 @@ export class SchemaWatch {
    * within {@link withCurrentTables}.
    */
   async check(query: Query, names: BranchNames): Promise<void> {
-    for (const seen of await this.#dialect.touched(query, names)) {
-      if (this.#versions.get(keyOf(seen)) === seen.version) continue;
-      const name = parseName(this.#dialect.name, seen.table);
+    for (const touchedTable of await this.#dialect.touchedTables(query, names)) {
+      if (this.#versions.get(keyOf(touchedTable)) === touchedTable.version) continue;
+      const name = parseName(this.#dialect.name, touchedTable.table);
       this.include(name);
-      if (seen.doubt !== undefined) this.#installer.refuseOrWarn(name, [seen.doubt]);
-      const { outdated, doubts } = await this.#installer.review(query, name);
-      if (seen.isWritten) this.#installer.refuseOrWarn(name, doubts);
-      if (outdated.length > 0) throw new OutdatedTables(outdated, seen);
-      this.#remember(seen);
+      if (touchedTable.doubt !== undefined) this.#installer.refuseOrWarn(name, [touchedTable.doubt]);
+      const { outdated, doubts: warnings } = await this.#installer.review(query, name);
+      if (touchedTable.isWritten) this.#installer.refuseOrWarn(name, warnings);
+      if (outdated.length > 0) throw new OutdatedTablesError(outdated, touchedTable);
+      this.#cacheVersion(touchedTable);
     }
   }
 
@@ -94,44 +95,44 @@ export class SchemaWatch {
    */
   async checkUndo(query: Query, names: BranchNames, tables: readonly (readonly Change[])[]): Promise<void> {
     if (this.#dialect.withoutTriggers === undefined) return;
-    const doubts: string[] = [];
+    const warnings: string[] = [];
     for (const changes of tables) {
       const { table } = changes[0]!;
       this.include(table);
-      const found = await this.#cascades(query, table);
-      if (this.#isStrict && found.length > 0) {
+      const cascadeWarnings = await this.#cascadeWarnings(query, table);
+      if (this.#isStrict && cascadeWarnings.length > 0) {
         const seqs = changes.filter((change) => change.old?.key !== change.new?.key).map(({ seq }) => seq);
         const child = await this.#dialect.dependentTable?.(query, table, seqs);
         if (child !== undefined)
-          throw undoRefused(names, `a cascade would change rows of ${child}: ${found.join('; and ')}`);
+          throw undoRefused(names, `a cascade would change rows of ${child}: ${cascadeWarnings.join('; and ')}`);
       }
-      doubts.push(...found);
+      warnings.push(...cascadeWarnings);
     }
-    doubts.push(...(await this.#lostTriggers(query)));
-    if (doubts.length > 0)
+    warnings.push(...(await this.#lostTriggers(query)));
+    if (warnings.length > 0)
       this.#installer.warn(
-        `the undo of ${nameOf(names)} may be incomplete, so check its rows: ${doubts.join('; and ')}`,
+        `the undo of ${nameOf(names)} may be incomplete, so check its rows: ${warnings.join('; and ')}`,
       );
   }
 
-  async #cascades(query: Query, table: TableName): Promise<string[]> {
-    const doubts = (await this.#dialect.doubts(query, table)).map((doubt) => `${table.text}: ${doubt}`);
-    const obstacle = await this.#dialect.obstacle(query, table);
-    if (obstacle !== undefined) doubts.push(`${table.text} must be ${obstacle}`);
-    if (doubts.length > 0) this.#versions.clear();
-    return doubts;
+  async #cascadeWarnings(query: Query, table: TableName): Promise<string[]> {
+    const warnings = (await this.#dialect.warnings(query, table)).map((warning) => `${table.text}: ${warning}`);
+    const requirement = await this.#dialect.unmetRequirement(query, table);
+    if (requirement !== undefined) warnings.push(`${table.text} must be ${requirement}`);
+    if (warnings.length > 0) this.#versions.clear();
+    return warnings;
   }
 
   /** Checks all tables, because a write to a table without triggers leaves no trace. */
   async #lostTriggers(query: Query): Promise<string[]> {
-    const doubts: string[] = [];
+    const warnings: string[] = [];
     for (const schema of this.#schemas) {
       const lost = await this.#dialect.withoutTriggers!(query, schema);
       if (lost === null) this.#warnUnchecked(schema);
-      else doubts.push(...lost.map(({ text }) => `${text} has lost triggers; call install for it`));
+      else warnings.push(...lost.map(({ text }) => `${text} has lost triggers; call install for it`));
     }
-    if (doubts.length > 0) this.#nextSweepAt = -Infinity;
-    return doubts;
+    if (warnings.length > 0) this.#nextSweepAt = -Infinity;
+    return warnings;
   }
 
   #warnUnchecked(schema: string | null): void {
@@ -149,8 +150,8 @@ export class SchemaWatch {
         return await attempt();
       } catch (error) {
         if (updates === MAX_UPDATES) throw error;
-        if (error instanceof OutdatedTables) {
-          if (!(await this.#update(error.tables))) this.#remember(error.seen);
+        if (error instanceof OutdatedTablesError) {
+          if (!(await this.#update(error.tables))) this.#cacheVersion(error.touchedTable);
           continue;
         }
         const outdated = mayBeOutdated(error) ? await this.#allOutdated() : [];
@@ -169,14 +170,16 @@ export class SchemaWatch {
     this.#versions.clear();
     const lost = await this.#database.connection((query) => dialect.withoutTriggers!(query, null));
     for (const table of lost ?? [])
-      await this.#installer.update(table).catch((error: unknown) => this.#installer.doubt(table, notInstalled(error)));
+      await this.#installer
+        .update(table)
+        .catch((error: unknown) => this.#installer.warnInexact(table, installFailedWarning(error)));
     this.#nextSweepAt = clock.now() + SWEEP_MS;
   }
 
   #allOutdated(): Promise<TableName[]> {
     return this.#database.connection(async (query) => {
       const found: TableName[] = [];
-      for (const name of await this.#dialect.installed(query))
+      for (const name of await this.#dialect.installedTables(query))
         found.push(...(await this.#installer.review(query, name)).outdated);
       return found;
     });
@@ -187,20 +190,20 @@ export class SchemaWatch {
     let isDone = true;
     for (const table of tables) {
       await this.#installer.update(table).catch((error: unknown) => {
-        if (this.#isStrict || isPassing(error) || isQuorateError(error, 'table-in-use')) throw error;
-        this.#installer.doubt(table, notInstalled(error));
+        if (this.#isStrict || isTransientUndoError(error) || isQuorateError(error, 'table-in-use')) throw error;
+        this.#installer.warnInexact(table, installFailedWarning(error));
         isDone = false;
       });
     }
     return isDone;
   }
 
-  #remember(seen: Touched): void {
+  #cacheVersion(touchedTable: TouchedTable): void {
     if (this.#versions.size === MAX_TABLES) this.#versions.clear();
-    this.#versions.set(keyOf(seen), seen.version);
+    this.#versions.set(keyOf(touchedTable), touchedTable.version);
   }
 }
 
-function notInstalled(error: unknown): string {
+function installFailedWarning(error: unknown): string {
   return `its triggers are out of date; call install for it. The automatic install failed: ${fullReasonOf(error)}`;
 }

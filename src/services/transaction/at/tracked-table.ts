@@ -5,7 +5,7 @@ import type { CatalogColumn, Column, Dialect, TrackedTable } from './dialect.js'
 import { quoted, type TableName } from './names.js';
 
 /** A user's table as it is now, and its helper tables as of the last installation. */
-export interface Description {
+export interface TableDescription {
   readonly table: TrackedTable;
   /** The columns that the undo table records, under their original names. Empty if the table is not installed. */
   readonly images: readonly CatalogColumn[];
@@ -21,11 +21,12 @@ const MAX_COLUMN_LENGTH = 59;
  *
  * @throws InvalidOptionError when the table is missing, or its changes cannot be undone; it says what to do
  */
-export async function describeTable(dialect: Dialect, query: Query, name: TableName): Promise<Description> {
-  const found = await dialect.columns(query, name, 'table');
-  if (found.length === 0) throw new InvalidOptionError('table', name.text, 'the name of a table in this database');
-  const stored = await dialect.columns(query, name, 'undo');
-  const columns = found
+export async function describeTable(dialect: Dialect, query: Query, name: TableName): Promise<TableDescription> {
+  const catalogColumns = await dialect.columns(query, name, 'table');
+  if (catalogColumns.length === 0)
+    throw new InvalidOptionError('table', name.text, 'the name of a table in this database');
+  const undoColumns = await dialect.columns(query, name, 'undo');
+  const columns = catalogColumns
     .filter(({ isGenerated, isKey }) => isKey || !isGenerated)
     .map((column): Column => {
       const { label } = column;
@@ -34,13 +35,13 @@ export async function describeTable(dialect: Dialect, query: Query, name: TableN
         const allowed = `a table whose columns have names of at most ${MAX_COLUMN_LENGTH} characters; ${label} is longer`;
         throw new InvalidOptionError('table', name.text, allowed);
       }
-      const named = (prefix: string): string => quoted(dialect.name, prefix + label);
-      const had = stored.some((image) => image.label === `had_${label}`) ? named('had_') : null;
+      const withPrefix = (prefix: string): string => quoted(dialect.name, prefix + label);
+      const had = undoColumns.some((image) => image.label === `had_${label}`) ? withPrefix('had_') : null;
       return {
         ...column,
-        name: named(''),
-        old: named('old_'),
-        new: named('new_'),
+        name: withPrefix(''),
+        old: withPrefix('old_'),
+        new: withPrefix('new_'),
         had,
         imageType: dialect.imageType(column),
       };
@@ -52,8 +53,8 @@ export async function describeTable(dialect: Dialect, query: Query, name: TableN
     throw new InvalidOptionError('table', name.text, allowed);
   }
   return {
-    table: { ...name, own: await dialect.own(query, name), columns, key },
-    images: stored
+    table: { ...name, targetName: await dialect.targetName(query, name), columns, key },
+    images: undoColumns
       .filter(({ label }) => label.startsWith('old_'))
       .map((image) => ({ ...image, label: image.label.slice(4) })),
     lockKey: (await dialect.columns(query, name, 'lock')).filter(({ label }) => label.startsWith('new_')),
@@ -61,13 +62,13 @@ export async function describeTable(dialect: Dialect, query: Query, name: TableN
 }
 
 /** Whether an image column's type can hold the column's values. */
-export const fits = (image: CatalogColumn, { type, imageType }: Column): boolean =>
+export const isTypeCompatible = (image: CatalogColumn, { type, imageType }: Column): boolean =>
   image.type === imageType || image.type === type;
 
 /** Whether the table's columns differ from the columns of its undo and lock tables. */
-export function hasOtherColumns({ table: { columns, key }, images, lockKey }: Description): boolean {
+export function hasChangedColumns({ table: { columns, key }, images, lockKey }: TableDescription): boolean {
   const hasImage = (column: Column): boolean =>
-    images.some((image) => image.label === column.label && fits(image, column));
+    images.some((image) => image.label === column.label && isTypeCompatible(image, column));
   const isLocked = (column: Column): boolean => lockKey.some(({ label }) => label === `new_${column.label}`);
   return !(
     images.length === columns.length &&
@@ -82,21 +83,26 @@ export function hasOtherColumns({ table: { columns, key }, images, lockKey }: De
  * column. A trailing column of a different type counts as new, unless the database can confirm that no column was
  * dropped.
  */
-export function matchImages(dialect: Dialect, { table: { columns }, images }: Description): Map<Column, CatalogColumn> {
-  const named = (label: string): CatalogColumn | undefined => images.find((image) => image.label === label);
+export function matchImages(
+  dialect: Dialect,
+  { table: { columns }, images }: TableDescription,
+): Map<Column, CatalogColumn> {
+  const findImage = (label: string): CatalogColumn | undefined => images.find((image) => image.label === label);
   const matches = new Map<Column, CatalogColumn>();
-  let place = 0;
-  for (const [at, column] of columns.entries()) {
-    const next = images[place];
+  let imageIndex = 0;
+  for (const [index, column] of columns.entries()) {
+    const next = images[imageIndex];
     const isRenamed =
       next !== undefined &&
       !columns.some(({ label }) => label === next.label) &&
       !column.followsDrop &&
-      (dialect.name === 'postgres' || fits(next, column) || columns.slice(at).some(({ label }) => named(label)));
-    const image = named(column.label) ?? (isRenamed ? next : undefined);
+      (dialect.name === 'postgres' ||
+        isTypeCompatible(next, column) ||
+        columns.slice(index).some(({ label }) => findImage(label)));
+    const image = findImage(column.label) ?? (isRenamed ? next : undefined);
     if (image === undefined) continue;
     matches.set(column, image);
-    place = images.indexOf(image) + 1;
+    imageIndex = images.indexOf(image) + 1;
   }
   return matches;
 }

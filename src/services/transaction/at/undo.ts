@@ -7,24 +7,24 @@ import {
   isTrue,
   read,
   runAll,
-  type Bracket,
+  type SetupAndTeardown,
   type Dialect,
   type Restore,
   type Side,
   type TrackedTable,
 } from './dialect.js';
 import { hasKey } from './fragments.js';
-import { inChunks, joinSpellings, readLog, type Logged } from './log.js';
+import { inChunks, mergeTableAliases, readLog, type TableLog } from './log.js';
 import type { TableName } from './names.js';
 import { describeTable } from './tracked-table.js';
-import { onlyHinders } from './user-triggers.js';
+import { onlyObstructsUndo } from './user-triggers.js';
 
 /**
  * How an undo replays the changes. `backward` reverts the newest first. `forward` reverts the oldest first, which suits
  * some triggers. `unguarded` is `backward` with obstructing user triggers disabled. `in-place` is `backward`, but
  * updates a row that was deleted and reinserted (as by REPLACE), since a foreign key may forbid deleting it.
  */
-export type Approach = 'backward' | 'forward' | 'unguarded' | 'in-place';
+export type UndoStrategy = 'backward' | 'forward' | 'unguarded' | 'in-place';
 
 /** The maximum passes over the changes, and the maximum rounds of repairing the side effects of user triggers. */
 const [MAX_PASSES, MAX_ROUNDS] = [3, 8];
@@ -33,7 +33,7 @@ const [MAX_PASSES, MAX_ROUNDS] = [3, 8];
 const MAX_LISTED = 20;
 
 /** Whether an error is transient and unrelated to the rows, so that the same undo may succeed later. */
-export const isPassing = (error: unknown): boolean =>
+export const isTransientUndoError = (error: unknown): boolean =>
   faultOf(error) === 'conflict' || faultOf(error) === 'lost' || isQuorateError(error, 'database-unavailable');
 
 /**
@@ -46,21 +46,21 @@ export class Undo {
   readonly #dialect: Dialect;
   readonly #query: Query;
   readonly #names: BranchNames;
-  readonly #approach: Approach;
+  readonly #strategy: UndoStrategy;
   /** Tables by their name in the log, limited to the columns that the branch has recorded. */
   readonly #tables = new Map<string, TrackedTable>();
   /** Statements to run before the transaction commits. */
-  readonly #ends: string[] = [];
+  readonly #teardown: string[] = [];
   /** The sequence number of the branch's last change before the undo. */
-  #last = 0;
+  #lastBranchSeq = 0;
   /** The latest database error of each rejected statement. */
   readonly #errors = new WeakMap<Restore, unknown>();
 
-  constructor(dialect: Dialect, query: Query, names: BranchNames, approach: Approach) {
+  constructor(dialect: Dialect, query: Query, names: BranchNames, strategy: UndoStrategy) {
     this.#dialect = dialect;
     this.#query = query;
     this.#names = names;
-    this.#approach = approach;
+    this.#strategy = strategy;
   }
 
   /**
@@ -69,34 +69,34 @@ export class Undo {
    * @throws QuorateError with code `undo-refused`: a rule of the database forbids it
    */
   async run(check?: (tables: Change[][]) => Promise<void>): Promise<void> {
-    const tables = await this.#read();
-    for (const changes of tables) await this.#refuseChanged(changes);
+    const tables = await this.#readChanges();
+    for (const changes of tables) await this.#assertUnchanged(changes);
     await check?.(tables);
-    const changes = tables.flat().sort((one, other) => Number(one.seq) - Number(other.seq));
-    this.#last = Number(changes.at(-1)?.seq);
-    const steps = this.#approach === 'in-place' ? joinReplacements(changes) : changes;
-    await this.#replay(this.#approach === 'forward' ? steps : steps.reverse());
+    const changes = tables.flat().sort((left, right) => Number(left.seq) - Number(right.seq));
+    this.#lastBranchSeq = Number(changes.at(-1)?.seq);
+    const steps = this.#strategy === 'in-place' ? joinReplacements(changes) : changes;
+    await this.#replay(this.#strategy === 'forward' ? steps : steps.reverse());
     await this.#repair();
     if (this.#dialect.checkDeferred.length > 0) {
       await runAll(this.#query, this.#dialect.checkDeferred);
       await this.#repair(); // deferred triggers have run
     }
-    await runAll(this.#query, this.#ends);
+    await runAll(this.#query, this.#teardown);
   }
 
   /** Reads the changes recorded so far, grouped by table. */
-  async #read(): Promise<Change[][]> {
+  async #readChanges(): Promise<Change[][]> {
     const tables: Change[][] = [];
     const log = await readLog(this.#dialect, this.#query, this.#names);
-    for (const logged of await joinSpellings(this.#query, log)) {
-      const table = this.#tables.get(logged.name.text) ?? (await this.#open(logged));
-      if (table !== null) tables.push(await readChanges(this.#dialect, this.#query, table, logged.seqs));
+    for (const tableLog of await mergeTableAliases(this.#query, log)) {
+      const table = this.#tables.get(tableLog.name.text) ?? (await this.#loadTable(tableLog));
+      if (table !== null) tables.push(await readChanges(this.#dialect, this.#query, table, tableLog.seqs));
     }
     return tables.filter((changes) => changes.length > 0);
   }
 
   /** @returns `null` if an operator has deleted all images of the branch */
-  async #open({ name, seqs }: Logged): Promise<TrackedTable | null> {
+  async #loadTable({ name, seqs }: TableLog): Promise<TrackedTable | null> {
     const [dialect, query] = [this.#dialect, this.#query];
     let first: string | undefined;
     for (const chunk of inChunks(seqs))
@@ -110,32 +110,33 @@ export class Undo {
     const columns = [];
     for (const column of table.columns) {
       if (!images.some(({ label }) => label === column.label)) continue;
-      const wasThere = `SELECT 1 FROM ${name.undo} WHERE seq = ${first} AND ${column.had} IS NOT NULL`;
-      if (column.had === null || (await read(query, wasThere)).length > 0) columns.push(column);
+      const hadColumnSql = `SELECT 1 FROM ${name.undo} WHERE seq = ${first} AND ${column.had} IS NOT NULL`;
+      if (column.had === null || (await read(query, hadColumnSql)).length > 0) columns.push(column);
     }
     const isKeyRecorded = columns.filter(({ isKey }) => isKey).length === table.key.length;
     if (!isKeyRecorded || images.some((image) => !table.columns.some(({ label }) => label === image.label)))
       throw this.#refusal(name, seqs, 'its columns have changed, and install has not been called since');
     const recorded = { ...table, columns };
     this.#tables.set(name.text, recorded);
-    await this.#enter(await dialect.guard(query, recorded, seqs));
-    if (this.#approach === 'unguarded') await this.#suspendGuards(recorded);
+    await this.#setUp(await dialect.guard(query, recorded, seqs));
+    if (this.#strategy === 'unguarded') await this.#suspendGuards(recorded);
     return recorded;
   }
 
-  async #enter({ begin, end }: Bracket): Promise<void> {
+  async #setUp({ begin, end }: SetupAndTeardown): Promise<void> {
     await runAll(this.#query, begin);
-    this.#ends.push(...end);
+    this.#teardown.push(...end);
   }
 
   async #suspendGuards(table: TrackedTable): Promise<void> {
     for (const trigger of await this.#dialect.triggers(this.#query, table)) {
-      const bracket = this.#dialect.suspend(table, trigger);
-      if (bracket !== null && (await onlyHinders(this.#dialect, this.#query, trigger))) await this.#enter(bracket);
+      const suspension = this.#dialect.suspend(table, trigger);
+      if (suspension !== null && (await onlyObstructsUndo(this.#dialect, this.#query, trigger)))
+        await this.#setUp(suspension);
     }
   }
 
-  async #refuseChanged(changes: readonly Change[]): Promise<void> {
+  async #assertUnchanged(changes: readonly Change[]): Promise<void> {
     const { table } = changes[0]!;
     const keyless = changes.filter((change) => change.old === null && change.new === null).map(({ seq }) => seq);
     if (keyless.length > 0) throw this.#refusal(table, keyless, 'its primary key is null');
@@ -147,7 +148,7 @@ export class Undo {
       : '';
     const message =
       `${nameOf(this.#names)} is not undone: another writer has changed a row of ${table.text}${hidden}. If a later branch of this ` +
-      `transaction did, cancel that one first. Otherwise see ${rowsOf(table, seqs)}. To leave the row as it is, ${skip(table, seqs)}`;
+      `transaction did, cancel that one first. Otherwise see ${rowsOf(table, seqs)}. To leave the row as it is, ${skipAdvice(table, seqs)}`;
     throw new QuorateError('row-changed', message);
   }
 
@@ -162,8 +163,8 @@ export class Undo {
         const rows = [change.old, change.new].flatMap((image) =>
           image === null ? [] : [change.table.text + image.key],
         );
-        const mayGo = !rows.some((row) => waitingRows.has(row)) && (await this.#isReversible(change));
-        if (mayGo && (await this.#try(inverseOf(change)))) continue;
+        const canRevert = !rows.some((row) => waitingRows.has(row)) && (await this.#isReversible(change));
+        if (canRevert && (await this.#try(inverseOf(change)))) continue;
         waiting.push(change);
         for (const row of rows) waitingRows.add(row);
       }
@@ -178,7 +179,7 @@ export class Undo {
   async #isReversible(change: Change): Promise<boolean> {
     const { table, seq, old, new: written } = change;
     const exists = (side: Side): string =>
-      `EXISTS (SELECT 1 FROM ${table.own} t WHERE ${hasKey(this.#dialect, table, side)})`;
+      `EXISTS (SELECT 1 FROM ${table.targetName} t WHERE ${hasKey(this.#dialect, table, side)})`;
     const [row] = await read(
       this.#query,
       `SELECT ${exists('old')} AS has_old, ${exists('new')} AS has_new FROM ${table.undo} u WHERE seq = ${seq}`,
@@ -190,7 +191,7 @@ export class Undo {
   /** Restores the rows that still differ, until none does. */
   async #repair(): Promise<void> {
     for (let round = 0; ; round++) {
-      const repairs = (await this.#read()).flatMap((changes) => repairsOf(changes[0]!.table, changes));
+      const repairs = (await this.#readChanges()).flatMap((changes) => repairsOf(changes[0]!.table, changes));
       if (repairs.length === 0) return;
       const refused = round < MAX_ROUNDS ? await this.#tryAll(repairs) : repairs;
       if (refused.length === repairs.length) throw await this.#refusalOf(refused);
@@ -206,10 +207,10 @@ export class Undo {
     if (refused.length < restores.length) return this.#tryAll(refused.reverse());
     if (!this.#dialect.checksStatements) return refused;
     for (const first of refused) {
-      const alike = refused.filter(({ table, kind }) => table === first.table && kind === first.kind);
-      if (alike[0] !== first || alike.length === 1) continue;
-      if (await this.#try({ ...first, seqs: alike.flatMap(({ seqs }) => seqs) }))
-        return refused.filter((each) => !alike.includes(each));
+      const batch = refused.filter(({ table, kind }) => table === first.table && kind === first.kind);
+      if (batch[0] !== first || batch.length === 1) continue;
+      if (await this.#try({ ...first, seqs: batch.flatMap(({ seqs }) => seqs) }))
+        return refused.filter((restore) => !batch.includes(restore));
     }
     return refused;
   }
@@ -221,7 +222,7 @@ export class Undo {
     try {
       await runAll(this.#query, this.#dialect.restore(restore));
     } catch (error) {
-      if (isPassing(error)) throw error;
+      if (isTransientUndoError(error)) throw error;
       await this.#query('ROLLBACK TO SAVEPOINT quorate_restore').catch(() => {
         throw error; // the error ended the whole transaction
       });
@@ -237,29 +238,29 @@ export class Undo {
    * rolled back.
    */
   async #refusalOf(refused: readonly Restore[]): Promise<QuorateError> {
-    const isOwn = (seq: string): boolean => Number(seq) <= this.#last;
+    const isOwn = (seq: string): boolean => Number(seq) <= this.#lastBranchSeq;
     const restore = refused.find(({ seqs }) => isOwn(seqs[0]!)) ?? refused[0]!;
     const cause = this.#errors.get(restore);
-    const why = cause === undefined ? 'triggers, rules or policies prevent its old values' : fullReasonOf(cause);
-    const changes = (await this.#read()).flat().filter(({ table }) => table === restore.table);
+    const reason = cause === undefined ? 'triggers, rules or policies prevent its old values' : fullReasonOf(cause);
+    const changes = (await this.#readChanges()).flat().filter(({ table }) => table === restore.table);
     const keysOf = (change: Change): string[] => [change.old?.key ?? [], change.new?.key ?? []].flat();
     const keys = keysOf(changes.find(({ seq }) => seq === restore.seqs[0])!);
     const seqs = changes
       .filter((change) => isOwn(change.seq) && keysOf(change).some((key) => keys.includes(key)))
       .map(({ seq }) => seq);
     return seqs.length > 0
-      ? this.#refusal(restore.table, seqs, why, cause)
+      ? this.#refusal(restore.table, seqs, reason, cause)
       : undoRefused(
           this.#names,
-          `restoring its rows changes a row of ${restore.table.text} permanently: ${why}`,
+          `restoring its rows changes a row of ${restore.table.text} permanently: ${reason}`,
           cause,
         );
   }
 
-  #refusal(table: TableName, seqs: readonly string[], why: string, cause?: unknown): QuorateError {
+  #refusal(table: TableName, seqs: readonly string[], reason: string, cause?: unknown): QuorateError {
     const message =
-      `${nameOf(this.#names)} is not undone: a row of ${table.text} cannot be restored: ${why}. See ${rowsOf(table, seqs)}, remove ` +
-      `the cause and try again. If a trigger is the cause, it can detect an undo with ${this.#dialect.isUndoing}. Or, to leave the row as it is, ${skip(table, seqs)}`;
+      `${nameOf(this.#names)} is not undone: a row of ${table.text} cannot be restored: ${reason}. See ${rowsOf(table, seqs)}, remove ` +
+      `the cause and try again. If a trigger is the cause, it can detect an undo with ${this.#dialect.isUndoing}. Or, to leave the row as it is, ${skipAdvice(table, seqs)}`;
     return new QuorateError('undo-refused', message, { cause });
   }
 }
@@ -269,13 +270,13 @@ function rowsOf({ undo }: TableName, seqs: readonly string[]): string {
 }
 
 /** Advice on excluding a row from the undo. The log rows must stay, because the branch finds its locks through them. */
-const skip = (table: TableName, seqs: readonly string[]): string =>
+const skipAdvice = (table: TableName, seqs: readonly string[]): string =>
   `delete ${rowsOf(table, seqs)} (by seq), and try again`;
 
 /** The error for a failed undo that no single change of the branch caused. */
-export function undoRefused(names: BranchNames, why: string, cause?: unknown): QuorateError {
+export function undoRefused(names: BranchNames, reason: string, cause?: unknown): QuorateError {
   const message =
-    `${nameOf(names)} is not undone: ${why}. Remove the cause and try again. Or, to leave all its rows as they are and free them, ` +
+    `${nameOf(names)} is not undone: ${reason}. Remove the cause and try again. Or, to leave all its rows as they are and free them, ` +
     'call confirm of the branch, and try again';
   return new QuorateError('undo-refused', message, { cause });
 }

@@ -9,7 +9,7 @@ const NAME = '(?:"[^"]+"|`[^`]+`|[a-z_]\\w*)';
 const WRITE = `\\b(?:INTO|(?<!(?:BEFORE|AFTER|KEY|DO|FOR)\\s+)UPDATE(?:\\s+OR\\s+\\w+)?|DELETE\\s+FROM)\\s+(?:ONLY\\s+)?(${NAME}(?:\\.${NAME})?)`;
 
 /** Whether a trigger checks for an undo itself, in which case its author has chosen its behaviour. */
-const knowsUndo = ({ text }: Trigger): boolean => /quorate[._]undoing/.test(text);
+const isUndoAware = ({ text }: Trigger): boolean => /quorate[._]undoing/.test(text);
 
 /** Whether a trigger may refuse a change. */
 function mayRefuse({ text, isBefore }: Trigger): boolean {
@@ -26,9 +26,9 @@ async function writesOf(
   { text }: Trigger,
 ): Promise<{ recorded: TableName[]; unrecorded: TableName[] }> {
   const [recorded, unrecorded]: [TableName[], TableName[]] = [[], []];
-  for (const written of new Set(Array.from(text.matchAll(new RegExp(WRITE, 'gi')), ([, name]) => name!))) {
-    if (written.length > 128) continue;
-    const name = parseName(dialect.name, written);
+  for (const target of new Set(Array.from(text.matchAll(new RegExp(WRITE, 'gi')), ([, name]) => name!))) {
+    if (target.length > 128) continue;
+    const name = parseName(dialect.name, target);
     const has = async (of: 'table' | 'undo'): Promise<boolean> => (await dialect.columns(query, name, of)).length > 0;
     if (await has('table')) ((await has('undo')) ? recorded : unrecorded).push(name);
   }
@@ -40,25 +40,25 @@ async function writesOf(
  * constraint meanwhile. A trigger that writes to an uninstalled table must stay enabled, because nothing else can
  * revert those writes.
  */
-export async function onlyHinders(dialect: Dialect, query: Query, trigger: Trigger): Promise<boolean> {
-  if (isOurs(trigger) || !trigger.isEnabled || knowsUndo(trigger)) return false;
+export async function onlyObstructsUndo(dialect: Dialect, query: Query, trigger: Trigger): Promise<boolean> {
+  if (isOurs(trigger) || !trigger.isEnabled || isUndoAware(trigger)) return false;
   const { recorded, unrecorded } = await writesOf(dialect, query, trigger);
   return unrecorded.length === 0 && (recorded.length > 0 || mayRefuse(trigger));
 }
 
 /** Warnings about user triggers that might make an undo of the table inexact, each with its fix. */
-export async function doubtsOfTriggers(dialect: Dialect, query: Query, table: TableName): Promise<string[]> {
-  const doubts: string[] = [];
+export async function triggerWarnings(dialect: Dialect, query: Query, table: TableName): Promise<string[]> {
+  const warnings: string[] = [];
   for (const trigger of await dialect.triggers(query, table)) {
-    if (isOurs(trigger) || knowsUndo(trigger)) continue;
+    if (isOurs(trigger) || isUndoAware(trigger)) continue;
     const { recorded, unrecorded } = await writesOf(dialect, query, trigger);
     for (const { text } of unrecorded)
-      doubts.push(`its trigger ${trigger.name} writes to ${text}, which is not restored; install ${text} first`);
+      warnings.push(`its trigger ${trigger.name} writes to ${text}, which is not restored; install ${text} first`);
     if (unrecorded.length === 0 && dialect.suspend(table, trigger) !== null) continue;
     const remedy = `make the trigger do nothing when ${dialect.isUndoing}`;
-    if (mayRefuse(trigger)) doubts.push(`its trigger ${trigger.name} may refuse an undo; ${remedy}`);
+    if (mayRefuse(trigger)) warnings.push(`its trigger ${trigger.name} may refuse an undo; ${remedy}`);
     else if (recorded.length > 0)
-      doubts.push(`its trigger ${trigger.name} may break a constraint of ${recorded[0]!.text} in an undo; ${remedy}`);
+      warnings.push(`its trigger ${trigger.name} may break a constraint of ${recorded[0]!.text} in an undo; ${remedy}`);
   }
-  return doubts;
+  return warnings;
 }

@@ -2,7 +2,7 @@ import { messagePackCodec } from '../../../base/codec/messagepack.js';
 import { MalformedError } from '../../../base/core/errors.js';
 import type { Journal } from '../../../base/core/journal.js';
 import type { Report } from '../../../base/core/report.js';
-import { blocksIn } from '../../../io/driver/blocks.js';
+import { decodeBlocks } from '../../../io/driver/blocks.js';
 import { RecordCheckpoints, recordChunks } from '../../../io/driver/record-checkpoints.js';
 import { replayGroup } from '../../../io/driver/replay-group.js';
 import type { CommitProtocol } from './protocol.js';
@@ -46,7 +46,7 @@ export class CommitJournal<Write = unknown, State = unknown> {
       const settlement = parseSettlement(value);
       if (settlement !== undefined) return recovered.settlements.set(settlement);
       const record = protocol.parseRecord(value);
-      if (record === undefined) throw foreign(group, protocol.name);
+      if (record === undefined) throw wrongProtocolError(group, protocol.name);
       protocol.replay(state, record);
     });
     if (hasCheckpoint) recovered.wasEmpty = false;
@@ -64,7 +64,7 @@ export class CommitJournal<Write = unknown, State = unknown> {
     this.#group = group;
     this.#protocol = protocol;
     this.#state = state;
-    const chunks = (): AsyncIterable<Uint8Array> => recordChunks(this.#presentRecords());
+    const chunks = (): AsyncIterable<Uint8Array> => recordChunks(this.#currentRecords());
     this.#checkpoints = new RecordCheckpoints({ journal, group, everyBytes: CHECKPOINT_EVERY_BYTES, chunks, report });
   }
 
@@ -82,7 +82,7 @@ export class CommitJournal<Write = unknown, State = unknown> {
     this.settlements.set(settlement);
   }
 
-  *#presentRecords(): Generator<Uint8Array> {
+  *#currentRecords(): Generator<Uint8Array> {
     for (const record of this.#protocol.recordsOf(this.#state)) yield codec.encode(record);
     for (const settlement of this.settlements.all) {
       yield codec.encode({ type: 'settlement', ...settlement } satisfies SettlementRecord);
@@ -95,7 +95,7 @@ async function replayValues(journal: Journal, group: string, replay: (value: unk
   let hasCheckpoint = false;
   const restore = async (chunks: AsyncIterable<Uint8Array>): Promise<void> => {
     hasCheckpoint = true;
-    for await (const block of blocksIn(chunks, 'a checkpoint of transactions')) replay(codec.decode(block));
+    for await (const block of decodeBlocks(chunks, 'a checkpoint of transactions')) replay(codec.decode(block));
   };
   await replayGroup(journal, group, ({ data }) => replay(codec.decode(data)), restore);
   return hasCheckpoint;
@@ -110,18 +110,18 @@ async function replayValues(journal: Journal, group: string, replay: (value: unk
 export async function requireSameProtocol(journal: Journal, group: string, prepared: readonly string[]): Promise<void> {
   if (prepared.length === 0 || !DEFAULT_GROUPS.includes(group)) return;
   const nameOf = (value: unknown): string => (Object(value) as { readonly transaction: string }).transaction;
-  const unknown = new Set(prepared);
-  await replayValues(journal, group, (value) => unknown.delete(nameOf(value)));
-  if (unknown.size === 0) return;
+  const unrecorded = new Set(prepared);
+  await replayValues(journal, group, (value) => unrecorded.delete(nameOf(value)));
+  if (unrecorded.size === 0) return;
   for (const other of DEFAULT_GROUPS.filter((name) => name !== group))
     await replayValues(journal, other, (value) => {
-      if (!unknown.has(nameOf(value))) return;
+      if (!unrecorded.has(nameOf(value))) return;
       const remedy = `run all nodes with ${other} until it has ended, then change to ${group}`;
       throw new MalformedError(`the transaction ${nameOf(value)} was prepared by ${other}; ${remedy}`);
     });
 }
 
-function foreign(group: string, protocol: string): MalformedError {
+function wrongProtocolError(group: string, protocol: string): MalformedError {
   const remedy = 'open the node with the protocol that wrote it, or give it another group';
   return new MalformedError(`group ${group} of the journal was not written by ${protocol}; ${remedy}`);
 }

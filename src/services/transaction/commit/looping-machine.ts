@@ -54,12 +54,12 @@ export abstract class Role<State, Options, Message, Write> {
   abstract round(): void;
 }
 
-interface Coordinating extends Role<unknown, unknown, never, never> {
+interface CoordinatorRole extends Role<unknown, unknown, never, never> {
   begin(command: CommitCommand & { type: 'commit' }): void;
   recorded?(command: CommitCommand & { type: 'recorded' }): void;
 }
 
-interface Participating extends Role<unknown, unknown, never, never> {
+interface ParticipantRole extends Role<unknown, unknown, never, never> {
   voted(transaction: string, vote: Vote): void;
   ended(transaction: string, heuristic: HeuristicOutcome | null): void;
   found(transaction: string): void;
@@ -78,8 +78,8 @@ export abstract class LoopingMachine<Message, Write, State extends RoundState> e
   Write,
   State
 > {
-  protected abstract readonly coordination: Coordinating;
-  protected abstract readonly participation: Participating;
+  protected abstract readonly coordination: CoordinatorRole;
+  protected abstract readonly participation: ParticipantRole;
   readonly #retryMs: number;
   readonly #toSelf: Message[] = [];
 

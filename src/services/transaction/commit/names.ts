@@ -40,31 +40,31 @@ export function checkParticipants(participants: Iterable<NodeId>): readonly Node
 
 /** Creates a parser that accepts only the given values. */
 export function oneOf<Value>(...values: readonly Value[]): Parse<Value> {
-  return (given) => values.find((value) => value === given);
+  return (input) => values.find((value) => value === input);
 }
 
 /** Copies the valid optional fields of `input` to `parsed`. Version 0.2.0 writes none of these fields. */
 export function withOptional<Value extends object>(
   parsed: Value | undefined,
-  given: unknown,
+  input: unknown,
   fields: Record<string, Parse<unknown>>,
 ): Value | undefined {
   if (parsed === undefined) return undefined;
   for (const name in fields) {
-    const value = fields[name]!((given as Record<string, unknown>)[name]);
+    const value = fields[name]!((input as Record<string, unknown>)[name]);
     if (value !== undefined) (parsed as Record<string, unknown>)[name] = value;
   }
   return parsed;
 }
 
 /** Each kind of message or record, without its optional fields. */
-export type Plain<Value> = Value extends unknown
+export type WithoutOptionalFields<Value> = Value extends unknown
   ? Omit<Value, 'journal' | 'journals' | 'usedLog' | 'asks' | 'aborted'>
   : never;
 
 // Parsers of the fields that the messages and records of all protocols have.
-export const transaction: Parse<string> = (given) => (isTransactionName(given) ? given : undefined);
-export const participants: Parse<NodeId[]> = (given) => parseList(given, nodeId, MAX_PARTICIPANTS);
+export const transaction: Parse<string> = (input) => (isTransactionName(input) ? input : undefined);
+export const participants: Parse<NodeId[]> = (input) => parseList(input, nodeId, MAX_PARTICIPANTS);
 export const decision = /* @__PURE__ */ oneOf<CommitDecision>('committed', 'aborted');
 export const vote = /* @__PURE__ */ oneOf<Vote>('yes', 'no', 'read-only');
 export const heuristic = /* @__PURE__ */ oneOf<HeuristicOutcome | null>('committed', 'aborted', 'mixed', null);

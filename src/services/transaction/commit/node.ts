@@ -3,7 +3,7 @@ import type { NodeId } from '../../../base/core/node-id.js';
 import { checkOptionKeys } from '../../../base/core/options.js';
 import { reporter, warn, type Report } from '../../../base/core/report.js';
 import { systemSeed } from '../../../base/core/system.js';
-import { whileHeld } from '../../../base/waiting/index.js';
+import { holdProcessUntil } from '../../../base/waiting/index.js';
 import { ChannelDriver, type NodeStatus } from '../../../io/driver/channel-driver.js';
 import { Emitter, type NodeEmitter } from '../../../io/driver/emitter.js';
 import { MemberListCheck } from '../../../io/driver/member-list-check.js';
@@ -24,8 +24,8 @@ import type {
   HeuristicReport,
   JournalLost,
 } from './protocol.js';
-import { Recorder } from './recorder.js';
-import { RepeatedCalls, type ReportProblem } from './repeated-calls.js';
+import { DecisionRecorder } from './decision-recorder.js';
+import { BackgroundRetries, type ReportProblem } from './background-retries.js';
 import { Resource, type StuckTransaction } from './resource.js';
 import { checkSettlement, type Settlement } from './settlements.js';
 
@@ -66,9 +66,9 @@ export class CommitNode extends Emitter<CommitNodeEvents> implements AsyncDispos
   readonly #driver: ChannelDriver<unknown, CommitCommand, CommitOutput, unknown, unknown>;
   readonly #journal: CommitJournal;
   readonly #operators: Requests | undefined;
-  readonly #repeated: RepeatedCalls;
+  readonly #retries: BackgroundRetries;
   readonly #resource: Resource;
-  readonly #recorder: Recorder | null;
+  readonly #recorder: DecisionRecorder | null;
   readonly #calls: OpenCalls<string, OpenCall<CommitDecision>>;
   readonly #report: Report;
   #stopping = false;
@@ -86,10 +86,11 @@ export class CommitNode extends Emitter<CommitNodeEvents> implements AsyncDispos
     const state = protocol.initialState(transport.id);
     const report = reporter(resolved, 'a checkpoint of the journal failed');
     const journal = await CommitJournal.recover(resolved.journal, group, protocol, state, report);
-    const found = [...((await participant.prepared?.()) ?? [])].map(checkTransaction);
-    await requireSameProtocol(resolved.journal, group, found);
-    if (journal.wasEmpty && found.length > 0) warn(resolved, 'journal-lost', unknownWork(transport.id, found));
-    return new CommitNode(resolved, journal, state, found);
+    const prepared = [...((await participant.prepared?.()) ?? [])].map(checkTransaction);
+    await requireSameProtocol(resolved.journal, group, prepared);
+    if (journal.wasEmpty && prepared.length > 0)
+      warn(resolved, 'journal-lost', emptyJournalWarning(transport.id, prepared));
+    return new CommitNode(resolved, journal, state, prepared);
   }
 
   /** @param found - the names of the transactions that the participant has prepared */
@@ -105,11 +106,11 @@ export class CommitNode extends Emitter<CommitNodeEvents> implements AsyncDispos
       tell(() => {
         if (!this.emit('problem', { transaction, message: error.message })) this.#report(error);
       });
-    const answer = (command: CommitCommand): void => this.#driver.command(command);
-    this.#repeated = new RepeatedCalls(clock);
-    this.#resource = new Resource(participant, journal, this.#repeated, answer, report);
+    const submit = (command: CommitCommand): void => this.#driver.command(command);
+    this.#retries = new BackgroundRetries(clock);
+    this.#resource = new Resource(participant, journal, this.#retries, submit, report);
     const { decisions } = protocol;
-    this.#recorder = decisions ? new Recorder(decisions, this.#repeated, answer, report) : null;
+    this.#recorder = decisions ? new DecisionRecorder(decisions, this.#retries, submit, report) : null;
     const machine = protocol.create(transport.id, state, systemSeed());
     for (const transaction of found)
       machine.step({ type: 'command', command: { type: 'found', transaction } }, clock.now());
@@ -122,7 +123,7 @@ export class CommitNode extends Emitter<CommitNodeEvents> implements AsyncDispos
       parse: (value) => protocol.parseMessage(value),
       store: (writes) => journal.append(writes),
       deliver: (output) => this.#deliver(output),
-      ended: (reason) => this.#ended(reason),
+      ended: (reason) => this.#onEnded(reason),
       failed: (error) => tellFailure(error, () => this.emit('failed', error), options.onError),
     });
     try {
@@ -180,11 +181,11 @@ export class CommitNode extends Emitter<CommitNodeEvents> implements AsyncDispos
     this.#driver.requireOpen();
     checkSettlement(decision, reason);
     const { inDoubt } = this.status();
-    if (!inDoubt.includes(checkTransaction(transaction))) throw notInDoubt(transaction, inDoubt);
+    if (!inDoubt.includes(checkTransaction(transaction))) throw notInDoubtError(transaction, inDoubt);
     this.#journal.settlements.check(transaction, decision);
     const at = this.#options.clock.wall();
     const settling = this.#resource.settle({ transaction, settled: decision, reason, at, decided: null });
-    await whileHeld(this.#options.clock, settling);
+    await holdProcessUntil(this.#options.clock, settling);
   }
 
   /** Returns the last thousand transactions that operators settled by hand on this node, oldest first. */
@@ -207,7 +208,7 @@ export class CommitNode extends Emitter<CommitNodeEvents> implements AsyncDispos
   /** Closes the node gracefully: refuses new calls, and waits for pending calls, which end within `callTimeoutMs`. */
   async stop(): Promise<void> {
     this.#stopping = true;
-    if (this.#driver.over === null) await whileHeld(this.#options.clock, this.#calls.drained());
+    if (this.#driver.over === null) await holdProcessUntil(this.#options.clock, this.#calls.drained());
     await this.close();
   }
 
@@ -233,7 +234,7 @@ export class CommitNode extends Emitter<CommitNodeEvents> implements AsyncDispos
       case 'decided':
         return this.#calls.take(output.transaction)?.resolve(output.decision);
       case 'refused':
-        return this.#calls.take(output.transaction)?.reject(tooMany(output.limit));
+        return this.#calls.take(output.transaction)?.reject(overloadedError(output.limit));
       case 'record':
         return this.#recorder?.record(output);
       case 'forget':
@@ -251,9 +252,9 @@ export class CommitNode extends Emitter<CommitNodeEvents> implements AsyncDispos
     }
   }
 
-  #ended(reason: Error): void {
+  #onEnded(reason: Error): void {
     void this.#operators?.close();
-    this.#repeated.close();
+    this.#retries.close();
     this.#calls.rejectAll(reason);
     this.#calls.close();
   }
@@ -265,39 +266,39 @@ function heuristicError({ transaction, participant, decision, outcome }: Heurist
 }
 
 function journalLostError({ transaction, acceptor }: JournalLost & { type: 'journalLost' }): QuorateError {
-  const found = `the acceptor ${acceptor} has lost its journal, and may have forgotten votes of ${transaction}`;
+  const problem = `the acceptor ${acceptor} has lost its journal, and may have forgotten votes of ${transaction}`;
   const remedy = 'start all other acceptors; if most have lost their journals, compare the outcome on all participants';
-  return new QuorateError('journal-lost', `${found}: ${remedy}`, { outcome: 'unknown' });
+  return new QuorateError('journal-lost', `${problem}: ${remedy}`, { outcome: 'unknown' });
 }
 
 function decisionLostError({ transaction, participant }: JournalLost & { type: 'decisionLost' }): QuorateError {
-  const found = `this coordinator has lost its journal, so it tells ${participant} to abort ${transaction}`;
+  const problem = `this coordinator has lost its journal, so it tells ${participant} to abort ${transaction}`;
   const remedy = 'if other participants have committed it, repair the data by hand';
-  return new QuorateError('journal-lost', `${found}: ${remedy}`, { outcome: 'unknown' });
+  return new QuorateError('journal-lost', `${problem}: ${remedy}`, { outcome: 'unknown' });
 }
 
 function logMissingError({ transaction, participant }: JournalLost & { type: 'logMissing' }): QuorateError {
-  const found = `${participant} waits for ${transaction}, which began with a decision log that this coordinator no longer has`;
+  const problem = `${participant} waits for ${transaction}, which began with a decision log that this coordinator no longer has`;
   const remedy = 'restore the decisions option until the transaction has ended, or settle it manually';
-  return new QuorateError('decision-log-missing', `${found}; ${remedy}`, { outcome: 'unknown' });
+  return new QuorateError('decision-log-missing', `${problem}; ${remedy}`, { outcome: 'unknown' });
 }
 
 /**
  * The message for prepared transactions with an empty journal. It is only a warning, because a crash before the node's
  * very first vote looks the same.
  */
-function unknownWork(id: NodeId, prepared: readonly string[]): string {
-  const found = `the journal of ${id} is empty, so it aborts the prepared transactions ${prepared.join(', ')}`;
-  return `${found}; if the journal was lost, check whether other participants have committed them`;
+function emptyJournalWarning(id: NodeId, prepared: readonly string[]): string {
+  const problem = `the journal of ${id} is empty, so it aborts the prepared transactions ${prepared.join(', ')}`;
+  return `${problem}; if the journal was lost, check whether other participants have committed them`;
 }
 
-function notInDoubt(transaction: string, inDoubt: readonly string[]): QuorateError {
+function notInDoubtError(transaction: string, inDoubt: readonly string[]): QuorateError {
   const others =
     inDoubt.length === 0 ? 'no transaction is in doubt' : `in doubt are: ${inDoubt.slice(0, 10).join(', ')}`;
   return new QuorateError('not-in-doubt', `${transaction} is not in doubt at this node; ${others}`);
 }
 
-function tooMany(limit: number): OverloadedError {
+function overloadedError(limit: number): OverloadedError {
   return new OverloadedError('the number of open transactions', limit);
 }
 

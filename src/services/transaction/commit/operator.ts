@@ -83,7 +83,7 @@ export class CommitOperator implements AsyncDisposable {
    * @throws the same errors as {@link Requests.request}
    */
   async report(node: NodeId): Promise<CommitNodeReport> {
-    return (await this.#ask(node, { type: 'report' })) as CommitNodeReport;
+    return (await this.#request(node, { type: 'report' })) as CommitNodeReport;
   }
 
   /**
@@ -92,10 +92,10 @@ export class CommitOperator implements AsyncDisposable {
    * @throws the same errors as `CommitNode.settle` and {@link Requests.request}
    */
   async settle(node: NodeId, transaction: string, decision: CommitDecision, reason: string): Promise<void> {
-    await this.#ask(node, { type: 'settle', transaction, decision, reason });
+    await this.#request(node, { type: 'settle', transaction, decision, reason });
   }
 
-  #ask(node: NodeId, body: object): Promise<unknown> {
+  #request(node: NodeId, body: object): Promise<unknown> {
     const clock = this.#clock;
     const deadline = clock.now() + this.#timeoutMs;
     const mayRetry = (error: unknown): boolean => isQuorateError(error, 'unreachable') && clock.now() < deadline;

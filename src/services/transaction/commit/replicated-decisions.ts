@@ -1,14 +1,20 @@
 import { messagePackCodec } from '../../../base/codec/messagepack.js';
-import { blocksIn } from '../../../io/driver/blocks.js';
+import { decodeBlocks } from '../../../io/driver/blocks.js';
 import { recordChunks } from '../../../io/driver/record-checkpoints.js';
-import { count, parseFields, parseKind, type Fields, type Kinds } from '../../../replication/consensus/fields.js';
+import {
+  count,
+  parseFields,
+  parseKind,
+  type FieldParsers,
+  type ParsersByType,
+} from '../../../replication/consensus/fields.js';
 import type { ReplicatedLog } from '../../../replication/log/replicated-log.js';
 import type { CommittedCommand, StateMachine } from '../../../replication/log/state-machine.js';
 import { decision, participants, transaction } from './names.js';
 import type { DecisionLog, DecisionRecord } from './protocol.js';
 
 /** The size of one generation. The table retains between one and two generations of finished decisions. */
-const REMEMBERED = 100_000;
+const GENERATION_SIZE = 100_000;
 
 type Command =
   | (DecisionRecord & { readonly type: 'record' })
@@ -19,8 +25,8 @@ export type DecisionAnswer = DecisionRecord | null;
 
 const codec = messagePackCodec();
 
-const RECORD: Fields<DecisionRecord> = { transaction, attempt: count, decision, participants };
-const COMMANDS: Kinds<Command> = { record: RECORD, forget: { transaction } };
+const RECORD: FieldParsers<DecisionRecord> = { transaction, attempt: count, decision, participants };
+const COMMANDS: ParsersByType<Command> = { record: RECORD, forget: { transaction } };
 
 /** The state machine behind {@link replicatedDecisions}: the first decision on a transaction counts. */
 export class DecisionTable implements StateMachine<DecisionAnswer> {
@@ -50,7 +56,7 @@ export class DecisionTable implements StateMachine<DecisionAnswer> {
   snapshot(): AsyncIterable<Uint8Array> {
     const all = [...this.#older.values(), ...this.#recent.values(), ...this.#unfinished.values()];
     const unfinished = this.#unfinished.size;
-    return recordChunks(encoded(all, all.length - unfinished));
+    return recordChunks(encodeRecords(all, all.length - unfinished));
   }
 
   /** Replaces all decisions with those of a snapshot. */
@@ -58,21 +64,21 @@ export class DecisionTable implements StateMachine<DecisionAnswer> {
     this.#unfinished.clear();
     this.#recent.clear();
     this.#older.clear();
-    for await (const block of blocksIn(chunks, 'a snapshot of decisions')) {
+    for await (const block of decodeBlocks(chunks, 'a snapshot of decisions')) {
       const { isOver, record } = codec.decode(block) as { readonly isOver: boolean; readonly record: unknown };
-      const found = parseFields(record, RECORD);
-      if (found === undefined) continue;
-      if (isOver) this.#remember(found);
-      else this.#unfinished.set(found.transaction, found);
+      const parsed = parseFields(record, RECORD);
+      if (parsed === undefined) continue;
+      if (isOver) this.#addFinished(parsed);
+      else this.#unfinished.set(parsed.transaction, parsed);
     }
   }
 
   #record({ transaction, attempt, decision, participants }: DecisionRecord): DecisionRecord {
-    const known = this.#unfinished.get(transaction) ?? this.#recent.get(transaction) ?? this.#older.get(transaction);
-    if (known !== undefined) return known;
+    const existing = this.#unfinished.get(transaction) ?? this.#recent.get(transaction) ?? this.#older.get(transaction);
+    if (existing !== undefined) return existing;
     const record = { transaction, attempt, decision, participants };
     if (decision === 'committed') this.#unfinished.set(transaction, record);
-    else this.#remember(record);
+    else this.#addFinished(record);
     return record;
   }
 
@@ -80,19 +86,19 @@ export class DecisionTable implements StateMachine<DecisionAnswer> {
     const record = this.#unfinished.get(transaction);
     if (record === undefined) return;
     this.#unfinished.delete(transaction);
-    this.#remember(record);
+    this.#addFinished(record);
   }
 
-  #remember(record: DecisionRecord): void {
+  #addFinished(record: DecisionRecord): void {
     this.#recent.set(record.transaction, record);
-    if (this.#recent.size < REMEMBERED) return;
+    if (this.#recent.size < GENERATION_SIZE) return;
     this.#older = this.#recent;
     this.#recent = new Map();
   }
 }
 
-function* encoded(records: readonly DecisionRecord[], over: number): Generator<Uint8Array> {
-  for (const [i, record] of records.entries()) yield codec.encode({ isOver: i < over, record });
+function* encodeRecords(records: readonly DecisionRecord[], finishedCount: number): Generator<Uint8Array> {
+  for (const [i, record] of records.entries()) yield codec.encode({ isOver: i < finishedCount, record });
 }
 
 /**

@@ -1,7 +1,7 @@
 import { reasonOf } from '../../../base/core/reason.js';
 import type { CommitJournal } from './journal.js';
 import type { CommitDecision, Ending, HeuristicOutcome, Participant, Vote } from './participant.js';
-import { problemOf, type Answer, type RepeatedCalls, type ReportProblem } from './repeated-calls.js';
+import { problemOf, type SubmitCommand, type BackgroundRetries, type ReportProblem } from './background-retries.js';
 import type { Settlement } from './settlements.js';
 
 /** A transaction that a participant keeps failing to commit or abort. The node keeps retrying. */
@@ -24,25 +24,25 @@ const OUTCOMES: readonly unknown[] = ['committed', 'aborted', 'mixed'] satisfies
 export class Resource {
   readonly #participant: Participant;
   readonly #journal: CommitJournal;
-  readonly #answer: Answer;
+  readonly #submit: SubmitCommand;
   readonly #report: ReportProblem;
   /** The tail of each transaction's call queue. */
   readonly #calls = new Map<string, Promise<void>>();
   readonly #stuck = new Map<string, StuckTransaction>();
-  readonly #repeated: RepeatedCalls;
+  readonly #retries: BackgroundRetries;
 
   constructor(
     participant: Participant,
     journal: CommitJournal,
-    repeated: RepeatedCalls,
-    answer: Answer,
+    retries: BackgroundRetries,
+    submit: SubmitCommand,
     report: ReportProblem,
   ) {
     this.#report = report;
     this.#participant = participant;
     this.#journal = journal;
-    this.#repeated = repeated;
-    this.#answer = answer;
+    this.#retries = retries;
+    this.#submit = submit;
   }
 
   /** The transactions that the participant is currently failing to commit or abort. */
@@ -52,27 +52,27 @@ export class Resource {
 
   /** Calls the participant's `prepare`, and submits its vote. */
   prepare(transaction: string): void {
-    this.#queue(transaction, async () => {
-      this.#answer({ type: 'voted', transaction, vote: await this.#voteOn(transaction) });
+    this.#enqueue(transaction, async () => {
+      this.#submit({ type: 'voted', transaction, vote: await this.#voteOn(transaction) });
     });
   }
 
   /** Calls the participant's `commit` or `abort`, and submits `ended` on success. */
   end(transaction: string, decision: CommitDecision): void {
     const end = async (): Promise<void> => {
-      const byHand = this.#journal.settlements.get(transaction);
-      const ending = await this.#call(transaction, byHand?.settled ?? decision);
-      const heuristic = heuristicOf(ending ?? byHand?.settled, decision);
+      const settlement = this.#journal.settlements.get(transaction);
+      const ending = await this.#call(transaction, settlement?.settled ?? decision);
+      const heuristic = heuristicOf(ending ?? settlement?.settled, decision);
       this.#stuck.delete(transaction);
-      if (byHand?.decided === null) await this.#journal.addSettlement({ ...byHand, decided: decision });
-      this.#answer({ type: 'ended', transaction, heuristic });
+      if (settlement?.decided === null) await this.#journal.addSettlement({ ...settlement, decided: decision });
+      this.#submit({ type: 'ended', transaction, heuristic });
     };
-    const failed = (error: Error, attempts: number): void => {
+    const onFailure = (error: Error, attempts: number): void => {
       this.#stuck.set(transaction, { transaction, decision, attempts, reason: reasonOf(error.cause) });
       this.#report(transaction, error);
     };
-    const what = `the participant fails to ${decision === 'committed' ? 'commit' : 'abort'} ${transaction}`;
-    this.#queue(transaction, () => this.#repeated.run(what, end, failed));
+    const description = `the participant fails to ${decision === 'committed' ? 'commit' : 'abort'} ${transaction}`;
+    this.#enqueue(transaction, () => this.#retries.run(description, end, onFailure));
   }
 
   /**
@@ -84,7 +84,7 @@ export class Resource {
   settle(settlement: Settlement): Promise<void> {
     const { transaction, settled } = settlement;
     return new Promise((resolve, reject) => {
-      this.#queue(transaction, async () => {
+      this.#enqueue(transaction, async () => {
         const isNew = this.#journal.settlements.get(transaction) === undefined;
         const done = isNew ? this.#journal.addSettlement(settlement) : Promise.resolve();
         await done.then(() => this.#call(transaction, settled)).then(() => resolve(), reject);
@@ -92,7 +92,7 @@ export class Resource {
     });
   }
 
-  #queue(transaction: string, call: () => Promise<void>): void {
+  #enqueue(transaction: string, call: () => Promise<void>): void {
     const last = this.#calls.get(transaction);
     const ended = (last === undefined ? call() : last.then(call)).then(() => {
       if (this.#calls.get(transaction) === ended) this.#calls.delete(transaction);

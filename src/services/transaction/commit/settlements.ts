@@ -1,5 +1,5 @@
 import { InvalidOptionError, OverloadedError, QuorateError } from '../../../base/core/errors.js';
-import { parseKind, type Kinds, type Parse } from '../../../replication/consensus/fields.js';
+import { parseKind, type ParsersByType, type Parse } from '../../../replication/consensus/fields.js';
 import { decision, oneOf, transaction } from './names.js';
 import type { CommitDecision } from './participant.js';
 
@@ -28,9 +28,9 @@ const MAX_SETTLEMENTS = 1000;
 /** The longest reason, in characters. */
 const MAX_REASON_LENGTH = 1000;
 
-const text: Parse<string> = (given) => (typeof given === 'string' ? given : undefined);
-const time: Parse<number> = (given) => (typeof given === 'number' ? given : undefined);
-const RECORD: Kinds<SettlementRecord> = {
+const text: Parse<string> = (value) => (typeof value === 'string' ? value : undefined);
+const time: Parse<number> = (value) => (typeof value === 'number' ? value : undefined);
+const RECORD: ParsersByType<SettlementRecord> = {
   settlement: {
     transaction,
     settled: decision,
@@ -41,8 +41,8 @@ const RECORD: Kinds<SettlementRecord> = {
 };
 
 /** Parses a journal record as a settlement. Returns `undefined` for a protocol's record. */
-export function parseSettlement(given: unknown): SettlementRecord | undefined {
-  return parseKind(given, RECORD);
+export function parseSettlement(value: unknown): SettlementRecord | undefined {
+  return parseKind(value, RECORD);
 }
 
 /** @throws InvalidOptionError */
@@ -80,11 +80,11 @@ export class Settlements {
    * @throws OverloadedError if the list is full and every entry still awaits its decision
    */
   check(transaction: string, decision: CommitDecision): void {
-    const before = this.#all.get(transaction);
-    if (before !== undefined && before.settled !== decision)
-      throw new QuorateError('settled', `${transaction} was already ${before.settled} by hand: ${before.reason}`);
+    const existing = this.#all.get(transaction);
+    if (existing !== undefined && existing.settled !== decision)
+      throw new QuorateError('settled', `${transaction} was already ${existing.settled} by hand: ${existing.reason}`);
     const isFull = this.#all.size >= MAX_SETTLEMENTS && this.all.every(({ decided }) => decided === null);
-    if (before === undefined && isFull)
+    if (existing === undefined && isFull)
       throw new OverloadedError('the number of manually settled transactions that await a decision', MAX_SETTLEMENTS);
   }
 }

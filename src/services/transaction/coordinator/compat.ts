@@ -17,7 +17,7 @@ const ROUNDING_MS = 5;
 /**
  * Records a call of `start` or `run`. A reloaded module cannot list its saga again, so its definition takes over here.
  */
-export function noteStarted(registration: Registration | undefined, definition: AnySaga, now: number): void {
+export function recordSagaStart(registration: Registration | undefined, definition: AnySaga, now: number): void {
   if (registration?.listedAt === undefined) return;
   registration.startedAt ??= now;
   if (definition.options.version === registration.definition.options.version) registration.definition = definition;

@@ -2,7 +2,7 @@ import { QuorateError } from '../../../base/core/errors.js';
 import { PAUSE, RUN, storedName } from '../records.js';
 import type { StepRecord, TransactionStore } from '../store/store.js';
 import { inSlot, keyOf, queuesIn, slotName } from './events.js';
-import type { Pause, StoredRun } from './history.js';
+import type { PauseRecord, StoredRun } from './history.js';
 import type { Ledger } from './ledger.js';
 import type { AnySaga } from './saga.js';
 
@@ -34,24 +34,24 @@ export async function continueAsNew(
   for (;;) {
     ledger.requireState(); // ends the loop if the claim is lost, or an operator has aborted
     const records = await ledger.read();
-    const steps = recordsOf(records, ledger, next);
+    const steps = nextRunRecords(records, ledger, next);
     // The store refuses the restart if an event has arrived since the read.
     if (await store.restart(ledger.id, ledger.token, { name, steps, stepCount: records.length })) return;
   }
 }
 
 /** The initial records of the next run: all unread events, and only the keys of events already read. */
-function recordsOf(
-  before: readonly StepRecord[],
+function nextRunRecords(
+  previous: readonly StepRecord[],
   { history, token }: Ledger,
   { input, taken }: Continuation,
 ): StepRecord[] {
   const received = [...history.run.received];
   const records: [name: string, value: object][] = [];
-  for (const [name, queue] of queuesIn(before)) {
+  for (const [name, queue] of queuesIn(previous)) {
     let slot = 0;
-    for (const [at, event] of queue.entries()) {
-      if (taken.has(slotName(name, at + 1))) received.push(keyOf(name, event));
+    for (const [index, event] of queue.entries()) {
+      if (taken.has(slotName(name, index + 1))) received.push(keyOf(name, event));
       else if (event.result !== undefined) records.push([slotName(name, ++slot), inSlot(slot, event)]);
     }
   }
@@ -61,6 +61,6 @@ function recordsOf(
     input,
     received: received.slice(-MAX_RECEIVED),
   };
-  records.push([RUN, run], [`${PAUSE}${run.firstToken}`, { attempts: 0, steps: [] } satisfies Pause]);
+  records.push([RUN, run], [`${PAUSE}${run.firstToken}`, { attempts: 0, steps: [] } satisfies PauseRecord]);
   return records.map(([name, value]) => ({ name, value: JSON.stringify(value) }));
 }

@@ -2,7 +2,7 @@ import { ClosedError, InvalidOptionError, QuorateError } from '../../../base/cor
 import { checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { reasonOf } from '../../../base/core/reason.js';
 import { backOffMs, checkSignal, holdProcess, waitAtMost, WakeablePause } from '../../../base/waiting/index.js';
-import { addWork, afterOtherWork, drainBackground } from '../../../base/waiting/work.js';
+import { addWork, closeAfterDrain, drainBackground } from '../../../base/waiting/work.js';
 import { checkName } from '../../../io/sql/table.js';
 import { checksumOf } from '../checksum.js';
 import { parseStoredName, storedName } from '../records.js';
@@ -13,8 +13,8 @@ import {
   type TransactionHistory,
   type TransactionRecord,
 } from '../store/store.js';
-import { Beginning } from './beginning.js';
-import { mayBeStarting, noteStarted } from './compat.js';
+import { DeferredCreation } from './deferred-creation.js';
+import { mayBeStarting, recordSagaStart } from './compat.js';
 import { needsAttention } from './errors.js';
 import { sendEvent } from './events.js';
 import { Housekeeping } from './housekeeping.js';
@@ -31,7 +31,7 @@ import { encodeEvent, encodeResult } from './results.js';
 import { Run, type RunEnd } from './run.js';
 import { type AnySaga, type Saga, type SendEventOptions } from './saga.js';
 import { checkStepName } from './step.js';
-import { Upkeep } from './upkeep.js';
+import { SagaLeaseRenewer } from './lease-renewer.js';
 import { Waiters } from './waiters.js';
 import { Registrations, type Registration, type SagaWorker } from './workers.js';
 
@@ -54,7 +54,7 @@ export interface WaitOptions {
 }
 
 /** The fields of a new transaction that come from the caller. */
-type Begun = Pick<NewTransaction, 'id' | 'name' | 'input'>;
+type StartRequest = Pick<NewTransaction, 'id' | 'name' | 'input'>;
 
 /** The maximum transactions that one poll claims, or checks for waiting callers. */
 const BATCH_SIZE = 200;
@@ -78,16 +78,16 @@ export class Coordinator implements AsyncDisposable {
   readonly #owner: string;
   readonly #runs = new Map<string, { readonly run: Run; readonly saga: Registration; readonly ended: Promise<void> }>();
   /** Transactions whose creation in the store is not confirmed yet. */
-  readonly #beginnings = new Map<string, Promise<void>>();
+  readonly #creations = new Map<string, Promise<void>>();
   /** Slots reserved for transactions that are being created or claimed. */
   #reserved = 0;
   readonly #waiters: Waiters;
-  readonly #work: Promise<void>;
+  readonly #polling: Promise<void>;
   #isDraining = false;
   #isClosing = false;
   readonly #pause: WakeablePause;
   /** The time of the next poll, which is earlier than usual if a retry is due first. */
-  #nextLookAt = 0;
+  #nextPollAt = 0;
   /** The earliest due time of a transaction that this coordinator released. Regular polls find the later ones. */
   #firstDueAt = Infinity;
   /** Whether more transactions may be due than there were free slots. */
@@ -104,9 +104,9 @@ export class Coordinator implements AsyncDisposable {
     this.#owner = Array.from({ length: 4 }, () => Math.floor(random() * 2 ** 32).toString(36)).join('-');
     this.#waiters = new Waiters(maxWaiting);
     this.#pause = new WakeablePause(clock);
-    const isBusy = (): boolean => !this.#isClosing && this.#runs.size + this.#beginnings.size > 0;
+    const isBusy = (): boolean => !this.#isClosing && this.#runs.size + this.#creations.size > 0;
     const release = addWork({ kind: 'background', owner: this, isBusy, drain: (ended) => this.#drain(ended) });
-    this.#work = this.#lookForWork().finally(release);
+    this.#polling = this.#pollLoop().finally(release);
   }
 
   /**
@@ -120,7 +120,7 @@ export class Coordinator implements AsyncDisposable {
     this.#requireOpen();
     const added = checkSagas('sagas', sagas).map((definition) => ({ definition }));
     this.#sagas.add(added);
-    this.#lookAt(this.#options.clock.now());
+    this.#pollAt(this.#options.clock.now());
     let closing: Promise<void> | undefined;
     const close = (): Promise<void> => (closing ??= this.#stopWorking(added));
     return { close, [Symbol.asyncDispose]: close };
@@ -161,20 +161,20 @@ export class Coordinator implements AsyncDisposable {
     options: WaitOptions | undefined,
     wait: (signal?: AbortSignal) => Promise<unknown>,
   ): Promise<unknown> {
-    this.#waiters.requireRoom();
+    this.#waiters.requireCapacity();
     const signal = checkSignal(checkOptionKeys(call, options, 'signal', this.#options)?.signal);
     return waitAtMost({ clock: this.#options.clock, signal }, wait(signal));
   }
 
-  async #run(begun: Begun, signal?: AbortSignal): Promise<unknown> {
-    const { id } = begun;
-    while (this.#beginnings.has(id)) await this.#beginnings.get(id);
+  async #run(request: StartRequest, signal?: AbortSignal): Promise<unknown> {
+    const { id } = request;
+    while (this.#creations.has(id)) await this.#creations.get(id);
     const { store } = this.#options;
-    const saga = this.#sagas.byName.get(begun.name);
-    if (saga !== undefined && isLocal(store) && this.#room > 0 && !this.#runs.has(id))
-      return this.#runJointly(saga, begun, store, signal);
+    const saga = this.#sagas.byName.get(request.name);
+    if (saga !== undefined && isLocal(store) && this.#freeSlots > 0 && !this.#runs.has(id))
+      return this.#runJointly(saga, request, store, signal);
     let result: Promise<unknown> | undefined;
-    await this.#begin(begun, () => {
+    await this.#begin(request, () => {
       result = this.#waiters.wait(id, signal);
     });
     return result;
@@ -190,16 +190,16 @@ export class Coordinator implements AsyncDisposable {
   start(definition: Saga<undefined>, id: string): Promise<void>;
   start<Input>(definition: Saga<Input>, id: string, input: Input): Promise<void>;
   async start(definition: AnySaga, id: string, input?: unknown): Promise<void> {
-    const begun = this.#check(definition, id, input);
-    while (this.#beginnings.has(id)) await this.#beginnings.get(id);
-    await this.#begin(begun, () => {});
+    const request = this.#check(definition, id, input);
+    while (this.#creations.has(id)) await this.#creations.get(id);
+    await this.#begin(request, () => {});
   }
 
-  #check(definition: AnySaga, id: string, input: unknown): Begun {
+  #check(definition: AnySaga, id: string, input: unknown): StartRequest {
     this.#requireOpen();
     if (!isSaga(definition)) throw new InvalidOptionError('the transaction', definition, 'created by saga()');
     const name = storedName(definition.name, definition.options.version);
-    noteStarted(this.#sagas.byName.get(name), definition, this.#options.clock.now());
+    recordSagaStart(this.#sagas.byName.get(name), definition, this.#options.clock.now());
     return { id, name, input: encodeResult('the input', input, this.#options) };
   }
 
@@ -208,45 +208,47 @@ export class Coordinator implements AsyncDisposable {
   }
 
   /** @param onStored - called before the transaction can end */
-  async #begin(begun: Begun, onStored: () => void): Promise<void> {
+  async #begin(request: StartRequest, onStored: () => void): Promise<void> {
     this.#requireOpen();
     const { store, leaseMs } = this.#options;
-    const saga = this.#sagas.byName.get(begun.name);
-    const hasRoom = saga !== undefined && this.#room > 0;
-    const transaction = { owner: this.#owner, dueInMs: leaseMs, ...begun };
-    const creation = hasRoom ? this.#reserve(1, () => store.create(transaction)) : enqueue(this.#options, transaction);
-    this.#keepOthersWaiting(begun.id, creation);
+    const saga = this.#sagas.byName.get(request.name);
+    const hasFreeSlot = saga !== undefined && this.#freeSlots > 0;
+    const transaction = { owner: this.#owner, dueInMs: leaseMs, ...request };
+    const creation = hasFreeSlot
+      ? this.#reserve(1, () => store.create(transaction))
+      : enqueue(this.#options, transaction);
+    this.#trackCreation(request.id, creation);
     const existing = await creation;
-    requireSame(existing, begun);
+    requireSame(existing, request);
     onStored();
     if (existing !== null) this.#waiters.settle(existing);
-    else if (hasRoom) this.#launch(saga, historyOf(transaction));
-    else if (this.#sagas.byName.has(begun.name)) {
+    else if (hasFreeSlot) this.#launch(saga, initialHistory(transaction));
+    else if (this.#sagas.byName.has(request.name)) {
       this.#hasMore = true;
-      this.#lookIfThereIsRoom(); // slots may have become free meanwhile
+      this.#pollIfSlotsFree(); // slots may have become free meanwhile
     }
   }
 
   /** Runs a transaction that is stored together with its first step, which saves a write. */
-  #runJointly(saga: Registration, begun: Begun, store: LocalStore, signal?: AbortSignal): Promise<unknown> {
+  #runJointly(saga: Registration, request: StartRequest, store: LocalStore, signal?: AbortSignal): Promise<unknown> {
     this.#requireOpen();
-    const { id } = begun;
-    const transaction = { ...begun, owner: this.#owner, dueInMs: this.#options.leaseMs };
-    const beginning = new Beginning(transaction, store);
-    const stored = beginning.stored.then((existing) => {
-      requireSame(existing, begun);
+    const { id } = request;
+    const transaction = { ...request, owner: this.#owner, dueInMs: this.#options.leaseMs };
+    const creation = new DeferredCreation(transaction, store);
+    const stored = creation.stored.then((existing) => {
+      requireSame(existing, request);
       if (existing !== null) this.#waiters.settle(existing);
     });
-    this.#keepOthersWaiting(id, stored);
+    this.#trackCreation(id, stored);
     const result = this.#waiters.wait(id, signal, stored);
-    this.#launch(saga, historyOf(transaction), beginning);
+    this.#launch(saga, initialHistory(transaction), creation);
     return result;
   }
 
   /** Makes other calls with the same id wait until `creation` settles. */
-  #keepOthersWaiting(id: string, begun: Promise<unknown>): void {
-    const end = (): void => void this.#beginnings.delete(id);
-    this.#beginnings.set(id, begun.then(end, end));
+  #trackCreation(id: string, creation: Promise<unknown>): void {
+    const end = (): void => void this.#creations.delete(id);
+    this.#creations.set(id, creation.then(end, end));
   }
 
   /**
@@ -257,10 +259,10 @@ export class Coordinator implements AsyncDisposable {
   async result(id: string, options?: WaitOptions): Promise<unknown> {
     this.#requireOpen();
     return this.#wait('result', options, async (signal) => {
-      const found = await this.#options.store.get(id);
-      if (found === null) throw unknownTransaction(id);
-      const result = this.#waiters.wait(found.id, signal);
-      this.#waiters.settle(found);
+      const record = await this.#options.store.get(id);
+      if (record === null) throw unknownTransaction(id);
+      const result = this.#waiters.wait(record.id, signal);
+      this.#waiters.settle(record);
       return result;
     });
   }
@@ -287,12 +289,12 @@ export class Coordinator implements AsyncDisposable {
     const { id: eventId } = checkOptionKeys('send', checkOptions('options', options), 'id', this.#options);
     if (eventId !== undefined) checkName('id', eventId);
     const result = encodeEvent(name, value, this.#options);
-    await this.#beginnings.get(id);
+    await this.#creations.get(id);
     const isStored = await sendEvent(this.#options, id, name, { result, id: eventId });
     const running = this.#runs.get(id);
     running?.run.notify();
     // A run may be releasing the transaction right now, so poll after it ends.
-    void Promise.resolve(running?.ended).then(() => this.#lookAt(clock.now()));
+    void Promise.resolve(running?.ended).then(() => this.#pollAt(clock.now()));
     return isStored;
   }
 
@@ -307,15 +309,15 @@ export class Coordinator implements AsyncDisposable {
    * process. Runs no compensations.
    */
   close(): Promise<void> {
-    return afterOtherWork(this, () => this.#close());
+    return closeAfterDrain(this, () => this.#close());
   }
 
   /** Lets running transactions finish or reach a wait. Closes the coordinator only if that takes too long. */
   async #drain(handlersEnded?: Promise<unknown>): Promise<void> {
     const finish = async (): Promise<void> => {
       this.#isDraining = true;
-      while (this.#runs.size + this.#beginnings.size > 0)
-        await Promise.all([...this.#beginnings.values(), ...Array.from(this.#runs.values(), ({ ended }) => ended)]);
+      while (this.#runs.size + this.#creations.size > 0)
+        await Promise.all([...this.#creations.values(), ...Array.from(this.#runs.values(), ({ ended }) => ended)]);
     };
     await drainBackground(this.#options.clock, handlersEnded, { finish, close: () => this.#close() });
   }
@@ -327,7 +329,7 @@ export class Coordinator implements AsyncDisposable {
       this.#waiters.close(new ClosedError('the coordinator', { outcome: 'unknown' }));
       this.#pause.wake();
     }
-    await this.#work;
+    await this.#polling;
   }
 
   /** Closes the coordinator, for `await using`. */
@@ -335,24 +337,24 @@ export class Coordinator implements AsyncDisposable {
     return this.close();
   }
 
-  async #lookForWork(): Promise<void> {
+  async #pollLoop(): Promise<void> {
     const { clock, random, pollMs } = this.#options;
-    const upkeep = new Upkeep(this.#options, this.#owner, this.#runs);
+    const leaseRenewer = new SagaLeaseRenewer(this.#options, this.#owner, this.#runs);
     const releaseProcess = holdProcess(clock);
     while (!this.#isClosing || this.#runs.size > 0) {
       if (this.#firstDueAt <= clock.now()) this.#firstDueAt = Infinity;
-      this.#nextLookAt = Math.min(clock.now() + pollMs, this.#firstDueAt);
+      this.#nextPollAt = Math.min(clock.now() + pollMs, this.#firstDueAt);
       try {
-        await upkeep.around(() => this.#look(), this.#storeFailed);
+        await leaseRenewer.runPoll(() => this.#poll(), this.#storeFailed);
         this.#storeProblem = null;
       } catch (error) {
         this.#storeFailed(error);
         const pauseMs = backOffMs({ backoffMs: pollMs, maxBackoffMs: pollMs }, 1, random);
-        this.#nextLookAt = Math.min(this.#nextLookAt, clock.now() + pauseMs);
+        this.#nextPollAt = Math.min(this.#nextPollAt, clock.now() + pauseMs);
       }
       do {
-        await this.#pause.wait(Math.max(this.#nextLookAt - clock.now(), 0));
-      } while (!this.#isClosing && clock.now() < this.#nextLookAt); // the poll may have been rescheduled
+        await this.#pause.wait(Math.max(this.#nextPollAt - clock.now(), 0));
+      } while (!this.#isClosing && clock.now() < this.#nextPollAt); // the poll may have been rescheduled
     }
     releaseProcess();
   }
@@ -364,46 +366,46 @@ export class Coordinator implements AsyncDisposable {
   };
 
   /** Claims due transactions, and checks whether awaited transactions have ended. */
-  async #look(): Promise<void> {
+  async #poll(): Promise<void> {
     const { store, clock, leaseMs } = this.#options;
     const now = clock.now();
     if (this.#isClosing || (this.#isDraining && this.#waiters.size === 0)) return;
-    const limit = Math.min(this.#room, BATCH_SIZE);
+    const limit = Math.min(this.#freeSlots, BATCH_SIZE);
     const { byName } = this.#sagas;
     const names = [...byName.keys()];
     const claim = () => store.claim({ owner: this.#owner, names, leaseMs, limit });
     const claimed = limit < 1 ? [] : await this.#reserve(limit, claim);
     for (const history of claimed) this.#launch(byName.get(history.name)!, history);
     this.#hasMore = claimed.length > 0 || limit < 1;
-    if (this.#hasMore && this.#room > 0) this.#nextLookAt = now;
+    if (this.#hasMore && this.#freeSlots > 0) this.#nextPollAt = now;
     for (const id of this.#waiters.next(BATCH_SIZE)) {
       if (this.#runs.has(id)) continue;
-      const found = await store.get(id);
-      if (found !== null) this.#waiters.settle(found);
+      const record = await store.get(id);
+      if (record !== null) this.#waiters.settle(record);
     }
     await this.#housekeeping.runIfDue(now);
   }
 
   /** How many more transactions this coordinator may run. */
-  get #room(): number {
+  get #freeSlots(): number {
     return this.#options.maxRunning - this.#runs.size - this.#reserved;
   }
 
   /** Reserves slots while a store call determines how many are needed. */
-  async #reserve<Result>(places: number, work: () => Promise<Result>): Promise<Result> {
-    this.#reserved += places;
+  async #reserve<Result>(slots: number, work: () => Promise<Result>): Promise<Result> {
+    this.#reserved += slots;
     try {
       return await work();
     } finally {
-      this.#reserved -= places;
+      this.#reserved -= slots;
     }
   }
 
-  #launch(saga: Registration, history: TransactionHistory, beginning: Beginning | null = null): void {
+  #launch(saga: Registration, history: TransactionHistory, creation: DeferredCreation | null = null): void {
     const { id } = history;
     const { definition } = saga;
     const isStarting = mayBeStarting(saga, history.ageMs, this.#options.clock.now());
-    const run = new Run(definition, history, isStarting ? { ...this.#options, isStarting } : this.#options, beginning);
+    const run = new Run(definition, history, isStarting ? { ...this.#options, isStarting } : this.#options, creation);
     // After its lease expired, this process may have reclaimed a transaction that it is still running. The earlier run
     // must end first.
     const earlier = this.#runs.get(id);
@@ -412,8 +414,8 @@ export class Coordinator implements AsyncDisposable {
     const running = earlier?.ended.then(() => run.run()) ?? run.run();
     const ended = running.then((end) => {
       if (this.#runs.get(id)?.run === run) this.#runs.delete(id);
-      if (end.type === 'lost' && (beginning?.isOurs ?? true)) void this.#reportLost(history);
-      this.#ended(id, end);
+      if (end.type === 'lost' && (creation?.isOurs ?? true)) void this.#reportLost(history);
+      this.#onRunEnded(id, end);
     });
     this.#runs.set(id, { run, saga, ended });
   }
@@ -421,19 +423,19 @@ export class Coordinator implements AsyncDisposable {
   /** Reports that another claim has replaced this one, unless an operator caused that. */
   async #reportLost({ id, token }: TransactionHistory): Promise<void> {
     const { store, leaseMs, report } = this.#options;
-    const found = await store.get(id).catch(() => null); // the poll loop reports store outages
-    if (found === null || found.token === token || found.output?.includes('"aborted-by-operator"') === true) return;
+    const record = await store.get(id).catch(() => null); // the poll loop reports store outages
+    if (record === null || record.token === token || record.output?.includes('"aborted-by-operator"') === true) return;
     const remedy = `raise leaseMs (${leaseMs}) if this process or the store can stall for so long`;
     const message = `the lease of transaction ${id} was not renewed in time, so its unfinished steps run again; ${remedy}`;
     report.lost(id, message, new QuorateError('interrupted', message, { outcome: 'unknown' }));
   }
 
-  #ended(id: string, end: RunEnd): void {
+  #onRunEnded(id: string, end: RunEnd): void {
     const { clock, report } = this.#options;
     if (end.type === 'ended') this.#waiters.settle({ id, ...end });
     if (end.type === 'waits') {
       this.#firstDueAt = Math.min(this.#firstDueAt, clock.now() + end.dueInMs + 1);
-      this.#lookAt(this.#firstDueAt);
+      this.#pollAt(this.#firstDueAt);
       const { problem } = end;
       if (problem !== null) {
         const message = `transaction ${id} needs attention: ${problem}. Retries continue`;
@@ -445,31 +447,31 @@ export class Coordinator implements AsyncDisposable {
     // During a store outage every write fails, and the outage has already been reported.
     if (end.type === 'failed' && this.#storeProblem === null)
       report.write(id, `the progress of transaction ${id} was not stored: ${reasonOf(end.error)}`, end.error);
-    this.#lookIfThereIsRoom();
-    if (this.#isClosing && this.#runs.size === 0) this.#lookAt(clock.now());
+    this.#pollIfSlotsFree();
+    if (this.#isClosing && this.#runs.size === 0) this.#pollAt(clock.now());
   }
 
-  #lookIfThereIsRoom(): void {
+  #pollIfSlotsFree(): void {
     const { clock, maxRunning } = this.#options;
-    if (this.#hasMore && this.#runs.size <= maxRunning / 2) this.#lookAt(clock.now());
+    if (this.#hasMore && this.#runs.size <= maxRunning / 2) this.#pollAt(clock.now());
   }
 
   /** Reschedules the next poll to `at`, if that is earlier. */
-  #lookAt(at: number): void {
-    if (at >= this.#nextLookAt) return;
-    this.#nextLookAt = at;
+  #pollAt(at: number): void {
+    if (at >= this.#nextPollAt) return;
+    this.#nextPollAt = at;
     this.#pause.wake();
   }
 }
 
 /** The history of a newly stored transaction. */
-function historyOf(transaction: Begun & Pick<TransactionRecord, 'owner' | 'dueInMs'>): TransactionHistory {
+function initialHistory(transaction: StartRequest & Pick<TransactionRecord, 'owner' | 'dueInMs'>): TransactionHistory {
   const rest = { state: 'open', token: 1, output: null, attempts: 0, problem: null, ageMs: 0, steps: [] } as const;
   return Object.assign({}, transaction, rest);
 }
 
 /** @throws QuorateError with code `id-reused` */
-function requireSame(existing: TransactionRecord | null, { id, name, input }: Begun): void {
+function requireSame(existing: TransactionRecord | null, { id, name, input }: StartRequest): void {
   if (existing === null) return;
   const hasSameInput = existing.input === input || existing.inputChecksum === checksumOf(input);
   if (parseStoredName(existing.name).name === parseStoredName(name).name && hasSameInput) return;

@@ -5,12 +5,12 @@ import { causesOf, reasonOf } from '../../../base/core/reason.js';
 import type { WarningOwner } from '../../../base/core/report.js';
 import { isFailedResponse } from '../../../base/core/response.js';
 import { parseRetryAfter } from '../../../base/core/system.js';
-import { FinalError } from '../../../base/waiting/verdict.js';
+import { FinalError } from '../../../base/waiting/retry-decision.js';
 import { fullReasonOf, isPermanent } from '../../../io/sql/errors.js';
 import { warnIfRedirected } from '../messages/message.js';
 import { storedValue, valueOf, type StoredValue } from '../stored-value.js';
 import type { Effect } from './step.js';
-import type { Thrown } from './thrown.js';
+import type { SerializedStepError } from './error-codec.js';
 
 /**
  * The transaction was aborted, and all its steps were compensated. Code `transaction-aborted`; `cause` is the error
@@ -36,7 +36,7 @@ export function needsAttention(message: string): QuorateError {
 }
 
 /** Error codes that stop once a rolling release has reached all members. */
-const DURING_RELEASE: readonly string[] = [
+const ROLLOUT_CODES: readonly string[] = [
   'unknown-function',
   'unknown-command',
   'command-unavailable',
@@ -44,7 +44,7 @@ const DURING_RELEASE: readonly string[] = [
 ];
 
 /** Error codes that stop once capacity is available. An embedded engine sends them as a `RequestError`. */
-const WHILE_FULL: readonly string[] = ['queue-full', 'stream-full', 'too-many-sessions'];
+const CAPACITY_CODES: readonly string[] = ['queue-full', 'stream-full', 'too-many-sessions'];
 
 /**
  * Returns whether an error of a step is final, so that the step is not retried. Final errors are: codes that the table
@@ -53,14 +53,15 @@ const WHILE_FULL: readonly string[] = ['queue-full', 'stream-full', 'too-many-se
  */
 export function isFinal(error: unknown): boolean {
   if (isPermanent(error)) return true;
-  const own = causesOf(error).find((cause) => isQuorateError(cause));
-  if (own === undefined) return false;
-  if (own.code === 'database-unavailable') return isPermanent(own.cause);
-  const refusal = own.code === 'not-supported' && isQuorateError(own.cause) ? own.cause : own;
-  if (DURING_RELEASE.includes(refusal.code) || WHILE_FULL.includes(refusal.code)) return false;
-  const { kind, duration, outcome } = meaningOf(own);
+  const quorateError = causesOf(error).find((cause) => isQuorateError(cause));
+  if (quorateError === undefined) return false;
+  if (quorateError.code === 'database-unavailable') return isPermanent(quorateError.cause);
+  const refusal =
+    quorateError.code === 'not-supported' && isQuorateError(quorateError.cause) ? quorateError.cause : quorateError;
+  if (ROLLOUT_CODES.includes(refusal.code) || CAPACITY_CODES.includes(refusal.code)) return false;
+  const { kind, duration, outcome } = meaningOf(quorateError);
   if (duration !== 'unsure') return duration === 'final';
-  return hasBrand(own, 'RequestError') && outcome === 'failed' && (kind === 'other' || kind === 'outdated');
+  return hasBrand(quorateError, 'RequestError') && outcome === 'failed' && (kind === 'other' || kind === 'outdated');
 }
 
 /** The errors created for HTTP 4xx responses. */
@@ -108,7 +109,7 @@ export function checkResponse(result: unknown, clock: Clock, owner?: WarningOwne
 const origins = new WeakMap<object, string>();
 
 /** Records which step threw an error. The saga function may rethrow that error, or wrap it as a `cause`. */
-export function noteStep(error: unknown, step: string): void {
+export function setErrorStep(error: unknown, step: string): void {
   if (error instanceof Error) origins.set(error, step);
 }
 
@@ -121,7 +122,7 @@ export interface StoredError extends Pick<StoredValue, 'bigints'> {
   readonly outcome: Outcome;
   readonly details?: unknown;
   /** The step's serialized error, which is rethrown on replay. Older coordinators do not store it. */
-  readonly thrown?: Thrown;
+  readonly thrown?: SerializedStepError;
 }
 
 export function storedError(error: unknown): StoredError {
@@ -144,6 +145,6 @@ export function storedError(error: unknown): StoredError {
  */
 export function restoredError({ step, code, message, outcome, details, bigints = [] }: StoredError): QuorateError {
   const error = code === 'final' ? new FinalError(message, { outcome }) : new QuorateError(code, message, { outcome });
-  if (step !== undefined) noteStep(error, step);
+  if (step !== undefined) setErrorStep(error, step);
   return details === undefined ? error : Object.assign(error, { details: valueOf({ value: details, bigints }) });
 }

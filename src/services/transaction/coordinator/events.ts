@@ -18,7 +18,7 @@ const MAX_UNREAD = 1000;
 const MAX_KEY_LENGTH = 128;
 
 /** An event passed to `send`. */
-type Sent = Pick<StoredEvent, 'id'> & { readonly result: string };
+type SentEvent = Pick<StoredEvent, 'id'> & { readonly result: string };
 
 /** The name of a record in the queue. Slots count from 1. */
 export function slotName(name: string, slot: number): string {
@@ -66,47 +66,48 @@ export async function sendEvent(
   settings: CoordinatorSettings,
   id: string,
   name: string,
-  event: Sent,
+  event: SentEvent,
 ): Promise<boolean> {
   let answer: boolean | undefined;
   let hasWritten = false;
   // Only the next read shows which writer won the slot.
-  const changeOf = (found: TransactionHistory): TransactionChange | null => {
-    const { state } = found;
-    const history = new History(found);
-    const takesEvents = state === 'open' || state === 'committing';
+  const changeOf = (transaction: TransactionHistory): TransactionChange | null => {
+    const { state } = transaction;
+    const history = new History(transaction);
+    const acceptsEvents = state === 'open' || state === 'committing';
     const isAwaited = history.waits.some((wait) => wait.type === 'event' && wait.name === name);
-    const waking = takesEvents && isPaused(found) && isAwaited ? { dueInMs: 0 } : null;
-    const { queue, unread, wait, sequence } = standingOf(found, history, name);
+    const wakeUp = acceptsEvents && isPaused(transaction) && isAwaited ? { dueInMs: 0 } : null;
+    const { queue, unread, wait, sequence } = queueStatus(transaction, history, name);
     const key = keyOf(name, event);
-    const isStored = history.run.received.includes(key) || queue.some((one) => keyOf(name, one) === key);
+    const isStored = history.run.received.includes(key) || queue.some((queued) => keyOf(name, queued) === key);
     const mayAdd = event.id !== undefined || queue.length === 0 || wait !== undefined;
-    if (isStored || !takesEvents || !mayAdd) {
-      if (isStored && takesEvents && !hasWritten && wait !== undefined && event.id === undefined) {
-        const fact = `transaction ${id} waits for another event ${name}, and one with an earlier value was taken as a redelivery`;
-        warn(settings, 'unsafe-setting', `${fact}; pass the option id to send`);
+    if (isStored || !acceptsEvents || !mayAdd) {
+      if (isStored && acceptsEvents && !hasWritten && wait !== undefined && event.id === undefined) {
+        const problem = `transaction ${id} waits for another event ${name}, and one with an earlier value was taken as a redelivery`;
+        warn(settings, 'unsafe-setting', `${problem}; pass the option id to send`);
       }
       answer = isStored;
-      return waking;
+      return wakeUp;
     }
     if (unread >= MAX_UNREAD) throw new OverloadedError(`the unread events ${name} of transaction ${id}`, MAX_UNREAD);
     const [untilAgeMs, slot] = [wait?.untilAgeMs ?? Infinity, queue.length + 1];
-    const stored = found.ageMs < untilAgeMs ? { ageMs: found.ageMs, sequence, ...event } : { ageMs: untilAgeMs };
+    const stored =
+      transaction.ageMs < untilAgeMs ? { ageMs: transaction.ageMs, sequence, ...event } : { ageMs: untilAgeMs };
     [answer, hasWritten] = [undefined, true];
-    return { state, steps: [{ name: slotName(name, slot), value: JSON.stringify(inSlot(slot, stored)) }], ...waking };
+    return { state, steps: [{ name: slotName(name, slot), value: JSON.stringify(inSlot(slot, stored)) }], ...wakeUp };
   };
   while (answer === undefined) await changeTransaction(settings.store, id, changeOf);
   return answer;
 }
 
 /** The state of one event queue: its records, the unread count, and the wait that the next event would end. */
-function standingOf({ steps }: TransactionHistory, history: History, name: string) {
+function queueStatus({ steps }: TransactionHistory, history: History, name: string) {
   const queues = queuesIn(steps);
   const queue = queues.get(name) ?? [];
-  const next = [...queues.values()].flat().reduce((most, { sequence = 0 }) => Math.max(most, sequence + 1), 0);
+  const next = [...queues.values()].flat().reduce((max, { sequence = 0 }) => Math.max(max, sequence + 1), 0);
   const unread = queue.slice(history.lastSlotOf(name)).filter(({ result }) => result !== undefined).length;
   const waits = history.waits.filter(
-    (wait) => wait.type === 'event' && wait.name === name && !queue.some((one) => timesOut(one, wait.untilAgeMs)),
+    (wait) => wait.type === 'event' && wait.name === name && !queue.some((queued) => timesOut(queued, wait.untilAgeMs)),
   );
   return { queue, unread, wait: waits[unread], sequence: next || undefined };
 }

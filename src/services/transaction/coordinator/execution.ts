@@ -3,30 +3,30 @@ import { QuorateError } from '../../../base/core/errors.js';
 import { deferred, onDeadline, pauseInBackground, waitAtMost } from '../../../base/waiting/index.js';
 import { fullReasonOf } from '../../../io/sql/errors.js';
 import { kindOf } from '../branch.js';
-import { Attempts } from './attempts.js';
-import { Changes } from './changes.js';
+import { StepRunner } from './step-runner.js';
+import { CodeChangeDetector } from './code-change-detector.js';
 import { isUninitialized } from './compat.js';
 import type { Continuation } from './continuation.js';
-import { noteStep, restoredError, storedError } from './errors.js';
-import type { Begun, Outcome, Trace } from './history.js';
-import { ClaimLost, NotCommitted, type Ledger } from './ledger.js';
+import { setErrorStep, restoredError, storedError } from './errors.js';
+import type { StepBeginRecord, StoredStepOutcome, StepMetadata } from './history.js';
+import { ClaimLostError, NotCommittedError, type Ledger } from './ledger.js';
 import type { CoordinatorSettings } from './options.js';
 import { encodeResult, valueOf, type StoredResult } from './results.js';
-import { createSagaStep, type Call } from './saga-step.js';
+import { createSagaStep, type StepCall } from './saga-step.js';
 import type { AnySaga, FunctionStepOptions } from './saga.js';
 import {
   branchOf,
   causesOf,
   dutiesOf,
   hasTimeout,
-  HELD_PAUSE_MS,
+  MAX_IN_MEMORY_WAIT_MS,
   isPivot,
   mayHaveHappened,
   type ExecutedStep,
-  type Progress,
+  type StepProgress,
 } from './step.js';
-import { ErrorClasses } from './thrown.js';
-import { Turns } from './turns.js';
+import { StepErrorCodec } from './error-codec.js';
+import { OutcomeQueue } from './outcome-queue.js';
 import { collectVotes, isHeld } from './votes.js';
 import { Waits, type Wait, type WaitCall } from './waits.js';
 
@@ -49,7 +49,7 @@ export type Interruption =
 export type ExecutionEnd = { readonly type: 'returned'; readonly output: string } | Interruption;
 
 /** The result or error that a step delivers to the saga function. */
-type Given = { readonly value: unknown } | { readonly thrown: unknown };
+type Delivery = { readonly value: unknown } | { readonly thrown: unknown };
 
 /** How long a saga function may take to replay its recorded steps. */
 const REPLAY_MS = 5000;
@@ -73,23 +73,23 @@ export class Execution {
   readonly #definition: AnySaga;
   readonly #ledger: Ledger;
   readonly #settings: CoordinatorSettings;
-  readonly #attempts: Attempts;
-  readonly #turns: Turns;
+  readonly #runner: StepRunner;
+  readonly #outcomeQueue: OutcomeQueue;
   readonly #controller = new AbortController();
   readonly #ended = deferred<ExecutionEnd>();
   readonly #counts = new Map<string, number>();
   /** Steps whose outcome has not been delivered to the saga function, with their pending calls. */
-  readonly #awaited = new Map<ExecutedStep, Call>();
-  readonly #changes: Changes;
+  readonly #awaited = new Map<ExecutedStep, StepCall>();
+  readonly #codeChanges: CodeChangeDetector;
   readonly #unseen: Set<string>;
   #running = 0;
-  #resting: (() => void)[] = [];
+  #idleWaiters: (() => void)[] = [];
   #order: number;
-  #lastGiven: ExecutedStep | undefined;
+  #lastDelivered: ExecutedStep | undefined;
   #lastCalled: ExecutedStep | undefined;
   /** Whether the function has called nothing since its last outcome. It may await a computation, such as a hash. */
   #mayBeComputing = false;
-  #cancelStay: Cancel = ignore;
+  #cancelRelease: Cancel = ignore;
   /**
    * Stores the most recently delivered failure. This is deferred until the function continues, because after a pivot a
    * step whose error the function does not catch is retried.
@@ -97,7 +97,7 @@ export class Execution {
   #storeFailure: () => void = ignore;
   #cancelStoring: Cancel = ignore;
   /** Why a replayed error may have sent the saga function down a different path. */
-  #doubt: string | undefined;
+  #replayProblem: string | undefined;
   #isParallel = false;
   #isRewinding = false;
   #isOverdue = false;
@@ -113,15 +113,15 @@ export class Execution {
     this.#settings = settings;
     this.#order = ledger.history.lastOrder;
     this.#unseen = new Set(ledger.history.labels);
-    this.#changes = new Changes(ledger);
-    this.#turns = new Turns(settings.nextTurn, () => this.#isParallel, this.#check);
+    this.#codeChanges = new CodeChangeDetector(ledger);
+    this.#outcomeQueue = new OutcomeQueue(settings.nextTurn, () => this.#isParallel, this.#checkEnded);
     const outcomes = { done: this.#done.bind(this), failed: this.#failed.bind(this) };
-    this.waits = new Waits(ledger, settings, { wake: this.#check, ...outcomes });
-    this.#attempts = new Attempts(definition, ledger, settings, {
+    this.waits = new Waits(ledger, settings, { wake: this.#checkEnded, ...outcomes });
+    this.#runner = new StepRunner(definition, ledger, settings, {
       signal: this.#controller.signal,
       mayAttempt: () => this.#mayAttempt(),
       hasEnded: () => this.#hasEnded,
-      stayMs: () => this.#stayMs,
+      holdMs: () => this.#holdMs,
       steps: this.steps,
       hasOneStep: () => this.#awaited.size === 1,
       pause: (attempts, problem, isFinal = false) => this.#pauseStep({ type: 'pause', attempts, problem, isFinal }),
@@ -150,12 +150,12 @@ export class Execution {
     const deadline = clock.now() + REPLAY_MS;
     void this.run(input);
     for (let pauseMs = 0; ; pauseMs = 20) {
-      await this.rest();
+      await this.untilIdle();
       await pauseInBackground(clock, pauseMs); // lets the function reach its next step
-      const isComplete = this.#isAtRest && this.unseen.length === 0;
+      const isComplete = this.#isIdle && this.unseen.length === 0;
       if (isComplete || this.#interruption !== null || clock.now() >= deadline) break;
     }
-    const hasReturned = this.#output !== null && !this.#awaitsStep && !this.#changes.skippedWait(this.unseen, true);
+    const hasReturned = this.#output !== null && !this.#awaitsStep && !this.#codeChanges.skippedWait(this.unseen, true);
     return this.#interruption ?? (hasReturned ? { type: 'returned', output: this.#output! } : null);
   }
 
@@ -164,10 +164,10 @@ export class Execution {
    * meanwhile.
    */
   interrupt(interruption: Interruption): void {
-    const before = this.#interruption;
-    if (this.#hasEnded || (before !== null && (before.type !== 'pause' || interruption.type === 'pause'))) return;
+    const previous = this.#interruption;
+    if (this.#hasEnded || (previous !== null && (previous.type !== 'pause' || interruption.type === 'pause'))) return;
     this.#interruption = interruption;
-    this.#check();
+    this.#checkEnded();
   }
 
   /**
@@ -178,8 +178,8 @@ export class Execution {
     this.#isOverdue = true;
     const mayBeLast = ({ branch, effect }: ExecutedStep): boolean =>
       branch.cancel === undefined && (effect === 'unanswered' || effect === 'done');
-    const hasJustGiven = !this.#awaitsStep && !this.#turns.isIdle;
-    if (!hasJustGiven && ![...this.#awaited.keys()].some(mayBeLast)) this.#mayAttempt();
+    const hasJustDelivered = !this.#awaitsStep && !this.#outcomeQueue.isIdle;
+    if (!hasJustDelivered && ![...this.#awaited.keys()].some(mayBeLast)) this.#mayAttempt();
   }
 
   /** Aborts the running steps, and waits up to `limitMs` for them to end. */
@@ -187,12 +187,12 @@ export class Execution {
     this.#controller.abort(
       new QuorateError('interrupted', 'the coordinator has stopped waiting for this step; stop its work'),
     );
-    await waitAtMost({ clock: this.#settings.clock, timeoutMs: limitMs }, this.rest());
+    await waitAtMost({ clock: this.#settings.clock, timeoutMs: limitMs }, this.untilIdle());
   }
 
   /** Resolves when no step is running and all outcomes have been delivered. */
-  async rest(): Promise<void> {
-    if (!this.#isAtRest) await new Promise<void>((resolve) => this.#resting.push(resolve));
+  async untilIdle(): Promise<void> {
+    if (!this.#isIdle) await new Promise<void>((resolve) => this.#idleWaiters.push(resolve));
   }
 
   /** Whether a step that cannot be undone may have happened. */
@@ -217,57 +217,56 @@ export class Execution {
     return [...this.#awaited.keys()].some((step) => !this.#waitSteps.has(step));
   }
 
-  get #isAtRest(): boolean {
-    return this.#running === 0 && this.#turns.isIdle;
+  get #isIdle(): boolean {
+    return this.#running === 0 && this.#outcomeQueue.isIdle;
   }
 
   /** Ends the execution if the function has returned or was interrupted. */
-  readonly #check = (): void => {
-    if (this.#isAtRest) for (const resolve of this.#resting.splice(0)) resolve();
-    this.#cancelStay();
+  readonly #checkEnded = (): void => {
+    if (this.#isIdle) for (const resolve of this.#idleWaiters.splice(0)) resolve();
+    this.#cancelRelease();
     if (this.#hasEnded || this.#isRewinding) return;
     if (!this.waits.isEmpty && this.#output === null) this.#checkWaits();
-    if (this.#isAtRest && (this.#output ?? this.waits.problem) !== undefined) this.#requireSameWay();
-    if (this.#isAtRest) this.#interruption ??= this.#pendingPause;
+    if (this.#isIdle && (this.#output ?? this.waits.problem) !== undefined) this.#checkSamePath();
+    if (this.#isIdle) this.#interruption ??= this.#pendingPause;
     const end =
       this.#interruption ?? (this.#output === null ? null : ({ type: 'returned', output: this.#output } as const));
-    if (end === null || this.#hasEnded || (!this.#isAtRest && (end.type === 'pause' || end.type === 'returned')))
-      return;
+    if (end === null || this.#hasEnded || (!this.#isIdle && (end.type === 'pause' || end.type === 'returned'))) return;
     this.#hasEnded = true;
     this.#cancelStoring();
     this.waits.close();
     if (this.#output !== null) this.waits.clear();
-    const hasGoneOn = end.type === 'returned' || end.type === 'wait';
-    if (hasGoneOn || !(this.#ledger.state === 'committing' || this.isAtPivot)) this.#storeFailure();
+    const hasContinued = end.type === 'returned' || end.type === 'wait';
+    if (hasContinued || !(this.#ledger.state === 'committing' || this.isAtPivot)) this.#storeFailure();
     this.#ended.resolve(end);
   };
 
   /** Completes a wait that is due. Releases the transaction if only waits remain and none ends soon. */
   #checkWaits(): void {
     const { waits } = this;
-    if (!this.#turns.isIdle || this.#interruption !== null) return;
-    if (waits.mayHaveEnded) return void this.#work(() => waits.endFirst());
-    if (!this.#isAtRest || waits.dueInMs <= HELD_PAUSE_MS || this.#pendingPause !== null) return;
-    const computingMs = waits.areAwaited ? Number(this.#mayBeComputing) * HELD_PAUSE_MS : REPLAY_MS;
-    const stayMs = Math.max(computingMs, this.#stayMs);
-    const giveBack = (): void => void (this.#isAtRest && this.interrupt({ type: 'wait' }));
-    if (stayMs === 0) this.#interruption = { type: 'wait' };
-    else this.#cancelStay = onDeadline(this.#settings.clock, stayMs, giveBack);
+    if (!this.#outcomeQueue.isIdle || this.#interruption !== null) return;
+    if (waits.mayHaveEnded) return void this.#track(() => waits.endFirst());
+    if (!this.#isIdle || waits.dueInMs <= MAX_IN_MEMORY_WAIT_MS || this.#pendingPause !== null) return;
+    const computingMs = waits.areAwaited ? Number(this.#mayBeComputing) * MAX_IN_MEMORY_WAIT_MS : REPLAY_MS;
+    const holdMs = Math.max(computingMs, this.#holdMs);
+    const release = (): void => void (this.#isIdle && this.interrupt({ type: 'wait' }));
+    if (holdMs === 0) this.#interruption = { type: 'wait' };
+    else this.#cancelRelease = onDeadline(this.#settings.clock, holdMs, release);
   }
 
   /** How long the saga waits in memory because of its held branches, which can vote only in this process. */
-  get #stayMs(): number {
+  get #holdMs(): number {
     return this.#ledger.state === 'open' && this.steps.some(isHeld) ? HELD_BRANCH_MS : 0;
   }
 
   #returned(value: unknown): void {
     this.#output = encodeResult('the transaction', value, this.#settings);
     if (!this.#awaitsStep) this.#cancelStoring();
-    this.#check();
+    this.#checkEnded();
   }
 
   readonly #continueAsNew = (input: string): void => {
-    this.continuation ??= { input, taken: this.waits.taken() };
+    this.continuation ??= { input, taken: this.waits.consumedRecords() };
     for (const step of this.#waitSteps.keys()) this.#awaited.delete(step); // their events are for the next run
     this.#returned(undefined);
   };
@@ -276,14 +275,14 @@ export class Execution {
     if (this.#isRewinding) return;
     const mayBeEarly = this.#settings.isStarting === true && storedError(error).step === undefined;
     // An earlier run got further if there are unseen steps, so then the kind of error does not matter.
-    if (mayBeEarly && (isUninitialized(error) || (this.#unseen.size > 0 && this.#doubt === undefined))) {
-      this.#attempts.postpone(error);
-      this.#check();
-    } else if (this.#requireSameWay()) this.interrupt({ type: 'threw', error });
+    if (mayBeEarly && (isUninitialized(error) || (this.#unseen.size > 0 && this.#replayProblem === undefined))) {
+      this.#runner.postpone(error);
+      this.#checkEnded();
+    } else if (this.#checkSamePath()) this.interrupt({ type: 'threw', error });
   }
 
   /** Stores the last failure now, since the transaction aborts after all. */
-  keepFailure(): void {
+  storeLastFailure(): void {
     this.#storeFailure();
   }
 
@@ -292,15 +291,15 @@ export class Execution {
     return this.#interruption === null && !this.#hasEnded;
   }
 
-  readonly #callStep = (call: Call, name: string, action: unknown, options: FunctionStepOptions<unknown>): void => {
-    const step = this.#stepOf(name, action, options);
+  readonly #callStep = (call: StepCall, name: string, action: unknown, options: FunctionStepOptions<unknown>): void => {
+    const step = this.#createStep(name, action, options);
     this.steps.push(step);
     this.#call(step, call);
   };
 
-  readonly #callWait = (call: Call, given: Wait): void => {
-    const step = this.#stepOf(`${given.name} (${given.type})`, ignore, {});
-    const wait = { ...given, step, promise: call.promise };
+  readonly #callWait = (call: StepCall, request: Wait): void => {
+    const step = this.#createStep(`${request.name} (${request.type})`, ignore, {});
+    const wait = { ...request, step, promise: call.promise };
     this.#waitSteps.set(step, wait);
     const { previous, isReplaced } = wait.type === 'event' ? this.waits.addEvent(wait) : {};
     if (previous && isReplaced) this.#awaited.delete(previous);
@@ -311,31 +310,40 @@ export class Execution {
     this.#call(step, call, isReplaced ? previous?.label : undefined);
   };
 
-  #call(step: ExecutedStep, call: Call, replaces?: string): void {
+  #call(step: ExecutedStep, call: StepCall, replaces?: string): void {
     this.#unseen.delete(step.label);
     this.#awaited.set(step, call);
     this.#lastCalled = step;
     this.#mayBeComputing = false;
     this.#isParallel ||= this.#awaited.size > 1 || this.#waitSteps.has(step);
-    const problem = this.#changes.movedStep(step);
+    const problem = this.#codeChanges.movedStep(step);
     if (problem !== undefined) this.#needsAttention(problem);
     const outcome = this.#ledger.history.outcomeOf(step.label);
     if (outcome === undefined) void this.#begin(step, replaces);
     else this.#replay(step, outcome);
   }
 
-  #stepOf(name: string, action: unknown, options: FunctionStepOptions<unknown>): ExecutedStep {
-    if (this.#lastGiven && !this.#turns.isIdle) this.#lastGiven.hasFollower = true;
+  #createStep(name: string, action: unknown, options: FunctionStepOptions<unknown>): ExecutedStep {
+    if (this.#lastDelivered && !this.#outcomeQueue.isIdle) this.#lastDelivered.hasFollower = true;
     const count = (this.#counts.get(name) ?? 0) + 1;
     this.#counts.set(name, count);
     const label = this.#ledger.history.labelOf(name, count);
-    const given = branchOf(action, options, () => step.result);
-    const hasOtherKind = this.#ledger.history.hasOtherKind(label, kindOf(given));
-    const branch: ExecutedStep['branch'] = hasOtherKind ? { run: ignore } : given;
+    const declaredBranch = branchOf(action, options, () => step.result);
+    const hasOtherKind = this.#ledger.history.hasOtherKind(label, kindOf(declaredBranch));
+    const branch: ExecutedStep['branch'] = hasOtherKind ? { run: ignore } : declaredBranch;
     const progress = this.#ledger.history.progressOf(label) ?? this.#progressWithoutRecord(branch.cancel !== undefined);
     const duties = dutiesOf(branch, options);
     const flags = { hasOtherKind, hasOutcome: false, hasFollower: false };
-    const step: ExecutedStep = { name, label, branch, options, duties, cause: this.#lastGiven, ...flags, ...progress };
+    const step: ExecutedStep = {
+      name,
+      label,
+      branch,
+      options,
+      duties,
+      cause: this.#lastDelivered,
+      ...flags,
+      ...progress,
+    };
     return step;
   }
 
@@ -343,12 +351,12 @@ export class Execution {
    * The assumed progress of a step without a record. A claim that stored nothing may have begun the step, unless the
    * step follows an outcome that such a claim cannot have seen.
    */
-  #progressWithoutRecord(hasUndo: boolean): Progress {
+  #progressWithoutRecord(hasUndo: boolean): StepProgress {
     const { history, attempts } = this.#ledger;
     if (!history.hasGaps) return { attempts: 0, effect: 'none' };
     const isNew = ({ label, branch, hasOutcome }: ExecutedStep): boolean =>
       hasOutcome && branch.recall === undefined && history.outcomeOf(label) === undefined;
-    const isAfterNew = !hasUndo && causesOf(this.#lastGiven).some(isNew);
+    const isAfterNew = !hasUndo && causesOf(this.#lastDelivered).some(isNew);
     return { attempts, effect: isAfterNew ? 'none' : 'possible' };
   }
 
@@ -357,11 +365,14 @@ export class Execution {
    *
    * @returns whether the function may continue
    */
-  #requireSameWay(next?: ExecutedStep): boolean {
+  #checkSamePath(next?: ExecutedStep): boolean {
     const isDeciding = next === undefined || isPivot(next);
     const isReversible = !isDeciding && next.branch.cancel !== undefined;
-    const skipped = isReversible ? undefined : this.#changes.skippedWait(this.unseen, isDeciding);
-    const problem = this.#doubt !== undefined && this.#unseen.size > 0 ? this.#doubt : (skipped ?? this.waits.problem);
+    const skipped = isReversible ? undefined : this.#codeChanges.skippedWait(this.unseen, isDeciding);
+    const problem =
+      this.#replayProblem !== undefined && this.#unseen.size > 0
+        ? this.#replayProblem
+        : (skipped ?? this.waits.problem);
     if (problem !== undefined) this.#needsAttention(problem);
     return problem === undefined;
   }
@@ -376,25 +387,29 @@ export class Execution {
     this.#storeFailure();
     const { cause, label } = step;
     const isRacing = cause !== undefined && this.#awaited.keys().next().value!.cause !== cause;
-    const begun: Begun = { ...this.#traceOf(step), ...(isRacing && { after: cause.label }), replaces };
+    const beginRecord: StepBeginRecord = {
+      ...this.#metadataOf(step),
+      ...(isRacing && { after: cause.label }),
+      replaces,
+    };
     const wait = this.#waitSteps.get(step);
-    await this.#work(async () => {
+    await this.#track(async () => {
       const { lastOrder } = this.#ledger.history;
       if (this.#ledger.isResumed || wait !== undefined)
-        await new Promise<void>((resolve) => this.#turns.add(lastOrder + 0.5, resolve));
-      if (this.#isRewinding) await this.#attempts.recall(step);
+        await new Promise<void>((resolve) => this.#outcomeQueue.add(lastOrder + 0.5, resolve));
+      if (this.#isRewinding) await this.#runner.recall(step);
       else if (step.hasOtherKind)
         this.#needsAttention(`${label} began as another kind of step; run it with the earlier function`);
-      else if (this.#requireSameWay(step)) {
+      else if (this.#checkSamePath(step)) {
         const isDeciding = isPivot(step) && this.#ledger.state === 'open' && !this.isAtPivot;
         if (isDeciding && this.steps.some(isHeld)) await collectVotes(this.#ledger.id, this.steps);
-        await (wait === undefined ? this.#attempts.run(step, begun) : this.waits.begin(wait, begun));
+        await (wait === undefined ? this.#runner.run(step, beginRecord) : this.waits.begin(wait, beginRecord));
       }
     });
   }
 
   /** Counts `work` as running until it ends. Never rejects. */
-  async #work(work: () => Promise<void>): Promise<void> {
+  async #track(work: () => Promise<void>): Promise<void> {
     this.#running++;
     try {
       await work();
@@ -402,32 +417,32 @@ export class Execution {
       this.#stopFor(error);
     } finally {
       this.#running--;
-      this.#check();
+      this.#checkEnded();
     }
   }
 
-  #traceOf({ branch, duties }: ExecutedStep): Trace {
+  #metadataOf({ branch, duties }: ExecutedStep): StepMetadata {
     return { claim: this.#ledger.token, duties, kind: kindOf(branch) };
   }
 
   #stopFor(error: unknown): void {
-    if (error instanceof ClaimLost) return this.interrupt({ type: 'lost' });
-    if (!(error instanceof NotCommitted)) return this.interrupt({ type: 'threw', error }); // thrown by a vote or by `isFinal`
+    if (error instanceof ClaimLostError) return this.interrupt({ type: 'lost' });
+    if (!(error instanceof NotCommittedError)) return this.interrupt({ type: 'threw', error }); // thrown by a vote or by `isFinal`
     // The function may have received a result that was rolled back, so restart it from the stored history.
     const problem = `a step did not commit: ${fullReasonOf(error)}`;
     this.interrupt({ type: 'pause', attempts: this.#ledger.attempts + 1, problem });
   }
 
-  #replay(step: ExecutedStep, outcome: Outcome): void {
+  #replay(step: ExecutedStep, outcome: StoredStepOutcome): void {
     const { error } = outcome;
     const value = valueOf(outcome);
     Object.assign(step, { hasOutcome: true, result: value, slot: outcome.slot });
-    this.#turns.add(outcome.order ?? 0, () => {
-      if (error === undefined) return this.#give(step, { value });
-      if (error.thrown === undefined) return this.#give(step, { thrown: restoredError(error) });
-      const classes = ErrorClasses.of(this.#definition);
-      this.#doubt ??= classes.doubtOf(error.thrown);
-      this.#give(step, { thrown: classes.restore(error.thrown) });
+    this.#outcomeQueue.add(outcome.order ?? 0, () => {
+      if (error === undefined) return this.#deliver(step, { value });
+      if (error.thrown === undefined) return this.#deliver(step, { thrown: restoredError(error) });
+      const errorCodec = StepErrorCodec.of(this.#definition);
+      this.#replayProblem ??= errorCodec.replayProblemOf(error.thrown);
+      this.#deliver(step, { thrown: errorCodec.restore(error.thrown) });
     });
   }
 
@@ -438,32 +453,32 @@ export class Execution {
     Object.assign(step, { effect: 'done', hasOutcome: true, result: valueOf(result) });
     if (!this.#isRewinding) {
       ledger.attempts = 0;
-      ledger.add(step.label, Object.assign({}, result, { order, slot: step.slot }, this.#traceOf(step)));
+      ledger.add(step.label, Object.assign({}, result, { order, slot: step.slot }, this.#metadataOf(step)));
       if (isPivot(step)) ledger.passPivot();
     }
-    this.#turns.add(order, () => this.#giveNew(step, { value: step.result }));
+    this.#outcomeQueue.add(order, () => this.#deliverNew(step, { value: step.result }));
   }
 
   #failed(step: ExecutedStep, cause: unknown): void {
     const ledger = this.#ledger;
     const { label, effect } = step;
-    noteStep(cause, label);
-    const error = { ...storedError(cause), step: label, thrown: ErrorClasses.of(this.#definition).store(cause) };
+    setErrorStep(cause, label);
+    const error = { ...storedError(cause), step: label, thrown: StepErrorCodec.of(this.#definition).store(cause) };
     const order = ++this.#order;
     const text = JSON.stringify({
       error,
       hadEffect: effect !== 'none',
       effect,
       order,
-      ...this.#traceOf(step),
-    } satisfies Outcome);
-    const outcome = JSON.parse(text) as Outcome; // the function may change the error before it is stored
+      ...this.#metadataOf(step),
+    } satisfies StoredStepOutcome);
+    const outcome = JSON.parse(text) as StoredStepOutcome; // the function may change the error before it is stored
     const store = (): void => {
       if (!step.hasOutcome) ledger.add(label, outcome);
       step.hasOutcome = true;
     };
-    this.#turns.add(order, () => {
-      if (this.#giveNew(step, { thrown: cause })) this.#storeFailure = store;
+    this.#outcomeQueue.add(order, () => {
+      if (this.#deliverNew(step, { thrown: cause })) this.#storeFailure = store;
       else if (this.#waitSteps.has(step) || (ledger.state !== 'committing' && !this.isAtPivot)) store();
     });
   }
@@ -474,7 +489,7 @@ export class Execution {
    *
    * @returns whether the outcome was delivered
    */
-  #giveNew(step: ExecutedStep, given: Given): boolean {
+  #deliverNew(step: ExecutedStep, delivery: Delivery): boolean {
     if (this.#interruption !== null || this.#hasEnded) return false;
     this.#storeFailure();
     this.#cancelStoring();
@@ -482,20 +497,20 @@ export class Execution {
       this.#storeFailure();
       this.#ledger.flush().catch((error: unknown) => this.#stopFor(error));
     });
-    this.#give(step, given);
+    this.#deliver(step, delivery);
     return true;
   }
 
-  #give(step: ExecutedStep, given: Given): void {
-    const waiting = this.#awaited.get(step);
-    if (waiting === undefined) return; // a later wait has replaced this one
+  #deliver(step: ExecutedStep, delivery: Delivery): void {
+    const call = this.#awaited.get(step);
+    if (call === undefined) return; // a later wait has replaced this one
     this.#awaited.delete(step);
     const wait = this.#waitSteps.get(step);
     if (wait) wait.given = { readers: wait.promise.readers, isOvertaken: this.#lastCalled?.cause !== step.cause };
-    this.#lastGiven = step;
-    this.#mayBeComputing = waiting.promise.isUsed || this.#mayBeComputing;
-    if ('value' in given) return waiting.resolve(given.value);
-    noteStep(given.thrown, step.label);
-    waiting.reject(given.thrown);
+    this.#lastDelivered = step;
+    this.#mayBeComputing = call.promise.isUsed || this.#mayBeComputing;
+    if ('value' in delivery) return call.resolve(delivery.value);
+    setErrorStep(delivery.thrown, step.label);
+    call.reject(delivery.thrown);
   }
 }

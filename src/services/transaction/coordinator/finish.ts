@@ -1,5 +1,5 @@
-import { observed, pauseInBackground } from '../../../base/waiting/index.js';
-import { FinalError } from '../../../base/waiting/verdict.js';
+import { runObserved, pauseInBackground } from '../../../base/waiting/index.js';
+import { FinalError } from '../../../base/waiting/retry-decision.js';
 import { fullReasonOf } from '../../../io/sql/errors.js';
 import { callsAfterRun, jointWorks, preparedBranches, type BranchContext } from '../branch.js';
 import { finishedMark } from '../records.js';
@@ -8,11 +8,11 @@ import { checkResponse, isFinal } from './errors.js';
 import type { Ledger } from './ledger.js';
 import type { CoordinatorSettings } from './options.js';
 import type { SagaOptions } from './saga.js';
-import { askedMsOf, contextOf, pauseMsAfter, type ExecutedStep } from './step.js';
+import { requestedDelayMs, contextOf, stepBackoffMs, type ExecutedStep } from './step.js';
 import { isHeld } from './votes.js';
 
 /** The result of confirming or compensating steps. */
-export interface Finished {
+export interface FinishResult {
   /** Completion markers of the operations that succeeded. */
   readonly done: readonly StepRecord[];
   /** A message for each operation that failed. */
@@ -20,17 +20,17 @@ export interface Finished {
   /** Whether any failure is known to be permanent. */
   readonly isFinal: boolean;
   /** The longest retry delay that the errors requested. */
-  readonly askedMs: number;
+  readonly retryAfterMs: number;
 }
 
 /** Attempts per operation before moving on to the next step. */
 const FIRST_ATTEMPTS = 3;
 
 /** How many prepared branches are confirmed at the same time. */
-export const MAX_TOGETHER = 8;
+export const MAX_CONCURRENT_CONFIRMS = 8;
 
 /** The steps to compensate or confirm at the end of a transaction. */
-interface Work {
+interface FinishPlan {
   readonly cancel: readonly ExecutedStep[];
   readonly confirm: readonly ExecutedStep[];
   /** Steps that cannot be undone, and should not have happened. */
@@ -42,19 +42,19 @@ interface Work {
  * block the others.
  */
 export async function finishSteps(
-  work: Work,
+  plan: FinishPlan,
   ledger: Ledger,
   settings: CoordinatorSettings & {
     readonly saga: string;
     readonly options: Required<SagaOptions>;
     readonly signal: AbortSignal;
   },
-): Promise<Finished> {
+): Promise<FinishResult> {
   const { clock, random, options, signal } = settings;
   const done: StepRecord[] = [];
   const problems: string[] = [];
   let hasFinal = false;
-  let askedMs = 0;
+  let retryAfterMs = 0;
   const finish = async (operation: 'confirm' | 'cancel', step: ExecutedStep): Promise<void> => {
     const { label, branch } = step;
     if (ledger.history.isFinished(operation, label)) return;
@@ -68,45 +68,46 @@ export async function finishSteps(
     for (let attempt = 1; !signal.aborted || (attempt === 1 && isHeld(step)); attempt++) {
       try {
         if (branch[operation] === undefined) await requireNoEffect(step, context);
-        else checkResponse(await observed(clock, activity, () => branch[operation]!(context)), clock, settings);
+        else checkResponse(await runObserved(clock, activity, () => branch[operation]!(context)), clock, settings);
         done.push({ name: finishedMark(operation, label), value: '' });
         break;
       } catch (error) {
-        const isLast = isFinal(error) || askedMsOf(error) > 0 || ledger.attempts > 0 || attempt === FIRST_ATTEMPTS;
+        const isLast =
+          isFinal(error) || requestedDelayMs(error) > 0 || ledger.attempts > 0 || attempt === FIRST_ATTEMPTS;
         if (!isLast) {
-          await pauseInBackground(clock, pauseMsAfter(attempt, options, random), signal);
+          await pauseInBackground(clock, stepBackoffMs(attempt, options, random), signal);
           continue;
         }
-        askedMs = Math.max(askedMs, askedMsOf(error));
+        retryAfterMs = Math.max(retryAfterMs, requestedDelayMs(error));
         hasFinal ||= isFinal(error);
         problems.push(`${operation === 'cancel' ? 'undoing' : 'confirming'} ${label} fails: ${fullReasonOf(error)}`);
         break;
       }
     }
   };
-  for (const step of [...work.cancel, ...work.stranded]) await finish('cancel', step);
-  for (const turn of turnsOf(work.confirm)) await Promise.all(turn.map((step) => finish('confirm', step)));
-  return { done, problems, isFinal: hasFinal, askedMs };
+  for (const step of [...plan.cancel, ...plan.stranded]) await finish('cancel', step);
+  for (const batch of confirmBatches(plan.confirm)) await Promise.all(batch.map((step) => finish('confirm', step)));
+  return { done, problems, isFinal: hasFinal, retryAfterMs };
 }
 
 /** @throws FinalError unless `recall` shows that a step without a compensation had no effect */
 async function requireNoEffect({ branch, effect }: ExecutedStep, context: BranchContext): Promise<void> {
   if (effect !== 'done' && (await branch.recall?.(context)) === null) return;
-  const how = effect === 'done' ? 'the step has happened' : 'the step may have happened';
-  throw new FinalError(`${how}, and has no undo; undo any effect by hand, then settle the transaction`);
+  const status = effect === 'done' ? 'the step has happened' : 'the step may have happened';
+  throw new FinalError(`${status}, and has no undo; undo any effect by hand, then settle the transaction`);
 }
 
 /**
  * Groups consecutive prepared branches into batches. Other steps run alone and in order, because they may rely on
  * earlier confirmations.
  */
-function turnsOf(steps: readonly ExecutedStep[]): ExecutedStep[][] {
-  const turns: ExecutedStep[][] = [];
+function confirmBatches(steps: readonly ExecutedStep[]): ExecutedStep[][] {
+  const batches: ExecutedStep[][] = [];
   for (const step of steps) {
-    const last = turns.at(-1) ?? [];
+    const last = batches.at(-1) ?? [];
     const arePrepared = [step, ...last].every(({ branch }) => preparedBranches.has(branch));
-    if (arePrepared && last.length > 0 && last.length < MAX_TOGETHER) last.push(step);
-    else turns.push([step]);
+    if (arePrepared && last.length > 0 && last.length < MAX_CONCURRENT_CONFIRMS) last.push(step);
+    else batches.push([step]);
   }
-  return turns;
+  return batches;
 }

@@ -2,18 +2,18 @@ import type { BranchKind } from '../branch.js';
 import { BEGIN, EVENT, finishedMark, MARK, parseStoredName, PAUSE, RETRY, RUN } from '../records.js';
 import type { StepRecord, TransactionHistory } from '../store/store.js';
 import type { StoredResult } from './results.js';
-import type { Duty, Effect, Progress } from './step.js';
+import type { StepDuty, Effect, StepProgress } from './step.js';
 
 /** Metadata stored in both a step's begin record and its outcome. */
-export interface Trace {
+export interface StepMetadata {
   /** The token of the claim. */
   readonly claim?: number;
-  readonly duties?: readonly Duty[];
+  readonly duties?: readonly StepDuty[];
   readonly kind?: BranchKind | undefined;
 }
 
 /** The record stored before a step begins. */
-export interface Begun extends Trace {
+export interface StepBeginRecord extends StepMetadata {
   /** The step whose outcome led to this one, if other steps were running then. */
   readonly after?: string;
   readonly wait?: StoredWait;
@@ -59,7 +59,7 @@ export interface StoredRun {
 }
 
 /** How a step ended. Older coordinators store only `value`, or `error` and `hadEffect`. */
-export interface Outcome extends StoredResult, Trace {
+export interface StoredStepOutcome extends StoredResult, StepMetadata {
   /** The position of this outcome in the order in which the saga function received outcomes. */
   readonly order?: number;
   /** Whether a step that failed may have had an effect. */
@@ -70,10 +70,10 @@ export interface Outcome extends StoredResult, Trace {
 }
 
 /** The record stored when a coordinator releases a transaction. */
-export interface Pause {
+export interface PauseRecord {
   readonly attempts: number;
   /** The steps that have no outcome. */
-  readonly steps: readonly (readonly [label: string, progress: Progress])[];
+  readonly steps: readonly (readonly [label: string, progress: StepProgress])[];
 }
 
 /** Limits the pause records of a transaction that is retried indefinitely. */
@@ -95,15 +95,15 @@ export class History {
   /** How many claims in a row ended without progress and without a pause, for example because of a crash. */
   readonly lostClaims: number;
   /**
-   * Whether so many claims in a row made no progress that further ones store no {@link Pause}. Each of those counts as one
+   * Whether so many claims in a row made no progress that further ones store no {@link PauseRecord}. Each of those counts as one
    * attempt without an answer.
    */
   readonly isStalled: boolean;
   readonly #token: number;
   readonly #attempts: number;
-  readonly #outcomes = new Map<string, Outcome>();
-  readonly #begun = new Map<string, Begun>();
-  readonly #pauses = new Map<number, Pause>();
+  readonly #outcomes = new Map<string, StoredStepOutcome>();
+  readonly #beginRecords = new Map<string, StepBeginRecord>();
+  readonly #pauses = new Map<number, PauseRecord>();
   readonly #marks = new Map<string, string>();
 
   constructor({ name: storedName, token, attempts, steps }: TransactionHistory) {
@@ -112,14 +112,18 @@ export class History {
     this.#token = token;
     this.#attempts = attempts;
     for (const { name, value } of steps) {
-      if (name.startsWith(BEGIN)) this.#begun.set(name.slice(BEGIN.length), JSON.parse(value) as Begun);
-      else if (name.startsWith(PAUSE)) this.#pauses.set(Number(name.slice(PAUSE.length)), JSON.parse(value) as Pause);
+      if (name.startsWith(BEGIN))
+        this.#beginRecords.set(name.slice(BEGIN.length), JSON.parse(value) as StepBeginRecord);
+      else if (name.startsWith(PAUSE))
+        this.#pauses.set(Number(name.slice(PAUSE.length)), JSON.parse(value) as PauseRecord);
       else if (name === RUN) this.run = JSON.parse(value) as StoredRun;
       else if (name.startsWith(MARK)) this.#marks.set(name, value);
-      else this.#outcomes.set(name, JSON.parse(value) as Outcome);
+      else this.#outcomes.set(name, JSON.parse(value) as StoredStepOutcome);
     }
     for (const { order = 0 } of this.#outcomes.values()) this.lastOrder = Math.max(this.lastOrder, order);
-    const claims = new Set([...this.#begun.values(), ...this.#outcomes.values()].flatMap(({ claim }) => claim ?? []));
+    const claims = new Set(
+      [...this.#beginRecords.values(), ...this.#outcomes.values()].flatMap(({ claim }) => claim ?? []),
+    );
     this.hasGaps = new Set([...claims, ...this.#pauses.keys()]).size < token - this.run.firstToken;
     const lastPause = Math.max(0, ...this.#pauses.keys());
     const olderPauses = Math.max(attempts - (this.#pauses.get(lastPause)?.attempts ?? 0), 0);
@@ -134,12 +138,12 @@ export class History {
     return count === 1 ? name : `${name} ${MARK}${count}`;
   }
 
-  outcomeOf(label: string): Outcome | undefined {
+  outcomeOf(label: string): StoredStepOutcome | undefined {
     return this.#outcomes.get(label);
   }
 
-  begunOf(label: string): Begun | undefined {
-    return this.#begun.get(label);
+  beginRecordOf(label: string): StepBeginRecord | undefined {
+    return this.#beginRecords.get(label);
   }
 
   /** Records the completion markers that this claim has written. */
@@ -153,13 +157,13 @@ export class History {
 
   /** The steps that have a record. */
   get labels(): readonly string[] {
-    return [...new Set([...this.#begun.keys(), ...this.#outcomes.keys()])];
+    return [...new Set([...this.#beginRecords.keys(), ...this.#outcomes.keys()])];
   }
 
   /** The waits that have begun and have no outcome. */
   get waits(): readonly StoredWait[] {
-    const replaced = new Set(Array.from(this.#begun.values(), ({ replaces }) => replaces));
-    return [...this.#begun].flatMap(([label, { wait }]) =>
+    const replaced = new Set(Array.from(this.#beginRecords.values(), ({ replaces }) => replaces));
+    return [...this.#beginRecords].flatMap(([label, { wait }]) =>
       this.#outcomes.has(label) || replaced.has(label) ? [] : (wait ?? []),
     );
   }
@@ -168,7 +172,7 @@ export class History {
   lastSlotOf(name: string): number {
     let last = 0;
     for (const [label, { error, slot = 1 }] of this.#outcomes) {
-      const wait = this.#begun.get(label)?.wait;
+      const wait = this.#beginRecords.get(label)?.wait;
       if (error === undefined && wait?.type === 'event' && wait.name === name) last = Math.max(last, slot);
     }
     return last;
@@ -179,7 +183,7 @@ export class History {
    * a decision, the function must also have read the event, whose value may be a rejection.
    */
   isBlocking(label: string, ageMs: number, isDeciding: boolean): boolean {
-    const wait = this.#begun.get(label)?.wait;
+    const wait = this.#beginRecords.get(label)?.wait;
     if (wait === undefined || this.progressOf(label)!.effect === 'done') return false;
     if (wait.type === 'sleep') return ageMs < wait.untilAgeMs!;
     const event = this.#marks.get(EVENT + wait.name);
@@ -191,23 +195,25 @@ export class History {
    * releases of the program may have written these two records. `undefined` if an older coordinator ran the step, or
    * the step never ran.
    */
-  dutiesOf(label: string): readonly Duty[] | undefined {
-    const [first, last] = [this.#begun.get(label)?.duties, this.#outcomes.get(label)?.duties];
+  dutiesOf(label: string): readonly StepDuty[] | undefined {
+    const [first, last] = [this.#beginRecords.get(label)?.duties, this.#outcomes.get(label)?.duties];
     return first && last ? [...first, ...last] : (first ?? last);
   }
 
   /** Whether a step was stored as another kind of branch. Older coordinators store neither kind nor duties. */
   hasOtherKind(label: string, kind: BranchKind | undefined): boolean {
-    const trace = [this.#outcomes.get(label), this.#begun.get(label)].find((one) => one?.duties !== undefined);
-    return trace !== undefined && trace.kind !== kind;
+    const metadata = [this.#outcomes.get(label), this.#beginRecords.get(label)].find(
+      (record) => record?.duties !== undefined,
+    );
+    return metadata !== undefined && metadata.kind !== kind;
   }
 
   /** The recorded progress of a step, or `undefined` if it has no record. */
-  progressOf(label: string): Progress | undefined {
+  progressOf(label: string): StepProgress | undefined {
     const outcome = this.#outcomes.get(label);
     if (outcome !== undefined) return { attempts: 0, effect: effectOf(outcome) };
-    let since = this.#begun.get(label)?.claim;
-    let progress: Progress = { attempts: 0, effect: 'none' };
+    let since = this.#beginRecords.get(label)?.claim;
+    let progress: StepProgress = { attempts: 0, effect: 'none' };
     for (const [claim, { steps }] of this.#pauses) {
       const found = steps.find(([name]) => name === label);
       const hadBegun =
@@ -228,7 +234,7 @@ export class History {
   }
 }
 
-function effectOf({ error, effect, hadEffect }: Outcome): Effect {
+function effectOf({ error, effect, hadEffect }: StoredStepOutcome): Effect {
   if (error === undefined) return 'done';
   return effect ?? (hadEffect === true ? 'possible' : 'none');
 }

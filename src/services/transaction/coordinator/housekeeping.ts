@@ -4,10 +4,10 @@ import { needsAttention } from './errors.js';
 import type { CoordinatorSettings } from './options.js';
 import type { Registrations } from './workers.js';
 
-const EVERY_MS = 60_000;
+const INTERVAL_MS = 60_000;
 
 /** How many old transactions are deleted at once. */
-const CLEANED_AT_ONCE = 1000;
+const CLEAN_BATCH_SIZE = 1000;
 
 /** Deletes old transactions, and reports those that no process runs. */
 export class Housekeeping {
@@ -25,16 +25,16 @@ export class Housekeeping {
   }
 
   async runIfDue(now: number): Promise<void> {
-    if (now - this.#ranAt < EVERY_MS) return;
+    if (now - this.#ranAt < INTERVAL_MS) return;
     const { store, keepMs, leaseMs, report, hasList } = this.#settings;
     this.#ranAt = now;
     // A process that only starts sagas may not know the workers' keepMs.
     const cleans = hasList || this.#sagas.byName.size > 0;
-    if (cleans && (await store.clean(keepMs, CLEANED_AT_ONCE)) === CLEANED_AT_ONCE) {
+    if (cleans && (await store.clean(keepMs, CLEAN_BATCH_SIZE)) === CLEAN_BATCH_SIZE) {
       this.#ranAt = -Infinity; // there are more: the next poll continues
       return;
     }
-    if (!hasList && now - this.#openedAt < EVERY_MS) return; // more calls of `work` may follow
+    if (!hasList && now - this.#openedAt < INTERVAL_MS) return; // more calls of `work` may follow
     const overdue = await (store.overdueNames?.(leaseMs) ?? overdueNamesByCount(store, leaseMs));
     const missing = overdue.filter((name) => !this.#sagas.byName.has(name));
     const added = missing.filter((name) => !this.missing.includes(name));
@@ -47,10 +47,10 @@ export class Housekeeping {
 
   #describeMissing(stored: string): string {
     const { name, version } = parseStoredName(stored);
-    const own = this.#sagas.byName.get(name)?.definition.options;
+    const localOptions = this.#sagas.byName.get(name)?.definition.options;
     const problem = `transactions "${stored}" wait, and no process runs them`;
-    if (own === undefined) return `${problem}; start a coordinator, and pass that saga to its work()`;
-    const cause = `they need version ${version} of the saga ${name}, and this process has version ${own.version ?? 1}`;
+    if (localOptions === undefined) return `${problem}; start a coordinator, and pass that saga to its work()`;
+    const cause = `they need version ${version} of the saga ${name}, and this process has version ${localOptions.version ?? 1}`;
     return `${problem}: ${cause}, as after a rollback; run a worker with version ${version} or higher until they have ended`;
   }
 }

@@ -1,6 +1,6 @@
 import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
 import { checkFunction, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { FinalError } from '../../../base/waiting/verdict.js';
+import { FinalError } from '../../../base/waiting/retry-decision.js';
 import type { Query } from '../../../io/sql/query.js';
 import {
   branchKinds,
@@ -43,14 +43,14 @@ export function inDatabase<Result>(fence: BranchFence, work: DatabaseWork<Result
   const { confirm, cancel, alwaysCancel = false } = checkOptions('the work', work, 'an object with run and cancel');
   checkOptionKeys('inDatabase', work, 'run confirm cancel alwaysCancel');
   checkFunction('run', work.run);
-  const checked = (context: BranchContext) => async (query: Query) => {
+  const runAndCheck = (context: BranchContext) => async (query: Query) => {
     firstCalls.delete(context); // from now on the fence may have a row of this call
     const result = await work.run(query);
     checkResult(context.branch, result, 'failed');
     return result;
   };
   const run = async (context: BranchContext): Promise<Result> =>
-    resultOf(await fence.run(operation(context, 'run'), checked(context)), context);
+    resultOf(await fence.run(operation(context, 'run'), runAndCheck(context)), context);
   const branch: RecallingBranch<Result> = {
     run,
     recall: async (context) => ((await fence.settle(operation(context, 'run'))) ? [await run(context)] : null),
@@ -60,7 +60,7 @@ export function inDatabase<Result>(fence: BranchFence, work: DatabaseWork<Result
         fence.database.transaction(async (query) => {
           const verdict = await fence.enter(query, { ...operation(context, 'cancel'), undoes: 'run' });
           if (verdict === 'first' || (alwaysCancel && verdict === 'empty')) await cancel(query);
-          else if (verdict === 'empty' && callsAfterRun.has(context)) throw notInFence(fence);
+          else if (verdict === 'empty' && callsAfterRun.has(context)) throw missingFenceRowError(fence);
         }),
     }),
   };
@@ -69,14 +69,14 @@ export function inDatabase<Result>(fence: BranchFence, work: DatabaseWork<Result
     fence,
     run: (context, end) =>
       fence.database.transaction(async (query) => {
-        const answer = await fence.runIn(query, operation(context, 'run'), checked(context));
+        const answer = await fence.runIn(query, operation(context, 'run'), runAndCheck(context));
         await end(query, resultOf(answer, context));
       }),
   });
   return branch;
 }
 
-function notInFence({ table }: BranchFence): FinalError {
+function missingFenceRowError({ table }: BranchFence): FinalError {
   const remedy = 'if the step has changed, run the earlier function; if the fence was cleaned, undo it yourself';
   return new FinalError(`the step was done, but the fence ${table} has no row for it; ${remedy}`);
 }
@@ -91,10 +91,10 @@ function operation({ transaction, branch }: BranchContext, name: string): Fenced
  */
 function resultOf<Result>({ verdict, result }: FenceAnswer<Result>, context: BranchContext): Result {
   if (verdict === 'repeated' && firstCalls.has(context)) {
-    const found = `the fence has step ${context.branch} of an earlier transaction ${context.transaction}`;
+    const problem = `the fence has step ${context.branch} of an earlier transaction ${context.transaction}`;
     throw new QuorateError(
       'id-reused',
-      `${found}; choose a new id, or clean rows of the fence once they are older than keepMs`,
+      `${problem}; choose a new id, or clean rows of the fence once they are older than keepMs`,
     );
   }
   if (verdict !== 'late') return result as Result;

@@ -12,19 +12,19 @@ import {
   type TransactionHistory,
   type TransactionState,
 } from '../store/store.js';
-import type { Beginning } from './beginning.js';
+import type { DeferredCreation } from './deferred-creation.js';
 import { isFinal } from './errors.js';
-import { History, type Begun, type Outcome, type StoredEvent } from './history.js';
+import { History, type StepBeginRecord, type StoredStepOutcome, type StoredEvent } from './history.js';
 import type { CoordinatorSettings } from './options.js';
 
 /** Another process has claimed the transaction, or may have. This process must stop working on it. */
-export class ClaimLost extends Error {}
+export class ClaimLostError extends Error {}
 
 /**
  * The saga function received the result of a step whose database transaction then failed to commit, so the function
  * must run again.
  */
-export class NotCommitted extends Error {}
+export class NotCommittedError extends Error {}
 
 /** The database transaction of a finished step, which is waiting for its COMMIT. */
 interface OpenStep {
@@ -40,7 +40,7 @@ const BACK_OFF = { backoffMs: 50, maxBackoffMs: 1000 };
 const MAX_DUE_MS = 3_153_600_000_000;
 
 /** A change that ends the claim. */
-export type Release = TransactionChange & { readonly dueInMs: number };
+export type ClaimRelease = TransactionChange & { readonly dueInMs: number };
 
 /** Sends a change through an optional store method. Returns `undefined` to fall back to `update`. */
 type Send = (change: TransactionChange) => Promise<boolean> | undefined;
@@ -56,27 +56,27 @@ export class Ledger {
   /** The number of consecutive failed attempts. */
   attempts: number;
   /** The error of a store call that failed after all retries, if any. */
-  unstored: { readonly error: unknown } | null = null;
+  storeFailure: { readonly error: unknown } | null = null;
   /** Whether this claim has added a record. */
   hasProgress = false;
   /** When the transaction was created, by the clock of this process. */
   readonly #createdAt: number;
   /** The records of a write that the store refused, perhaps because of an abort. */
-  #refused: readonly StepRecord[] | null = null;
+  #refusedRecords: readonly StepRecord[] | null = null;
   readonly #settings: CoordinatorSettings;
-  readonly #beginning: Beginning | null;
+  readonly #creation: DeferredCreation | null;
   #records: StepRecord[] = [];
   #state: TransactionState;
   /** Whether the state must be written even without records. That fails if an operator has decided otherwise. */
-  #namesState = false;
+  #mustWriteState = false;
   #lastWrite: Promise<unknown> = Promise.resolve();
   #writes = 0;
-  #failure: ClaimLost | NotCommitted | null = null;
+  #failure: ClaimLostError | NotCommittedError | null = null;
   #openStep: OpenStep | null = null;
 
-  /** @param beginning - for a transaction that is not in the store yet */
-  constructor(history: TransactionHistory, settings: CoordinatorSettings, beginning: Beginning | null) {
-    this.#beginning = beginning;
+  /** @param creation - for a transaction that is not in the store yet */
+  constructor(history: TransactionHistory, settings: CoordinatorSettings, creation: DeferredCreation | null) {
+    this.#creation = creation;
     this.id = history.id;
     this.token = history.token;
     this.history = new History(history);
@@ -109,14 +109,14 @@ export class Ledger {
   }
 
   /** Buffers a record for the next write. */
-  add(name: string, value: Begun | Outcome | StoredEvent): void {
+  add(name: string, value: StepBeginRecord | StoredStepOutcome | StoredEvent): void {
     this.hasProgress = true;
     this.#records.push({ name, value: JSON.stringify(value) });
   }
 
   /** Makes the next write fail if the transaction has been decided differently meanwhile. */
   requireState(): void {
-    this.#namesState = true;
+    this.#mustWriteState = true;
   }
 
   /** Records that a pivot step has succeeded, which commits a transaction that is still open. */
@@ -128,9 +128,9 @@ export class Ledger {
 
   /** Resolves when all records are stored. @throws ClaimLostError; NotCommittedError */
   flush(): Promise<void> {
-    return this.#inTurn(async () => {
+    return this.#serialize(async () => {
       if (this.#failure !== null) throw this.#failure;
-      if (this.#records.length > 0 || this.#namesState) await this.#write({});
+      if (this.#records.length > 0 || this.#mustWriteState) await this.#write({});
     });
   }
 
@@ -143,7 +143,7 @@ export class Ledger {
   write(change: TransactionChange, isForced = true): Promise<void> {
     const { store } = this.#settings;
     if (isForced || !isLocal(store)) return this.#enqueue(change);
-    return this.#enqueue(change, (whole) => store.updateUnforced?.(this.id, this.token, whole));
+    return this.#enqueue(change, (fullChange) => store.updateUnforced?.(this.id, this.token, fullChange));
   }
 
   /**
@@ -154,22 +154,22 @@ export class Ledger {
    * @returns the expected time until the transaction is due
    * @throws ClaimLostError
    */
-  async giveBack(change: Release, events: readonly string[]): Promise<number> {
+  async releaseClaim(change: ClaimRelease, events: readonly string[]): Promise<number> {
     const { store, clock, pollMs } = this.#settings;
     const { id, token } = this;
     const wakeOn = [...events, `${RETRY}${token}`];
     const dueInMs = Math.min(change.dueInMs, MAX_DUE_MS);
     expectWork(clock, dueInMs, pollMs);
     if (events.length > 0) {
-      const suspend: Send = (whole) =>
-        store.suspend?.(id, token, whole, wakeOn) ?? suspendByUpdates(store, id, token, whole, wakeOn);
+      const suspend: Send = (fullChange) =>
+        store.suspend?.(id, token, fullChange, wakeOn) ?? suspendByUpdates(store, id, token, fullChange, wakeOn);
       await this.#enqueue({ ...change, dueInMs }, suspend);
       return dueInMs;
     }
     // Use plain updates, because 0.2.0 members cannot apply `suspend`. A crash between them only delays the retry.
     await this.#enqueue({ ...change, dueInMs });
-    if ((await this.#ask(() => wokenIn(store, [{ id, wakeOn }]))).length === 0) return dueInMs;
-    await this.#ask(() => store.update(id, token, { dueInMs: 0 }));
+    if ((await this.#callStore(() => wokenIn(store, [{ id, wakeOn }]))).length === 0) return dueInMs;
+    await this.#callStore(() => store.update(id, token, { dueInMs: 0 }));
     return 0;
   }
 
@@ -180,7 +180,7 @@ export class Ledger {
    */
   async read(): Promise<readonly StepRecord[]> {
     await this.flush();
-    return (await this.#ask(() => this.#settings.store.get(this.id)))?.steps ?? [];
+    return (await this.#callStore(() => this.#settings.store.get(this.id)))?.steps ?? [];
   }
 
   /**
@@ -188,8 +188,8 @@ export class Ledger {
    * progress of the others. The store refuses this if the transaction has been claimed again. Never rejects.
    */
   async handOver(pause: readonly StepRecord[]): Promise<void> {
-    if (this.#refused === null) return;
-    const records = [...this.#refused, ...this.#records, ...pause].filter(({ name }) => !name.startsWith(BEGIN));
+    if (this.#refusedRecords === null) return;
+    const records = [...this.#refusedRecords, ...this.#records, ...pause].filter(({ name }) => !name.startsWith(BEGIN));
     const steps = [...new Map(records.map((record) => [record.name, record])).values()];
     await this.#settings.store.update(this.id, this.token, { steps }).catch(() => {}); // on failure, compensation proceeds as after a crash
   }
@@ -197,52 +197,52 @@ export class Ledger {
   #enqueue(change: TransactionChange, send?: Send): Promise<void> {
     this.#state = change.state ?? this.#state;
     this.attempts = change.attempts ?? this.attempts;
-    return this.#inTurn(async () => {
-      const mayFollow = this.#failure instanceof NotCommitted && change.dueInMs !== undefined;
-      if (this.#failure !== null && !mayFollow) throw this.#failure;
+    return this.#serialize(async () => {
+      const isReleaseAfterRollback = this.#failure instanceof NotCommittedError && change.dueInMs !== undefined;
+      if (this.#failure !== null && !isReleaseAfterRollback) throw this.#failure;
       await this.#write(change, send);
     });
   }
 
-  #inTurn(work: () => Promise<void>): Promise<void> {
+  #serialize(work: () => Promise<void>): Promise<void> {
     this.#writes++;
     const write = this.#lastWrite.then(work).finally(() => this.#writes--);
     this.#lastWrite = write.catch(() => {});
     return write;
   }
 
-  async #write(given: TransactionChange, send?: Send): Promise<void> {
-    const steps = [...this.#records.splice(0), ...(given.steps ?? [])];
+  async #write(requested: TransactionChange, send?: Send): Promise<void> {
+    const steps = [...this.#records.splice(0), ...(requested.steps ?? [])];
     // Neither a step nor a pause may follow an abort, so each write to an open transaction includes the expected state.
-    const namesState = this.#state === 'open' || (this.#namesState && !hasEnded(this.#state));
-    const state = namesState ? { state: this.#state } : {};
+    const includesState = this.#state === 'open' || (this.#mustWriteState && !hasEnded(this.#state));
+    const state = includesState ? { state: this.#state } : {};
     // On Node.js 20, adding properties after a leading spread is several times slower than this.
-    const change = Object.assign({}, state, given, steps.length > 0 ? { steps } : {});
-    this.#namesState = false;
+    const change = Object.assign({}, state, requested, steps.length > 0 ? { steps } : {});
+    this.#mustWriteState = false;
     try {
       if (this.#openStep !== null) return await this.#closeStep(this.#openStep, change);
-      await this.begin();
+      await this.ensureCreated();
       await this.#update(change, send);
     } catch (error) {
-      if (error instanceof ClaimLost || error instanceof NotCommitted) this.#failure = error;
+      if (error instanceof ClaimLostError || error instanceof NotCommittedError) this.#failure = error;
       throw error;
     }
   }
 
   async #update(change: TransactionChange, send?: Send): Promise<void> {
-    if (await this.#ask(() => send?.(change) ?? this.#settings.store.update(this.id, this.token, change))) return;
-    if (change.state === 'open') this.#refused = change.steps ?? [];
-    throw new ClaimLost('another process has claimed the transaction, or has decided it differently');
+    if (await this.#callStore(() => send?.(change) ?? this.#settings.store.update(this.id, this.token, change))) return;
+    if (change.state === 'open') this.#refusedRecords = change.steps ?? [];
+    throw new ClaimLostError('another process has claimed the transaction, or has decided it differently');
   }
 
   /** Retries a store call for up to one lease period. @throws ClaimLostError */
-  #ask<Result>(call: () => Promise<Result>): Promise<Result> {
+  #callStore<Result>(call: () => Promise<Result>): Promise<Result> {
     const { clock, random, leaseMs } = this.#settings;
     const deadline = clock.now() + leaseMs;
     const mayRetry = (error: unknown): boolean => !isFinal(error) && clock.now() < deadline;
     return retryTemporary({ clock, random, ...BACK_OFF }, call, mayRetry).catch((error: unknown) => {
-      this.unstored = { error };
-      throw new ClaimLost('a call to the store failed', { cause: error });
+      this.storeFailure = { error };
+      throw new ClaimLostError('a call to the store failed', { cause: error });
     });
   }
 
@@ -257,9 +257,9 @@ export class Ledger {
    * @param cause - the error of an earlier attempt that may have stored it
    * @throws ClaimLostError
    */
-  async begin(cause?: unknown): Promise<void> {
-    if (this.#beginning !== null && !(await this.#beginning.create(cause)))
-      throw new ClaimLost('the transaction was not created');
+  async ensureCreated(cause?: unknown): Promise<void> {
+    if (this.#creation !== null && !(await this.#creation.create(cause)))
+      throw new ClaimLostError('the transaction was not created');
   }
 
   /** The branch's {@link JointWork}, if it uses the same database as the store. */
@@ -272,15 +272,15 @@ export class Ledger {
   /** Writes within a step's database transaction. @throws ClaimLostError, after which the caller must roll back */
   async writeIn(query: Query, change: TransactionChange): Promise<void> {
     const { store } = this.#settings;
-    if (this.#beginning !== null && !(await this.#beginning.createIn(query)))
-      throw new ClaimLost('the transaction was not created');
+    if (this.#creation !== null && !(await this.#creation.createIn(query)))
+      throw new ClaimLostError('the transaction was not created');
     if (!isLocal(store) || (await store.updateIn(query, this.id, this.token, change))) return;
-    throw new ClaimLost('another process has claimed the transaction, or has decided it differently');
+    throw new ClaimLostError('another process has claimed the transaction, or has decided it differently');
   }
 
   /** Call after a step's database transaction has committed. */
   committed(): void {
-    this.#beginning?.committed();
+    this.#creation?.committed();
   }
 
   /**
@@ -298,7 +298,7 @@ export class Ledger {
    * Commits the last step's database transaction, if it is still open. Never rejects: the next run finds out whether it
    * committed.
    */
-  async release(): Promise<void> {
+  async commitOpenStep(): Promise<void> {
     if (this.#openStep !== null) await this.flush().catch(() => {});
   }
 
@@ -308,7 +308,7 @@ export class Ledger {
     try {
       await step.committed;
     } catch (error) {
-      throw error instanceof ClaimLost ? error : new NotCommitted(fullReasonOf(error), { cause: error });
+      throw error instanceof ClaimLostError ? error : new NotCommittedError(fullReasonOf(error), { cause: error });
     }
   }
 }

@@ -6,7 +6,7 @@ import { reporter, type LogOptions, type ReportOptions } from '../../../base/cor
 import { checkClock, systemRandom } from '../../../base/core/system.js';
 import { checkStore, type TransactionStore } from '../store/store.js';
 import type { AnySaga } from './saga.js';
-import { sharedTurn } from './turns.js';
+import { sharedTurn } from './outcome-queue.js';
 
 /** Options of `openCoordinator`. `onError` gets errors of the store, and errors with code `needs-attention`. */
 export interface CoordinatorOptions extends ReportOptions {
@@ -78,15 +78,15 @@ const KEYS = 'store transactions maxRunning maxWaiting leaseMs pollMs keepMs onP
  * @throws InvalidOptionError
  */
 export function checkCoordinatorOptions(options: CoordinatorOptions): CoordinatorSettings {
-  const given = checkOptionKeys('openCoordinator', checkOptions('options', options), KEYS);
-  const { store, transactions = [], random = systemRandom, clock, ...numbers } = given;
+  const checked = checkOptionKeys('openCoordinator', checkOptions('options', options), KEYS);
+  const { store, transactions = [], random = systemRandom, clock, ...numbers } = checked;
   const { maxRunning = 1000, maxWaiting = 10_000, leaseMs = 10_000, pollMs = 1000, keepMs = 7 * 86_400_000 } = numbers;
   const definitions = checkSagas('transactions', transactions);
   checkNumber('leaseMs', leaseMs, { min: 100 });
   return {
     store: checkStore(store),
     transactions: definitions,
-    hasList: given.transactions !== undefined,
+    hasList: checked.transactions !== undefined,
     maxRunning: checkNumber('maxRunning', maxRunning, { min: 1 }),
     maxWaiting: checkNumber('maxWaiting', maxWaiting, { min: 1 }),
     leaseMs,
@@ -118,8 +118,8 @@ export function checkSagas(option: string, sagas: readonly AnySaga[]): readonly 
   if (!definitions.every(isSaga))
     throw new InvalidOptionError(option, sagas, 'a list of sagas, each created by saga()');
   const names = definitions.map(({ name }) => name);
-  const twice = names.find((name, at) => names.indexOf(name) !== at);
-  if (twice !== undefined) throw new InvalidOptionError(option, twice, 'a list without duplicate names');
+  const duplicate = names.find((name, index) => names.indexOf(name) !== index);
+  if (duplicate !== undefined) throw new InvalidOptionError(option, duplicate, 'a list without duplicate names');
   return definitions;
 }
 

@@ -14,7 +14,7 @@ import {
   type TransactionHistory,
   type TransactionStore,
 } from '../store/store.js';
-import type { Pause } from './history.js';
+import type { PauseRecord } from './history.js';
 import type { CoordinatorSettings } from './options.js';
 
 /**
@@ -29,7 +29,7 @@ export async function enqueue(
 ): Promise<TransactionRecord | null> {
   const existing = await store.create({ ...transaction, dueInMs: leaseMs });
   if (existing !== null) return existing;
-  const steps = [{ name: `${PAUSE}1`, value: JSON.stringify({ attempts: 0, steps: [] } satisfies Pause) }];
+  const steps = [{ name: `${PAUSE}1`, value: JSON.stringify({ attempts: 0, steps: [] } satisfies PauseRecord) }];
   await store.update(transaction.id, 1, { steps, dueInMs: 0 }).catch(() => {}); // on failure, the transaction starts when the lease expires
   return null;
 }
@@ -42,25 +42,25 @@ export async function enqueue(
 export async function changeTransaction(
   store: TransactionStore,
   id: string,
-  changeOf: (found: TransactionHistory) => TransactionChange | null,
+  changeOf: (current: TransactionHistory) => TransactionChange | null,
 ): Promise<TransactionHistory> {
   for (let attempt = 0; attempt < 10; attempt++) {
-    const found = await store.get(id);
-    if (found === null) throw unknownTransaction(id);
-    const change = changeOf(found);
-    if (change === null || (await store.update(found.id, found.token, change))) return found;
+    const current = await store.get(id);
+    if (current === null) throw unknownTransaction(id);
+    const change = changeOf(current);
+    if (change === null || (await store.update(current.id, current.token, change))) return current;
   }
   throw new QuorateError('conflict', `transaction ${id} keeps changing; try again`);
 }
 
 /** Skips a transaction's current backoff, or its next one if the transaction is running. */
 export async function requestRetry(store: TransactionStore, id: string): Promise<void> {
-  const atOnce = { dueInMs: 0, attempts: 0 };
+  const dueNow = { dueInMs: 0, attempts: 0 };
   const before = await changeTransaction(store, id, ({ state, owner, token }) => {
     if (hasEnded(state)) return null;
-    return owner === null ? atOnce : { steps: [{ name: `${RETRY}${token}`, value: '' }] };
+    return owner === null ? dueNow : { steps: [{ name: `${RETRY}${token}`, value: '' }] };
   });
-  if (before.owner !== null) await changeTransaction(store, id, (found) => (isPaused(found) ? atOnce : null));
+  if (before.owner !== null) await changeTransaction(store, id, (current) => (isPaused(current) ? dueNow : null));
 }
 
 export function isPaused({ owner, dueInMs }: TransactionHistory): boolean {

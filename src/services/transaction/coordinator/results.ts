@@ -1,9 +1,9 @@
 import type { Outcome } from '../../../base/core/errors.js';
 import { warnOfJsonChange, warnOfJsonLoss } from '../../../base/core/json-loss.js';
 import type { LogOptions } from '../../../base/core/report.js';
-import { FinalError } from '../../../base/waiting/verdict.js';
+import { FinalError } from '../../../base/waiting/retry-decision.js';
 import { checkJsonWithBigints } from '../../../traffic/rpc/json.js';
-import { encode } from '../../engine-client/texts.js';
+import { encode } from '../../engine-client/strings.js';
 import { storedValue, stringifyValue, type StoredValue } from '../stored-value.js';
 import type { StoredError } from './errors.js';
 
@@ -29,19 +29,19 @@ const MAX_RESULT_LENGTH = 1_000_000;
  * @param options - where to warn of data that JSON drops or changes
  * @throws as {@link checkResult}
  */
-export function encodeResult(what: string, value: unknown, options: LogOptions): string {
-  const text = checkResult(what, value, 'unknown');
-  warnOfJsonLoss(`the result of ${what}`, value, text, options);
-  warnOfJsonChange(`the result of ${what}`, value, options);
-  return text;
+export function encodeResult(source: string, value: unknown, options: LogOptions): string {
+  const json = checkResult(source, value, 'unknown');
+  warnOfJsonLoss(`the result of ${source}`, value, json, options);
+  warnOfJsonChange(`the result of ${source}`, value, options);
+  return json;
 }
 
 /** Encodes an event's value for storage. @throws QuorateError with code `not-encodable` or `too-large` */
 export function encodeEvent(name: string, value: unknown, options: LogOptions): string {
   checkJsonWithBigints({ value });
-  const text = encode(`the event ${name}`, storedValue(value), MAX_RESULT_LENGTH);
+  const json = encode(`the event ${name}`, storedValue(value), MAX_RESULT_LENGTH);
   warnOfJsonChange(`the event ${name}`, value, options);
-  return text;
+  return json;
 }
 
 /**
@@ -49,16 +49,16 @@ export function encodeEvent(name: string, value: unknown, options: LogOptions): 
  * @returns the encoded result
  * @throws FinalError if JSON cannot represent the value, or it exceeds a million characters
  */
-export function checkResult(what: string, value: unknown, outcome: Outcome): string {
-  let text: string;
+export function checkResult(source: string, value: unknown, outcome: Outcome): string {
+  let json: string;
   try {
-    text = stringifyValue(value);
+    json = stringifyValue(value);
   } catch (cause) {
-    const message = `the result of ${what} cannot be stored: ${(cause as Error).message}; return plain data`;
+    const message = `the result of ${source} cannot be stored: ${(cause as Error).message}; return plain data`;
     throw new FinalError(message, { cause, outcome });
   }
-  if (text.length <= MAX_RESULT_LENGTH) return text;
+  if (json.length <= MAX_RESULT_LENGTH) return json;
   const remedy = 'keep the data elsewhere, and return a reference to it';
-  const found = `it has ${text.length} characters of JSON, and at most ${MAX_RESULT_LENGTH} are allowed`;
-  throw new FinalError(`the result of ${what} cannot be stored: ${found}; ${remedy}`, { outcome });
+  const problem = `it has ${json.length} characters of JSON, and at most ${MAX_RESULT_LENGTH} are allowed`;
+  throw new FinalError(`the result of ${source} cannot be stored: ${problem}; ${remedy}`, { outcome });
 }

@@ -5,26 +5,26 @@ import { storableReason } from '../../../io/sql/table.js';
 import { preparedBranches } from '../branch.js';
 import { PAUSE } from '../records.js';
 import type { StepRecord, TransactionHistory } from '../store/store.js';
-import type { Beginning } from './beginning.js';
+import type { DeferredCreation } from './deferred-creation.js';
 import { continueAsNew, type Continuation } from './continuation.js';
 import { isFinal, storedError } from './errors.js';
 import { Execution, type ExecutionEnd } from './execution.js';
-import { finishSteps, type Finished } from './finish.js';
-import type { Pause } from './history.js';
-import { ClaimLost, Ledger, NotCommitted, type Release } from './ledger.js';
+import { finishSteps, type FinishResult } from './finish.js';
+import type { PauseRecord } from './history.js';
+import { ClaimLostError, Ledger, NotCommittedError, type ClaimRelease } from './ledger.js';
 import {
-  isToCancel,
-  isToCancelEarly,
-  keptSteps,
-  lostDuties,
-  lostDuty,
+  needsCancel,
+  needsEarlyCancel,
+  orphanedSteps,
+  missingHandlerProblems,
+  missingHandlerMessage,
   strandedSteps,
-  type Ending,
-} from './loose-ends.js';
+  type StepsToFinish,
+} from './unfinished-steps.js';
 import type { CoordinatorSettings } from './options.js';
 import { valueOf, type StoredResult } from './results.js';
 import type { AnySaga } from './saga.js';
-import { hasTimeout, mayHaveHappened, pauseMsAfter, type ExecutedStep, type Progress } from './step.js';
+import { hasTimeout, mayHaveHappened, stepBackoffMs, type ExecutedStep, type StepProgress } from './step.js';
 import { unrecordedSteps } from './unrecorded.js';
 import { collectVotes, isHeld, withdrawVotes } from './votes.js';
 
@@ -39,7 +39,7 @@ export type RunEnd =
   | { readonly type: 'failed'; readonly error: unknown };
 
 /** A change that releases the claim and schedules the next attempt. */
-type Waiting = Release & { readonly attempts: number; readonly problem: string | null };
+type RetrySchedule = ClaimRelease & { readonly attempts: number; readonly problem: string | null };
 
 /** How long a stopping transaction waits for steps that cannot be undone, and for steps whose signal was aborted. */
 const GRACE_MS = 5000;
@@ -52,7 +52,7 @@ export class Run {
   readonly #definition: AnySaga;
   readonly #settings: CoordinatorSettings;
   readonly #ledger: Ledger;
-  readonly #beginning: Beginning | null;
+  readonly #creation: DeferredCreation | null;
   readonly #input: string;
   /** The abort reason or result that was stored with an earlier decision. */
   readonly #output: string | null;
@@ -60,17 +60,17 @@ export class Run {
   readonly #stopped = new AbortController();
   #execution: Execution;
 
-  /** @param beginning - for a transaction that is not in the store yet */
+  /** @param creation - for a transaction that is not in the store yet */
   constructor(
     definition: AnySaga,
     history: TransactionHistory,
     settings: CoordinatorSettings,
-    beginning: Beginning | null,
+    creation: DeferredCreation | null,
   ) {
     this.#definition = definition;
     this.#settings = settings;
-    this.#beginning = beginning;
-    this.#ledger = new Ledger(history, settings, beginning);
+    this.#creation = creation;
+    this.#ledger = new Ledger(history, settings, creation);
     this.#input = this.#ledger.history.run.input ?? history.input;
     this.#output = history.output;
     this.#remainingMs = definition.options.timeoutMs - history.ageMs;
@@ -84,8 +84,8 @@ export class Run {
   }
 
   /** Stores the transaction if its creation is still deferred, so that it is visible during a slow first step. */
-  show(): void {
-    void this.#beginning?.show();
+  createEarly(): void {
+    void this.#creation?.createEarly();
   }
 
   /** The names of the event records that the transaction is waiting for. */
@@ -109,20 +109,20 @@ export class Run {
     try {
       return await this.#run().catch((error: unknown) => this.#restart(error));
     } catch (error) {
-      await ledger.release();
-      if (!(error instanceof ClaimLost)) return { type: 'failed', error };
+      await ledger.commitOpenStep();
+      if (!(error instanceof ClaimLostError)) return { type: 'failed', error };
     }
     await this.#execution.endSteps(GRACE_MS);
-    await ledger.handOver(this.#pause(0));
-    return ledger.unstored === null ? { type: 'lost' } : this.#unstored(ledger.unstored.error);
+    await ledger.handOver(this.#pauseRecords(0));
+    return ledger.storeFailure === null ? { type: 'lost' } : this.#onStoreFailure(ledger.storeFailure.error);
   }
 
   /** Handles a write that failed after all retries. If the error is permanent, the transaction needs attention. */
-  async #unstored(error: unknown): Promise<RunEnd> {
+  async #onStoreFailure(error: unknown): Promise<RunEnd> {
     const failed = { type: 'failed', error } as const;
     if (!isFinal(error)) return failed;
     const problem = `the store refuses to save the transaction: ${fullReasonOf(error)}`;
-    const change = this.#waiting(this.#ledger.attempts + 1, storableReason(problem));
+    const change = this.#scheduleRetry(this.#ledger.attempts + 1, storableReason(problem));
     const waits = { type: 'waits', dueInMs: change.dueInMs, problem } as const;
     return this.#ledger.writeWithoutResults(change).then(
       () => waits,
@@ -132,8 +132,8 @@ export class Run {
 
   /** Schedules a rerun from the stored history if the last step's result was delivered but did not commit. */
   #restart(error: unknown): Promise<RunEnd> {
-    if (!(error instanceof NotCommitted)) throw error;
-    return this.#wait(this.#ledger.attempts + 1, null);
+    if (!(error instanceof NotCommittedError)) throw error;
+    return this.#retryLater(this.#ledger.attempts + 1, null);
   }
 
   async #run(): Promise<RunEnd> {
@@ -141,19 +141,19 @@ export class Run {
     const { lostClaims } = ledger.history;
     if (lostClaims >= this.#definition.options.attentionAfter) {
       const problem = `${lostClaims} claims in a row were lost: the process that runs the transaction keeps dying, or cannot reach the store within leaseMs`;
-      return this.#wait(ledger.attempts + lostClaims, problem);
+      return this.#retryLater(ledger.attempts + lostClaims, problem);
     }
     const isOutOfTime = ledger.state === 'open' && this.#remainingMs <= 0;
-    if (ledger.state !== 'aborting' && (!isOutOfTime || this.#hasOpenPivot)) return this.#forward();
+    if (ledger.state !== 'aborting' && (!isOutOfTime || this.#hasOpenPivot)) return this.#execute();
     const end = await this.#execution.rewind(this.#inputValue);
-    if (end !== null && end.type !== 'returned') return this.#follow(end);
+    if (end !== null && end.type !== 'returned') return this.#handleEnd(end);
     if (ledger.state === 'aborting') return this.#finish('aborted', this.#output ?? '{}', end !== null);
     if (end !== null) return this.#commit(end.output);
-    if (!this.#execution.isAtPivot) return this.#abort(this.#timeout(), true);
+    if (!this.#execution.isAtPivot) return this.#abort(this.#timeoutError(), true);
     // A pivot may have happened and cannot be undone, so finish it despite the timeout.
     this.#execution = new Execution(this.#definition, ledger, this.#settings);
     if (this.#stopped.signal.aborted) this.stop();
-    return this.#forward();
+    return this.#execute();
   }
 
   get #inputValue(): unknown {
@@ -168,60 +168,67 @@ export class Run {
     return history.labels.some((label) => history.dutiesOf(label)?.includes('pivot') === true && isOpen(label));
   }
 
-  async #forward(): Promise<RunEnd> {
+  async #execute(): Promise<RunEnd> {
     const [execution, { clock }] = [this.#execution, this.#settings];
-    let cancel = onDeadline(clock, this.#isLimited ? this.#remainingMs : Infinity, () => {
+    let cancel = onDeadline(clock, this.#canTimeOut ? this.#remainingMs : Infinity, () => {
       cancel = onDeadline(clock, GRACE_MS, () => execution.isAtPivot || execution.interrupt({ type: 'overdue' }));
       execution.expire();
     });
     const end = await execution.run(this.#inputValue);
     cancel();
-    return this.#follow(end);
+    return this.#handleEnd(end);
   }
 
   /** Commits, aborts or releases the transaction, depending on how the execution ended. */
-  async #follow(end: ExecutionEnd): Promise<RunEnd> {
+  async #handleEnd(end: ExecutionEnd): Promise<RunEnd> {
     const [execution, ledger] = [this.#execution, this.#ledger];
     switch (end.type) {
       case 'returned':
         return this.#commit(end.output);
       case 'overdue':
-        return this.#abort(this.#timeout());
+        return this.#abort(this.#timeoutError());
       case 'threw': {
         if (ledger.state === 'open' && execution.isAtPivot)
-          await waitAtMost({ clock: this.#settings.clock, timeoutMs: GRACE_MS }, execution.rest()); // the pivot's result determines the decision
+          await waitAtMost({ clock: this.#settings.clock, timeoutMs: GRACE_MS }, execution.untilIdle()); // the pivot's result determines the decision
         if (ledger.state === 'open') return this.#abort(end.error);
-        await execution.rest();
+        await execution.untilIdle();
         const problem = `the transaction can no longer abort, but its function threw: ${fullReasonOf(end.error)}`;
         const { done } = await this.#finishEarly();
-        return this.#giveBack({ ...this.#waiting(ledger.attempts + 1, problem), steps: done });
+        return this.#release({ ...this.#scheduleRetry(ledger.attempts + 1, problem), steps: done });
       }
       case 'pause': {
-        await execution.rest();
-        const attempts = Math.max(end.attempts, this.#most('attempts'));
+        await execution.untilIdle();
+        const attempts = Math.max(end.attempts, this.#maxOfPendingSteps('attempts'));
         const needsAttention = end.isFinal === true || attempts >= this.#definition.options.attentionAfter;
-        const askedMs = Math.ceil(this.#most('retryAtAgeMs') - ledger.ageMs);
-        const change = this.#waiting(attempts, needsAttention ? end.problem : null, askedMs);
-        return end.isFinal === true ? this.#giveBack(change) : this.#suspend(change);
+        const retryAfterMs = Math.ceil(this.#maxOfPendingSteps('retryAtAgeMs') - ledger.ageMs);
+        const change = this.#scheduleRetry(attempts, needsAttention ? end.problem : null, retryAfterMs);
+        return end.isFinal === true ? this.#release(change) : this.#suspend(change);
       }
       case 'wait':
-        return this.#suspend({ attempts: 0, problem: null, dueInMs: this.#withinLimit(Infinity) });
+        return this.#suspend({ attempts: 0, problem: null, dueInMs: this.#capAtTimeout(Infinity) });
       case 'stop':
         if (ledger.state === 'open' && execution.isAtPivot && execution.steps.some(isHeld))
-          await waitAtMost({ clock: this.#settings.clock, timeoutMs: GRACE_MS }, execution.rest()); // the held branches need the pivot's result
+          await waitAtMost({ clock: this.#settings.clock, timeoutMs: GRACE_MS }, execution.untilIdle()); // the held branches need the pivot's result
         await execution.endSteps(GRACE_MS);
-        return this.#leave(Math.max(ledger.attempts, this.#most('attempts')), (await this.#finishEarly()).done);
+        return this.#leave(
+          Math.max(ledger.attempts, this.#maxOfPendingSteps('attempts')),
+          (await this.#finishEarly()).done,
+        );
       case 'lost':
-        throw new ClaimLost('a write failed');
+        throw new ClaimLostError('a write failed');
     }
   }
 
   async #commit(output: string): Promise<RunEnd> {
     const ledger = this.#ledger;
     const { steps } = this.#execution;
-    const due = steps.filter((step) => isToConfirm(step) || isToCancel(step, true));
-    const isAtOnce = due.length + strandedSteps(steps, null, true).length + lostDuties(this.#ending, true).length === 0;
-    if (isAtOnce) return this.#finish('committed', this.#output ?? output, true);
+    const due = steps.filter((step) => needsConfirm(step) || needsCancel(step, true));
+    const hasNothingToFinish =
+      due.length +
+        strandedSteps(steps, null, true).length +
+        missingHandlerProblems(this.#stepsToFinish, true).length ===
+      0;
+    if (hasNothingToFinish) return this.#finish('committed', this.#output ?? output, true);
     if (ledger.state !== 'open') {
       await ledger.flush();
       return this.#finish('committed', this.#output ?? output, true);
@@ -241,18 +248,18 @@ export class Run {
   async #abort(error: unknown, isRewound = false): Promise<RunEnd> {
     const [execution, ledger] = [this.#execution, this.#ledger];
     const output = JSON.stringify({ error: storedError(error) } satisfies StoredResult);
-    execution.keepFailure();
+    execution.storeLastFailure();
     const mayNeedWork = ({ duties, effect }: ExecutedStep): boolean => duties.length > 0 && effect !== 'none';
     if (ledger.isResumed || execution.steps.some(mayNeedWork) || ledger.isWriting)
       await ledger.write({ state: 'aborting', output, attempts: 0 });
     await execution.endSteps(GRACE_MS);
     // Unrecorded steps may follow a step whose result is stored only by its branch. The next claim's rewind finds them.
-    const isKept = ({ branch, hasOutcome }: ExecutedStep): boolean => branch.recall !== undefined && !hasOutcome;
-    if (!isRewound && ledger.history.hasGaps && execution.steps.some(isKept)) return this.#wait(0, null);
+    const needsRecall = ({ branch, hasOutcome }: ExecutedStep): boolean => branch.recall !== undefined && !hasOutcome;
+    if (!isRewound && ledger.history.hasGaps && execution.steps.some(needsRecall)) return this.#retryLater(0, null);
     return this.#finish('aborted', output, false);
   }
 
-  get #ending(): Ending {
+  get #stepsToFinish(): StepsToFinish {
     return { steps: this.#execution.steps, unseen: this.#execution.unseen, history: this.#ledger.history };
   }
 
@@ -263,44 +270,44 @@ export class Run {
     isForced = true,
   ): Promise<RunEnd> {
     const { options } = this.#definition;
-    const [ledger, ending, isCommit] = [this.#ledger, this.#ending, state === 'committed'];
-    const { steps } = ending;
+    const [ledger, stepsToFinish, isCommit] = [this.#ledger, this.#stepsToFinish, state === 'committed'];
+    const { steps } = stepsToFinish;
     const reason = isCommit ? null : ((JSON.parse(output) as StoredResult).error ?? {});
-    const work = {
-      cancel: steps.filter((step) => isToCancel(step, isCommit)).reverse(),
-      confirm: isCommit ? steps.filter(isToConfirm) : [],
+    const plan = {
+      cancel: steps.filter((step) => needsCancel(step, isCommit)).reverse(),
+      confirm: isCommit ? steps.filter(needsConfirm) : [],
       stranded: strandedSteps(steps, reason, hasReturned),
     };
     const settings = { saga: this.#definition.name, options, signal: this.#stopped.signal, ...this.#settings };
-    const finished = await finishSteps(work, ledger, settings);
+    const finished = await finishSteps(plan, ledger, settings);
     if (this.#stopped.signal.aborted) return this.#leave(ledger.attempts, finished.done);
     const unrecorded =
       ledger.history.hasGaps && ledger.history.run.number === 1
-        ? await this.#unrecorded(isCommit, finished.problems)
+        ? await this.#findUnrecorded(isCommit, finished.problems)
         : [];
-    const lost = lostDuties(ending, isCommit);
-    if (!isCommit) lost.push(...unrecorded.map((label) => lostDuty(label, 'cancel', true)));
+    const lost = missingHandlerProblems(stepsToFinish, isCommit);
+    if (!isCommit) lost.push(...unrecorded.map((label) => missingHandlerMessage(label, 'cancel', true)));
     const problems = [...finished.problems, ...lost];
     const { continuation } = this.#execution;
     if (problems.length === 0 && isCommit && continuation !== undefined) return this.#continue(continuation, finished);
     if (problems.length === 0) {
       await ledger.write({ state, output, problem: null }, isForced);
-      if (isCommit) this.#reportKept([...keptSteps(ending), ...unrecorded]);
+      if (isCommit) this.#reportOrphaned([...orphanedSteps(stepsToFinish), ...unrecorded]);
       return { type: 'ended', state, output };
     }
-    const change = this.#retrying({ ...finished, problems, isFinal: finished.isFinal || lost.length > 0 });
-    return this.#giveBack({ ...change, steps: finished.done });
+    const change = this.#scheduleFinishRetry({ ...finished, problems, isFinal: finished.isFinal || lost.length > 0 });
+    return this.#release({ ...change, steps: finished.done });
   }
 
-  async #continue(continuation: Continuation, finished: Finished): Promise<RunEnd> {
+  async #continue(continuation: Continuation, finished: FinishResult): Promise<RunEnd> {
     try {
       await continueAsNew(this.#settings.store, this.#ledger, this.#definition, continuation);
       return { type: 'waits', dueInMs: 0, problem: null };
     } catch (error) {
-      if (error instanceof ClaimLost || error instanceof NotCommitted) throw error;
+      if (error instanceof ClaimLostError || error instanceof NotCommittedError) throw error;
       const problems = [`its history cannot be replaced: ${fullReasonOf(error)}`];
-      return this.#giveBack({
-        ...this.#retrying({ ...finished, problems, isFinal: isFinal(error) }),
+      return this.#release({
+        ...this.#scheduleFinishRetry({ ...finished, problems, isFinal: isFinal(error) }),
         steps: finished.done,
       });
     }
@@ -310,14 +317,14 @@ export class Run {
    * Before the claim is released, compensates failed steps that have a timeout, and confirms completed steps after a
    * pivot.
    */
-  async #finishEarly(): Promise<Finished> {
+  async #finishEarly(): Promise<FinishResult> {
     const [ledger, { steps, isAtPivot }] = [this.#ledger, this.#execution];
     if (ledger.state === 'open' && !isAtPivot) withdrawVotes(ledger.id, steps);
     // A confirmation may use the result of a later step, so a retry or a restart alone does not trigger it early.
     const isDue = (step: ExecutedStep): boolean =>
-      isToConfirm(step) && (isHeld(step) || this.#execution.waits.areAwaited);
+      needsConfirm(step) && (isHeld(step) || this.#execution.waits.areAwaited);
     const confirm = ledger.state === 'committing' ? steps.filter(isDue) : [];
-    const cancel = steps.filter(isToCancelEarly);
+    const cancel = steps.filter(needsEarlyCancel);
     if (confirm.length + cancel.length > 0) await ledger.flush(); // store their outcomes first
     const settings = {
       ...this.#settings,
@@ -329,15 +336,15 @@ export class Run {
   }
 
   /** @param problems - receives a message if a fence cannot be read */
-  #unrecorded(isCommit: boolean, problems: string[]): Promise<string[]> {
+  #findUnrecorded(isCommit: boolean, problems: string[]): Promise<string[]> {
     const store = isCommit ? null : this.#settings.store;
-    return unrecordedSteps(this.#ledger.id, this.#ending, store).catch((error: unknown) => {
+    return unrecordedSteps(this.#ledger.id, this.#stepsToFinish, store).catch((error: unknown) => {
       problems.push(`reading its steps from a fence fails: ${fullReasonOf(error)}`);
       return [];
     });
   }
 
-  #reportKept(labels: readonly string[]): void {
+  #reportOrphaned(labels: readonly string[]): void {
     if (labels.length === 0) return;
     const { id } = this.#ledger;
     const message = `transaction ${id} committed with ${labels.join(', ')}, which its function no longer has. If a step was renamed, its work was done twice. If the old step is still reserved or prepared, end it yourself`;
@@ -345,49 +352,49 @@ export class Run {
   }
 
   /** Releases the claim until the next attempt. */
-  #wait(attempts: number, problem: string | null): Promise<RunEnd> {
-    return this.#giveBack(this.#waiting(attempts, problem));
+  #retryLater(attempts: number, problem: string | null): Promise<RunEnd> {
+    return this.#release(this.#scheduleRetry(attempts, problem));
   }
 
   /** Releases the claim, at most until a wait ends or a confirmation must be retried. */
-  async #suspend(change: Waiting): Promise<RunEnd> {
+  async #suspend(change: RetrySchedule): Promise<RunEnd> {
     const finished = await this.#finishEarly();
     if (this.#stopped.signal.aborted && (this.#ledger.state === 'committing' || this.#execution.steps.some(hasTimeout)))
       return this.#leave(change.attempts, finished.done);
-    const retry = finished.problems.length > 0 ? this.#retrying(finished) : change;
+    const retry = finished.problems.length > 0 ? this.#scheduleFinishRetry(finished) : change;
     const { waits } = this.#execution;
     const dueInMs = Math.min(change.dueInMs, retry.dueInMs, waits.dueInMs, this.#untilStepIsDue);
     const [attempts, problem] = [Math.max(change.attempts, retry.attempts), change.problem ?? retry.problem];
-    return this.#giveBack({ attempts, problem, dueInMs, steps: finished.done }, waits.wakeOn);
+    return this.#release({ attempts, problem, dueInMs, steps: finished.done }, waits.wakeOn);
   }
 
   /** Schedules the retry of steps that could not be confirmed or compensated. */
-  #retrying(finished: Finished): Waiting {
+  #scheduleFinishRetry(finished: FinishResult): RetrySchedule {
     const attempts = this.#ledger.attempts + 1;
     const needsAttention = finished.isFinal || attempts >= this.#definition.options.attentionAfter;
-    return this.#waiting(attempts, needsAttention ? finished.problems.join('. ') : null, finished.askedMs);
+    return this.#scheduleRetry(attempts, needsAttention ? finished.problems.join('. ') : null, finished.retryAfterMs);
   }
 
-  async #giveBack(change: Waiting, events: readonly string[] = []): Promise<RunEnd> {
+  async #release(change: RetrySchedule, events: readonly string[] = []): Promise<RunEnd> {
     const { attempts, problem, steps = [] } = change;
     const stored = {
       ...change,
       problem: problem && storableReason(problem),
-      steps: [...this.#pause(attempts), ...steps],
+      steps: [...this.#pauseRecords(attempts), ...steps],
     };
-    return { type: 'waits', dueInMs: await this.#ledger.giveBack(stored, events), problem };
+    return { type: 'waits', dueInMs: await this.#ledger.releaseClaim(stored, events), problem };
   }
 
   /**
    * Caps a delay at the saga's timeout. A claim that began after the timeout was unable to abort, so its delay is not
    * capped.
    */
-  #withinLimit(pauseMs: number): number {
-    if (!this.#isLimited) return pauseMs;
+  #capAtTimeout(pauseMs: number): number {
+    if (!this.#canTimeOut) return pauseMs;
     return Math.min(pauseMs, Math.max(this.#definition.options.timeoutMs - this.#ledger.ageMs, 0));
   }
 
-  get #isLimited(): boolean {
+  get #canTimeOut(): boolean {
     return this.#ledger.state === 'open' && this.#remainingMs > 0;
   }
 
@@ -395,24 +402,24 @@ export class Run {
    * Schedules the next attempt. A transaction that needs attention backs off as if at least `attentionAfter` attempts
    * had failed.
    */
-  #waiting(attempts: number, problem: string | null, askedMs = 0): Waiting {
+  #scheduleRetry(attempts: number, problem: string | null, retryAfterMs = 0): RetrySchedule {
     const { options } = this.#definition;
     const pauses = problem === null ? Math.max(attempts, 1) : Math.max(attempts, options.attentionAfter);
-    const dueInMs = this.#withinLimit(Math.max(pauseMsAfter(pauses, options, this.#settings.random), askedMs));
+    const dueInMs = this.#capAtTimeout(Math.max(stepBackoffMs(pauses, options, this.#settings.random), retryAfterMs));
     return { attempts, problem, dueInMs };
   }
 
   async #leave(attempts: number, done: readonly StepRecord[] = []): Promise<RunEnd> {
-    await this.#ledger.write({ dueInMs: 0, attempts, steps: [...this.#pause(attempts), ...done] });
+    await this.#ledger.write({ dueInMs: 0, attempts, steps: [...this.#pauseRecords(attempts), ...done] });
     return { type: 'left' };
   }
 
   /** The pause record, which passes the progress of unfinished steps to the next claim. */
-  #pause(attempts: number): StepRecord[] {
+  #pauseRecords(attempts: number): StepRecord[] {
     const { token, history, hasProgress, ageMs } = this.#ledger;
     if (history.isStalled && !hasProgress) return [];
     const open = this.#execution.steps.filter(({ hasOutcome }) => !hasOutcome);
-    const pause: Pause = { attempts, steps: open.map((step) => [step.label, storedProgress(step, ageMs)]) };
+    const pause: PauseRecord = { attempts, steps: open.map((step) => [step.label, storedProgress(step, ageMs)]) };
     return [{ name: `${PAUSE}${token}`, value: JSON.stringify(pause) }];
   }
 
@@ -429,16 +436,16 @@ export class Run {
   }
 
   /** The maximum of `field` over the steps without an outcome. */
-  #most(field: 'attempts' | 'retryAtAgeMs'): number {
-    return this.#execution.steps.reduce((most, step) => Math.max(most, step.hasOutcome ? 0 : (step[field] ?? 0)), 0);
+  #maxOfPendingSteps(field: 'attempts' | 'retryAtAgeMs'): number {
+    return this.#execution.steps.reduce((max, step) => Math.max(max, step.hasOutcome ? 0 : (step[field] ?? 0)), 0);
   }
 
-  #timeout(): QuorateError {
-    const underWay = this.#execution.steps
+  #timeoutError(): QuorateError {
+    const inFlight = this.#execution.steps
       .filter(({ effect, hasOutcome, problem }) => !hasOutcome && (effect !== 'none' || problem !== undefined))
       .map(({ label, problem }) => problem ?? `${label} was under way`);
     const message = `the transaction had not ended within ${this.#definition.options.timeoutMs} ms`;
-    return new QuorateError('time-limit', [message, ...underWay].join('; '));
+    return new QuorateError('time-limit', [message, ...inFlight].join('; '));
   }
 }
 
@@ -447,13 +454,13 @@ export class Run {
  * it ends.
  */
 function storedProgress(
-  { attempts, effect, problem, untilAgeMs, retryAtAgeMs = 0 }: Progress,
+  { attempts, effect, problem, untilAgeMs, retryAtAgeMs = 0 }: StepProgress,
   ageMs: number,
-): Progress {
+): StepProgress {
   if (problem === undefined || retryAtAgeMs <= ageMs) return { attempts, effect, untilAgeMs };
   return { attempts, effect, problem: storableReason(problem), retryAtAgeMs, untilAgeMs };
 }
 
-function isToConfirm({ effect, branch }: ExecutedStep): boolean {
+function needsConfirm({ effect, branch }: ExecutedStep): boolean {
   return effect === 'done' && branch.confirm !== undefined;
 }

@@ -7,7 +7,7 @@ import { checkStepName } from './step.js';
 import { checkWait, type Wait } from './waits.js';
 
 /** The promise of one step or wait, with its resolvers. */
-export interface Call {
+export interface StepCall {
   readonly promise: StepPromise;
   readonly resolve: (value: unknown) => void;
   readonly reject: (error: unknown) => void;
@@ -15,8 +15,8 @@ export interface Call {
 
 /** Receives a saga function's calls after their arguments have been validated. */
 interface Host {
-  step(call: Call, name: string, action: unknown, options: FunctionStepOptions<unknown>): void;
-  wait(call: Call, wait: Wait): void;
+  step(call: StepCall, name: string, action: unknown, options: FunctionStepOptions<unknown>): void;
+  wait(call: StepCall, wait: Wait): void;
   /** @param input - the encoded input of the next run */
   continueAsNew(input: string): void;
 }
@@ -49,8 +49,8 @@ export function createSagaStep(host: Host, version: number, logging: LogOptions)
 }
 
 /** @param begin - if it throws, the call rejects */
-function promiseOf(begin: (call: Call) => void): Promise<unknown> {
-  let settle!: Omit<Call, 'promise'>;
+function promiseOf(begin: (call: StepCall) => void): Promise<unknown> {
+  let settle!: Omit<StepCall, 'promise'>;
   const promise = new StepPromise((resolve, reject) => (settle = { resolve, reject }));
   promise.markHandled();
   try {

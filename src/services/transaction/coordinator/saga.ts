@@ -219,11 +219,11 @@ export function saga<Input, Result>(
   run: (step: VersionedStep<Input>, input: Input) => Result | Promise<Result>,
   options: SagaOptions & SagaErrorKeys & SagaVersionOptions = {},
 ): Saga<Input, Result> {
-  const given = checkOptions('options', options);
-  checkOptionKeys('saga', given, 'timeoutMs firstPauseMs maxPauseMs attentionAfter errors version');
-  const { timeoutMs = Infinity, attentionAfter = 10 } = given;
-  const { firstPauseMs = defaultUpTo(100, given.maxPauseMs), maxPauseMs = Math.max(60_000, firstPauseMs) } = given;
-  const { version } = given;
+  const checked = checkOptions('options', options);
+  checkOptionKeys('saga', checked, 'timeoutMs firstPauseMs maxPauseMs attentionAfter errors version');
+  const { timeoutMs = Infinity, attentionAfter = 10 } = checked;
+  const { firstPauseMs = defaultUpTo(100, checked.maxPauseMs), maxPauseMs = Math.max(60_000, firstPauseMs) } = checked;
+  const { version } = checked;
   if (version !== undefined)
     checkName('name', storedName(name, checkNumber('version', version, { min: 1, max: 1000 })));
   return Object.freeze({
@@ -235,7 +235,7 @@ export function saga<Input, Result>(
       maxPauseMs: checkNumber('maxPauseMs', maxPauseMs, { min: firstPauseMs }),
       attentionAfter: checkNumber('attentionAfter', attentionAfter, { min: 1 }),
       ...(version !== undefined && { version }),
-      ...(given.errors !== undefined && { errors: checkErrorClasses(given.errors) }),
+      ...(checked.errors !== undefined && { errors: checkErrorClasses(checked.errors) }),
     },
   });
 }
@@ -248,7 +248,7 @@ function checkErrorClasses(errors: Required<SagaErrorKeys>['errors']): Required<
   const classes = hasKeys
     ? Object.values(errors)
     : checkList('errors', errors as readonly never[], 'classes of errors');
-  if (!classes.every((one) => typeof one === 'function' && one.prototype instanceof Error))
+  if (!classes.every((errorClass) => typeof errorClass === 'function' && errorClass.prototype instanceof Error))
     throw new InvalidOptionError('errors', errors, 'an object or a list of classes that extend Error');
   const keys = hasKeys ? Object.keys(errors) : errorKeys.get(errors);
   if (keys !== undefined) errorKeys.set(classes, keys);

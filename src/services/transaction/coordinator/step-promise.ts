@@ -9,7 +9,7 @@ interface Subscription {
 }
 
 /** Combinator callbacks that have already been called. `Promise.race` passes the same pair to all its promises. */
-const used = new WeakSet<Callback>();
+const calledCallbacks = new WeakSet<Callback>();
 
 /**
  * The promise of a step or a wait, which detects whether it was used only in races that it lost. An event that arrives
@@ -33,7 +33,7 @@ export class StepPromise extends Promise<unknown> {
   /** Whether every use of this promise is a race that another step or wait has won. */
   get hasLost(): boolean {
     const isLost = ({ derived, callbacks, hasWon }: Subscription): boolean =>
-      (!hasWon && callbacks.some((callback) => used.has(callback))) || derived.hasLost;
+      (!hasWon && callbacks.some((callback) => calledCallbacks.has(callback))) || derived.hasLost;
     return this.#awaits === 0 && this.#subscriptions.length > 0 && this.#subscriptions.every(isLost);
   }
 
@@ -60,12 +60,12 @@ export class StepPromise extends Promise<unknown> {
   ): Promise<Value | Fallback> {
     const callbacks = this.#awaits > 0 && onValue && onError ? [onValue, onError] : [];
     if (callbacks.length > 0) this.#awaits--;
-    const [ofValue = onValue, ofError = onError] = callbacks.map((callback): Callback => (value) => {
-      subscription.hasWon = !callbacks.some((each) => used.has(each));
-      used.add(callback);
+    const [handleValue = onValue, handleError = onError] = callbacks.map((callback): Callback => (value) => {
+      subscription.hasWon = !callbacks.some((other) => calledCallbacks.has(other));
+      calledCallbacks.add(callback);
       return callback(value);
     });
-    const subscription = { derived: this.#derive(ofValue, ofError), callbacks, hasWon: false };
+    const subscription = { derived: this.#derive(handleValue, handleError), callbacks, hasWon: false };
     this.#subscriptions.push(subscription);
     return subscription.derived as Promise<Value>;
   }

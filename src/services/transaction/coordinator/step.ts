@@ -1,6 +1,6 @@
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { backOffMs } from '../../../base/waiting/index.js';
-import { verdictOf } from '../../../base/waiting/verdict.js';
+import { decideRetry } from '../../../base/waiting/retry-decision.js';
 import type { Branch, RecallingBranch } from '../branch.js';
 import type { FunctionStepOptions, SagaOptions, StepContext } from './saga.js';
 
@@ -13,8 +13,8 @@ const EFFECTS = ['none', 'refused', 'possible', 'unanswered', 'done'] as const;
 export type Effect = (typeof EFFECTS)[number];
 
 /** The combined effect of two attempts. */
-export function greaterEffect(one: Effect, other: Effect): Effect {
-  return EFFECTS.indexOf(one) > EFFECTS.indexOf(other) ? one : other;
+export function greaterEffect(left: Effect, right: Effect): Effect {
+  return EFFECTS.indexOf(left) > EFFECTS.indexOf(right) ? left : right;
 }
 
 export function mayHaveHappened(effect: Effect): boolean {
@@ -25,10 +25,10 @@ export function mayHaveHappened(effect: Effect): boolean {
  * An obligation that a step imposes when its transaction ends. It is stored, because a later release may no longer have
  * the step.
  */
-export type Duty = 'confirm' | 'cancel' | 'pivot';
+export type StepDuty = 'confirm' | 'cancel' | 'pivot';
 
 /** The retry state of a step. */
-export interface Progress {
+export interface StepProgress {
   /** How many attempts have failed or were lost. */
   attempts: number;
   effect: Effect;
@@ -44,13 +44,13 @@ export interface Progress {
 }
 
 /** A step that the saga function has called. */
-export interface ExecutedStep extends Progress {
+export interface ExecutedStep extends StepProgress {
   readonly name: string;
   /** The storage key: the step's name and occurrence number, so that adding other steps does not change it. */
   readonly label: string;
   readonly branch: Branch<unknown> & Partial<RecallingBranch<unknown>>;
   readonly options: FunctionStepOptions<unknown>;
-  readonly duties: readonly Duty[];
+  readonly duties: readonly StepDuty[];
   /**
    * Whether the step was recorded with a different `BranchKind`. If so, `branch` is a stub without `confirm` or
    * `cancel`, and must not run.
@@ -81,16 +81,16 @@ export function isPivot({ duties }: ExecutedStep): boolean {
   return duties.includes('pivot');
 }
 
-export function dutiesOf(branch: Branch<unknown>, { pivot }: FunctionStepOptions<unknown>): Duty[] {
+export function dutiesOf(branch: Branch<unknown>, { pivot }: FunctionStepOptions<unknown>): StepDuty[] {
   const duties = (['confirm', 'cancel'] as const).filter((operation) => branch[operation] !== undefined);
   return pivot === true ? [...duties, 'pivot'] : duties;
 }
 
 /** @throws InvalidOptionError */
-export function checkStepName(name: string, what = 'a step'): void {
+export function checkStepName(name: string, subject = 'a step'): void {
   if (typeof name === 'string' && /^[^~\s](.*\S)?$/s.test(name) && name.length <= 100) return;
   const allowed = 'a string of 1 to 100 characters, without ~ and without a space at either end';
-  throw new InvalidOptionError(`the name of ${what}`, name, allowed);
+  throw new InvalidOptionError(`the name of ${subject}`, name, allowed);
 }
 
 /** Wraps a step function in a branch, or returns a given branch unchanged. @throws InvalidOptionError */
@@ -115,14 +115,14 @@ export function contextOf(transaction: string, label: string, operation: string,
 /**
  * Delays up to this length are waited out in memory. For longer delays, the transaction is released to free its slot.
  */
-export const HELD_PAUSE_MS = 1000;
+export const MAX_IN_MEMORY_WAIT_MS = 1000;
 
 /** The delay that an error requests with `retryAfterMs`, or 0. */
-export function askedMsOf(error: unknown): number {
-  return verdictOf(error, 1, { backoffMs: 0, maxBackoffMs: 0, pausesMs: [0] }).pauseMs;
+export function requestedDelayMs(error: unknown): number {
+  return decideRetry(error, 1, { backoffMs: 0, maxBackoffMs: 0, pausesMs: [0] }).pauseMs;
 }
 
 /** The backoff after `attempts` failed attempts. */
-export function pauseMsAfter(attempts: number, options: Required<SagaOptions>, random: () => number): number {
+export function stepBackoffMs(attempts: number, options: Required<SagaOptions>, random: () => number): number {
   return backOffMs({ backoffMs: options.firstPauseMs, maxBackoffMs: options.maxPauseMs }, attempts, random);
 }

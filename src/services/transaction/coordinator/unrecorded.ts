@@ -2,7 +2,7 @@ import { jointWorks } from '../branch.js';
 import { BranchFence } from '../fence.js';
 import { isLocal, type TransactionStore } from '../store/store.js';
 import { isFinal } from './errors.js';
-import type { Ending } from './loose-ends.js';
+import type { StepsToFinish } from './unfinished-steps.js';
 
 /**
  * Finds completed steps that neither the store nor the saga function knows. Older coordinators record `inDatabase`
@@ -14,7 +14,7 @@ import type { Ending } from './loose-ends.js';
  */
 export async function unrecordedSteps(
   id: string,
-  { steps, unseen }: Ending,
+  { steps, unseen }: StepsToFinish,
   store: TransactionStore | null,
 ): Promise<string[]> {
   const found: string[] = [];

@@ -15,7 +15,7 @@ export class Waiters {
   readonly #waiters = new Map<string, Set<Waiter>>();
   #size = 0;
   /** The error that calls reject with after `close`. */
-  #closed: Error | null = null;
+  #closeError: Error | null = null;
 
   constructor(limit: number) {
     this.#limit = limit;
@@ -26,13 +26,13 @@ export class Waiters {
   }
 
   /** @throws OverloadedError */
-  requireRoom(): void {
+  requireCapacity(): void {
     if (this.#size >= this.#limit)
       throw new OverloadedError('the number of calls that wait for transactions', this.#limit);
   }
 
   /** @param creation - the transaction's creation; if it rejects, so does this call */
-  wait(id: string, signal?: AbortSignal, begun?: Promise<void>): Promise<unknown> {
+  wait(id: string, signal?: AbortSignal, creation?: Promise<void>): Promise<unknown> {
     return new Promise((resolve, reject) => {
       const unwatch = signal && onAbort(signal, () => end(() => reject(signal.reason)));
       const end = (settle: () => void): void => {
@@ -50,8 +50,8 @@ export class Waiters {
       this.#waiters.set(id, all.add(waiter));
       this.#size++;
       if (signal?.aborted === true) waiter.reject(signal.reason);
-      if (this.#closed !== null) waiter.reject(this.#closed);
-      begun?.catch(waiter.reject);
+      if (this.#closeError !== null) waiter.reject(this.#closeError);
+      creation?.catch(waiter.reject);
     });
   }
 
@@ -85,7 +85,7 @@ export class Waiters {
 
   /** Rejects all calls, including calls that are still waiting for the store. */
   close(error: Error): void {
-    this.#closed = error;
+    this.#closeError = error;
     for (const id of [...this.#waiters.keys()]) this.reject(id, error);
   }
 }

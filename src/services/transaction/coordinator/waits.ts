@@ -3,10 +3,10 @@ import { InvalidOptionError, TimeoutError } from '../../../base/core/errors.js';
 import { checkNumber } from '../../../base/core/options.js';
 import { warn } from '../../../base/core/report.js';
 import { onDeadline } from '../../../base/waiting/index.js';
-import { UNIX_TIME_MS } from '../../../base/waiting/verdict.js';
+import { UNIX_TIME_MS } from '../../../base/waiting/retry-decision.js';
 import { BEGIN } from '../records.js';
 import { inSlot, queuesIn, slotName, timesOut } from './events.js';
-import type { Begun, StoredEvent, StoredWait } from './history.js';
+import type { StepBeginRecord, StoredEvent, StoredWait } from './history.js';
 import type { Ledger } from './ledger.js';
 import type { CoordinatorSettings } from './options.js';
 import type { StepPromise } from './step-promise.js';
@@ -66,8 +66,8 @@ export class Waits {
   readonly #replaced = new Map<WaitCall, number>();
   #queues: ReadonlyMap<string, readonly StoredEvent[]>;
   #open: OpenWait[] = [];
-  #hasNews = false;
-  #isLooking = false;
+  #needsCheck = false;
+  #isChecking = false;
   #isClosed = false;
   #cancelTimer: Cancel | undefined;
 
@@ -84,7 +84,7 @@ export class Waits {
 
   /** Whether it is time to call {@link endFirst}. */
   get mayHaveEnded(): boolean {
-    return this.#hasNews && !this.#isLooking && !this.isEmpty;
+    return this.#needsCheck && !this.#isChecking && !this.isEmpty;
   }
 
   /** The time until the first deadline; `Infinity` if there is none. */
@@ -113,7 +113,7 @@ export class Waits {
   }
 
   /** The record names of the events that the saga function has read. */
-  taken(): ReadonlySet<string> {
+  consumedRecords(): ReadonlySet<string> {
     for (const calls of this.#calls.values()) this.#warnIfUnread(calls.at(-1)!);
     const read = [...this.#calls.values()]
       .flat()
@@ -133,7 +133,8 @@ export class Waits {
       calls.pop();
       if (previous.given === undefined) this.#replaced.set(previous, previous.promise.readers);
       this.#open = this.#open.filter(({ step }) => step !== previous.step);
-    } else if (previous && this.#ledger.history.begunOf(call.step.label) === undefined) this.#warnIfUnread(previous);
+    } else if (previous && this.#ledger.history.beginRecordOf(call.step.label) === undefined)
+      this.#warnIfUnread(previous);
     calls.push(call);
     this.#calls.set(call.name, calls);
     return { previous: previous?.step, isReplaced };
@@ -146,20 +147,20 @@ export class Waits {
   #warnIfUnread({ name, step, promise, given }: WaitCall): void {
     if (given === undefined || step.effect !== 'done' || step.hasFollower || !promise.isUsed) return;
     if (promise.readers > given.readers || (given.readers > 0 && !given.isOvertaken)) return;
-    const fact = `transaction ${this.#ledger.id} got an event ${name} during other work, and no step followed from it`;
+    const problem = `transaction ${this.#ledger.id} got an event ${name} during other work, and no step followed from it`;
     const remedy =
       'if that wait had lost a race, the event is gone: race only the promises of steps and waits themselves';
-    warn(this.#settings, 'unsafe-setting', `${fact}; ${remedy}`);
+    warn(this.#settings, 'unsafe-setting', `${problem}; ${remedy}`);
   }
 
   /** The first slot that is empty, has an event that no wait has taken, or has the timeout of this wait. */
   #slotFor({ name, untilAgeMs }: OpenWait): number {
     const queue = this.#queues.get(name) ?? [];
     const taken = new Set(this.#calls.get(name)!.map(({ step }) => step.effect === 'done' && (step.slot ?? 1)));
-    const at = queue.findIndex((one, at) =>
-      one.result === undefined ? timesOut(one, untilAgeMs) : !taken.has(at + 1),
+    const index = queue.findIndex((event, index) =>
+      event.result === undefined ? timesOut(event, untilAgeMs) : !taken.has(index + 1),
     );
-    return 1 + (at < 0 ? queue.length : at);
+    return 1 + (index < 0 ? queue.length : index);
   }
 
   #eventFor(wait: OpenWait): StoredEvent | undefined {
@@ -167,23 +168,23 @@ export class Waits {
   }
 
   /** Begins a wait, or continues it with its stored deadline. @throws ClaimLostError; NotCommittedError */
-  async begin(wait: WaitCall, begun: Begun): Promise<void> {
+  async begin(wait: WaitCall, beginRecord: StepBeginRecord): Promise<void> {
     const { type, name, ms, step } = wait;
     if (this.#isClosed || (type === 'event' && !this.#calls.get(name)!.includes(wait))) return;
     const ledger = this.#ledger;
-    let stored = ledger.history.begunOf(step.label)?.wait;
+    let stored = ledger.history.beginRecordOf(step.label)?.wait;
     if (stored === undefined) {
       stored = { type, name, untilAgeMs: ms === Infinity ? null : Math.ceil(ledger.ageMs + ms) };
-      ledger.add(BEGIN + step.label, { ...begun, wait: stored });
+      ledger.add(BEGIN + step.label, { ...beginRecord, wait: stored });
     }
     this.#open.push({ ...wait, untilAgeMs: stored.untilAgeMs ?? Infinity });
-    this.#hasNews = true;
+    this.#needsCheck = true;
     await ledger.flush();
   }
 
   /** Signals that an event may have been stored, or a deadline may have passed. */
   readonly notify = (): void => {
-    this.#hasNews = true;
+    this.#needsCheck = true;
     this.#host.wake();
   };
 
@@ -195,8 +196,8 @@ export class Waits {
    */
   async endFirst(): Promise<void> {
     this.#cancelTimer?.();
-    this.#hasNews = false;
-    this.#isLooking = true;
+    this.#needsCheck = false;
+    this.#isChecking = true;
     const { ageMs } = this.#ledger;
     if (this.#open.some(({ type }) => type === 'event')) this.#queues = queuesIn(await this.#ledger.read());
     if (this.#isClosed) return;
@@ -205,17 +206,18 @@ export class Waits {
     const [first] = this.#open
       .filter((wait) => sentAt(wait) !== undefined || wait.untilAgeMs <= ageMs)
       .sort(
-        (one, other) =>
-          (sentAt(one) ?? one.untilAgeMs) - (sentAt(other) ?? other.untilAgeMs) || sequenceOf(one) - sequenceOf(other),
+        (left, right) =>
+          (sentAt(left) ?? left.untilAgeMs) - (sentAt(right) ?? right.untilAgeMs) ||
+          sequenceOf(left) - sequenceOf(right),
       );
-    this.#isLooking = false;
+    this.#isChecking = false;
     if (first !== undefined) return this.#end(first);
     this.#cancelTimer = onDeadline(this.#settings.clock, this.dueInMs, this.notify);
   }
 
   #end(wait: OpenWait): void {
     const { type, name, ms, step, untilAgeMs } = wait;
-    this.#hasNews = true;
+    this.#needsCheck = true;
     const event = type === 'sleep' ? { ageMs: untilAgeMs, result: '{}' } : this.#eventFor(wait);
     // The timeout marker races with `send` for the same slot. The next check reads which record the store kept.
     if (event === undefined) {

@@ -33,7 +33,7 @@ export class Registrations {
   }
 
   remove(removed: readonly Registration[]): void {
-    this.#set(this.#all.filter((one) => !removed.includes(one)));
+    this.#set(this.#all.filter((registration) => !removed.includes(registration)));
   }
 
   has(registration: Registration): boolean {
@@ -42,10 +42,12 @@ export class Registrations {
 
   #set(all: readonly Registration[]): void {
     this.#all = all;
-    this.byName = new Map(all.flatMap((one) => storedNamesOf(one.definition).map((name) => [name, one])));
+    this.byName = new Map(
+      all.flatMap((registration) => storedNamesOf(registration.definition).map((name) => [name, registration])),
+    );
   }
 }
 
 function storedNamesOf({ name, options: { version = 1 } }: AnySaga): string[] {
-  return Array.from({ length: version }, (_, at) => storedName(name, at + 1));
+  return Array.from({ length: version }, (_, index) => storedName(name, index + 1));
 }

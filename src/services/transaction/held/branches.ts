@@ -7,7 +7,7 @@ import type { Database } from '../../../io/sql/database.js';
 import { branchKinds, voters, type Branch, type BranchContext, type BranchWork, type Voter } from '../branch.js';
 import { checkStore, decisionOf, type Decision, type DecisionStore } from '../decision.js';
 import { BranchFence } from '../fence.js';
-import { endBranch, nameOf, workOn, type BranchNames } from '../finish.js';
+import { endBranch, nameOf, runFenced, type BranchNames } from '../finish.js';
 import { HeldSlots } from './slots.js';
 import { HeldTransaction } from './transaction.js';
 
@@ -64,11 +64,11 @@ export class HeldBranches {
 
   /** @throws InvalidOptionError */
   constructor(database: Database, options: HeldOptions) {
-    const given = checkOptions('options', options, 'an object with store');
-    checkOptionKeys('HeldBranches', given, 'store askAfterMs maxHoldMs maxOpen lockTimeoutMs table onError log');
-    const { store, maxOpen = 5 } = given;
-    const { askAfterMs = defaultUpTo(8000, given.maxHoldMs), maxHoldMs = Math.max(60_000, askAfterMs) } = given;
-    const { lockTimeoutMs = 3000, table = 'quorate_fence' } = given;
+    const checked = checkOptions('options', options, 'an object with store');
+    checkOptionKeys('HeldBranches', checked, 'store askAfterMs maxHoldMs maxOpen lockTimeoutMs table onError log');
+    const { store, maxOpen = 5 } = checked;
+    const { askAfterMs = defaultUpTo(8000, checked.maxHoldMs), maxHoldMs = Math.max(60_000, askAfterMs) } = checked;
+    const { lockTimeoutMs = 3000, table = 'quorate_fence' } = checked;
     this.#options = {
       store: checkStore(store),
       askAfterMs: checkNumber('askAfterMs', askAfterMs, { min: 1 }),
@@ -84,7 +84,7 @@ export class HeldBranches {
     this.#fence = new BranchFence(database, { table });
     const namesOf = ({ transaction, branch }: BranchNames) => ({ transaction, branch });
     this.#report = reporter<[BranchNames]>(
-      { ...given, clock: database.clock },
+      { ...checked, clock: database.clock },
       'a held branch ended without a decision, or failed to end',
       namesOf,
     );
@@ -137,7 +137,8 @@ export class HeldBranches {
   /** A branch that is open in another process counts as lost: that process has promised nothing, and may be shutting down. */
   async #vote(names: BranchNames): Promise<void> {
     const limit = { clock: this.#fence.database.clock, timeoutMs: this.#options.maxHoldMs, what: 'the database' };
-    const messageOf = (why: string): string => `${nameOf(names)} cannot commit: ${why}; begin another transaction`;
+    const messageOf = (reason: string): string =>
+      `${nameOf(names)} cannot commit: ${reason}; begin another transaction`;
     const isOpen = await withLimit(limit, () => this.#open.get(keyOf(names))?.vote()).catch((cause: unknown) => {
       throw new QuorateError('branch-lost', messageOf(reasonOf(cause)), { cause });
     });
@@ -148,22 +149,22 @@ export class HeldBranches {
   async #run<Result>(context: BranchContext, work: BranchWork<Result>): Promise<Result> {
     const key = keyOf(context);
     const slots = HeldSlots.of(this.#fence.database.clock);
-    const taken = this.#open.has(key) ? null : slots.take(this.#options, context);
-    const free = taken instanceof Promise ? await taken : taken;
+    const slot = this.#open.has(key) ? null : slots.take(this.#options, context);
+    const free = slot instanceof Promise ? await slot : slot;
     const open = this.#open.get(key);
     if (open !== undefined) {
       free?.();
       return (open as HeldTransaction<Result>).result;
     }
     const held = new HeldTransaction(this.#fence.database, this.#options.lockTimeoutMs, (query) =>
-      workOn(this.#fence, query, context, () => work(query, context)),
+      runFenced(this.#fence, query, context, () => work(query, context)),
     );
     this.#open.set(key, held);
-    const forget = (): void => {
+    const cleanUp = (): void => {
       this.#open.delete(key);
       free?.();
     };
-    held.ended.then(forget, forget);
+    held.ended.then(cleanUp, cleanUp);
     const watch = (): void => void this.#watch(held, context);
     held.result.then(watch, () => {}); // the wait for a decision starts only after the work
     return held.result;
@@ -190,9 +191,9 @@ export class HeldBranches {
     const { store, askAfterMs, maxHoldMs } = this.#options;
     const { clock } = this.#fence.database;
     const giveUpAt = clock.now() + maxHoldMs;
-    const over = new AbortController();
-    const { signal } = over;
-    const end = (): void => over.abort();
+    const controller = new AbortController();
+    const { signal } = controller;
+    const end = (): void => controller.abort();
     held.ended.then(end, end);
     const limit = { clock, signal, timeoutMs: askAfterMs, letsProcessEnd: true, what: 'the store of decisions' };
     let decision: Decision = 'open';

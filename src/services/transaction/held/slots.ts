@@ -16,7 +16,7 @@ interface Request {
   readonly turn: Deferred;
 }
 
-const ofClocks = new WeakMap<Clock, HeldSlots>();
+const instances = new WeakMap<Clock, HeldSlots>();
 
 /** Enforces `maxOpen`. It covers all databases, because a transaction holds a slot in one while it waits for a slot in another. */
 export class HeldSlots {
@@ -30,8 +30,8 @@ export class HeldSlots {
 
   /** Returns the shared instance for a clock: one per process or simulation. */
   static of(clock: Clock): HeldSlots {
-    if (!ofClocks.has(clock)) ofClocks.set(clock, new HeldSlots(clock));
-    return ofClocks.get(clock)!;
+    if (!instances.has(clock)) instances.set(clock, new HeldSlots(clock));
+    return instances.get(clock)!;
   }
 
   /**
@@ -74,14 +74,14 @@ export class HeldSlots {
    * prevents most deadlocks.
    */
   #admit(): void {
-    for (const request of [...this.#started, ...this.#waiting]) {
+    for (const request of [...this.#waitingHolders, ...this.#waiting]) {
       const { pool, turn } = request;
       const limit = this.#hasSlot(request) ? pool.maxOpen : Math.max(pool.maxOpen - 1, 1);
       if (this.#holdersOf(pool).length >= limit || !this.#waiting.delete(request)) continue;
       this.#granted.add(request);
       turn.resolve();
     }
-    const victim = this.#deadlocked(this.#started).at(-1);
+    const victim = this.#deadlocked(this.#waitingHolders).at(-1);
     if (victim === undefined) return;
     this.#waiting.delete(victim);
     const message = `transaction ${victim.transaction} is in a deadlock over the ${victim.pool.maxOpen} slots of HeldBranches; begin another transaction, or raise maxOpen`;
@@ -90,7 +90,8 @@ export class HeldSlots {
 
   /** The requests that wait only for each other's slots. */
   #deadlocked(requests: Request[]): Request[] {
-    const isWaiting = (holder: Request): boolean => requests.some((one) => one.transaction === holder.transaction);
+    const isWaiting = (holder: Request): boolean =>
+      requests.some((request) => request.transaction === holder.transaction);
     const blocked = requests.filter(({ pool }) => {
       const holders = this.#holdersOf(pool);
       return holders.length >= pool.maxOpen && holders.every(isWaiting);
@@ -99,7 +100,7 @@ export class HeldSlots {
   }
 
   /** The waiting requests of transactions that have a slot. */
-  get #started(): Request[] {
+  get #waitingHolders(): Request[] {
     return [...this.#waiting].filter((request) => this.#hasSlot(request));
   }
 

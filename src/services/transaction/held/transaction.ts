@@ -3,24 +3,24 @@ import { reasonOf } from '../../../base/core/reason.js';
 import { deferred } from '../../../base/waiting/index.js';
 import type { Database } from '../../../io/sql/database.js';
 import type { Query } from '../../../io/sql/query.js';
-import { limitWaits } from '../finish.js';
+import { lockTimeoutSql } from '../finish.js';
 
-type Ending = 'commit' | 'abort';
+type Outcome = 'commit' | 'abort';
 
 /** A database transaction that stays open after its work, until `end` commits it or rolls it back. */
 export class HeldTransaction<Result> {
   /** The result of the work. */
   readonly result: Promise<Result>;
   /** Resolves with `commit` or `abort` when the transaction ends. Rejects if the work or COMMIT fails. */
-  readonly ended: Promise<Ending>;
+  readonly ended: Promise<Outcome>;
   /** Whether the branch has promised the coordinator to wait for the decision. */
   hasVoted = false;
   #check: (() => Promise<unknown>) | null = null;
-  #ending: Ending | null = null;
+  #outcome: Outcome | null = null;
   readonly #decided = deferred();
 
   constructor(database: Database, lockTimeoutMs: number, work: (query: Query) => Result | Promise<Result>) {
-    const waits = limitWaits[database.dialect === 'postgres' ? 'postgres' : 'mysql'];
+    const waits = lockTimeoutSql[database.dialect === 'postgres' ? 'postgres' : 'mysql'];
     const finished = deferred<Result>();
     let result: Result;
     const transaction = database.transaction(async (query) => void (result = await work(query)), {
@@ -30,13 +30,13 @@ export class HeldTransaction<Result> {
         await waits.begin(query, lockTimeoutMs);
       },
       end: async (query) => {
-        if (this.#ending === 'abort')
+        if (this.#outcome === 'abort')
           throw new QuorateError('branch-ended', 'the branch was cancelled during its work');
         // A deferred constraint would otherwise fail at COMMIT, after the decision.
         this.#check = () => query(database.dialect === 'postgres' ? 'SET CONSTRAINTS ALL IMMEDIATE' : 'SELECT 1');
         finished.resolve(result);
         await this.#decided.promise;
-        await (this.#ending === 'commit' ? commit(query) : query('ROLLBACK').catch(() => {}));
+        await (this.#outcome === 'commit' ? commit(query) : query('ROLLBACK').catch(() => {}));
         await waits.end(query);
       },
       async undo(query) {
@@ -44,7 +44,7 @@ export class HeldTransaction<Result> {
         await waits.end(query);
       },
     });
-    this.ended = transaction.then(() => this.#ending!);
+    this.ended = transaction.then(() => this.#outcome!);
     this.ended.catch(finished.reject);
     this.result = finished.promise;
   }
@@ -54,15 +54,15 @@ export class HeldTransaction<Result> {
    * constraint fails.
    */
   async vote(): Promise<boolean> {
-    if (this.#ending !== null || this.#check === null) return false;
+    if (this.#outcome !== null || this.#check === null) return false;
     this.hasVoted = true;
     await this.#check();
     return true;
   }
 
   /** Commits or rolls back. Only the first call decides; every call resolves with the actual outcome. */
-  end(ending: Ending): Promise<Ending> {
-    this.#ending ??= ending;
+  end(outcome: Outcome): Promise<Outcome> {
+    this.#outcome ??= outcome;
     this.#decided.resolve();
     return this.ended;
   }

@@ -13,13 +13,13 @@ export function operationOf(id: string): FencedOperation {
 }
 
 /** An SQL expression that increases with each transaction: the server's clock or, in SQLite, the highest rowid. */
-function stampIn(dialect: SqlDialect, table: string): string {
+function stampSql(dialect: SqlDialect, table: string): string {
   if (dialect === 'sqlite') return `(SELECT MAX(rowid) FROM ${table})`;
   return dialect === 'mysql' ? 'UNIX_TIMESTAMP(NOW(6))' : 'EXTRACT(EPOCH FROM clock_timestamp())::text';
 }
 
 /** A half message whose transaction has committed. */
-export interface Committed {
+export interface CommittedHalfMessage {
   readonly id: string;
   /** The commit stamp, or `null` if the sender wrote none. */
   readonly stamp: number | null;
@@ -37,13 +37,13 @@ export class CommitOrder {
 
   constructor(fence: BranchFence) {
     const { dialect } = fence.database;
-    const stamp = stampIn(dialect, fence.table);
+    const stamp = stampSql(dialect, fence.table);
     const columns = 'transaction_id, branch, operation, inserted_by, result';
-    const unlessThere = dialect === 'mysql' ? '' : ' ON CONFLICT DO NOTHING RETURNING 1 AS inserted';
+    const onConflict = dialect === 'mysql' ? '' : ' ON CONFLICT DO NOTHING RETURNING 1 AS inserted';
     const isStamp = `transaction_id = $1 AND branch = '${BRANCH}' AND operation = 'stamp'`;
     const values = `$1, '${BRANCH}', 'stamp', 'stamp', ${stamp}`;
     this.#fence = fence;
-    this.#insert = statement(dialect, `INSERT INTO ${fence.table} (${columns}) VALUES (${values})${unlessThere}`);
+    this.#insert = statement(dialect, `INSERT INTO ${fence.table} (${columns}) VALUES (${values})${onConflict}`);
     this.#update = statement(dialect, `UPDATE ${fence.table} SET result = ${stamp} WHERE ${isStamp}`);
   }
 
@@ -61,20 +61,20 @@ export class CommitOrder {
    * Returns the messages in `ids` whose transactions have committed, in the same order. Does not wait for open
    * transactions.
    */
-  async committed(ids: readonly string[]): Promise<Committed[]> {
+  async committed(ids: readonly string[]): Promise<CommittedHalfMessage[]> {
     if (ids.length === 0) return [];
     const { database, table } = this.#fence;
-    const which = `branch = '${BRANCH}' AND transaction_id IN (${ids.map((_, i) => `$${i + 1}`).join(', ')})`;
+    const condition = `branch = '${BRANCH}' AND transaction_id IN (${ids.map((_, i) => `$${i + 1}`).join(', ')})`;
     const select = statement(
       database.dialect,
-      `SELECT transaction_id, inserted_by, result FROM ${table} WHERE ${which}`,
+      `SELECT transaction_id, inserted_by, result FROM ${table} WHERE ${condition}`,
     );
     const rows = await database.connection((query) => select(query, ...ids));
-    const by = (operation: string): Map<unknown, unknown> =>
+    const resultsOf = (operation: string): Map<unknown, unknown> =>
       new Map(
         rows.filter((row) => row['inserted_by'] === operation).map((row) => [row['transaction_id'], row['result']]),
       );
-    const [commits, stamps] = [by('commit'), by('stamp')];
+    const [commits, stamps] = [resultsOf('commit'), resultsOf('stamp')];
     return ids
       .filter((id) => commits.has(id))
       .map((id) => ({ id, stamp: stamps.has(id) ? Number(stamps.get(id)) : null }));
@@ -84,8 +84,8 @@ export class CommitOrder {
 /**
  * The ids of the messages that committed before `id`, oldest first. If any stamp is missing, uses the order of `all`.
  */
-export function earlierThan(id: string, all: readonly Committed[]): string[] {
+export function earlierThan(id: string, all: readonly CommittedHalfMessage[]): string[] {
   const inOrder = all.every(({ stamp }) => stamp !== null) ? [...all].sort((a, b) => a.stamp! - b.stamp!) : all;
-  const ids = inOrder.map((one) => one.id);
+  const ids = inOrder.map((message) => message.id);
   return ids.slice(0, Math.max(ids.indexOf(id), 0));
 }

@@ -2,7 +2,7 @@ import { tell } from '../../../base/core/call-listener.js';
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkFunction, checkList, checkNumber } from '../../../base/core/options.js';
 import { reporter, type Report, type ReportOptions } from '../../../base/core/report.js';
-import { verdictOf } from '../../../base/waiting/verdict.js';
+import { decideRetry } from '../../../base/waiting/retry-decision.js';
 import type { MessageTable, StoredMessage } from './message-table.js';
 import type { FailingMessage } from './message.js';
 
@@ -35,7 +35,7 @@ export const FAILURE_KEYS = 'pausesMs alarmAfter onAlarm';
 export const BACK_OFF = { backoffMs: 1000, maxBackoffMs: 600_000 };
 
 /** Creates a failure handler that retries messages indefinitely, with increasing backoff. @throws InvalidOptionError */
-export function postponing(
+export function createFailureHandler(
   table: MessageTable,
   options: FailureOptions & ReportOptions,
 ): (message: StoredMessage, error: unknown) => Promise<void> {
@@ -45,7 +45,7 @@ export function postponing(
   if (onAlarm !== undefined) checkFunction('onAlarm', onAlarm);
   const report = failureReporter(table, options, 'is sent again later');
   return async (message, error) => {
-    const { pauseMs } = verdictOf(error, message.attempts + 1, { ...BACK_OFF, pausesMs });
+    const { pauseMs } = decideRetry(error, message.attempts + 1, { ...BACK_OFF, pausesMs });
     const failed = await table.postpone(message, pauseMs, error);
     if (onAlarm === undefined) report(error, failed);
     else if (failed.attempts >= alarmAfter) tell(() => onAlarm(failed));
@@ -57,8 +57,12 @@ export function postponing(
  *
  * @param consequence - what happens to the message next
  */
-export function failureReporter(table: MessageTable, options: ReportOptions, fate: string): Report<[FailingMessage]> {
-  const event = `a message of ${table.name} failed, and ${fate}`;
+export function failureReporter(
+  table: MessageTable,
+  options: ReportOptions,
+  consequence: string,
+): Report<[FailingMessage]> {
+  const event = `a message of ${table.name} failed, and ${consequence}`;
   const fieldsOf = ({ id, attempts }: FailingMessage) => ({ id, attempts });
   return reporter<[FailingMessage]>({ ...options, clock: table.database.clock }, event, fieldsOf);
 }

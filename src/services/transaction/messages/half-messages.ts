@@ -3,11 +3,11 @@ import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/o
 import { onErrorIn, reporter, type Report, type ReportOptions } from '../../../base/core/report.js';
 import type { Query } from '../../../io/sql/query.js';
 import { BranchFence } from '../fence.js';
-import { enterAtOnce } from '../finish.js';
-import { CommitOrder, earlierThan, operationOf, type Committed } from './commit-order.js';
-import { FAILURE_KEYS, postponing, type FailureOptions } from './failures.js';
+import { tryEnterFence } from '../finish.js';
+import { CommitOrder, earlierThan, operationOf, type CommittedHalfMessage } from './commit-order.js';
+import { FAILURE_KEYS, createFailureHandler, type FailureOptions } from './failures.js';
 import { HalfTable } from './half-table.js';
-import { toText, type MessageCount, type StoredMessage } from './message-table.js';
+import { encodeMessageBody, type MessageCount, type StoredMessage } from './message-table.js';
 import { randomId, type FailingMessage } from './message.js';
 import { Outbox, type OutboxMessage } from './outbox.js';
 import { Relay, RELAY_KEYS, type RelayOptions } from './relay.js';
@@ -98,8 +98,8 @@ export class HalfMessages {
   async send<Result>(message: OutboxMessage, work: (query: Query) => Result | Promise<Result>): Promise<Result> {
     const { key, body, id = randomId() } = checkOptions('message', message, 'an object with key and body');
     const { clock } = this.#outbox.database;
-    const half = { id, key, text: toText(body, this.#reporting), due: clock.wall() + this.#checkAfterMs };
-    const isNew = await this.#table.share(half);
+    const half = { id, key, text: encodeMessageBody(body, this.#reporting), due: clock.wall() + this.#checkAfterMs };
+    const isNew = await this.#table.retain(half);
     const leaveToCheck = (error: unknown): void => this.#report(error, id);
     let hasFailed = false;
     const attempt = async (query: Query): Promise<Result> => {
@@ -111,7 +111,7 @@ export class HalfMessages {
     };
     const answer = await this.#fence.run(operationOf(id), attempt).catch(async (error: unknown) => {
       // After an error in COMMIT, the transaction may still have committed.
-      await (hasFailed ? this.#table.unshare(id) : this.#settle(half)).catch(leaveToCheck);
+      await (hasFailed ? this.#table.release(id) : this.#settle(half)).catch(leaveToCheck);
       throw error;
     });
     if (answer.verdict === 'late') {
@@ -130,12 +130,12 @@ export class HalfMessages {
    * Releases a message whose transaction has committed, after the messages with the same key that committed before it.
    */
   async #release({ id, key }: Names): Promise<void> {
-    const committed: Committed[] = [];
+    const committed: CommittedHalfMessage[] = [];
     for await (const ids of this.#table.idsOf(key)) {
-      const isAlone = committed.length === 0 && ids.every((one) => one === id);
+      const isAlone = committed.length === 0 && ids.every((messageId) => messageId === id);
       if (!isAlone) committed.push(...(await this.#order.committed(ids)));
     }
-    for (const one of [...earlierThan(id, committed), id]) await this.submit(one);
+    for (const messageId of [...earlierThan(id, committed), id]) await this.submit(messageId);
   }
 
   /**
@@ -174,7 +174,7 @@ export class HalfMessages {
     const work = {
       send: (message: StoredMessage) => this.#check(message),
       finish: async () => {},
-      fail: postponing(this.#table, settings),
+      fail: createFailureHandler(this.#table, settings),
     };
     return new Relay(this.#table, work, settings);
   }
@@ -190,7 +190,7 @@ export class HalfMessages {
    */
   async #check(half: Names): Promise<void> {
     const mayBeOpen = this.#fence.database.dialect !== 'sqlite';
-    if (mayBeOpen && (await enterAtOnce(this.#fence, operationOf(half.id), [])) === null) {
+    if (mayBeOpen && (await tryEnterFence(this.#fence, operationOf(half.id), [])) === null) {
       const remedy = 'it is checked again later; if such transactions take long, raise checkAfterMs';
       throw new QuorateError('branch-busy', `the transaction of message ${half.id} is still open; ${remedy}`);
     }

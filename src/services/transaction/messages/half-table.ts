@@ -11,26 +11,26 @@ const PAGE_SIZE = 500;
  */
 export class HalfTable extends MessageTable {
   /** Adds a message, or increments its reference count. @returns whether the message is new */
-  async share(message: NewMessage): Promise<boolean> {
+  async retain(message: NewMessage): Promise<boolean> {
     if (await this.add(message)) return true;
-    if (await this.#count(message.id, 1)) return false;
-    return this.share(message); // another call has just deleted the row
+    if (await this.#adjustRefCount(message.id, 1)) return false;
+    return this.retain(message); // another call has just deleted the row
   }
 
   /** Decrements the reference count after a call that had no effect. Deletes the message at zero. */
-  async unshare(id: string): Promise<void> {
-    await this.#count(id, -1);
+  async release(id: string): Promise<void> {
+    await this.#adjustRefCount(id, -1);
   }
 
   /** @returns whether the message exists */
-  #count(id: string, more: 1 | -1): Promise<boolean> {
+  #adjustRefCount(id: string, delta: 1 | -1): Promise<boolean> {
     return this.database.transaction(async (query) => {
       const half = await this.#lock(query, id);
       if (half === null) return false;
-      const calls = callsIn(half.reason) + more;
-      if (calls === 0) await this.#delete(query, half);
-      if (calls > 0)
-        await this.run(query, `UPDATE ${this.name} SET reason = $2 WHERE id = $1`, half.place, `calls: ${calls}`);
+      const refCount = refCountOf(half.reason) + delta;
+      if (refCount === 0) await this.#delete(query, half);
+      if (refCount > 0)
+        await this.run(query, `UPDATE ${this.name} SET reason = $2 WHERE id = $1`, half.place, `calls: ${refCount}`);
       return true;
     });
   }
@@ -60,12 +60,12 @@ export class HalfTable extends MessageTable {
     return row === undefined ? null : toMessage(row);
   }
 
-  async #delete(query: Query, { place }: StoredMessage): Promise<void> {
-    await this.run(query, `DELETE FROM ${this.name} WHERE id = $1`, place);
+  async #delete(query: Query, { place: rowId }: StoredMessage): Promise<void> {
+    await this.run(query, `DELETE FROM ${this.name} WHERE id = $1`, rowId);
   }
 }
 
 /** Parses the reference count from the `reason` column; `NaN` if it was overwritten. */
-function callsIn(reason: string | null): number {
+function refCountOf(reason: string | null): number {
   return reason === null ? 1 : Number(/^calls: (\d+)$/.exec(reason)?.[1]);
 }

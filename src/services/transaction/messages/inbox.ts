@@ -67,8 +67,8 @@ export class Inbox {
     work: (query: Query) => Result | Promise<Result>,
   ): Promise<InboxAnswer<Result>> {
     const operation = operationOf(message);
-    const about = { id: message.id, name: message.consumer, traceparent: message.traceparent };
-    const { verdict, result } = await trace(traced.inbox, about, () => this.#fence.run(operation, work));
+    const traceContext = { id: message.id, name: message.consumer, traceparent: message.traceparent };
+    const { verdict, result } = await trace(traced.inbox, traceContext, () => this.#fence.run(operation, work));
     return { isRepeated: verdict !== 'first', result: result as Result };
   }
 

@@ -2,12 +2,12 @@ import { wallForDueTimes } from '../../../base/clock/due-time.js';
 import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
 import { warnOfJsonLoss } from '../../../base/core/json-loss.js';
 import type { LogOptions } from '../../../base/core/report.js';
-import { writeAlone } from '../../../io/sql/autocommit.js';
+import { autocommitWrite } from '../../../io/sql/autocommit.js';
 import type { Database } from '../../../io/sql/database.js';
 import { faultOf, fullReasonOf } from '../../../io/sql/errors.js';
 import type { DriverQuery, Row } from '../../../io/sql/query.js';
 import { afterCommit } from '../../../io/sql/statements.js';
-import { forCall } from '../../../io/sql/share.js';
+import { forCall } from '../../../io/sql/pool-share.js';
 import { statement } from '../../../io/sql/statement.js';
 import { checkName, inAppSchema, limitOf, SqlTable, storableReason, type ColumnTypes } from '../../../io/sql/table.js';
 import { IN_XA } from '../xa/engine.js';
@@ -65,9 +65,9 @@ export interface MessageCount {
 export type MessageOrder = 'due' | 'keys';
 
 /** One read by a relay: untried messages, and due retries with the fewest failures first. */
-type Taken = Readonly<Record<'fresh' | 'retries', readonly StoredMessage[]>>;
+type MessageBatch = Readonly<Record<'fresh' | 'retries', readonly StoredMessage[]>>;
 
-type Kinds = Readonly<Record<keyof Taken, boolean>>;
+type Kinds = Readonly<Record<keyof MessageBatch, boolean>>;
 
 /** Optional features of a message table. */
 interface TableOptions {
@@ -125,22 +125,22 @@ export class MessageTable {
     this.name = this.#table.name;
     const leases = leaseTable(database, `${name}_owners`);
     this.leases = leases.name;
-    const apart = indexes.map(
+    const createIndexes = indexes.map(
       ([key, rows]) => `CREATE INDEX IF NOT EXISTS ${index(key!)} ON ${this.name} (${key})${rows}`,
     );
-    this.schema = [...this.#table.schema, ...(dialect === 'mysql' ? [] : apart), ...leases.schema];
-    const unlessThere = order === 'due' && dialect !== 'mysql' ? ' ON CONFLICT DO NOTHING' : '';
+    this.schema = [...this.#table.schema, ...(dialect === 'mysql' ? [] : createIndexes), ...leases.schema];
+    const onConflict = order === 'due' && dialect !== 'mysql' ? ' ON CONFLICT DO NOTHING' : '';
     // PostgreSQL cannot prepare a transaction with NOTIFY.
     const notify = `, CASE WHEN current_setting('${IN_XA}', true) = 'on' THEN '' ELSE pg_notify('${channel}', '')::text END`;
     const returned = dialect === 'mysql' ? '' : ` RETURNING id${channel ? notify : ''}`;
     this.#insert = `INSERT INTO ${this.name} (message_id, message_key, key_range, body, added, due${traces ? ', traceparent' : ''})
-      VALUES ($1, $2, $3, $4, $5, $6${traces ? ', $7' : ''})${unlessThere}${returned}`;
+      VALUES ($1, $2, $3, $4, $5, $6${traces ? ', $7' : ''})${onConflict}${returned}`;
   }
 
   /** Creates the table if it is missing. */
   create(): Promise<void> {
-    const later = this.#traces ? [`ALTER TABLE ${this.name} ADD COLUMN ${TRACE_COLUMN}`] : [];
-    return this.#table.create([...this.schema, ...later]);
+    const migrations = this.#traces ? [`ALTER TABLE ${this.name} ADD COLUMN ${TRACE_COLUMN}`] : [];
+    return this.#table.create([...this.schema, ...migrations]);
   }
 
   /** A message's group key, which determines its ordering and the relay that sends it. */
@@ -161,36 +161,38 @@ export class MessageTable {
       if (faultOf(error) !== 'duplicate') throw error;
       return false;
     }
-    afterCommit(query, this.#tell);
+    afterCommit(query, this.#notifyListeners);
     return true;
   }
 
   /** Like {@link insert}, but in its own transaction. */
   async add(message: NewMessage): Promise<boolean> {
     await this.#table.checkFormat();
-    return writeAlone(this.database, (query) => this.insert(query, message));
+    return autocommitWrite(this.database, (query) => this.insert(query, message));
   }
 
-  readonly #tell = (): void => {
+  readonly #notifyListeners = (): void => {
     for (const listener of this.listeners) listener();
   };
 
   /** Reads the next messages in `ranges`, skipping `busy` groups: up to `limit` of each requested kind. */
-  async take(ranges: readonly number[], busy: readonly string[], limit: number, wanted: Kinds): Promise<Taken> {
+  async take(ranges: readonly number[], busy: readonly string[], limit: number, wanted: Kinds): Promise<MessageBatch> {
     if (ranges.length === 0) return { fresh: [], retries: [] };
     const now = Math.floor(this.now());
     const group = this.order === 'keys' ? 'message_key' : 'message_id';
     const isFree = busy.length === 0 ? '' : ` AND ${group} NOT IN (${busy.map((_, i) => `$${i + 1}`).join(', ')})`;
-    const mine = `key_range IN (${ranges.join(', ')})`;
+    const inRanges = `key_range IN (${ranges.join(', ')})`;
     const isDue = `due > 0 AND due <= ${now}`;
-    const which = {
+    const conditions = {
       fresh:
-        this.order === 'keys' ? `${this.#isNotHeldBack(mine)} ORDER BY id` : `${isDue} AND attempts = 0 ORDER BY due`,
+        this.order === 'keys'
+          ? `${this.#isNotHeldBack(inRanges)} ORDER BY id`
+          : `${isDue} AND attempts = 0 ORDER BY due`,
       retries: `${isDue}${this.order === 'keys' ? '' : ' AND attempts > 0'} ORDER BY attempts, due`,
     };
-    const select = `SELECT ${COLUMNS}${this.#traces ? ', traceparent' : ''} FROM ${this.name} WHERE ${mine}${isFree}`;
+    const select = `SELECT ${COLUMNS}${this.#traces ? ', traceparent' : ''} FROM ${this.name} WHERE ${inRanges}${isFree}`;
     const kinds = (['fresh', 'retries'] as const).filter((kind) => wanted[kind]);
-    const parts = kinds.map((kind) => `SELECT * FROM (${select} AND ${which[kind]} LIMIT ${limit}) AS ${kind}`);
+    const parts = kinds.map((kind) => `SELECT * FROM (${select} AND ${conditions[kind]} LIMIT ${limit}) AS ${kind}`);
     const messages = await this.#select(parts.join(' UNION ALL '), ...busy);
     const isRetry = ({ attempts, due }: StoredMessage): boolean => (this.order === 'keys' ? due : attempts) > 0;
     return {
@@ -204,19 +206,19 @@ export class MessageTable {
    * the planner may run NOT IN and NOT EXISTS as a scan for each row, when the keys outgrow `work_mem` or its
    * statistics.
    */
-  #isNotHeldBack(mine: string): string {
-    const held = `FROM ${this.name} WHERE due > 0 AND ${mine}`;
+  #isNotHeldBack(inRanges: string): string {
+    const held = `FROM ${this.name} WHERE due > 0 AND ${inRanges}`;
     if (this.database.dialect !== 'postgres') return `message_key NOT IN (SELECT message_key ${held})`;
     return `jsonb_exists((SELECT jsonb_object_agg(message_key, true) ${held}), message_key) IS NOT TRUE`;
   }
 
   /** Messages that failed, or wait for a time, the earliest first. */
   async failing(options: { readonly limit?: number }): Promise<readonly FailingMessage[]> {
-    const which = `due > 0 AND attempts > 0 ORDER BY due LIMIT ${limitOf('failing', options)}`;
-    let room = MAX_LISTED_LENGTH;
-    return (await this.#select(`SELECT ${COLUMNS} FROM ${this.name} WHERE ${which}`)).map((message) => {
-      if (message.text.length > room) return toFailing(message);
-      room -= message.text.length;
+    const condition = `due > 0 AND attempts > 0 ORDER BY due LIMIT ${limitOf('failing', options)}`;
+    let remainingLength = MAX_LISTED_LENGTH;
+    return (await this.#select(`SELECT ${COLUMNS} FROM ${this.name} WHERE ${condition}`)).map((message) => {
+      if (message.text.length > remainingLength) return toFailing(message);
+      remainingLength -= message.text.length;
       return this.#withBody(message);
     });
   }
@@ -248,7 +250,7 @@ export class MessageTable {
 
   /** Marks messages as sent, and keeps their rows. */
   async keep(messages: readonly StoredMessage[]): Promise<void> {
-    await this.#write(`UPDATE ${this.#byPlace} SET due = 0, reason = NULL WHERE id IN (${placesOf(messages)})`);
+    await this.#write(`UPDATE ${this.#byRowId} SET due = 0, reason = NULL WHERE id IN (${rowIdsOf(messages)})`);
   }
 
   /**
@@ -262,10 +264,10 @@ export class MessageTable {
 
   async remove(messages: readonly StoredMessage[]): Promise<void> {
     if (this.database.dialect !== 'mysql')
-      return this.#write(`DELETE FROM ${this.name} WHERE id IN (${placesOf(messages)})`);
+      return this.#write(`DELETE FROM ${this.name} WHERE id IN (${rowIdsOf(messages)})`);
     // For a DELETE, only a join keeps MySQL from scanning.
-    const places = messages.map(({ place }) => `SELECT ${place} AS place`).join(' UNION ALL ');
-    await this.#write(`DELETE ${this.name} FROM (${places}) AS places STRAIGHT_JOIN ${this.#byPlace} ON id = place`);
+    const rowIds = messages.map(({ place }) => `SELECT ${place} AS place`).join(' UNION ALL ');
+    await this.#write(`DELETE ${this.name} FROM (${rowIds}) AS places STRAIGHT_JOIN ${this.#byRowId} ON id = place`);
   }
 
   /** Delays a message without counting an attempt. */
@@ -290,7 +292,7 @@ export class MessageTable {
   /** Makes a failed message due now, and resets its attempts. @returns whether it exists */
   retry(id: string): Promise<boolean> {
     return this.#change(id, (found) =>
-      this.#write(`UPDATE ${this.#byPlace} SET due = 1, attempts = 0 WHERE due > 0 AND id IN (${placesOf(found)})`),
+      this.#write(`UPDATE ${this.#byRowId} SET due = 1, attempts = 0 WHERE due > 0 AND id IN (${rowIdsOf(found)})`),
     );
   }
 
@@ -301,10 +303,10 @@ export class MessageTable {
 
   /** Finds the message with a non-locking read first, because MySQL would lock every row that a write scans. */
   async #change(id: string, change: (found: readonly StoredMessage[]) => Promise<void>): Promise<boolean> {
-    const which = 'WHERE due > 0 AND attempts > 0 AND message_id = $1';
-    const found = await this.#select(`SELECT ${COLUMNS} FROM ${this.name} ${which}`, checkName('id', id));
+    const condition = 'WHERE due > 0 AND attempts > 0 AND message_id = $1';
+    const found = await this.#select(`SELECT ${COLUMNS} FROM ${this.name} ${condition}`, checkName('id', id));
     if (found.length > 0) await change(found);
-    this.#tell();
+    this.#notifyListeners();
     return found.length > 0;
   }
 
@@ -312,12 +314,12 @@ export class MessageTable {
    * The table reference for writes by row id. Without the hint, MySQL might scan a small table and block on concurrent
    * inserts.
    */
-  get #byPlace(): string {
+  get #byRowId(): string {
     return this.database.dialect === 'mysql' ? `${this.name} FORCE INDEX (PRIMARY)` : this.name;
   }
 
   async #write(text: string, ...values: readonly unknown[]): Promise<void> {
-    await writeAlone(forCall(this.database), (query) => this.run(query, text, ...values));
+    await autocommitWrite(forCall(this.database), (query) => this.run(query, text, ...values));
   }
 
   async #select(text: string, ...values: readonly unknown[]): Promise<readonly StoredMessage[]> {
@@ -335,7 +337,7 @@ function toFailing({ id, key, attempts, reason, due }: StoredMessage): FailingMe
   return { id, key, attempts, reason: reason ?? '', nextAt: due === NEVER ? null : due };
 }
 
-function placesOf(messages: readonly StoredMessage[]): string {
+function rowIdsOf(messages: readonly StoredMessage[]): string {
   return messages.map(({ place }) => place).join(', ');
 }
 
@@ -354,11 +356,11 @@ export function toMessage(row: Row): StoredMessage {
 }
 
 /** The JSON of a body. @throws InvalidOptionError; QuorateError with code `too-large` */
-export function toText(body: unknown, owner?: LogOptions): string {
+export function encodeMessageBody(body: unknown, owner?: LogOptions): string {
   const text = JSON.stringify(body) as string | undefined;
   if (text === undefined) throw new InvalidOptionError('body', body, 'data that JSON can hold');
   warnOfJsonLoss('the body of a message', body, text, owner);
   if (text.length <= MAX_TEXT_LENGTH) return text;
-  const found = `the body has ${text.length} characters of JSON, but the limit is ${MAX_TEXT_LENGTH}`;
-  throw new QuorateError('too-large', `${found}; store the data elsewhere, and send a reference`);
+  const problem = `the body has ${text.length} characters of JSON, but the limit is ${MAX_TEXT_LENGTH}`;
+  throw new QuorateError('too-large', `${problem}; store the data elsewhere, and send a reference`);
 }

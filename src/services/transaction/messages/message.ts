@@ -1,4 +1,4 @@
-import { warnIfUndone } from '../../../base/core/answers.js';
+import { warnIfErrorReturned } from '../../../base/core/check-response.js';
 import type { Clock } from '../../../base/core/clock.js';
 import { QuorateError } from '../../../base/core/errors.js';
 import { warnerOf, warnOnce as warnProcessOnce, type WarningOwner, type WarnOnce } from '../../../base/core/report.js';
@@ -57,10 +57,14 @@ export function checkAnswer(answer: unknown, clock: Clock, warnOnce?: WarnOnce, 
   warnIfRedirected(name, answer, warnOnce);
   // Compatibility: any `{ ok: false }` fails, as some SDKs return it.
   const { ok, status } = Object(answer) as Partial<Response>;
-  if (ok !== false) return warnIfUndone(name, answer, warnOnce);
+  if (ok !== false) return warnIfErrorReturned(name, answer, warnOnce);
   const error = new QuorateError('not-received', `the receiver answered with status ${String(status)}`);
-  const askedMs = isErrorResponse(answer) ? parseRetryAfter(answer.headers.get('retry-after') ?? '', clock) : undefined;
-  throw askedMs === undefined ? error : Object.assign(error, { retryAfterMs: Math.min(askedMs, MAX_RETRY_AFTER_MS) });
+  const requestedMs = isErrorResponse(answer)
+    ? parseRetryAfter(answer.headers.get('retry-after') ?? '', clock)
+    : undefined;
+  throw requestedMs === undefined
+    ? error
+    : Object.assign(error, { retryAfterMs: Math.min(requestedMs, MAX_RETRY_AFTER_MS) });
 }
 
 /**
@@ -70,10 +74,10 @@ export function checkAnswer(answer: unknown, clock: Clock, warnOnce?: WarnOnce, 
 export function warnIfRedirected(name: string, answer: unknown, owner: WarningOwner = warnProcessOnce): void {
   const { ok, redirected, url } = Object(answer) as Partial<Response>;
   if (ok !== true || redirected !== true) return;
-  const fact = `${name} followed a redirect`;
+  const problem = `${name} followed a redirect`;
   const risk = 'after status 301, 302 or 303, fetch turns a POST into a GET without its body';
   const remedy = "use the final URL, and pass redirect: 'manual' to fetch";
-  warnerOf(owner)(fact, 'invalid-option', () => `${fact} to ${originOf(String(url))}; ${risk}; ${remedy}`);
+  warnerOf(owner)(problem, 'invalid-option', () => `${problem} to ${originOf(String(url))}; ${risk}; ${remedy}`);
 }
 
 /** The scheme and host of a URL. Any other string is returned unchanged. */

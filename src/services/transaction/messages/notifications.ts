@@ -2,13 +2,13 @@ import { tell } from '../../../base/core/call-listener.js';
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { warner } from '../../../base/core/report.js';
-import { checkHandler } from '../../../base/core/returned.js';
-import { verdictOf } from '../../../base/waiting/verdict.js';
+import { checkHandler } from '../../../base/core/callback-results.js';
+import { decideRetry } from '../../../base/waiting/retry-decision.js';
 import type { Database } from '../../../io/sql/database.js';
 import type { DriverQuery } from '../../../io/sql/query.js';
 import { tableOf } from '../../../io/sql/table.js';
 import { BACK_OFF, checkPauses, failureReporter, HOUR, MINUTE, SECOND, type Pauses } from './failures.js';
-import { MessageTable, NEVER, toText, type MessageCount, type StoredMessage } from './message-table.js';
+import { MessageTable, NEVER, encodeMessageBody, type MessageCount, type StoredMessage } from './message-table.js';
 import { checkAnswer, originOf, randomId, type FailingMessage } from './message.js';
 import { Relay, RELAY_KEYS, type RelayOptions, type RelayWork } from './relay.js';
 
@@ -137,9 +137,9 @@ export class Notifications {
   async add(query: DriverQuery, notice: NewNotice): Promise<string> {
     const { to, about, body, id = randomId() } = checkOptions('notice', notice, 'an object with to, about and body');
     if (typeof to !== 'string' || to === '') throw new InvalidOptionError('to', to, 'a string, such as a URL');
-    toText(body);
+    encodeMessageBody(body);
     const due = this.#table.now();
-    await this.#table.insert(query, { id, key: about, text: toText({ to, body }), due });
+    await this.#table.insert(query, { id, key: about, text: encodeMessageBody({ to, body }), due });
     return id;
   }
 
@@ -172,7 +172,7 @@ export class Notifications {
       receiverOf: (message) => originOf(toStatus(message).to),
       finish: (messages) => this.#table.keep(messages),
       fail: async (message, error) => {
-        const { isDead, pauseMs } = verdictOf(error, message.attempts + 1, retries);
+        const { isDead, pauseMs } = decideRetry(error, message.attempts + 1, retries);
         const failed = await this.#table.postpone(message, isDead ? null : pauseMs, error);
         if (onAlarm === undefined) (isDead ? reportGivenUp : reportPostponed)(error, failed);
         else if (isDead) tell(() => onAlarm(failed));
@@ -236,10 +236,10 @@ export class Notifications {
   }
 }
 
-function toStatus({ place, id, key, text, attempts, reason, due }: StoredMessage): NoticeStatus {
+function toStatus({ place: rowId, id, key, text, attempts, reason, due }: StoredMessage): NoticeStatus {
   const { to, body } = JSON.parse(text) as { readonly to: string; readonly body: unknown };
   const state = due === 0 ? 'received' : due === NEVER ? 'failed' : 'waiting';
-  return { id, about: key, to, body, sequence: place, state, attempts, reason };
+  return { id, about: key, to, body, sequence: rowId, state, attempts, reason };
 }
 
 async function headersOf(
@@ -256,6 +256,6 @@ async function headersOf(
   };
   if (sign === undefined) return headers;
   // Compatibility: a function such as `(content, secret = KEY) => …` keeps its default.
-  const given = sign.length === 1 ? undefined : notice;
-  return { ...headers, 'webhook-signature': await sign(`${id}.${seconds}.${text}`, given!) };
+  const noticeArgument = sign.length === 1 ? undefined : notice;
+  return { ...headers, 'webhook-signature': await sign(`${id}.${seconds}.${text}`, noticeArgument!) };
 }

@@ -1,16 +1,16 @@
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkBoolean, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { warner } from '../../../base/core/report.js';
-import { checkHandler } from '../../../base/core/returned.js';
+import { checkHandler } from '../../../base/core/callback-results.js';
 import { onAbort } from '../../../base/waiting/index.js';
 import { trace } from '../../../io/requests/traced.js';
 import type { Database } from '../../../io/sql/database.js';
 import type { DriverQuery } from '../../../io/sql/query.js';
-import { FAILURE_KEYS, postponing, type FailureOptions } from './failures.js';
-import { MessageTable, toText, type MessageCount } from './message-table.js';
+import { FAILURE_KEYS, createFailureHandler, type FailureOptions } from './failures.js';
+import { MessageTable, encodeMessageBody, type MessageCount } from './message-table.js';
 import { checkAnswer, randomId, traced, type FailingMessage, type Message, type TracedMessage } from './message.js';
 import { Relay, RELAY_KEYS, type RelayOptions, type RelayWork } from './relay.js';
-import { checkLocalRelays, Rivals, targetOf } from './target.js';
+import { checkLocalRelays, TargetGuard, targetOf } from './target.js';
 
 /** Options of an {@link Outbox}. */
 export interface OutboxOptions {
@@ -124,10 +124,10 @@ export class Outbox {
    */
   async add(query: DriverQuery, message: OutboxMessage): Promise<string> {
     const { key, body, id = randomId() } = checkOptions('message', message, 'an object with key and body');
-    const text = toText(body);
-    const about: TracedMessage = { id, name: this.#table.name };
-    await trace(traced.outbox, about, () =>
-      this.#table.insert(query, { id, key, text, traceparent: about.traceparent }),
+    const text = encodeMessageBody(body);
+    const traceContext: TracedMessage = { id, name: this.#table.name };
+    await trace(traced.outbox, traceContext, () =>
+      this.#table.insert(query, { id, key, text, traceparent: traceContext.traceparent }),
     );
     return id;
   }
@@ -148,18 +148,18 @@ export class Outbox {
     const warnOnce = warner(options);
     const work: RelayWork = {
       send: ({ id, key, text, attempts, traceparent }, signal) => {
-        const about: TracedMessage = { id, name: this.#table.name, traceparent };
-        return trace(traced.relay, about, async () => {
+        const traceContext: TracedMessage = { id, name: this.#table.name, traceparent };
+        return trace(traced.relay, traceContext, async () => {
           const message = { id, key, body: JSON.parse(text) as Body, attempt: attempts + 1 };
-          const { traceparent } = about;
+          const { traceparent } = traceContext;
           const answer = await send(traceparent === undefined ? message : { ...message, traceparent }, { signal });
           checkAnswer(answer, this.database.clock, warnOnce, `the send function of ${this.#table.name}`);
         });
       },
       keepsOrder: true,
       finish: (messages) => this.#table.remove(messages),
-      fail: postponing(this.#table, options),
-      rivals: new Rivals(this.#table, target),
+      fail: createFailureHandler(this.#table, options),
+      rivals: new TargetGuard(this.#table, target),
       start: (closing) => {
         running.add(local);
         onAbort(closing, () => running.delete(local));

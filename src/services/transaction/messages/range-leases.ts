@@ -1,9 +1,9 @@
 import { crc32 } from '../../../base/core/crc32.js';
 import { encoder } from '../../../base/core/utf8.js';
-import { writeAlone } from '../../../io/sql/autocommit.js';
+import { autocommitWrite } from '../../../io/sql/autocommit.js';
 import type { Database } from '../../../io/sql/database.js';
 import type { Query, Row } from '../../../io/sql/query.js';
-import { forCall } from '../../../io/sql/share.js';
+import { forCall } from '../../../io/sql/pool-share.js';
 import { statement } from '../../../io/sql/statement.js';
 import { inAppSchema, SqlTable, type ColumnTypes } from '../../../io/sql/table.js';
 
@@ -25,7 +25,7 @@ interface HeldRange {
 }
 
 /** Callbacks of {@link RangeLeases} that concern other relays. */
-interface Others {
+interface PeerCallbacks {
   /** Called for a relay that has stopped renewing its leases. */
   readonly onLost?: (relay: string) => void;
   /** Returns an error if this relay must not run alongside the given live relays. */
@@ -42,7 +42,7 @@ export class RangeLeases {
   readonly #owner: string;
   readonly #ttlMs: number;
   readonly #table: string;
-  readonly #others: Others;
+  readonly #peers: PeerCallbacks;
   /** The last observed value of each lease, and when that value was first seen. */
   #seen = new Map<string, { readonly lease: Lease; readonly since: number }>();
   #held: readonly HeldRange[] = [];
@@ -50,12 +50,12 @@ export class RangeLeases {
   #renewAt = -Infinity;
 
   /** @param owner - a name that no other relay has */
-  constructor(database: Database, table: string, owner: string, ttlMs: number, others: Others = {}) {
+  constructor(database: Database, table: string, owner: string, ttlMs: number, peers: PeerCallbacks = {}) {
     this.#database = forCall(database);
     this.#table = table;
     this.#owner = owner;
     this.#ttlMs = ttlMs;
-    this.#others = others;
+    this.#peers = peers;
   }
 
   /** The ranges from which this relay may take messages. */
@@ -81,7 +81,7 @@ export class RangeLeases {
   async renew(isBusy: (range: number) => boolean): Promise<void> {
     const now = this.#database.clock.now();
     if (now < this.#renewAt) return;
-    const held = await writeAlone(this.#database, (query) => this.#divide(query, now, isBusy));
+    const held = await autocommitWrite(this.#database, (query) => this.#rebalance(query, now, isBusy));
     if (held instanceof Error) {
       await this.release();
       throw held;
@@ -91,47 +91,60 @@ export class RangeLeases {
     this.#renewAt = now + this.#ttlMs / 3;
   }
 
-  async #divide(query: Query, now: number, isBusy: (range: number) => boolean): Promise<readonly HeldRange[] | Error> {
+  async #rebalance(
+    query: Query,
+    now: number,
+    isBusy: (range: number) => boolean,
+  ): Promise<readonly HeldRange[] | Error> {
     await this.#run(query, `UPDATE ${this.#table} SET renewals = renewals + 1 WHERE owner = $1`, this.#owner);
     const found = await this.#read(query);
-    const objection = this.#objection(found, now);
-    if (objection !== undefined) return objection;
+    const conflict = this.#findConflict(found, now);
+    if (conflict !== undefined) return conflict;
     const leases = await this.#addMissing(query, found);
-    const lateObjection = leases === found ? undefined : this.#objection(leases, now);
-    if (lateObjection !== undefined) return lateObjection;
+    const lateConflict = leases === found ? undefined : this.#findConflict(leases, now);
+    if (lateConflict !== undefined) return lateConflict;
     const relays = leases.filter((lease) => lease.name === lease.owner);
-    const living = relays.filter((lease) => this.#isAlive(lease, now));
-    const lost = relays.filter((lease) => !living.includes(lease));
-    await this.#change(query, `DELETE FROM ${this.#table}`, lost);
-    for (const { name } of lost) this.#others.onLost?.(name);
-    const isDue = (range: number): boolean => living[range % living.length]?.name === this.#owner;
+    const liveRelays = relays.filter((lease) => this.#isAlive(lease, now));
+    const lost = relays.filter((lease) => !liveRelays.includes(lease));
+    await this.#compareAndSet(query, `DELETE FROM ${this.#table}`, lost);
+    for (const { name } of lost) this.#peers.onLost?.(name);
+    const isAssigned = (range: number): boolean => liveRelays[range % liveRelays.length]?.name === this.#owner;
     const ranges = rangesIn(leases);
-    const given = ranges.filter((lease, range) => lease.owner === this.#owner && !isDue(range) && !isBusy(range));
-    const taken = ranges.filter((lease, range) => isDue(range) && !this.#isAlive(lease, now));
-    this.#held = this.#held.filter(({ range }) => !given.includes(ranges[range]!)); // before the write, in case its response is lost
-    await this.#pass(query, given, '');
-    await this.#pass(query, taken, this.#owner);
-    const after = given.length + taken.length === 0 ? ranges : rangesIn(await this.#read(query));
-    return after.flatMap(({ owner }, range) => (owner === this.#owner ? [{ range, isLeaving: !isDue(range) }] : []));
+    const toRelease = ranges.filter(
+      (lease, range) => lease.owner === this.#owner && !isAssigned(range) && !isBusy(range),
+    );
+    const toAcquire = ranges.filter((lease, range) => isAssigned(range) && !this.#isAlive(lease, now));
+    this.#held = this.#held.filter(({ range }) => !toRelease.includes(ranges[range]!)); // before the write, in case its response is lost
+    await this.#transfer(query, toRelease, '');
+    await this.#transfer(query, toAcquire, this.#owner);
+    const after = toRelease.length + toAcquire.length === 0 ? ranges : rangesIn(await this.#read(query));
+    return after.flatMap(({ owner }, range) =>
+      owner === this.#owner ? [{ range, isLeaving: !isAssigned(range) }] : [],
+    );
   }
 
   /** Records the leases, and checks whether this relay conflicts with a live one. */
-  #objection(leases: readonly Lease[], now: number): Error | undefined {
-    this.#note(leases);
-    const living = leases.filter((lease) => lease.name === lease.owner && this.#isAlive(lease, now));
-    const names = living.map(({ name }) => name);
-    return this.#others.objection?.(names, names.includes(this.#owner));
+  #findConflict(leases: readonly Lease[], now: number): Error | undefined {
+    this.#observe(leases);
+    const liveRelays = leases.filter((lease) => lease.name === lease.owner && this.#isAlive(lease, now));
+    const names = liveRelays.map(({ name }) => name);
+    return this.#peers.objection?.(names, names.includes(this.#owner));
   }
 
-  #pass(query: Query, leases: readonly Lease[], owner: string): Promise<void> {
-    return this.#change(query, `UPDATE ${this.#table} SET owner = $1, renewals = renewals + 1`, leases, owner);
+  #transfer(query: Query, leases: readonly Lease[], owner: string): Promise<void> {
+    return this.#compareAndSet(query, `UPDATE ${this.#table} SET owner = $1, renewals = renewals + 1`, leases, owner);
   }
 
   /** Applies `change` to the leases that are unchanged since they were read. */
-  async #change(query: Query, change: string, leases: readonly Lease[], ...values: readonly string[]): Promise<void> {
+  async #compareAndSet(
+    query: Query,
+    change: string,
+    leases: readonly Lease[],
+    ...values: readonly string[]
+  ): Promise<void> {
     if (leases.length === 0) return;
-    const which = leases.map(({ renewals }, i) => `(name = $${values.length + i + 1} AND renewals = ${renewals})`);
-    await this.#run(query, `${change} WHERE ${which.join(' OR ')}`, ...values, ...leases.map(({ name }) => name));
+    const conditions = leases.map(({ renewals }, i) => `(name = $${values.length + i + 1} AND renewals = ${renewals})`);
+    await this.#run(query, `${change} WHERE ${conditions.join(' OR ')}`, ...values, ...leases.map(({ name }) => name));
   }
 
   #run(query: Query, text: string, ...values: readonly unknown[]): Promise<readonly Row[]> {
@@ -142,10 +155,9 @@ export class RangeLeases {
   async #addMissing(query: Query, leases: readonly Lease[]): Promise<readonly Lease[]> {
     const missing = [...NAMES, this.#owner].filter((name) => !leases.some((lease) => lease.name === name));
     if (missing.length === 0) return leases;
-    const [ignore, unlessThere] =
-      this.#database.dialect === 'mysql' ? [' IGNORE', ''] : ['', ' ON CONFLICT DO NOTHING'];
+    const [ignore, onConflict] = this.#database.dialect === 'mysql' ? [' IGNORE', ''] : ['', ' ON CONFLICT DO NOTHING'];
     const rows = missing.map((_, i) => `($${2 * i + 1}, $${2 * i + 2}, 0)`).join(', ');
-    const insert = `INSERT${ignore} INTO ${this.#table} (name, owner, renewals) VALUES ${rows}${unlessThere}`;
+    const insert = `INSERT${ignore} INTO ${this.#table} (name, owner, renewals) VALUES ${rows}${onConflict}`;
     await this.#run(query, insert, ...missing.flatMap((name) => [name, name === this.#owner ? name : '']));
     return this.#read(query);
   }
@@ -160,7 +172,7 @@ export class RangeLeases {
   }
 
   /** Records when each lease was last seen to change. */
-  #note(leases: readonly Lease[]): void {
+  #observe(leases: readonly Lease[]): void {
     const now = this.#database.clock.now(); // the owner may have renewed just before the read returned
     const entries = leases.map((lease) => {
       const seen = this.#seen.get(lease.name);
@@ -179,7 +191,7 @@ export class RangeLeases {
   /** Releases all ranges, so that other relays can take them at once. */
   async release(): Promise<void> {
     this.#heldUntil = -Infinity;
-    await writeAlone(this.#database, async (query) => {
+    await autocommitWrite(this.#database, async (query) => {
       await this.#run(query, `DELETE FROM ${this.#table} WHERE name = $1`, this.#owner);
       await this.#run(
         query,

@@ -6,12 +6,12 @@ import { backOffMs, holdProcess, pauseInBackground, waitAtMost, WakeablePause } 
 import { Batch } from '../../../base/waiting/batch.js';
 import { Attempt, checkMaxStuck, Runner } from '../../../base/waiting/runner.js';
 import { addWork, drainBackground } from '../../../base/waiting/work.js';
-import { Lanes, type Group } from './lanes.js';
+import { SendScheduler, type MessageGroup } from './send-scheduler.js';
 import type { MessageTable, StoredMessage } from './message-table.js';
 import { randomId } from './message.js';
 import { RangeLeases, rangeOf } from './range-leases.js';
 import { Receivers } from './receivers.js';
-import type { Rivals } from './target.js';
+import type { TargetGuard } from './target.js';
 
 /**
  * Options of a background relay. `onError` gets database errors, and also failures of messages if there is no
@@ -53,7 +53,7 @@ export interface RelayWork {
   /** Records a failure, and schedules the retry. */
   fail(message: StoredMessage, error: unknown): Promise<void>;
   /** Prevents relays with different targets from sharing a table. */
-  readonly rivals?: Rivals;
+  readonly rivals?: TargetGuard;
   /**
    * Called when the relay starts. The signal aborts when it begins to close, and the returned function is called when
    * it has stopped.
@@ -87,8 +87,8 @@ export class Relay implements AsyncDisposable {
   readonly #pollMs: number;
   readonly #report: Report;
   readonly #finished: Batch<StoredMessage>;
-  readonly #groups = new Map<string, Group>();
-  readonly #lanes: Lanes;
+  readonly #groups = new Map<string, MessageGroup>();
+  readonly #scheduler: SendScheduler;
   readonly #runner: Runner;
   /** The keys whose last send has timed out but not returned. */
   readonly #stuck = new Set<string>();
@@ -99,7 +99,7 @@ export class Relay implements AsyncDisposable {
   #hasMore = true;
   readonly #pause: WakeablePause;
   readonly #closing = new AbortController();
-  #idlers: (() => void)[] = [];
+  #idleWaiters: (() => void)[] = [];
   readonly #end: Promise<void>;
 
   /** @throws InvalidOptionError */
@@ -109,7 +109,7 @@ export class Relay implements AsyncDisposable {
     this.#table = table;
     this.#work = work;
     this.#clock = clock;
-    this.#lanes = new Lanes(checkNumber('concurrency', concurrency, { min: 1, max: 1000 }));
+    this.#scheduler = new SendScheduler(checkNumber('concurrency', concurrency, { min: 1, max: 1000 }));
     checkNumber('timeoutMs', timeoutMs, { min: 1, integer: false });
     this.#receivers = new Receivers(concurrency, timeoutMs);
     this.#holdMs = work.keepsOrder === true ? checkMaxStuck(options.maxStuckMs, timeoutMs) : 0;
@@ -142,7 +142,7 @@ export class Relay implements AsyncDisposable {
   idle(): Promise<void> {
     if (this.#closing.signal.aborted) return this.#end;
     return new Promise((resolve) => {
-      this.#idlers.push(resolve);
+      this.#idleWaiters.push(resolve);
       this.wake();
     });
   }
@@ -171,25 +171,25 @@ export class Relay implements AsyncDisposable {
     const end = this.#work.start?.(this.#closing.signal);
     this.#table.listeners.add(this.wake);
     while (!this.#closing.signal.aborted) {
-      const idlers = this.#idlers.splice(0);
+      const idleWaiters = this.#idleWaiters.splice(0);
       let pauseMs = this.#pollMs;
-      const isIdle = await this.#watch(this.#look()).catch((error: unknown) => {
-        pauseMs = this.#failed(error);
+      const isIdle = await this.#awaitDatabase(this.#poll()).catch((error: unknown) => {
+        pauseMs = this.#reportFailure(error);
         return false;
       });
-      if (isIdle) for (const resolve of idlers) resolve();
-      else this.#idlers.push(...idlers);
+      if (isIdle) for (const resolve of idleWaiters) resolve();
+      else this.#idleWaiters.push(...idleWaiters);
       await this.#pause.wait(pauseMs, this.#closing.signal);
     }
     this.#table.listeners.delete(this.wake);
     while (this.#groups.size > 0) {
       await this.#pause.wait(this.#pollMs);
       // If the leases expired, another relay would overtake the sends in progress.
-      if (this.#groups.size > 0) await this.#watch(this.#renew()).catch(this.#report);
+      if (this.#groups.size > 0) await this.#awaitDatabase(this.#renew()).catch(this.#report);
     }
-    await this.#watch(this.#leases.release()).catch(this.#report);
+    await this.#awaitDatabase(this.#leases.release()).catch(this.#report);
     await end?.();
-    for (const resolve of this.#idlers) resolve();
+    for (const resolve of this.#idleWaiters) resolve();
     release();
   }
 
@@ -197,7 +197,7 @@ export class Relay implements AsyncDisposable {
    * Awaits a database call, and reports a timeout after every `ttlMs` without a response. A closing relay throws
    * instead.
    */
-  async #watch<Result>(call: Promise<Result>): Promise<Result> {
+  async #awaitDatabase<Result>(call: Promise<Result>): Promise<Result> {
     const limit = { clock: this.#clock, timeoutMs: this.#ttlMs };
     const answer = call.then((result) => ({ result }));
     for (;;) {
@@ -214,21 +214,26 @@ export class Relay implements AsyncDisposable {
   }
 
   /** Reads more messages if the queues have capacity. @returns whether the relay is idle */
-  async #look(): Promise<boolean> {
+  async #poll(): Promise<boolean> {
     await this.#renew();
     // Reload retries that have been queued for long: other messages may have fewer failures, or an operator may have
     // dropped them.
     if (this.#clock.now() >= this.#retriesReadAt + this.#pollMs)
-      for (const { key } of this.#lanes.takeSuspects()) this.#groups.delete(key);
-    const { room } = this.#lanes;
+      for (const { key } of this.#scheduler.takeSuspects()) this.#groups.delete(key);
+    const { capacity } = this.#scheduler;
     this.#hasMore = true;
-    if (!room.fresh && !room.retries) return false;
-    if (!room.fresh && this.#clock.now() < this.#retriesReadAt + this.#pollMs) return false;
-    if (room.retries) this.#retriesReadAt = this.#clock.now();
+    if (!capacity.fresh && !capacity.retries) return false;
+    if (!capacity.fresh && this.#clock.now() < this.#retriesReadAt + this.#pollMs) return false;
+    if (capacity.retries) this.#retriesReadAt = this.#clock.now();
     const read = ++this.#reads;
     const busy = [...this.#groups.keys()];
-    const { fresh, retries } = await this.#table.take(this.#leases.open, [...busy, ...this.#stuck], BATCH_SIZE, room);
-    this.#hasMore = !room.fresh || fresh.length === BATCH_SIZE;
+    const { fresh, retries } = await this.#table.take(
+      this.#leases.open,
+      [...busy, ...this.#stuck],
+      BATCH_SIZE,
+      capacity,
+    );
+    this.#hasMore = !capacity.fresh || fresh.length === BATCH_SIZE;
     if (fresh.length === BATCH_SIZE) this.wake();
     for (const message of fresh) this.#enqueue(message, read, false);
     for (const message of retries) this.#enqueue(message, read, true);
@@ -241,15 +246,16 @@ export class Relay implements AsyncDisposable {
     const group = this.#groups.get(key) ?? { key, messages: [], read, isSuspect };
     if (group.messages.push(message) > 1) return;
     this.#groups.set(key, group);
-    this.#lanes.add(group);
+    this.#scheduler.add(group);
   }
 
   #start(): void {
-    for (let group = this.#lanes.next(); group !== undefined; group = this.#lanes.next()) void this.#takeTurn(group);
+    for (let group = this.#scheduler.next(); group !== undefined; group = this.#scheduler.next())
+      void this.#takeTurn(group);
   }
 
   /** Sends a group's messages. After `TURN_MS`, the group yields its slot to waiting groups and is requeued. */
-  async #takeTurn(group: Group): Promise<void> {
+  async #takeTurn(group: MessageGroup): Promise<void> {
     const { key, messages, read } = group;
     const finished: Promise<void>[] = [];
     const until = this.#clock.now() + TURN_MS;
@@ -258,21 +264,22 @@ export class Relay implements AsyncDisposable {
       const maySend = !this.#closing.signal.aborted && this.#leases.has(rangeOf(key));
       if (maySend && (await this.#send(message, group))) finished.push(this.#finished.add(message));
       else messages.length = 0;
-    } while (messages.length > 0 && (this.#clock.now() < until || !this.#lanes.isCrowded));
+    } while (messages.length > 0 && (this.#clock.now() < until || !this.#scheduler.hasFreshBacklog));
     await Promise.all(finished);
-    this.#lanes.end(group);
-    if (messages.length > 0) this.#lanes.add({ ...group, isSuspect: false });
+    this.#scheduler.end(group);
+    if (messages.length > 0) this.#scheduler.add({ ...group, isSuspect: false });
     else this.#groups.delete(key);
     this.#start();
-    const mayHaveMissed = this.#hasMore || group.isSuspect || this.#reads > read || this.#idlers.length > 0;
+    const mayHaveMissed = this.#hasMore || group.isSuspect || this.#reads > read || this.#idleWaiters.length > 0;
     if (mayHaveMissed || this.#closing.signal.aborted) this.wake();
   }
 
   /** @returns whether the next message of its key may follow */
-  async #send(message: StoredMessage, group: Group): Promise<boolean> {
+  async #send(message: StoredMessage, group: MessageGroup): Promise<boolean> {
     try {
       const receiver = this.#work.receiverOf?.(message);
-      const delayMs = receiver === undefined ? 0 : this.#receivers.delayMs(receiver, () => this.#lanes.suspect(group));
+      const delayMs =
+        receiver === undefined ? 0 : this.#receivers.delayMs(receiver, () => this.#scheduler.markSuspect(group));
       if (delayMs > 0) await this.#write(() => this.#table.setAside(message, delayMs));
       else await this.#call(message, group.key, receiver);
       return delayMs === 0;
@@ -288,7 +295,7 @@ export class Relay implements AsyncDisposable {
     const startedAt = this.#clock.now();
     if (receiver !== undefined) this.#receivers.begin(receiver);
     return new Promise((resolve, reject) => {
-      const terms = {
+      const runOptions = {
         what: `the send function for the message ${message.id}`,
         holdMs: this.#holdMs,
         holdUntil: this.#closing.signal,
@@ -298,7 +305,7 @@ export class Relay implements AsyncDisposable {
         },
       };
       this.#runner
-        .run(terms, ({ signal }) => this.#work.send(message, signal), attempt)
+        .run(runOptions, ({ signal }) => this.#work.send(message, signal), attempt)
         .finally(() => this.#stuck.delete(key))
         .then(resolve, reject);
     }).finally(() => {
@@ -315,15 +322,15 @@ export class Relay implements AsyncDisposable {
     const { signal } = this.#closing;
     do {
       try {
-        return await this.#watch(write());
+        return await this.#awaitDatabase(write());
       } catch (error) {
-        await pauseInBackground(this.#clock, this.#failed(error), signal);
+        await pauseInBackground(this.#clock, this.#reportFailure(error), signal);
       }
     } while (!signal.aborted);
   }
 
   /** Reports a database error. @returns the backoff, which is at most `pollMs` so that the leases do not expire */
-  #failed(error: unknown): number {
+  #reportFailure(error: unknown): number {
     this.#report(error);
     return backOffMs({ backoffMs: this.#pollMs, maxBackoffMs: this.#pollMs }, 1);
   }

@@ -38,15 +38,15 @@ const NAME = /^[!-~]([ -~]{0,78}[!-~])?$/;
  * @param option - the `target` option
  * @throws InvalidOptionError if `option` is not a valid name
  */
-export function targetOf(send: Send, given: string | undefined): Target {
-  if (given !== undefined && !(typeof given === 'string' && NAME.test(given)))
-    throw new InvalidOptionError('target', given, '1 to 80 printable ASCII characters, without a space at either end');
+export function targetOf(send: Send, option: string | undefined): Target {
+  if (option !== undefined && !(typeof option === 'string' && NAME.test(option)))
+    throw new InvalidOptionError('target', option, '1 to 80 printable ASCII characters, without a space at either end');
   const adapter = adapters.get(send);
-  const name = given ?? (adapter && fitted(adapter.target));
+  const name = option ?? (adapter && toValidName(adapter.target));
   return { name, adapter };
 }
 
-function fitted(name: string): string {
+function toValidName(name: string): string {
   return NAME.test(name) ? name : `${name.slice(0, 70).replace(/[^ -~]/g, '?')}#${checksumOf(name)}`;
 }
 
@@ -58,10 +58,10 @@ const REMEDY =
   'each message goes to one relay only. For several receivers, relay to a stream with a group for each. ' +
   'If both send to the same place, give both the same option target';
 
-function conflict(table: string, mine: string, other: string): QuorateError {
+function conflict(table: string, ownTarget: string, other: string): QuorateError {
   return new QuorateError(
     'relay-conflict',
-    `${table} has a relay to "${other}", but this relay sends to "${mine}": ${REMEDY}`,
+    `${table} has a relay to "${other}", but this relay sends to "${ownTarget}": ${REMEDY}`,
   );
 }
 
@@ -95,7 +95,7 @@ export function checkLocalRelays(database: Database, relay: LocalRelay): Set<Loc
  * Detects relays in any process that have a different target. Each relay appends its target to its name in the lease
  * table, which older releases treat as part of the name. A relay without a target never conflicts.
  */
-export class Rivals {
+export class TargetGuard {
   /** The suffix of this relay's name. */
   readonly suffix: string;
   readonly #table: string;
@@ -115,10 +115,10 @@ export class Rivals {
    * @returns an error if this relay must not take messages
    */
   objection(relays: readonly string[], hasJoined: boolean): Error | undefined {
-    const mine = this.#target.name;
-    if (mine === undefined) return undefined;
+    const ownTarget = this.#target.name;
+    if (ownTarget === undefined) return undefined;
     const names = relays.flatMap((relay) => / to (.+)$/.exec(relay)?.[1] ?? []);
-    const rival = names.find((name) => (hasJoined ? name < mine : name !== mine));
-    return rival === undefined ? undefined : conflict(this.#table, mine, rival);
+    const otherTarget = names.find((name) => (hasJoined ? name < ownTarget : name !== ownTarget));
+    return otherTarget === undefined ? undefined : conflict(this.#table, ownTarget, otherTarget);
   }
 }

@@ -1,15 +1,15 @@
 import { addEffect } from '../../../base/core/machine.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import { nextRandom } from '../../../base/core/random.js';
-import { doubled } from '../../../base/waiting/index.js';
-import type { EffectsInTheMaking } from '../../../replication/consensus/turn.js';
+import { exponentialMs } from '../../../base/waiting/index.js';
+import type { PendingEffects } from '../../../replication/consensus/turn.js';
 import type { CommitOutput, JournalLost } from '../commit/protocol.js';
 import type { PaxosCommitMessage, PaxosCommitRecord, Roles } from './messages.js';
 import type { ResolvedPaxosCommitOptions } from './options.js';
 import { forget as forgetIn, newTransaction, type PaxosCommitState, type Transaction } from './state.js';
 
 /** The context passed to every Paxos Commit handler: options, state and pending effects. */
-export interface PaxosCommit extends EffectsInTheMaking<PaxosCommitMessage, CommitOutput, PaxosCommitRecord> {
+export interface PaxosCommit extends PendingEffects<PaxosCommitMessage, CommitOutput, PaxosCommitRecord> {
   readonly id: NodeId;
   readonly options: ResolvedPaxosCommitOptions;
   readonly state: PaxosCommitState;
@@ -29,9 +29,9 @@ export function write(pc: PaxosCommit, record: PaxosCommitRecord): void {
 }
 
 /** Sends a message once all earlier writes are durable, even if it is addressed to this node. */
-export function sendDurably(pc: PaxosCommit, to: NodeId, plain: PaxosCommitMessage): void {
+export function sendDurably(pc: PaxosCommit, to: NodeId, baseMessage: PaxosCommitMessage): void {
   const { journal } = pc.state;
-  const message = journal === undefined ? plain : { ...plain, journal };
+  const message = journal === undefined ? baseMessage : { ...baseMessage, journal };
   const after = pc.state.writeCount;
   if (to === pc.id) pc.state.toSelf.push({ message, after });
   else pc.messages = addEffect(pc.messages, { to, message, after });
@@ -44,8 +44,8 @@ export function sendAtOnce(pc: PaxosCommit, to: NodeId, message: PaxosCommitMess
 }
 
 /** Emits an output without waiting for this node's disk. */
-export function output(pc: PaxosCommit, told: CommitOutput | JournalLost): void {
-  pc.outputs = addEffect(pc.outputs, { output: told as CommitOutput, after: 0 });
+export function output(pc: PaxosCommit, event: CommitOutput | JournalLost): void {
+  pc.outputs = addEffect(pc.outputs, { output: event as CommitOutput, after: 0 });
 }
 
 /**
@@ -53,8 +53,8 @@ export function output(pc: PaxosCommit, told: CommitOutput | JournalLost): void 
  * `maxTransactions` is reached or a different transaction has the same name.
  */
 export function openTransaction(pc: PaxosCommit, name: string, roles: Roles): Transaction | undefined {
-  const known = pc.state.transactions[name];
-  if (known !== undefined) return haveSameParticipants(known.roles, roles) ? known : undefined;
+  const tx = pc.state.transactions[name];
+  if (tx !== undefined) return haveSameParticipants(tx.roles, roles) ? tx : undefined;
   if (pc.state.openCount >= pc.options.maxTransactions) return undefined;
   return addTransaction(pc, name, roles);
 }
@@ -84,7 +84,7 @@ export function forget(pc: PaxosCommit, { name, recorded, roles, decision }: Tra
  */
 export function awaitAnswer(pc: PaxosCommit, { name, attempt, attempts }: Transaction): void {
   const doublings = attempt?.ballot === null ? 0 : Math.min(attempts, MAX_DOUBLINGS);
-  wakeIn(pc, name, doubled(pc.options.retryMs, doublings));
+  wakeIn(pc, name, exponentialMs(pc.options.retryMs, doublings));
 }
 
 /** Resets the randomized timer after which this node takes over from a silent leader. */

@@ -25,20 +25,24 @@ export function watchJournals(pc: PaxosCommit, identity: number): void {
     state.journal = identity;
     write(pc, identityRecord(identity));
   }
-  for (const to of options.acceptors) introduce(pc, to, true);
+  for (const to of options.acceptors) sendIdentity(pc, to, true);
 }
 
 /** Sends this journal's identity, which `sendDurably` attaches, to a node. */
-function introduce(pc: PaxosCommit, to: NodeId, asks: boolean): void {
+function sendIdentity(pc: PaxosCommit, to: NodeId, asks: boolean): void {
   sendDurably(pc, to, { type: 'ended', transaction: NO_TRANSACTION, heuristic: null, asks });
 }
 
 /** Records the sender's journal identity, and replies with this node's identity if requested. */
-export function noteJournal(pc: PaxosCommit, from: NodeId, { journal, asks }: Pick<Ended, 'journal' | 'asks'>): void {
+export function recordJournalIdentity(
+  pc: PaxosCommit,
+  from: NodeId,
+  { journal, asks }: Pick<Ended, 'journal' | 'asks'>,
+): void {
   const { journals } = pc.state;
   if (journals === undefined) return;
   if (journal !== undefined && pc.options.acceptors.includes(from)) journals.known[from] = journal;
-  if (asks === true) introduce(pc, from, false);
+  if (asks === true) sendIdentity(pc, from, false);
 }
 
 /**
@@ -49,7 +53,7 @@ export function forgetJournal(pc: PaxosCommit, acceptor: NodeId, isUp: boolean):
   if (journals === undefined) return;
   delete journals.known[acceptor];
   journals.askAt = -Infinity;
-  if (isUp) introduce(pc, acceptor, true);
+  if (isUp) sendIdentity(pc, acceptor, true);
 }
 
 /**
@@ -61,35 +65,35 @@ export function currentJournals(pc: PaxosCommit): Pick<Roles, 'journals'> {
   if (journals === undefined) return {};
   if (now >= journals.askAt) {
     journals.askAt = now + options.leaderTimeoutMs;
-    for (const to of options.acceptors) introduce(pc, to, true);
+    for (const to of options.acceptors) sendIdentity(pc, to, true);
   }
   return { journals: [...options.acceptors].sort().map((id) => journals.known[id] ?? null) };
 }
 
 function isReplaced(pc: PaxosCommit, { roles }: Transaction, acceptor: NodeId, journal: number | undefined): boolean {
-  const first = roles.journals?.[[...pc.options.acceptors].sort().indexOf(acceptor)] ?? journal;
-  return journal !== undefined && journal !== first;
+  const original = roles.journals?.[[...pc.options.acceptors].sort().indexOf(acceptor)] ?? journal;
+  return journal !== undefined && journal !== original;
 }
 
 /** Records and reports an acceptor whose reply comes from a different journal than the transaction lists. */
-export function checkJournal(pc: PaxosCommit, known: Transaction, acceptor: NodeId, journal: number | undefined): void {
-  const { name: transaction, replaced = [], attempt } = known;
+export function checkJournal(pc: PaxosCommit, tx: Transaction, acceptor: NodeId, journal: number | undefined): void {
+  const { name: transaction, replaced = [], attempt } = tx;
   // Before any node takes over, there is no promise to forget. The list may just have been out of date.
   if (pc.now < (attempt?.unrivalledUntil ?? -Infinity)) return;
-  if (!isReplaced(pc, known, acceptor, journal) || replaced.includes(acceptor)) return;
-  known.replaced = [...replaced, acceptor];
+  if (!isReplaced(pc, tx, acceptor, journal) || replaced.includes(acceptor)) return;
+  tx.replaced = [...replaced, acceptor];
   output(pc, { type: 'journalLost', transaction, acceptor });
 }
 
 /** Whether the replies include a majority of acceptors with intact journals, or all acceptors have replied. */
-export function areEnough({ options }: PaxosCommit, { replaced }: Transaction, answered: readonly NodeId[]): boolean {
+export function hasQuorum({ options }: PaxosCommit, { replaced }: Transaction, answered: readonly NodeId[]): boolean {
   const { length } = options.acceptors;
   const intact = answered.filter((id) => replaced?.includes(id) !== true);
   return intact.length >= majoritySize(length) || answered.length === length;
 }
 
 /** A node that lost its journal continues from a random round, so that it does not reuse a ballot. */
-export function ballotAfterLoss(pc: PaxosCommit, known: Transaction): Ballot | null {
+export function ballotAfterLoss(pc: PaxosCommit, tx: Transaction): Ballot | null {
   const { journal } = pc.state;
-  return isReplaced(pc, known, pc.id, journal) ? { round: journal!, proposer: pc.id } : null;
+  return isReplaced(pc, tx, pc.id, journal) ? { round: journal!, proposer: pc.id } : null;
 }

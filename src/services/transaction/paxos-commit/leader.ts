@@ -13,7 +13,7 @@ import {
   type PaxosCommit,
 } from './context.js';
 import { announce, learn, rememberAbort } from './ending.js';
-import { areEnough, ballotAfterLoss, checkJournal, currentJournals } from './journals.js';
+import { hasQuorum, ballotAfterLoss, checkJournal, currentJournals } from './journals.js';
 import type { Accepted, AcceptedReply, PromiseReply, Refused } from './messages.js';
 import { rememberedDecision, type Attempt, type Transaction } from './state.js';
 
@@ -21,49 +21,49 @@ import { rememberedDecision, type Attempt, type Transaction } from './state.js';
 export function commit(pc: PaxosCommit, transaction: string, participants: readonly NodeId[]): void {
   const decision = rememberedDecision(pc.state, transaction);
   if (decision !== undefined) return output(pc, { type: 'decided', transaction, decision });
-  const known = pc.state.transactions[transaction];
-  if (known !== undefined) {
-    if (known.decision !== null) output(pc, { type: 'decided', transaction, decision: known.decision });
-    else known.asked = true;
+  const tx = pc.state.transactions[transaction];
+  if (tx !== undefined) {
+    if (tx.decision !== null) output(pc, { type: 'decided', transaction, decision: tx.decision });
+    else tx.asked = true;
     return;
   }
-  const begun = openTransaction(pc, transaction, { leader: pc.id, participants, ...currentJournals(pc) });
-  if (begun === undefined) return output(pc, { type: 'refused', transaction, limit: pc.options.maxTransactions });
-  begun.asked = true;
-  begun.attempt = { ballot: null, promises: {}, votes: null, acceptors: [] };
-  if (begun.roles.journals !== undefined) begun.attempt.unrivalledUntil = pc.now + pc.options.leaderTimeoutMs;
-  ask(pc, begun);
+  const created = openTransaction(pc, transaction, { leader: pc.id, participants, ...currentJournals(pc) });
+  if (created === undefined) return output(pc, { type: 'refused', transaction, limit: pc.options.maxTransactions });
+  created.asked = true;
+  created.attempt = { ballot: null, promises: {}, votes: null, acceptors: [] };
+  if (created.roles.journals !== undefined) created.attempt.unrivalledUntil = pc.now + pc.options.leaderTimeoutMs;
+  sendRequests(pc, created);
 }
 
 /** Handles the retry timer: resends the requests, or starts a new ballot after `prepareTimeoutMs`. */
-export function askAgain(pc: PaxosCommit, known: Transaction): void {
+export function retryAttempt(pc: PaxosCommit, tx: Transaction): void {
   const { retryMs, prepareTimeoutMs } = pc.options;
-  known.attempts++;
-  if (known.attempt?.ballot === null && known.attempts * retryMs >= prepareTimeoutMs) begin(pc, known);
-  else ask(pc, known);
+  tx.attempts++;
+  if (tx.attempt?.ballot === null && tx.attempts * retryMs >= prepareTimeoutMs) beginBallot(pc, tx);
+  else sendRequests(pc, tx);
 }
 
 /**
  * Starts a new ballot because the leader or a participant is silent. The ballot is persisted before it is sent, so this
  * node cannot reuse it after a restart.
  */
-export function begin(pc: PaxosCommit, known: Transaction): void {
-  const ballot = ballotAbove(pc.id, known.promised, known.outbid, ballotAfterLoss(pc, known));
-  if (ballot === null) return awaitLeader(pc, known);
-  known.attempt = { ballot, promises: {}, votes: null, acceptors: [] };
-  known.attempts = 0;
-  promise(pc, known, ballot);
-  ask(pc, known);
+export function beginBallot(pc: PaxosCommit, tx: Transaction): void {
+  const ballot = ballotAbove(pc.id, tx.promised, tx.outbid, ballotAfterLoss(pc, tx));
+  if (ballot === null) return awaitLeader(pc, tx);
+  tx.attempt = { ballot, promises: {}, votes: null, acceptors: [] };
+  tx.attempts = 0;
+  promise(pc, tx, ballot);
+  sendRequests(pc, tx);
 }
 
 /** Sends the requests for the attempt's current phase. */
-function ask(pc: PaxosCommit, known: Transaction): void {
-  const { name: transaction, roles, attempts } = known;
-  const { ballot, votes } = known.attempt!;
+function sendRequests(pc: PaxosCommit, tx: Transaction): void {
+  const { name: transaction, roles, attempts } = tx;
+  const { ballot, votes } = tx.attempt!;
   const { acceptors } = pc.options;
-  awaitAnswer(pc, known);
+  awaitAnswer(pc, tx);
   if (ballot === null) {
-    const voteTo = attempts === 0 ? nearestMajority(pc, known) : acceptors;
+    const voteTo = attempts === 0 ? nearestMajority(pc, tx) : acceptors;
     for (const to of roles.participants) sendAtOnce(pc, to, { type: 'prepare', transaction, roles, acceptors: voteTo });
   } else if (votes === null) {
     for (const to of acceptors) sendDurably(pc, to, { type: 'begin', transaction, roles, ballot });
@@ -92,15 +92,15 @@ export function countPromise(
   from: NodeId,
   { transaction, ballot, accepted, journal }: PromiseReply,
 ): void {
-  const known = pc.state.transactions[transaction];
-  const attempt = attemptOf(pc, known, from, ballot);
-  if (known === undefined || attempt === null || attempt.votes !== null) return;
-  if (accepted.votes.length !== known.roles.participants.length) return;
+  const tx = pc.state.transactions[transaction];
+  const attempt = attemptOf(pc, tx, from, ballot);
+  if (tx === undefined || attempt === null || attempt.votes !== null) return;
+  if (accepted.votes.length !== tx.roles.participants.length) return;
   attempt.promises[from] = accepted;
-  checkJournal(pc, known, from, journal);
-  if (!areEnough(pc, known, Object.keys(attempt.promises))) return;
+  checkJournal(pc, tx, from, journal);
+  if (!hasQuorum(pc, tx, Object.keys(attempt.promises))) return;
   attempt.votes = votesToPropose(Object.values(attempt.promises));
-  ask(pc, known);
+  sendRequests(pc, tx);
 }
 
 /**
@@ -119,44 +119,44 @@ export function countAccepted(
   from: NodeId,
   { transaction, ballot, votes, journal }: AcceptedReply,
 ): void {
-  const known = pc.state.transactions[transaction];
-  const attempt = attemptOf(pc, known, from, ballot);
-  if (known === undefined || attempt === null || attempt.acceptors.includes(from)) return;
-  if (votes.length !== known.roles.participants.length) return;
+  const tx = pc.state.transactions[transaction];
+  const attempt = attemptOf(pc, tx, from, ballot);
+  if (tx === undefined || attempt === null || attempt.acceptors.includes(from)) return;
+  if (votes.length !== tx.roles.participants.length) return;
   attempt.acceptors.push(from);
-  checkJournal(pc, known, from, journal);
-  if (!areEnough(pc, known, attempt.acceptors)) return;
-  if (votes.includes('no')) rememberAbort(pc, transaction, known.roles);
-  learn(pc, known, votes.includes('no') ? 'aborted' : 'committed');
-  const done = known.roles.participants.filter((_, i) => votes[i] === 'read-only');
-  announce(pc, known, done);
+  checkJournal(pc, tx, from, journal);
+  if (!hasQuorum(pc, tx, attempt.acceptors)) return;
+  if (votes.includes('no')) rememberAbort(pc, transaction, tx.roles);
+  learn(pc, tx, votes.includes('no') ? 'aborted' : 'committed');
+  const done = tx.roles.participants.filter((_, i) => votes[i] === 'read-only');
+  announce(pc, tx, done);
 }
 
 /** A participant has voted no: the transaction is aborted, whatever acceptors say. */
 export function countNo(pc: PaxosCommit, from: NodeId, transaction: string): void {
-  const known = pc.state.transactions[transaction];
-  if (known === undefined || known.owing !== null) return;
-  learn(pc, known, 'aborted');
-  announce(pc, known, [from]);
+  const tx = pc.state.transactions[transaction];
+  if (tx === undefined || tx.owing !== null) return;
+  learn(pc, tx, 'aborted');
+  announce(pc, tx, [from]);
 }
 
 /** Abandons this attempt because another leader has a higher ballot. */
 export function yieldTo(pc: PaxosCommit, from: NodeId, { transaction, ballot, promised }: Refused): void {
-  const known = pc.state.transactions[transaction];
-  if (known === undefined || attemptOf(pc, known, from, ballot) === null) return;
-  if (compareBallots(promised, known.outbid) > 0) known.outbid = promised;
-  known.attempt = null;
-  awaitLeader(pc, known);
+  const tx = pc.state.transactions[transaction];
+  if (tx === undefined || attemptOf(pc, tx, from, ballot) === null) return;
+  if (compareBallots(promised, tx.outbid) > 0) tx.outbid = promised;
+  tx.attempt = null;
+  awaitLeader(pc, tx);
 }
 
 /** The current attempt, if the reply comes from an acceptor and matches the attempt's ballot. */
 function attemptOf(
   { options }: PaxosCommit,
-  known: Transaction | undefined,
+  tx: Transaction | undefined,
   from: NodeId,
   ballot: Attempt['ballot'],
 ): Attempt | null {
-  const attempt = known?.attempt ?? null;
+  const attempt = tx?.attempt ?? null;
   if (attempt === null || compareBallots(attempt.ballot, ballot) !== 0) return null;
   return options.acceptors.includes(from) ? attempt : null;
 }

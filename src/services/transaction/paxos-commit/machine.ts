@@ -4,9 +4,9 @@ import { takeEffects } from '../../../replication/consensus/turn.js';
 import type { CommitCommand, CommitOutput } from '../commit/protocol.js';
 import { answerBegin, answerPropose, answerVote } from './acceptor.js';
 import { awaitLeader, type PaxosCommit } from './context.js';
-import { announce, answerEnd, answerForget, countEnded, end, remind } from './ending.js';
-import { forgetJournal, noteJournal, watchJournals } from './journals.js';
-import { askAgain, begin, commit, countAccepted, countNo, countPromise, yieldTo } from './leader.js';
+import { announce, answerEnd, answerForget, countEnded, end, resendDecision } from './ending.js';
+import { forgetJournal, recordJournalIdentity, watchJournals } from './journals.js';
+import { retryAttempt, beginBallot, commit, countAccepted, countNo, countPromise, yieldTo } from './leader.js';
 import type { PaxosCommitMessage, PaxosCommitRecord } from './messages.js';
 import type { ResolvedPaxosCommitOptions } from './options.js';
 import { answerPrepare, recover, vote } from './participant.js';
@@ -47,8 +47,8 @@ export class PaxosCommitMachine implements Machine<
     else if (input.type === 'command') runCommand(pc, input.command);
     else if (input.type === 'wake') wake(pc);
     else if (input.type === 'stored') pc.state.storedCount = input.upTo;
-    else if (pc.options.acceptors.includes(input.id)) notePeer(pc, input.id, input.up);
-    hearOneself(pc);
+    else if (pc.options.acceptors.includes(input.id)) onPeerChange(pc, input.id, input.up);
+    deliverToSelf(pc);
   }
 
   /** Returns and clears the pending effects. */
@@ -62,7 +62,7 @@ export class PaxosCommitMachine implements Machine<
   }
 }
 
-function notePeer(pc: PaxosCommit, id: NodeId, up: boolean): void {
+function onPeerChange(pc: PaxosCommit, id: NodeId, up: boolean): void {
   const { state } = pc;
   forgetJournal(pc, id, up);
   const others = state.away.filter((other) => other !== id);
@@ -70,7 +70,7 @@ function notePeer(pc: PaxosCommit, id: NodeId, up: boolean): void {
 }
 
 function receive(pc: PaxosCommit, from: NodeId, message: PaxosCommitMessage): void {
-  noteJournal(pc, from, message);
+  recordJournalIdentity(pc, from, message);
   switch (message.type) {
     case 'prepare':
       return answerPrepare(pc, from, message);
@@ -123,23 +123,23 @@ function wake(pc: PaxosCommit): void {
     }
     timers[name] = Infinity;
     if (at === -Infinity) awaitLeader(pc, transactions[name]!); // this node has just started
-    else proceed(pc, transactions[name]!);
+    else onTimeout(pc, transactions[name]!);
   }
 }
 
 /** Handles an expired timer: a reply is overdue, or the leader has been silent. */
-function proceed(pc: PaxosCommit, known: Transaction): void {
-  const { attempt, decision, owing, work } = known;
+function onTimeout(pc: PaxosCommit, tx: Transaction): void {
+  const { attempt, decision, owing, work } = tx;
   if (owing !== null) {
-    known.attempts++;
-    remind(pc, known);
-  } else if (attempt !== null) askAgain(pc, known);
-  else if (decision === null) begin(pc, known);
-  else if (work !== 'ending') announce(pc, known, []);
+    tx.attempts++;
+    resendDecision(pc, tx);
+  } else if (attempt !== null) retryAttempt(pc, tx);
+  else if (decision === null) beginBallot(pc, tx);
+  else if (work !== 'ending') announce(pc, tx, []);
 }
 
 /** Delivers this node's messages to itself, except those still waiting for a write. */
-function hearOneself(pc: PaxosCommit): void {
+function deliverToSelf(pc: PaxosCommit): void {
   const { inbox, id, state } = pc;
   const { toSelf } = state;
   for (;;) {

@@ -20,14 +20,14 @@ export interface Accepted {
   readonly votes: readonly (Vote | null)[];
 }
 
-interface OfTransaction {
+interface TransactionMessage {
   readonly transaction: string;
   /** The identity of the sender's journal, if the sender is an acceptor. */
   readonly journal?: number;
 }
 
 /** A message that may reach a node that does not know the transaction yet. */
-interface WithRoles extends OfTransaction {
+interface WithRoles extends TransactionMessage {
   readonly roles: Roles;
 }
 
@@ -51,7 +51,7 @@ export interface Begin extends WithRoles {
 }
 
 /** Phase 1b: the acceptor promises to take part in no lower ballot, and reports the votes that it has accepted. */
-export interface PromiseReply extends OfTransaction {
+export interface PromiseReply extends TransactionMessage {
   readonly type: 'promise';
   readonly ballot: Ballot;
   readonly accepted: Accepted;
@@ -65,14 +65,14 @@ export interface Propose extends WithRoles {
 }
 
 /** Phase 2b, for the votes of all participants at once. */
-export interface AcceptedReply extends OfTransaction {
+export interface AcceptedReply extends TransactionMessage {
   readonly type: 'accepted';
   readonly ballot: Ballot | null;
   readonly votes: readonly Vote[];
 }
 
 /** An acceptor's refusal of a ballot that is lower than the ballot that it has promised. */
-export interface Refused extends OfTransaction {
+export interface Refused extends TransactionMessage {
   readonly type: 'refused';
   readonly ballot: Ballot;
   readonly promised: Ballot;
@@ -85,7 +85,7 @@ export interface End extends WithRoles {
 }
 
 /** The acknowledgement of {@link End}: the sender has finished its work. */
-export interface Ended extends OfTransaction {
+export interface Ended extends TransactionMessage {
   readonly type: 'ended';
   readonly heuristic: HeuristicOutcome | null;
   /** Whether the sender asks for the identity of the receiver's journal. */
@@ -93,7 +93,7 @@ export interface Ended extends OfTransaction {
 }
 
 /** All nodes have ended the transaction, so it can be forgotten. */
-export interface Forget extends OfTransaction {
+export interface Forget extends TransactionMessage {
   readonly type: 'forget';
   readonly decision: CommitDecision;
 }

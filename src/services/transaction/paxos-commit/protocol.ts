@@ -5,9 +5,9 @@ import {
   parseFields,
   parseKind,
   parseList,
-  truth,
-  type Fields,
-  type Kinds,
+  bool,
+  type FieldParsers,
+  type ParsersByType,
   type Parse,
 } from '../../../replication/consensus/fields.js';
 import { parseBallot, type Ballot } from '../../../replication/paxos/ballot.js';
@@ -19,31 +19,31 @@ import {
   transaction,
   vote,
   withOptional,
-  type Plain,
+  type WithoutOptionalFields,
 } from '../commit/names.js';
 import type { Vote } from '../commit/participant.js';
 import { statusOf, type CommitProtocol } from '../commit/protocol.js';
 import { PaxosCommitMachine } from './machine.js';
 import type { Accepted, PaxosCommitMessage, PaxosCommitRecord, Roles } from './messages.js';
 import { MAX_ACCEPTORS, resolveOptions, type PaxosCommitOptions } from './options.js';
-import { initialState, recordsOf, replay, waitingIn, type PaxosCommitState } from './state.js';
+import { initialState, recordsOf, replay, waitingTransactions, type PaxosCommitState } from './state.js';
 
-const ballotOrZero: Parse<Ballot | null> = (given) => (given === null ? null : parseBallot(given));
-const votes: Parse<Vote[]> = (given) => parseList(given, vote, MAX_PARTICIPANTS);
-const acceptors: Parse<string[]> = (given) => parseList(given, nodeId, MAX_ACCEPTORS);
+const ballotOrZero: Parse<Ballot | null> = (value) => (value === null ? null : parseBallot(value));
+const votes: Parse<Vote[]> = (value) => parseList(value, vote, MAX_PARTICIPANTS);
+const acceptors: Parse<string[]> = (value) => parseList(value, nodeId, MAX_ACCEPTORS);
 
-const journals: Parse<(number | null)[]> = (given) => parseList(given, (one) => count(one) ?? null, MAX_ACCEPTORS);
+const journals: Parse<(number | null)[]> = (value) => parseList(value, (item) => count(item) ?? null, MAX_ACCEPTORS);
 
-const ROLES: Fields<Plain<Roles>> = { leader: nodeId, participants };
-const roles: Parse<Roles> = (given) => withOptional(parseFields(given, ROLES), given, { journals });
+const ROLES: FieldParsers<WithoutOptionalFields<Roles>> = { leader: nodeId, participants };
+const roles: Parse<Roles> = (value) => withOptional(parseFields(value, ROLES), value, { journals });
 
-const ACCEPTED: Fields<Accepted> = {
+const ACCEPTED: FieldParsers<Accepted> = {
   ballot: ballotOrZero,
-  votes: (given) => parseList(given, (one) => (one === null ? null : vote(one)), MAX_PARTICIPANTS),
+  votes: (value) => parseList(value, (item) => (item === null ? null : vote(item)), MAX_PARTICIPANTS),
 };
-const accepted: Parse<Accepted> = (given) => parseFields(given, ACCEPTED);
+const accepted: Parse<Accepted> = (value) => parseFields(value, ACCEPTED);
 
-const MESSAGES: Kinds<Plain<PaxosCommitMessage>> = {
+const MESSAGES: ParsersByType<WithoutOptionalFields<PaxosCommitMessage>> = {
   prepare: { transaction, roles, acceptors },
   vote: { transaction, roles, vote },
   begin: { transaction, roles, ballot: parseBallot },
@@ -56,11 +56,11 @@ const MESSAGES: Kinds<Plain<PaxosCommitMessage>> = {
   forget: { transaction, decision },
 };
 
-const RECORDS: Kinds<Plain<PaxosCommitRecord>> = {
+const RECORDS: ParsersByType<WithoutOptionalFields<PaxosCommitRecord>> = {
   voted: { transaction, roles, vote },
   accepted: { transaction, roles, promised: ballotOrZero, accepted },
   ended: { transaction, roles, decision, heuristic },
-  forgotten: { transaction, isCommitted: truth },
+  forgotten: { transaction, isCommitted: bool },
 };
 
 /**
@@ -80,9 +80,9 @@ export function paxosCommit(
     initialState,
     replay,
     create: (id, state, identity) => new PaxosCommitMachine(id, resolved, state, identity),
-    parseMessage: (given) => withOptional(parseKind(given, MESSAGES), given, { journal: count, asks: truth }),
-    parseRecord: (given) => withOptional(parseKind(given, RECORDS), given, { journal: count, aborted: transaction }),
+    parseMessage: (value) => withOptional(parseKind(value, MESSAGES), value, { journal: count, asks: bool }),
+    parseRecord: (value) => withOptional(parseKind(value, RECORDS), value, { journal: count, aborted: transaction }),
     recordsOf,
-    status: (state) => statusOf(waitingIn(state, resolved.acceptors)),
+    status: (state) => statusOf(waitingTransactions(state, resolved.acceptors)),
   };
 }

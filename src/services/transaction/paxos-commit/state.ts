@@ -3,7 +3,13 @@ import { seedRandom, streamOf, type RandomState } from '../../../base/core/rando
 import { compareBallots, type Ballot } from '../../../replication/paxos/ballot.js';
 import type { CommitDecision, HeuristicOutcome, Vote } from '../commit/participant.js';
 import type { WaitingTransaction } from '../commit/protocol.js';
-import { nothingRemembered, recall, recallAll, remember, type Remembered } from '../commit/remembered.js';
+import {
+  emptyHistory,
+  findInHistory,
+  historyEntries,
+  addToHistory,
+  type CommitHistory,
+} from '../commit/commit-history.js';
 import type { Accepted, PaxosCommitMessage, PaxosCommitRecord, Roles } from './messages.js';
 
 /** One ballot of a leader: an attempt to learn the chosen votes, or to have votes chosen. */
@@ -65,9 +71,9 @@ export interface PaxosCommitState {
   /** The number of entries in `transactions`, cached because counting is slow. */
   openCount: number;
   /** The most recent transactions that this node was asked to commit, and that were committed and have ended. */
-  remembered: Remembered<true>;
+  remembered: CommitHistory<true>;
   /** The most recent transactions that this node was asked to commit, and that the acceptors aborted. */
-  aborted?: Remembered<true>;
+  aborted?: CommitHistory<true>;
   /** The time of each transaction's next timer, by transaction name. */
   readonly timers: Record<string, number>;
   /** The earliest time at which a timer can be due. */
@@ -108,7 +114,7 @@ export function initialState(id: NodeId): PaxosCommitState {
   return {
     transactions: {},
     openCount: 0,
-    remembered: nothingRemembered(),
+    remembered: emptyHistory(),
     timers: {},
     wakeAt: -Infinity,
     away: [],
@@ -147,23 +153,23 @@ export function replay(state: PaxosCommitState, record: PaxosCommitRecord): void
   const name = record.transaction;
   if (record.type === 'forgotten' && record.journal !== undefined) return void (state.journal = record.journal);
   if (record.type === 'forgotten' && record.aborted !== undefined)
-    return remember((state.aborted ??= nothingRemembered()), record.aborted, true);
+    return addToHistory((state.aborted ??= emptyHistory()), record.aborted, true);
   if (record.type === 'forgotten') return forget(state, name, record.isCommitted);
   if (transactions[name] === undefined) state.openCount++;
-  const known = (transactions[name] ??= newTransaction(name, record.roles));
-  known.recorded = true;
+  const tx = (transactions[name] ??= newTransaction(name, record.roles));
+  tx.recorded = true;
   timers[name] = -Infinity;
   if (record.type === 'voted') {
-    known.vote = record.vote;
-    if (known.work !== 'ended') known.work = record.vote === 'yes' ? 'prepared' : 'ended';
+    tx.vote = record.vote;
+    if (tx.work !== 'ended') tx.work = record.vote === 'yes' ? 'prepared' : 'ended';
   } else if (record.type === 'accepted') {
-    if (compareBallots(record.promised, known.promised) < 0) return; // a checkpoint may be newer than the records that follow it
-    known.promised = record.promised;
-    known.accepted = record.accepted;
+    if (compareBallots(record.promised, tx.promised) < 0) return; // a checkpoint may be newer than the records that follow it
+    tx.promised = record.promised;
+    tx.accepted = record.accepted;
   } else {
-    known.work = 'ended';
-    known.decision = record.decision;
-    known.heuristic = record.heuristic;
+    tx.work = 'ended';
+    tx.decision = record.decision;
+    tx.heuristic = record.heuristic;
   }
 }
 
@@ -172,7 +178,7 @@ export function forget(state: PaxosCommitState, name: string, isCommitted: boole
   if (state.transactions[name] !== undefined) state.openCount--;
   delete state.transactions[name];
   delete state.timers[name];
-  if (isCommitted && !remembers(state, name)) remember(state.remembered, name, true);
+  if (isCommitted && !remembers(state, name)) addToHistory(state.remembered, name, true);
 }
 
 /** The decision on a transaction that this node was asked to commit, if it remembers one. */
@@ -180,7 +186,7 @@ export function rememberedDecision(
   { remembered, aborted }: PaxosCommitState,
   name: string,
 ): CommitDecision | undefined {
-  return (recall(aborted, name) && 'aborted') ?? (recall(remembered, name) && 'committed');
+  return (findInHistory(aborted, name) && 'aborted') ?? (findInHistory(remembered, name) && 'committed');
 }
 
 /** Whether there is a {@link rememberedDecision}. */
@@ -196,12 +202,12 @@ export function* recordsOf({
   journal,
 }: PaxosCommitState): Generator<PaxosCommitRecord> {
   if (journal !== undefined) yield identityRecord(journal);
-  for (const [transaction] of recallAll(remembered)) {
+  for (const [transaction] of historyEntries(remembered)) {
     yield { type: 'forgotten', transaction, isCommitted: true };
   }
-  for (const [transaction] of recallAll(aborted)) yield abortRecord(transaction);
-  for (const known of Object.values(transactions)) {
-    const { name: transaction, roles, recorded, work, vote, promised, accepted, decision, heuristic } = known;
+  for (const [transaction] of historyEntries(aborted)) yield abortRecord(transaction);
+  for (const tx of Object.values(transactions)) {
+    const { name: transaction, roles, recorded, work, vote, promised, accepted, decision, heuristic } = tx;
     if (!recorded) continue;
     yield { type: 'accepted', transaction, roles, promised, accepted };
     if (vote !== null) yield { type: 'voted', transaction, roles, vote };
@@ -210,7 +216,10 @@ export function* recordsOf({
 }
 
 /** The transactions that wait for other nodes. All acceptors are listed, though a majority is enough to continue. */
-export function* waitingIn(state: PaxosCommitState, acceptors: readonly NodeId[]): Generator<WaitingTransaction> {
+export function* waitingTransactions(
+  state: PaxosCommitState,
+  acceptors: readonly NodeId[],
+): Generator<WaitingTransaction> {
   for (const { name: transaction, work, decision, attempt, owing } of Object.values(state.transactions)) {
     if (attempt !== null || owing !== null) yield { transaction, role: 'coordinator', waitsFor: owing ?? acceptors };
     if (work === 'prepared' && decision === null) yield { transaction, role: 'participant', waitsFor: acceptors };

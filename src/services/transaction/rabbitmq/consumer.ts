@@ -7,21 +7,21 @@ import {
   QuorateError,
 } from '../../../base/core/errors.js';
 import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { checkHandler } from '../../../base/core/returned.js';
+import { checkHandler } from '../../../base/core/callback-results.js';
 import { reasonOf } from '../../../base/core/reason.js';
 import { reporter, warner, type LogOptions, type Report, type WarnOnce } from '../../../base/core/report.js';
 import { systemClock } from '../../../base/core/system.js';
 import { createDecoder } from '../../../base/core/utf8.js';
 import { backOffMs, holdProcess, linkAbort, pauseInBackground, withLimit } from '../../../base/waiting/index.js';
-import { KeyTurns } from '../../../base/waiting/key-turns.js';
+import { KeyedMutex } from '../../../base/waiting/keyed-mutex.js';
 import { drain, Runner } from '../../../base/waiting/runner.js';
-import { verdictOf } from '../../../base/waiting/verdict.js';
+import { decideRetry } from '../../../base/waiting/retry-decision.js';
 import { addWork } from '../../../base/waiting/work.js';
 import type { Query } from '../../../io/sql/query.js';
 import { checkName } from '../../../io/sql/table.js';
 import type { Inbox } from '../messages/inbox.js';
 import type { AmqpMessage, ConnectAmqp } from './amqp.js';
-import { checkAmqpName, KEY_HEADER, Line, RECONNECTS } from './line.js';
+import { checkAmqpName, KEY_HEADER, AmqpSession, RECONNECT_BACKOFF } from './session.js';
 
 /** A message from RabbitMQ. */
 export interface RabbitMqMessage<Body = unknown> {
@@ -126,11 +126,11 @@ export function consumeRabbitMq<Body = unknown>(
   handler: RabbitMqHandler<Body>,
 ): RabbitMqConsumer {
   checkFunction('connect', connect, 'a function that opens a connection, such as () => amqp.connect(url)');
-  const rules = rulesOf(options, checkHandler('handler', handler) as RabbitMqHandler);
+  const settings = resolveSettings(options, checkHandler('handler', handler) as RabbitMqHandler);
   const closing = new AbortController();
   let current: Subscription | undefined;
-  const ended = consume(connect, rules, closing.signal, (subscription) => (current = subscription))
-    .finally(holdProcess(rules.clock))
+  const ended = consume(connect, settings, closing.signal, (subscription) => (current = subscription))
+    .finally(holdProcess(settings.clock))
     .finally(addWork({ kind: 'handlers', isBusy: () => current?.isBusy === true, drain: () => close() }));
   const close = (): Promise<void> => {
     closing.abort(new ClosedError('the RabbitMQ consumer'));
@@ -140,14 +140,14 @@ export function consumeRabbitMq<Body = unknown>(
 }
 
 /** The validated options, with defaults. */
-interface Rules extends Required<Omit<RabbitMqConsumerOptions, 'onError' | 'log'>> {
+interface ConsumerSettings extends Required<Omit<RabbitMqConsumerOptions, 'onError' | 'log'>> {
   readonly handler: RabbitMqHandler;
   readonly warnOnce: WarnOnce;
   readonly report: Report;
   readonly reportMessage: Report<[FailedDelivery]>;
 }
 
-function rulesOf(options: RabbitMqConsumerOptions, handler: RabbitMqHandler): Rules {
+function resolveSettings(options: RabbitMqConsumerOptions, handler: RabbitMqHandler): ConsumerSettings {
   const { queue, inbox, consumer = queue } = checkOptions('options', options, 'an object with queue and inbox');
   const keys = 'queue inbox consumer prefetch maxAttempts backoffMs maxBackoffMs drainMs onError log clock';
   checkOptionKeys('consumeRabbitMq', options, keys);
@@ -174,35 +174,39 @@ function rulesOf(options: RabbitMqConsumerOptions, handler: RabbitMqHandler): Ru
 /** Subscribes to the queue, and resubscribes after each failure. */
 async function consume(
   connect: ConnectAmqp,
-  rules: Rules,
+  settings: ConsumerSettings,
   closing: AbortSignal,
   onSubscribed: (subscription: Subscription) => void,
 ): Promise<void> {
   for (let failures = 1; !closing.aborted; failures++) {
     let subscription: Subscription | undefined;
     try {
-      subscription = new Subscription(await Line.open(connect, rules.clock, CONNECT_MS, closing), rules, closing);
+      subscription = new Subscription(
+        await AmqpSession.open(connect, settings.clock, CONNECT_MS, closing),
+        settings,
+        closing,
+      );
       onSubscribed(subscription);
       await subscription.begin();
       failures = 1;
       await subscription.untilStopped();
     } catch (error) {
-      if (!closing.aborted) rules.report(error);
+      if (!closing.aborted) settings.report(error);
     }
     await subscription?.end();
-    await pauseInBackground(rules.clock, backOffMs(RECONNECTS, failures), closing);
+    await pauseInBackground(settings.clock, backOffMs(RECONNECT_BACKOFF, failures), closing);
   }
 }
 
-type Received = Omit<RabbitMqMessage, 'attempt'> & { readonly traceparent: string | undefined };
+type ParsedMessage = Omit<RabbitMqMessage, 'attempt'> & { readonly traceparent: string | undefined };
 
 /**
  * Consumes the messages of one channel. Delivery tags are valid only on their channel, so a message can only be
  * acknowledged here.
  */
 class Subscription {
-  readonly #line: Line;
-  readonly #rules: Rules;
+  readonly #session: AmqpSession;
+  readonly #settings: ConsumerSettings;
   /** Aborts when no more attempts may begin. */
   readonly #stopping = new AbortController();
   /** Aborts when running attempts must no longer commit. */
@@ -212,16 +216,16 @@ class Subscription {
   readonly #runner: Runner;
   readonly #unlink: readonly (() => void)[];
   /** Serializes the messages of each key; a message without a key waits for no other. `prefetch` bounds the queues. */
-  readonly #turns = new KeyTurns<unknown>('messages of one key', Infinity);
+  readonly #keyLocks = new KeyedMutex<unknown>('messages of one key', Infinity);
   readonly #unfinished = new Set<Promise<unknown>>();
 
-  constructor(line: Line, rules: Rules, closing: AbortSignal) {
-    this.#line = line;
-    this.#rules = rules;
-    this.#runner = new Runner({ ...rules, name: `the handler of the queue ${rules.queue}`, timeoutMs: Infinity });
+  constructor(session: AmqpSession, settings: ConsumerSettings, closing: AbortSignal) {
+    this.#session = session;
+    this.#settings = settings;
+    this.#runner = new Runner({ ...settings, name: `the handler of the queue ${settings.queue}`, timeoutMs: Infinity });
     this.#unlink = [
-      linkAbort(this.#stopping, [closing, line.lost]),
-      linkAbort(this.#abandoning, [line.lost, this.#drained.signal]),
+      linkAbort(this.#stopping, [closing, session.lost]),
+      linkAbort(this.#abandoning, [session.lost, this.#drained.signal]),
     ];
   }
 
@@ -230,8 +234,8 @@ class Subscription {
   }
 
   async begin(): Promise<void> {
-    const { clock, queue, prefetch } = this.#rules;
-    const { channel } = this.#line;
+    const { clock, queue, prefetch } = this.#settings;
+    const { channel } = this.#session;
     const what = `the subscription to the RabbitMQ queue ${queue}`;
     await withLimit({ clock, timeoutMs: CONNECT_MS, signal: this.#stopping.signal, what }, async () => {
       await channel.prefetch(prefetch);
@@ -241,7 +245,7 @@ class Subscription {
 
   /** @throws the reason why the subscription stopped */
   async untilStopped(): Promise<void> {
-    await pauseInBackground(this.#rules.clock, Infinity, this.#stopping.signal);
+    await pauseInBackground(this.#settings.clock, Infinity, this.#stopping.signal);
     this.#stopping.signal.throwIfAborted();
   }
 
@@ -250,27 +254,27 @@ class Subscription {
    * subscription first would activate a standby consumer, which would overtake the messages prefetched here.
    */
   async end(): Promise<void> {
-    const { clock, drainMs } = this.#rules;
+    const { clock, drainMs } = this.#settings;
     this.#stopping.abort();
     const stop = (): void => this.#drained.abort(new ClosedError('the RabbitMQ subscription'));
     await drain(clock, drainMs, Promise.all(this.#unfinished), stop);
-    await this.#line.close();
+    await this.#session.close();
     for (const unlink of this.#unlink) unlink();
   }
 
   #receive(delivery: AmqpMessage | null): void {
     if (delivery === null) {
-      const why = `RabbitMQ has cancelled the consumer of the queue ${this.#rules.queue}; check whether the queue was deleted`;
-      return this.#stopping.abort(new QuorateError('unavailable', why));
+      const reason = `RabbitMQ has cancelled the consumer of the queue ${this.#settings.queue}; check whether the queue was deleted`;
+      return this.#stopping.abort(new QuorateError('unavailable', reason));
     }
     if (this.#stopping.signal.aborted) return;
-    let message: Received;
+    let message: ParsedMessage;
     try {
-      message = read(delivery);
+      message = parseDelivery(delivery);
     } catch (error) {
       return this.#fail(delivery, error, 1, true);
     }
-    const handled: Promise<unknown> = this.#turns
+    const handled: Promise<unknown> = this.#keyLocks
       .run(message.key ?? delivery, undefined, () => this.#handle(delivery, message))
       .then(() => this.#unfinished.delete(handled));
     this.#unfinished.add(handled);
@@ -280,10 +284,10 @@ class Subscription {
    * Retries locally instead of requeueing, because the broker would redeliver the message at once, behind later
    * messages of its key.
    */
-  async #handle(delivery: AmqpMessage, { traceparent, ...message }: Received): Promise<void> {
-    const { inbox, consumer, handler, clock, maxAttempts } = this.#rules;
+  async #handle(delivery: AmqpMessage, { traceparent, ...message }: ParsedMessage): Promise<void> {
+    const { inbox, consumer, handler, clock, maxAttempts } = this.#settings;
     const { signal } = this.#abandoning;
-    const terms = {
+    const runOptions = {
       what: `the handler of the message ${message.id}`,
       holdMs: Infinity, // only the end of the subscription aborts a handler, and `drainMs` limits that wait
       signal,
@@ -291,22 +295,22 @@ class Subscription {
     };
     for (let attempt = 1, failures = 1; !this.#stopping.signal.aborted; failures++) {
       // Count only attempts that reach the handler, or a database outage would dead-letter every message.
-      let counts = false;
+      let hasReachedHandler = false;
       try {
         await inbox.run({ consumer, id: message.id, traceparent }, async (query) => {
-          counts = true;
-          await this.#runner.run(terms, () => handler({ ...message, attempt }, { query, signal }));
+          hasReachedHandler = true;
+          await this.#runner.run(runOptions, () => handler({ ...message, attempt }, { query, signal }));
           signal.throwIfAborted(); // the handler may have returned early
         });
-        return this.#settle(() => this.#line.channel.ack(delivery));
+        return this.#settle(() => this.#session.channel.ack(delivery));
       } catch (error) {
         if (signal.aborted) return;
         const uncounted = failures - attempt;
-        const verdict = verdictOf(error, failures, { ...this.#rules, maxAttempts: maxAttempts + uncounted });
-        const isDead = counts && verdict.isDead;
+        const verdict = decideRetry(error, failures, { ...this.#settings, maxAttempts: maxAttempts + uncounted });
+        const isDead = hasReachedHandler && verdict.isDead;
         this.#fail(delivery, error, attempt, isDead);
         if (isDead) return;
-        if (counts) attempt++;
+        if (hasReachedHandler) attempt++;
         await pauseInBackground(clock, verdict.pauseMs, this.#stopping.signal);
       }
     }
@@ -314,21 +318,21 @@ class Subscription {
 
   #fail(delivery: AmqpMessage, error: unknown, attempt: number, isDead: boolean): void {
     const { content, properties } = delivery;
-    this.#rules.reportMessage(error, { id: textOf(properties.messageId) ?? null, attempt, isDead, content });
-    if (isDead) this.#settle(() => this.#line.channel.reject(delivery, false));
+    this.#settings.reportMessage(error, { id: textOf(properties.messageId) ?? null, attempt, isDead, content });
+    if (isDead) this.#settle(() => this.#session.channel.reject(delivery, false));
   }
 
   #settle(answer: () => void): void {
     try {
-      if (!this.#line.lost.aborted) answer();
+      if (!this.#session.lost.aborted) answer();
     } catch (error) {
-      this.#line.fail(error);
+      this.#session.fail(error);
     }
   }
 }
 
 /** @throws MalformedError */
-function read({ content, properties: { messageId, headers } }: AmqpMessage): Received {
+function parseDelivery({ content, properties: { messageId, headers } }: AmqpMessage): ParsedMessage {
   try {
     return {
       id: checkName('messageId', messageId as string),
@@ -338,8 +342,8 @@ function read({ content, properties: { messageId, headers } }: AmqpMessage): Rec
     };
   } catch (cause) {
     // Hide the error of JSON.parse, because it quotes the content.
-    const why = isQuorateError(cause) ? reasonOf(cause) : 'its content is not JSON in UTF-8';
-    throw new MalformedError(`a message from RabbitMQ cannot be handled: ${why}`);
+    const reason = isQuorateError(cause) ? reasonOf(cause) : 'its content is not JSON in UTF-8';
+    throw new MalformedError(`a message from RabbitMQ cannot be handled: ${reason}`);
   }
 }
 

@@ -6,7 +6,7 @@ import { systemClock } from '../../../base/core/system.js';
 import {
   backOffMs,
   deferred,
-  noteError,
+  recordLastError,
   pauseInBackground,
   unlessAborted,
   withAnySignal,
@@ -14,11 +14,11 @@ import {
   type Deferred,
 } from '../../../base/waiting/index.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
-import { toText } from '../messages/message-table.js';
+import { encodeMessageBody } from '../messages/message-table.js';
 import type { Message } from '../messages/message.js';
 import { asAdapter } from '../messages/target.js';
 import type { AmqpMessage, ConnectAmqp } from './amqp.js';
-import { checkAmqpName, KEY_HEADER, Line, RECONNECTS } from './line.js';
+import { checkAmqpName, KEY_HEADER, AmqpSession, RECONNECT_BACKOFF } from './session.js';
 
 /** Options of {@link toRabbitMq}. Pass `queue` or `exchange`. Neither is declared for you. */
 export interface ToRabbitMqOptions<Body = unknown> {
@@ -70,8 +70,8 @@ export function toRabbitMq<Body = unknown>(
   const { timeoutMs = 10_000, clock = systemClock } = options;
   const { target, exchange, routingKeyOf } = routeOf(options);
   const publisher = new Publisher(connect, clock, checkNumber('timeoutMs', timeoutMs, { min: 1, integer: false }));
-  const send = async (message: Message<Body>, given?: CallOptions): Promise<void> =>
-    publisher.send({ exchange, routingKey: routingKeyOf(message), message }, given?.signal);
+  const send = async (message: Message<Body>, callOptions?: CallOptions): Promise<void> =>
+    publisher.send({ exchange, routingKey: routingKeyOf(message), message }, callOptions?.signal);
   const close = (): Promise<void> => publisher.close();
   return asAdapter(Object.assign(send, { close, [Symbol.asyncDispose]: close }), {
     target,
@@ -97,7 +97,7 @@ function routeOf<Body>({ queue, exchange, routingKey }: ToRabbitMqOptions<Body>)
   return { target, exchange, routingKeyOf };
 }
 
-interface Routed {
+interface RoutedMessage {
   readonly exchange: string;
   readonly routingKey: string;
   readonly message: Message;
@@ -109,7 +109,7 @@ class Publisher {
   readonly #clock: Clock;
   readonly #timeoutMs: number;
   /** The current session, or the attempt to open it. */
-  #current: { readonly opened: Promise<Confirms>; readonly giveUp: AbortController } | undefined;
+  #current: { readonly opened: Promise<ConfirmChannel>; readonly giveUp: AbortController } | undefined;
   /** Connection attempts since the last confirmed message. */
   #attempts = 0;
   #relays = 0;
@@ -121,11 +121,16 @@ class Publisher {
     this.#timeoutMs = timeoutMs;
   }
 
-  async send(routed: Routed, given: AbortSignal | undefined): Promise<void> {
-    const limit = { clock: this.#clock, timeoutMs: this.#timeoutMs, signal: given, what: 'a message to RabbitMQ' };
+  async send(routed: RoutedMessage, callerSignal: AbortSignal | undefined): Promise<void> {
+    const limit = {
+      clock: this.#clock,
+      timeoutMs: this.#timeoutMs,
+      signal: callerSignal,
+      what: 'a message to RabbitMQ',
+    };
     await withLimit(limit, async (signal) => {
-      const confirms = await this.#working(signal);
-      await confirms.publish(routed, signal);
+      const channel = await this.#healthyChannel(signal);
+      await channel.publish(routed, signal);
     });
     this.#attempts = 0;
   }
@@ -145,26 +150,29 @@ class Publisher {
     const current = this.#current;
     this.#current = undefined;
     current?.giveUp.abort(new ClosedError('the RabbitMQ target'));
-    await (await current?.opened.catch(() => undefined))?.line.close();
+    await (await current?.opened.catch(() => undefined))?.session.close();
   }
 
   /** Returns a channel that is not known to be lost. Concurrent messages share one connection attempt and its error. */
-  async #working(signal: AbortSignal): Promise<Confirms> {
+  async #healthyChannel(signal: AbortSignal): Promise<ConfirmChannel> {
     for (;;) {
       if (this.#isClosed) throw new ClosedError('the RabbitMQ target');
       const current = (this.#current ??= this.#open());
-      const confirms = await unlessAborted(current.opened, signal);
-      if (!confirms.line.lost.aborted) return confirms;
+      const channel = await unlessAborted(current.opened, signal);
+      if (!channel.session.lost.aborted) return channel;
       if (this.#current === current) this.#current = undefined;
     }
   }
 
-  #open(): { readonly opened: Promise<Confirms>; readonly giveUp: AbortController } {
+  #open(): { readonly opened: Promise<ConfirmChannel>; readonly giveUp: AbortController } {
     const [giveUp, failures] = [new AbortController(), this.#attempts++];
-    const open = async (): Promise<Confirms> => {
-      const backOff = { ...RECONNECTS, maxBackoffMs: Math.min(RECONNECTS.maxBackoffMs, this.#timeoutMs / 2) };
+    const open = async (): Promise<ConfirmChannel> => {
+      const backOff = {
+        ...RECONNECT_BACKOFF,
+        maxBackoffMs: Math.min(RECONNECT_BACKOFF.maxBackoffMs, this.#timeoutMs / 2),
+      };
       if (failures > 0) await pauseInBackground(this.#clock, backOffMs(backOff, failures), giveUp.signal);
-      return new Confirms(await Line.open(this.#connect, this.#clock, this.#timeoutMs, giveUp.signal));
+      return new ConfirmChannel(await AmqpSession.open(this.#connect, this.#clock, this.#timeoutMs, giveUp.signal));
     };
     const current = { opened: open(), giveUp };
     current.opened.catch(() => {
@@ -175,70 +183,70 @@ class Publisher {
 }
 
 /** Publishes on one session, and matches the broker's confirms and returns to messages. */
-class Confirms {
-  readonly line: Line;
+class ConfirmChannel {
+  readonly session: AmqpSession;
   readonly #unconfirmed = new Set<{ readonly id: string; isReturned: boolean }>();
   /** Set while the broker blocks publishers for lack of memory or disk space. */
   #blocked: { readonly error: Error; readonly ended: Deferred } | undefined;
   readonly #waiting = new Set<AbortSignal>();
 
-  constructor(line: Line) {
-    this.line = line;
+  constructor(session: AmqpSession) {
+    this.session = session;
     // The broker returns an unroutable message, but then still confirms it.
-    line.channel.on('return', (returned) => {
+    session.channel.on('return', (returned) => {
       const { properties } = returned as AmqpMessage;
       for (const sent of this.#unconfirmed) sent.isReturned ||= sent.id === properties.messageId;
     });
-    line.connection.on('blocked', (reason) => {
+    session.connection.on('blocked', (reason) => {
       const error = new QuorateError('overloaded', `RabbitMQ blocks publishers: ${String(reason)}`);
       this.#blocked ??= { error, ended: deferred() };
-      for (const signal of this.#waiting) noteError(signal, error);
+      for (const signal of this.#waiting) recordLastError(signal, error);
     });
-    line.connection.on('unblocked', () => {
+    session.connection.on('unblocked', () => {
       this.#blocked?.ended.resolve();
       this.#blocked = undefined;
     });
   }
 
-  async publish(routed: Routed, signal: AbortSignal): Promise<void> {
+  async publish(routed: RoutedMessage, signal: AbortSignal): Promise<void> {
     this.#waiting.add(signal);
     try {
-      await withAnySignal([signal, this.line.lost], async (either) => {
+      await withAnySignal([signal, this.session.lost], async (combinedSignal) => {
         // Do not write while blocked, or each attempt would leave a copy in the socket buffer.
         while (this.#blocked !== undefined) {
-          noteError(signal, this.#blocked.error);
-          await unlessAborted(this.#blocked.ended.promise, either);
+          recordLastError(signal, this.#blocked.error);
+          await unlessAborted(this.#blocked.ended.promise, combinedSignal);
         }
-        either.throwIfAborted();
-        await unlessAborted(this.#publish(routed), either);
+        combinedSignal.throwIfAborted();
+        await unlessAborted(this.#publish(routed), combinedSignal);
       });
     } finally {
       this.#waiting.delete(signal);
       // Reconnect after a timeout, because the connection may have died silently. That would not help if the broker is
       // blocking.
-      if (isQuorateError(signal.reason, 'timeout') && this.#blocked === undefined) this.line.fail(signal.reason);
+      if (isQuorateError(signal.reason, 'timeout') && this.#blocked === undefined) this.session.fail(signal.reason);
     }
   }
 
-  async #publish({ exchange, routingKey, message }: Routed): Promise<void> {
+  async #publish({ exchange, routingKey, message }: RoutedMessage): Promise<void> {
     const { id, key, body, traceparent } = message;
     const headers = { [KEY_HEADER]: key, ...(traceparent !== undefined && { traceparent }) };
     const messageId = checkAmqpName('id', id);
     const properties = { messageId, headers, contentType: 'application/json', persistent: true, mandatory: true };
-    const content = Buffer.from(toText(body));
+    const content = Buffer.from(encodeMessageBody(body));
     const sent = { id, isReturned: false };
     this.#unconfirmed.add(sent);
     const refusal = await new Promise((resolve) =>
-      this.line.channel.publish(exchange, routingKey, content, properties, resolve),
+      this.session.channel.publish(exchange, routingKey, content, properties, resolve),
     ).finally(() => this.#unconfirmed.delete(sent));
-    this.line.lost.throwIfAborted();
+    this.session.lost.throwIfAborted();
     const where =
       exchange === '' ? `the queue "${routingKey}"` : `the key "${routingKey}" of the exchange "${exchange}"`;
     if (sent.isReturned)
       throw new QuorateError('not-found', `RabbitMQ has no queue for a message to ${where}; declare or bind one`);
     if (refusal !== null && refusal !== undefined) {
-      const why = `RabbitMQ refused a message to ${where}; check whether a queue is full or has lost its majority`;
-      throw new QuorateError('not-received', why, { cause: refusal, outcome: 'unknown' });
+      const reason = `RabbitMQ refused a message to ${where}; check whether a queue is full or has lost its majority`;
+      throw new QuorateError('not-received', reason, { cause: refusal, outcome: 'unknown' });
     }
   }
 }

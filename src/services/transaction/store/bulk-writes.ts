@@ -77,10 +77,10 @@ export function assignments(
 ): string[] {
   const { dueInMs, state } = change;
   const columns = (['output', 'attempts', 'problem', 'state'] as const).filter((name) => change[name] !== undefined);
-  const set = columns.map((column) => `${column} = ${valueOf(column, (one) => one[column])}`);
+  const set = columns.map((column) => `${column} = ${valueOf(column, (item) => item[column])}`);
   if (state !== undefined && hasEnded(state)) set.push('owner = NULL', `due = -${NOW[dialect]}`);
   else if (dueInMs !== undefined)
-    set.push('owner = NULL', `due = ${NOW[dialect]} + ${valueOf('due', (one) => Math.ceil(one.dueInMs!))}`);
+    set.push('owner = NULL', `due = ${NOW[dialect]} + ${valueOf('due', (item) => Math.ceil(item.dueInMs!))}`);
   return set;
 }
 
@@ -131,10 +131,10 @@ export class BulkWrites {
       return true;
     });
     if (results.length > 0) await this.#addResults(query, results);
-    for (const alike of this.#groupsOf(changes)) await this.#change(query, alike);
+    for (const group of this.#groupsOf(changes)) await this.#change(query, group);
     await this.wake(
       query,
-      updates.filter((_, at) => allowed[at]),
+      updates.filter((_, index) => allowed[index]),
     );
     return allowed;
   }
@@ -173,8 +173,8 @@ export class BulkWrites {
   async #addResults(query: Query, results: readonly (readonly string[])[]): Promise<void> {
     const parameters = new Parameters();
     const rows = results.map((result) => `(${parameters.list(result)})`).join(', ');
-    const unlessThere = this.#dialect === 'mysql' ? 'ON DUPLICATE KEY UPDATE step = step' : 'ON CONFLICT DO NOTHING';
-    const insert = `INSERT INTO ${this.#steps} (transaction_id, step, value) VALUES ${rows} ${unlessThere}`;
+    const onConflict = this.#dialect === 'mysql' ? 'ON DUPLICATE KEY UPDATE step = step' : 'ON CONFLICT DO NOTHING';
+    const insert = `INSERT INTO ${this.#steps} (transaction_id, step, value) VALUES ${rows} ${onConflict}`;
     await this.#run(query, insert, parameters);
   }
 
@@ -193,7 +193,7 @@ export class BulkWrites {
     const [first] = changes.values();
     const set = assignments(this.#dialect, first!, (column, read) => {
       if ([...changes.values()].every((change) => read(change) === read(first!))) return parameters.add(read(first!));
-      const cases = [...changes].map(([id, one]) => `WHEN ${parameters.add(id)} THEN ${parameters.add(read(one))}`);
+      const cases = [...changes].map(([id, item]) => `WHEN ${parameters.add(id)} THEN ${parameters.add(read(item))}`);
       return `CASE id ${cases.join(' ')} ELSE ${column} END`; // ELSE tells PostgreSQL the type
     });
     const update = `UPDATE ${this.#table} SET ${set.join(', ')} WHERE id IN (${parameters.list([...changes.keys()])})`;

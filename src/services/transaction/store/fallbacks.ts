@@ -4,7 +4,7 @@ import type { AwaitedRecords, TransactionChange, TransactionStore } from './stor
 const RECHECK_MS = 3_600_000;
 
 /** Limits the concurrent reads of {@link wokenByReads}, which could delay a lease renewal. */
-const READS_AT_ONCE = 20;
+const MAX_CONCURRENT_READS = 20;
 
 /** `suspend` for a store that lacks it. This is not atomic, so the wait is capped at `RECHECK_MS`. */
 export async function suspendByUpdates(
@@ -30,8 +30,8 @@ export async function wokenByReads(store: TransactionStore, waits: AwaitedRecord
   const read = async ({ id, wakeOn }: AwaitedRecords[number]): Promise<void> => {
     if ((await store.get(id))?.steps.some(({ name }) => wakeOn.includes(name))) woken.push(id);
   };
-  for (let at = 0; at < waits.length; at += READS_AT_ONCE)
-    await Promise.all(waits.slice(at, at + READS_AT_ONCE).map(read));
+  for (let offset = 0; offset < waits.length; offset += MAX_CONCURRENT_READS)
+    await Promise.all(waits.slice(offset, offset + MAX_CONCURRENT_READS).map(read));
   return woken;
 }
 

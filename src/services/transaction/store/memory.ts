@@ -73,9 +73,9 @@ export class MemoryTransactionStore implements TransactionStore {
     if (this.#open.size + this.#ended.size >= this.#maxTransactions)
       throw new OverloadedError('the store of transactions', this.#maxTransactions);
     const createdAt = this.#clock.now();
-    const begun = { id, name: checkName('name', name), state, token: 1, owner, input, output: null, attempts: 0 };
+    const fields = { id, name: checkName('name', name), state, token: 1, owner, input, output: null, attempts: 0 };
     const serial = this.#created++;
-    this.#keep({ ...begun, problem: null, serial, createdAt, dueAt: createdAt + dueInMs, steps: new Map() });
+    this.#put({ ...fields, problem: null, serial, createdAt, dueAt: createdAt + dueInMs, steps: new Map() });
     return null;
   }
 
@@ -94,7 +94,7 @@ export class MemoryTransactionStore implements TransactionStore {
     }
     return due.map((entry) => {
       const claimed: Entry = { ...entry, owner, token: entry.token + 1, dueAt: now + leaseMs };
-      this.#keep(claimed);
+      this.#put(claimed);
       return this.#historyOf(claimed);
     });
   }
@@ -103,7 +103,7 @@ export class MemoryTransactionStore implements TransactionStore {
     const dueAt = this.#clock.now() + leaseMs;
     for (const id of ids) {
       const entry = this.#open.get(id);
-      if (entry?.owner === owner) this.#keep({ ...entry, dueAt });
+      if (entry?.owner === owner) this.#put({ ...entry, dueAt });
     }
   }
 
@@ -124,7 +124,7 @@ export class MemoryTransactionStore implements TransactionStore {
     checkFreshHistory(next);
     const entry = this.#open.get(id);
     if (entry?.token !== token || entry.state === 'aborting' || entry.steps.size !== next.stepCount) return false;
-    this.#keep({ ...entry, ...RESTARTED, name: next.name, token: token + 1, steps: new Map() });
+    this.#put({ ...entry, ...RESTARTED, name: next.name, token: token + 1, steps: new Map() });
     return this.#update(id, token + 1, { steps: next.steps, dueInMs: 0 });
   }
 
@@ -134,7 +134,7 @@ export class MemoryTransactionStore implements TransactionStore {
     if (entry?.token !== token || !allows(entry, change)) return false;
     for (const step of steps) if (!entry.steps.has(step.name)) entry.steps.set(checkName('step', step.name), step);
     const released = dueInMs !== undefined && { owner: null, dueAt: this.#clock.now() + dueInMs };
-    this.#keep({ ...entry, ...changes, ...released });
+    this.#put({ ...entry, ...changes, ...released });
     return true;
   }
 
@@ -178,7 +178,7 @@ export class MemoryTransactionStore implements TransactionStore {
     return this.#open.get(id) ?? this.#ended.get(id);
   }
 
-  #keep(entry: Entry): void {
+  #put(entry: Entry): void {
     const before = this.#open.get(entry.id);
     if (before !== undefined) this.#due.delete([before.dueAt, before.serial]);
     if (hasEnded(entry.state)) {

@@ -1,9 +1,9 @@
 import { withLimit } from '../../../base/waiting/index.js';
-import { asUpkeep } from '../../../io/client/engine-calls.js';
+import { markAsMaintenance } from '../../../io/client/engine-calls.js';
 import type { Database, SqlDialect } from '../../../io/sql/database.js';
 import { knownPoolOf } from '../../../io/sql/pools.js';
 import type { Query } from '../../../io/sql/query.js';
-import { forCall } from '../../../io/sql/share.js';
+import { forCall } from '../../../io/sql/pool-share.js';
 import { statement } from '../../../io/sql/statement.js';
 import { NOW } from './bulk-writes.js';
 import { SharedWrites } from './shared-writes.js';
@@ -24,29 +24,29 @@ const MIN_TIMEOUT_MS = 1000;
 /** Extends leases on a separate connection, which is acquired with priority over other calls. */
 export function renewLeases(database: Database, renewal: Renewal): Promise<void> {
   const { dialect, clock } = database;
-  const write = (through: Database): Promise<void> =>
-    new SharedWrites(through).add({ one: (query) => extend(dialect, query, renewal) }, null);
+  const write = (target: Database): Promise<void> =>
+    new SharedWrites(target).add({ one: (query) => extend(dialect, query, renewal) }, null);
   if (knownPoolOf(database) === undefined) return write(database); // statements on an unknown pool cannot be cancelled
   const limit = {
     clock,
     timeoutMs: Math.max(Math.ceil(renewal.leaseMs / 3), MIN_TIMEOUT_MS),
     what: 'the renewal of leases',
   };
-  return withLimit(limit, (signal) => write(forCall(database, asUpkeep(signal))));
+  return withLimit(limit, (signal) => write(forCall(database, markAsMaintenance(signal))));
 }
 
 async function extend(dialect: SqlDialect, query: Query, renewal: Renewal): Promise<void> {
   const { table, owner, ids, leaseMs } = renewal;
   if (ids.length === 0) return;
   const run = (text: string) => statement(dialect, text)(query, owner, Math.ceil(leaseMs), ...ids);
-  const owned = `owner = $1 AND due > 0 AND id IN (${ids.map((_, at) => `$${at + 3}`).join(', ')})`;
+  const owned = `owner = $1 AND due > 0 AND id IN (${ids.map((_, index) => `$${index + 3}`).join(', ')})`;
   const update = `UPDATE ${table} SET due = ${NOW[dialect]} + $2`;
   if (dialect !== 'postgres' || ids.length === 1) return void (await run(`${update} WHERE ${owned}`));
   // PostgreSQL takes a second to find a deadlock with a batch of writes, so never wait for a row while holding others.
   const locked = await run(`WITH free AS (SELECT id FROM ${table} WHERE ${owned} FOR UPDATE SKIP LOCKED),
     renewed AS (${update} WHERE id IN (SELECT id FROM free))
     SELECT id FROM ${table} WHERE ${owned} AND id NOT IN (SELECT id FROM free)`);
-  const left = locked.map((row) => row['id'] as string);
-  await extend(dialect, query, { ...renewal, ids: left.slice(0, 1) });
-  await extend(dialect, query, { ...renewal, ids: left.slice(1) });
+  const remaining = locked.map((row) => row['id'] as string);
+  await extend(dialect, query, { ...renewal, ids: remaining.slice(0, 1) });
+  await extend(dialect, query, { ...renewal, ids: remaining.slice(1) });
 }

@@ -29,8 +29,8 @@ type StateCalls = Omit<AllCalls, NewerCall> &
  * @param calls - the `state` property of a member or a client that was opened with {@link transactionState}
  */
 export function replicatedTransactions(calls: StateCalls): TransactionStore {
-  const get = async (given: string) => {
-    const id = idToFind(given);
+  const get = async (rawId: string) => {
+    const id = idToFind(rawId);
     return id === null ? null : ((await histories(calls, [id]))[0] ?? null);
   };
   const store: TransactionStore = {
@@ -42,8 +42,8 @@ export function replicatedTransactions(calls: StateCalls): TransactionStore {
     get,
     async claim({ owner, names, leaseMs, limit }) {
       if (limit < 1) return [];
-      const most = Math.floor(limit);
-      const count = await orOnOlderMembers(calls.claimable?.(names, most), () => most);
+      const maxCount = Math.floor(limit);
+      const count = await withFallback(calls.claimable?.(names, maxCount), () => maxCount);
       if (count === 0) return [];
       const ids = await calls.claim(owner, names, leaseMs, count);
       return (await histories(calls, ids)).filter((found) => found.owner === owner);
@@ -57,7 +57,7 @@ export function replicatedTransactions(calls: StateCalls): TransactionStore {
     },
     async suspend(id, token, change, wakeOn) {
       for (const { name } of change.steps ?? []) checkName('step', name);
-      return orOnOlderMembers(calls.suspend?.(id, token, change, wakeOn), () =>
+      return withFallback(calls.suspend?.(id, token, change, wakeOn), () =>
         suspendByUpdates(store, id, token, change, wakeOn),
       );
     },
@@ -67,29 +67,29 @@ export function replicatedTransactions(calls: StateCalls): TransactionStore {
         return calls.restart!(id, token, next);
       },
     }),
-    woken: (waits) => orOnOlderMembers(calls.woken?.(waits), () => wokenByReads(store, waits)),
+    woken: (waits) => withFallback(calls.woken?.(waits), () => wokenByReads(store, waits)),
     overdueNames: (overdueMs) =>
-      orOnOlderMembers(calls.overdueNames?.(overdueMs), () => overdueNamesByCount(store, overdueMs)),
+      withFallback(calls.overdueNames?.(overdueMs), () => overdueNamesByCount(store, overdueMs)),
     count: () => calls.count(),
     list(options = {}) {
       const { stuck = false, limit = 100 } = checkOptionKeys('list', options, LIST_OPTIONS);
       const count = limit > 0 ? Math.floor(limit) : limit;
       if (count === 0) return Promise.resolve([]);
-      return orOnOlderMembers(hasPages(calls) ? listInPages(calls, stuck, count) : undefined, () =>
+      return withFallback(hasPages(calls) ? listInPages(calls, stuck, count) : undefined, () =>
         calls.list(stuck, count),
       );
     },
     async clean(olderThanMs, limit = 1000) {
       checkNumber('olderThanMs', olderThanMs, { min: 0 });
       checkNumber('limit', limit, { min: 1 });
-      return (await orOnOlderMembers(calls.cleanable?.(olderThanMs), () => true)) ? calls.clean(olderThanMs, limit) : 0;
+      return (await withFallback(calls.cleanable?.(olderThanMs), () => true)) ? calls.clean(olderThanMs, limit) : 0;
     },
   };
   return store;
 }
 
 /** Falls back if the members run an older release, which lacks the function that was called. */
-async function orOnOlderMembers<Result>(
+async function withFallback<Result>(
   call: Promise<Result> | undefined,
   fallback: () => Result | Promise<Result>,
 ): Promise<Result> {
@@ -107,7 +107,7 @@ function hasPages(calls: StateCalls): calls is StateCalls & PageCalls {
 }
 
 function histories(calls: StateCalls, ids: readonly string[]): Promise<TransactionHistory[]> {
-  return orOnOlderMembers(hasPages(calls) ? readPages(calls, ids, true) : undefined, async () => {
+  return withFallback(hasPages(calls) ? readPages(calls, ids, true) : undefined, async () => {
     const found: TransactionHistory[] = [];
     for (const id of ids) found.push(...(await calls.get([id]))); // several histories may not fit in one message
     return found;
@@ -127,16 +127,16 @@ async function listInPages(calls: PageCalls, stuck: boolean, limit: number): Pro
  */
 async function readPages(calls: PageCalls, ids: readonly string[], withSteps: boolean): Promise<TransactionHistory[]> {
   const found: (TransactionRecord & { readonly steps: StepRecord[] })[] = [];
-  let left = ids;
+  let remaining = ids;
   let fromStep: string | null = null;
-  while (left.length > 0) {
-    const { items, next } = await calls.page(left, withSteps, fromStep);
+  while (remaining.length > 0) {
+    const { items, next } = await calls.page(remaining, withSteps, fromStep);
     for (const item of items) {
       if ('id' in item) found.push({ ...item, steps: [] });
       else found.at(-1)!.steps.push(item);
     }
     if (next === null) break;
-    left = left.slice(next.at);
+    remaining = remaining.slice(next.at);
     fromStep = next.step;
   }
   return found;

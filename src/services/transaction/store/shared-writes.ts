@@ -1,5 +1,5 @@
 import { isQuorateError } from '../../../base/core/errors.js';
-import { localBounds, lostAnswer, type Database } from '../../../io/sql/database.js';
+import { localBounds, toCommitError, type Database } from '../../../io/sql/database.js';
 import { faultOf } from '../../../io/sql/errors.js';
 import type { Query } from '../../../io/sql/query.js';
 import { Batch } from '../../../base/waiting/batch.js';
@@ -18,7 +18,7 @@ interface Write {
   readonly kind: WriteKind<unknown, unknown>;
   readonly item: unknown;
   /** Returns the write's result, or throws its error. */
-  end: () => unknown;
+  outcome: () => unknown;
 }
 
 /** How many writes share a transaction at most. */
@@ -40,9 +40,9 @@ export class SharedWrites {
   }
 
   async add<Item, Result>(kind: WriteKind<Item, Result>, item: Item): Promise<Result> {
-    const write: Write = { kind, item, end: () => undefined };
+    const write: Write = { kind, item, outcome: () => undefined };
     await this.#batch.add(write);
-    return write.end() as Result;
+    return write.outcome() as Result;
   }
 
   /**
@@ -60,9 +60,9 @@ export class SharedWrites {
     if (writes.length === 1) return this.#runAlone(writes[0]!);
     try {
       const results = await this.transaction((query) => runTogether(query, writes));
-      for (const write of writes) write.end = () => results.get(write);
+      for (const write of writes) write.outcome = () => results.get(write);
     } catch (error) {
-      if (isQuorateError(error)) for (const write of writes) write.end = () => fail(error);
+      if (isQuorateError(error)) for (const write of writes) write.outcome = () => fail(error);
       else for (const write of writes) await this.#runAlone(write); // a single write may have caused the failure
     }
   }
@@ -73,11 +73,11 @@ export class SharedWrites {
     const database = this.#database;
     const work = (query: Query): Promise<unknown> => kind.one(query, item);
     try {
-      const isBare = database.dialect !== 'sqlite' && (kind.isSingle?.(item) ?? true);
-      const result = await (isBare ? writeBare(database, work) : this.transaction(work));
-      write.end = () => result;
+      const canAutocommit = database.dialect !== 'sqlite' && (kind.isSingle?.(item) ?? true);
+      const result = await (canAutocommit ? writeAutocommit(database, work) : this.transaction(work));
+      write.outcome = () => result;
     } catch (error) {
-      write.end = () => fail(error);
+      write.outcome = () => fail(error);
     }
   }
 }
@@ -85,10 +85,10 @@ export class SharedWrites {
 async function runTogether(query: Query, writes: readonly Write[]): Promise<Map<Write, unknown>> {
   const results = new Map<Write, unknown>();
   for (const kind of new Set(writes.map((write) => write.kind))) {
-    const alike = writes.filter((write) => write.kind === kind);
-    const items = alike.map(({ item }) => item);
+    const group = writes.filter((write) => write.kind === kind);
+    const items = group.map(({ item }) => item);
     const all = items.length >= MIN_MANY ? await kind.many?.(query, items) : undefined;
-    for (const [i, write] of alike.entries()) results.set(write, all ? all[i] : await kind.one(query, write.item));
+    for (const [i, write] of group.entries()) results.set(write, all ? all[i] : await kind.one(query, write.item));
   }
   return results;
 }
@@ -98,11 +98,11 @@ async function runTogether(query: Query, writes: readonly Write[]): Promise<Map<
  *
  * @throws QuorateError with code `commit-unknown` when the connection ends: the write may have arrived
  */
-async function writeBare<Result>(database: Database, work: (query: Query) => Promise<Result>): Promise<Result> {
+async function writeAutocommit<Result>(database: Database, work: (query: Query) => Promise<Result>): Promise<Result> {
   try {
     return await database.connection((query) =>
       work(query).catch((error: unknown) => {
-        throw lostAnswer(error);
+        throw toCommitError(error);
       }),
     );
   } catch (error) {

@@ -84,11 +84,11 @@ export const transactionState = /* @__PURE__ */ defineState(
   {
     /** Adds a transaction. Returns `false` if its id already exists. */
     create(state, transaction: NewTransaction): boolean {
-      const { id, name, input, state: begun = 'open', owner = null, dueInMs } = transaction;
+      const { id, name, input, state: initialState = 'open', owner = null, dueInMs } = transaction;
       if (state.rows.has(id)) return false;
       const began = state.context.time;
       const rest = { token: 1, output: null, attempts: 0, problem: null };
-      put(state, id, { name, input, state: begun, owner, ...rest, began, at: began + dueInMs });
+      put(state, id, { name, input, state: initialState, owner, ...rest, began, at: began + dueInMs });
       return true;
     },
     /** Returns the ids of the transactions that were claimed. */
@@ -121,9 +121,9 @@ export const transactionState = /* @__PURE__ */ defineState(
     /** Returns how many transactions were deleted. */
     clean(state, olderThanMs: number, limit: number): number {
       let count = 0;
-      for (const [place, id] of state.ended.entries(upTo(state.context.time - olderThanMs))) {
+      for (const [key, id] of state.ended.entries(upTo(state.context.time - olderThanMs))) {
         if (count++ === limit) return limit;
-        state.ended.delete(place);
+        state.ended.delete(key);
         remove(state, id);
       }
       return count;
@@ -169,7 +169,7 @@ export const transactionState = /* @__PURE__ */ defineState(
     ...(untypedQueries as object),
     /** Returns the names of the transactions that have been claimable for more than `overdueMs`. */
     overdueNames({ rows, due, context }, overdueMs: number): string[] {
-      const ids = due.values({ to: placeOf(context.time - overdueMs, '') });
+      const ids = due.values({ to: timeKey(context.time - overdueMs, '') });
       return [...new Set(Array.from(ids, (id) => rows.get(id)!.name))];
     },
     /** Counts the transactions that have not ended, by name. */
@@ -195,14 +195,14 @@ function update(state: Writable, id: string, token: number, change: TransactionC
   if (row?.token !== token) return false;
   const next = changes.state;
   if (next === undefined ? hasEnded(row.state) : !statesBefore[next].includes(row.state)) return false;
-  let grown = 0;
+  let addedBytes = 0;
   for (const { name, value } of steps) {
     const key = `${id}\0${name}`;
     if (state.steps.has(key)) continue;
     state.steps.set(key, value);
-    grown += stepBytes(key, value);
+    addedBytes += stepBytes(key, value);
   }
-  countBytes(state, row.name, grown);
+  countBytes(state, row.name, addedBytes);
   const now = state.context.time;
   const changed = Object.assign({}, row, changes);
   if (hasEnded(changed.state)) put(state, id, { ...changed, owner: null, at: now });
@@ -225,11 +225,11 @@ function* dueIds({ rows, due, context }: Readable, names: readonly string[]): It
 
 /** The range of index keys up to and including a time. */
 function upTo(at: number): { readonly to: string } {
-  return { to: placeOf(at + 1, '') };
+  return { to: timeKey(at + 1, '') };
 }
 
 /** An index key that sorts by time. A timestamp has 13 digits until the year 2286. */
-export function placeOf(at: number, id: string): string {
+export function timeKey(at: number, id: string): string {
   return `${String(Math.max(Math.ceil(at), 0)).padStart(16, '0')} ${id}`;
 }
 
@@ -242,10 +242,10 @@ function put(state: Writable, id: string, row: StoredTransaction): void {
   const { rows, due, ended } = state;
   const before = rows.get(id);
   const moves = before?.at !== row.at || hasEnded(before.state) !== hasEnded(row.state);
-  if (before !== undefined && moves) (hasEnded(before.state) ? ended : due).delete(placeOf(before.at, id));
+  if (before !== undefined && moves) (hasEnded(before.state) ? ended : due).delete(timeKey(before.at, id));
   rows.set(id, row);
   countBytes(state, row.name, rowBytes(id, row) - rowBytes(id, before));
-  if (moves) (hasEnded(row.state) ? ended : due).set(placeOf(row.at, id), id);
+  if (moves) (hasEnded(row.state) ? ended : due).set(timeKey(row.at, id), id);
 }
 
 function remove(state: Writable, id: string): void {

@@ -1,5 +1,5 @@
 import { InvalidOptionError } from '../../../base/core/errors.js';
-import { unlessThrown } from '../../../base/core/returned.js';
+import { tryOrUndefined } from '../../../base/core/callback-results.js';
 import type { Database } from '../../../io/sql/database.js';
 import type { Query } from '../../../io/sql/query.js';
 import { checkName } from '../../../io/sql/table.js';
@@ -237,17 +237,17 @@ export function checkStore(store: TransactionStore): TransactionStore {
  * different id.
  */
 export function idToFind(id: string): string | null {
-  return unlessThrown(() => checkName('id', typeof id === 'number' ? String(id) : id)) ?? null;
+  return tryOrUndefined(() => checkName('id', typeof id === 'number' ? String(id) : id)) ?? null;
 }
 
 /** The fields needed to count an unfinished transaction. */
-type Standing = Pick<TransactionRecord, 'name' | 'state' | 'owner' | 'attempts' | 'problem'>;
+type CountedFields = Pick<TransactionRecord, 'name' | 'state' | 'owner' | 'attempts' | 'problem'>;
 
 /** Counts transactions that have not ended, by their names. */
 export class Counts {
   readonly #byName = new Map<string, { -readonly [Key in keyof TransactionCount]: TransactionCount[Key] }>();
 
-  add(transaction: Standing, ageMs: number, dueInMs: number): void {
+  add(transaction: CountedFields, ageMs: number, dueInMs: number): void {
     const { name, problem } = transaction;
     const count = this.#byName.get(name) ?? { name, open: 0, stuck: 0, oldestMs: 0, overdueMs: 0 };
     this.#byName.set(name, count);
@@ -264,7 +264,7 @@ export class Counts {
 }
 
 /** See {@link TransactionCount.waiting}. */
-function isWaiting({ state, owner, attempts, problem }: Standing, dueInMs: number): boolean {
+function isWaiting({ state, owner, attempts, problem }: CountedFields, dueInMs: number): boolean {
   return state !== 'aborting' && owner === null && attempts === 0 && problem === null && dueInMs > 0;
 }
 

@@ -2,7 +2,7 @@ import { checkNumber, checkOptionKeys } from '../../../base/core/options.js';
 import type { Database } from '../../../io/sql/database.js';
 import { faultOf } from '../../../io/sql/errors.js';
 import { changedRows, type Query, type Row } from '../../../io/sql/query.js';
-import { forCall } from '../../../io/sql/share.js';
+import { forCall } from '../../../io/sql/pool-share.js';
 import { statement } from '../../../io/sql/statement.js';
 import { checkName, inAppSchema, SqlTable, tableOf } from '../../../io/sql/table.js';
 import {
@@ -150,7 +150,8 @@ export class TransactionTable implements TransactionStore {
     many: async (query, transactions) => {
       const added = await this.#bulk.create(query, transactions);
       const existing: (TransactionRecord | null)[] = [];
-      for (const one of transactions) existing.push(added.delete(one.id) ? null : await this.createIn(query, one));
+      for (const transaction of transactions)
+        existing.push(added.delete(transaction.id) ? null : await this.createIn(query, transaction));
       return existing;
     },
   };
@@ -183,7 +184,7 @@ export class TransactionTable implements TransactionStore {
   async claim({ owner, names, leaseMs, limit }: ClaimOptions): Promise<readonly TransactionHistory[]> {
     if (names.length === 0 || limit < 1) return [];
     const now = NOW[this.database.dialect];
-    const due = `due > 0 AND due <= ${now} AND name IN (${list(names, 1)}) ORDER BY due`;
+    const due = `due > 0 AND due <= ${now} AND name IN (${placeholders(names, 1)}) ORDER BY due`;
     if (!(await this.#hasAny(due, names))) return [];
     return this.#writes.transaction(async (query) => {
       const found = await this.#run(query, this.#selectToLock(this.#columns, due, Math.floor(limit)), names);
@@ -191,7 +192,7 @@ export class TransactionTable implements TransactionStore {
       const claimed = found.map(recordOf).map((old) => ({ ...old, owner, token: old.token + 1, dueInMs: leaseMs }));
       await this.#run(
         query,
-        `UPDATE ${this.#table.name} SET owner = $1, token = token + 1, due = ${now} + $2 WHERE id IN (${list(claimed, 3)})`,
+        `UPDATE ${this.#table.name} SET owner = $1, token = token + 1, due = ${now} + $2 WHERE id IN (${placeholders(claimed, 3)})`,
         [owner, Math.ceil(leaseMs), ...claimed.map(({ id }) => id)],
       );
       return this.#withSteps(query, claimed);
@@ -215,7 +216,7 @@ export class TransactionTable implements TransactionStore {
   async restart(id: string, token: number, next: FreshHistory): Promise<boolean> {
     checkFreshHistory(next);
     const { dialect } = this.database;
-    const claimed = `FROM ${this.#table.name} WHERE id = $1 AND token = $2 AND ${allowing('committing')}`;
+    const claimed = `FROM ${this.#table.name} WHERE id = $1 AND token = $2 AND ${transitionCondition('committing')}`;
     const records = `FROM ${this.#steps.name} WHERE transaction_id = $1`;
     return this.#writes.transaction(async (query) => {
       // Every writer of a record locks this row, so its record is either counted here or refused for its old token.
@@ -287,7 +288,7 @@ export class TransactionTable implements TransactionStore {
     const from = `${this.#table.name} AS claimed, (${rows.join(' UNION ALL ')}) AS records`;
     // The lock holds off a new claim, so that the new owner sees all records of the previous owner.
     const lock = { postgres: 'FOR SHARE OF claimed', mysql: 'LOCK IN SHARE MODE', sqlite: '' }[dialect];
-    const source = `SELECT id, new_step, new_value FROM ${from} WHERE id = ${add(id)} AND token = ${add(token)} AND ${allowing(state)} ${lock}`;
+    const source = `SELECT id, new_step, new_value FROM ${from} WHERE id = ${add(id)} AND token = ${add(token)} AND ${transitionCondition(state)} ${lock}`;
     const insert = `${this.#intoSteps} ${source}${dialect === 'mysql' ? ' ON DUPLICATE KEY UPDATE step = step' : ''}`;
     return (await this.#insert(query, insert, values)) || this.#allows(query, id, token, state);
   }
@@ -302,7 +303,7 @@ export class TransactionTable implements TransactionStore {
     const { state, steps = [] } = change;
     const { add, values } = new Parameters();
     const set = assignments(dialect, change, (_, read) => add(read(change))).join(', ') || 'token = token'; // locks the row
-    const update = `UPDATE ${this.#table.name} SET ${set} WHERE id = ${add(id)} AND token = ${add(token)} AND ${allowing(state)}`;
+    const update = `UPDATE ${this.#table.name} SET ${set} WHERE id = ${add(id)} AND token = ${add(token)} AND ${transitionCondition(state)}`;
     if (dialect === 'postgres' && steps.length > 0 && steps.length <= MAX_BULK_STEPS) {
       const rows = steps.map(({ name, value }) => `(${add(checkName('step', name))}, ${add(value)})`).join(', ');
       const insert = `INSERT ${this.#intoSteps} SELECT * FROM changed, (VALUES ${rows}) AS results ON CONFLICT DO NOTHING`;
@@ -323,7 +324,7 @@ export class TransactionTable implements TransactionStore {
 
   /** Whether the token and state allow a change, which may already have been applied. */
   async #allows(query: Query, id: string, token: number, state: TransactionState | undefined): Promise<boolean> {
-    const select = `SELECT 1 AS found FROM ${this.#table.name} WHERE id = $1 AND token = $2 AND ${allowing(state)} ${LATEST[this.database.dialect]}`;
+    const select = `SELECT 1 AS found FROM ${this.#table.name} WHERE id = $1 AND token = $2 AND ${transitionCondition(state)} ${LATEST[this.database.dialect]}`;
     return (await this.#run(query, select, [id, token])).length > 0;
   }
 
@@ -332,8 +333,8 @@ export class TransactionTable implements TransactionStore {
     const ids = waits.map(({ id }) => id);
     const names = [...new Set(waits.flatMap(({ wakeOn }) => wakeOn))];
     if (names.length === 0) return [];
-    const which = `transaction_id IN (${list(ids, 1)}) AND step IN (${list(names, ids.length + 1)})`;
-    const rows = await this.#read(`SELECT transaction_id, step FROM ${this.#steps.name} WHERE ${which}`, [
+    const condition = `transaction_id IN (${placeholders(ids, 1)}) AND step IN (${placeholders(names, ids.length + 1)})`;
+    const rows = await this.#read(`SELECT transaction_id, step FROM ${this.#steps.name} WHERE ${condition}`, [
       ...ids,
       ...names,
     ]);
@@ -366,8 +367,8 @@ export class TransactionTable implements TransactionStore {
 
   async list(options: ListOptions = {}): Promise<readonly TransactionRecord[]> {
     const { stuck = false, limit = 100 } = checkOptionKeys('list', options, LIST_OPTIONS);
-    const which = `due > 0 ${stuck ? 'AND problem IS NOT NULL' : ''}`;
-    const select = `SELECT ${this.#columns} FROM ${this.#table.name} WHERE ${which} ORDER BY began, id LIMIT ${checkNumber('limit', limit, { min: 0 })}`;
+    const condition = `due > 0 ${stuck ? 'AND problem IS NOT NULL' : ''}`;
+    const select = `SELECT ${this.#columns} FROM ${this.#table.name} WHERE ${condition} ORDER BY began, id LIMIT ${checkNumber('limit', limit, { min: 0 })}`;
     return (await this.#read(select)).map(recordOf);
   }
 
@@ -380,20 +381,22 @@ export class TransactionTable implements TransactionStore {
     return this.#calls.transaction(async (query) => {
       const ids = (await this.#run(query, this.#selectToLock('id', old, limit), values)).map((row) => row['id']);
       if (ids.length === 0) return 0;
-      await this.#run(query, `DELETE FROM ${this.#steps.name} WHERE transaction_id IN (${list(ids, 1)})`, ids);
-      await this.#run(query, `DELETE FROM ${this.#table.name} WHERE id IN (${list(ids, 1)})`, ids);
+      await this.#run(query, `DELETE FROM ${this.#steps.name} WHERE transaction_id IN (${placeholders(ids, 1)})`, ids);
+      await this.#run(query, `DELETE FROM ${this.#table.name} WHERE id IN (${placeholders(ids, 1)})`, ids);
       return ids.length;
     });
   }
 
   /** Spares an idle coordinator a transaction, which in SQLite would take the write lock. */
-  async #hasAny(which: string, values: readonly unknown[]): Promise<boolean> {
-    return (await this.#read(`SELECT 1 AS found FROM ${this.#table.name} WHERE ${which} LIMIT 1`, values)).length > 0;
+  async #hasAny(condition: string, values: readonly unknown[]): Promise<boolean> {
+    return (
+      (await this.#read(`SELECT 1 AS found FROM ${this.#table.name} WHERE ${condition} LIMIT 1`, values)).length > 0
+    );
   }
 
-  #selectToLock(columns: string, which: string, limit: number): string {
+  #selectToLock(columns: string, condition: string, limit: number): string {
     const lock = this.database.dialect === 'sqlite' ? '' : 'FOR UPDATE SKIP LOCKED';
-    return `SELECT ${columns} FROM ${this.#table.name} WHERE ${which} LIMIT ${limit} ${lock}`;
+    return `SELECT ${columns} FROM ${this.#table.name} WHERE ${condition} LIMIT ${limit} ${lock}`;
   }
 
   async #read(select: string, values: readonly unknown[] = []): Promise<readonly Row[]> {
@@ -402,7 +405,7 @@ export class TransactionTable implements TransactionStore {
   }
 
   async #withSteps(query: Query, records: readonly TransactionRecord[]): Promise<TransactionHistory[]> {
-    const select = `SELECT transaction_id, step, value FROM ${this.#steps.name} WHERE transaction_id IN (${list(records, 1)})`;
+    const select = `SELECT transaction_id, step, value FROM ${this.#steps.name} WHERE transaction_id IN (${placeholders(records, 1)})`;
     const steps = new Map(records.map(({ id }): [string, StepRecord[]] => [id, []]));
     const rows = await this.#run(query, select, [...steps.keys()]);
     for (const row of rows)
@@ -438,12 +441,12 @@ function hasOnlySteps({ steps = [], state = 'open', ...others }: TransactionChan
 }
 
 /** One placeholder per item, numbered from `first`. */
-function list(items: readonly unknown[], first: number): string {
-  return items.map((_, at) => `$${first + at}`).join(', ');
+function placeholders(items: readonly unknown[], first: number): string {
+  return items.map((_, index) => `$${first + index}`).join(', ');
 }
 
 /** An SQL condition for the transactions that may change to `state`. */
-function allowing(state: TransactionState | undefined): string {
+function transitionCondition(state: TransactionState | undefined): string {
   if (state === undefined) return 'due > 0';
   return `state IN (${statesBefore[state].map((before) => `'${before}'`).join(', ')})`;
 }

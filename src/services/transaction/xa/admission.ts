@@ -10,16 +10,16 @@ import {
 import type { Database } from '../../../io/sql/database.js';
 import { knownPoolOf, poolOf } from '../../../io/sql/pools.js';
 import type { BranchContext } from '../branch.js';
-import type { BranchBounds } from './kept-connections.js';
+import type { BranchBounds } from './pinned-connections.js';
 
 /** The lock timeout of a branch that holds the pool's last connection. MariaDB and MySQL round it up to a second. */
-const BRIEF_MS = 20;
+const BRIEF_LOCK_TIMEOUT_MS = 20;
 
 /** How long a probe waits for another connection before the pool counts as exhausted. */
 const PROBE_MS = 50;
 
 /** The backoff after a probe finds the pool exhausted, and after a brief lock wait times out. */
-const [PROBES, ATTEMPTS] = [
+const [PROBE_BACKOFF, RETRY_BACKOFF] = [
   { backoffMs: 20, maxBackoffMs: 2000 },
   { backoffMs: 20, maxBackoffMs: 250 },
 ];
@@ -35,7 +35,7 @@ interface Ticket {
   readonly turn: Deferred<boolean>;
 }
 
-const ofPools = new WeakMap<object, Admission>();
+const instances = new WeakMap<object, Admission>();
 
 /**
  * Stops branches that wait for row locks from taking all connections of a pool. The lock holder needs a connection for
@@ -45,15 +45,15 @@ const ofPools = new WeakMap<object, Admission>();
 export class Admission {
   readonly #database: Database;
   /** The waiting branches, highest rank first. */
-  readonly #line: Ticket[] = [];
-  readonly #atWork = new Set<Ticket>();
+  readonly #queue: Ticket[] = [];
+  readonly #active = new Set<Ticket>();
   readonly #ranks = new Map<string, number>();
   /** How many admitted branches are known to hold a connection. */
   #holding = 0;
   /** The most connections that the pool was seen to hand out at once. */
   #size = 0;
   #probe: 'due' | 'running' | 'resting' = 'due';
-  #futileProbes = 0;
+  #failedProbes = 0;
 
   private constructor(database: Database) {
     this.#database = database;
@@ -62,8 +62,8 @@ export class Admission {
   /** Returns the instance that all branches of a pool share. */
   static of(database: Database): Admission {
     const pool = poolOf(database);
-    if (!ofPools.has(pool)) ofPools.set(pool, new Admission(database));
-    return ofPools.get(pool)!;
+    if (!instances.has(pool)) instances.set(pool, new Admission(database));
+    return instances.get(pool)!;
   }
 
   /**
@@ -85,8 +85,10 @@ export class Admission {
       try {
         mayWait = await this.#enter(ticket, signal);
         began = clock.now();
-        const result = await prepare(this.#counting(boundsFor(Math.min(mayWait ? Infinity : BRIEF_MS, lockTimeoutMs))));
-        this.#count(transaction);
+        const result = await prepare(
+          this.#trackConnection(boundsFor(Math.min(mayWait ? Infinity : BRIEF_LOCK_TIMEOUT_MS, lockTimeoutMs))),
+        );
+        this.#raiseRank(transaction);
         return result;
       } catch (error) {
         waitedMs += clock.now() - began;
@@ -94,7 +96,7 @@ export class Admission {
       } finally {
         this.#leave(ticket);
       }
-      const pauseMs = backOffMs(ATTEMPTS, failures);
+      const pauseMs = backOffMs(RETRY_BACKOFF, failures);
       waitedMs += pauseMs;
       await pause(clock, pauseMs, signal);
     }
@@ -105,21 +107,22 @@ export class Admission {
     this.#ranks.delete(transaction);
   }
 
-  #count(transaction: string): void {
+  #raiseRank(transaction: string): void {
     this.#ranks.set(transaction, (this.#ranks.get(transaction) ?? 0) + 1);
     if (this.#ranks.size > MAX_COUNTED) this.forget(this.#ranks.keys().next().value!);
   }
 
   async #enter(ticket: Ticket, signal: AbortSignal): Promise<boolean> {
-    const behind = ticket.rank === 0 ? -1 : this.#line.findIndex(({ rank }) => rank < ticket.rank);
-    this.#line.splice(behind < 0 ? this.#line.length : behind, 0, ticket);
+    const position = ticket.rank === 0 ? -1 : this.#queue.findIndex(({ rank }) => rank < ticket.rank);
+    this.#queue.splice(position < 0 ? this.#queue.length : position, 0, ticket);
     this.#admit();
-    if (this.#atWork.has(ticket)) return ticket.turn.promise;
+    if (this.#active.has(ticket)) return ticket.turn.promise;
     return (await waitAtMost({ clock: this.#database.clock, signal }, ticket.turn.promise))!;
   }
 
   #leave(ticket: Ticket): void {
-    if (!this.#atWork.delete(ticket) && this.#line.includes(ticket)) this.#line.splice(this.#line.indexOf(ticket), 1);
+    if (!this.#active.delete(ticket) && this.#queue.includes(ticket))
+      this.#queue.splice(this.#queue.indexOf(ticket), 1);
     this.#admit();
   }
 
@@ -128,35 +131,35 @@ export class Admission {
    * transaction.
    */
   #admit(): void {
-    for (let [first] = this.#line; first !== undefined; [first] = this.#line) {
+    for (let [first] = this.#queue; first !== undefined; [first] = this.#queue) {
       const { rank, turn } = first;
-      const leavesOne = this.#atWork.size + 2 <= this.#size;
+      const leavesSpare = this.#active.size + 2 <= this.#size;
       const mayGrow = this.#size < (knownPoolOf(this.#database)?.size ?? Infinity);
-      if (!leavesOne && mayGrow && this.#probe === 'due') void this.#probeAndRest();
-      if (!leavesOne && (this.#probe === 'running' || [...this.#atWork].some((other) => other.rank >= rank))) return;
-      this.#atWork.add(this.#line.shift()!);
-      turn.resolve(leavesOne);
+      if (!leavesSpare && mayGrow && this.#probe === 'due') void this.#probeWithBackoff();
+      if (!leavesSpare && (this.#probe === 'running' || [...this.#active].some((other) => other.rank >= rank))) return;
+      this.#active.add(this.#queue.shift()!);
+      turn.resolve(leavesSpare);
     }
   }
 
-  async #probeAndRest(): Promise<void> {
+  async #probeWithBackoff(): Promise<void> {
     const before = this.#size;
     this.#probe = 'running';
-    await this.#askForTwo().catch((error: unknown) => {
-      for (const { turn } of this.#line.splice(0)) turn.reject(error); // every queued branch would fail the same way
+    await this.#probePool().catch((error: unknown) => {
+      for (const { turn } of this.#queue.splice(0)) turn.reject(error); // every queued branch would fail the same way
     });
-    this.#futileProbes = this.#size > before ? 0 : this.#futileProbes + 1;
-    if (this.#futileProbes > 0 && this.#line.length > 0) {
+    this.#failedProbes = this.#size > before ? 0 : this.#failedProbes + 1;
+    if (this.#failedProbes > 0 && this.#queue.length > 0) {
       this.#probe = 'resting';
       this.#admit();
-      await pauseInBackground(this.#database.clock, backOffMs(PROBES, this.#futileProbes));
+      await pauseInBackground(this.#database.clock, backOffMs(PROBE_BACKOFF, this.#failedProbes));
     }
     this.#probe = 'due';
     this.#admit();
   }
 
   /** Checks whether the pool has two connections beyond those of the active branches. */
-  #askForTwo(): Promise<void> {
+  #probePool(): Promise<void> {
     const database = this.#database;
     return database.connection(async () => {
       let held = 1;
@@ -169,7 +172,7 @@ export class Admission {
   }
 
   /** Counts the connection of a branch from its first statement to its last. */
-  #counting(bounds: BranchBounds): BranchBounds {
+  #trackConnection(bounds: BranchBounds): BranchBounds {
     let isHolding = false;
     const hold = (holds: boolean): void => {
       this.#holding += Number(holds) - Number(isHolding);

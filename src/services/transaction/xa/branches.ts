@@ -7,10 +7,10 @@ import { limitOf, storableReason } from '../../../io/sql/table.js';
 import { preparedBranches, type Branch, type BranchContext, type BranchWork } from '../branch.js';
 import { checkStore, decisionOf, type DecisionStore } from '../decision.js';
 import { BranchFence } from '../fence.js';
-import { endBranch, nameOf, workOn } from '../finish.js';
+import { endBranch, nameOf, runFenced } from '../finish.js';
 import { Admission } from './admission.js';
 import type { BranchId, PreparedBranch, XaEngine } from './engine.js';
-import { KeptConnections } from './kept-connections.js';
+import { PinnedConnections } from './pinned-connections.js';
 import { mysqlXa } from './mysql.js';
 import { postgresXa } from './postgres.js';
 
@@ -102,15 +102,15 @@ export class XaBranches {
   readonly #lockTimeoutMs: number;
   readonly #maxKept: number;
   /** `null` in PostgreSQL, where a prepared branch is detached from its connection. */
-  readonly #kept: KeptConnections | null;
+  readonly #pinned: PinnedConnections | null;
   readonly #admission: Admission;
   readonly #table: string;
 
   /** @throws InvalidOptionError */
   constructor(database: Database, options: XaOptions) {
-    const given = checkOptions('options', options, 'an object with coordinator');
-    checkOptionKeys('XaBranches', given, 'coordinator lockTimeoutMs maxKept formatId table');
-    const { coordinator, lockTimeoutMs = 3000, maxKept = 4, formatId, table = 'quorate_fence' } = given;
+    const checked = checkOptions('options', options, 'an object with coordinator');
+    checkOptionKeys('XaBranches', checked, 'coordinator lockTimeoutMs maxKept formatId table');
+    const { coordinator, lockTimeoutMs = 3000, maxKept = 4, formatId, table = 'quorate_fence' } = checked;
     if (typeof coordinator !== 'string' || !/^[\w-]{16,36}$/.test(coordinator)) {
       const allowed = 'a UUID, or another random text of 16 to 36 letters, digits, _ and -';
       throw new InvalidOptionError('coordinator', coordinator, allowed);
@@ -123,7 +123,7 @@ export class XaBranches {
     this.#fence = new BranchFence(database, { table });
     this.#engine = engineOf(database, table, formatId);
     this.#admission = Admission.of(database);
-    this.#kept = database.dialect === 'mysql' ? KeptConnections.of(database) : null;
+    this.#pinned = database.dialect === 'mysql' ? PinnedConnections.of(database) : null;
   }
 
   /** The statements that create the table, for your own migrations. */
@@ -149,12 +149,12 @@ export class XaBranches {
     const branch: Required<Branch<Result>> = {
       run: async (context) => {
         const id = this.#idOf(context);
-        const run = (query: Query) => workOn(this.#fence, query, context, () => work(query, context));
+        const run = (query: Query) => runFenced(this.#fence, query, context, () => work(query, context));
         return this.#admission.run(
           context,
           this.#lockTimeoutMs,
           (waitMs) => this.#engine.bounds(id, waitMs),
-          (bounds) => this.#kept?.prepare(keyOf(id), bounds, this.#maxKept, run) ?? database.transaction(run, bounds),
+          (bounds) => this.#pinned?.prepare(keyOf(id), bounds, this.#maxKept, run) ?? database.transaction(run, bounds),
         );
       },
       confirm: (context) => this.#end(this.#idOf(context), 'commit', context.signal),
@@ -176,7 +176,7 @@ export class XaBranches {
 
   /** @returns whether the prepared branch was found */
   async #endPrepared(id: BranchId, decision: 'commit' | 'abort'): Promise<boolean> {
-    if (await this.#kept?.end(keyOf(id), (query) => this.#engine.end(query, id, decision, true))) return true;
+    if (await this.#pinned?.end(keyOf(id), (query) => this.#engine.end(query, id, decision, true))) return true;
     try {
       return await this.#fence.database.connection((query) => this.#engine.end(query, id, decision, false));
     } catch (error) {
@@ -210,11 +210,11 @@ export class XaBranches {
       throw new InvalidOptionError('decision', decision, 'commit or abort');
     if (typeof reason !== 'string' || reason.trim() === '')
       throw new InvalidOptionError('reason', reason, 'a string that says who settles the branch and why');
-    const isIt = (found: BranchId): boolean =>
+    const isSameBranch = (found: BranchId): boolean =>
       found.transaction === transaction && found.branch === branch.branch && found.coordinator === coordinator;
     const name = nameOf(branch);
     const absent = `${name} is not prepared in this database; prepared() lists those that are`;
-    if (!(await this.prepared()).some(isIt)) throw new QuorateError('not-prepared', absent);
+    if (!(await this.prepared()).some(isSameBranch)) throw new QuorateError('not-prepared', absent);
     const { clock } = this.#fence.database;
     const record = { decision, reason: storableReason(reason), at: clock.wall() };
     const operation = { transaction, branch: branch.branch, operation: BY_HAND };

@@ -1,7 +1,7 @@
 import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
-import { unlessThrown } from '../../../base/core/returned.js';
+import { tryOrUndefined } from '../../../base/core/callback-results.js';
 import type { Query } from '../../../io/sql/query.js';
-import type { BranchBounds } from './kept-connections.js';
+import type { BranchBounds } from './pinned-connections.js';
 
 /** A setting of PostgreSQL that is `on` in a transaction that will be prepared. */
 export const IN_XA = 'quorate.xa';
@@ -52,7 +52,7 @@ export function encode(option: string, name: string): string {
 
 /** The reverse of {@link encode}. Returns a malformed string unchanged. */
 export function decode(text: string): string {
-  return unlessThrown(() => decodeURIComponent(text)) ?? text;
+  return tryOrUndefined(() => decodeURIComponent(text)) ?? text;
 }
 
 /** The error for a branch that is run again before its first run has ended. */

@@ -5,9 +5,9 @@ import { decoder } from '../../../base/core/utf8.js';
 import { withAutocommit } from '../../../io/sql/autocommit.js';
 import { fullReasonOf, preparedFaultOf } from '../../../io/sql/errors.js';
 import type { Query, Row } from '../../../io/sql/query.js';
-import { limitWaits } from '../finish.js';
+import { lockTimeoutSql } from '../finish.js';
 import { alreadyPrepared, decode, encode, type BranchId, type PreparedBranch, type XaEngine } from './engine.js';
-import type { BranchBounds } from './kept-connections.js';
+import type { BranchBounds } from './pinned-connections.js';
 
 /** The `formatID` that marks this package's XA ids. Version 0.1.0 supports only this format. */
 const OWN_FORMAT = 7_697_013;
@@ -21,12 +21,13 @@ const MAX_BYTES = 64;
 function nameOf({ coordinator, transaction, branch }: BranchId, format: number): string {
   const global = encode('the id of the transaction', transaction);
   const local = encode('the name of the branch', branch);
-  const room = MAX_BYTES - coordinator.length - 1;
+  const maxBranchBytes = MAX_BYTES - coordinator.length - 1;
   const atMost = (bytes: number): string =>
     `at most ${bytes} bytes in MariaDB and MySQL, where characters beyond ASCII take 6 or more`;
   if (global.length > MAX_BYTES)
     throw new InvalidOptionError('the id of the transaction', transaction, atMost(MAX_BYTES));
-  if (local.length > room) throw new InvalidOptionError('the name of the branch', branch, atMost(room));
+  if (local.length > maxBranchBytes)
+    throw new InvalidOptionError('the name of the branch', branch, atMost(maxBranchBytes));
   return `'${global}','${coordinator}:${local}',${format}`;
 }
 
@@ -43,7 +44,7 @@ export function mysqlXa(fenceTable: string, format = OWN_FORMAT): XaEngine {
       const name = nameOf(id, format);
       return {
         async begin(query) {
-          await limitWaits.mysql.begin(query, lockTimeoutMs);
+          await lockTimeoutSql.mysql.begin(query, lockTimeoutMs);
           await query(`XA START ${name}`).catch((error: unknown) => {
             throw preparedFaultOf(error) === 'exists' ? alreadyPrepared(id) : error;
           });
@@ -56,7 +57,7 @@ export function mysqlXa(fenceTable: string, format = OWN_FORMAT): XaEngine {
           await query(`XA END ${name}`).catch(() => {}); // already ended after a deadlock
           await query(`XA ROLLBACK ${name}`);
         },
-        restore: limitWaits.mysql.end,
+        restore: lockTimeoutSql.mysql.end,
       };
     },
     // Where autocommit is off, a connection can end only its own branch.

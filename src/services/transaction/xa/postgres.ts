@@ -7,16 +7,16 @@ import { alreadyPrepared, decode, encode, IN_XA, type BranchId, type PreparedBra
 
 const MAX_BYTES = 199;
 
-const FORM = /^quorate:([\w-]+):([^:]+):([^:]+)$/;
+const NAME_PATTERN = /^quorate:([\w-]+):([^:]+):([^:]+)$/;
 
 function nameOf({ coordinator, transaction, branch }: BranchId): string {
   const name = `quorate:${coordinator}:${encode('the id of the transaction', transaction)}:${encode('the name of the branch', branch)}`;
   if (name.length <= MAX_BYTES) return name;
-  const room = MAX_BYTES - `quorate:${coordinator}::`.length;
+  const maxBytes = MAX_BYTES - `quorate:${coordinator}::`.length;
   throw new InvalidOptionError(
     'the transaction id plus the branch name',
     `${transaction} ${branch}`,
-    `at most ${room} bytes in PostgreSQL, where characters beyond ASCII take 6 or more`,
+    `at most ${maxBytes} bytes in PostgreSQL, where characters beyond ASCII take 6 or more`,
   );
 }
 
@@ -89,7 +89,7 @@ function explain(error: unknown): unknown {
 }
 
 function parse({ gid, age, tables }: Row): PreparedBranch[] {
-  const [name, coordinator, transaction, branch] = FORM.exec(String(gid)) ?? [];
+  const [name, coordinator, transaction, branch] = NAME_PATTERN.exec(String(gid)) ?? [];
   if (name === undefined) return [];
   const names = { transaction: decode(transaction!), branch: decode(branch!) };
   return [{ coordinator: coordinator!, ...names, name, ageMs: Number(age), tables: tables as readonly string[] }];

@@ -2,10 +2,10 @@ import type { JobOptions } from '../../../services/jobs/draft.js';
 import type { JobState } from '../../../services/jobs/engine.js';
 import { LISTED_STATES, type JobChange } from '../../../services/jobs/operate.js';
 import { MAX_MS } from '../../../services/jobs/rules.js';
-import { ENGINE_OPTIONS, placeOf, type EnginePlace } from '../engines.js';
-import { numberOf, parseOptions, shown, wrong } from '../shell.js';
+import { ENGINE_OPTIONS, engineLocationOf, type EngineLocation } from '../engines.js';
+import { parseNumberOption, parseOptions, quoteArg, usageError } from '../shell.js';
 import { MOVE_OPTIONS, moveTargetOf, type MoveTarget } from '../store/choice.js';
-import { verbOf, wrongOperands, type Grammar } from '../verbs.js';
+import { parseVerb, operandsError, type Grammar } from '../verbs.js';
 
 export const JOBS_OPTIONS = {
   ...ENGINE_OPTIONS,
@@ -39,7 +39,7 @@ export type QueueAction =
 type Overview = 'queues' | 'check' | 'schedules';
 
 /** A parsed `quorate jobs` command. */
-export type JobsCommand = { readonly json: boolean; readonly at: EnginePlace } & (
+export type JobsCommand = { readonly json: boolean; readonly at: EngineLocation } & (
   | { readonly type: Overview; readonly queue: string | undefined }
   | ({ readonly type: 'move'; readonly queue: string | undefined } & MoveTarget)
   | { readonly type: 'queue'; readonly queue: string; readonly mayBeNew: boolean; readonly action: QueueAction }
@@ -87,11 +87,11 @@ export function parseJobsCommand(args: readonly string[], environment: NodeJS.Pr
   const parsed = parseOptions(args, JOBS_OPTIONS);
   const { values } = parsed;
   if (values.help === true) return null;
-  const [verb, operands] = verbOf(GRAMMAR, parsed);
+  const [verb, operands] = parseVerb(GRAMMAR, parsed);
   const [queue, ...rest] = operands;
-  if (verb === 'retry' && rest.length > 0 === (values.all === true)) throw wrongOperands(GRAMMAR, verb, operands);
-  if (verb === 'clear' && values.state === undefined) throw wrongOperands(GRAMMAR, verb, operands);
-  const common = { json: values.json ?? false, at: placeOf(values, environment) };
+  if (verb === 'retry' && rest.length > 0 === (values.all === true)) throw operandsError(GRAMMAR, verb, operands);
+  if (verb === 'clear' && values.state === undefined) throw operandsError(GRAMMAR, verb, operands);
+  const common = { json: values.json ?? false, at: engineLocationOf(values, environment) };
   if (verb === 'queues' || verb === 'check' || verb === 'schedules') return { ...common, type: verb, queue };
   if (verb === 'move') return { ...common, type: verb, queue, ...moveTargetOf(values) };
   const action = actionOf(verb, rest, values);
@@ -102,7 +102,7 @@ function actionOf(type: Exclude<Verb, Overview | 'move'>, rest: readonly string[
   switch (type) {
     case 'list': {
       const states = values.state === undefined ? LISTED_STATES : [stateOf(values.state)];
-      const limit = Math.floor(numberOf('--limit', values.limit ?? '100', 1_000_000, 1));
+      const limit = Math.floor(parseNumberOption('--limit', values.limit ?? '100', 1_000_000, 1));
       return { type, states, limit, key: values.key };
     }
     case 'clear':
@@ -112,8 +112,8 @@ function actionOf(type: Exclude<Verb, Overview | 'move'>, rest: readonly string[
     case 'show':
       return { type, id: rest[0]! };
     case 'add': {
-      const priority = numberOf('--priority', values.priority ?? '0', 1000, -1000);
-      const delayMs = 1000 * numberOf('--delay', values.delay ?? '0', MAX_MS / 1000);
+      const priority = parseNumberOption('--priority', values.priority ?? '0', 1000, -1000);
+      const delayMs = 1000 * parseNumberOption('--delay', values.delay ?? '0', MAX_MS / 1000);
       return { type, input: inputOf(rest[0]), options: { id: values.id, key: values.key, priority, delayMs } };
     }
     case 'pause':
@@ -126,7 +126,8 @@ function actionOf(type: Exclude<Verb, Overview | 'move'>, rest: readonly string[
 
 function stateOf(text: string): JobState {
   const state = LISTED_STATES.find((known) => known === text);
-  if (state === undefined) throw wrong(`--state must be one of ${LISTED_STATES.join(', ')}, found ${shown(text)}`);
+  if (state === undefined)
+    throw usageError(`--state must be one of ${LISTED_STATES.join(', ')}, found ${quoteArg(text)}`);
   return state;
 }
 
@@ -134,6 +135,8 @@ function inputOf(text: string | undefined): unknown {
   try {
     return text === undefined ? undefined : JSON.parse(text);
   } catch {
-    throw wrong(`the input must be JSON, such as '{"to":"ann"}' or '"a text"', found ${shown(text!.slice(0, 100))}`);
+    throw usageError(
+      `the input must be JSON, such as '{"to":"ann"}' or '"a text"', found ${quoteArg(text!.slice(0, 100))}`,
+    );
   }
 }

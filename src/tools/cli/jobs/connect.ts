@@ -1,20 +1,22 @@
-import { borrowed } from '../../../io/sql/access.js';
+import { borrowConnections } from '../../../io/sql/table-access.js';
 import type { Jobs } from '../../../services/jobs/jobs.js';
 import { connectJobs } from '../../../services/jobs/node/member.js';
 import { connectRedisJobs } from '../../../services/jobs/redis/connect.js';
 import { SqlJobs } from '../../../services/jobs/sql/sql-jobs.js';
-import { partOnMembers, partOnServer } from '../app.js';
-import type { Engines } from '../engines.js';
-import { wrong } from '../shell.js';
+import { openMemberPart, openServerPart } from '../app.js';
+import type { EngineOpeners } from '../engines.js';
+import { usageError } from '../shell.js';
 
-export const JOB_ENGINES: Engines<Jobs> = {
-  kept: 'queues',
+export const JOB_ENGINES: EngineOpeners<Jobs> = {
+  noun: 'queues',
   tables: ['quorate_jobs', 'jobs'],
-  sql: (options, schema) => new SqlJobs({ ...borrowed(options.database), schema }, options),
-  app: (choice) => partOnServer('jobs', choice),
-  members: (options, choice) => partOnMembers('jobs', choice, options, connectJobs),
+  sql: (options, schema) => new SqlJobs({ ...borrowConnections(options.database), schema }, options),
+  app: (choice) => openServerPart('jobs', choice),
+  members: (options, choice) => openMemberPart('jobs', choice, options, connectJobs),
   redis: connectRedisJobs,
   other() {
-    throw wrong('--store and QUORATE_STORE must name Redis for jobs, such as redis://HOST; for SQL use --database URL');
+    throw usageError(
+      '--store and QUORATE_STORE must name Redis for jobs, such as redis://HOST; for SQL use --database URL',
+    );
   },
 };

@@ -3,7 +3,7 @@ import type { Jobs } from '../../../services/jobs/jobs.js';
 import {
   changeJobs,
   explainJobs,
-  knownQueue,
+  requireQueue,
   missingJob,
   removeSchedule,
   retryDead,
@@ -13,9 +13,9 @@ import type { Queue } from '../../../services/jobs/queue.js';
 import { withEngine } from '../engines.js';
 import { helpOf } from '../help.js';
 import { moveJobs } from '../move/jobs.js';
-import { tellReport } from '../move/report.js';
-import { teller, untilSignal, type Streams, type Tell } from '../shell.js';
-import { asText } from '../terminal.js';
+import { printMoveReport } from '../move/report.js';
+import { createPrinter, shutdownSignal, type Streams, type PrintResult } from '../shell.js';
+import { escapeControls } from '../terminal.js';
 import type { JobsCommand, QueueAction } from './arguments.js';
 import { JOB_ENGINES } from './connect.js';
 import { jobRow, jobsText, jobText, problemsText, queuesText, schedulesText } from './text.js';
@@ -29,19 +29,20 @@ export async function runJobsCommand(command: JobsCommand | null, { out, error }
     out(helpOf('jobs'));
     return 0;
   }
-  const tell = teller(command.json, { out });
+  const print = createPrinter(command.json, { out });
   return withEngine(command.at, JOB_ENGINES, async (jobs) => {
     if (command.type === 'move')
       return withEngine(command.to, JOB_ENGINES, (to) => move(jobs, to, command, { out, error }));
     if (command.type !== 'queue') {
-      const names = command.queue === undefined ? await jobs.queues() : [(await knownQueue(jobs, command.queue)).name];
+      const names =
+        command.queue === undefined ? await jobs.queues() : [(await requireQueue(jobs, command.queue)).name];
       const queues = names.map((name) => jobs.queue(name));
-      return command.type === 'schedules' ? listSchedules(queues, tell) : examine(queues, command, tell, error);
+      return command.type === 'schedules' ? listSchedules(queues, print) : showQueues(queues, command, print, error);
     }
     const { queue: name, mayBeNew, action } = command;
-    const queue = mayBeNew ? jobs.queue(name) : await knownQueue(jobs, name, hintFor(action));
-    if (action.type !== 'list') await act(queue, action, tell);
-    else if (await list(queue, action, tell))
+    const queue = mayBeNew ? jobs.queue(name) : await requireQueue(jobs, name, hintFor(action));
+    if (action.type !== 'list') await runAction(queue, action, print);
+    else if (await list(queue, action, print))
       error(`quorate: there may be more than these ${action.limit}; raise --limit\n`);
     return 0;
   });
@@ -55,11 +56,11 @@ async function move(
   streams: Streams,
 ): Promise<number> {
   // The old engine may not list a queue that an earlier move has emptied.
-  if (queue !== undefined && !(await to.queues()).includes(queue)) await knownQueue(from, queue);
+  if (queue !== undefined && !(await to.queues()).includes(queue)) await requireQueue(from, queue);
   const queues = queue === undefined ? await from.queues() : [queue];
   let code = 0;
-  for await (const report of moveJobs(from.engine, to.engine, queues, { unsafe, signal: untilSignal() }))
-    code = Math.max(code, tellReport(report, json, streams));
+  for await (const report of moveJobs(from.engine, to.engine, queues, { unsafe, signal: shutdownSignal() }))
+    code = Math.max(code, printMoveReport(report, json, streams));
   if (queues.length === 0 && !json) streams.out('there is no queue to move\n');
   if (queues.length < MAX_BATCH) return code;
   streams.error(`quorate: an engine lists only ${MAX_BATCH} queues; move any further ones by name\n`);
@@ -71,10 +72,10 @@ function hintFor({ type }: QueueAction): { readonly remedy?: string } {
 }
 
 /** Shows queues or their problems. Returns the exit code: only `check` fails because of a problem. */
-async function examine(
+async function showQueues(
   queues: readonly Queue[],
   { type, json }: JobsCommand,
-  tell: Tell,
+  print: PrintResult,
   error: Streams['error'],
 ): Promise<number> {
   const reports: QueueReport[] = [];
@@ -82,20 +83,23 @@ async function examine(
     const [counts, health, schedules] = await Promise.all([queue.counts(), queue.health(), queue.schedules()]);
     reports.push({ name: queue.name, ...counts, ...health, overdueSchedule: mostOverdue(schedules) });
   }
-  const problems = reports.flatMap((report) => problemsOf(report).map((one) => ({ queue: report.name, ...one })));
+  const problems = reports.flatMap((report) =>
+    problemsOf(report).map((problem) => ({ queue: report.name, ...problem })),
+  );
   if (type === 'check') {
-    tell(problems, problemsText(problems) || 'no queue is held up\n');
+    print(problems, problemsText(problems) || 'no queue is held up\n');
     return problems.length > 0 ? 1 : 0;
   }
-  tell(reports, queuesText(reports));
+  print(reports, queuesText(reports));
   if (!json) error(problemsText(problems));
   return 0;
 }
 
-async function listSchedules(queues: readonly Queue[], tell: Tell): Promise<number> {
+async function listSchedules(queues: readonly Queue[], print: PrintResult): Promise<number> {
   const all = [];
-  for (const queue of queues) for (const one of await queue.schedules()) all.push({ queue: queue.name, ...one });
-  tell(all, schedulesText(all));
+  for (const queue of queues)
+    for (const schedule of await queue.schedules()) all.push({ queue: queue.name, ...schedule });
+  print(all, schedulesText(all));
   return 0;
 }
 
@@ -103,7 +107,7 @@ async function listSchedules(queues: readonly Queue[], tell: Tell): Promise<numb
 async function list(
   queue: Queue,
   { states, limit, key }: QueueAction & { type: 'list' },
-  tell: Tell,
+  print: PrintResult,
 ): Promise<boolean> {
   const rows: string[][] = [];
   for (const state of states) {
@@ -114,50 +118,54 @@ async function list(
         limit: Math.min(limit - rows.length, MAX_BATCH),
       });
       const jobs = rows.length < MAX_EXPLAINED ? await explainJobs(queue, page.jobs) : page.jobs;
-      tell(jobs, ''); // print JSON page by page, so that large inputs are not retained
+      print(jobs, ''); // print JSON page by page, so that large inputs are not retained
       rows.push(...jobs.map(jobRow));
       after = page.next;
     }
   }
-  tell([], jobsText(rows));
+  print([], jobsText(rows));
   return rows.length === limit;
 }
 
-async function act(queue: Queue, action: Exclude<QueueAction, { type: 'list' }>, tell: Tell): Promise<void> {
-  const done = (data: object, text: string): void =>
-    tell([{ ok: true, queue: queue.name, ...data }], `${asText(text)}\n`);
-  const counted = (result: Record<string, number>): void => {
-    const [what, count] = Object.entries(result)[0]!;
-    done(result, `${what} ${count} ${count === 1 ? 'job' : 'jobs'}`);
+async function runAction(
+  queue: Queue,
+  action: Exclude<QueueAction, { type: 'list' }>,
+  print: PrintResult,
+): Promise<void> {
+  const printDone = (data: object, text: string): void =>
+    print([{ ok: true, queue: queue.name, ...data }], `${escapeControls(text)}\n`);
+  const printCount = (result: Record<string, number>): void => {
+    const [verb, count] = Object.entries(result)[0]!;
+    printDone(result, `${verb} ${count} ${count === 1 ? 'job' : 'jobs'}`);
   };
   switch (action.type) {
     case 'show': {
       const job = await queue.get(action.id);
       if (job === null) throw missingJob(queue, action.id);
       const explained = await explainJobs(queue, [job]);
-      return tell(explained, jobText(explained[0]!));
+      return print(explained, jobText(explained[0]!));
     }
     case 'add': {
       const added = await queue.add(action.input, action.options);
-      return done(
+      return printDone(
         added,
         added.isNew ? `added ${added.id}` : `${queue.name} already has a job ${added.id}; nothing was added`,
       );
     }
     case 'pause':
       await queue.pause();
-      return done({ isPaused: true }, `${queue.name} is paused; running jobs will finish`);
+      return printDone({ isPaused: true }, `${queue.name} is paused; running jobs will finish`);
     case 'resume':
       await queue.resume();
-      return done({ isPaused: false }, `${queue.name} is resumed`);
+      return printDone({ isPaused: false }, `${queue.name} is resumed`);
     case 'retry-all':
-      return counted({ retried: await retryDead(queue) });
+      return printCount({ retried: await retryDead(queue) });
     case 'clear':
-      return counted({ removed: await queue.clear(action.state) });
+      return printCount({ removed: await queue.clear(action.state) });
     case 'unschedule':
       await removeSchedule(queue, action.name);
-      return done({ unscheduled: action.name }, `removed the schedule ${action.name}; its jobs stay`);
+      return printDone({ unscheduled: action.name }, `removed the schedule ${action.name}; its jobs stay`);
     default:
-      return counted(await changeJobs(queue, action.type, action.ids));
+      return printCount(await changeJobs(queue, action.type, action.ids));
   }
 }

@@ -1,8 +1,8 @@
-import { waitText, whenText, type ExplainedJob } from '../../../services/jobs/operate.js';
+import { describeWait, describeTiming, type ExplainedJob } from '../../../services/jobs/operate.js';
 import { durationText, type QueueCounts, type QueueProblem } from '../../../services/jobs/problems.js';
 import type { ScheduleInfo } from '../../../services/jobs/schedules/record.js';
-import { asText } from '../terminal.js';
-import { cell, table, timeText } from '../text.js';
+import { escapeControls } from '../terminal.js';
+import { truncateCell, table, timeText } from '../text.js';
 
 /** Formats queues and their counts as a table. */
 export function queuesText(queues: readonly QueueCounts[]): string {
@@ -20,16 +20,25 @@ export function queuesText(queues: readonly QueueCounts[]): string {
 
 /** Formats problems, one per line. */
 export function problemsText(problems: readonly QueueProblem[]): string {
-  return problems.map(({ reason, message }) => `${reason}: ${asText(message)}\n`).join('');
+  return problems.map(({ reason, message }) => `${reason}: ${escapeControls(message)}\n`).join('');
 }
 
 /** Formats schedules as a table. */
 export function schedulesText(schedules: readonly (ScheduleInfo & { readonly queue: string })[]): string {
   if (schedules.length === 0) return 'there are no schedules\n';
-  const rows = schedules.map((one) => {
-    const { queue, name, last, next, missed, skipped, overdueMs } = one;
+  const rows = schedules.map((schedule) => {
+    const { queue, name, last, next, missed, skipped, overdueMs } = schedule;
     const note = overdueMs === undefined ? '' : `overdue by ${durationText(overdueMs)}`;
-    return [queue, name, whenText(one), timeText(last), timeText(next), String(missed), String(skipped), note];
+    return [
+      queue,
+      name,
+      describeTiming(schedule),
+      timeText(last),
+      timeText(next),
+      String(missed),
+      String(skipped),
+      note,
+    ];
   });
   return table([['queue', 'schedule', 'when', 'last', 'next', 'missed', 'skipped', ''], ...rows]);
 }
@@ -37,8 +46,8 @@ export function schedulesText(schedules: readonly (ScheduleInfo & { readonly que
 /** A job as a row of {@link jobsText}. */
 export function jobRow(job: ExplainedJob): string[] {
   const { id, state, key, attempts, addedAt, input, error, progress } = job;
-  const texts = [JSON.stringify(input), error?.message, waitText(job), JSON.stringify(progress)];
-  return [id, state, key ?? '', String(attempts), timeText(addedAt), ...texts.map(cell)];
+  const texts = [JSON.stringify(input), error?.message, describeWait(job), JSON.stringify(progress)];
+  return [id, state, key ?? '', String(attempts), timeText(addedAt), ...texts.map(truncateCell)];
 }
 
 /** Formats job rows as a table. */
@@ -51,15 +60,15 @@ export function jobsText(rows: readonly string[][]): string {
 export function jobText(job: ExplainedJob): string {
   const { queue, id, state, key, priority, attempts, input, progress, result, error } = job;
   const values = Object.entries({ input, progress, result }).map(([name, value]) => [name, JSON.stringify(value)]);
-  const facts = [
+  const fields = [
     ...Object.entries({ queue, id, state, key, priority, attempts }).map(([name, value]) => [name, `${value ?? ''}`]),
     ['added', timeText(job.addedAt)],
     ['due', timeText(job.runAt) || 'when its children have finished'],
-    ['waits for', waitText(job)],
+    ['waits for', describeWait(job)],
     ['finished', timeText(job.finishedAt)],
     ...values,
     ['error', error?.message],
-  ].filter((fact): fact is string[] => Boolean(fact[1]));
+  ].filter((field): field is string[] => Boolean(field[1]));
   const stack = typeof error?.stack === 'string' ? error.stack.split('\n') : [];
-  return table(facts) + stack.map((line) => `  | ${asText(line)}\n`).join('');
+  return table(fields) + stack.map((line) => `  | ${escapeControls(line)}\n`).join('');
 }

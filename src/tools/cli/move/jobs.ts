@@ -1,6 +1,6 @@
 import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import { reasonOf } from '../../../base/core/reason.js';
-import { systemLabel } from '../../../base/core/system.js';
+import { systemRandomId } from '../../../base/core/system.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import {
   MAX_BATCH,
@@ -16,14 +16,14 @@ import { Link } from '../../../services/jobs/link.js';
 import { MAX_MS } from '../../../services/jobs/rules.js';
 import { readRecord } from '../../../services/jobs/schedules/record.js';
 import { changeOf } from '../../../services/jobs/schedules/stored.js';
-import { Remarks, sameEngine, tokensGoBack, type MoveReport } from './report.js';
+import { Remarks, sameEngineError, tokenRollbackError, type MoveReport } from './report.js';
 
 const DRAIN = 'let a worker of the old engine finish it, and move again';
 const RUNNING = 'is running; stop its worker, and move again. After a crash, wait until its lease has expired';
 const LOST = `is running or has lost its worker; ${DRAIN}`;
 const STARTED = `has a checkpoint, which the new engine cannot import; ${DRAIN}`;
 const RELATED = `has a parent or children; ${DRAIN}`;
-const TAKEN = `the new engine has another job with this id; ${DRAIN}`;
+const ID_TAKEN = `the new engine has another job with this id; ${DRAIN}`;
 const KEY_IN_USE = 'has lost its worker, and its key has jobs on the new engine; move again once those have finished';
 const SAME_KEY = 'has the key of a job that stays; move again once that job has finished';
 const DEAD = 'is dead; retry it or remove it on the old engine';
@@ -54,7 +54,7 @@ export async function* moveJobs(
   queues: readonly string[],
   { unsafe, signal }: { readonly unsafe: boolean; readonly signal: AbortSignal },
 ): AsyncGenerator<MoveReport, void> {
-  if (to.raiseTokens === undefined && !unsafe) throw tokensGoBack('the new engine cannot raise them');
+  if (to.raiseTokens === undefined && !unsafe) throw tokenRollbackError('the new engine cannot raise them');
   const source = callsTo(from);
   const target = callsTo(to);
   if (queues[0] !== undefined) await requireDistinct(source, target, queues[0]);
@@ -72,7 +72,7 @@ async function requireDistinct(source: Call, target: Call, queue: string): Promi
   await target((engine, options) => engine.add([probe], options));
   const seen = await source((engine, options) => engine.get(queue, id, options));
   await target((engine, options) => engine.remove(queue, [id], options));
-  if (seen !== null) throw sameEngine();
+  if (seen !== null) throw sameEngineError();
 }
 
 function newJobOf({ queue, id, key, priority, input, meta }: JobFields, runAt: number): NewJob {
@@ -113,7 +113,7 @@ class QueueMove {
       const schedules = await this.#moveSchedules();
       const movable = await this.#findMovable(expired && new Set(expired.flat().map(({ id }) => id)));
       const moved = await this.#moveAll(movable);
-      await this.#noteRest();
+      await this.#recordLeftovers();
       const summary = `${queue}: moved ${moved} jobs and ${schedules} schedules`;
       return { counts: { queue, moved, schedules }, summary, left: this.#left, notes: this.#notes };
     } finally {
@@ -136,7 +136,7 @@ class QueueMove {
       if (!stalls || (stalls.firstLeaseEndsAt ?? Infinity) > stalls.now) return batches;
       // While a job is running, this limit keeps waiting jobs from starting.
       const claim = {
-        id: systemLabel(),
+        id: systemRandomId(),
         isRepeat: false,
         maxJobs: MAX_BATCH,
         ttlMs: 60_000,
@@ -172,28 +172,32 @@ class QueueMove {
     const movable = new Set<string>();
     for await (const jobs of this.#pages()) {
       const ids = jobs.map(({ id }) => id);
-      const statesThere = await this.#target((engine, options) => engine.states(this.#queue, ids, options));
-      for (const [at, job] of jobs.entries()) {
-        const reason = await this.#reasonToStay(job, statesThere[at] !== null, expired);
+      const targetStates = await this.#target((engine, options) => engine.states(this.#queue, ids, options));
+      for (const [index, job] of jobs.entries()) {
+        const reason = await this.#reasonToStay(job, targetStates[index] !== null, expired);
         if (reason === null) movable.add(job.id);
-        else this.#keep(job, reason);
+        else this.#leaveBehind(job, reason);
       }
     }
     return movable;
   }
 
-  async #reasonToStay(job: StoredJob, isThere: boolean, expired: ReadonlySet<string> | null): Promise<string | null> {
+  async #reasonToStay(
+    job: StoredJob,
+    existsOnTarget: boolean,
+    expired: ReadonlySet<string> | null,
+  ): Promise<string | null> {
     const { id, key, state } = job;
     const isRelated = job.children > 0 || job.isChild === true;
     if (state === 'running' && !expired?.has(id)) return expired === null ? LOST : RUNNING;
     if (state === 'dead' && (isRelated || !this.#takesHistory)) return DEAD;
     if (isRelated) return RELATED;
     if (job.checkpoint !== null && !this.#takesHistory) return STARTED;
-    if (isThere) return (await this.#isIdTaken(job)) ? TAKEN : null;
-    return state === 'running' && key !== null && !(await this.#isFree(key)) ? KEY_IN_USE : null;
+    if (existsOnTarget) return (await this.#isIdTaken(job)) ? ID_TAKEN : null;
+    return state === 'running' && key !== null && !(await this.#isKeyFree(key)) ? KEY_IN_USE : null;
   }
 
-  #keep({ id, key, state }: StoredJob, reason: string): void {
+  #leaveBehind({ id, key, state }: StoredJob, reason: string): void {
     this.#left.add(reason, id);
     this.#stayingIds.add(id);
     if (key !== null && state !== 'dead') this.#stayingKeys.add(key);
@@ -201,8 +205,8 @@ class QueueMove {
 
   /** Whether the target has a different job with this id. An identical job is a copy from an earlier move. */
   async #isIdTaken({ queue, id, key, input }: StoredJob): Promise<boolean> {
-    const there = await this.#target((engine, options) => engine.get(queue, id, options));
-    return there !== null && (there.input !== input || there.key !== key);
+    const existing = await this.#target((engine, options) => engine.get(queue, id, options));
+    return existing !== null && (existing.input !== input || existing.key !== key);
   }
 
   async #moveAll(movable: ReadonlySet<string>): Promise<number> {
@@ -224,14 +228,14 @@ class QueueMove {
     for (const job of jobs) {
       const { key, state, token } = job;
       const mayLead = state === 'waiting' && token > 0 && !keys.has(key);
-      const holdsKey = key !== null && (state === 'running' || (mayLead && (await this.#isFree(key))));
+      const holdsKey = key !== null && (state === 'running' || (mayLead && (await this.#isKeyFree(key))));
       keys.add(key);
       copies.push({ ...newJobOf(job, job.runAt!), history: { ...job, holdsKey } });
     }
     return copies;
   }
 
-  async #isFree(key: string): Promise<boolean> {
+  async #isKeyFree(key: string): Promise<boolean> {
     const page = { key, after: null, limit: 1 };
     const { jobs, started } = await this.#target((engine, options) => engine.listKey!(this.#queue, page, options));
     return jobs.length + started === 0;
@@ -253,7 +257,7 @@ class QueueMove {
     }
   }
 
-  async #noteRest(): Promise<void> {
+  async #recordLeftovers(): Promise<void> {
     for await (const jobs of this.#pages())
       for (const { id, key } of jobs)
         if (!this.#stayingIds.has(id)) this.#left.add(this.#stayingKeys.has(key) ? SAME_KEY : LATE, id);

@@ -1,10 +1,10 @@
 import { QuorateError } from '../../../base/core/errors.js';
-import { systemLabel } from '../../../base/core/system.js';
+import { systemRandomId } from '../../../base/core/system.js';
 import { engineOf } from '../../../services/coordination/create-store.js';
 import type { Entry } from '../../../services/coordination/entry.js';
-import { counterIn, skipAfterRestore } from '../../../services/coordination/recipes/id-blocks.js';
+import { parseCounter, skipAfterRestore } from '../../../services/coordination/recipes/id-blocks.js';
 import type { CoordinationStore as Store } from '../../../services/coordination/store.js';
-import { Remarks, sameEngine, tokensGoBack, type MoveReport } from './report.js';
+import { Remarks, sameEngineError, tokenRollbackError, type MoveReport } from './report.js';
 
 const OWNED = 'held by a session, so not copied; stop the owner before you use the new store';
 const CHANGED = 'changed during the copy; stop all writers, and copy again';
@@ -28,23 +28,23 @@ export async function copyKeys(from: Store, to: Store, unsafe: boolean): Promise
   for (const key of owned) notes.add(OWNED, key);
   await prepareTarget(from, to, revision, unsafe);
   // A key that was written after the first listing may have a session that `owned` does not show.
-  const lasting = entries.filter((entry) => earlier.get(entry.key) === entry.revision);
+  const stable = entries.filter((entry) => earlier.get(entry.key) === entry.revision);
   const existing = new Map((await to.list('')).entries.map((entry) => [entry.key, entry]));
   const known = new Set([...entries.map(({ key }) => key), ...((await engineOf(to)?.sessionKeys?.()) ?? [])]);
-  for (const [key, entry] of existing) if (!known.has(key) && counterIn(entry) === null) left.add(EXTRA, key);
+  for (const [key, entry] of existing) if (!known.has(key) && parseCounter(entry) === null) left.add(EXTRA, key);
   let copied = 0;
-  for (const entry of lasting.sort((a, b) => Number(a.revision - b.revision))) {
-    const there = existing.get(entry.key);
-    const value = valueToWrite(entry, there, skipAfterRestore(from, revision, entry), { left, notes });
+  for (const entry of stable.sort((a, b) => Number(a.revision - b.revision))) {
+    const targetEntry = existing.get(entry.key);
+    const value = valueToWrite(entry, targetEntry, skipAfterRestore(from, revision, entry), { left, notes });
     if (value === null) continue;
-    await to.put(entry.key, value, { ifRevision: there?.revision ?? 0n });
+    await to.put(entry.key, value, { ifRevision: targetEntry?.revision ?? 0n });
     copied++;
   }
-  const before = revisionsOf(lasting);
+  const before = revisionsOf(stable);
   const after = revisionsOf((await listUnowned(from)).entries);
   for (const key of new Set([...before.keys(), ...after.keys()]))
     if (before.get(key) !== after.get(key)) left.add(CHANGED, key);
-  const keys = lasting.length;
+  const keys = stable.length;
   return { counts: { copied, keys }, summary: `copied ${copied} of ${keys} keys`, left, notes };
 }
 
@@ -67,29 +67,29 @@ async function listUnowned(store: Store): Promise<{ entries: Entry[]; revision: 
 async function prepareTarget(from: Store, to: Store, revision: bigint, unsafe: boolean): Promise<void> {
   await engineOf(to)?.raiseRevision?.(revision);
   await using session = await to.openSession();
-  const probe = `quorate-copy-${systemLabel()}`;
+  const probe = `quorate-copy-${systemRandomId()}`;
   const next = await to.put(probe, '', { session });
-  if ((await from.get(probe)) !== null) throw sameEngine();
+  if ((await from.get(probe)) !== null) throw sameEngineError();
   if (next <= revision && !unsafe)
-    throw tokensGoBack(`the new store is at revision ${next}, and the old one at ${revision}`);
+    throw tokenRollbackError(`the new store is at revision ${next}, and the old one at ${revision}`);
 }
 
 /** Returns the value to write to the target, or `null` to leave the target unchanged. */
 function valueToWrite(
   entry: Entry,
-  there: Entry | undefined,
+  targetEntry: Entry | undefined,
   skip: number,
   { left, notes }: Pick<MoveReport, 'left' | 'notes'>,
 ): string | Uint8Array | null {
-  const counter = counterIn(entry);
-  const counterThere = there === undefined ? -1 : counterIn(there);
-  if (counter === null || counterThere === null) {
-    if (there === undefined) return entry.bytes;
-    if (Buffer.compare(entry.bytes, there.bytes) !== 0) left.add(DIFFERS, entry.key);
+  const counter = parseCounter(entry);
+  const targetCounter = targetEntry === undefined ? -1 : parseCounter(targetEntry);
+  if (counter === null || targetCounter === null) {
+    if (targetEntry === undefined) return entry.bytes;
+    if (Buffer.compare(entry.bytes, targetEntry.bytes) !== 0) left.add(DIFFERS, entry.key);
     return null;
   }
-  if (counterThere >= counter + skip) return null;
-  if (there !== undefined) notes.add(RAISED, entry.key);
+  if (targetCounter >= counter + skip) return null;
+  if (targetEntry !== undefined) notes.add(RAISED, entry.key);
   if (skip > 0) notes.add(SKIPPED, entry.key);
   return String(counter + skip);
 }

@@ -1,22 +1,22 @@
 import { QuorateError } from '../../../base/core/errors.js';
-import { teller, wrong, type Streams } from '../shell.js';
-import { asText } from '../terminal.js';
+import { createPrinter, usageError, type Streams } from '../shell.js';
+import { escapeControls } from '../terminal.js';
 
 /** How many names are kept for each reason. */
-const NAMED = 20;
+const MAX_NAMES = 20;
 
 /** The keys or jobs that need an operator's attention, by reason. */
 export class Remarks {
   readonly #byReason = new Map<string, { count: number; readonly names: string[] }>();
 
   add(reason: string, name: string): void {
-    const found = this.#byReason.get(reason) ?? { count: 0, names: [] };
-    this.#byReason.set(reason, found);
-    if (++found.count <= NAMED) found.names.push(name);
+    const group = this.#byReason.get(reason) ?? { count: 0, names: [] };
+    this.#byReason.set(reason, group);
+    if (++group.count <= MAX_NAMES) group.names.push(name);
   }
 
   list(): { readonly reason: string; readonly count: number; readonly names: readonly string[] }[] {
-    return Array.from(this.#byReason, ([reason, found]) => ({ reason, ...found }));
+    return Array.from(this.#byReason, ([reason, group]) => ({ reason, ...group }));
   }
 }
 
@@ -31,26 +31,28 @@ export interface MoveReport {
 }
 
 /** Prints a report. Returns the exit code: 1 if anything is left. */
-export function tellReport({ counts, summary, left, notes }: MoveReport, json: boolean, streams: Streams): number {
+export function printMoveReport({ counts, summary, left, notes }: MoveReport, json: boolean, streams: Streams): number {
   const ok = left.list().length === 0;
   const text = `${summary}\n${linesOf('NOTE', notes)}${linesOf('LEFT', left)}`;
-  teller(json, streams)([{ ok, ...counts, left: left.list(), notes: notes.list() }], text);
+  createPrinter(json, streams)([{ ok, ...counts, left: left.list(), notes: notes.list() }], text);
   return ok ? 0 : 1;
 }
 
 function linesOf(label: string, remarks: Remarks): string {
   const lines = remarks.list().map(({ reason, count, names }) => {
     const more = count > names.length ? ` and ${count - names.length} more` : '';
-    return `${label} ${asText(names.join(', '))}${more}: ${reason}\n`;
+    return `${label} ${escapeControls(names.join(', '))}${more}: ${reason}\n`;
   });
   return lines.join('');
 }
 
-export function sameEngine(): Error {
-  return wrong('--to names the engine that has the data; set QUORATE_URL to the old engine, and --to to the new one');
+export function sameEngineError(): Error {
+  return usageError(
+    '--to names the engine that has the data; set QUORATE_URL to the old engine, and --to to the new one',
+  );
 }
 
-export function tokensGoBack(why: string): QuorateError {
+export function tokenRollbackError(why: string): QuorateError {
   const remedy = 'move to a database or to Redis, or add --unsafe if nothing has stored a token';
   return new QuorateError('not-supported', `fencing tokens would go back, because ${why}; ${remedy}`);
 }

@@ -1,4 +1,4 @@
-import { numberOf, parseOptions, shown, wrong } from '../shell.js';
+import { parseNumberOption, parseOptions, quoteArg, usageError } from '../shell.js';
 import { MOVE_OPTIONS, moveTargetOf, STORE_OPTIONS, storeChoice, type MoveTarget, type StoreChoice } from './choice.js';
 import { clusterCommand, type OperateCommand, type StartCommand } from './cluster-arguments.js';
 
@@ -52,46 +52,47 @@ export function parseStoreCommand(args: readonly string[], environment: NodeJS.P
 }
 
 /** Prepended to a negative number, so that it is not parsed as an option. Real arguments cannot contain NUL. */
-const MARK = '\0';
+const ESCAPE = '\0';
 
 function keyCommand(args: readonly string[], environment: NodeJS.ProcessEnv): StoreCommand {
-  const isOperand = (at: number): boolean => !/^--(store|member|cluster|secret-file)$/.test(args[at - 1] ?? '');
-  const marked = args.map((arg, at) => (/^-\.?\d/.test(arg) && isOperand(at) ? MARK + arg : arg));
+  const isOperand = (index: number): boolean => !/^--(store|member|cluster|secret-file)$/.test(args[index - 1] ?? '');
+  const marked = args.map((arg, index) => (/^-\.?\d/.test(arg) && isOperand(index) ? ESCAPE + arg : arg));
   const { values, positionals } = parseOptions(marked, { ...STORE_OPTIONS, ...MOVE_OPTIONS });
   const json = values.json ?? false;
   if (values.help === true) return { type: 'help', topic: 'kv', json };
-  const [verb, key, value, ...rest] = positionals.map((arg) => arg.replace(MARK, ''));
+  const [verb, key, value, ...rest] = positionals.map((arg) => arg.replace(ESCAPE, ''));
   if (verb === 'copy') {
-    if (key !== undefined) throw wrong('kv copy copies all keys, and takes only options, such as --to URL');
+    if (key !== undefined) throw usageError('kv copy copies all keys, and takes only options, such as --to URL');
     return { type: verb, json, store: storeChoice(values, environment), ...moveTargetOf(values) };
   }
-  if ((values.to ?? values.unsafe) !== undefined) throw wrong('--to and --unsafe are only for kv copy');
+  if ((values.to ?? values.unsafe) !== undefined) throw usageError('--to and --unsafe are only for kv copy');
   if (verb !== 'get' && verb !== 'put' && verb !== 'delete' && verb !== 'list' && verb !== 'watch') {
-    throw wrong(
-      `kv needs get, put, delete, list, watch or copy, found ${verb === undefined ? 'nothing' : shown(verb)}`,
+    throw usageError(
+      `kv needs get, put, delete, list, watch or copy, found ${verb === undefined ? 'nothing' : quoteArg(verb)}`,
     );
   }
   const isPrefix = verb === 'list' || verb === 'watch';
-  if (key === undefined && !isPrefix) throw wrong(`kv ${verb} needs a key`);
+  if (key === undefined && !isPrefix) throw usageError(`kv ${verb} needs a key`);
   if ((verb === 'put') !== (value !== undefined) || rest.length > 0) {
-    throw wrong(`kv ${verb} takes ${verb === 'put' ? 'a key and a value' : 'one key'}`);
+    throw usageError(`kv ${verb} takes ${verb === 'put' ? 'a key and a value' : 'one key'}`);
   }
   return { type: verb, json, store: storeChoice(values, environment), key: key ?? '', value: value ?? '' };
 }
 
 function lockCommand(type: 'lock' | 'elect', args: readonly string[], environment: NodeJS.ProcessEnv): StoreCommand {
   const end = args.indexOf('--');
-  const [own, command] = end < 0 ? [args, []] : [args.slice(0, end), args.slice(end + 1)];
-  const { values, positionals } = parseOptions(own, LOCK_OPTIONS);
+  const [lockArgs, command] = end < 0 ? [args, []] : [args.slice(0, end), args.slice(end + 1)];
+  const { values, positionals } = parseOptions(lockArgs, LOCK_OPTIONS);
   const json = values.json ?? false;
   if (values.help === true) return { type: 'help', topic: type, json };
   const [name, ...rest] = positionals;
-  if (name === undefined) throw wrong(`${type} needs a name`);
-  if (rest.length > 0) throw wrong(`${type} takes one name; put -- before the command`);
-  if (command.length === 0) throw wrong(`${type} needs a command, such as: quorate ${type} ${shown(name)} -- ./job.sh`);
-  const ttlMs = 1000 * numberOf('--ttl', values.ttl ?? '15', 86_400, 1);
-  const waitMs = values.wait === undefined ? Infinity : 1000 * numberOf('--wait', values.wait, 86_400);
-  const graceMs = 1000 * numberOf('--grace', values.grace ?? '5', 86_400);
+  if (name === undefined) throw usageError(`${type} needs a name`);
+  if (rest.length > 0) throw usageError(`${type} takes one name; put -- before the command`);
+  if (command.length === 0)
+    throw usageError(`${type} needs a command, such as: quorate ${type} ${quoteArg(name)} -- ./job.sh`);
+  const ttlMs = 1000 * parseNumberOption('--ttl', values.ttl ?? '15', 86_400, 1);
+  const waitMs = values.wait === undefined ? Infinity : 1000 * parseNumberOption('--wait', values.wait, 86_400);
+  const graceMs = 1000 * parseNumberOption('--grace', values.grace ?? '5', 86_400);
   const store = storeChoice(values, environment);
   return { type, json, store, name, command, ttlMs, waitMs, graceMs, unsafe: values.unsafe ?? false };
 }

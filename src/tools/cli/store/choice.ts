@@ -1,6 +1,6 @@
 import { checkNodeId } from '../../../base/core/node-id.js';
 import { warn } from '../../../base/core/report.js';
-import { shown, wrong, type parseOptions } from '../shell.js';
+import { quoteArg, usageError, type parseOptions } from '../shell.js';
 
 /** The options shared by all commands that use a store. */
 export const STORE_OPTIONS = {
@@ -43,12 +43,13 @@ export type StoreValues = ReturnType<typeof parseOptions<typeof STORE_OPTIONS>>[
 export function storeChoice(values: StoreValues, environment: NodeJS.ProcessEnv): StoreChoice {
   const { store, member = [] } = values;
   const secretFile = secretFileOf(values);
-  if (store !== undefined && member.length > 0) throw wrong('--store and --member name two stores; give one of them');
+  if (store !== undefined && member.length > 0)
+    throw usageError('--store and --member name two stores; give one of them');
   const { QUORATE_STORE, QUORATE_MEMBERS = '' } = environment;
-  const texts = member.length > 0 ? member : QUORATE_MEMBERS.split(',').filter((text) => text !== '');
-  if (store === undefined && texts.length > 0) {
+  const memberArgs = member.length > 0 ? member : QUORATE_MEMBERS.split(',').filter((text) => text !== '');
+  if (store === undefined && memberArgs.length > 0) {
     if (member.length === 0) warnOfIgnoredUrl('QUORATE_MEMBERS', environment);
-    const members = Object.fromEntries(texts.map((text) => memberOf(text)));
+    const members = Object.fromEntries(memberArgs.map((text) => parseMember(text)));
     return { url: null, members, cluster: clusterOf(values, environment), group: values.group, secretFile };
   }
   const url = store ?? QUORATE_STORE;
@@ -56,10 +57,12 @@ export function storeChoice(values: StoreValues, environment: NodeJS.ProcessEnv)
   if (store === undefined && !url && app !== undefined)
     return { app, url: null, members: {}, cluster: clusterOf(values, environment), group: values.group, secretFile };
   if (url === undefined)
-    throw wrong('no store is given: set QUORATE_URL, or use --member ID=HOST:PORT for each member, or --store URL');
+    throw usageError(
+      'no store is given: set QUORATE_URL, or use --member ID=HOST:PORT for each member, or --store URL',
+    );
   if (values.cluster !== undefined)
-    throw wrong('--cluster works only with --member; for other engines, add ?prefix= to --store');
-  if (values.group !== undefined) throw wrong('--group works only with --member');
+    throw usageError('--cluster works only with --member; for other engines, add ?prefix= to --store');
+  if (values.group !== undefined) throw usageError('--group works only with --member');
   if (store === undefined) warnOfIgnoredUrl('QUORATE_STORE', environment);
   return { url, members: {}, secretFile };
 }
@@ -89,7 +92,7 @@ export interface MoveTarget {
 
 /** @throws UsageError */
 export function moveTargetOf({ to, unsafe = false }: { readonly to?: string; readonly unsafe?: boolean }): MoveTarget {
-  if (!to) throw wrong('--to must give the URL of the new engine, such as postgres://HOST/DATABASE');
+  if (!to) throw usageError('--to must give the URL of the new engine, such as postgres://HOST/DATABASE');
   return { to: { app: { name: '--to', url: to }, url: null, members: {}, secretFile: null }, unsafe };
 }
 
@@ -103,8 +106,8 @@ export function clusterOf(
 }
 
 /** Parses `ID=HOST:PORT`. @throws UsageError */
-export function memberOf(text: string, option = '--member'): [id: string, address: string] {
-  const at = text.indexOf('=');
-  if (at > 0 && text.length > at + 1) return [text.slice(0, at), text.slice(at + 1)];
-  throw wrong(`${option} must be ID=HOST:PORT, such as a=10.0.0.1:4100, found ${shown(text)}`);
+export function parseMember(text: string, option = '--member'): [id: string, address: string] {
+  const separator = text.indexOf('=');
+  if (separator > 0 && text.length > separator + 1) return [text.slice(0, separator), text.slice(separator + 1)];
+  throw usageError(`${option} must be ID=HOST:PORT, such as a=10.0.0.1:4100, found ${quoteArg(text)}`);
 }

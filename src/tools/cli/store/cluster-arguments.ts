@@ -1,10 +1,10 @@
 import type { StatefulSetOptions } from '../../../replication/state/node/stateful-set.js';
 import { GROUP as APP } from '../../../services/app/embedded/state.js';
 import { GROUP as JOBS } from '../../../services/jobs/embedded/replica.js';
-import { GROUP as STREAMS, MOST_KEYS } from '../../../services/stream/embedded/replica.js';
+import { GROUP as STREAMS, MAX_KEYS_LIMIT } from '../../../services/stream/embedded/replica.js';
 import { journalKeysOf, KEY_OPTIONS, type JournalKeys } from '../journal-keys.js';
-import { numberOf, parseOptions, shown, wrong } from '../shell.js';
-import { memberOf, STORE_OPTIONS, storeChoice, type StoreChoice } from './choice.js';
+import { parseNumberOption, parseOptions, quoteArg, usageError } from '../shell.js';
+import { parseMember, STORE_OPTIONS, storeChoice, type StoreChoice } from './choice.js';
 import { ETCD_OPTIONS, etcdAccessOf, type EtcdAccess } from './etcd-arguments.js';
 import { POD_OPTIONS, podOf } from './stateful-set.js';
 
@@ -37,14 +37,14 @@ export const CLUSTER_OPTIONS = {
 } as const;
 
 /** The groups that a member can host instead of a store. */
-const KEPT = [JOBS, STREAMS] as const;
+const HOSTABLE_GROUPS = [JOBS, STREAMS] as const;
 
 /** The parsed arguments of `cluster start`. */
 export interface StartCommand {
   readonly type: 'start';
   readonly json: boolean;
   readonly store: StoreChoice;
-  readonly keeps: 'store' | typeof APP | (typeof KEPT)[number];
+  readonly keeps: 'store' | typeof APP | (typeof HOSTABLE_GROUPS)[number];
   /** The member's id. In a pod, the id and `store.members` are empty until `resolvePod` fills them in. */
   readonly id: string;
   readonly statefulSet?: StatefulSetOptions;
@@ -99,7 +99,7 @@ type Verb = (typeof VERBS)[number];
  * The subcommands that accept each option. `status` also accepts the options of `start`, because scripts for version
  * 0.1 may pass them.
  */
-const TAKEN_BY: Readonly<Record<string, readonly Verb[] | undefined>> = {
+const VERBS_BY_OPTION: Readonly<Record<string, readonly Verb[] | undefined>> = {
   ...Object.fromEntries(Object.keys(START_OPTIONS).map((name) => [name, ['start', 'status']])),
   learner: ['add'],
   force: ['add', 'remove', 'promote'],
@@ -112,101 +112,105 @@ export function clusterCommand(
 ): StartCommand | OperateCommand | null {
   const { values, positionals } = parseOptions(args, CLUSTER_OPTIONS);
   if (values.help === true) return null;
-  const [given, ...operands] = positionals;
-  const verb = VERBS.find((one) => one === given);
+  const [verbArg, ...operands] = positionals;
+  const verb = VERBS.find((candidate) => candidate === verbArg);
   if (verb === undefined)
-    throw wrong(`cluster needs one of ${VERBS.join(', ')}, found ${given === undefined ? 'nothing' : shown(given)}`);
-  const stray = Object.keys(values).find((name) => TAKEN_BY[name]?.includes(verb) === false);
-  if (stray !== undefined) throw wrong(`--${stray} is not an option of cluster ${verb}`);
+    throw usageError(
+      `cluster needs one of ${VERBS.join(', ')}, found ${verbArg === undefined ? 'nothing' : quoteArg(verbArg)}`,
+    );
+  const stray = Object.keys(values).find((name) => VERBS_BY_OPTION[name]?.includes(verb) === false);
+  if (stray !== undefined) throw usageError(`--${stray} is not an option of cluster ${verb}`);
   if ((verb === 'start' || verb === 'status') && operands.length > 0)
-    throw wrong(`cluster ${verb} takes options only, found ${operands.map(shown).join(' ')}`);
+    throw usageError(`cluster ${verb} takes options only, found ${operands.map(quoteArg).join(' ')}`);
   if (verb === 'start') return startCommand(values, environment);
   const operation = operationOf(verb, operands, values);
   const store = storeChoice(values, environment);
   if (store.url !== null) {
     const remedy = 'give the members with --member ID=HOST:PORT, or use the tools of the other engine';
-    throw wrong(`cluster ${verb} is for members that quorate runs, not for --store or QUORATE_STORE: ${remedy}`);
+    throw usageError(`cluster ${verb} is for members that quorate runs, not for --store or QUORATE_STORE: ${remedy}`);
   }
   return { type: 'operate', json: values.json ?? false, store, operation };
 }
 
 function operationOf(verb: Exclude<Verb, 'start'>, operands: readonly string[], values: Values): Operation {
   const { learner = false, force = false } = values;
-  const one = (what: string): string => {
+  const singleOperand = (label: string): string => {
     if (operands.length === 1 && operands[0] !== '') return operands[0]!;
-    throw wrong(`cluster ${verb} takes one ${what}, found ${operands.map(shown).join(' ') || 'nothing'}`);
+    throw usageError(`cluster ${verb} takes one ${label}, found ${operands.map(quoteArg).join(' ') || 'nothing'}`);
   };
   switch (verb) {
     case 'status':
       return { type: verb };
     case 'add': {
-      const [id, address] = memberOf(one('ID=HOST:PORT'), 'the member of cluster add');
+      const [id, address] = parseMember(singleOperand('ID=HOST:PORT'), 'the member of cluster add');
       return { type: verb, id, address, learner, force };
     }
     case 'remove':
     case 'promote':
-      return { type: verb, id: one('ID'), force };
+      return { type: verb, id: singleOperand('ID'), force };
     case 'transfer':
-      return { type: verb, to: operands.length === 0 ? null : one('ID') };
+      return { type: verb, to: operands.length === 0 ? null : singleOperand('ID') };
     case 'backup':
-      return { type: verb, target: one('TARGET') };
+      return { type: verb, target: singleOperand('TARGET') };
   }
 }
 
-type Who = Pick<StartCommand, 'id' | 'store' | 'statefulSet'>;
+type MemberIdentity = Pick<StartCommand, 'id' | 'store' | 'statefulSet'>;
 
-function asMember(values: Values, environment: NodeJS.ProcessEnv): Who {
+function identityOf(values: Values, environment: NodeJS.ProcessEnv): MemberIdentity {
   const [{ id }, store] = [values, storeChoice(values, environment)];
-  if (id === undefined) throw wrong('--id must name this member');
+  if (id === undefined) throw usageError('--id must name this member');
   return { id, store };
 }
 
 function startCommand(values: Values, environment: NodeJS.ProcessEnv): StartCommand {
   const keys = journalKeysOf(values);
-  const part = keptBy(values);
-  const who: Who = podOf(values, environment) ?? asMember(values, environment);
-  const { id, store } = who;
+  const part = hostedPartOf(values);
+  const identity: MemberIdentity = podOf(values, environment) ?? identityOf(values, environment);
+  const { id, store } = identity;
   const keeps = store.app !== undefined && values.group === undefined ? APP : part;
   const { directory, listen = null, join = false, rejoin = false, moved = false, json = false } = values;
-  if (directory === undefined) throw wrong('--directory must say where this member keeps its journal');
-  if (store.url !== null) throw wrong('a cluster is started with --member for each member, not with --store');
-  if ((who.statefulSet ?? store.app) === undefined && !Object.hasOwn(store.members, id))
-    throw wrong(`--member must name this member too, such as --member ${id}=10.0.0.1:4100`);
-  if (rejoin && Object.keys(store.members).length === 1) throw wrong('--rejoin needs --member for the others too');
+  if (directory === undefined) throw usageError('--directory must say where this member keeps its journal');
+  if (store.url !== null) throw usageError('a cluster is started with --member for each member, not with --store');
+  if ((identity.statefulSet ?? store.app) === undefined && !Object.hasOwn(store.members, id))
+    throw usageError(`--member must name this member too, such as --member ${id}=10.0.0.1:4100`);
+  if (rejoin && Object.keys(store.members).length === 1) throw usageError('--rejoin needs --member for the others too');
   const number = (option: 'max-bytes' | 'max-keys' | 'etcd-port', max: number, min = 0): number | null =>
-    values[option] === undefined ? null : numberOf(`--${option}`, values[option], max, min);
+    values[option] === undefined ? null : parseNumberOption(`--${option}`, values[option], max, min);
   const limits = {
     maxBytes: number('max-bytes', Number.MAX_SAFE_INTEGER, 1),
-    maxKeys: number('max-keys', MOST_KEYS, 1),
+    maxKeys: number('max-keys', MAX_KEYS_LIMIT, 1),
     etcdPort: number('etcd-port', 65_535),
   };
   const guards = { hosts: values['allow-host'] ?? [], tokenFile: values['token-file'] ?? null };
   const http = httpOf(values);
   if (http === null && limits.etcdPort === null && (guards.hosts.length > 0 || guards.tokenFile !== null))
-    throw wrong('--token-file and --allow-host need --http-port or --etcd-port');
+    throw usageError('--token-file and --allow-host need --http-port or --etcd-port');
   const member = { keeps, directory, keys, listen, join, rejoin, moved, failback: values.failback ?? null };
-  return { type: 'start', json, ...who, ...member, http, etcd: etcdAccessOf(values), ...limits, ...guards };
+  return { type: 'start', json, ...identity, ...member, http, etcd: etcdAccessOf(values), ...limits, ...guards };
 }
 
-function keptBy(values: Values): StartCommand['keeps'] {
-  if (values.group !== STREAMS && values['max-keys'] !== undefined) throw wrong(`--max-keys needs --group ${STREAMS}`);
+function hostedPartOf(values: Values): StartCommand['keeps'] {
+  if (values.group !== STREAMS && values['max-keys'] !== undefined)
+    throw usageError(`--max-keys needs --group ${STREAMS}`);
   if (values.group === undefined) return 'store';
-  const group = KEPT.find((name) => name === values.group);
-  if (group === undefined) throw wrong(`cluster start accepts only --group ${KEPT.join(' or --group ')}`);
-  if (values['etcd-port'] !== undefined) throw wrong(`--etcd-port needs a store, not --group ${group}`);
+  const group = HOSTABLE_GROUPS.find((name) => name === values.group);
+  if (group === undefined)
+    throw usageError(`cluster start accepts only --group ${HOSTABLE_GROUPS.join(' or --group ')}`);
+  if (values['etcd-port'] !== undefined) throw usageError(`--etcd-port needs a store, not --group ${group}`);
   if (group === STREAMS && values['max-bytes'] !== undefined)
-    throw wrong(`--max-bytes is not for --group ${group}; give each stream its maxBytes`);
+    throw usageError(`--max-bytes is not for --group ${group}; give each stream its maxBytes`);
   return group;
 }
 
 function httpOf({ 'http-port': port, 'http-host': host, 'token-file': tokenFile }: Values): StartCommand['http'] {
   if (port === undefined) {
     if (host === undefined) return null;
-    throw wrong('--http-host needs --http-port');
+    throw usageError('--http-host needs --http-port');
   }
   if (host !== undefined && tokenFile === undefined)
-    throw wrong(
+    throw usageError(
       '--http-host needs --token-file, with 16 or more random characters, since other machines may reach the page',
     );
-  return { port: numberOf('--http-port', port, 65_535), host: host ?? '127.0.0.1' };
+  return { port: parseNumberOption('--http-port', port, 65_535), host: host ?? '127.0.0.1' };
 }

@@ -12,9 +12,9 @@ import {
   type ConnectedStore,
   type ConnectStoreOptions,
 } from '../../../services/coordination/node/member.js';
-import { afterBackupText } from '../journal-next.js';
-import { untilSignal, type Streams } from '../shell.js';
-import { asText } from '../terminal.js';
+import { afterBackupText } from '../journal-instructions.js';
+import { shutdownSignal, type Streams } from '../shell.js';
+import { escapeControls } from '../terminal.js';
 import { reportText, table } from '../text.js';
 import type { OperateCommand, Operation } from './cluster-arguments.js';
 import { connectionOf } from './connect.js';
@@ -22,26 +22,26 @@ import { findGroup } from './groups.js';
 import { promote, requireMember } from './promote.js';
 
 /** How long to search for the leader, in milliseconds: enough for several elections. */
-const LEADER_WITHIN_MS = 10_000;
+const LEADER_TIMEOUT_MS = 10_000;
 
 /** The interval of progress messages, in milliseconds. */
 const PROGRESS_MS = 2000;
 
 /** The connection and output functions of an operation. */
-interface Operator {
+interface OperationContext {
   readonly cluster: ConnectedStore;
   /** Prints the result as JSON or as text. */
-  readonly tell: (data: object, text: string) => void;
+  readonly print: (data: object, text: string) => void;
   readonly progress: (text: string) => void;
 }
 
 /** Runs a `quorate cluster` command on a running cluster. Returns the exit code: 1 if the status shows a problem. */
 export async function operate(command: OperateCommand, streams: Streams): Promise<number> {
-  const given = await connectionOf(command.store);
-  const { group, part } = await findGroup(given, null, command.store);
+  const connection = await connectionOf(command.store);
+  const { group, part } = await findGroup(connection, null, command.store);
   const isStore = part === 'store' && command.store.group === undefined;
   try {
-    return await operateOn({ ...given, group }, isStore, command, streams);
+    return await operateOn({ ...connection, group }, isStore, command, streams);
   } catch (error) {
     if (!isStore || !isQuorateError(error, 'timeout')) throw error;
     const message = `${error.message}. Members of version 0.2 that keep no store need --group jobs, --group streams or --group raft`;
@@ -55,27 +55,29 @@ async function operateOn(
   { operation, json }: OperateCommand,
   streams: Streams,
 ): Promise<number> {
-  await using cluster = await connectStore({ ...connection, callTimeoutMs: LEADER_WITHIN_MS });
-  const operator: Operator = {
+  await using cluster = await connectStore({ ...connection, callTimeoutMs: LEADER_TIMEOUT_MS });
+  const context: OperationContext = {
     cluster,
-    tell: (data, text) => streams.out(json ? `${JSON.stringify(data)}\n` : text),
-    progress: (text) => streams.error(`quorate: ${asText(text)}\n`),
+    print: (data, text) => streams.out(json ? `${JSON.stringify(data)}\n` : text),
+    progress: (text) => streams.error(`quorate: ${escapeControls(text)}\n`),
   };
   if (operation.type === 'status') {
-    const status = withShortages(isStore ? await statusOfStore(cluster) : inWords(await cluster.clusterStatus()));
+    const status = withShortages(
+      isStore ? await statusOfStore(cluster) : withProblemMessages(await cluster.clusterStatus()),
+    );
     const usage = connection.group === APP ? capacityText(status) : '';
-    operator.tell(status, statusText(status) + usage + differences(connection.members, status.members));
+    context.print(status, statusText(status) + usage + differences(connection.members, status.members));
     return status.problems.length === 0 ? 0 : 1;
   }
   if (operation.type === 'transfer') {
     const leader = await cluster.transferLeadership(operation.to);
-    operator.tell({ ok: true, leader }, `${asText(leader)} leads\n`);
+    context.print({ ok: true, leader }, `${escapeControls(leader)} leads\n`);
   } else if (operation.type === 'promote') {
     await promote(cluster, connection, operation);
-    operator.tell({ ok: true, leader: operation.id }, `${asText(operation.id)} leads\n`);
-  } else if (operation.type === 'add') await add(operator, operation);
-  else if (operation.type === 'remove') await remove(operator, operation);
-  else await backUp(operator, operation.target);
+    context.print({ ok: true, leader: operation.id }, `${escapeControls(operation.id)} leads\n`);
+  } else if (operation.type === 'add') await add(context, operation);
+  else if (operation.type === 'remove') await remove(context, operation);
+  else await backUp(context, operation.target);
   return 0;
 }
 
@@ -92,17 +94,17 @@ type Status = Pick<StoreStatus, 'leader' | 'members' | 'problems'> &
   Pick<ClusterStatus, 'capacity'>;
 
 /** Returns the usage of each resource on the member where it is highest. */
-function fullest({ capacity = [] }: Status): Capacity[] {
+function peakUsage({ capacity = [] }: Status): Capacity[] {
   const sorted = [...capacity].sort((a, b) => +b.isNearlyFull - +a.isNearlyFull || b.used / b.limit - a.used / a.limit);
-  return sorted.filter((one) => one === sorted.find(({ resource }) => resource === one.resource));
+  return sorted.filter((entry) => entry === sorted.find(({ resource }) => resource === entry.resource));
 }
 
 function withShortages(status: Status): Status {
-  const shortages = fullest(status).filter(({ isNearlyFull }) => isNearlyFull);
+  const shortages = peakUsage(status).filter(({ isNearlyFull }) => isNearlyFull);
   return { ...status, problems: [...status.problems, ...shortages.map(describeCapacity)] };
 }
 
-function inWords({ problems, ...status }: ClusterStatus): Status {
+function withProblemMessages({ problems, ...status }: ClusterStatus): Status {
   return { ...status, problems: problems.map(({ member, message, remedy }) => `${member}: ${message}; ${remedy}`) };
 }
 
@@ -115,11 +117,11 @@ function statusText({ leader, members, problems, revision, keys, leases, bytes, 
   const limit = maxBytes === undefined ? '' : ` of at most ${maxBytes}`;
   const sizes =
     revision === undefined ? [] : [`revision ${revision}, ${keys} keys, ${leases} leases, ${bytes} bytes${limit}`];
-  return table(rows) + [...sizes, ...problems.map((problem) => `PROBLEM ${asText(problem)}`), ''].join('\n');
+  return table(rows) + [...sizes, ...problems.map((problem) => `PROBLEM ${escapeControls(problem)}`), ''].join('\n');
 }
 
 function capacityText(status: Status): string {
-  const usage = fullest(status).map((one) => `${asText(one.resource)} ${percentOf(one)} %`);
+  const usage = peakUsage(status).map((entry) => `${escapeControls(entry.resource)} ${percentOf(entry)} %`);
   return usage.length === 0 ? '' : `capacity used: ${usage.join(', ')}\n`;
 }
 
@@ -127,21 +129,24 @@ function capacityText(status: Status): string {
  * Lists the differences between the configured and the actual members. They are only notes, since the list may be
  * outdated or use a tunnel.
  */
-function differences(given: Readonly<Record<string, string>>, members: readonly MemberStatus[]): string {
-  const notes = Object.entries(given).flatMap(([id, address]) => {
+function differences(configured: Readonly<Record<string, string>>, members: readonly MemberStatus[]): string {
+  const notes = Object.entries(configured).flatMap(([id, address]) => {
     const stored = members.find((member) => member.id === id)?.address;
     if (stored === undefined) return `${id} is in your list, but it is not a member ${seePage('lost-disk')}`;
     if (stored === null || stored === address) return [];
     return `${id} is at ${address} in your list, but the other members connect to it at ${stored} ${seePage('new-addresses')}`;
   });
-  return notes.map((note) => `NOTE ${asText(note)}\n`).join('');
+  return notes.map((note) => `NOTE ${escapeControls(note)}\n`).join('');
 }
 
-async function add({ cluster, tell, progress }: Operator, operation: Operation & { type: 'add' }): Promise<void> {
+async function add(
+  { cluster, print, progress }: OperationContext,
+  operation: Operation & { type: 'add' },
+): Promise<void> {
   const { id, address, force } = operation;
   const role = operation.learner ? 'learner' : 'voter';
   const end = new AbortController();
-  const stopTelling = every(systemClock, PROGRESS_MS, async () => {
+  const stopProgress = every(systemClock, PROGRESS_MS, async () => {
     const status = await cluster.clusterStatus({ signal: end.signal }).catch(() => null); // changeMembers reports any failure
     const lag = status?.members.find((member) => member.id === id)?.lag;
     const problem = status?.problems.find(({ member }) => member === id)?.message;
@@ -150,29 +155,33 @@ async function add({ cluster, tell, progress }: Operator, operation: Operation &
   try {
     await cluster.changeMembers({ type: 'add', member: { id, address }, role }, { force });
   } finally {
-    stopTelling();
+    stopProgress();
     end.abort();
   }
-  tell({ ok: true, id, address, role }, `${asText(id)} is a ${role} at ${asText(address)}\n`);
+  print({ ok: true, id, address, role }, `${escapeControls(id)} is a ${role} at ${escapeControls(address)}\n`);
 }
 
-async function remove({ cluster, tell }: Operator, { id, force }: Operation & { type: 'remove' }): Promise<void> {
+async function remove(
+  { cluster, print }: OperationContext,
+  { id, force }: Operation & { type: 'remove' },
+): Promise<void> {
   requireMember(id, (await cluster.clusterStatus()).members); // a misspelt name must not look like a removal
   await cluster.changeMembers({ type: 'remove', member: id }, { force });
-  tell({ ok: true, id, role: null }, `${asText(id)} is removed; stop it if it still runs\n`);
+  print({ ok: true, id, role: null }, `${escapeControls(id)} is removed; stop it if it still runs\n`);
 }
 
-async function backUp({ cluster, tell, progress }: Operator, target: string): Promise<void> {
-  const signal = untilSignal();
-  let far = 'the leader is reading its journal';
-  const onProgress = (bytes: number, total: number): void => void (far = `${bytes} of ${total} bytes have arrived`);
-  const stopTelling = every(systemClock, PROGRESS_MS, async () => progress(far));
+async function backUp({ cluster, print, progress }: OperationContext, target: string): Promise<void> {
+  const signal = shutdownSignal();
+  let progressText = 'the leader is reading its journal';
+  const onProgress = (bytes: number, total: number): void =>
+    void (progressText = `${bytes} of ${total} bytes have arrived`);
+  const stopProgress = every(systemClock, PROGRESS_MS, async () => progress(progressText));
   try {
     const report = await cluster.backUp(target, { signal, onProgress });
-    tell({ ok: true, ...report }, reportText(report) + (await afterBackupText(report)));
+    print({ ok: true, ...report }, reportText(report) + (await afterBackupText(report)));
   } catch (error) {
     throw signal.aborted ? new QuorateError('cancelled', `${signal.reason} ended the backup; nothing is kept`) : error;
   } finally {
-    stopTelling();
+    stopProgress();
   }
 }

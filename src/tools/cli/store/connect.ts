@@ -11,8 +11,8 @@ import { connectPostgres } from '../../../services/coordination/postgres/connect
 import { connectRedis } from '../../../services/coordination/redis/connect.js';
 import type { CoordinationStore } from '../../../services/coordination/store.js';
 import { connectZooKeeper } from '../../../services/coordination/zookeeper/connect.js';
-import { membersAt, partOnMembers, partOnServer } from '../app.js';
-import { numberOf, wrong } from '../shell.js';
+import { readMembers, openMemberPart, openServerPart } from '../app.js';
+import { parseNumberOption, usageError } from '../shell.js';
 import type { StoreChoice } from './choice.js';
 
 interface Engine {
@@ -26,40 +26,41 @@ interface Engine {
 const postgres: Engine = {
   hasOthers: true,
   connect: (url) =>
-    connectPostgres({ url: driverUrl(url), ...given({ tls: url.tls, schema: url.parameters['prefix'] }) }),
+    connectPostgres({ url: driverUrl(url), ...definedOnly({ tls: url.tls, schema: url.parameters['prefix'] }) }),
 };
 
 const redis: Engine = {
   hasOthers: true,
   connect: (url) =>
-    connectRedis({ url: driverUrl(url), ...given({ tls: url.tls, keyPrefix: url.parameters['prefix'] }) }),
+    connectRedis({ url: driverUrl(url), ...definedOnly({ tls: url.tls, keyPrefix: url.parameters['prefix'] }) }),
 };
 
 /** The engines, by URL scheme. */
 const engines: Readonly<Record<string, Engine>> = {
   etcd: {
     connect: ({ username, password, tls, parameters: { prefix }, ...url }) =>
-      connectEtcd({ endpoints: endpointsOf(url, tls), ...given({ username, password, tls, prefix }) }),
+      connectEtcd({ endpoints: endpointsOf(url, tls), ...definedOnly({ username, password, tls, prefix }) }),
   },
   consul: {
     takes: ['token', 'encode-prefix'],
     connect({ username, password, tls, parameters: { prefix, token, 'encode-prefix': encodes }, ...url }) {
-      if ((username ?? password) !== undefined) throw wrong('Consul has no users: add ?token-file=FILE to --store');
+      if ((username ?? password) !== undefined)
+        throw usageError('Consul has no users: add ?token-file=FILE to --store');
       if (![undefined, 'true', 'false'].includes(encodes))
-        throw wrong('encode-prefix in --store must be true or false');
+        throw usageError('encode-prefix in --store must be true or false');
       const encodePrefix = encodes === undefined ? undefined : encodes === 'true';
-      return connectConsul({ endpoints: endpointsOf(url, tls), ...given({ token, tls, prefix, encodePrefix }) });
+      return connectConsul({ endpoints: endpointsOf(url, tls), ...definedOnly({ token, tls, prefix, encodePrefix }) });
     },
   },
   zookeeper: {
     connect({ hosts, path, username, password, tls, parameters: { prefix: root } }) {
       if (path.length > 1) warn({}, 'unknown-option', `--store ignores the path ${path}; write ?prefix=${path}`);
-      return connectZooKeeper({ servers: hosts.join(','), ...given({ username, password, tls, root }) });
+      return connectZooKeeper({ servers: hosts.join(','), ...definedOnly({ username, password, tls, root }) });
     },
   },
   nats: {
     takes: ['token', 'credentials', 'nkey', 'replicas'],
-    connect: (url) => connectNats({ ...natsOptions(url), ...given({ bucket: url.parameters['prefix'] }) }),
+    connect: (url) => connectNats({ ...natsOptions(url), ...definedOnly({ bucket: url.parameters['prefix'] }) }),
   },
   postgres,
   postgresql: postgres,
@@ -72,12 +73,13 @@ const engines: Readonly<Record<string, Engine>> = {
 export async function connectTo(choice: StoreChoice): Promise<CoordinationStore> {
   if (choice.url === null)
     return (
-      (await partOnServer('store', choice)) ?? partOnMembers('store', choice, await connectionOf(choice), connectStore)
+      (await openServerPart('store', choice)) ??
+      openMemberPart('store', choice, await connectionOf(choice), connectStore)
     );
   const scheme = /^([a-z+]+):/.exec(choice.url)?.[1] ?? '';
   if (!Object.hasOwn(engines, scheme)) {
     const known = Object.keys(engines).map((name) => `${name}://`);
-    throw wrong(`--store must begin with ${known.join(', ')}, found ${shownScheme(choice.url)}`);
+    throw usageError(`--store must begin with ${known.join(', ')}, found ${shownScheme(choice.url)}`);
   }
   return engines[scheme]!.connect(await urlOf(scheme, choice.url));
 }
@@ -85,11 +87,11 @@ export async function connectTo(choice: StoreChoice): Promise<CoordinationStore>
 /** Parses a store URL, and checks that the engine supports its parameters. @throws UsageError */
 export async function urlOf(scheme: string, address: string): Promise<StoreUrl> {
   const { takes = [], hasOthers = false } = engines[scheme]!;
-  const url = await readStoreUrl(address, ['prefix', ...takes], { name: '--store', error: wrong });
+  const url = await readStoreUrl(address, ['prefix', ...takes], { name: '--store', error: usageError });
   const [unknown] = url.others;
   if (hasOthers || unknown === undefined) return url;
   const known = ['prefix', ...takes, 'password-file', 'tls', 'ca-file', 'cert-file', 'key-file', 'servername'];
-  throw wrong(`--store for ${scheme} takes ${known.join(', ')}, each once; found ${unknown.split('=')[0]}`);
+  throw usageError(`--store for ${scheme} takes ${known.join(', ')}, each once; found ${unknown.split('=')[0]}`);
 }
 
 /** Converts a store URL to NATS connection options. @throws UsageError */
@@ -97,17 +99,23 @@ export function natsOptions(url: StoreUrl): Pick<NatsOptions, 'servers' | 'repli
   const { hosts, username, password, tls } = url;
   const { token, credentials, nkey, replicas } = url.parameters;
   const login = password === undefined ? { token: token ?? username } : { username, password, token }; // as in NATS's own tools
-  const count = replicas === undefined ? undefined : numberOf('replicas in --store', replicas, 5, 1);
-  return { servers: hosts, ...given({ ...login, credentials, nkey, tls, replicas: count }) };
+  const count = replicas === undefined ? undefined : parseNumberOption('replicas in --store', replicas, 5, 1);
+  return { servers: hosts, ...definedOnly({ ...login, credentials, nkey, tls, replicas: count }) };
 }
 
 /** Returns the options for connecting to an embedded store: its members, cluster name, group and secret. */
 export async function connectionOf(choice: Omit<StoreChoice, 'url'>): Promise<ConnectStoreOptions> {
   const { app, members, cluster, group } = choice;
-  const place = app && (await membersAt(app));
-  const ofUrl =
-    place && given({ members: place.members, cluster: place.cluster, secret: place.secret, tls: tlsOf(place) });
-  return { members, ...ofUrl, ...given({ cluster, group }), ...(await secretOf(choice)) };
+  const location = app && (await readMembers(app));
+  const fromUrl =
+    location &&
+    definedOnly({
+      members: location.members,
+      cluster: location.cluster,
+      secret: location.secret,
+      tls: tlsOf(location),
+    });
+  return { members, ...fromUrl, ...definedOnly({ cluster, group }), ...(await secretOf(choice)) };
 }
 
 function endpointsOf({ hosts, path }: Pick<StoreUrl, 'hosts' | 'path'>, tls: StoreUrl['tls']): string[] {
@@ -115,7 +123,7 @@ function endpointsOf({ hosts, path }: Pick<StoreUrl, 'hosts' | 'path'>, tls: Sto
 }
 
 /** Drops the properties whose value is `undefined`. */
-export function given<Options extends object>(
+export function definedOnly<Options extends object>(
   options: Options,
 ): { [Name in keyof Options]?: NonNullable<Options[Name]> } {
   return Object.fromEntries(Object.entries(options).filter(([, value]) => value !== undefined)) as object;

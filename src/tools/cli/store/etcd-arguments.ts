@@ -1,4 +1,4 @@
-import { wrong, type parseOptions } from '../shell.js';
+import { usageError, type parseOptions } from '../shell.js';
 
 /** The options of `cluster start` that control access to `--etcd-port`. */
 export const ETCD_OPTIONS = {
@@ -23,14 +23,14 @@ type Values = ReturnType<typeof parseOptions<typeof ETCD_OPTIONS>>['values'] & {
 /** @throws UsageError */
 export function etcdAccessOf(values: Values): EtcdAccess {
   const { 'etcd-host': host, 'etcd-cert-file': cert, 'etcd-key-file': key, 'etcd-ca-file': ca } = values;
-  const [given, hasToken] = [Object.keys(ETCD_OPTIONS).find((name) => name in values), 'token-file' in values];
-  if (given !== undefined && !('etcd-port' in values)) throw wrong(`--${given} needs --etcd-port`);
+  const [firstOption, hasToken] = [Object.keys(ETCD_OPTIONS).find((name) => name in values), 'token-file' in values];
+  if (firstOption !== undefined && !('etcd-port' in values)) throw usageError(`--${firstOption} needs --etcd-port`);
   const tls = cert !== undefined && key !== undefined ? { cert, key, ca } : null;
   if (tls === null && (cert ?? key ?? ca) !== undefined)
-    throw wrong('TLS for clients of etcd needs both --etcd-cert-file and --etcd-key-file');
+    throw usageError('TLS for clients of etcd needs both --etcd-cert-file and --etcd-key-file');
   if (host !== undefined && !hasToken && ca === undefined)
-    throw wrong('--etcd-host needs --token-file or --etcd-ca-file, since other machines may reach the port');
+    throw usageError('--etcd-host needs --token-file or --etcd-ca-file, since other machines may reach the port');
   if (ca !== undefined && hasToken && !('http-port' in values))
-    throw wrong('with --etcd-ca-file, etcd clients use a certificate instead of a token; leave out --token-file');
+    throw usageError('with --etcd-ca-file, etcd clients use a certificate instead of a token; leave out --token-file');
   return { host: host ?? '127.0.0.1', advertiseUrl: values['etcd-url'], tls };
 }

@@ -1,7 +1,7 @@
 import { readTextFile } from '../../../base/config/node/text-file.js';
 import { TlsReloader } from '../../../replication/state/node/tls-files.js';
 import type { StoreMember } from '../../../services/coordination/embedded/replica.js';
-import type { GatewayOptions } from '../../../services/coordination/etcd-gateway/guard.js';
+import type { GatewayOptions } from '../../../services/coordination/etcd-gateway/request-guard.js';
 import { openEtcdServer, type EtcdServer } from '../../../services/coordination/etcd-server/server.js';
 import type { StartCommand } from './cluster-arguments.js';
 

@@ -9,16 +9,16 @@ import { openClientTransport } from '../../../replication/state/node/connect.js'
 import { openStateRequests } from '../../../replication/state/service.js';
 import { GROUP as APP } from '../../../services/app/embedded/state.js';
 import type { ConnectStoreOptions } from '../../../services/coordination/node/member.js';
-import { wrong } from '../shell.js';
+import { usageError } from '../shell.js';
 import type { StoreChoice } from './choice.js';
 
 /** How long to wait for members to list their groups, in milliseconds. */
-const ANSWER_WITHIN_MS = 3000;
+const DISCOVERY_TIMEOUT_MS = 3000;
 
 const POLL_MS = 5;
 
 /** The default groups that are not named after their part. */
-const USUAL_GROUPS: Partial<Record<Part, string>> = { state: 'raft', app: APP };
+const DEFAULT_GROUPS: Partial<Record<Part, string>> = { state: 'raft', app: APP };
 
 /**
  * Chooses the replication group for a command. In order of preference: `--group`, the part's default group if the
@@ -34,17 +34,19 @@ export async function findGroup(
   part: Part | null,
   { app }: Pick<StoreChoice, 'app'> = {},
 ): Promise<PartGroup> {
-  const usual = app === undefined ? (part ?? 'store') : 'app';
-  const expected = { part: usual, group: connection.group ?? USUAL_GROUPS[usual] ?? usual };
+  const defaultPart = app === undefined ? (part ?? 'store') : 'app';
+  const expected = { part: defaultPart, group: connection.group ?? DEFAULT_GROUPS[defaultPart] ?? defaultPart };
   await using transport = await openClientTransport({ ...connection, log: () => {} });
   const others = await groupsInsteadOf(expected.group, transport, Object.keys(connection.members));
   if (others.length === 0) return expected;
-  const fitting =
-    connection.group === undefined ? others.filter((one) => part === null || [part, 'app'].includes(one.part)) : [];
-  if (fitting.length === 1) return fitting[0]!;
-  const found = `the members run ${others.map(describeGroup).join(' and ')}`;
-  if (fitting.length > 1) throw wrong(`${found}; choose one with --group NAME`);
-  throw new QuorateError('not-found', `${found}, but not the group ${expected.group}; check --member and --group`);
+  const matches =
+    connection.group === undefined
+      ? others.filter((candidate) => part === null || [part, 'app'].includes(candidate.part))
+      : [];
+  if (matches.length === 1) return matches[0]!;
+  const actual = `the members run ${others.map(describeGroup).join(' and ')}`;
+  if (matches.length > 1) throw usageError(`${actual}; choose one with --group NAME`);
+  throw new QuorateError('not-found', `${actual}, but not the group ${expected.group}; check --member and --group`);
 }
 
 /** The groups that the members run. Empty if they run the expected group, or do not answer. */
@@ -63,7 +65,7 @@ async function groupsInsteadOf(expected: string, transport: Transport, members: 
   lists.onPeerUp.add((id) => void Promise.allSettled([tryExpected(id), askForList(id)]));
   const isSettled = (id: string): boolean =>
     answered.has(id) || transport.status().peers.some((peer) => peer.id === id && peer.problem !== undefined);
-  const deadline = systemClock.now() + ANSWER_WITHIN_MS;
+  const deadline = systemClock.now() + DISCOVERY_TIMEOUT_MS;
   while (!parts.has(expected) && !members.every(isSettled) && systemClock.now() < deadline)
     await pause(systemClock, POLL_MS);
   return parts.has(expected) ? [] : Array.from(parts, ([group, part]) => ({ group, part }));

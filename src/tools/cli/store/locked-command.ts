@@ -9,8 +9,8 @@ import { onAbort, waitAtMost, withAnySignal, withLimit } from '../../../base/wai
 import type { Grant } from '../../../services/coordination/recipes/grant.js';
 import { Mutex } from '../../../services/coordination/recipes/mutex.js';
 import type { CoordinationStore } from '../../../services/coordination/store.js';
-import { untilSignal, wrong } from '../shell.js';
-import { asText } from '../terminal.js';
+import { shutdownSignal, usageError } from '../shell.js';
+import { escapeControls } from '../terminal.js';
 import type { StoreCommand } from './arguments.js';
 
 type LockCommand = Extract<StoreCommand, { readonly type: 'lock' | 'elect' }>;
@@ -19,7 +19,7 @@ type LockCommand = Extract<StoreCommand, { readonly type: 'lock' | 'elect' }>;
 const EXIT = { busy: 1, lost: 75, notFound: 127, signal: 128 } as const;
 
 /** The timeout for looking up a lock's holder after the wait has timed out, in milliseconds. */
-const HOLDER_WITHIN_MS = 5000;
+const HOLDER_TIMEOUT_MS = 5000;
 
 /**
  * Runs a command while a lock is held, with the token in its environment, and stops it if the lock is lost. `elect`
@@ -29,40 +29,42 @@ const HOLDER_WITHIN_MS = 5000;
  */
 export async function runLocked(
   store: CoordinationStore,
-  call: LockCommand,
+  options: LockCommand,
   print: (text: string) => void,
 ): Promise<number> {
-  const tell = (message: string): void => print(`quorate: ${asText(message)}\n`);
-  if (store.caps.fencing === 'none' && !call.unsafe)
-    throw wrong(`${store.engine} may give a lock to two processes after a failover; add --unsafe if that does no harm`);
-  const stopped = untilSignal();
+  const log = (message: string): void => print(`quorate: ${escapeControls(message)}\n`);
+  if (store.caps.fencing === 'none' && !options.unsafe)
+    throw usageError(
+      `${store.engine} may give a lock to two processes after a failover; add --unsafe if that does no harm`,
+    );
+  const stopped = shutdownSignal();
   const owner = `process ${process.pid} on ${hostname()}`;
-  const name = call.type === 'elect' ? `election/${call.name}` : call.name;
+  const name = options.type === 'elect' ? `election/${options.name}` : options.name;
   const onError = (error: unknown): void => {
-    if (meaningOf(error).kind !== 'outdated') tell(`WARNING: ${reasonOf(error)}`); // a lost lock is reported below
+    if (meaningOf(error).kind !== 'outdated') log(`WARNING: ${reasonOf(error)}`); // a lost lock is reported below
   };
-  const mutex = new Mutex(store, name, { ttlMs: call.ttlMs, owner, onError, unsafe: call.unsafe });
+  const mutex = new Mutex(store, name, { ttlMs: options.ttlMs, owner, onError, unsafe: options.unsafe });
   for (;;) {
     let grant: Grant;
     try {
-      grant = await mutex.lock({ timeoutMs: call.waitMs, signal: stopped });
+      grant = await mutex.lock({ timeoutMs: options.waitMs, signal: stopped });
     } catch (error) {
       if (stopped.aborted) return EXIT.signal + constants.signals[stopped.reason as NodeJS.Signals];
       if (!isQuorateError(error, 'timeout') || error.cause !== undefined) throw error; // a timeout with a cause means that the store failed
-      tell(await whyBusy(mutex, call.name, stopped));
+      log(await describeBusy(mutex, options.name, stopped));
       return EXIT.busy;
     }
-    const code = await runUnder(grant, call, stopped, tell);
+    const code = await runChild(grant, options, stopped, log);
     await grant.release();
     if (code !== null) return code;
-    tell(`the lock ${call.name} was lost, and ${call.command[0]} ended`);
-    if (call.type === 'lock' || stopped.aborted) return EXIT.lost;
+    log(`the lock ${options.name} was lost, and ${options.command[0]} ended`);
+    if (options.type === 'lock' || stopped.aborted) return EXIT.lost;
   }
 }
 
 /** Returns a message that explains why the lock was not acquired. */
-async function whyBusy(mutex: Mutex, name: string, stopped: AbortSignal): Promise<string> {
-  const limit = { clock: systemClock, timeoutMs: HOLDER_WITHIN_MS, signal: stopped, what: 'holder' };
+async function describeBusy(mutex: Mutex, name: string, stopped: AbortSignal): Promise<string> {
+  const limit = { clock: systemClock, timeoutMs: HOLDER_TIMEOUT_MS, signal: stopped, what: 'holder' };
   try {
     const holder = await withLimit(limit, (signal) => mutex.holder({ signal }));
     return `another process holds ${name}${holder?.owner ? `: ${holder.owner}` : ''}`;
@@ -73,27 +75,27 @@ async function whyBusy(mutex: Mutex, name: string, stopped: AbortSignal): Promis
 }
 
 /** Resolves with the exit code of the command; `null` when the lock was lost. */
-async function runUnder(
+async function runChild(
   grant: Grant,
   { command: [file, ...args], name, ttlMs, graceMs }: LockCommand,
   stopped: AbortSignal,
-  tell: (message: string) => void,
+  log: (message: string) => void,
 ): Promise<number | null> {
   const env = { ...process.env, QUORATE_LOCK: name, QUORATE_TOKEN: String(grant.token) };
   // A separate process group lets us kill the command's descendants too. But a terminal serves only one group.
   const ownGroup = process.stdin.isTTY !== true;
   // A lock is renewed after a third of its TTL, so it outlives this process by more than half of that.
   const watchdog = startWatchdog(Math.min(graceMs, ttlMs / 2), ({ message }) =>
-    tell(`WARNING: ${file} will keep running if this process is killed: ${message}`),
+    log(`WARNING: ${file} will keep running if this process is killed: ${message}`),
   );
   try {
     const child = spawn(file!, args, { stdio: 'inherit', env, detached: ownGroup });
     if (child.pid !== undefined) watchdog.watch(ownGroup ? -child.pid : child.pid);
-    const ended = exitOf(child, tell);
-    const end = (): void => void endChild(child, ownGroup, ended, graceMs);
-    const code = await withAnySignal([grant.signal, stopped], (over) => {
-      if (over.aborted) end();
-      return ended.finally(onAbort(over, end));
+    const ended = exitOf(child, log);
+    const end = (): void => void killChild(child, ownGroup, ended, graceMs);
+    const code = await withAnySignal([grant.signal, stopped], (stop) => {
+      if (stop.aborted) end();
+      return ended.finally(onAbort(stop, end));
     });
     return grant.signal.aborted ? null : code;
   } finally {
@@ -101,17 +103,17 @@ async function runUnder(
   }
 }
 
-async function exitOf(child: ChildProcess, tell: (message: string) => void): Promise<number> {
+async function exitOf(child: ChildProcess, log: (message: string) => void): Promise<number> {
   try {
     const [code, signal] = (await once(child, 'exit')) as [number | null, NodeJS.Signals | null];
     return code ?? EXIT.signal + constants.signals[signal!];
   } catch (error) {
-    tell(reasonOf(error));
+    log(reasonOf(error));
     return EXIT.notFound;
   }
 }
 
-async function endChild(
+async function killChild(
   child: ChildProcess,
   ownGroup: boolean,
   ended: Promise<unknown>,

@@ -22,130 +22,131 @@ import { raftMetrics, sessionMetrics, storeMetrics } from '../../metrics/collect
 import { streamMetrics } from '../../metrics/collectors/streams.js';
 import { Metrics } from '../../metrics/metrics.js';
 import { readJournalKeys } from '../journal-keys.js';
-import { untilSignal, type Streams } from '../shell.js';
-import { asText } from '../terminal.js';
+import { shutdownSignal, type Streams } from '../shell.js';
+import { escapeControls } from '../terminal.js';
 import type { StartCommand } from './cluster-arguments.js';
 import { connectionOf } from './connect.js';
 import { serveEtcd } from './etcd.js';
 
 /** Prints an event as JSON or as text. */
-type Tell = (data: object, text: string) => void;
+type PrintEvent = (data: object, text: string) => void;
 
 type MemberApp = App & Pick<MemberJobs, 'member'> & { readonly store: StoreMember };
-type Kept = StoreMember | MemberJobs | MemberStreams | MemberApp;
+type HostedService = StoreMember | MemberJobs | MemberStreams | MemberApp;
 type Member = StoreMember | MemberJobs['member'];
 
-const memberOf = (kept: Kept): Member => ('member' in kept ? kept.member : kept);
+const memberOf = (service: HostedService): Member => ('member' in service ? service.member : service);
 
 /**
  * The interval of problem checks, in milliseconds. A problem must appear in two consecutive checks, which filters out
  * elections.
  */
-const LOOK_MS = 3000;
+const CHECK_INTERVAL_MS = 3000;
 
 /**
  * Runs a member until the process gets a shutdown signal.
  *
  * @throws the error if the member cannot start, or fails later
  */
-export async function runMember(call: StartCommand, { out, error }: Streams): Promise<void> {
-  const tell: Tell = (data, text) => out(`${call.json ? JSON.stringify({ id, ...data }) : asText(text)}\n`);
-  const { id, rejoin, listen, store, tokenFile } = call;
+export async function runMember(args: StartCommand, { out, error }: Streams): Promise<void> {
+  const print: PrintEvent = (data, text) =>
+    out(`${args.json ? JSON.stringify({ id, ...data }) : escapeControls(text)}\n`);
+  const { id, rejoin, listen, store, tokenFile } = args;
   const token = tokenFile === null ? {} : { token: (await readTextFile(tokenFile)).trim() };
-  const guards = { hosts: call.hosts, ...token };
+  const guards = { hosts: args.hosts, ...token };
   if (rejoin) error(`quorate: ${id} will ask to rejoin the cluster if its directory is empty\n`);
-  const early = rejoin ? null : untilSignal(); // a rejoin may take long, so let signals kill the process until it is done
+  const earlySignal = rejoin ? null : shutdownSignal(); // a rejoin may take long, so let signals kill the process until it is done
   const address = store.members[id] ?? (await connectionOf(store)).members[id];
-  const kept = await open(call);
-  const member = memberOf(kept);
-  const stopped = early ?? untilSignal();
+  const service = await open(args);
+  const member = memberOf(service);
+  const stopped = earlySignal ?? shutdownSignal();
   const failure = deferred<never>();
   member.node.on('failed', failure.reject);
   const ended = unlessAborted(failure.promise, stopped).catch((reason: unknown) =>
     stopped.aborted ? null : { reason },
   );
-  const opened: { close(): unknown }[] = [kept];
+  const opened: { close(): unknown }[] = [service];
   try {
     for (const group of (member.journal as FileJournal).groupsWithData())
-      if (group !== call.keeps)
+      if (group !== args.keeps)
         error(
-          `quorate: PROBLEM ${id} runs the group ${call.keeps}, but its directory also has ${group}; check --group\n`,
+          `quorate: PROBLEM ${id} runs the group ${args.keeps}, but its directory also has ${group}; check --group\n`,
         );
-    const keys = 'store' in kept ? kept.store : kept;
-    if (call.etcdPort !== null && !('member' in keys)) opened.push(await serveEtcd(keys, call.etcdPort, call, guards));
-    const page = call.http && (await openPage(kept, { ...call.http, ...guards }, tell));
+    const keys = 'store' in service ? service.store : service;
+    if (args.etcdPort !== null && !('member' in keys)) opened.push(await serveEtcd(keys, args.etcdPort, args, guards));
+    const page = args.http && (await openPage(service, { ...args.http, ...guards }, print));
     if (page !== null) opened.push(page);
     const where = `${id} listens on ${listen ?? address}${page === null ? '' : `, with its page at ${page.url}`}`;
-    tell({ state: 'started', ...(page !== null && { url: page.url }) }, `${where}; waiting for the others`);
-    tellChanges(member, tell);
-    opened.push({ close: tellProblems(member, address, error) });
+    print({ state: 'started', ...(page !== null && { url: page.url }) }, `${where}; waiting for the others`);
+    printChanges(member, print);
+    opened.push({ close: printProblems(member, address, error) });
     const failed = await ended;
     if (failed !== null) throw failed.reason;
   } finally {
     for (const part of opened.reverse()) await part.close();
   }
-  tell({ state: 'stopped' }, `${id} has stopped`);
+  print({ state: 'stopped' }, `${id} has stopped`);
 }
 
-async function open(call: StartCommand): Promise<Kept> {
-  const { keeps, id, directory, keys, join, rejoin, moved, store, listen, maxBytes, maxKeys, statefulSet } = call;
+async function open(args: StartCommand): Promise<HostedService> {
+  const { keeps, id, directory, keys, join, rejoin, moved, store, listen, maxBytes, maxKeys, statefulSet } = args;
   const { members, ...connection } = await connectionOf(store);
-  const own = { id, join, rejoin, moved };
+  const identity = { id, join, rejoin, moved };
   const options = {
     ...{ directory, ...connection },
     ...(keys !== null && { encryption: await readJournalKeys(keys) }),
     ...(listen !== null && { listen: parseAddress('--listen', listen) }),
-    ...(call.failback !== null && { failback: { to: call.failback } }),
+    ...(args.failback !== null && { failback: { to: args.failback } }),
     ...(maxBytes !== null && { maxBytes }),
     ...(maxKeys !== null && { maxKeys }),
   };
   if (keeps === APP)
-    return (await openApp(store.app?.url, { ...options, ...(statefulSet ? { statefulSet } : own) })) as MemberApp;
-  const who = statefulSet ? { statefulSet } : { ...own, members };
-  return { store: openStore, [JOBS]: openJobs, [STREAMS]: openStreams }[keeps]({ ...options, ...who });
+    return (await openApp(store.app?.url, { ...options, ...(statefulSet ? { statefulSet } : identity) })) as MemberApp;
+  const membership = statefulSet ? { statefulSet } : { ...identity, members };
+  return { store: openStore, [JOBS]: openJobs, [STREAMS]: openStreams }[keeps]({ ...options, ...membership });
 }
 
-function openPage(kept: Kept, options: OpenInspectionOptions, tell: Tell): Promise<OpenInspection> {
-  const onCommand = (command: object): void => tell({ command }, `command ${JSON.stringify(command)}`);
-  if ('store' in kept) return openInspection(kept, { ...options, onCommand });
+function openPage(service: HostedService, options: OpenInspectionOptions, print: PrintEvent): Promise<OpenInspection> {
+  const onCommand = (command: object): void => print({ command }, `command ${JSON.stringify(command)}`);
+  if ('store' in service) return openInspection(service, { ...options, onCommand });
   const metrics = new Metrics();
-  metrics.add(raftMetrics(memberOf(kept)));
+  metrics.add(raftMetrics(memberOf(service)));
   const quiet = { onError: () => {} }; // problems are printed separately
-  if (!('member' in kept)) metrics.add(storeMetrics(kept));
-  else if ('queue' in kept) metrics.add(jobMetrics(kept, quiet));
-  else metrics.add(streamMetrics(kept, quiet));
-  metrics.add(sessionMetrics(memberOf(kept)));
-  metrics.add(capacityMetrics(memberOf(kept)));
-  const name = 'member' in kept ? ('queue' in kept ? JOBS : STREAMS) : 'store';
-  return openInspection({ [name]: kept }, { ...options, metrics, onCommand });
+  if (!('member' in service)) metrics.add(storeMetrics(service));
+  else if ('queue' in service) metrics.add(jobMetrics(service, quiet));
+  else metrics.add(streamMetrics(service, quiet));
+  metrics.add(sessionMetrics(memberOf(service)));
+  metrics.add(capacityMetrics(memberOf(service)));
+  const name = 'member' in service ? ('queue' in service ? JOBS : STREAMS) : 'store';
+  return openInspection({ [name]: service }, { ...options, metrics, onCommand });
 }
 
 /** Prints leader changes, and changes of this member's role. */
-function tellChanges({ node }: Member, tell: Tell): void {
+function printChanges({ node }: Member, print: PrintEvent): void {
   const roleOf = (): string => {
     const { id, members, learners } = node.status();
     return members.includes(id) ? 'a voter' : learners.includes(id) ? 'a learner' : 'no member';
   };
-  let [toldLeader, toldRole] = [null as string | null, roleOf()];
-  const look = (): void => {
+  let [lastLeader, lastRole] = [null as string | null, roleOf()];
+  const check = (): void => {
     const [{ id, leader }, role] = [node.status(), roleOf()];
-    if (role !== toldRole) tell({ role: role.replace('a ', '') }, `${id} is ${role} now`);
-    if (leader !== toldLeader) tell({ leader }, leader === null ? 'no member leads' : `${leader} leads`);
-    [toldLeader, toldRole] = [leader, role];
+    if (role !== lastRole) print({ role: role.replace('a ', '') }, `${id} is ${role} now`);
+    if (leader !== lastLeader) print({ leader }, leader === null ? 'no member leads' : `${leader} leads`);
+    [lastLeader, lastRole] = [leader, role];
   };
-  look(); // a lone member may lead already
-  node.on('leader', look).on('members', look);
+  check(); // a lone member may lead already
+  node.on('leader', check).on('members', check);
 }
 
 /**
  * Detects a member whose address differs from the one in the log. It works while it dials out, but is unreachable at
  * the next election.
  */
-function addressProblems({ node }: Member, given: string | undefined): MemberProblem[] {
+function addressProblems({ node }: Member, configured: string | undefined): MemberProblem[] {
   const { id, addresses } = node.status();
   const stored = addresses[id];
-  if (typeof stored !== 'string' || stored === given) return [];
-  const message = `${id} was started at ${given}, but the other members connect to it at ${stored}`;
+  if (typeof stored !== 'string' || stored === configured) return [];
+  const message = `${id} was started at ${configured}, but the other members connect to it at ${stored}`;
   const remedy = `if it has moved, start it with --moved; otherwise correct its --member ${seePage('new-addresses')}`;
   return [{ member: id, reason: 'invalid-address', message, remedy }];
 }
@@ -153,16 +154,16 @@ function addressProblems({ node }: Member, given: string | undefined): MemberPro
 /**
  * Prints each persistent problem once, and a message when all are resolved. Returns a function that stops the checks.
  */
-function tellProblems(member: Member, address: string | undefined, print: Streams['error']): () => void {
+function printProblems(member: Member, address: string | undefined, print: Streams['error']): () => void {
   const keyOf = ({ member: id, reason }: MemberProblem): string => `${id} ${reason}`;
-  let [seen, told] = [new Set<string>(), new Set<string>()];
-  return every(systemClock, LOOK_MS, async () => {
+  let [seen, printed] = [new Set<string>(), new Set<string>()];
+  return every(systemClock, CHECK_INTERVAL_MS, async () => {
     const problems = [...member.status().problems, ...addressProblems(member, address)];
-    const lasting = problems.filter((problem) => seen.has(keyOf(problem)));
-    for (const problem of lasting.filter((one) => !told.has(keyOf(one))))
-      print(`quorate: PROBLEM ${asText(`${problem.message}; ${problem.remedy}`)}\n`);
-    if (told.size > 0 && problems.length === 0) print('quorate: all problems are resolved\n');
+    const persistent = problems.filter((problem) => seen.has(keyOf(problem)));
+    for (const problem of persistent.filter((candidate) => !printed.has(keyOf(candidate))))
+      print(`quorate: PROBLEM ${escapeControls(`${problem.message}; ${problem.remedy}`)}\n`);
+    if (printed.size > 0 && problems.length === 0) print('quorate: all problems are resolved\n');
     seen = new Set(problems.map(keyOf));
-    if (lasting.length > 0 || problems.length === 0) told = new Set(lasting.map(keyOf));
+    if (persistent.length > 0 || problems.length === 0) printed = new Set(persistent.map(keyOf));
   });
 }

@@ -11,10 +11,10 @@ import type { ConnectStoreOptions } from '../../../services/coordination/node/me
 type GroupConnection = ConnectStoreOptions & { readonly group: string };
 
 /** A primary that does not answer within this many milliseconds counts as gone. */
-const PRIMARY_WITHIN_MS = 3000;
+const PRIMARY_TIMEOUT_MS = 3000;
 
 /** How long a backup may take to become the primary, in milliseconds. */
-const PROMOTED_WITHIN_MS = 15_000;
+const PROMOTION_TIMEOUT_MS = 15_000;
 
 /**
  * The error codes from a member that cannot be promoted directly: its protocol elects leaders, or it runs version 0.2.
@@ -30,7 +30,7 @@ export async function promote(
   connection: GroupConnection,
   { id, force }: { readonly id: string; readonly force: boolean },
 ): Promise<void> {
-  const limit = { clock: systemClock, timeoutMs: PRIMARY_WITHIN_MS, what: 'the leader' };
+  const limit = { clock: systemClock, timeoutMs: PRIMARY_TIMEOUT_MS, what: 'the leader' };
   const status = await withLimit(limit, (signal) => cluster.clusterStatus({ signal })).catch(() => null);
   // A primary with too few backups needs force to continue alone.
   const needsTakeOver = status === null || (force && status.leader === id);
@@ -49,7 +49,7 @@ async function takeOver(connection: GroupConnection, id: string, force: boolean)
   await using transport = await openClientTransport(connection);
   await using requests = openStateRequests(transport, connection.group, {});
   const request: ClusterRequest = { $cluster: 'promote', force };
-  const timeoutMs = PROMOTED_WITHIN_MS;
+  const timeoutMs = PROMOTION_TIMEOUT_MS;
   try {
     await withLimit({ clock: systemClock, timeoutMs, what: `the promotion of ${id}` }, (signal) =>
       retryTemporary(

@@ -1,5 +1,5 @@
-import { findPod, MAX_FOUNDERS } from '../../../replication/state/node/stateful-set.js';
-import { numberOf, shown, wrong } from '../shell.js';
+import { findPod, MAX_INITIAL_MEMBERS } from '../../../replication/state/node/stateful-set.js';
+import { parseNumberOption, quoteArg, usageError } from '../shell.js';
 import { appUrlOf, clusterOf, secretFileOf, type StoreValues } from './choice.js';
 import type { StartCommand } from './cluster-arguments.js';
 
@@ -20,20 +20,20 @@ export function podOf(
   values: Values,
   environment: NodeJS.ProcessEnv,
 ): Pick<StartCommand, 'id' | 'store' | 'statefulSet'> | null {
-  const { 'stateful-set': given, founders } = values;
-  if (given === undefined) {
+  const { 'stateful-set': serviceArg, founders } = values;
+  if (serviceArg === undefined) {
     if (founders === undefined) return null;
-    throw wrong('--founders needs --stateful-set');
+    throw usageError('--founders needs --stateful-set');
   }
   const replaced = REPLACED.find((name) => Object.hasOwn(values, name));
-  if (replaced !== undefined) throw wrong(`--stateful-set replaces --${replaced}; leave out --${replaced}`);
-  const [, name, port] = /^([^:]+)(?::(.*))?$/.exec(given) ?? [];
+  if (replaced !== undefined) throw usageError(`--stateful-set replaces --${replaced}; leave out --${replaced}`);
+  const [, name, port] = /^([^:]+)(?::(.*))?$/.exec(serviceArg) ?? [];
   if (name === undefined)
-    throw wrong(`--stateful-set must be SERVICE or SERVICE:PORT, such as app:4100, found ${shown(given)}`);
+    throw usageError(`--stateful-set must be SERVICE or SERVICE:PORT, such as app:4100, found ${quoteArg(serviceArg)}`);
   const statefulSet = {
     ...(name.includes('.') ? { domain: name } : { service: name }),
-    ...(port !== undefined && { port: numberOf('the port of --stateful-set', port, 65_535, 1) }),
-    ...(founders !== undefined && { founders: numberOf('--founders', founders, MAX_FOUNDERS, 1) }),
+    ...(port !== undefined && { port: parseNumberOption('the port of --stateful-set', port, 65_535, 1) }),
+    ...(founders !== undefined && { founders: parseNumberOption('--founders', founders, MAX_INITIAL_MEMBERS, 1) }),
   };
   const secretFile = secretFileOf(values);
   const app = appUrlOf(environment);
@@ -45,8 +45,8 @@ export function podOf(
 }
 
 /** Fills in the id and the member addresses, if the command runs in a pod. @throws InvalidOptionError */
-export async function asPod(call: StartCommand): Promise<StartCommand> {
-  if (call.statefulSet === undefined) return call;
-  const { id, members } = await findPod(call.statefulSet);
-  return { ...call, id, store: { ...call.store, members } };
+export async function resolvePod(command: StartCommand): Promise<StartCommand> {
+  if (command.statefulSet === undefined) return command;
+  const { id, members } = await findPod(command.statefulSet);
+  return { ...command, id, store: { ...command.store, members } };
 }

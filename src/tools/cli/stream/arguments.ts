@@ -1,9 +1,9 @@
 import { MAX_PARTITIONS, MAX_RECORDS } from '../../../services/stream/engine.js';
 import type { From } from '../../../services/stream/log.js';
-import { parseFrom } from '../../inspect/stream-place.js';
-import { ENGINE_OPTIONS, placeOf, type EnginePlace } from '../engines.js';
-import { numberOf, parseOptions, shown, wrong } from '../shell.js';
-import { verbOf, type Grammar } from '../verbs.js';
+import { parseFrom } from '../../inspect/stream-position.js';
+import { ENGINE_OPTIONS, engineLocationOf, type EngineLocation } from '../engines.js';
+import { parseNumberOption, parseOptions, quoteArg, usageError } from '../shell.js';
+import { parseVerb, type Grammar } from '../verbs.js';
 
 export const STREAM_OPTIONS = {
   ...ENGINE_OPTIONS,
@@ -43,7 +43,7 @@ type Action =
 /** A parsed `quorate stream` command. */
 export interface StreamCommand {
   readonly json: boolean;
-  readonly at: EnginePlace;
+  readonly at: EngineLocation;
   readonly action: Action;
 }
 
@@ -73,11 +73,11 @@ export function parseStreamCommand(args: readonly string[], environment: NodeJS.
   const parsed = parseOptions(args, STREAM_OPTIONS);
   const { values } = parsed;
   if (values.help === true) return null;
-  const action = actionOf(...verbOf(GRAMMAR, parsed), values);
-  return { json: values.json ?? false, at: placeOf(values, environment), action };
+  const action = actionOf(...parseVerb(GRAMMAR, parsed), values);
+  return { json: values.json ?? false, at: engineLocationOf(values, environment), action };
 }
 
-function actionOf(type: Verb, [stream, group, place]: readonly string[], values: Values): Action {
+function actionOf(type: Verb, [stream, group, position]: readonly string[], values: Values): Action {
   const names = { stream: stream!, group: group!, mayBeNew: values.create ?? false };
   switch (type) {
     case 'list':
@@ -86,7 +86,8 @@ function actionOf(type: Verb, [stream, group, place]: readonly string[], values:
       return group === undefined ? { type, stream } : { type: 'show', ...names };
     case 'tail': {
       const { last, from, follow = false, partition } = values;
-      if (last !== undefined && from !== undefined) throw wrong('--last and --from both say where to begin; give one');
+      if (last !== undefined && from !== undefined)
+        throw usageError('--last and --from both say where to begin; give one');
       return {
         ...{ type, stream: stream!, follow },
         from: from === undefined ? countOf('--last', last ?? '10', MAX_RECORDS) : parseFrom('--from', from),
@@ -96,11 +97,11 @@ function actionOf(type: Verb, [stream, group, place]: readonly string[], values:
     case 'trim':
       return { type, stream: stream!, before: parseFrom('PLACE', group!) };
     case 'seek':
-      return { type, ...names, to: parseFrom('PLACE', place!) };
+      return { type, ...names, to: parseFrom('PLACE', position!) };
     case 'dead':
       if (values.drop !== true)
         return { type, ...names, limit: countOf('--limit', values.limit ?? '100', MAX_RECORDS, 1) };
-      if (values.limit !== undefined) throw wrong('--drop deletes all dead letters; leave out --limit');
+      if (values.limit !== undefined) throw usageError('--drop deletes all dead letters; leave out --limit');
       return { type: 'drop', ...names };
     default:
       return { type, ...names };
@@ -108,7 +109,7 @@ function actionOf(type: Verb, [stream, group, place]: readonly string[], values:
 }
 
 function countOf(option: string, text: string, max: number, min = 0): number {
-  const count = numberOf(option, text, max, min);
+  const count = parseNumberOption(option, text, max, min);
   if (Number.isInteger(count)) return count;
-  throw wrong(`${option} must be a whole number, found ${shown(text)}`);
+  throw usageError(`${option} must be a whole number, found ${quoteArg(text)}`);
 }

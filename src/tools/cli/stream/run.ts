@@ -4,18 +4,18 @@ import { retryTemporary, withLimit } from '../../../base/waiting/index.js';
 import { BACK_OFF } from '../../../services/engine-client/link.js';
 import { countBetween } from '../../../services/stream/count.js';
 import type { From } from '../../../services/stream/log.js';
-import { countStreams, knownGroup, knownStream } from '../../../services/stream/operate.js';
+import { countStreams, requireGroup, requireStream } from '../../../services/stream/operate.js';
 import type { Streams } from '../../../services/stream/streams.js';
 import { withEngine } from '../engines.js';
 import { helpOf } from '../help.js';
-import { teller, untilSignal, type Streams as Shell, type Tell } from '../shell.js';
+import { createPrinter, shutdownSignal, type Streams as Shell, type PrintResult } from '../shell.js';
 import type { GroupAction, StreamCommand, TailAction } from './arguments.js';
 import { STREAM_ENGINES } from './connect.js';
 import { tail } from './tail.js';
 import { boundsText, deadText, groupsText, groupText, recordText, streamsText } from './text.js';
 
 /** The timeout for collecting stream counts, in milliseconds. It allows for thousands of groups. */
-const COUNT_WITHIN_MS = 60_000;
+const COUNT_TIMEOUT_MS = 60_000;
 
 /** Runs a command of `quorate stream`, or prints its help for `null`. Returns the exit code. */
 export async function runStreamCommand(command: StreamCommand | null, shell: Shell): Promise<number> {
@@ -24,86 +24,99 @@ export async function runStreamCommand(command: StreamCommand | null, shell: She
     return 0;
   }
   const { action, at, json } = command;
-  const tell = teller(json, shell);
+  const output = createPrinter(json, shell);
   await withEngine(at, STREAM_ENGINES, (streams) => {
-    if (action.type === 'list' || action.type === 'groups') return overview(streams, action.type, action.stream, tell);
-    if (action.type === 'trim') return trim(streams, action.stream, action.before, tell);
-    return action.type === 'tail' ? print(streams, action, tell, shell) : act(streams, action, tell, shell);
+    if (action.type === 'list' || action.type === 'groups')
+      return printOverview(streams, action.type, action.stream, output);
+    if (action.type === 'trim') return trim(streams, action.stream, action.before, output);
+    return action.type === 'tail'
+      ? printTail(streams, action, output, shell)
+      : runGroupAction(streams, action, output, shell);
   });
   return 0;
 }
 
-async function overview(
+async function printOverview(
   streams: Streams,
   type: 'list' | 'groups',
   only: string | undefined,
-  tell: Tell,
+  output: PrintResult,
 ): Promise<void> {
-  await (only === undefined ? streams.streams() : knownStream(streams, only)); // fails sooner if the engine is unavailable
+  await (only === undefined ? streams.streams() : requireStream(streams, only)); // fails sooner if the engine is unavailable
   const { engine } = streams;
-  const all = await withLimit({ clock: systemClock, what: engine.name, timeoutMs: COUNT_WITHIN_MS }, (signal) =>
+  const all = await withLimit({ clock: systemClock, what: engine.name, timeoutMs: COUNT_TIMEOUT_MS }, (signal) =>
     retryTemporary({ ...BACK_OFF, clock: systemClock, signal }, () => countStreams(engine, signal, only), isTemporary),
   );
   const groups = all.flatMap((stream) => stream.groups);
-  if (type === 'groups') return tell(groups, groupsText(groups));
+  if (type === 'groups') return output(groups, groupsText(groups));
   const details = only === undefined ? [] : all.map(boundsText);
-  tell(
+  output(
     all.map((stream) => ({ ...stream, groups: stream.groups.map(({ group }) => group) })),
     [streamsText(all), ...details].join('\n'),
   );
 }
 
 /** Prints records. Ends without an error if the output is closed, or if a signal stops `--follow`. */
-async function print(streams: Streams, action: TailAction, tell: Tell, { closed }: Shell): Promise<void> {
-  const signal = action.follow ? untilSignal(closed) : closed;
+async function printTail(streams: Streams, action: TailAction, output: PrintResult, { closed }: Shell): Promise<void> {
+  const signal = action.follow ? shutdownSignal(closed) : closed;
   try {
-    const stream = await knownStream(streams, action.stream, { signal });
-    for await (const records of tail(stream, action, signal)) tell(records, records.map(recordText).join(''));
+    const stream = await requireStream(streams, action.stream, { signal });
+    for await (const records of tail(stream, action, signal)) output(records, records.map(recordText).join(''));
   } catch (error) {
     if (signal?.aborted !== true) throw error;
   }
 }
 
-async function trim(streams: Streams, name: string, before: From, tell: Tell): Promise<void> {
-  const stream = await knownStream(streams, name);
+async function trim(streams: Streams, name: string, before: From, output: PrintResult): Promise<void> {
+  const stream = await requireStream(streams, name);
   const old = await stream.status();
   await stream.trim(before);
   const { bounds } = await stream.status();
-  const counts = old.bounds.map(({ start }, at) => countBetween(streams.engine, old, at, start, bounds[at]!.start));
+  const counts = old.bounds.map(({ start }, partition) =>
+    countBetween(streams.engine, old, partition, start, bounds[partition]!.start),
+  );
   const removed = counts.reduce((sum, count) => sum + count, 0);
   const text = `removed ${removed} ${removed === 1 ? 'record' : 'records'} from ${name}\n`;
-  tell([{ ok: true, stream: name, removed }], text);
+  output([{ ok: true, stream: name, removed }], text);
 }
 
-async function act(streams: Streams, action: GroupAction, tell: Tell, { error }: Shell): Promise<void> {
-  const stream = await knownStream(streams, action.stream);
+async function runGroupAction(
+  streams: Streams,
+  action: GroupAction,
+  output: PrintResult,
+  { error }: Shell,
+): Promise<void> {
+  const stream = await requireStream(streams, action.stream);
   const hint = ['seek', 'pause'].includes(action.type) ? { remedy: 'if the name is right, add --create' } : {};
-  const group = action.mayBeNew ? stream.group(action.group) : await knownGroup(stream, action.group, hint);
-  const done = (data: object, text: string): void =>
-    tell([{ ok: true, stream: stream.name, group: group.name, ...data }], `${group.name} of ${stream.name} ${text}\n`);
+  const group = action.mayBeNew ? stream.group(action.group) : await requireGroup(stream, action.group, hint);
+  const printDone = (data: object, text: string): void =>
+    output(
+      [{ ok: true, stream: stream.name, group: group.name, ...data }],
+      `${group.name} of ${stream.name} ${text}\n`,
+    );
   switch (action.type) {
     case 'show': {
       const status = await group.status();
-      return tell([status], groupText(status));
+      return output([status], groupText(status));
     }
     case 'pause':
       await group.pause();
-      return done({ isPaused: true }, 'is paused; running handlers will finish');
+      return printDone({ isPaused: true }, 'is paused; running handlers will finish');
     case 'resume':
       await group.resume();
-      return done({ isPaused: false }, 'is resumed');
+      return printDone({ isPaused: false }, 'is resumed');
     case 'seek': {
       await group.seek(action.to);
       const { lag } = await group.status();
-      return done({ lag }, `has moved; its lag is ${lag}`);
+      return printDone({ lag }, `has moved; its lag is ${lag}`);
     }
     case 'drop': {
       const dropped = await group.dropDead();
-      return done({ dropped }, `has dropped ${dropped} dead ${dropped === 1 ? 'letter' : 'letters'}`);
+      return printDone({ dropped }, `has dropped ${dropped} dead ${dropped === 1 ? 'letter' : 'letters'}`);
     }
     case 'dead': {
       const [letters, { dead }] = [await group.deadLetters({ limit: action.limit }), await group.status()];
-      tell(letters, deadText(letters));
+      output(letters, deadText(letters));
       const all = `quorate stream tail ${stream.name}.${group.name}.dead --from start`;
       if (dead > letters.length)
         error(`quorate: these are the oldest ${letters.length} of ${dead}; for all, run ${all}\n`);

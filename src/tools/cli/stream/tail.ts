@@ -17,23 +17,27 @@ export async function* tail(
   }
   const status = await stream.status({ signal });
   if (partition !== undefined) checkNumber('--partition', partition, { min: 0, max: status.partitions - 1 });
-  const ends = new Map(status.bounds.flatMap(({ end }, at) => (at === (partition ?? at) ? [[at, end] as const] : [])));
+  const ends = new Map(
+    status.bounds.flatMap(({ end }, index) => (index === (partition ?? index) ? [[index, end] as const] : [])),
+  );
   let last: StreamRecord[] = [];
-  for (const one of from === 0 ? [] : ends.keys())
-    last = [...last, ...(await lastOf(stream, status, one, from, signal))].sort((a, b) => a.time - b.time).slice(-from);
+  for (const current of from === 0 ? [] : ends.keys())
+    last = [...last, ...(await readLast(stream, status, current, from, signal))]
+      .sort((a, b) => a.time - b.time)
+      .slice(-from);
   // Give each record the position from which a reader resumes right after it.
   const offsets = new Map(ends);
-  const placed = last.reverse().map((record) => {
+  const positioned = last.reverse().map((record) => {
     const position: Position = toPosition(status, offsets);
     offsets.set(record.partition, record.offset);
     return { ...record, position };
   });
-  yield placed.reverse();
+  yield positioned.reverse();
   if (follow) yield* stream.readBatches({ ...options, from: toPosition(status, ends) });
 }
 
 /** Reads the last `count` records of a partition. Offsets may have gaps, so it widens the range until it has enough. */
-async function lastOf(
+async function readLast(
   stream: Stream,
   status: StreamStatus,
   partition: number,

@@ -2,8 +2,8 @@ import type { DeadLetter } from '../../../services/stream/groups/dead-letters.js
 import type { GroupStatus } from '../../../services/stream/groups/group.js';
 import { isTrimmed, type StreamCounts } from '../../../services/stream/operate.js';
 import type { StreamRecord } from '../../../services/stream/record.js';
-import { asText } from '../terminal.js';
-import { cell, table, timeText } from '../text.js';
+import { escapeControls } from '../terminal.js';
+import { truncateCell, table, timeText } from '../text.js';
 
 const textOf = (value: string | number | null): string => String(value ?? '');
 
@@ -27,24 +27,24 @@ export function boundsText({ bounds }: StreamCounts): string {
 /** Formats consumer groups and their lag as a table. */
 export function groupsText(groups: readonly GroupStatus[]): string {
   if (groups.length === 0) return 'there are no groups\n';
-  const rows = groups.map((one) => [
-    ...[one.stream, one.group, one.members.length, one.lag, one.dead].map(textOf),
-    [one.isPaused && 'paused', isTrimmed(one) && 'trimmed'].filter(Boolean).join(', '),
+  const rows = groups.map((status) => [
+    ...[status.stream, status.group, status.members.length, status.lag, status.dead].map(textOf),
+    [status.isPaused && 'paused', isTrimmed(status) && 'trimmed'].filter(Boolean).join(', '),
   ]);
   return table([['stream', 'group', 'consumers', 'lag', 'dead', ''], ...rows]);
 }
 
 /** Formats a consumer group and its partitions. */
 export function groupText(status: GroupStatus): string {
-  const rows = status.partitions.map((one) =>
-    [one.partition, one.offset, one.end, one.lag, one.owner, one.isTrimmed ? 'trimmed' : ''].map(textOf),
+  const rows = status.partitions.map((entry) =>
+    [entry.partition, entry.offset, entry.end, entry.lag, entry.owner, entry.isTrimmed ? 'trimmed' : ''].map(textOf),
   );
   return `${groupsText([status])}\n${table([['partition', 'offset', 'end', 'lag', 'owner', ''], ...rows])}`;
 }
 
 /** Formats a record as a tab-separated line. Columns cannot be aligned, since more records may follow. */
 export function recordText({ time, partition, offset, key, data, json }: StreamRecord): string {
-  return `${[timeText(time), `${partition}.${offset}`, key ?? '', json ?? JSON.stringify(data)].map(asText).join('\t')}\n`;
+  return `${[timeText(time), `${partition}.${offset}`, key ?? '', json ?? JSON.stringify(data)].map(escapeControls).join('\t')}\n`;
 }
 
 /** Formats dead letters as a table. */
@@ -57,8 +57,8 @@ export function deadText(letters: readonly DeadLetter[]): string {
       `${partition}.${offset}`,
       attempts,
       timeText(deadAt),
-      cell(json ?? JSON.stringify(data)),
-      cell(error),
+      truncateCell(json ?? JSON.stringify(data)),
+      truncateCell(error),
     ].map(textOf),
   );
   return table([['id', 'key', 'at', 'attempts', 'dead since', 'data', 'error'], ...rows]);

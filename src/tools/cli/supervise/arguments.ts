@@ -1,5 +1,5 @@
 import type { VersionSource } from '../../supervisor/agent/source.js';
-import { parseOptions, shown, wrong } from '../shell.js';
+import { parseOptions, quoteArg, usageError } from '../shell.js';
 
 /** The options of `quorate supervise` and `quorate deploy`. */
 export const SUPERVISE_OPTIONS = {
@@ -31,8 +31,8 @@ export function parseSuperviseCommand(args: readonly string[]): SuperviseCommand
   const command = commandOf(values, positionals);
   const { url, sha256 } = values;
   if (command.type === 'help' || (url === undefined && sha256 === undefined)) return command;
-  if (command.type !== 'deploy') throw wrong('--url and --sha256 are only for deploy VERSION');
-  if (url === undefined || sha256 === undefined) throw wrong('give both --url and --sha256');
+  if (command.type !== 'deploy') throw usageError('--url and --sha256 are only for deploy VERSION');
+  if (url === undefined || sha256 === undefined) throw usageError('give both --url and --sha256');
   return { ...command, source: { url, sha256 } };
 }
 
@@ -42,22 +42,23 @@ function commandOf(
 ): SuperviseCommand {
   const json = values.json ?? false;
   if (values.help === true) return { type: 'help', json };
-  const [noun, given, ...others] = positionals;
+  const [noun, operand, ...others] = positionals;
   const config = values.config ?? DEFAULT_CONFIG;
-  const isPlan = noun === 'deploy' && given === 'plan';
+  const isPlan = noun === 'deploy' && operand === 'plan';
   const rest = isPlan ? others.slice(1) : others;
-  if (rest.length > 0) throw wrong(`${noun} takes one argument, found ${[given!, ...rest].map(shown).join(' ')}`);
+  if (rest.length > 0)
+    throw usageError(`${noun} takes one argument, found ${[operand!, ...rest].map(quoteArg).join(' ')}`);
   if (noun === 'supervise') {
-    if (given !== undefined && values.config !== undefined)
-      throw wrong('supervise takes one CONFIG, and --config names another one');
-    return { type: 'supervise', json, config: given ?? config };
+    if (operand !== undefined && values.config !== undefined)
+      throw usageError('supervise takes one CONFIG, and --config names another one');
+    return { type: 'supervise', json, config: operand ?? config };
   }
-  if (given === undefined) throw wrong('deploy needs a VERSION, or status, or abort');
+  if (operand === undefined) throw usageError('deploy needs a VERSION, or status, or abort');
   if (isPlan) {
     const [file] = others;
-    if (file === undefined) throw wrong('deploy plan needs a FILE');
+    if (file === undefined) throw usageError('deploy plan needs a FILE');
     return { type: 'plan', json, config, file };
   }
-  if (given === 'status' || given === 'abort') return { type: given, json, config };
-  return { type: 'deploy', json, config, version: given };
+  if (operand === 'status' || operand === 'abort') return { type: operand, json, config };
+  return { type: 'deploy', json, config, version: operand };
 }

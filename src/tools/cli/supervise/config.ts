@@ -6,7 +6,7 @@ import { readTextFile } from '../../../base/config/node/text-file.js';
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { isPlain } from '../../../base/core/is-plain.js';
 import { tryParseJson } from '../../../base/core/json.js';
-import { nearest, pickOptions } from '../../../base/core/options.js';
+import { suggestName, pickOptions } from '../../../base/core/options.js';
 import { reasonOf } from '../../../base/core/reason.js';
 import {
   AGENT_KEYS,
@@ -16,7 +16,7 @@ import {
   type AgentOptions,
   type ProgramOptions,
 } from '../../supervisor/agent/options.js';
-import { WAITS_KEYS } from '../../supervisor/restarts/growing-waits.js';
+import { WAITS_KEYS } from '../../supervisor/restarts/restart-backoff.js';
 import { GIVE_UP_KEYS } from '../../supervisor/restarts/intensity.js';
 import { ROLLOUT_KEYS } from '../../supervisor/rollout/rollout.js';
 import { checkFleet, type FleetChoice } from './fleet.js';
@@ -48,7 +48,7 @@ const PARTS = {
 };
 
 /** The section that each key belongs in, for warnings about misplaced options. */
-const PLACES = [
+const SECTIONS = [
   [TOP_KEYS, 'beside programs'],
   [PROGRAM_KEYS, 'in a program'],
   [ROLLOUT_KEYS, 'in rollout'],
@@ -76,7 +76,7 @@ export async function readConfig(path: string, warn: Warn): Promise<Configuratio
   const options = {
     ...others,
     directory: typeof directory === 'string' ? resolve(folder, directory) : directory,
-    ...(programs !== undefined && { programs: programsIn(programs, folder, versions) }),
+    ...(programs !== undefined && { programs: resolvePrograms(programs, folder, versions) }),
     ...(versions !== undefined && { versions: typeof versions === 'string' ? resolve(folder, versions) : versions }),
     ...(gate !== undefined && { gate: commandGate(gate, folder) }),
   };
@@ -84,7 +84,7 @@ export async function readConfig(path: string, warn: Warn): Promise<Configuratio
 }
 
 /** Resolves each `cwd` against the configuration's folder, unless it exists only inside version directories. */
-function programsIn(
+function resolvePrograms(
   programs: Readonly<Record<string, ProgramOptions>>,
   folder: string,
   versions: string | undefined,
@@ -95,7 +95,7 @@ function programsIn(
     !existsSync(resolve(folder, cwd)) &&
     existsSync(root) &&
     readdirSync(root).some((version) => existsSync(resolve(root, version, cwd)));
-  const placed = programsOf(programs).map(([name, program]): [string, ProgramOptions] => {
+  const resolved = programsOf(programs).map(([name, program]): [string, ProgramOptions] => {
     if (!isObject(program)) return [name, program];
     const cwd =
       typeof program.cwd === 'string' && !isInVersion(program.cwd)
@@ -103,7 +103,7 @@ function programsIn(
         : (program.cwd ?? home);
     return [name, cwd === null ? program : { ...program, cwd }];
   });
-  return Object.fromEntries(placed);
+  return Object.fromEntries(resolved);
 }
 
 /** Reads a hand-written JSON file. @throws InvalidOptionError, with the line number of a syntax error */
@@ -123,25 +123,25 @@ export async function readJsonFile(option: string, path: string, warn: Warn): Pr
 
 /** Warns of unknown keys and removes them, so that `openAgent` does not warn again. */
 function withKnownKeys(file: object, warn: Warn): ConfigFile {
-  const known = (path: string, part: unknown, keys: string): unknown => {
+  const pickKnown = (path: string, part: unknown, keys: string): unknown => {
     if (!isObject(part)) return part;
     const names = keys.split(/\s+/);
     for (const name of Object.keys(part)) if (!names.includes(name)) warn(ignoredText(path, name, names));
     return pickOptions(part, keys);
   };
-  const config = known('', file, TOP_KEYS) as Record<string, unknown>;
+  const config = pickKnown('', file, TOP_KEYS) as Record<string, unknown>;
   const programs = isObject(config.programs) ? (config.programs as Record<string, unknown>) : {};
-  for (const name in programs) programs[name] = known(`programs.${name}.`, programs[name], PROGRAM_KEYS);
+  for (const name in programs) programs[name] = pickKnown(`programs.${name}.`, programs[name], PROGRAM_KEYS);
   for (const [name, keys] of Object.entries(PARTS))
-    if (name in config) config[name] = known(`${name}.`, config[name], keys);
+    if (name in config) config[name] = pickKnown(`${name}.`, config[name], keys);
   return config as unknown as ConfigFile;
 }
 
 function ignoredText(path: string, name: string, names: readonly string[]): string {
-  const meant = nearest(name, names);
-  const place = PLACES.find(([keys]) => keys.split(/\s+/).includes(name))?.[1];
-  const unknown = `there is no such option${meant === undefined ? '' : `; did you mean ${meant}?`}`;
-  return `${path}${name} is ignored: ${place === undefined ? unknown : `it belongs ${place}`}`;
+  const suggestion = suggestName(name, names);
+  const section = SECTIONS.find(([keys]) => keys.split(/\s+/).includes(name))?.[1];
+  const unknown = `there is no such option${suggestion === undefined ? '' : `; did you mean ${suggestion}?`}`;
+  return `${path}${name} is ignored: ${section === undefined ? unknown : `it belongs ${section}`}`;
 }
 
 function isObject(value: unknown): value is object {

@@ -2,11 +2,11 @@ import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkOptions, checkRecord } from '../../../base/core/options.js';
 import { connectStore } from '../../../services/coordination/node/member.js';
 import type { CoordinationStore } from '../../../services/coordination/store.js';
-import { invalidSecret, withoutValue, type AgentOptions } from '../../supervisor/agent/options.js';
+import { invalidSecret, checkRedacted, type AgentOptions } from '../../supervisor/agent/options.js';
 import { Fleet } from '../../supervisor/fleet/fleet.js';
 import type { FleetStatus } from '../../supervisor/fleet/view.js';
 import { connectionOf, connectTo } from '../store/connect.js';
-import { asText } from '../terminal.js';
+import { escapeControls } from '../terminal.js';
 import { table } from '../text.js';
 
 /** The `fleet` section of an agent's configuration. */
@@ -31,11 +31,11 @@ export interface OpenFleet {
 /** Validates the store settings. Errors omit the URL, which may contain a password. @throws InvalidOptionError */
 export function checkFleet(choice: FleetChoice): FleetChoice {
   const allowed = 'an object with name, host, and store or members';
-  const { store = null, members = {}, cluster } = withoutValue(choice, () => checkOptions('fleet', choice, allowed));
-  const named = withoutValue(members, () =>
+  const { store = null, members = {}, cluster } = checkRedacted(choice, () => checkOptions('fleet', choice, allowed));
+  const memberEntries = checkRedacted(members, () =>
     checkRecord('fleet.members', members, 'an object with an address for each member'),
   );
-  if (store === null ? named.length === 0 : typeof store !== 'string')
+  if (store === null ? memberEntries.length === 0 : typeof store !== 'string')
     throw invalidSecret('fleet.store', store, 'an address such as etcd://10.0.0.1:2379; or set fleet.members');
   if (cluster !== undefined && (store !== null || typeof cluster !== 'string' || cluster === ''))
     throw new InvalidOptionError(
@@ -49,9 +49,9 @@ export function checkFleet(choice: FleetChoice): FleetChoice {
 /** Connects to the store of a fleet. @throws InvalidOptionError */
 export async function openFleet(choice: FleetChoice, options: AgentOptions): Promise<OpenFleet> {
   const { name, store: url = null, members = {}, cluster, secretFile = null } = choice;
-  const place = { url, members, cluster, secretFile };
+  const storeChoice = { url, members, cluster, secretFile };
   // Skip group discovery: all agents must use the same group, and the members may still be opening it.
-  const store = url === null ? await connectStore(await connectionOf(place)) : await connectTo(place);
+  const store = url === null ? await connectStore(await connectionOf(storeChoice)) : await connectTo(storeChoice);
   const { rollout, gate, gateMs } = options;
   const rules = { ...(rollout && { rollout }), ...(gate && { gate }), ...(gateMs !== undefined && { gateMs }) };
   try {
@@ -67,7 +67,7 @@ export function fleetText({ hosts, missing, controller }: FleetStatus): string {
   const rows = hosts.flatMap(({ host, programs }) =>
     programs.map(({ name, state, version }) => [host, name, state, version ?? '']),
   );
-  const lacks = missing.length === 0 ? [] : [`NOT READY: ${missing.join(', ')}`];
-  const lines = [`the agent of ${controller ?? 'NO HOST'} carries out upgrades`, ...lacks];
-  return [table(rows).trimEnd(), ...lines.map(asText)].join('\n');
+  const missingLines = missing.length === 0 ? [] : [`NOT READY: ${missing.join(', ')}`];
+  const lines = [`the agent of ${controller ?? 'NO HOST'} carries out upgrades`, ...missingLines];
+  return [table(rows).trimEnd(), ...lines.map(escapeControls)].join('\n');
 }

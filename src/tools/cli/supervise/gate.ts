@@ -3,9 +3,9 @@ import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkList } from '../../../base/core/options.js';
-import { withoutValue } from '../../supervisor/agent/options.js';
+import { checkRedacted } from '../../supervisor/agent/options.js';
 import type { Gate } from '../../supervisor/rollout/upgrades.js';
-import { afterwards } from '../../supervisor/run/afterwards.js';
+import { createExitHook } from '../../supervisor/run/exit-hook.js';
 import { findProgram } from '../../supervisor/run/launch.js';
 
 /** The exit code for an unknown verdict: `EX_TEMPFAIL`. */
@@ -21,7 +21,7 @@ const SHELL_CODES: Readonly<Record<number, string | undefined>> = {
  * Kills the process group `$1`, and any process that left it but has `$2` in its environment. Sends SIGTERM, then
  * SIGKILL a second later.
  */
-const END_ALL = `
+const KILL_TREE_SCRIPT = `
   end() {
     found=1
     kill -s $3 -- "-$1" && found=0
@@ -40,7 +40,7 @@ const END_ALL = `
  * @throws InvalidOptionError
  */
 export function commandGate(command: readonly string[], cwd: string): Gate {
-  const words = withoutValue(command, () => checkList('gate', command, 'words')).map(String);
+  const words = checkRedacted(command, () => checkList('gate', command, 'words')).map(String);
   if (words.some((word) => word.includes('\0')))
     throw new InvalidOptionError('gate', words, 'a list of words without the character NUL');
   const [file = '', ...args] = words;
@@ -49,20 +49,21 @@ export function commandGate(command: readonly string[], cwd: string): Gate {
     const env = { ...process.env, QUORATE_VERSION: version, QUORATE_GATE: id };
     findProgram(file, cwd, process.env.PATH); // throws a clearer error than `spawn`
     const child = spawn(file, args, { cwd, env, detached: true, stdio: ['ignore', 'ignore', 'inherit'] });
-    const end = child.pid === undefined ? null : afterwards(END_ALL, [String(child.pid), `QUORATE_GATE=${id}`]);
+    const cleanup =
+      child.pid === undefined ? null : createExitHook(KILL_TREE_SCRIPT, [String(child.pid), `QUORATE_GATE=${id}`]);
     try {
       const [code, endedBy] = (await once(child, 'exit', { signal })) as [number | null, string | null];
       if (code === 0 || code === 1 || code === UNKNOWN_CODE)
         return code === 0 ? 'good' : code === 1 ? 'bad' : 'unknown';
-      const how = code === null ? endedBy : `code ${code}${SHELL_CODES[code] ?? ''}`;
-      throw new Error(`${file} ended with ${how}; a gate must exit with 0, 1 or ${UNKNOWN_CODE}`);
+      const status = code === null ? endedBy : `code ${code}${SHELL_CODES[code] ?? ''}`;
+      throw new Error(`${file} ended with ${status}; a gate must exit with 0, 1 or ${UNKNOWN_CODE}`);
     } catch (error) {
       if (child.pid !== undefined) throw error;
       // Omit the original error, which contains the arguments.
       const { code } = error as NodeJS.ErrnoException;
       throw new Error(`${file} cannot be started (${code})${code === 'ENOENT' ? ': check its #! line' : ''}`);
     } finally {
-      end?.run();
+      cleanup?.run();
     }
   };
 }

@@ -11,19 +11,19 @@ import { changeText } from '../../supervisor/agent/events.js';
 import type { VersionSource } from '../../supervisor/agent/source.js';
 import type { ProgramStatus } from '../../supervisor/agent/status.js';
 import type { FleetPlan } from '../../supervisor/fleet/view.js';
-import { isUnderWay, type RolloutStatus } from '../../supervisor/rollout/upgrades.js';
+import { isInProgress, type RolloutStatus } from '../../supervisor/rollout/upgrades.js';
 import { helpOf } from '../help.js';
 import type { Streams } from '../shell.js';
-import { asText } from '../terminal.js';
+import { escapeControls } from '../terminal.js';
 import { table } from '../text.js';
 import type { SuperviseCommand } from './arguments.js';
 import { readConfig, readJsonFile, type Configuration } from './config.js';
 import { fleetText, openFleet } from './fleet.js';
 
 /** How often to poll an upgrade's status, in milliseconds. */
-const LOOK_MS = 200;
+const POLL_MS = 200;
 
-type Say = (data: object, text: string) => void;
+type Print = (data: object, text: string) => void;
 type DeployCommand = Exclude<SuperviseCommand, { readonly type: 'help' | 'supervise' }>;
 
 /** The deploy operations shared by an agent and a fleet. */
@@ -31,7 +31,7 @@ interface Deployer {
   deploy(version: string, source?: VersionSource): Promise<void>;
   abort(): Promise<void>;
   /** Reads the current status. `running` is whether an agent is there to carry out upgrades. */
-  look(): Promise<{
+  poll(): Promise<{
     readonly status: object;
     readonly text: string;
     readonly running: boolean;
@@ -46,24 +46,24 @@ export async function runSuperviseCommand(command: SuperviseCommand, { out, erro
     out(helpOf('supervise'));
     return 0;
   }
-  const say = (data: object, text: string): void => out(command.json ? `${JSON.stringify(data)}\n` : `${text}\n`);
-  const warn = (text: string): void => error(`quorate: WARNING: ${asText(text)}\n`);
+  const print = (data: object, text: string): void => out(command.json ? `${JSON.stringify(data)}\n` : `${text}\n`);
+  const warn = (text: string): void => error(`quorate: WARNING: ${escapeControls(text)}\n`);
   const config = await readConfig(command.config, command.type === 'supervise' ? warn : () => {});
-  if (command.type === 'supervise') return supervise(command.config, config, say, error);
-  if (config.fleet === null) return deploy(command, agentDeployer(config), say);
+  if (command.type === 'supervise') return supervise(command.config, config, print, error);
+  if (config.fleet === null) return deploy(command, agentDeployer(config), print);
   const { fleet, store } = await openFleet(config.fleet, config.options);
   try {
     if (command.type === 'plan') {
       await fleet.set((await readJsonFile('FILE', command.file, warn)) as FleetPlan);
       const { change } = await fleet.status();
-      if (change?.phase === 'forward') say(change, `${changeText(change)}; see quorate deploy status`);
+      if (change?.phase === 'forward') print(change, `${changeText(change)}; see quorate deploy status`);
       return 0;
     }
-    const look: Deployer['look'] = async () => {
+    const poll: Deployer['poll'] = async () => {
       const status = await fleet.status();
       return { ...status, status, text: fleetText(status), running: status.controller !== null };
     };
-    return await deploy(command, { deploy: fleet.deploy.bind(fleet), abort: () => fleet.abort(), look }, say);
+    return await deploy(command, { deploy: fleet.deploy.bind(fleet), abort: () => fleet.abort(), poll }, print);
   } finally {
     await store.close();
   }
@@ -74,31 +74,31 @@ function agentDeployer({ options }: Configuration): Deployer {
   return {
     deploy: client.deploy.bind(client),
     abort: () => client.abort(),
-    look: async () => {
+    poll: async () => {
       const status = client.status();
       return { ...status, status, text: agentText(status) };
     },
   };
 }
 
-async function deploy(command: DeployCommand, deployer: Deployer, say: Say): Promise<number> {
+async function deploy(command: DeployCommand, deployer: Deployer, print: Print): Promise<number> {
   switch (command.type) {
     case 'status': {
-      const { status, text, running, rollout, change } = await deployer.look();
+      const { status, text, running, rollout, change } = await deployer.poll();
       const lines = [text, rollout && rolloutText(rollout, running), change && changeLine(change, running)];
-      say(status, lines.filter(Boolean).join('\n'));
+      print(status, lines.filter(Boolean).join('\n'));
       return running ? 0 : 1;
     }
     case 'plan':
       throw new QuorateError('no-fleet', 'this command needs `fleet` in the configuration file');
     case 'abort': {
-      const { rollout } = await deployer.look();
+      const { rollout } = await deployer.poll();
       await deployer.abort();
-      return follow(deployer, isUnderWay(rollout) ? 'rollout' : 'change', 'reverted', say);
+      return follow(deployer, isInProgress(rollout) ? 'rollout' : 'change', 'reverted', print);
     }
     case 'deploy':
       await deployer.deploy(command.version, command.source);
-      return follow(deployer, 'rollout', 'done', say);
+      return follow(deployer, 'rollout', 'done', print);
   }
 }
 
@@ -106,9 +106,9 @@ async function deploy(command: DeployCommand, deployer: Deployer, say: Say): Pro
  * Runs an agent until a signal stops it. SIGHUP reloads the program list. SIGUSR2 stops the agent but leaves its
  * programs running.
  */
-async function supervise(path: string, config: Configuration, say: Say, error: Streams['error']): Promise<number> {
+async function supervise(path: string, config: Configuration, print: Print, error: Streams['error']): Promise<number> {
   const agent = await openAgent(config.options);
-  agent.events((event) => say({ event: event.name, message: event.message }, asText(event.message)));
+  agent.events((event) => print({ event: event.name, message: event.message }, escapeControls(event.message)));
   const hasAdopted = agent.status().programs.some(({ pid }) => pid !== null);
   let reloads = Promise.resolve();
   const reload = (): void => void (reloads = reloads.then(() => reloadPrograms(agent, path, error)));
@@ -116,7 +116,7 @@ async function supervise(path: string, config: Configuration, say: Say, error: S
   const systemd = new AbortController();
   let keepsPrograms = true;
   try {
-    keepsPrograms = (await untilSignal(agent, config, systemd.signal)) === 'SIGUSR2';
+    keepsPrograms = (await runUntilSignal(agent, config, systemd.signal)) === 'SIGUSR2';
   } catch (cause) {
     // Keep the programs running if the store is unavailable, or if they were adopted from an earlier agent. A
     // misconfigured first start stops them.
@@ -127,16 +127,16 @@ async function supervise(path: string, config: Configuration, say: Say, error: S
     process.off('SIGHUP', reload); // remove it last: an unhandled SIGHUP would kill the agent
   }
   const message = keepsPrograms ? 'the agent has stopped, and its programs keep running' : 'all programs have stopped';
-  say({ event: 'agent-ended', message }, message);
+  print({ event: 'agent-ended', message }, message);
   return 0;
 }
 
 /** Joins the fleet, if there is one, and waits for a signal that stops the agent. */
-async function untilSignal(agent: Agent, config: Configuration, watchdog: AbortSignal): Promise<NodeJS.Signals> {
+async function runUntilSignal(agent: Agent, config: Configuration, watchdog: AbortSignal): Promise<NodeJS.Signals> {
   const opened = config.fleet && (await openFleet(config.fleet, config.options));
   try {
     const member = opened?.fleet.join(agent, config.fleet!.host);
-    void keepWatchdog(watchdog);
+    void pingWatchdog(watchdog);
     notifySystemd('READY=1');
     const signal = await nextSignal('SIGTERM', 'SIGINT', 'SIGUSR2');
     notifySystemd('STOPPING=1');
@@ -149,10 +149,10 @@ async function untilSignal(agent: Agent, config: Configuration, watchdog: AbortS
 
 async function reloadPrograms(agent: Agent, path: string, error: Streams['error']): Promise<void> {
   try {
-    const { options } = await readConfig(path, (text) => error(`quorate: WARNING: ${asText(text)}\n`));
+    const { options } = await readConfig(path, (text) => error(`quorate: WARNING: ${escapeControls(text)}\n`));
     if (options.programs !== undefined) agent.setPrograms(options.programs);
   } catch (cause) {
-    error(`quorate: the programs stay as they are: ${asText(reasonOf(cause))}\n`);
+    error(`quorate: the programs stay as they are: ${escapeControls(reasonOf(cause))}\n`);
   }
 }
 
@@ -174,7 +174,7 @@ function notifySystemd(assignment: string): void {
 }
 
 /** Pings systemd's watchdog at half its timeout, until the signal aborts. */
-async function keepWatchdog(signal: AbortSignal): Promise<void> {
+async function pingWatchdog(signal: AbortSignal): Promise<void> {
   const everyMs = Number(process.env.WATCHDOG_USEC) / 1000 / 2;
   while (everyMs >= 1) {
     await pauseInBackground(systemClock, everyMs, signal);
@@ -189,28 +189,31 @@ async function keepWatchdog(signal: AbortSignal): Promise<void> {
  */
 async function follow(
   deployer: Deployer,
-  what: 'rollout' | 'change',
-  wanted: RolloutStatus['phase'],
-  say: Say,
+  kind: 'rollout' | 'change',
+  goalPhase: RolloutStatus['phase'],
+  print: Print,
 ): Promise<number> {
-  let followed: string | undefined;
+  let targetVersion: string | undefined;
   for (let last = ''; ;) {
-    const { [what]: rollout = null, running } = await deployer.look();
+    const { [kind]: rollout = null, running } = await deployer.poll();
     if (rollout === null) throw new QuorateError('no-rollout', 'the agent has no record of an upgrade');
-    followed ??= rollout.to;
+    targetVersion ??= rollout.to;
     if (
-      wanted === 'done' &&
-      rollout.to !== followed &&
-      Object.values(rollout.from).every((from) => from === followed)
+      goalPhase === 'done' &&
+      rollout.to !== targetVersion &&
+      Object.values(rollout.from).every((from) => from === targetVersion)
     ) {
-      say({ running, ...rollout }, asText(`all programs ran ${followed}, and the upgrade to ${rollout.to} has begun`));
+      print(
+        { running, ...rollout },
+        escapeControls(`all programs ran ${targetVersion}, and the upgrade to ${rollout.to} has begun`),
+      );
       return 0;
     }
-    const text = (what === 'rollout' ? rolloutText : changeLine)(rollout, running);
-    if (text !== last) say({ running, ...rollout }, text);
+    const text = (kind === 'rollout' ? rolloutText : changeLine)(rollout, running);
+    if (text !== last) print({ running, ...rollout }, text);
     last = text;
-    if (rollout.phase === 'done' || rollout.phase === 'reverted') return rollout.phase === wanted ? 0 : 1;
-    await pause(systemClock, LOOK_MS);
+    if (rollout.phase === 'done' || rollout.phase === 'reverted') return rollout.phase === goalPhase ? 0 : 1;
+    await pause(systemClock, POLL_MS);
   }
 }
 
@@ -223,17 +226,17 @@ function rolloutText(rollout: RolloutStatus, running: boolean): string {
     done: `all programs run ${to}`,
     reverted: `the upgrade to ${to} was rolled back: ${reason}`,
   };
-  return asText(texts[phase] + progressText(rollout, running));
+  return escapeControls(texts[phase] + progressText(rollout, running));
 }
 
 /** Formats the status of an options change as one line. */
 function changeLine(change: RolloutStatus, running: boolean): string {
-  return asText(changeText(change) + progressText(change, running));
+  return escapeControls(changeText(change) + progressText(change, running));
 }
 
 function progressText(rollout: RolloutStatus, running: boolean): string {
   const { waitsFor, stuck } = rollout;
-  if (!isUnderWay(rollout)) return '';
+  if (!isInProgress(rollout)) return '';
   if (!running) return '; paused, because no agent is running';
   return waitsFor === null ? '' : `; ${stuck ? 'STUCK, ' : ''}waits for ${waitsFor}`;
 }
@@ -245,20 +248,20 @@ function agentText({ running, pid, programs, problem }: FoundStatus): string {
     running ? program.state : 'unknown',
     program.version ?? '',
     program.pid === null ? '' : `pid ${program.pid}`,
-    endsText(program),
+    exitsText(program),
     program.says,
   ]);
   const agent = running ? `the agent runs as process ${pid}` : 'NO AGENT RUNS: start it with quorate supervise';
   return [
     ...(rows.length === 0 ? [] : [table(rows).trimEnd()]),
     agent,
-    ...(problem === null ? [] : [`PROBLEM ${asText(problem)}`]),
+    ...(problem === null ? [] : [`PROBLEM ${escapeControls(problem)}`]),
   ].join('\n');
 }
 
-function endsText({ ends, lastEnd }: ProgramStatus): string {
+function exitsText({ ends, lastEnd }: ProgramStatus): string {
   if (ends === 0 || lastEnd === null) return '';
   const { error, signal, code } = lastEnd;
-  const how = error ?? signal ?? (code === null ? 'unknown' : `code ${code}`);
-  return ends === 1 ? `ended: ${how}` : `ended ${ends} times in a row: ${how}`;
+  const cause = error ?? signal ?? (code === null ? 'unknown' : `code ${code}`);
+  return ends === 1 ? `ended: ${cause}` : `ended ${ends} times in a row: ${cause}`;
 }

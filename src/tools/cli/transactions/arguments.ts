@@ -1,9 +1,9 @@
 import type { CommitDecision } from '../../../services/transaction/commit/participant.js';
-import { parseOptions, shown, wrong } from '../shell.js';
+import { parseOptions, quoteArg, usageError } from '../shell.js';
 import {
   appUrlOf,
   clusterOf,
-  memberOf,
+  parseMember,
   warnOfIgnoredUrl,
   type AppUrl,
   secretFileOf,
@@ -26,7 +26,7 @@ export const TRANSACTION_OPTIONS = {
 } as const;
 
 /** The transaction store selected by the command line or the environment. */
-export interface PlaceChoice {
+export interface TransactionStoreChoice {
   /** If set, it is used instead of `database` and `members`. */
   readonly app?: AppUrl;
   /** An address such as `postgres://HOST/DATABASE` or `sqlite:FILE`; `null` for members of a replicated store. */
@@ -59,8 +59,8 @@ export type NodeCommand = { readonly json: boolean; readonly at: NodeChoice } & 
 /** A parsed `quorate transactions` command. */
 export type TransactionCommand = { readonly json: boolean } & (
   | { readonly type: 'help' }
-  | { readonly type: 'list'; readonly at: PlaceChoice; readonly stuck: boolean; readonly limit: number }
-  | { readonly type: 'show'; readonly at: PlaceChoice; readonly id: string }
+  | { readonly type: 'list'; readonly at: TransactionStoreChoice; readonly stuck: boolean; readonly limit: number }
+  | { readonly type: 'show'; readonly at: TransactionStoreChoice; readonly id: string }
   | ChangeCommand
   | NodeCommand
 );
@@ -69,7 +69,7 @@ export type TransactionCommand = { readonly json: boolean } & (
 export interface ChangeCommand {
   readonly json: boolean;
   readonly type: 'retry' | 'abort' | 'settle';
-  readonly at: PlaceChoice;
+  readonly at: TransactionStoreChoice;
   readonly id: string;
   /** The reason for aborting the transaction. */
   readonly reason: string | undefined;
@@ -83,22 +83,23 @@ export function parseTransactionCommand(args: readonly string[], environment: No
   const [verb = 'list', ...ids] = positionals;
   if (values.node !== undefined) return nodeCommand(verb, ids, values, values.node);
   if (verb !== 'list' && (stuck ?? limit) !== undefined)
-    throw wrong('--stuck and --limit are only for listing transactions');
-  if (verb !== 'abort' && reason !== undefined) throw wrong('--reason is only for transactions abort');
+    throw usageError('--stuck and --limit are only for listing transactions');
+  if (verb !== 'abort' && reason !== undefined) throw usageError('--reason is only for transactions abort');
   switch (verb) {
     case 'list':
-      if (ids.length > 0) throw wrong(`transactions list takes options only, found ${ids.map(shown).join(' ')}`);
-      return { type: verb, json, at: placeChoice(values, environment), stuck: stuck ?? false, limit: limitOf(limit) };
+      if (ids.length > 0)
+        throw usageError(`transactions list takes options only, found ${ids.map(quoteArg).join(' ')}`);
+      return { type: verb, json, at: chooseStore(values, environment), stuck: stuck ?? false, limit: limitOf(limit) };
     case 'show':
-      return { type: verb, json, at: placeChoice(values, environment), id: idOf(verb, ids) };
+      return { type: verb, json, at: chooseStore(values, environment), id: idOf(verb, ids) };
     case 'retry':
     case 'abort':
     case 'settle':
-      return { type: verb, json, at: placeChoice(values, environment), id: idOf(verb, ids), reason };
+      return { type: verb, json, at: chooseStore(values, environment), id: idOf(verb, ids), reason };
     default:
       if (verb === 'commit')
-        throw wrong('transactions commit needs --node; for a transaction in a store, use transactions retry');
-      throw wrong(`transactions takes show, retry, abort, settle or nothing, found ${shown(verb)}`);
+        throw usageError('transactions commit needs --node; for a transaction in a store, use transactions retry');
+      throw usageError(`transactions takes show, retry, abort, settle or nothing, found ${quoteArg(verb)}`);
   }
 }
 
@@ -108,37 +109,43 @@ function nodeCommand(verb: string, ids: readonly string[], values: Values, nodes
   const { cluster, group = 'two-phase-commit', reason, json = false } = values;
   const secretFile = secretFileOf(values);
   if ((values.database ?? values.table ?? values.member) !== undefined)
-    throw wrong('--node cannot be combined with --database, --table or --member');
-  if (cluster === undefined) throw wrong('--node needs --cluster, with the cluster name that the nodes use');
-  const at = { nodes: Object.fromEntries(nodes.map((node) => memberOf(node, '--node'))), cluster, group, secretFile };
+    throw usageError('--node cannot be combined with --database, --table or --member');
+  if (cluster === undefined) throw usageError('--node needs --cluster, with the cluster name that the nodes use');
+  const at = {
+    nodes: Object.fromEntries(nodes.map((node) => parseMember(node, '--node'))),
+    cluster,
+    group,
+    secretFile,
+  };
   if (verb === 'list' && ids.length === 0) return { type: 'waiting', json, at };
   if (verb !== 'commit' && verb !== 'abort')
-    throw wrong(`transactions takes commit, abort or nothing with --node, found ${shown(verb)}`);
-  if (reason === undefined) throw wrong(`transactions ${verb} needs --reason with --node: it is kept for audits`);
+    throw usageError(`transactions takes commit, abort or nothing with --node, found ${quoteArg(verb)}`);
+  if (reason === undefined) throw usageError(`transactions ${verb} needs --reason with --node: it is kept for audits`);
   return { type: 'end', json, at, id: idOf(verb, ids), decision: verb === 'commit' ? 'committed' : 'aborted', reason };
 }
 
 /** Determines the store to use. Options take precedence over the environment. */
-function placeChoice(values: Values, environment: NodeJS.ProcessEnv): PlaceChoice {
+function chooseStore(values: Values, environment: NodeJS.ProcessEnv): TransactionStoreChoice {
   const { database, table, group, member = [] } = values;
   const secretFile = secretFileOf(values);
-  const members = Object.fromEntries(member.map((text) => memberOf(text)));
+  const members = Object.fromEntries(member.map((text) => parseMember(text)));
   if (member.length > 0) {
-    if ((database ?? table) !== undefined) throw wrong('--member cannot be combined with --database or --table');
+    if ((database ?? table) !== undefined) throw usageError('--member cannot be combined with --database or --table');
     return { database: null, table: '', members, cluster: clusterOf(values, environment), group, secretFile };
   }
   const app = appUrlOf(environment);
   if (app !== undefined && database === undefined && !environment['QUORATE_DATABASE']) {
-    if (table !== undefined) throw wrong('--table works only with --database; for an app, add ?prefix= to QUORATE_URL');
+    if (table !== undefined)
+      throw usageError('--table works only with --database; for an app, add ?prefix= to QUORATE_URL');
     return { app, database: null, table: '', members, cluster: clusterOf(values, environment), group, secretFile };
   }
   if (database === undefined) warnOfIgnoredUrl('QUORATE_DATABASE', environment);
   for (const name of ['cluster', 'group'] as const)
-    if (values[name] !== undefined) throw wrong(`--${name} works only with --member or --node`);
-  if (secretFile !== null) throw wrong('--secret-file works only with --member');
+    if (values[name] !== undefined) throw usageError(`--${name} works only with --member or --node`);
+  if (secretFile !== null) throw usageError('--secret-file works only with --member');
   const address = database ?? environment['QUORATE_DATABASE'];
   if (address !== undefined) return { database: address, table: table ?? 'quorate_transactions', members, secretFile };
-  throw wrong(
+  throw usageError(
     'no store is given: set QUORATE_URL, or use --database postgres://HOST/DATABASE, or --member ID=HOST:PORT for each member',
   );
 }
@@ -146,11 +153,11 @@ function placeChoice(values: Values, environment: NodeJS.ProcessEnv): PlaceChoic
 function idOf(verb: string, ids: readonly string[]): string {
   const [id] = ids;
   if (id !== undefined && id !== '' && ids.length === 1) return id;
-  throw wrong(`transactions ${verb} takes one id, found ${ids.map(shown).join(' ') || 'nothing'}`);
+  throw usageError(`transactions ${verb} takes one id, found ${ids.map(quoteArg).join(' ') || 'nothing'}`);
 }
 
 function limitOf(text = '100'): number {
   const limit = Number(text);
   if (Number.isInteger(limit) && limit >= 1 && limit <= 1_000_000) return limit;
-  throw wrong(`--limit must be a whole number from 1 to 1000000, found ${shown(text)}`);
+  throw usageError(`--limit must be a whole number from 1 to 1000000, found ${quoteArg(text)}`);
 }

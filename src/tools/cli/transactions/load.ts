@@ -5,20 +5,20 @@ import type { Database } from '../../../io/sql/database.js';
 import { locate } from '../../../io/sql/locate.js';
 import type { Query } from '../../../io/sql/query.js';
 import { openPool, type OpenedDatabase, type PoolSettings } from '../../../services/app/node/databases.js';
-import { wrong } from '../shell.js';
+import { usageError } from '../shell.js';
 
 /** The timeout of a command: long enough for several elections, and short enough for interactive use. */
-export const LIMIT = { timeoutMs: 10_000 };
+export const COMMAND_TIMEOUT = { timeoutMs: 10_000 };
 
-export const FOR_ONE_COMMAND: PoolSettings = {
-  source: { name: '--database', error: wrong },
+export const CLI_POOL_SETTINGS: PoolSettings = {
+  source: { name: '--database', error: usageError },
   maxConnections: 1,
   creates: false,
 };
 
 /** Opens a database for one command. @throws UsageError; QuorateError with code `missing-package` */
 export function openDatabase(address: string): Promise<OpenedDatabase> {
-  return openPool(address, FOR_ONE_COMMAND);
+  return openPool(address, CLI_POOL_SETTINGS);
 }
 
 /**
@@ -33,17 +33,17 @@ export async function requireTable(
   findQualifier = async (query: Query): Promise<string> =>
     (await locate(database, query, table, false, { log() {} })).qualifier,
 ): Promise<void> {
-  const limit = { clock: database.clock, what: 'the database', ...LIMIT };
-  const look = async (query: Query): Promise<boolean> =>
+  const limit = { clock: database.clock, what: 'the database', ...COMMAND_TIMEOUT };
+  const exists = async (query: Query): Promise<boolean> =>
     hasTable(database.dialect, query, (await findQualifier(query)) + table);
-  if (await withLimit(limit, () => database.connection(look))) return;
+  if (await withLimit(limit, () => database.connection(exists))) return;
   throw new QuorateError('missing-table', `the database has no table ${table}; ${remedy}`);
 }
 
 /** The URL's `?schema=`, if the table is in it. Behind a pooler, that schema is not on the search path. */
 export async function schemaWith({ database, schema }: OpenedDatabase, table: string): Promise<string | undefined> {
   if (schema === undefined || table.includes('.')) return undefined;
-  const limit = { clock: database.clock, what: 'the database', ...LIMIT };
-  const look = (query: Query): Promise<boolean> => hasTable(database.dialect, query, `"${schema}".${table}`);
-  return (await withLimit(limit, () => database.connection(look))) ? schema : undefined;
+  const limit = { clock: database.clock, what: 'the database', ...COMMAND_TIMEOUT };
+  const exists = (query: Query): Promise<boolean> => hasTable(database.dialect, query, `"${schema}".${table}`);
+  return (await withLimit(limit, () => database.connection(exists))) ? schema : undefined;
 }

@@ -21,8 +21,8 @@ export async function runNodeCommand(command: NodeCommand, print: (text: string)
   const transport = await openTcpTransport({ id, cluster, listen: null, addresses, ...(await secretOf(command.at)) });
   try {
     await using operator = new CommitOperator(transport, { group });
-    const reports = await ask(operator, Object.keys(addresses));
-    if (command.type === 'end') await end(operator, command, reports, print);
+    const reports = await collectReports(operator, Object.keys(addresses));
+    if (command.type === 'end') await settle(operator, command, reports, print);
     else if (command.json) for (const line of linesOf(reports)) print(`${JSON.stringify(line)}\n`);
     else print(textOf(reports));
     return reports.silent.size === 0 ? 0 : 1;
@@ -31,7 +31,7 @@ export async function runNodeCommand(command: NodeCommand, print: (text: string)
   }
 }
 
-async function ask(operator: CommitOperator, nodes: readonly string[]): Promise<Reports> {
+async function collectReports(operator: CommitOperator, nodes: readonly string[]): Promise<Reports> {
   const found = new Map<string, CommitNodeReport>();
   const silent = new Map<string, string>();
   const askOne = (node: string): Promise<unknown> =>
@@ -43,7 +43,7 @@ async function ask(operator: CommitOperator, nodes: readonly string[]): Promise<
   return { found, silent };
 }
 
-async function end(
+async function settle(
   operator: CommitOperator,
   { id, decision, reason, json }: Extract<NodeCommand, { readonly type: 'end' }>,
   { found, silent }: Reports,
@@ -76,9 +76,9 @@ async function end(
 function linesOf({ found, silent }: Reports): object[] {
   const all = [...found];
   return [
-    ...all.flatMap(([node, { waiting }]) => waiting.map((one) => ({ type: 'waiting', node, ...one }))),
-    ...all.flatMap(([node, { stuck }]) => stuck.map((one) => ({ type: 'stuck', node, ...one }))),
-    ...all.flatMap(([node, { settlements }]) => settlements.map((one) => ({ type: 'settlement', node, ...one }))),
+    ...all.flatMap(([node, { waiting }]) => waiting.map((item) => ({ type: 'waiting', node, ...item }))),
+    ...all.flatMap(([node, { stuck }]) => stuck.map((item) => ({ type: 'stuck', node, ...item }))),
+    ...all.flatMap(([node, { settlements }]) => settlements.map((item) => ({ type: 'settlement', node, ...item }))),
     ...Array.from(silent, silentLine),
   ];
 }
@@ -92,16 +92,16 @@ function textOf({ found, silent }: Reports): string {
       waiting.push([transaction, node, role, waitsFor.join(', ')]);
     for (const { transaction, decision, attempts, reason } of report.stuck)
       stuck.push([transaction, node, decision, String(attempts), reason]);
-    for (const { transaction, settled: how, decided, at, reason } of report.settlements)
-      settled.push([transaction, node, how, decided ?? 'not known', new Date(at).toISOString(), reason]);
+    for (const { transaction, settled: manualDecision, decided, at, reason } of report.settlements)
+      settled.push([transaction, node, manualDecision, decided ?? 'not known', new Date(at).toISOString(), reason]);
   }
-  const part = (head: readonly string[], rows: readonly string[][]): string[] =>
+  const section = (head: readonly string[], rows: readonly string[][]): string[] =>
     rows.length === 0 ? [] : [table([[...head], ...rows.map((row) => row.map(oneLine))])];
   return [
     ...(waiting.length === 0 ? ['no transaction waits\n'] : []),
-    ...part(['transaction', 'node', 'role', 'waits for'], waiting),
-    ...part(['transaction', 'node', 'cannot be', 'attempts', 'reason'], stuck),
-    ...part(['transaction', 'node', 'by hand', 'decision', 'time', 'by whom and why'], settled),
+    ...section(['transaction', 'node', 'role', 'waits for'], waiting),
+    ...section(['transaction', 'node', 'cannot be', 'attempts', 'reason'], stuck),
+    ...section(['transaction', 'node', 'by hand', 'decision', 'time', 'by whom and why'], settled),
     ...Array.from(silent, silentText),
   ].join('\n');
 }

@@ -7,14 +7,14 @@ import { replicatedTransactions } from '../../../services/transaction/store/repl
 import { transactionState } from '../../../services/transaction/store/state.js';
 import type { TransactionHistory, TransactionStore } from '../../../services/transaction/store/store.js';
 import { TransactionTable } from '../../../services/transaction/store/table.js';
-import { partOnMembers, partOnServer } from '../app.js';
+import { openMemberPart, openServerPart } from '../app.js';
 import { helpOf } from '../help.js';
 import type { Streams } from '../shell.js';
 import { connectionOf } from '../store/connect.js';
-import type { ChangeCommand, PlaceChoice, TransactionCommand } from './arguments.js';
+import type { ChangeCommand, TransactionStoreChoice, TransactionCommand } from './arguments.js';
 import { openDatabase, schemaWith } from './load.js';
 import { runNodeCommand } from './nodes.js';
-import { historyText, listText, meaningText, outcomeText } from './text.js';
+import { historyText, listText, consequencesText, outcomeText } from './text.js';
 
 type ListCommand = Extract<TransactionCommand, { readonly type: 'list' }>;
 
@@ -75,7 +75,7 @@ async function change(
   const before = await find(operator, id);
   if (type === 'retry' && before.dueInMs === null)
     throw new QuorateError('ended', `transaction ${id} is ${before.state}: there is nothing to retry`);
-  if (!json) print(meaningText(type, before));
+  if (!json) print(consequencesText(type, before));
   await (type === 'abort' ? operator.abort(id, reason) : operator[type](id));
   const { name, state } = (await operator.get(id)) ?? before;
   const changed = type === 'retry' ? before.owner === null : state !== before.state;
@@ -94,12 +94,14 @@ async function connectAlone(connection: ConnectStoreOptions): Promise<Transactio
 }
 
 /** Opens the selected transaction store. @throws UsageError */
-async function openTransactions(choice: PlaceChoice): Promise<{ store: TransactionStore; close: () => unknown }> {
+async function openTransactions(
+  choice: TransactionStoreChoice,
+): Promise<{ store: TransactionStore; close: () => unknown }> {
   const { database: address, table } = choice;
   if (address === null) {
     const store =
-      (await partOnServer('transactions', choice)) ??
-      (await partOnMembers('transactions', choice, await connectionOf(choice), connectAlone));
+      (await openServerPart('transactions', choice)) ??
+      (await openMemberPart('transactions', choice, await connectionOf(choice), connectAlone));
     return { store, close: () => store[Symbol.asyncDispose]() };
   }
   const pool = await openDatabase(address);

@@ -42,7 +42,7 @@ export function listText(
 export function historyText(history: TransactionHistory): string {
   const { id, name, state, ageMs, attempts, problem, owner, dueInMs, input, output, steps, waits = [] } = history;
   const isAsleep = waits.length > 0 && owner === null && attempts === 0 && (dueInMs ?? 0) > 0;
-  const facts = [
+  const fields = [
     ['id', id],
     ['name', name],
     ['state', state],
@@ -56,7 +56,7 @@ export function historyText(history: TransactionHistory): string {
   ];
   const rows = steps.map(({ name: step, value }) => [step, value].map(oneLine));
   const results = rows.length === 0 ? 'no step has a result\n' : table([['step', 'result'], ...rows]);
-  return `${table(facts.map((fact) => fact.map(oneLine)))}\n${results}`;
+  return `${table(fields.map((field) => field.map(oneLine)))}\n${results}`;
 }
 
 function waitText({ type, name, endsInMs }: NonNullable<TransactionRecord['waits']>[number]): string {
@@ -69,7 +69,7 @@ function nextText(owner: string | null, dueInMs: number): string {
 }
 
 /** Describes the consequences of a change that is about to be made. */
-export function meaningText(type: ChangeCommand['type'], { id, name, state, ageMs }: TransactionRecord): string {
+export function consequencesText(type: ChangeCommand['type'], { id, name, state, ageMs }: TransactionRecord): string {
   const meaning = {
     retry: 'it is retried now, and its count of attempts is reset to 0',
     abort: 'its steps are undone',

@@ -55,7 +55,7 @@ interface Pool {
 
 export const serversKind: Kind = {
   kind: 'servers',
-  complete(part) {
+  extend(part) {
     if (!hasMethods<Pool>(part, 'status', 'drain', 'resume')) return null;
     const server: PartArgument = {
       type: 'text',

@@ -1,11 +1,11 @@
 import { grouped } from '../../../base/collections/grouped.js';
-import { unlessThrown } from '../../../base/core/returned.js';
+import { tryOrUndefined } from '../../../base/core/callback-results.js';
 import type { Entry } from '../../../services/coordination/entry.js';
 import type { CoordinationStore } from '../../../services/coordination/store.js';
 import type { Part } from '../part.js';
 
 /** How many entries of each kind are read. */
-const MOST = 1000;
+const MAX_ENTRIES = 1000;
 
 /** The holder of a lock or the winner of an election, and the number of waiters. */
 interface LockView {
@@ -22,31 +22,32 @@ interface LockView {
  * 1000 entries of each kind.
  */
 export function coordinationPart(store: Pick<CoordinationStore, 'list'>): Part {
-  const list = async (prefix: string): Promise<readonly Entry[]> => (await store.list(prefix, { limit: MOST })).entries;
+  const list = async (prefix: string): Promise<readonly Entry[]> =>
+    (await store.list(prefix, { limit: MAX_ENTRIES })).entries;
   return {
     kind: 'coordination',
     async status() {
       const [locks, elections, services] = await Promise.all(['locks/', 'elections/', 'services/'].map(list));
-      return { locks: [...queuesIn(locks!), ...queuesIn(elections!)], services: services!.map(instanceOf) };
+      return { locks: [...lockViewsOf(locks!), ...lockViewsOf(elections!)], services: services!.map(instanceOf) };
     },
   };
 }
 
 /** Groups queue entries by their key prefix, which is the lock's name. The oldest entry holds the lock. */
-function queuesIn(entries: readonly Entry[]): LockView[] {
+function lockViewsOf(entries: readonly Entry[]): LockView[] {
   const queues = grouped(entries, (entry) => entry.key.slice(0, entry.key.lastIndexOf('/')));
-  return Array.from(queues, ([name, places]) => {
-    const first = places.reduce((a, b) => (a.revision < b.revision ? a : b));
-    return { name: decoded(name), owner: first.text, waiting: places.length - 1 };
+  return Array.from(queues, ([name, contenders]) => {
+    const holder = contenders.reduce((a, b) => (a.revision < b.revision ? a : b));
+    return { name: decodeName(name), owner: holder.text, waiting: contenders.length - 1 };
   });
 }
 
 /** Recipes percent-encode names in their keys. A key that was written by hand may not be encoded. */
-function decoded(name: string): string {
-  return unlessThrown(() => decodeURIComponent(name)) ?? name;
+function decodeName(name: string): string {
+  return tryOrUndefined(() => decodeURIComponent(name)) ?? name;
 }
 
 function instanceOf({ key, text }: Entry): object {
-  const service = decoded(key.split('/')[1]!);
-  return unlessThrown(() => ({ service, ...(JSON.parse(text) as object) })) ?? { service, text };
+  const service = decodeName(key.split('/')[1]!);
+  return tryOrUndefined(() => ({ service, ...(JSON.parse(text) as object) })) ?? { service, text };
 }

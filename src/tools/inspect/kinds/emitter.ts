@@ -2,7 +2,7 @@ import { reasonOf } from '../../../base/core/reason.js';
 import type { Part, PartEvent } from '../part.js';
 
 /** The event emitter methods that the inspection needs from a node. */
-export interface Emits {
+export interface InspectedEmitter {
   on(event: string, listener: (...values: never[]) => void): unknown;
   off(event: string, listener: (...values: never[]) => void): unknown;
   listenerCount(event: string): number;
@@ -13,21 +13,21 @@ export interface Emits {
 }
 
 /** Maps each event of a node to a function that formats it for operators, or returns `null` to skip it. */
-export type Words = Readonly<Record<string, (...values: never[]) => PartEvent | null>>;
+export type EventFormatters = Readonly<Record<string, (...values: never[]) => PartEvent | null>>;
 
 /** Subscribes a listener to a part's events, and returns a function that unsubscribes it. */
-export type Events = NonNullable<Part['events']>;
+export type PartEventSource = NonNullable<Part['events']>;
 
 /** Adapts a node's events to part events, using the given formatters. */
-export function eventsOf(node: Emits, words: Words): Events {
-  return joined(
-    ...Object.entries(words).map(([name, say]): Events => (listener) => {
-      const hear = (...values: never[]): void => {
-        const event = say(...values);
+export function eventsOf(node: InspectedEmitter, formatters: EventFormatters): PartEventSource {
+  return mergeEventSources(
+    ...Object.entries(formatters).map(([name, format]): PartEventSource => (listener) => {
+      const onEvent = (...values: never[]): void => {
+        const event = format(...values);
         if (event !== null) listener(event);
       };
-      node.on(name, hear);
-      return () => node.off(name, hear);
+      node.on(name, onEvent);
+      return () => node.off(name, onEvent);
     }),
   );
 }
@@ -36,25 +36,30 @@ export function eventsOf(node: Emits, words: Words): Events {
  * Like {@link eventsOf}, for an error event that must not be swallowed. If the inspection is the only listener, the
  * error is treated as unhandled.
  */
-export function failuresOf(node: Emits, event: string, say: (reason: string) => PartEvent, isFatal = true): Events {
+export function failuresOf(
+  node: InspectedEmitter,
+  event: string,
+  format: (reason: string) => PartEvent,
+  isFatal = true,
+): PartEventSource {
   return (listener) => {
-    const hear = (error: unknown): void => {
-      listener(say(reasonOf(error)));
+    const onEvent = (error: unknown): void => {
+      listener(format(reasonOf(error)));
       if (node.listenerCount(event) > 1) return;
       if (node.unheard !== undefined) node.unheard(error);
       else if (isFatal) throw error;
     };
-    node.on(event, hear);
-    return () => node.off(event, hear);
+    node.on(event, onEvent);
+    return () => node.off(event, onEvent);
   };
 }
 
 /** Merges several event sources into one. */
-export function joined(...sources: readonly Events[]): Events {
+export function mergeEventSources(...sources: readonly PartEventSource[]): PartEventSource {
   return (listener) => {
-    const ends = sources.map((follow) => follow(listener));
+    const unsubscribers = sources.map((subscribe) => subscribe(listener));
     return () => {
-      for (const end of ends) end();
+      for (const unsubscribe of unsubscribers) unsubscribe();
     };
   };
 }

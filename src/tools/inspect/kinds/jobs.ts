@@ -1,17 +1,17 @@
 import type { Clock } from '../../../base/core/clock.js';
-import { inRounds } from '../../../services/engine-client/operate.js';
+import { countInBatches } from '../../../services/engine-client/operate.js';
 import type { JobState } from '../../../services/jobs/engine.js';
 import { ifSupported } from '../../../services/jobs/health.js';
 import type { Jobs } from '../../../services/jobs/jobs.js';
 import {
   changeJobs,
   explainJobs,
-  knownQueue,
+  requireQueue,
   LISTED_STATES,
   removeSchedule,
   retryDead,
-  waitText,
-  whenText,
+  describeWait,
+  describeTiming,
   type ExplainedJob,
   type JobChange,
 } from '../../../services/jobs/operate.js';
@@ -27,13 +27,13 @@ import type { ScheduleInfo } from '../../../services/jobs/schedules/record.js';
 import type { JobInfo } from '../../../services/jobs/values.js';
 import type { CommandArguments, Part, PartArgument, PartCommand } from '../part.js';
 import { hasMethods } from './kind.js';
-import { cut, sentence, Survey, type EngineView } from './survey.js';
+import { truncate, formatWarning, EngineReader, type EngineView } from './engine-reader.js';
 
 /** The maximum number of queues shown, and of jobs per state across all queues. */
 const MAX_SHOWN = 50;
 
 /** The maximum number of jobs per state, and of schedules, shown for one queue. */
-const MAX_OF_QUEUE = 10;
+const MAX_PER_QUEUE = 10;
 
 /** The status of a `Jobs`. */
 export interface JobsView extends EngineView {
@@ -74,7 +74,7 @@ export interface DeadLetter extends Pick<JobInfo, 'id' | 'key' | 'attempts' | 'f
   readonly stack: string;
 }
 
-type Found = Omit<JobsView, keyof EngineView>;
+type JobsData = Omit<JobsView, keyof EngineView>;
 
 /** Uses duck typing, not `instanceof`, because an application may load two copies of the package. */
 export function isJobs(part: unknown): part is Jobs {
@@ -83,32 +83,32 @@ export function isJobs(part: unknown): part is Jobs {
 
 /** Shows the queues of a `Jobs`. The engine is queried only when the status is requested. */
 export function jobsPart(jobs: Jobs, clock: Clock): Part {
-  const survey = new Survey<Found>(
+  const reader = new EngineReader<JobsData>(
     {
-      what: 'jobs',
+      label: 'jobs',
       engine: jobs.engine.name,
-      nothing: { queues: [], moreQueues: 0 },
+      empty: { queues: [], moreQueues: 0 },
       read: (signal) => readQueues(jobs, signal),
       warnings,
-      well: 'No job is dead, and no queue is paused.',
+      healthyVerdict: 'No job is dead, and no queue is paused.',
     },
     clock,
   );
   return {
     kind: 'jobs',
-    status: () => survey.look(),
-    verdict: () => survey.verdict(),
+    status: () => reader.status(),
+    verdict: () => reader.verdict(),
     checks: { ready: async (signal) => void (await jobs.queue('quorate').get('ready', { signal })) },
-    commands: commandsOf(jobs, () => survey.endRest()),
+    commands: commandsOf(jobs, () => reader.endCooldown()),
   };
 }
 
-async function readQueues(jobs: Jobs, signal: AbortSignal): Promise<Found> {
+async function readQueues(jobs: Jobs, signal: AbortSignal): Promise<JobsData> {
   const all = await examineQueues(jobs.engine, signal);
   const shown = all.sort((a, b) => urgencyOf(b) - urgencyOf(a)).slice(0, MAX_SHOWN);
   const limitOf = (state: JobState): number =>
-    Math.min(MAX_OF_QUEUE, Math.floor(MAX_SHOWN / shown.filter((report) => report[state] > 0).length));
-  const queues = await inRounds(shown, signal, async (report): Promise<QueueView> => {
+    Math.min(MAX_PER_QUEUE, Math.floor(MAX_SHOWN / shown.filter((report) => report[state] > 0).length));
+  const queues = await countInBatches(shown, signal, async (report): Promise<QueueView> => {
     const queue = jobs.queue(report.name);
     const listed: JobInfo[] = [];
     for (const state of LISTED_STATES)
@@ -134,8 +134,8 @@ async function readSchedules(
   queue: Queue,
   signal: AbortSignal,
 ): Promise<Pick<QueueView, 'schedules' | 'moreSchedules'>> {
-  const schedules = (await queue.schedules({ limit: MAX_OF_QUEUE, signal })).map(scheduleOf);
-  if (schedules.length < MAX_OF_QUEUE) return { schedules, moreSchedules: 0 };
+  const schedules = (await queue.schedules({ limit: MAX_PER_QUEUE, signal })).map(scheduleOf);
+  if (schedules.length < MAX_PER_QUEUE) return { schedules, moreSchedules: 0 };
   const counted = await ifSupported(engine.listSchedules?.(queue.name, { after: null, limit: 0 }, { signal }));
   const count = counted?.count ?? (await queue.schedules({ signal })).length;
   return { schedules, moreSchedules: count - schedules.length };
@@ -143,35 +143,51 @@ async function readSchedules(
 
 function scheduleOf(schedule: ScheduleInfo): QueueView['schedules'][number] {
   const { name, last, next, missed, skipped, overdueMs } = schedule;
-  return { name, when: whenText(schedule), last, next, missed, skipped, ...(overdueMs !== undefined && { overdueMs }) };
+  return {
+    name,
+    when: describeTiming(schedule),
+    last,
+    next,
+    missed,
+    skipped,
+    ...(overdueMs !== undefined && { overdueMs }),
+  };
 }
 
 /** Leaves out input and result, which may be private. */
 function rowOf(job: ExplainedJob): NonNullable<QueueView['jobs']>[number] {
   const { id, state, key, attempts, runAt, finishedAt, progress, error } = job;
-  const texts = { waitsFor: waitText(job), progress: cut(JSON.stringify(progress)), error: cut(error?.message) };
+  const texts = {
+    waitsFor: describeWait(job),
+    progress: truncate(JSON.stringify(progress)),
+    error: truncate(error?.message),
+  };
   const isDelayed = job.waitsFor === 'delay' || job.waitsFor === 'retry';
   return { id, state, key, attempts, runAt, finishedAt, isDelayed, ...texts };
 }
 
 function deadLetterOf({ id, key, attempts, finishedAt, input, error }: JobInfo): DeadLetter {
-  const texts = { input: cut(JSON.stringify(input)), error: cut(error?.message), stack: cut(error?.stack) };
+  const texts = {
+    input: truncate(JSON.stringify(input)),
+    error: truncate(error?.message),
+    stack: truncate(error?.stack),
+  };
   return { id, key, attempts, finishedAt, ...texts };
 }
 
-function warnings({ queues }: Found): string[] {
+function warnings({ queues }: JobsData): string[] {
   const failing = queues.filter(({ dead }) => dead > 0).map(({ name }) => name);
   const paused = queues.filter(({ isPaused }) => isPaused).map(({ name }) => name);
-  const having = (wanted: QueueProblem['reason']): string[] =>
+  const queuesWith = (wanted: QueueProblem['reason']): string[] =>
     queues.filter(({ problems = [] }) => problems.some(({ reason }) => reason === wanted)).map(({ name }) => name);
   return [
-    ...sentence('queue', having('no-worker'), 'has no worker', 'have no worker'),
-    ...sentence('queue', having('blocked-key'), 'has a blocked key', 'have blocked keys'),
-    ...sentence('queue', having('starved'), 'has a starved job', 'have starved jobs'),
-    ...sentence('queue', having('overdue-schedule'), 'has an overdue schedule', 'have overdue schedules'),
-    ...sentence('queue', having('backlog'), 'is behind', 'are behind'),
-    ...sentence('queue', failing, 'has dead jobs', 'have dead jobs'),
-    ...sentence('queue', paused, 'is paused', 'are paused'),
+    ...formatWarning('queue', queuesWith('no-worker'), 'has no worker', 'have no worker'),
+    ...formatWarning('queue', queuesWith('blocked-key'), 'has a blocked key', 'have blocked keys'),
+    ...formatWarning('queue', queuesWith('starved'), 'has a starved job', 'have starved jobs'),
+    ...formatWarning('queue', queuesWith('overdue-schedule'), 'has an overdue schedule', 'have overdue schedules'),
+    ...formatWarning('queue', queuesWith('backlog'), 'is behind', 'are behind'),
+    ...formatWarning('queue', failing, 'has dead jobs', 'have dead jobs'),
+    ...formatWarning('queue', paused, 'is paused', 'are paused'),
   ];
 }
 
@@ -180,16 +196,16 @@ const ID: PartArgument = { type: 'text', description: 'the id of the job' };
 const SCHEDULE: PartArgument = { type: 'text', description: 'the name of the schedule' };
 const STATE: PartArgument = { type: 'text', description: 'which jobs to delete', choices: () => LISTED_STATES };
 
-function commandsOf(jobs: Jobs, changed: () => void): Readonly<Record<string, PartCommand>> {
+function commandsOf(jobs: Jobs, onChange: () => void): Readonly<Record<string, PartCommand>> {
   const command = (
     description: string,
     args: PartCommand['args'],
-    run: (queue: Queue, options: { readonly signal: AbortSignal }, given: CommandArguments) => Promise<unknown>,
+    run: (queue: Queue, options: { readonly signal: AbortSignal }, values: CommandArguments) => Promise<unknown>,
   ): PartCommand => ({
     description,
     args: { queue: QUEUE, ...args },
-    run: async (given, signal) =>
-      run(await knownQueue(jobs, given['queue'] as string, { signal }), { signal }, given).finally(changed),
+    run: async (values, signal) =>
+      run(await requireQueue(jobs, values['queue'] as string, { signal }), { signal }, values).finally(onChange),
   });
   const change = (name: JobChange, description: string): PartCommand =>
     command(description, { id: ID }, (queue, options, { id }) => changeJobs(queue, name, [id as string], options));

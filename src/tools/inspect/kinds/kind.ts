@@ -3,7 +3,7 @@ import type { Part } from '../part.js';
 import type { Json } from '../to-json.js';
 
 /** The checks, commands and events that a {@link Kind} adds to a part. */
-export interface Additions extends Partial<Omit<Part, 'kind'>> {
+export interface PartExtensions extends Partial<Omit<Part, 'kind'>> {
   /** Extra fields that `/status` returns next to the part's status. */
   readonly details?: () => Readonly<Record<string, Json>>;
 }
@@ -15,7 +15,7 @@ export interface Additions extends Partial<Omit<Part, 'kind'>> {
 export interface Kind {
   readonly kind: string;
   /** Returns the extensions for a part, or `null` if the part is of another kind. */
-  complete(part: object, clock: Clock): Additions | null;
+  extend(part: object, clock: Clock): PartExtensions | null;
 }
 
 /** Whether an object has all these methods. */

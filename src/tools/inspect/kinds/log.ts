@@ -3,13 +3,20 @@ import type { NodeId } from '../../../base/core/node-id.js';
 import type { Transport } from '../../../base/core/transport.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import type { MembershipChange, ReplicatedLog, ReplicatedLogStatus } from '../../../replication/log/replicated-log.js';
-import type { Steward } from '../../../replication/log/steward.js';
+import type { MembershipManager } from '../../../replication/log/membership-manager.js';
 import type { StoreMember } from '../../../services/coordination/embedded/replica.js';
-import { Absences } from '../absences.js';
+import { AbsenceTracker } from '../absence-tracker.js';
 import type { CommandArguments, PartArgument, PartChecks, PartCommand } from '../part.js';
 import { toJson } from '../to-json.js';
 import { VERSION } from '../version.js';
-import { eventsOf, failuresOf, joined, type Emits, type Events, type Words } from './emitter.js';
+import {
+  eventsOf,
+  failuresOf,
+  mergeEventSources,
+  type InspectedEmitter,
+  type PartEventSource,
+  type EventFormatters,
+} from './emitter.js';
 import { hasMethods, liveUnlessFailed, type Kind } from './kind.js';
 
 /** A node of a replicated log. All nodes except `MultiPaxosNode` can also transfer leadership. */
@@ -17,7 +24,7 @@ interface LogNode extends Omit<ReplicatedLog, 'read'> {
   /** Missing in asynchronous primary-backup replication, which has only `ready`. */
   read?(options?: CallOptions): Promise<void>;
   /** The membership manager, if the node is a pod in a StatefulSet. */
-  readonly steward?: Steward | null;
+  readonly steward?: MembershipManager | null;
   /** Primary-backup only: makes this backup the primary. */
   promote?(options: CallOptions & { readonly force: boolean }): Promise<number>;
   transferLeadership?(to: NodeId | null, options?: CallOptions): Promise<NodeId>;
@@ -29,12 +36,12 @@ interface LogNode extends Omit<ReplicatedLog, 'read'> {
  */
 export const logKind: Kind = {
   kind: 'log',
-  complete(part, clock) {
-    const { node: its, transport } = part as { readonly node?: unknown; readonly transport?: unknown };
-    const node = its ?? part;
+  extend(part, clock) {
+    const { node: innerNode, transport } = part as { readonly node?: unknown; readonly transport?: unknown };
+    const node = innerNode ?? part;
     if (!hasMethods<LogNode>(node, 'propose', 'changeMembers', 'snapshot', 'status')) return null;
     if (typeof (node.read ?? node.promote) !== 'function') return null;
-    const absences = new Absences({
+    const absences = new AbsenceTracker({
       node,
       clock,
       transport: hasMethods<Transport>(transport, 'status') ? transport : null,
@@ -42,9 +49,9 @@ export const logKind: Kind = {
     return {
       checks: checksOf(node),
       commands: commandsOf(node),
-      events: joined(
-        (listener) => absences.follow(listener),
-        ...(hasMethods<Emits>(node, 'on', 'off', 'listenerCount') ? emitted(node) : []),
+      events: mergeEventSources(
+        (listener) => absences.subscribe(listener),
+        ...(hasMethods<InspectedEmitter>(node, 'on', 'off', 'listenerCount') ? eventSourcesOf(node) : []),
       ),
       details: () => ({
         version: VERSION,
@@ -55,9 +62,9 @@ export const logKind: Kind = {
   },
 };
 
-function emitted(node: Emits): Events[] {
+function eventSourcesOf(node: InspectedEmitter): PartEventSource[] {
   return [
-    eventsOf(node, words),
+    eventsOf(node, formatters),
     failuresOf(node, 'failed', (reason) => ({ name: 'failed', message: `this node has failed: ${reason}` })),
     failuresOf(
       node,
@@ -68,7 +75,7 @@ function emitted(node: Emits): Events[] {
   ];
 }
 
-const words: Words = {
+const formatters: EventFormatters = {
   leader: (leader: NodeId | null, term?: number) => {
     if (leader === null) return { name: 'leader-lost', message: 'no member leads' };
     const since = typeof term === 'number' ? ` in term ${term}` : '';
@@ -134,7 +141,7 @@ function commandsOf(node: LogNode): Readonly<Record<string, PartCommand>> {
         }),
       },
     }),
-    ...(node.promote !== undefined && { promote: promotionOf(node) }),
+    ...(node.promote !== undefined && { promote: promoteCommand(node) }),
     snapshot: {
       description: 'Takes a snapshot of the state, so that the log before it can be deleted.',
       run: async () => ({ index: await node.snapshot() }),
@@ -148,7 +155,7 @@ function commandsOf(node: LogNode): Readonly<Record<string, PartCommand>> {
         role: { type: 'text', description: 'voter, or learner', optional: true, choices: () => ['voter', 'learner'] },
         force: FORCE,
       },
-      run: (args, signal) => node.changeMembers(addition(args), { signal, force: args['force'] === true }),
+      run: (args, signal) => node.changeMembers(toMembershipChange(args), { signal, force: args['force'] === true }),
     },
     'remove-member': {
       description: 'Removes a member. Stop it afterwards. To come back it needs an empty directory.',
@@ -167,7 +174,7 @@ function commandsOf(node: LogNode): Readonly<Record<string, PartCommand>> {
   };
 }
 
-function promotionOf(node: LogNode): PartCommand {
+function promoteCommand(node: LogNode): PartCommand {
   return {
     description: 'Makes this backup the primary, when the former one is gone.',
     isAvailable: () => node.status().leader !== node.status().id,
@@ -182,7 +189,7 @@ function promotionOf(node: LogNode): PartCommand {
   };
 }
 
-function addition({ id, address, role = 'voter' }: CommandArguments): MembershipChange {
+function toMembershipChange({ id, address, role = 'voter' }: CommandArguments): MembershipChange {
   const member = { id: id as NodeId, address: (address as string | undefined) ?? null };
   return { type: 'add', member, as: role as 'voter' | 'learner' };
 }

@@ -7,21 +7,21 @@ import type { Group, GroupStatus } from '../../../services/stream/groups/group.j
 import {
   countStreams,
   isTrimmed,
-  knownGroup,
-  knownStream,
+  requireGroup,
+  requireStream,
   type StreamCounts,
 } from '../../../services/stream/operate.js';
 import type { Streams } from '../../../services/stream/streams.js';
 import type { Part, PartArgument, PartCommand, Verdict } from '../part.js';
-import { parseFrom } from '../stream-place.js';
+import { parseFrom } from '../stream-position.js';
 import { hasMethods, type Kind } from './kind.js';
-import { cut, sentence, Survey, type EngineView } from './survey.js';
+import { truncate, formatWarning, EngineReader, type EngineView } from './engine-reader.js';
 
 /** The maximum number of streams, of groups and of dead letters shown in total. */
 const MAX_SHOWN = 50;
 
 /** The maximum number of dead letters, and of partitions, shown for one group. */
-const MAX_OF_GROUP = 10;
+const MAX_PER_GROUP = 10;
 
 /** How long a partition may make no progress before it causes a warning. */
 const STALLED_MS = 60_000;
@@ -51,7 +51,7 @@ export interface GroupView extends GroupStatus {
   readonly deadLetters: readonly (Omit<DeadLetter<string>, 'headers'> & { readonly headers: string })[];
 }
 
-type Found = Omit<StreamsView, keyof EngineView>;
+type StreamsData = Omit<StreamsView, keyof EngineView>;
 
 /** Uses duck typing, not `instanceof`, because an application may load two copies of the package. */
 export function isStreams(part: unknown): part is Streams {
@@ -60,39 +60,41 @@ export function isStreams(part: unknown): part is Streams {
 
 /** Shows the streams and groups of a `Streams`. The engine is queried only when the status is requested. */
 export function streamsPart(streams: Streams, clock: Clock): Part {
-  const survey = new Survey<Found>(
+  const reader = new EngineReader<StreamsData>(
     {
-      what: 'streams',
+      label: 'streams',
       engine: streams.engine.name,
-      nothing: { streams: [], groups: [], moreStreams: 0, moreGroups: 0 },
+      empty: { streams: [], groups: [], moreStreams: 0, moreGroups: 0 },
       read: (signal) => readStreams(streams, signal),
       warnings,
-      well: 'No group has dead letters, is paused or has lost records.',
+      healthyVerdict: 'No group has dead letters, is paused or has lost records.',
     },
     clock,
   );
   return {
     kind: 'streams',
-    status: () => survey.look(),
-    verdict: () => survey.verdict(),
+    status: () => reader.status(),
+    verdict: () => reader.verdict(),
     checks: { ready: async (signal) => void (await streams.streams({ signal })) },
-    commands: commandsOf(streams, () => survey.endRest()),
+    commands: commandsOf(streams, () => reader.endCooldown()),
   };
 }
 
-async function readStreams(streams: Streams, signal: AbortSignal): Promise<Found> {
+async function readStreams(streams: Streams, signal: AbortSignal): Promise<StreamsData> {
   const all = await countStreams(streams.engine, signal);
-  const urgency = (one: GroupStatus): number => (isTrimmed(one) ? 3 : one.dead > 0 ? 2 : Number(one.isPaused));
+  const urgency = (status: GroupStatus): number =>
+    isTrimmed(status) ? 3 : status.dead > 0 ? 2 : Number(status.isPaused);
   const ranked = all.flatMap(({ groups }) => groups).sort((a, b) => urgency(b) - urgency(a) || b.lag - a.lag);
   const shown = ranked.slice(0, MAX_SHOWN);
-  const limit = Math.min(MAX_OF_GROUP, Math.floor(MAX_SHOWN / shown.filter(({ dead }) => dead > 0).length));
+  const limit = Math.min(MAX_PER_GROUP, Math.floor(MAX_SHOWN / shown.filter(({ dead }) => dead > 0).length));
   const groups: GroupView[] = [];
-  for (const one of shown) {
-    const dead = one.dead === 0 ? [] : await streams.stream(one.stream).group(one.group).deadLetters({ limit, signal });
-    const partitions = [...one.partitions]
+  for (const status of shown) {
+    const dead =
+      status.dead === 0 ? [] : await streams.stream(status.stream).group(status.group).deadLetters({ limit, signal });
+    const partitions = [...status.partitions]
       .sort((a, b) => Number(b.isTrimmed) - Number(a.isTrimmed) || b.lag - a.lag)
-      .slice(0, MAX_OF_GROUP);
-    groups.push({ ...one, partitions, isTrimmed: isTrimmed(one), deadLetters: dead.map(deadLetterOf) });
+      .slice(0, MAX_PER_GROUP);
+    groups.push({ ...status, partitions, isTrimmed: isTrimmed(status), deadLetters: dead.map(deadLetterOf) });
   }
   return {
     streams: all.slice(0, MAX_SHOWN).map(({ groups: _, ...stream }) => stream),
@@ -103,20 +105,26 @@ async function readStreams(streams: Streams, signal: AbortSignal): Promise<Found
 }
 
 function deadLetterOf({ data, headers, error, ...rest }: DeadLetter): GroupView['deadLetters'][number] {
-  return { ...rest, data: cut(JSON.stringify(data)), headers: cut(JSON.stringify(headers)), error: cut(error) };
+  return {
+    ...rest,
+    data: truncate(JSON.stringify(data)),
+    headers: truncate(JSON.stringify(headers)),
+    error: truncate(error),
+  };
 }
 
-function warnings({ groups }: Found): string[] {
-  const about = (is: (group: GroupView) => boolean, ofOne: string, ofMany: string): string[] => {
-    const names = groups.filter(is).map(({ group, stream }) => `${group} of ${stream}`);
-    return sentence('group', names, ofOne, ofMany);
+function warnings({ groups }: StreamsData): string[] {
+  const warningFor = (matches: (group: GroupView) => boolean, singular: string, plural: string): string[] => {
+    const names = groups.filter(matches).map(({ group, stream }) => `${group} of ${stream}`);
+    return formatWarning('group', names, singular, plural);
   };
-  const isAlone = ({ members, lag, isPaused }: GroupView): boolean => members.length === 0 && lag > 0 && !isPaused;
+  const lacksConsumer = ({ members, lag, isPaused }: GroupView): boolean =>
+    members.length === 0 && lag > 0 && !isPaused;
   return [
-    ...about((group) => group.isTrimmed, 'has lost records to retention', 'have lost records to retention'),
-    ...about(({ dead }) => dead > 0, 'has dead letters', 'have dead letters'),
-    ...about(({ isPaused }) => isPaused, 'is paused', 'are paused'),
-    ...about(isAlone, 'is behind and has no consumer', 'are behind and have no consumer'),
+    ...warningFor((group) => group.isTrimmed, 'has lost records to retention', 'have lost records to retention'),
+    ...warningFor(({ dead }) => dead > 0, 'has dead letters', 'have dead letters'),
+    ...warningFor(({ isPaused }) => isPaused, 'is paused', 'are paused'),
+    ...warningFor(lacksConsumer, 'is behind and has no consumer', 'are behind and have no consumer'),
   ];
 }
 
@@ -124,7 +132,7 @@ const STREAM: PartArgument = { type: 'text', description: 'the name of the strea
 const GROUP: PartArgument = { type: 'text', description: 'the name of the group' };
 const TO: PartArgument = { type: 'text', description: 'start, end, a time such as 2030-01-31T12:00Z, or a position' };
 
-function commandsOf(streams: Streams, changed: () => void): Readonly<Record<string, PartCommand>> {
+function commandsOf(streams: Streams, onChange: () => void): Readonly<Record<string, PartCommand>> {
   const command = (
     description: string,
     args: PartCommand['args'],
@@ -134,8 +142,12 @@ function commandsOf(streams: Streams, changed: () => void): Readonly<Record<stri
     args: { stream: STREAM, group: GROUP, ...args },
     async run({ stream, group, to }, signal) {
       const options = { signal };
-      const known = await knownGroup(await knownStream(streams, stream as string, options), group as string, options);
-      await run(known, options, to as string).finally(changed);
+      const target = await requireGroup(
+        await requireStream(streams, stream as string, options),
+        group as string,
+        options,
+      );
+      await run(target, options, to as string).finally(onChange);
     },
   });
   return {
@@ -154,7 +166,7 @@ function commandsOf(streams: Streams, changed: () => void): Readonly<Record<stri
 /** Inspection support for one `Consumer` of a group. */
 export const consumerKind: Kind = {
   kind: 'consumer',
-  complete(part) {
+  extend(part) {
     if (!hasMethods<Consumer>(part, 'status', 'replayDead')) return null;
     const replay: PartCommand = {
       description: 'Hands the dead letters of the group to this consumer again.',
@@ -166,16 +178,16 @@ export const consumerKind: Kind = {
 
 function verdictOf(consumer: Consumer): Verdict | null {
   const { stream, group, problems, partitions } = consumer.status();
-  const who = `The consumer of ${stream} in the group ${group}`;
-  if (problems.length > 0) return { level: 'warning', verdict: `${who} has trouble.` };
+  const subject = `The consumer of ${stream} in the group ${group}`;
+  if (problems.length > 0) return { level: 'warning', verdict: `${subject} has trouble.` };
   const stalled = partitions.find(({ stalledMs }) => stalledMs >= STALLED_MS);
-  return stalled ? { level: 'warning', verdict: `${who} is stalled in partition ${stalled.partition}.` } : null;
+  return stalled ? { level: 'warning', verdict: `${subject} is stalled in partition ${stalled.partition}.` } : null;
 }
 
 /** Inspection support for `Shards`. Shows a count per member, which is easier to read than a list of 1,024 owners. */
 export const shardsKind: Kind = {
   kind: 'shards',
-  complete(part) {
+  extend(part) {
     if (!hasMethods<Shards>(part, 'status', 'shardOf', 'runOwned')) return null;
     const status = (): { readonly free: number } & Record<string, unknown> => {
       const { members, owners, owned } = part.status();

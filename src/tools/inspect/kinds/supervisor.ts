@@ -22,18 +22,19 @@ interface Supervisor {
 /** Inspection support for a supervisor `Agent` or fleet. Both provide their own commands and events. */
 export const supervisorKind: Kind = {
   kind: 'agent',
-  complete(part) {
+  extend(part) {
     if (!hasMethods<Supervisor>(part, 'status', 'deploy')) return null;
-    return { verdict: () => judge(part.status()) };
+    return { verdict: () => verdictOf(part.status()) };
   },
 };
 
-const fine = ['ready', 'stopped', 'exited'];
+const healthyStates = ['ready', 'stopped', 'exited'];
 
-function judge(status: SupervisorStatus | null): Verdict | null {
+function verdictOf(status: SupervisorStatus | null): Verdict | null {
   if (status === null) return null;
   const { problem, programs = [], rollout, change } = status;
-  const missing = status.missing ?? programs.filter(({ state }) => !fine.includes(state)).map(({ name }) => name);
+  const missing =
+    status.missing ?? programs.filter(({ state }) => !healthyStates.includes(state)).map(({ name }) => name);
   const warning = (verdict: string): Verdict => ({ level: 'warning', verdict });
   if (problem !== null) return warning(`The supervisor cannot do its work: ${problem}.`);
   if (rollout?.phase === 'back') return warning(`Version ${rollout.to} is being rolled back.`);

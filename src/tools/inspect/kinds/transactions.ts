@@ -5,7 +5,7 @@ import { listStuckFirst } from '../../../services/transaction/coordinator/operat
 import type { TransactionCount, TransactionRecord } from '../../../services/transaction/store/store.js';
 import type { Part, PartArgument } from '../part.js';
 import { hasMethods, liveUnlessFailed, type Kind } from './kind.js';
-import { cut, sentence, Survey, type EngineView } from './survey.js';
+import { truncate, formatWarning, EngineReader, type EngineView } from './engine-reader.js';
 
 /** How many stuck transactions are shown, and how many of the oldest. */
 const MAX_SHOWN = 20;
@@ -20,7 +20,7 @@ export interface TransactionsView extends EngineView {
   readonly transactions: readonly Omit<TransactionRecord, 'input' | 'output'>[];
 }
 
-type Found = Omit<TransactionsView, keyof EngineView>;
+type TransactionsData = Omit<TransactionsView, keyof EngineView>;
 
 const id: PartArgument = { type: 'text', description: 'the id of the transaction' };
 const reason: PartArgument = { type: 'text', description: 'the reason, for waiting callers and for the record' };
@@ -28,67 +28,67 @@ const reason: PartArgument = { type: 'text', description: 'the reason, for waiti
 /** Inspection support for a saga `Coordinator`. */
 export const transactionsKind: Kind = {
   kind: 'transactions',
-  complete(part, clock) {
+  extend(part, clock) {
     const { operator } = part as Partial<Coordinator>;
     if (!hasMethods<Coordinator['operator']>(operator, 'retry', 'abort', 'settle')) return null;
-    const survey = surveyOf(operator, clock);
-    const changed = async (change: Promise<void>): Promise<void> => {
+    const reader = createReader(operator, clock);
+    const refreshAfter = async (change: Promise<void>): Promise<void> => {
       await change;
-      survey.endRest();
+      reader.endCooldown();
     };
     return {
       ...(hasMethods<Coordinator['operator']>(operator, 'count', 'list') && {
-        status: async () => ({ store: await survey.look(), ...((await (part as Part).status()) as object) }),
-        verdict: () => survey.verdict(),
+        status: async () => ({ store: await reader.status(), ...((await (part as Part).status()) as object) }),
+        verdict: () => reader.verdict(),
       }),
       commands: {
         retry: {
           description: 'Retries a waiting transaction now.',
           args: { id },
-          run: (args) => changed(operator.retry(args['id'] as string)),
+          run: (args) => refreshAfter(operator.retry(args['id'] as string)),
         },
         abort: {
           description: 'Aborts a transaction: its steps are undone.',
           args: { id, reason },
-          run: (args) => changed(operator.abort(args['id'] as string, args['reason'] as string)),
+          run: (args) => refreshAfter(operator.abort(args['id'] as string, args['reason'] as string)),
         },
         settle: {
           description:
             'Marks a transaction as finished, with no further attempts. Do its remaining steps by hand first.',
           args: { id },
-          run: (args) => changed(operator.settle(args['id'] as string)),
+          run: (args) => refreshAfter(operator.settle(args['id'] as string)),
         },
       },
     };
   },
 };
 
-function surveyOf(operator: Coordinator['operator'], clock: Clock): Survey<Found> {
-  const read = async (): Promise<Found> => ({
+function createReader(operator: Coordinator['operator'], clock: Clock): EngineReader<TransactionsData> {
+  const read = async (): Promise<TransactionsData> => ({
     counts: await operator.count(),
     transactions: (await listStuckFirst(operator, MAX_SHOWN)).map(({ input: _, output: __, problem, ...record }) => ({
       ...record,
-      problem: problem && cut(problem),
+      problem: problem && truncate(problem),
     })),
   });
-  const nothing = { counts: [], transactions: [] };
-  const well = 'No transaction needs attention.';
-  return new Survey({ what: 'transactions', engine: 'the store', nothing, read, warnings, well }, clock);
+  const empty = { counts: [], transactions: [] };
+  const healthyVerdict = 'No transaction needs attention.';
+  return new EngineReader({ label: 'transactions', engine: 'the store', empty, read, warnings, healthyVerdict }, clock);
 }
 
-function warnings({ counts }: Found): string[] {
+function warnings({ counts }: TransactionsData): string[] {
   const stuck = counts.filter((count) => count.stuck > 0).map(({ name }) => name);
   const overdue = counts.filter(({ overdueMs }) => overdueMs > MAX_OVERDUE_MS).map(({ name }) => name);
   return [
-    ...sentence('saga', stuck, 'has transactions that need attention', 'have transactions that need attention'),
-    ...sentence('saga', overdue, 'waits for a coordinator', 'wait for a coordinator'),
+    ...formatWarning('saga', stuck, 'has transactions that need attention', 'have transactions that need attention'),
+    ...formatWarning('saga', overdue, 'waits for a coordinator', 'wait for a coordinator'),
   ];
 }
 
 /** Inspection support for an atomic commit `CommitNode`. */
 export const commitKind: Kind = {
   kind: 'commit',
-  complete(part) {
+  extend(part) {
     if (!hasMethods<CommitNode>(part, 'settle', 'settlements', 'status')) return null;
     return {
       checks: { live: liveUnlessFailed(part) },

@@ -6,7 +6,7 @@ import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
 import { checkNumber, checkOptions, checkProtectedKeys, pickOptions } from '../../../base/core/options.js';
 import { reasonOf } from '../../../base/core/reason.js';
 import { fetchListener } from '../../../traffic/http/node/fetch-listener.js';
-import { spreadApps, type Inspected } from '../app.js';
+import { expandApps, type Inspected } from '../app.js';
 import { inspectParts } from '../inspect.js';
 import { INSPECT_KEYS, type InspectOptions } from '../options.js';
 import type { Parts, PartsOrEngines } from '../parts.js';
@@ -64,12 +64,12 @@ export async function openInspection(
   if (token === undefined && !isLoopback(host)) {
     throw new InvalidOptionError('token', token, `set, because other machines can reach the inspection at ${host}`);
   }
-  const named = spreadApps(parts);
-  const { process = processPart(), disks = disksPart(named) } = named; // the application's own parts with these names take precedence
-  const inspection = inspectParts({ ...named, process, disks }, parts, pickOptions(options, INSPECT_KEYS));
+  const namedParts = expandApps(parts);
+  const { process = processPart(), disks = disksPart(namedParts) } = namedParts; // the application's own parts with these names take precedence
+  const inspection = inspectParts({ ...namedParts, process, disks }, parts, pickOptions(options, INSPECT_KEYS));
   try {
     const server = await listen(fetchListener(inspection, pickOptions(options, 'onError log')), host, port);
-    const { port: found } = server.address() as AddressInfo;
+    const { port: boundPort } = server.address() as AddressInfo;
     const close = async (): Promise<void> => {
       await inspection.close();
       if (!server.listening) return;
@@ -77,7 +77,7 @@ export async function openInspection(
       server.closeAllConnections();
       await once(server, 'close');
     };
-    return { url: `http://${formatAddress(host, found)}/`, close, [Symbol.asyncDispose]: close };
+    return { url: `http://${formatAddress(host, boundPort)}/`, close, [Symbol.asyncDispose]: close };
   } catch (error) {
     await inspection.close();
     throw error;

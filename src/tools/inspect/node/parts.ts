@@ -29,11 +29,11 @@ export function processPart(): Part {
 export function disksPart(parts: Parts | PartsOrEngines): Part {
   const opened: unknown[] = Object.values(parts);
   // Ignore rejections here: the inspection itself reports a part that fails to open.
-  for (const [i, given] of opened.entries()) {
-    const keep = (part: unknown): unknown => (opened[i] = part);
-    Promise.resolve(given).then(keep, () => keep(null));
+  for (const [i, partOrPromise] of opened.entries()) {
+    const setOpened = (part: unknown): unknown => (opened[i] = part);
+    Promise.resolve(partOrPromise).then(setOpened, () => setOpened(null));
   }
-  return { kind: 'disks', status: () => Promise.all(Array.from(new Set(opened.flatMap(directoryOf)), diskOf)) };
+  return { kind: 'disks', status: () => Promise.all(Array.from(new Set(opened.flatMap(directoryOf)), readDiskUsage)) };
 }
 
 function directoryOf(part: unknown): string[] {
@@ -41,7 +41,7 @@ function directoryOf(part: unknown): string[] {
   return typeof journal?.directory === 'string' ? [journal.directory] : [];
 }
 
-async function diskOf(directory: string): Promise<object> {
+async function readDiskUsage(directory: string): Promise<object> {
   const { bsize, blocks, bavail } = await statfs(directory);
   return { directory, bytes: blocks * bsize, freeBytes: bavail * bsize };
 }

@@ -1,6 +1,6 @@
 import { element } from './dom.js';
-import { steerButton } from './steer.js';
-import { bytes, duration, moment, round } from './words.js';
+import { commandMenuButton } from './steer.js';
+import { bytes, duration, formatDateTime, round } from './words.js';
 
 /** @typedef {import('../cluster.js').ClusterView} ClusterView */
 /** @typedef {import('../cluster.js').MemberView} MemberView */
@@ -17,12 +17,12 @@ const versions = new Map();
  *
  * @param {ClusterView} cluster
  */
-export function votersOf({ members, leader, mayFail }) {
+export function renderVoters({ members, leader, mayFail }) {
   if (members.length === 0 || members.some(({ isUnknown }) => isUnknown)) return null;
   const voters = members.filter(({ role }) => role !== 'learner');
-  const well = voters.filter(({ state }) => state === 'well').length;
+  const healthy = voters.filter(({ state }) => state === 'well').length;
   const needed = Math.floor(voters.length / 2) + 1;
-  const dots = voters.map((_, at) => (at >= well ? 'away' : at < needed ? 'needed' : 'spare'));
+  const dots = voters.map((_, index) => (index >= healthy ? 'away' : index < needed ? 'needed' : 'spare'));
   const parts = [
     leader === null ? 'No member leads' : `${leader} leads`,
     `${needed} of ${voters.length} must be up`,
@@ -45,7 +45,7 @@ export function votersOf({ members, leader, mayFail }) {
  *
  * @param {ClusterView} cluster
  */
-export function storeOf({ store }) {
+export function renderStore({ store }) {
   if (store === undefined) return null;
   const { keys, bytes: size, maxBytes } = store;
   const used = maxBytes === null ? bytes(size) : `${bytes(size)} of ${bytes(maxBytes)}`;
@@ -62,13 +62,13 @@ export function storeOf({ store }) {
  *
  * @param {ClusterView} cluster
  */
-export function quotasOf({ part, members, leader, store }) {
+export function renderQuotas({ part, members, leader, store }) {
   const parts = /** @type {Record<string, any>} */ (members.find(({ id }) => id === leader)?.parts ?? {});
   /** @type {readonly import('../../../replication/state/capacity.js').Capacity[]} */
   const capacity = parts[part]?.status?.capacity ?? [];
-  const elsewhere = ['heap', 'disk', store && 'store'];
+  const shownElsewhere = ['heap', 'disk', store && 'store'];
   return capacity
-    .filter(({ resource, used }) => used > 0 && !elsewhere.includes(resource))
+    .filter(({ resource, used }) => used > 0 && !shownElsewhere.includes(resource))
     .map(({ resource, unit, used, limit }) => {
       const amount = unit === 'bytes' ? bytes : round;
       const text = `${resource}: ${amount(used)} of ${amount(limit)}`;
@@ -81,7 +81,7 @@ export function quotasOf({ part, members, leader, store }) {
  *
  * @param {ClusterView} cluster
  */
-export function membersOf(cluster) {
+export function renderMembers(cluster) {
   const head = columns.map((name) => element('th', { scope: 'col', role: 'columnheader' }, name));
   return element(
     'table',
@@ -103,13 +103,14 @@ function memberRow({ part, leader }, member) {
   const { id, state, isUnknown, address } = member;
   const parts = /** @type {Record<string, any>} */ (member.parts ?? {});
   const { queues = {}, limits = {} } = parts[part]?.status ?? {};
-  const statusOf = (/** @type {string} */ kind) => Object.values(parts).find((one) => one.kind === kind)?.status;
+  const statusOf = (/** @type {string} */ kind) =>
+    Object.values(parts).find((candidate) => candidate.kind === kind)?.status;
   const { heapBytes, heapLimitBytes, uptimeSeconds, programVersion } = statusOf('process') ?? {};
   const [disk] = statusOf('disks') ?? [];
   const cells = [
     element('th', { scope: 'row', role: 'rowheader' }, element('b', {}, id), ' ', element('small', {}, address)),
     stateCell(member, leader, uptimeSeconds),
-    cell('Version', versionOf(member, programVersion)),
+    cell('Version', renderVersion(member, programVersion)),
     cell('Behind', lagOf(member)),
     cell('Waiting writes', bar(queues.uncommittedBytes ?? queues.openBytes, limits.proposedBytes, 'waiting writes')),
     cell('Disk', disk && bar(disk.bytes - disk.freeBytes, disk.bytes, 'of the disk is full')),
@@ -117,11 +118,11 @@ function memberRow({ part, leader }, member) {
     element(
       'td',
       { role: 'cell', class: 'steer' },
-      steerButton(id, { [part]: parts[part] }, `members/${encodeURIComponent(id)}/`),
+      commandMenuButton(id, { [part]: parts[part] }, `members/${encodeURIComponent(id)}/`),
     ),
   ];
-  const shown = isUnknown ? 'unknown' : state === 'well' && leader === null ? 'waiting' : state;
-  return element('tr', { role: 'row', 'data-state': shown, 'data-member': id }, cells);
+  const rowState = isUnknown ? 'unknown' : state === 'well' && leader === null ? 'waiting' : state;
+  return element('tr', { role: 'row', 'data-state': rowState, 'data-member': id }, cells);
 }
 
 /**
@@ -130,17 +131,18 @@ function memberRow({ part, leader }, member) {
  * @param {number | undefined} uptimeSeconds
  */
 function stateCell({ state, role, problem, awaySince, isUnknown }, leader, uptimeSeconds) {
-  const does = state === 'well' ? (leader === null ? 'Waits for a leader' : `Well, ${roles[role]}`) : states[state];
-  const since = awaySince && element('time', { datetime: awaySince }, ` since ${moment(awaySince)}`);
+  const stateLabel =
+    state === 'well' ? (leader === null ? 'Waits for a leader' : `Well, ${roles[role]}`) : states[state];
+  const since = awaySince && element('time', { datetime: awaySince }, ` since ${formatDateTime(awaySince)}`);
   const running = state !== 'away' && uptimeSeconds ? `running for ${duration(uptimeSeconds * 1000)}` : null;
-  const why = problem && element('small', {}, `${problem.message}. To do: ${problem.remedy}.`);
+  const problemText = problem && element('small', {}, `${problem.message}. To do: ${problem.remedy}.`);
   return element(
     'td',
     { role: 'cell', class: 'state', 'data-label': 'State' },
-    element('span', {}, isUnknown ? 'Not known' : does),
+    element('span', {}, isUnknown ? 'Not known' : stateLabel),
     since,
     running && element('small', {}, running),
-    why,
+    problemText,
   );
 }
 
@@ -151,7 +153,7 @@ function stateCell({ state, role, problem, awaySince, isUnknown }, leader, uptim
  * @param {MemberView} member
  * @param {string | undefined} program
  */
-function versionOf({ id, parts, version = '0.1' }, program) {
+function renderVersion({ id, parts, version = '0.1' }, program) {
   if (parts !== null) versions.set(id, program === undefined ? [version] : [program, `quorate ${version}`]);
   const [first, second] = versions.get(id) ?? [];
   return first && element('span', { class: 'version' }, first, second && element('small', {}, second));

@@ -1,6 +1,6 @@
 import { element } from './dom.js';
 import { commandButton } from './steer.js';
-import { duration, moment, round } from './words.js';
+import { duration, formatDateTime, round } from './words.js';
 
 /** @typedef {import('./dom.js').Child} Child */
 /** @typedef {(command: string, values: Record<string, string>) => HTMLElement | null} ButtonFactory */
@@ -11,14 +11,14 @@ const FRESH_MS = 2000;
 /**
  * Renders an engine's counts, or the reason why there are none.
  *
- * @param {import('../kinds/survey.js').EngineView} status
- * @param {string} what - such as `queues`
+ * @param {import('../kinds/engine-reader.js').EngineView} status
+ * @param {string} noun - such as `queues`
  * @param {number} count - how many of them there are
  * @param {readonly (Child | readonly Child[])[]} content
  */
-export function countedOf({ engine, problem, ageMs }, what, count, content) {
+export function renderCounts({ engine, problem, ageMs }, noun, count, content) {
   if (problem !== null) return element('p', { class: 'error' }, `${engine}: ${problem}`);
-  if (count === 0) return element('p', { class: 'none' }, `There are no ${what} on ${engine}.`);
+  if (count === 0) return element('p', { class: 'none' }, `There are no ${noun} on ${engine}.`);
   const age = ageMs > FRESH_MS && element('p', { class: 'error' }, `Counted ${duration(ageMs)} ago.`);
   return element('div', { class: 'counts' }, age, ...content);
 }
@@ -31,7 +31,7 @@ export function countedOf({ engine, problem, ageMs }, what, count, content) {
  * @param {object | undefined} commands
  * @returns {ButtonFactory}
  */
-export function offerOf(name, commands) {
+export function buttonFactory(name, commands) {
   return (command, values) => (commands === undefined ? null : commandButton(name, command, values));
 }
 
@@ -39,7 +39,7 @@ export function offerOf(name, commands) {
  * @param {readonly string[]} names
  * @param {readonly (readonly Child[])[]} rows
  */
-export function tableOf(names, rows) {
+export function renderTable(names, rows) {
   const head = names.map((name) => element('th', { scope: 'col' }, name));
   const body = rows.map((row) => element('tr', {}, ...row.map((cell) => element('td', {}, cell))));
   const table = element('table', {}, element('thead', {}, element('tr', {}, head)), element('tbody', {}, body));
@@ -47,13 +47,13 @@ export function tableOf(names, rows) {
 }
 
 /** @param {number} count - how many rows are left out */
-export function moreOf(count) {
+export function renderMore(count) {
   return count > 0 && element('p', {}, `and ${round(count)} more`);
 }
 
 /** @param {number | null} at */
-export function momentOf(at) {
-  return at === null ? '–' : moment(new Date(at).toISOString());
+export function formatTimestamp(at) {
+  return at === null ? '–' : formatDateTime(new Date(at).toISOString());
 }
 
 /** @param {string} text - shown in full in a tooltip */

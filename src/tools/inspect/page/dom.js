@@ -12,56 +12,56 @@
  * @returns {HTMLElementTagNameMap[Tag]}
  */
 export function element(tag, attributes = {}, ...children) {
-  const made = document.createElement(tag);
+  const created = document.createElement(tag);
   for (const [name, value] of Object.entries(attributes)) {
     if (value !== null && value !== undefined && value !== false)
-      made.setAttribute(name, value === true ? '' : `${value}`);
+      created.setAttribute(name, value === true ? '' : `${value}`);
   }
-  for (const child of children.flat()) if (child) made.append(child);
-  return made;
+  for (const child of children.flat()) if (child) created.append(child);
+  return created;
 }
 
 /**
  * Updates an element to match the new children. Unchanged nodes are kept, which preserves focus and selection.
  *
- * @param {Element} shown
+ * @param {Element} current
  * @param {...(Child | readonly Child[])} children
  */
-export function show(shown, ...children) {
+export function show(current, ...children) {
   const next = element('div', {}, ...children);
-  patchChildren(shown, next);
+  patchChildren(current, next);
 }
 
 /**
- * @param {Node} shown
+ * @param {Node} current
  * @param {Node} next
  */
-function patchChildren(shown, next) {
+function patchChildren(current, next) {
   const wanted = [...next.childNodes];
-  while (shown.childNodes.length > wanted.length) shown.lastChild?.remove();
-  for (const [at, child] of wanted.entries()) {
-    const old = shown.childNodes[at];
-    if (old === undefined) shown.appendChild(child);
-    else if (old.nodeName !== child.nodeName) shown.replaceChild(child, old);
+  while (current.childNodes.length > wanted.length) current.lastChild?.remove();
+  for (const [index, child] of wanted.entries()) {
+    const old = current.childNodes[index];
+    if (old === undefined) current.appendChild(child);
+    else if (old.nodeName !== child.nodeName) current.replaceChild(child, old);
     else patch(old, child);
   }
 }
 
 /**
- * @param {Node} shown
+ * @param {Node} current
  * @param {Node} next
  */
-function patch(shown, next) {
-  if (!(shown instanceof Element) || !(next instanceof Element)) {
-    if (shown.nodeValue !== next.nodeValue) shown.nodeValue = next.nodeValue;
+function patch(current, next) {
+  if (!(current instanceof Element) || !(next instanceof Element)) {
+    if (current.nodeValue !== next.nodeValue) current.nodeValue = next.nodeValue;
     return;
   }
   // Preserve `open`: the user decides whether a section is expanded.
-  const own = shown instanceof HTMLDetailsElement ? ['open'] : [];
-  for (const { name } of [...shown.attributes]) {
-    if (!next.hasAttribute(name) && !own.includes(name)) shown.removeAttribute(name);
+  const preserved = current instanceof HTMLDetailsElement ? ['open'] : [];
+  for (const { name } of [...current.attributes]) {
+    if (!next.hasAttribute(name) && !preserved.includes(name)) current.removeAttribute(name);
   }
   for (const { name, value } of next.attributes)
-    if (shown.getAttribute(name) !== value) shown.setAttribute(name, value);
-  patchChildren(shown, next);
+    if (current.getAttribute(name) !== value) current.setAttribute(name, value);
+  patchChildren(current, next);
 }

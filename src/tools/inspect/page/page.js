@@ -1,10 +1,10 @@
-import { membersOf, quotasOf, storeOf, votersOf } from './cluster.js';
+import { renderMembers, renderQuotas, renderStore, renderVoters } from './cluster.js';
 import { element, show } from './dom.js';
-import { joined, KEPT, remember } from './events.js';
-import { follow, read, setToken, takeToken, Unauthorized } from './source.js';
-import { steerButton, steerByButtons } from './steer.js';
-import { headingOf, statusOf } from './values.js';
-import { moment, time } from './words.js';
+import { mergeEvents, MAX_EVENTS, addPeerEvents } from './events.js';
+import { streamEvents, fetchJson, setToken, takeTokenFromUrl, Unauthorized } from './source.js';
+import { commandMenuButton, installCommandDialog } from './steer.js';
+import { headingOf, renderStatus } from './values.js';
+import { formatDateTime, formatTime } from './words.js';
 
 /** @typedef {import('../cluster.js').ClusterView} ClusterView */
 /** @typedef {import('../events.js').InspectedEvent} InspectedEvent */
@@ -14,11 +14,11 @@ import { moment, time } from './words.js';
 const REFRESH_MS = 2000;
 
 /** Polling puts load on the members, so the page slows down after this many healthy polls with no event in between. */
-const CALM_LOOKS = 30;
-const CALM_REFRESH_MS = 5000;
+const IDLE_AFTER_POLLS = 30;
+const IDLE_REFRESH_MS = 5000;
 
 /** How many events are shown until the user expands the list. */
-const NEWEST = 8;
+const VISIBLE_EVENTS = 8;
 
 const levels = /** @type {const} */ (['well', 'warning', 'down']);
 
@@ -28,7 +28,7 @@ const events = [];
 let last = null;
 /** @type {ReturnType<typeof setTimeout> | undefined} */
 let timer;
-let calmLooks = 0;
+let idlePolls = 0;
 /** Aborts when the page is hidden. */
 let visible = new AbortController();
 
@@ -38,19 +38,19 @@ async function refresh() {
   clearTimeout(timer);
   const { signal } = visible;
   try {
-    const { clusters, status } = await read('overview');
+    const { clusters, status } = await fetchJson('overview');
     if (signal.aborted) return;
     last = { clusters, status, at: Date.now() };
-    remember(last.clusters.flatMap(({ events = [] }) => events));
+    addPeerEvents(last.clusters.flatMap(({ events = [] }) => events));
     render();
   } catch (error) {
     if (signal.aborted) return;
     if (error instanceof Unauthorized) return askForToken();
-    renderAbsence();
+    renderUnreachable();
   }
   clearTimeout(timer);
-  calmLooks = document.body.dataset['level'] === 'well' ? calmLooks + 1 : 0;
-  timer = setTimeout(refresh, calmLooks > CALM_LOOKS ? CALM_REFRESH_MS : REFRESH_MS);
+  idlePolls = document.body.dataset['level'] === 'well' ? idlePolls + 1 : 0;
+  timer = setTimeout(refresh, idlePolls > IDLE_AFTER_POLLS ? IDLE_REFRESH_MS : REFRESH_MS);
 }
 
 function render() {
@@ -58,12 +58,12 @@ function render() {
   const { clusters, status, at } = last;
   const member = status.member ?? location.host;
   show(byId('where'), 'As seen by ', element('b', {}, member));
-  show(byId('fresh'), time(at));
+  show(byId('fresh'), formatTime(at));
   const verdicts = verdictsOf(last);
   const [worst, ...rest] = verdicts.sort((a, b) => levels.indexOf(b.level) - levels.indexOf(a.level));
   const more = rest.filter(({ level }) => level !== 'well' || worst?.level === 'well').map(({ verdict }) => verdict);
   announce(worst?.level ?? 'well', worst?.verdict ?? 'This process answers.', more.join(' '));
-  show(byId('content'), clusters.map(clusterOf), eventList(), others(status, clusters));
+  show(byId('content'), clusters.map(renderCluster), eventList(), renderOtherParts(status, clusters));
 }
 
 /**
@@ -75,9 +75,11 @@ function render() {
  */
 function verdictsOf({ clusters, status }) {
   const [first, second] = clusters;
-  const ofClusters = second ? clusters.map((one) => ({ ...one, verdict: `${one.part}: ${one.verdict}` })) : clusters;
-  const others = Object.values(status.parts).flatMap(({ verdict }) => verdict ?? []);
-  return [...ofClusters, ...others.filter(({ level }) => !first || level !== 'well')];
+  const clusterVerdicts = second
+    ? clusters.map((cluster) => ({ ...cluster, verdict: `${cluster.part}: ${cluster.verdict}` }))
+    : clusters;
+  const partVerdicts = Object.values(status.parts).flatMap(({ verdict }) => verdict ?? []);
+  return [...clusterVerdicts, ...partVerdicts.filter(({ level }) => !first || level !== 'well')];
 }
 
 /**
@@ -95,42 +97,42 @@ function announce(level, headline, more) {
 }
 
 /** @param {ClusterView} cluster */
-function clusterOf(cluster) {
+function renderCluster(cluster) {
   return element(
     'section',
     { class: 'cluster', 'aria-label': cluster.part },
-    votersOf(cluster),
-    storeOf(cluster),
-    quotasOf(cluster),
-    membersOf(cluster),
+    renderVoters(cluster),
+    renderStore(cluster),
+    renderQuotas(cluster),
+    renderMembers(cluster),
   );
 }
 
 /** Whether an event needs its part's name: always, unless the part is the only cluster. @param {string} part */
-function isOther(part) {
+function needsPartName(part) {
   const clusters = last?.clusters ?? [];
   return clusters.length !== 1 || clusters[0]?.part !== part;
 }
 
 function eventList() {
-  const lines = joined(events, last?.status.member ?? '');
+  const lines = mergeEvents(events, last?.status.member ?? '');
   if (lines.length === 0) return null;
   const item = (/** @type {(typeof lines)[number]} */ { at, message, part, members }) => {
-    const where = [isOther(part) && part, members[0] && `on ${members.join(', ')}`].filter(Boolean).join(' ');
+    const where = [needsPartName(part) && part, members[0] && `on ${members.join(', ')}`].filter(Boolean).join(' ');
     return element(
       'li',
       {},
-      element('time', { datetime: at }, moment(at)),
+      element('time', { datetime: at }, formatDateTime(at)),
       element('span', {}, message),
       where !== '' && element('small', {}, where),
     );
   };
-  const older = lines.slice(NEWEST);
+  const older = lines.slice(VISIBLE_EVENTS);
   return element(
     'section',
     { class: 'events' },
     element('h2', {}, 'Last events'),
-    element('ol', {}, lines.slice(0, NEWEST).map(item)),
+    element('ol', {}, lines.slice(0, VISIBLE_EVENTS).map(item)),
     older.length > 0 &&
       element(
         'details',
@@ -147,7 +149,7 @@ function eventList() {
  * @param {Status} status
  * @param {readonly ClusterView[]} clusters
  */
-function others({ parts }, clusters) {
+function renderOtherParts({ parts }, clusters) {
   const isShown = (/** @type {string} */ name, /** @type {{ kind: string, status: unknown }} */ { kind, status }) => {
     if (clusters.length > 0 && ['process', 'disks'].includes(kind)) return false; // already shown in the member rows
     const isEmpty = Array.isArray(status) && status.length === 0;
@@ -156,16 +158,16 @@ function others({ parts }, clusters) {
   return Object.entries(parts)
     .filter(([name, part]) => isShown(name, part))
     .map(([name, part]) => {
-      const shown = part.error ? element('p', { class: 'error' }, part.error.message) : statusOf(name, part);
-      const head = element('h2', {}, headingOf(name, part, parts), ' ', steerButton(name, { [name]: part }, ''));
-      const hasWideTable = [...shown.querySelectorAll('tr')].some((row) => row.children.length > 4);
-      return element('section', { class: hasWideTable ? 'wide-part' : null }, head, shown);
+      const content = part.error ? element('p', { class: 'error' }, part.error.message) : renderStatus(name, part);
+      const head = element('h2', {}, headingOf(name, part, parts), ' ', commandMenuButton(name, { [name]: part }, ''));
+      const hasWideTable = [...content.querySelectorAll('tr')].some((row) => row.children.length > 4);
+      return element('section', { class: hasWideTable ? 'wide-part' : null }, head, content);
     });
 }
 
 /** Warns that the server is unreachable and that the data shown is stale. */
-function renderAbsence() {
-  const more = last === null ? '' : `What you see is from ${time(last.at)}. See the page of another member.`;
+function renderUnreachable() {
+  const more = last === null ? '' : `What you see is from ${formatTime(last.at)}. See the page of another member.`;
   announce('away', `${last?.status.member ?? 'This server'} does not answer.`, more);
 }
 
@@ -195,21 +197,21 @@ function askForToken() {
 function start() {
   visible.abort();
   visible = new AbortController();
-  calmLooks = 0;
+  idlePolls = 0;
   void refresh();
-  const hear = (/** @type {InspectedEvent} */ event) => {
+  const onEvent = (/** @type {InspectedEvent} */ event) => {
     events.unshift(event);
-    events.length = Math.min(events.length, KEPT);
+    events.length = Math.min(events.length, MAX_EVENTS);
     if (event.name === 'snapshot') return; // frequent under load, and not worth an early refresh
-    calmLooks = 0;
+    idlePolls = 0;
     clearTimeout(timer);
     timer = setTimeout(refresh, 100); // debounce, because events arrive in bursts
   };
-  void follow(hear, visible.signal, events[0]?.id ?? 0);
+  void streamEvents(onEvent, visible.signal, events[0]?.id ?? 0);
 }
 
-takeToken();
-steerByButtons();
+takeTokenFromUrl();
+installCommandDialog();
 document.addEventListener('visibilitychange', () => {
   if (document.visibilityState === 'visible') return start();
   visible.abort();

@@ -4,27 +4,27 @@
 export class Unauthorized extends Error {}
 
 /** The token's storage key. It includes the path, because inspections on one server may have different tokens. */
-const KEY = `quorate token ${location.pathname}`;
+const TOKEN_KEY = `quorate token ${location.pathname}`;
 
 /** The delay before the event stream reconnects. */
-const AGAIN_MS = 2000;
+const RECONNECT_MS = 2000;
 
 /** Moves the token from the URL to session storage, so that it does not leak when the URL is shared. */
-export function takeToken() {
-  const given = new URLSearchParams(location.hash.slice(1)).get('token');
-  if (given === null) return;
-  sessionStorage.setItem(KEY, given);
+export function takeTokenFromUrl() {
+  const token = new URLSearchParams(location.hash.slice(1)).get('token');
+  if (token === null) return;
+  sessionStorage.setItem(TOKEN_KEY, token);
   history.replaceState(null, '', location.pathname + location.search);
 }
 
 /** @param {string} token */
 export function setToken(token) {
-  sessionStorage.setItem(KEY, token);
+  sessionStorage.setItem(TOKEN_KEY, token);
 }
 
 /** @returns {Record<string, string>} */
 function authorization() {
-  const token = sessionStorage.getItem(KEY);
+  const token = sessionStorage.getItem(TOKEN_KEY);
   return token === null ? {} : { authorization: `Bearer ${token}` };
 }
 
@@ -32,7 +32,7 @@ function authorization() {
  * @param {string} path
  * @returns {Promise<any>}
  */
-export async function read(path) {
+export async function fetchJson(path) {
   const response = await fetch(path, { headers: authorization(), signal: AbortSignal.timeout(5000) });
   if (response.status === 401) throw new Unauthorized();
   if (!response.ok) throw new Error(`the server answered with ${response.status}`);
@@ -47,7 +47,7 @@ export async function read(path) {
  * @returns {Promise<{ outcome: 'done' | 'failed' | 'unknown', result?: unknown, error?: { code?: string, message:
  *   string } }>}
  */
-export async function give(path, args) {
+export async function sendCommand(path, args) {
   const headers = { ...authorization(), 'content-type': 'application/json' };
   try {
     const response = await fetch(path, { method: 'POST', headers, body: JSON.stringify(args) });
@@ -64,21 +64,21 @@ export async function give(path, args) {
  * @param {AbortSignal} signal
  * @param {number} lastId
  */
-export async function follow(listener, signal, lastId) {
+export async function streamEvents(listener, signal, lastId) {
   let last = lastId;
   while (!signal.aborted) {
     try {
       const headers = { ...authorization(), accept: 'text/event-stream', 'last-event-id': `${last}` };
       const response = await fetch('events', { headers, signal });
       if (!response.ok || response.body === null) throw new Error(`the server answered with ${response.status}`);
-      for await (const event of eventsIn(response.body)) {
+      for await (const event of parseEvents(response.body)) {
         last = event.id;
         listener(event);
       }
     } catch {
       // The server is unreachable, or the page is hidden.
     }
-    if (!signal.aborted) await new Promise((resolve) => setTimeout(resolve, AGAIN_MS));
+    if (!signal.aborted) await new Promise((resolve) => setTimeout(resolve, RECONNECT_MS));
   }
 }
 
@@ -86,7 +86,7 @@ export async function follow(listener, signal, lastId) {
  * @param {ReadableStream<Uint8Array>} body
  * @returns {AsyncGenerator<InspectedEvent>}
  */
-async function* eventsIn(body) {
+async function* parseEvents(body) {
   const reader = body.pipeThrough(/** @type {any} */ (new TextDecoderStream())).getReader();
   let text = '';
   for (let next = await reader.read(); !next.done; next = await reader.read()) {

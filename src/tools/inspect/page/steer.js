@@ -1,6 +1,6 @@
 import { element, show } from './dom.js';
-import { give } from './source.js';
-import { capital, inWords } from './words.js';
+import { sendCommand } from './source.js';
+import { capitalize, toWords } from './words.js';
 
 /**
  * A command as the server describes it.
@@ -31,7 +31,7 @@ const outcomes = {
  * @param {Record<string, any>} parts
  * @param {string} path - the URL of the member that owns the parts, relative to this page
  */
-export function steerButton(name, parts, path) {
+export function commandMenuButton(name, parts, path) {
   const hasAny = Object.values(parts).some((part) => Object.keys(part?.commands ?? {}).length > 0);
   if (!hasAny) return null;
   targets.set(name, { parts, path });
@@ -39,7 +39,7 @@ export function steerButton(name, parts, path) {
 }
 
 /**
- * A button that opens one command of a part that has a {@link steerButton}, with its arguments filled in.
+ * A button that opens one command of a part that has a {@link commandMenuButton}, with its arguments filled in.
  *
  * @param {string} name
  * @param {string} command
@@ -47,7 +47,7 @@ export function steerButton(name, parts, path) {
  */
 export function commandButton(name, command, values) {
   const data = { 'data-steer': name, 'data-command': command, 'data-values': JSON.stringify(values) };
-  const label = capital(inWords(command));
+  const label = capitalize(toWords(command));
   return element(
     'button',
     { type: 'button', ...data, 'aria-label': [label, ...Object.values(values)].join(' ') },
@@ -56,14 +56,14 @@ export function commandButton(name, command, values) {
 }
 
 /** Installs one delegated click handler that opens the dialog for all current and future command buttons. */
-export function steerByButtons() {
+export function installCommandDialog() {
   const dialog = /** @type {HTMLDialogElement} */ (document.getElementById('steer'));
   document.addEventListener('click', ({ target }) => {
     const { steer, command, values = '{}' } = target instanceof HTMLElement ? target.dataset : {};
     if (steer === undefined) return;
     const { parts = {}, path = '' } = targets.get(steer) ?? {};
-    if (command === undefined) choose(dialog, steer);
-    else ask(dialog, steer, command, parts[steer].commands[command], `${path}commands/${steer}/${command}`);
+    if (command === undefined) showCommandList(dialog, steer);
+    else showCommandForm(dialog, steer, command, parts[steer].commands[command], `${path}commands/${steer}/${command}`);
     for (const input of dialog.querySelectorAll('input')) input.value = JSON.parse(values)[input.name] ?? input.value;
     dialog.showModal();
   });
@@ -75,15 +75,15 @@ export function steerByButtons() {
  * @param {HTMLDialogElement} dialog
  * @param {string} name
  */
-function choose(dialog, name) {
+function showCommandList(dialog, name) {
   const { parts = {}, path = '' } = targets.get(name) ?? {};
   const items = Object.entries(parts).flatMap(([part, { commands = {} }]) =>
-    Object.entries(/** @type {Record<string, Command>} */ (commands)).map(([command, described]) => {
-      const button = element('button', { type: 'button' }, capital(inWords(command)));
+    Object.entries(/** @type {Record<string, Command>} */ (commands)).map(([command, definition]) => {
+      const button = element('button', { type: 'button' }, capitalize(toWords(command)));
       button.addEventListener('click', () =>
-        ask(dialog, name, command, described, `${path}commands/${part}/${encodeURIComponent(command)}`),
+        showCommandForm(dialog, name, command, definition, `${path}commands/${part}/${encodeURIComponent(command)}`),
       );
-      return element('li', {}, button, element('small', {}, described.description));
+      return element('li', {}, button, element('small', {}, definition.description));
     }),
   );
   const close = element('button', { type: 'button' }, 'Close');
@@ -104,32 +104,38 @@ function choose(dialog, name) {
  * @param {Command} described
  * @param {string} path
  */
-function ask(dialog, name, command, { description, args }, path) {
-  const does = capital(inWords(command));
+function showCommandForm(dialog, name, command, { description, args }, path) {
+  const actionLabel = capitalize(toWords(command));
   const back = element('button', { type: 'button' }, 'Back');
-  back.addEventListener('click', () => choose(dialog, name));
-  const go = element('button', { type: 'submit', class: 'go' }, does);
+  back.addEventListener('click', () => showCommandList(dialog, name));
+  const submit = element('button', { type: 'submit', class: 'go' }, actionLabel);
   const result = element('p', { role: 'status' });
-  const form = element('form', {}, Object.entries(args).map(field), result, element('p', { class: 'end' }, back, go));
-  const offerOverrides = overridesOf(form, args, go);
+  const form = element(
+    'form',
+    {},
+    Object.entries(args).map(field),
+    result,
+    element('p', { class: 'end' }, back, submit),
+  );
+  const offerOverrides = setUpOverrides(form, args, submit);
   form.addEventListener('submit', async (event) => {
     event.preventDefault();
     const values = valuesOf(form, args);
-    go.disabled = true;
+    submit.disabled = true;
     show(result, 'Under way …');
-    const { outcome, error } = await give(path, values);
+    const { outcome, error } = await sendCommand(path, values);
     result.dataset['outcome'] = outcome;
     show(result, `${outcomes[outcome]} ${error?.message ?? ''}`);
     offerOverrides(error?.code);
-    go.disabled = outcome === 'done';
+    submit.disabled = outcome === 'done';
     if (outcome === 'done') back.focus();
   });
   dialog.replaceChildren(
-    title(does),
+    title(actionLabel),
     element('p', {}, description, ' ', element('small', {}, `Carried out by ${name}.`)),
     form,
   );
-  const [first = go] = /** @type {HTMLElement[]} */ ([...form.querySelectorAll('input, select')]);
+  const [first = submit] = /** @type {HTMLElement[]} */ ([...form.querySelectorAll('input, select')]);
   first.focus();
 }
 
@@ -138,21 +144,21 @@ function ask(dialog, name, command, { description, args }, path) {
  *
  * @param {HTMLFormElement} form
  * @param {Record<string, Argument>} args
- * @param {HTMLButtonElement} go
+ * @param {HTMLButtonElement} submit
  * @returns {(code: string | undefined) => void} to be called with the code of each answer
  */
-function overridesOf(form, args, go) {
-  const does = go.textContent;
+function setUpOverrides(form, args, submit) {
+  const actionLabel = submit.textContent;
   const boxes = Object.entries(args)
     .filter(([, { overrides }]) => overrides !== undefined)
     .map(([name, { overrides }]) => ({
       overrides,
       box: /** @type {HTMLInputElement} */ (form.elements.namedItem(name)),
     }));
-  const nameButton = () => {
+  const updateSubmitLabel = () => {
     const isForced = boxes.some(({ box }) => box.checked);
-    go.classList.toggle('forced', isForced);
-    go.textContent = isForced ? `${does} by force` : does;
+    submit.classList.toggle('forced', isForced);
+    submit.textContent = isForced ? `${actionLabel} by force` : actionLabel;
   };
   const offer = (/** @type {string | undefined} */ code) => {
     for (const { overrides, box } of boxes) {
@@ -160,15 +166,15 @@ function overridesOf(form, args, go) {
       box.disabled = overrides !== code;
       box.closest('label')?.toggleAttribute('hidden', box.disabled);
     }
-    nameButton();
+    updateSubmitLabel();
   };
   for (const { box } of boxes) {
     const label = /** @type {HTMLElement} */ (box.closest('label'));
     label.classList.add('override');
-    go.parentElement?.before(label); // below the error message
+    submit.parentElement?.before(label); // below the error message
   }
   form.addEventListener('input', ({ target }) =>
-    boxes.some(({ box }) => box === target) ? nameButton() : offer(undefined),
+    boxes.some(({ box }) => box === target) ? updateSubmitLabel() : offer(undefined),
   );
   offer(undefined);
   return offer;
@@ -184,12 +190,12 @@ function field([name, { type, description, optional = false, choices, min, max, 
   const label = element(
     'span',
     {},
-    capital(inWords(name)),
+    capitalize(toWords(name)),
     element('small', {}, optional && !overrides ? `${description} (optional)` : description),
   );
   if (choices !== undefined) {
-    const isChosen = !optional && choices.length === 1; // otherwise a stray click could run the command on the first choice
-    const options = (isChosen ? choices : ['', ...choices]).map((choice) => element('option', {}, choice));
+    const isPreselected = !optional && choices.length === 1; // otherwise a stray click could run the command on the first choice
+    const options = (isPreselected ? choices : ['', ...choices]).map((choice) => element('option', {}, choice));
     return element('label', {}, label, element('select', { name, required: !optional }, options));
   }
   const types = { number: 'number', boolean: 'checkbox' };

@@ -1,5 +1,5 @@
 import { element } from './dom.js';
-import { countedOf, momentOf, moreOf, offerOf, tableOf } from './counts.js';
+import { renderCounts, formatTimestamp, renderMore, buttonFactory, renderTable } from './counts.js';
 import { bytes, duration, round } from './words.js';
 
 /** @typedef {import('../kinds/streams.js').StreamsView} StreamsView */
@@ -11,20 +11,20 @@ import { bytes, duration, round } from './words.js';
  * @param {string} name
  * @param {{ status: StreamsView, commands?: object }} part
  */
-export function streamsOf(name, { status, commands }) {
+export function renderStreams(name, { status, commands }) {
   const { streams, groups, moreStreams, moreGroups } = status;
-  const offer = offerOf(name, commands);
-  return countedOf(status, 'streams', streams.length, [
-    tableOf(['stream', 'partitions', 'records', 'size', 'keeps'], streams.map(streamRow)),
-    moreOf(moreStreams),
+  const button = buttonFactory(name, commands);
+  return renderCounts(status, 'streams', streams.length, [
+    renderTable(['stream', 'partitions', 'records', 'size', 'keeps'], streams.map(streamRow)),
+    renderMore(moreStreams),
     groups.length > 0 &&
-      tableOf(
+      renderTable(
         ['group', 'stream', 'consumers', 'lag', 'dead', ''],
-        groups.map((group) => groupRow(group, offer)),
+        groups.map((group) => groupRow(group, button)),
       ),
-    moreOf(moreGroups),
-    groups.map(partitionsOf),
-    groups.filter(({ deadLetters }) => deadLetters.length > 0).map(deadLettersOf),
+    renderMore(moreGroups),
+    groups.map(renderPartitions),
+    groups.filter(({ deadLetters }) => deadLetters.length > 0).map(renderDeadLetters),
   ]);
 }
 
@@ -41,11 +41,11 @@ function streamRow({ name, versioned, partitions, records, bytes: size, maxBytes
 
 /**
  * @param {GroupView} status
- * @param {import('./counts.js').ButtonFactory} offer
+ * @param {import('./counts.js').ButtonFactory} button
  */
-function groupRow({ group, stream, isPaused, isTrimmed, members, lag, dead }, offer) {
+function groupRow({ group, stream, isPaused, isTrimmed, members, lag, dead }, button) {
   const states = [isPaused && 'paused', isTrimmed && 'trimmed'].filter(Boolean).join(', ');
-  const buttons = [offer(isPaused ? 'resume' : 'pause', { stream, group }), ' ', offer('seek', { stream, group })];
+  const buttons = [button(isPaused ? 'resume' : 'pause', { stream, group }), ' ', button('seek', { stream, group })];
   return [
     states === '' ? group : `${group} (${states})`,
     stream,
@@ -55,7 +55,7 @@ function groupRow({ group, stream, isPaused, isTrimmed, members, lag, dead }, of
 }
 
 /** @param {GroupView} status */
-function partitionsOf({ group, stream, members, partitions }) {
+function renderPartitions({ group, stream, members, partitions }) {
   const rows = partitions.map(({ partition, offset, end, lag, owner, isTrimmed }) => [
     isTrimmed ? `${partition} (trimmed)` : String(partition),
     offset === null ? '–' : round(offset),
@@ -67,17 +67,17 @@ function partitionsOf({ group, stream, members, partitions }) {
     {},
     element('summary', {}, `Where ${group} of ${stream} lags most`),
     element('p', {}, 'Consumers: ', element('bdi', {}, members.join(', ') || 'none')),
-    tableOf(['partition', 'offset', 'end', 'lag', 'owner'], rows),
+    renderTable(['partition', 'offset', 'end', 'lag', 'owner'], rows),
   );
 }
 
 /** @param {GroupView} status */
-function deadLettersOf({ group, stream, dead, deadLetters }) {
+function renderDeadLetters({ group, stream, dead, deadLetters }) {
   const letters = deadLetters.map(({ id, key, partition, offset, attempts, deadAt, data, headers, error }) => {
     const facts = [
       `offset ${offset} of partition ${partition}`,
       `${attempts} ${attempts === 1 ? 'attempt' : 'attempts'}`,
-      `dead since ${momentOf(deadAt)}`,
+      `dead since ${formatTimestamp(deadAt)}`,
       ...(key === null ? [] : [`key ${key}`]),
     ];
     return element(
@@ -88,6 +88,6 @@ function deadLettersOf({ group, stream, dead, deadLetters }) {
       [data, headers === '{}' ? '' : headers, error].map((text) => text !== '' && element('pre', {}, text)),
     );
   });
-  const part = dead > letters.length ? `: the oldest ${letters.length} of ${round(dead)}` : '';
-  return element('div', {}, element('h3', {}, `Dead in ${group} of ${stream}${part}`), letters);
+  const suffix = dead > letters.length ? `: the oldest ${letters.length} of ${round(dead)}` : '';
+  return element('div', {}, element('h3', {}, `Dead in ${group} of ${stream}${suffix}`), letters);
 }

@@ -1,4 +1,4 @@
-import { countedOf, momentOf, moreOf, offerOf, shortened, tableOf } from './counts.js';
+import { renderCounts, formatTimestamp, renderMore, buttonFactory, shortened, renderTable } from './counts.js';
 import { element } from './dom.js';
 import { duration, round } from './words.js';
 
@@ -10,8 +10,8 @@ import { duration, round } from './words.js';
  * @param {string} name
  * @param {{ status: { store: TransactionsView }, commands?: object }} part
  */
-export function transactionsOf(name, { status: { store }, commands }) {
-  const offer = offerOf(name, commands);
+export function renderTransactions(name, { status: { store }, commands }) {
+  const button = buttonFactory(name, commands);
   const totals = store.counts.map(({ name: saga, open, waiting = 0, stuck, oldestMs, overdueMs }) => [
     saga,
     ...[open, waiting, stuck].map(round),
@@ -26,18 +26,18 @@ export function transactionsOf(name, { status: { store }, commands }) {
       state,
       duration(ageMs),
       round(attempts),
-      waitOf(transaction, Date.now() - store.ageMs),
-      (attempts > 0 || problem !== null) && offer('retry', { id }),
-      state === 'open' ? offer('abort', { id }) : problem !== null && offer('settle', { id }),
+      describeWait(transaction, Date.now() - store.ageMs),
+      (attempts > 0 || problem !== null) && button('retry', { id }),
+      state === 'open' ? button('abort', { id }) : problem !== null && button('settle', { id }),
     ];
   });
-  return countedOf(store, 'open transactions', totals.length, [
+  return renderCounts(store, 'open transactions', totals.length, [
     store.transactions.map(
       ({ id, problem }) => problem !== null && element('p', { class: 'stalled' }, `${id} needs attention: ${problem}`),
     ),
-    tableOf(['saga', 'open', 'of these waiting', 'need attention', 'oldest', 'overdue'], totals),
-    tableOf(['transaction', 'saga', 'state', 'age', 'attempts', 'waits for', '', ''], rows),
-    moreOf(store.counts.reduce((sum, { open }) => sum + open, 0) - rows.length),
+    renderTable(['saga', 'open', 'of these waiting', 'need attention', 'oldest', 'overdue'], totals),
+    renderTable(['transaction', 'saga', 'state', 'age', 'attempts', 'waits for', '', ''], rows),
+    renderMore(store.counts.reduce((sum, { open }) => sum + open, 0) - rows.length),
   ]);
 }
 
@@ -45,8 +45,8 @@ export function transactionsOf(name, { status: { store }, commands }) {
  * @param {TransactionsView['transactions'][number]} transaction
  * @param {number} readAt
  */
-function waitOf({ waits, owner, dueInMs }, readAt) {
-  const until = (/** @type {number | null} */ ms) => (ms === null ? '' : ` until ${momentOf(readAt + ms)}`);
+function describeWait({ waits, owner, dueInMs }, readAt) {
+  const until = (/** @type {number | null} */ ms) => (ms === null ? '' : ` until ${formatTimestamp(readAt + ms)}`);
   if (waits) return waits.map(({ type, name, endsInMs }) => `${type} ${name}${until(endsInMs)}`).join('; ');
   if ((dueInMs ?? 0) <= 0) return 'a coordinator';
   return owner === null ? `a retry${until(dueInMs)}` : 'a running step';

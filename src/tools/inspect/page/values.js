@@ -1,8 +1,8 @@
 import { element } from './dom.js';
-import { jobsOf } from './jobs.js';
-import { streamsOf } from './streams.js';
-import { transactionsOf } from './transactions.js';
-import { capital, inWords, named, round, time } from './words.js';
+import { renderJobs } from './jobs.js';
+import { renderStreams } from './streams.js';
+import { renderTransactions } from './transactions.js';
+import { capitalize, toWords, fieldFormat, round, formatTime } from './words.js';
 
 /** The maximum number of rows shown per table. `/status` has the full list. */
 const MAX_ROWS = 50;
@@ -20,7 +20,7 @@ const BY_ID = ['addresses', 'roundTripSeconds', 'perMember', 'from', 'targets', 
 export function headingOf(name, { kind }, all) {
   const isOnlyOne = Object.values(all).filter((other) => other.kind === kind).length === 1;
   if (kind === 'coordination' && isOnlyOne) return 'Locks, elections and services';
-  return /^[a-z]{2,}([A-Z][a-z]+)*$/.test(name) ? capital(inWords(name)) : name;
+  return /^[a-z]{2,}([A-Z][a-z]+)*$/.test(name) ? capitalize(toWords(name)) : name;
 }
 
 /**
@@ -29,21 +29,27 @@ export function headingOf(name, { kind }, all) {
  * @param {string} name
  * @param {{ kind: string, status: any }} part
  */
-export function statusOf(name, part) {
+export function renderStatus(name, part) {
   const { kind, status } = part;
-  if (kind === 'jobs' && Array.isArray(status?.queues) && 'moreQueues' in status) return jobsOf(name, part);
-  if (kind === 'streams' && Array.isArray(status?.streams) && 'moreGroups' in status) return streamsOf(name, part);
+  if (kind === 'jobs' && Array.isArray(status?.queues) && 'moreQueues' in status) return renderJobs(name, part);
+  if (kind === 'streams' && Array.isArray(status?.streams) && 'moreGroups' in status) return renderStreams(name, part);
   if (kind === 'transactions' && Array.isArray(status?.store?.counts)) {
-    const { store: _, ...own } = status;
-    return element('div', {}, transactionsOf(name, part), element('h3', {}, 'In this process'), valueOf(own));
+    const { store: _, ...localStatus } = status;
+    return element(
+      'div',
+      {},
+      renderTransactions(name, part),
+      element('h3', {}, 'In this process'),
+      renderValue(localStatus),
+    );
   }
   if (kind === 'coordination' && Array.isArray(status?.locks) && Array.isArray(status.services)) {
-    const tables = [status.locks, status.services].filter((rows) => rows.length > 0).map(tableOf);
+    const tables = [status.locks, status.services].filter((rows) => rows.length > 0).map(renderTable);
     return tables.length > 0 ? element('div', {}, tables) : element('p', { class: 'none' }, 'There are none.');
   }
-  if (!isObject(status) || !Array.isArray(status[name]) || !status[name].some(isObject)) return valueOf(status);
+  if (!isObject(status) || !Array.isArray(status[name]) || !status[name].some(isObject)) return renderValue(status);
   const { [name]: rows, ...rest } = status; // the heading already names these rows
-  return element('div', {}, valueOf(rows), valueOf(rest));
+  return element('div', {}, renderValue(rows), renderValue(rest));
 }
 
 /**
@@ -53,10 +59,10 @@ export function statusOf(name, part) {
  * @param {string} [name] - the value's key in its parent object
  * @returns {HTMLElement}
  */
-function valueOf(value, name = '') {
-  if (Array.isArray(value) && value.length > 0 && value.every(isObject)) return tableOf(value);
-  if (isObject(value)) return listOf(value, name);
-  return element('p', {}, text('', value));
+function renderValue(value, name = '') {
+  if (Array.isArray(value) && value.length > 0 && value.every(isObject)) return renderTable(value);
+  if (isObject(value)) return renderObject(value, name);
+  return element('p', {}, formatValue('', value));
 }
 
 /**
@@ -72,36 +78,36 @@ function isObject(value) {
  * distinguish ids from field names, so keys are never capitalised, and only camelCase keys are split into words.
  *
  * @param {string} key
- * @param {string} within - the name of the object that contains the key
+ * @param {string} parentName - the name of the object that contains the key
  */
-function keyOf(key, within) {
-  if (BY_ID.includes(within)) return { label: key, name: '' };
-  return { label: /^[a-z]+([A-Z][a-z]+)+$/.test(key) ? named(key).label : key, name: key };
+function describeKey(key, parentName) {
+  if (BY_ID.includes(parentName)) return { label: key, name: '' };
+  return { label: /^[a-z]+([A-Z][a-z]+)+$/.test(key) ? fieldFormat(key).label : key, name: key };
 }
 
 /**
  * @param {Record<string, unknown>} object
- * @param {string} within - the object's name
+ * @param {string} objectName - the object's name
  */
-function listOf(object, within) {
+function renderObject(object, objectName) {
   const rows = Object.entries(object).map(([key, value]) => {
-    const { label, name } = keyOf(key, within);
+    const { label, name } = describeKey(key, objectName);
     const isNested = isObject(value) ? Object.keys(value).length > 0 : Array.isArray(value) && value.some(isObject);
-    const shown = isNested ? valueOf(value, name) : text(name, value);
-    return element('div', { class: isNested ? 'nested' : null }, element('dt', {}, label), element('dd', {}, shown));
+    const content = isNested ? renderValue(value, name) : formatValue(name, value);
+    return element('div', { class: isNested ? 'nested' : null }, element('dt', {}, label), element('dd', {}, content));
   });
   return element('dl', {}, rows);
 }
 
 /** @param {readonly Record<string, unknown>[]} rows */
-function tableOf(rows) {
+function renderTable(rows) {
   const names = [...new Set(rows.flatMap((row) => Object.keys(row)))];
-  const head = names.map((name) => element('th', { scope: 'col' }, keyOf(name, '').label));
+  const head = names.map((name) => element('th', { scope: 'col' }, describeKey(name, '').label));
   const body = rows.slice(0, MAX_ROWS).map((row) => {
     return element(
       'tr',
       {},
-      names.map((name) => element('td', {}, text(name, row[name]))),
+      names.map((name) => element('td', {}, formatValue(name, row[name]))),
     );
   });
   const more = rows.length > MAX_ROWS && element('p', {}, `and ${round(rows.length - MAX_ROWS)} more`);
@@ -116,15 +122,15 @@ function tableOf(rows) {
  * @param {unknown} value
  * @returns {string}
  */
-function text(name, value) {
-  if (typeof value === 'number') return named(name).write(value);
-  if (typeof value === 'string') return /^\d{4}-\d\d-\d\dT[\d:.]+Z$/.test(value) ? time(value) : value;
+function formatValue(name, value) {
+  if (typeof value === 'number') return fieldFormat(name).write(value);
+  if (typeof value === 'string') return /^\d{4}-\d\d-\d\dT[\d:.]+Z$/.test(value) ? formatTime(value) : value;
   if (typeof value === 'boolean') return value ? 'yes' : 'no';
-  const within = Object.entries(value ?? {}).filter(([, one]) => one !== null && one !== false);
-  const words = within.map(([key, one]) => {
-    if (Array.isArray(value)) return text(name, one);
-    const shown = keyOf(key, name);
-    return `${shown.label} ${text(shown.name, one)}`;
+  const entries = Object.entries(value ?? {}).filter(([, item]) => item !== null && item !== false);
+  const words = entries.map(([key, item]) => {
+    if (Array.isArray(value)) return formatValue(name, item);
+    const field = describeKey(key, name);
+    return `${field.label} ${formatValue(field.name, item)}`;
   });
   return words.join(', ') || '–';
 }

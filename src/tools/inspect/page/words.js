@@ -37,13 +37,13 @@ export function round(value) {
  * @param {string} name
  * @returns {{ label: string, write: (value: number) => string }}
  */
-export function named(name) {
+export function fieldFormat(name) {
   if (name === 'pid') return { label: name, write: String };
   const [, stem = name, unit] = /^(.+?)(Bytes|Ms|Seconds)$/.exec(name) ?? [];
   const write = { Bytes: bytes, Ms: duration, Seconds: (/** @type {number} */ value) => duration(value * 1000) }[
     `${unit}`
   ];
-  return { label: inWords(stem), write: write ?? (name === 'bytes' ? bytes : round) };
+  return { label: toWords(stem), write: write ?? (name === 'bytes' ? bytes : round) };
 }
 
 /**
@@ -51,7 +51,7 @@ export function named(name) {
  *
  * @param {string} name
  */
-export function inWords(name) {
+export function toWords(name) {
   return name
     .replace(/[-_]/g, ' ')
     .replace(/([a-z\d])([A-Z])/g, '$1 $2')
@@ -59,12 +59,12 @@ export function inWords(name) {
 }
 
 /** @param {string} text */
-export function capital(text) {
+export function capitalize(text) {
   return text.charAt(0).toUpperCase() + text.slice(1);
 }
 
 /** @param {string | number} at */
-export function time(at) {
+export function formatTime(at) {
   return new Date(at).toLocaleTimeString('en-GB');
 }
 
@@ -73,8 +73,8 @@ export function time(at) {
  *
  * @param {string} at
  */
-export function moment(at) {
+export function formatDateTime(at) {
   const date = new Date(at);
-  if (date.toDateString() === new Date().toDateString()) return time(at);
-  return `${date.toLocaleDateString('en-GB', { day: 'numeric', month: 'short' })}, ${time(at)}`;
+  if (date.toDateString() === new Date().toDateString()) return formatTime(at);
+  return `${date.toLocaleDateString('en-GB', { day: 'numeric', month: 'short' })}, ${formatTime(at)}`;
 }

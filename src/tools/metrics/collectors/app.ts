@@ -1,6 +1,6 @@
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.js';
-import { workOf, type Measured } from '../../../base/waiting/work.js';
+import { workOf, type MetricsTarget } from '../../../base/waiting/work.js';
 import type { App } from '../../../services/app/app.js';
 import { partsOf, type AppParts } from '../../../services/app/create-app.js';
 import type { StoreMember } from '../../../services/coordination/embedded/replica.js';
@@ -24,31 +24,31 @@ export function appMetrics(app: Pick<App, 'store' | 'jobs' | 'streams'>, options
   const parts = partsOf(app);
   if (parts === undefined) throw new InvalidOptionError('app', app, 'the result of await openApp()');
   checkOptionKeys('appMetrics', checkOptions('options', options), COUNTING_KEYS);
-  const counting = pickOptions(options, COUNTING_KEYS);
+  const countingOptions = pickOptions(options, COUNTING_KEYS);
   const { engine, limiters } = parts;
   const { member, store, jobs, streams } = engine;
   const runningOn = (owner: object) => () => workOf([owner]).flatMap(({ measured }) => measured ?? []);
-  const limits = (): Measured[] =>
+  const limits = (): MetricsTarget[] =>
     Array.from(limiters.values(), ({ name, limiter }) => ({ part: limiter, labels: [name] }));
-  return combined([
+  return combineCollectors([
     ...(member
       ? [raftMetrics(member), sessionMetrics(member), capacityMetrics(member), storeMetrics(store as StoreMember)]
       : []),
     ...(engine.transactions ? [sagaMetrics(parts)] : []),
-    jobMetrics(jobs, counting),
-    streamMetrics(streams, counting),
-    ofEach(workerMetrics, ['queue'], runningOn(jobs.engine)),
-    ofEach(consumerMetrics, ['stream', 'group'], runningOn(streams.engine)),
-    ofEach(limitMetrics, ['limit'], limits),
+    jobMetrics(jobs, countingOptions),
+    streamMetrics(streams, countingOptions),
+    collectEach(workerMetrics, ['queue'], runningOn(jobs.engine)),
+    collectEach(consumerMetrics, ['stream', 'group'], runningOn(streams.engine)),
+    collectEach(limitMetrics, ['limit'], limits),
   ] as Collector[]);
 }
 
 /** Collects saga metrics. Reports no values until the app first uses `sagas`. */
 function sagaMetrics(parts: AppParts): Collector {
-  let opened = parts.coordinator && transactionMetrics(parts.coordinator);
+  let delegate = parts.coordinator && transactionMetrics(parts.coordinator);
   const { metrics } = transactionMetrics(undefined as never) as Collector; // only `read` uses the coordinator
   return collector<unknown>(
-    () => (opened ??= parts.coordinator && transactionMetrics(parts.coordinator))?.read(),
+    () => (delegate ??= parts.coordinator && transactionMetrics(parts.coordinator))?.read(),
     metrics.map((metric): Metric => ({
       ...metric,
       read: (status) => (status === undefined ? [] : metric.read(status)),
@@ -56,9 +56,9 @@ function sagaMetrics(parts: AppParts): Collector {
   );
 }
 
-function combined(collectors: readonly Collector[]): Collector {
-  const metrics = collectors.flatMap(({ metrics }, at) =>
-    metrics.map((metric): Metric => ({ ...metric, read: (sources) => metric.read((sources as unknown[])[at]) })),
+function combineCollectors(collectors: readonly Collector[]): Collector {
+  const metrics = collectors.flatMap(({ metrics }, index) =>
+    metrics.map((metric): Metric => ({ ...metric, read: (sources) => metric.read((sources as unknown[])[index]) })),
   );
   return collector<unknown>(() => collectors.map(({ read }) => read()), metrics);
 }
@@ -69,10 +69,10 @@ interface Reading<Source> {
 }
 
 /** One collector for a changing list of parts. The label `number` distinguishes parts whose other labels are equal. */
-function ofEach<Source>(
+function collectEach<Source>(
   collectorOf: (part: never) => Collector<Source>,
   labelNames: readonly string[],
-  list: () => readonly Measured[],
+  list: () => readonly MetricsTarget[],
 ): Collector<Reading<Source>[]> {
   const read = (): Reading<Source>[] => {
     const counts = new Map<string, number>();

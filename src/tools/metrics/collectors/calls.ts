@@ -17,7 +17,7 @@ export function rpcMetrics(calls: {
   const seconds = ({ within, calls: count, totalMs }: MethodMetrics): HistogramStatus => {
     return { limits: LIMITS_SECONDS, within, count, sum: totalMs / 1000 };
   };
-  const each =
+  const rowsOf =
     (read: (method: MethodMetrics) => number | HistogramStatus) => (methods: Readonly<Record<string, MethodMetrics>>) =>
       Object.entries(methods).map(([name, method]): MetricRow => [name, read(method)]);
   return collector(
@@ -27,9 +27,9 @@ export function rpcMetrics(calls: {
         'quorate_rpc_calls_running',
         'Calls in progress.',
         ['method'],
-        each(({ running }) => running),
+        rowsOf(({ running }) => running),
       ),
-      histogram('quorate_rpc_call_duration_seconds', 'How long calls took.', ['method'], each(seconds)),
+      histogram('quorate_rpc_call_duration_seconds', 'How long calls took.', ['method'], rowsOf(seconds)),
       counter(
         'quorate_rpc_call_errors_total',
         'Calls that were rejected, by the code of the error.',
@@ -47,7 +47,7 @@ const STATES = ['up', 'down', 'ejected', 'draining'] as const satisfies readonly
 
 /** Collects metrics of the servers behind a `balancedFetch`, a `reverseProxy` or a `tcpProxy`. */
 export function serverMetrics(balanced: { status(): readonly ServerStatus[] }): Collector<readonly ServerStatus[]> {
-  const each = (field: 'weight' | 'inFlight' | 'requests' | 'failures') => (servers: readonly ServerStatus[]) =>
+  const rowsOf = (field: 'weight' | 'inFlight' | 'requests' | 'failures') => (servers: readonly ServerStatus[]) =>
     servers.map((server): MetricRow => [server.url, server[field]]);
   return collector(
     () => balanced.status(),
@@ -58,10 +58,10 @@ export function serverMetrics(balanced: { status(): readonly ServerStatus[] }): 
         ['server', 'state'],
         (servers) => servers.flatMap(({ url, state }) => STATES.map((name): MetricRow => [url, name, name === state])),
       ),
-      gauge('quorate_server_weight', 'The weight of the server.', ['server'], each('weight')),
-      gauge('quorate_server_requests_running', 'Requests in progress.', ['server'], each('inFlight')),
-      counter('quorate_server_requests_total', 'Requests sent, with retries.', ['server'], each('requests')),
-      counter('quorate_server_failures_total', 'Requests that failed.', ['server'], each('failures')),
+      gauge('quorate_server_weight', 'The weight of the server.', ['server'], rowsOf('weight')),
+      gauge('quorate_server_requests_running', 'Requests in progress.', ['server'], rowsOf('inFlight')),
+      counter('quorate_server_requests_total', 'Requests sent, with retries.', ['server'], rowsOf('requests')),
+      counter('quorate_server_failures_total', 'Requests that failed.', ['server'], rowsOf('failures')),
     ],
   );
 }

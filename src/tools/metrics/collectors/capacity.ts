@@ -8,8 +8,10 @@ function byResource(
   field: 'used' | 'limit' | 'isNearlyFull',
   unit?: Capacity['unit'],
 ): Metric<readonly Capacity[]> {
-  const read = (all: readonly Capacity[]): MetricRow[] =>
-    all.filter((one) => unit === undefined || one.unit === unit).map((one) => [one.resource, Number(one[field])]);
+  const read = (capacities: readonly Capacity[]): MetricRow[] =>
+    capacities
+      .filter((entry) => unit === undefined || entry.unit === unit)
+      .map((entry) => [entry.resource, Number(entry[field])]);
   return { name, help, type: 'gauge', labels: ['resource'], read };
 }
 

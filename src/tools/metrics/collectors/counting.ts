@@ -19,18 +19,18 @@ export interface CountingOptions extends ReportOptions {
 export const COUNTING_KEYS = 'everyMs signal clock onError log';
 
 /** Describes a count that runs in the background. */
-interface Subject<Counts> {
+interface CountingTask<Counts> {
   /** The name of the public function, for errors about its options. */
   readonly call: string;
   /** The name of the counted items in messages, such as `jobs`. */
-  readonly what: string;
+  readonly label: string;
   readonly engine: string;
   readonly count: (signal: AbortSignal) => Promise<Counts>;
   /** Returns a minimum interval, so that expensive counts run less often. */
   readonly minPauseMs?: (counts: Counts) => number;
 }
 
-const COUNT_WITHIN_MS = 20_000;
+const COUNT_TIMEOUT_MS = 20_000;
 
 /**
  * Counts in the background, since a scrape cannot wait for an engine.
@@ -38,43 +38,43 @@ const COUNT_WITHIN_MS = 20_000;
  * @returns a function that returns the latest counts, or `null` if the count failed or is stale
  * @throws InvalidOptionError
  */
-export function keepCounting<Counts>(
-  { call, what, engine, count, minPauseMs }: Subject<Counts>,
+export function countInBackground<Counts>(
+  { call, label, engine, count, minPauseMs }: CountingTask<Counts>,
   options: CountingOptions,
 ): () => (Counts & { readonly ageMs: number }) | null {
   checkOptionKeys(call, checkOptions('options', options), COUNTING_KEYS);
   const everyMs = checkNumber('everyMs', options.everyMs ?? 10_000, { min: 1, integer: false });
   const [clock, signal] = [checkClock(options.clock), checkSignal(options.signal)];
-  const report = reporter(options, `the ${what} on ${engine} cannot be counted, and their metrics are missing`);
-  const limit = { clock, signal, what: engine, timeoutMs: COUNT_WITHIN_MS, letsProcessEnd: true };
+  const report = reporter(options, `the ${label} on ${engine} cannot be counted, and their metrics are missing`);
+  const limit = { clock, signal, what: engine, timeoutMs: COUNT_TIMEOUT_MS, letsProcessEnd: true };
   let last: { readonly counts: Counts; readonly at: number } | null = null;
-  let pauseMs = everyMs;
+  let intervalMs = everyMs;
   const run = async (): Promise<void> => {
     for (;;) {
       try {
         last = { at: clock.now(), counts: await withLimit(limit, count) };
-        pauseMs = Math.max(everyMs, minPauseMs?.(last.counts) ?? 0);
+        intervalMs = Math.max(everyMs, minPauseMs?.(last.counts) ?? 0);
       } catch (error) {
         if (signal?.aborted === true || isQuorateError(error, 'closed')) throw error;
         last = null;
         report(error);
       }
-      await pauseInBackground(clock, pauseMs, signal);
+      await pauseInBackground(clock, intervalMs, signal);
     }
   };
   run().catch(() => (last = null));
   return () => {
     const ageMs = last === null ? Infinity : clock.now() - last.at;
-    return ageMs > pauseMs + 2 * COUNT_WITHIN_MS ? null : { ...last!.counts, ageMs }; // counts only get this old if the process was frozen
+    return ageMs > intervalMs + 2 * COUNT_TIMEOUT_MS ? null : { ...last!.counts, ageMs }; // counts only get this old if the process was frozen
   };
 }
 
 /** The gauges that report whether counts are available, and their age. */
-export function countingMetrics(what: string): Metric<{ readonly ageMs: number } | null>[] {
+export function countingMetrics(label: string): Metric<{ readonly ageMs: number } | null>[] {
   return [
-    gauge(`quorate_${what}_up`, `Whether the ${what} could be counted.`, (reading) => reading !== null),
+    gauge(`quorate_${label}_up`, `Whether the ${label} could be counted.`, (reading) => reading !== null),
     gauge(
-      `quorate_${what}_counts_age_seconds`,
+      `quorate_${label}_counts_age_seconds`,
       'The age of the last count.',
       (reading) => reading && reading.ageMs / 1000,
     ),

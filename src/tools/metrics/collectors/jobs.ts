@@ -1,12 +1,12 @@
 import { checkOptions } from '../../../base/core/options.js';
-import { inRounds } from '../../../services/engine-client/operate.js';
+import { countInBatches } from '../../../services/engine-client/operate.js';
 import { FailureCounter } from '../../../services/jobs/failures.js';
 import type { Jobs } from '../../../services/jobs/jobs.js';
 import { examineQueues, type QueueCounts } from '../../../services/jobs/problems.js';
 import type { Worker, WorkerDurations, WorkerStatus } from '../../../services/jobs/worker.js';
 import { counter, gauge, histogram, type Metric, type MetricRow } from '../metric.js';
 import { collector, type Collector } from '../metrics.js';
-import { countingMetrics, keepCounting, type CountingOptions } from './counting.js';
+import { countingMetrics, countInBackground, type CountingOptions } from './counting.js';
 
 /** The last counts of all queues; `null` if there is no recent count. */
 export type JobsReading = {
@@ -34,14 +34,14 @@ export function jobMetrics(jobs: Pick<Jobs, 'engine'>, options: CountingOptions 
       const failed = await counters.get(queue.name)?.count(signal);
       return failed === undefined ? queue : { ...queue, failed };
     };
-    return { queues: await inRounds(queues, signal, withFailed) };
+    return { queues: await countInBatches(queues, signal, withFailed) };
   };
-  const read = keepCounting({ call: 'jobMetrics', what: 'jobs', engine: engine.name, count }, options);
+  const read = countInBackground({ call: 'jobMetrics', label: 'jobs', engine: engine.name, count }, options);
   return collector<JobsReading>(read, queueMetrics());
 }
 
 function queueMetrics(): Metric<JobsReading>[] {
-  const each = (read: (queue: QueueCounts) => number | boolean) => (reading: JobsReading) =>
+  const perQueue = (read: (queue: QueueCounts) => number | boolean) => (reading: JobsReading) =>
     reading?.queues.map((queue): MetricRow => [queue.name, read(queue)]) ?? [];
   return [
     ...countingMetrics('jobs'),
@@ -64,31 +64,31 @@ function queueMetrics(): Metric<JobsReading>[] {
       'quorate_jobs_delayed',
       'Waiting jobs that are not due yet.',
       ['queue'],
-      each(({ delayed }) => delayed),
+      perQueue(({ delayed }) => delayed),
     ),
     gauge(
       'quorate_jobs_oldest_seconds',
       'How long the oldest job that could start has waited.',
       ['queue'],
-      each(({ oldestMs }) => oldestMs / 1000),
+      perQueue(({ oldestMs }) => oldestMs / 1000),
     ),
     gauge(
       'quorate_jobs_paused',
       'Whether the queue is paused.',
       ['queue'],
-      each(({ isPaused }) => isPaused),
+      perQueue(({ isPaused }) => isPaused),
     ),
     gauge(
       'quorate_jobs_unattended_seconds',
       'How long due jobs have had no worker.',
       ['queue'],
-      each(({ unattendedMs = 0 }) => unattendedMs / 1000),
+      perQueue(({ unattendedMs = 0 }) => unattendedMs / 1000),
     ),
     gauge(
       'quorate_jobs_blocked_seconds',
       'The longest wait of a due job behind its key.',
       ['queue'],
-      each(({ blockedKey }) => (blockedKey?.waitMs ?? 0) / 1000),
+      perQueue(({ blockedKey }) => (blockedKey?.waitMs ?? 0) / 1000),
     ),
     gauge(
       'quorate_jobs_starved_seconds',
@@ -102,7 +102,7 @@ function queueMetrics(): Metric<JobsReading>[] {
       'quorate_jobs_schedule_overdue_seconds',
       'How late the most overdue schedule is.',
       ['queue'],
-      each(({ overdueSchedule }) => (overdueSchedule?.overdueMs ?? 0) / 1000),
+      perQueue(({ overdueSchedule }) => (overdueSchedule?.overdueMs ?? 0) / 1000),
     ),
   ];
 }
@@ -122,7 +122,7 @@ export function workerMetrics(worker: Pick<Worker, 'status' | 'durations'>): Col
         'quorate_worker_attempts_total',
         'Attempts that ended: done, retried, dead or lost.',
         ['outcome'],
-        (all) => OUTCOMES.map((outcome): MetricRow => [outcome, all[outcome]]),
+        (status) => OUTCOMES.map((outcome): MetricRow => [outcome, status[outcome]]),
       ),
       histogram(
         'quorate_worker_wait_duration_seconds',

@@ -11,9 +11,9 @@ export interface GroupReading {
 
 const STATES = ['alive', 'suspect', 'failed', 'left'] as const satisfies readonly Member['state'][];
 
-type Count = 'slowness' | 'queuedNews' | 'accused' | 'refuted' | 'pauses' | 'refused' | 'dropped' | 'malformed';
+type NumericField = 'slowness' | 'queuedNews' | 'accused' | 'refuted' | 'pauses' | 'refused' | 'dropped' | 'malformed';
 
-const of = (field: Count) => (reading: GroupReading) => reading.status[field];
+const readField = (field: NumericField) => (reading: GroupReading) => reading.status[field];
 
 /**
  * Collects metrics of a group's members as this member sees them, under the metric names that HashiCorp's memberlist
@@ -29,14 +29,22 @@ export function membershipMetrics(membership: {
       gauge('quorate_memberlist_node_instances', 'Members by state.', ['node_state'], ({ members }) =>
         STATES.map((state) => [state, members.filter((member) => member.state === state).length]),
       ),
-      gauge('quorate_memberlist_health_score', 'How slow this member is. 0 means healthy.', of('slowness')),
-      gauge('quorate_memberlist_queue_broadcasts', 'Updates that wait to be gossiped.', of('queuedNews')),
-      counter('quorate_memberlist_suspect_total', 'Suspicions that this member raised.', of('accused')),
-      counter('quorate_memberlist_refuted_total', 'Suspicions about this member that it refuted.', of('refuted')),
-      counter('quorate_memberlist_pauses_total', 'How often this process was paused.', of('pauses')),
-      counter('quorate_memberlist_refused_total', 'Members refused because of maxMembers.', of('refused')),
-      counter('quorate_memberlist_dropped_messages_total', 'Messages the transport dropped.', of('dropped')),
-      counter('quorate_memberlist_malformed_messages_total', 'Received messages that were malformed.', of('malformed')),
+      gauge('quorate_memberlist_health_score', 'How slow this member is. 0 means healthy.', readField('slowness')),
+      gauge('quorate_memberlist_queue_broadcasts', 'Updates that wait to be gossiped.', readField('queuedNews')),
+      counter('quorate_memberlist_suspect_total', 'Suspicions that this member raised.', readField('accused')),
+      counter(
+        'quorate_memberlist_refuted_total',
+        'Suspicions about this member that it refuted.',
+        readField('refuted'),
+      ),
+      counter('quorate_memberlist_pauses_total', 'How often this process was paused.', readField('pauses')),
+      counter('quorate_memberlist_refused_total', 'Members refused because of maxMembers.', readField('refused')),
+      counter('quorate_memberlist_dropped_messages_total', 'Messages the transport dropped.', readField('dropped')),
+      counter(
+        'quorate_memberlist_malformed_messages_total',
+        'Received messages that were malformed.',
+        readField('malformed'),
+      ),
     ],
   );
 }

@@ -27,7 +27,7 @@ export function limitMetrics(limit: { status(): LimitStatus }): Collector<LimitS
       counter('quorate_limit_allowed_total', 'Calls let through.', ({ allowed, passed }) => allowed ?? passed),
       counter('quorate_limit_refused_total', 'Calls refused.', ({ refused }) => refused),
       counter('quorate_limit_timed_out_total', 'Calls without a result in time.', ({ timedOut }) => timedOut),
-      gauge('quorate_limit_max_running', 'How many calls may run.', ({ limit: most }) => most),
+      gauge('quorate_limit_max_running', 'How many calls may run.', ({ limit: max }) => max),
       gauge('quorate_limit_running', 'Calls that run.', ({ inFlight }) => inFlight),
       gauge('quorate_limit_queued', 'Calls that wait.', ({ queued }) => queued),
       gauge('quorate_limit_keys', 'Keys that are remembered.', ({ keys }) => keys),

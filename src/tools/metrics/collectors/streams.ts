@@ -6,12 +6,12 @@ import { countStreams, isTrimmed, type StreamCounts } from '../../../services/st
 import type { Streams } from '../../../services/stream/streams.js';
 import { counter, gauge, type Metric, type MetricRow } from '../metric.js';
 import { collector, type Collector } from '../metrics.js';
-import { countingMetrics, keepCounting, type CountingOptions } from './counting.js';
+import { countingMetrics, countInBackground, type CountingOptions } from './counting.js';
 
 /** The last counts of all streams; `null` if there is no recent count. */
 export type StreamsReading = { readonly streams: readonly StreamCounts[]; readonly ageMs: number } | null;
 
-const sum = (numbers: readonly number[]): number => numbers.reduce((all, one) => all + one, 0);
+const sum = (numbers: readonly number[]): number => numbers.reduce((total, value) => total + value, 0);
 
 /**
  * Collects metrics of the streams and groups of a `Streams`. It counts in the background: at once, and then every
@@ -28,37 +28,45 @@ export function streamMetrics(
   const { name } = checkOptions('streams.engine', engine, 'the engine of a Streams');
   const count = async (signal: AbortSignal) => ({ streams: await countStreams(engine, signal) });
   return collector<StreamsReading>(
-    keepCounting({ call: 'streamMetrics', what: 'streams', engine: name, count }, options),
+    countInBackground({ call: 'streamMetrics', label: 'streams', engine: name, count }, options),
     [
       ...countingMetrics('streams'),
-      ofStreams('bytes', 'The size of the records in the stream, if the engine knows it.', ({ bytes }) => bytes),
-      ofStreams('max_bytes', 'The maxBytes of the stream, if it has one.', ({ maxBytes }) => maxBytes),
-      ofStreams('records', 'Offsets that the stream retains.', ({ records }) => records),
-      ofStreams('end', 'The sum of the end offsets of all partitions.', ({ bounds }) =>
+      streamGauge('bytes', 'The size of the records in the stream, if the engine knows it.', ({ bytes }) => bytes),
+      streamGauge('max_bytes', 'The maxBytes of the stream, if it has one.', ({ maxBytes }) => maxBytes),
+      streamGauge('records', 'Offsets that the stream retains.', ({ records }) => records),
+      streamGauge('end', 'The sum of the end offsets of all partitions.', ({ bounds }) =>
         sum(bounds.map(({ end }) => end)),
       ),
-      ofGroups('offset', 'The sum of the offsets of the group.', ({ partitions }) =>
+      groupGauge('offset', 'The sum of the offsets of the group.', ({ partitions }) =>
         sum(partitions.map(({ offset }) => offset ?? 0)),
       ),
-      ofGroups('lag', 'How many offsets the group is behind.', ({ lag }) => lag),
-      ofGroups('dead', 'Dead letters of the group.', ({ dead }) => dead),
-      ofGroups('members', 'Consumers in the group.', ({ members }) => members.length),
-      ofGroups('paused', 'Whether the group is paused.', ({ isPaused }) => isPaused),
-      ofGroups('trimmed', 'Whether records were removed before the group handled them.', isTrimmed),
+      groupGauge('lag', 'How many offsets the group is behind.', ({ lag }) => lag),
+      groupGauge('dead', 'Dead letters of the group.', ({ dead }) => dead),
+      groupGauge('members', 'Consumers in the group.', ({ members }) => members.length),
+      groupGauge('paused', 'Whether the group is paused.', ({ isPaused }) => isPaused),
+      groupGauge('trimmed', 'Whether records were removed before the group handled them.', isTrimmed),
     ],
   );
 }
 
-function ofStreams(name: string, help: string, read: (stream: StreamCounts) => number | null): Metric<StreamsReading> {
+function streamGauge(
+  name: string,
+  help: string,
+  read: (stream: StreamCounts) => number | null,
+): Metric<StreamsReading> {
   return gauge(`quorate_stream_${name}`, help, ['stream'], (reading: StreamsReading) =>
     (reading?.streams ?? []).map((stream): MetricRow => [stream.name, read(stream)]),
   );
 }
 
-function ofGroups(name: string, help: string, read: (group: GroupStatus) => number | boolean): Metric<StreamsReading> {
+function groupGauge(
+  name: string,
+  help: string,
+  read: (group: GroupStatus) => number | boolean,
+): Metric<StreamsReading> {
   return gauge(`quorate_stream_group_${name}`, help, ['stream', 'group'], (reading: StreamsReading) =>
     (reading?.streams ?? []).flatMap(({ groups }) =>
-      groups.map((one): MetricRow => [one.stream, one.group, read(one)]),
+      groups.map((status): MetricRow => [status.stream, status.group, read(status)]),
     ),
   );
 }
@@ -74,8 +82,11 @@ export function consumerMetrics(consumer: Pick<Consumer, 'status'>): Collector<C
     () => consumer.status(),
     [
       gauge('quorate_consumer_running', 'Handlers that have not returned.', ({ running }) => running),
-      counter('quorate_consumer_attempts_total', 'Attempts that ended: handled, retried or dead.', ['outcome'], (all) =>
-        OUTCOMES.map((outcome): MetricRow => [outcome, all[outcome]]),
+      counter(
+        'quorate_consumer_attempts_total',
+        'Attempts that ended: handled, retried or dead.',
+        ['outcome'],
+        (status) => OUTCOMES.map((outcome): MetricRow => [outcome, status[outcome]]),
       ),
       gauge(
         'quorate_consumer_partitions',
@@ -105,7 +116,7 @@ export function shardMetrics(shards: Pick<Shards, 'status'>): Collector<ShardsSt
     () => shards.status(),
     [
       gauge('quorate_shards_owned', 'Shards of this process.', ({ owned }) => owned.length),
-      gauge('quorate_shards_free', 'Shards without an owner.', ({ owners }) => owners.filter((one) => !one).length),
+      gauge('quorate_shards_free', 'Shards without an owner.', ({ owners }) => owners.filter((owner) => !owner).length),
       gauge('quorate_shards_members', 'Processes that take shards.', ({ members }) => members.length),
     ],
   );

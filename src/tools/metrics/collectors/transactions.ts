@@ -3,15 +3,15 @@ import type { Coordinator, CoordinatorStatus } from '../../../services/transacti
 import type { TransactionCount } from '../../../services/transaction/store/store.js';
 import { gauge, type Metric, type MetricRow } from '../metric.js';
 import { collector, type Collector } from '../metrics.js';
-import { keepCounting } from './counting.js';
+import { countInBackground } from './counting.js';
 
-interface Counted {
+interface StoreCounts {
   readonly counts: readonly TransactionCount[];
 }
 
 interface Reading extends CoordinatorStatus {
   /** `null` if there is no recent count; absent if the store is not being counted. */
-  readonly store?: Counted | null | undefined;
+  readonly store?: StoreCounts | null | undefined;
 }
 
 /**
@@ -66,10 +66,10 @@ function byName(name: string, help: string, read: (count: TransactionCount) => n
 }
 
 function countStore(coordinator: Coordinator): () => Reading['store'] {
-  const read = keepCounting<Counted>(
+  const read = countInBackground<StoreCounts>(
     {
       call: 'transactionMetrics',
-      what: 'transactions',
+      label: 'transactions',
       engine: 'the store',
       async count() {
         if (coordinator.lifetime.isClosed) throw new ClosedError('the coordinator');

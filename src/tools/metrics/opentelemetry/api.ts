@@ -13,11 +13,11 @@ export interface OpenTelemetryApi {
 }
 
 /** The part of the package that is used here. */
-export interface UsedApi {
+export interface OtelApi {
   readonly metrics: { getMeter(name: string): unknown; getMeterProvider(): unknown };
   readonly trace: {
-    getTracer(name: string): { startSpan(name: string, options: object, context: unknown): UsedSpan };
-    setSpan(context: unknown, span: UsedSpan): unknown;
+    getTracer(name: string): { startSpan(name: string, options: object, context: unknown): OtelSpan };
+    setSpan(context: unknown, span: OtelSpan): unknown;
     getTracerProvider(): unknown;
   };
   readonly context: { active(): unknown; with<Result>(context: unknown, run: () => Result): Result };
@@ -28,7 +28,7 @@ export interface UsedApi {
 }
 
 /** The part of a span that is used here. */
-export interface UsedSpan {
+export interface OtelSpan {
   setAttributes(attributes: Attributes): unknown;
   setStatus(status: { readonly code: number; readonly message?: string }): unknown;
   recordException?(exception: Error | string): unknown;
@@ -55,28 +55,30 @@ export const SPAN_KINDS = { internal: 0, server: 1, client: 2, producer: 3, cons
 export const ERROR = 2;
 
 /** The global key under which all copies of `@opentelemetry/api` share their state. */
-const SHARED = Symbol.for('opentelemetry.js.api.1');
+const GLOBAL_API_KEY = Symbol.for('opentelemetry.js.api.1');
 
 /**
  * Validates the API package and returns it typed. Warns if telemetry would be discarded, which the package does
  * silently.
  */
 export function checkOpenTelemetry(
-  given: OpenTelemetryApi,
+  apiPackage: OpenTelemetryApi,
   signal: 'metrics' | 'trace',
   options: OpenTelemetryOptions = {},
-): UsedApi {
+): OtelApi {
   const { onWarning = (message: string): void => warn(options, 'no-telemetry', message) } = checkOptions(
     'options',
     options,
   );
-  const api = checkOptions('api', given, "the package: import * as api from '@opentelemetry/api'") as UsedApi;
-  const shared = (globalThis as Record<symbol, unknown>)[SHARED] as Readonly<Record<string, unknown>> | undefined;
+  const api = checkOptions('api', apiPackage, "the package: import * as api from '@opentelemetry/api'") as OtelApi;
+  const shared = (globalThis as Record<symbol, unknown>)[GLOBAL_API_KEY] as
+    | Readonly<Record<string, unknown>>
+    | undefined;
   const registered = shared?.[signal];
-  const own = signal === 'metrics' ? api.metrics.getMeterProvider() : api.trace.getTracerProvider();
+  const provider = signal === 'metrics' ? api.metrics.getMeterProvider() : api.trace.getTracerProvider();
   if (registered === undefined) {
     onWarning(`OpenTelemetry records no ${signal}: no SDK is registered for it. Start the SDK before this call`);
-  } else if (registered !== own) {
+  } else if (registered !== provider) {
     const version = String(shared?.['version']);
     onWarning(
       `OpenTelemetry records no ${signal}: the SDK uses another copy of @opentelemetry/api, ${version}. Install one version for both; npm ls @opentelemetry/api shows them`,

@@ -14,21 +14,21 @@ import {
   type Attributes,
   type OpenTelemetryApi,
   type OpenTelemetryOptions,
-  type UsedApi,
-  type UsedSpan,
+  type OtelApi,
+  type OtelSpan,
 } from './api.js';
 
 /** The additional parts of `@opentelemetry/api` that only this file uses. */
-type TracingApi = UsedApi & {
+type TracingApi = OtelApi & {
   readonly ROOT_CONTEXT: unknown;
   readonly trace: {
     getSpan(
       context: unknown,
-    ): (UsedSpan & { isRecording(): boolean; spanContext(): { isRemote?: boolean } }) | undefined;
+    ): (OtelSpan & { isRecording(): boolean; spanContext(): { isRemote?: boolean } }) | undefined;
   };
 };
 
-type Around = NonNullable<TracedWork['around']>;
+type SpanWrapper = NonNullable<TracedWork['around']>;
 
 /** The settings for a new span. */
 interface SpanPlan {
@@ -60,13 +60,13 @@ const RPC = 'rpc';
  */
 export function channelSpans(api: OpenTelemetryApi, options?: OpenTelemetryOptions): () => void {
   checkOptionKeys('channelSpans', options, 'log onWarning');
-  const spans = new Spans(checkOpenTelemetry(api, 'trace', options) as TracingApi);
-  const on = <Work extends TracedWork>(name: string, begin: (work: Work) => Around | undefined): (() => void) =>
+  const spans = new SpanFactory(checkOpenTelemetry(api, 'trace', options) as TracingApi);
+  const on = <Work extends TracedWork>(name: string, begin: (work: Work) => SpanWrapper | undefined): (() => void) =>
     subscribe(`tracing:quorate:${name}:start`, (work: Work) => {
       const around = begin(work);
       if (around !== undefined) work.around = around;
     });
-  const ends = [
+  const unsubscribers = [
     on('call', (call: TracedCall) => spans.call(call)),
     on('request', (request: TracedRequest) => spans.request(request)),
     on('serve', (request: TracedService) => spans.serve(request)),
@@ -81,7 +81,7 @@ export function channelSpans(api: OpenTelemetryApi, options?: OpenTelemetryOptio
     on('stream-handle', (handling: TracedHandling) => spans.handle(handling)),
   ];
   return () => {
-    for (const end of ends) end();
+    for (const unsubscribe of unsubscribers) unsubscribe();
   };
 }
 
@@ -97,32 +97,32 @@ function messaging(operation: string): Attributes {
  * Creates the span wrapper for each kind of traced operation. A method returns `undefined` if the operation needs no
  * span.
  */
-class Spans {
+class SpanFactory {
   readonly #api: TracingApi;
-  readonly #tracer: ReturnType<UsedApi['trace']['getTracer']>;
+  readonly #tracer: ReturnType<OtelApi['trace']['getTracer']>;
 
   constructor(api: TracingApi) {
     this.#api = api;
     this.#tracer = api.trace.getTracer('quorate');
   }
 
-  call({ name }: TracedCall): Around | undefined {
+  call({ name }: TracedCall): SpanWrapper | undefined {
     const attributes = { 'quorate.function': name };
     return this.#span({ name, kind: 'internal', attributes, parent: this.#api.context.active() });
   }
 
-  request(request: TracedRequest): Around | undefined {
+  request(request: TracedRequest): SpanWrapper | undefined {
     const { channel, to } = request;
     const parent = this.#api.context.active();
-    if (channel === RPC || !this.#isUnderWay(parent)) return undefined;
+    if (channel === RPC || !this.#hasLiveSpan(parent)) return undefined;
     const attributes = { 'quorate.channel': channel, 'quorate.peer': to };
     return this.#span({ name: `request ${channel}`, kind: 'client', attributes, parent, carrier: request });
   }
 
   /** A request without a `traceparent` is served in the root context, with no span. */
-  serve({ channel, from, traceparent }: TracedService): Around | undefined {
+  serve({ channel, from, traceparent }: TracedService): SpanWrapper | undefined {
     if (channel === RPC) return undefined;
-    const parent = this.#from(traceparent);
+    const parent = this.#extractContext(traceparent);
     if (this.#api.trace.getSpan(parent) === undefined) return (run) => this.#api.context.with(parent, run);
     const attributes = { 'quorate.channel': channel, 'quorate.peer': from };
     return this.#span({ name: `serve ${channel}`, kind: 'server', attributes, parent });
@@ -132,17 +132,17 @@ class Spans {
    * Runs the proposal in the root context, because the work that it triggers is shared with other proposals. A batched
    * log entry therefore gets no second span.
    */
-  propose({ bytes }: TracedProposal): Around | undefined {
+  propose({ bytes }: TracedProposal): SpanWrapper | undefined {
     const { context, ROOT_CONTEXT } = this.#api;
     const parent = context.active();
-    if (!this.#isUnderWay(parent)) return undefined;
+    if (!this.#hasLiveSpan(parent)) return undefined;
     const around = this.#span({ name: 'propose', kind: 'internal', attributes: { 'quorate.bytes': bytes }, parent });
     return (run) => around(() => context.with(ROOT_CONTEXT, run));
   }
 
-  message(operation: 'create' | 'send' | 'process', message: TracedMessage): Around | undefined {
+  message(operation: 'create' | 'send' | 'process', message: TracedMessage): SpanWrapper | undefined {
     const { id, name, traceparent } = message;
-    const isOfCaller = operation !== 'send' && typeof traceparent !== 'string';
+    const usesActiveContext = operation !== 'send' && typeof traceparent !== 'string';
     const attributes = {
       ...messaging(operation),
       'messaging.message.id': id,
@@ -152,12 +152,12 @@ class Spans {
       name: `${operation} ${name}`,
       kind: ({ create: 'producer', send: 'client', process: 'consumer' } as const)[operation],
       attributes,
-      parent: isOfCaller ? this.#api.context.active() : this.#from(traceparent),
+      parent: usesActiveContext ? this.#api.context.active() : this.#extractContext(traceparent),
       carrier: message,
     });
   }
 
-  send(destination: string, added: TracedAdd | TracedAppend): Around {
+  send(destination: string, added: TracedAdd | TracedAppend): SpanWrapper {
     const { ids } = added;
     const attributes = {
       ...messaging('send'),
@@ -175,11 +175,11 @@ class Spans {
     });
   }
 
-  attempt({ queue, id, attempt, traceparent }: TracedAttempt): Around {
+  attempt({ queue, id, attempt, traceparent }: TracedAttempt): SpanWrapper {
     return this.#process(queue, traceparent, { 'messaging.message.id': id, 'quorate.job.attempt': attempt });
   }
 
-  handle({ stream, group, record, attempt }: TracedHandling): Around {
+  handle({ stream, group, record, attempt }: TracedHandling): SpanWrapper {
     return this.#process(stream, record.headers['traceparent'], {
       'messaging.message.id': record.id,
       'messaging.consumer.group.name': group,
@@ -189,9 +189,9 @@ class Spans {
     });
   }
 
-  #process(destination: string, traceparent: string | undefined, more: Attributes): Around {
-    const attributes = { ...messaging('process'), 'messaging.destination.name': destination, ...more };
-    const parent = this.#from(traceparent);
+  #process(destination: string, traceparent: string | undefined, extraAttributes: Attributes): SpanWrapper {
+    const attributes = { ...messaging('process'), 'messaging.destination.name': destination, ...extraAttributes };
+    const parent = this.#extractContext(traceparent);
     return this.#span({ name: `process ${destination}`, kind: 'consumer', attributes, parent, tellsError: true });
   }
 
@@ -199,32 +199,32 @@ class Spans {
    * Whether the context has a live or remote span. Timers and sockets keep the context in which they were created, so
    * an ended span is not the cause of their current work.
    */
-  #isUnderWay(context: unknown): boolean {
+  #hasLiveSpan(context: unknown): boolean {
     const span = this.#api.trace.getSpan(context);
     return span !== undefined && (span.isRecording() || span.spanContext().isRemote === true);
   }
 
   /** Extracts the remote context. The active context is ignored, because it belongs to an unrelated socket or loop. */
-  #from(traceparent: string | undefined): unknown {
+  #extractContext(traceparent: string | undefined): unknown {
     const { propagation, ROOT_CONTEXT } = this.#api;
     return typeof traceparent === 'string' ? propagation.extract(ROOT_CONTEXT, { traceparent }) : ROOT_CONTEXT;
   }
 
-  #span({ name, kind, attributes, parent, carrier, tellsError = false }: SpanPlan): Around {
+  #span({ name, kind, attributes, parent, carrier, tellsError: recordsError = false }: SpanPlan): SpanWrapper {
     const { context, propagation, trace } = this.#api;
     return async (run) => {
       const span = this.#tracer.startSpan(name, { kind: SPAN_KINDS[kind], attributes }, parent);
-      const own = trace.setSpan(parent, span);
+      const spanContext = trace.setSpan(parent, span);
       if (carrier !== undefined) {
         const fields: { traceparent?: string } = {};
-        propagation.inject(own, fields);
+        propagation.inject(spanContext, fields);
         if (fields.traceparent !== undefined) carrier.traceparent = fields.traceparent;
       }
       try {
-        return await context.with(own, run);
+        return await context.with(spanContext, run);
       } catch (error) {
-        span.setStatus({ code: ERROR, ...(tellsError && { message: reasonOf(error) }) });
-        if (tellsError) span.recordException?.(isError(error) ? error : reasonOf(error));
+        span.setStatus({ code: ERROR, ...(recordsError && { message: reasonOf(error) }) });
+        if (recordsError) span.recordException?.(isError(error) ? error : reasonOf(error));
         span.setAttributes({ 'error.type': isQuorateError(error) ? error.code : 'internal' });
         throw error;
       } finally {

@@ -7,14 +7,14 @@ interface Instrument {
   readonly addCallback: unknown;
 }
 
-type Described = Omit<MetricFamily, 'samples'>;
-type Read = (result: { observe(instrument: Instrument, value: number, attributes: Attributes): void }) => void;
+type MetricDescriptor = Omit<MetricFamily, 'samples'>;
+type BatchCallback = (result: { observe(instrument: Instrument, value: number, attributes: Attributes): void }) => void;
 
 interface Meter {
   createObservableGauge(name: string, options: object): Instrument;
   createObservableCounter(name: string, options: object): Instrument;
-  addBatchObservableCallback(read: Read, instruments: readonly Instrument[]): void;
-  removeBatchObservableCallback(read: Read, instruments: readonly Instrument[]): void;
+  addBatchObservableCallback(read: BatchCallback, instruments: readonly Instrument[]): void;
+  removeBatchObservableCallback(read: BatchCallback, instruments: readonly Instrument[]): void;
 }
 
 /**
@@ -28,16 +28,16 @@ export function exportMetrics(metrics: Metrics, api: OpenTelemetryApi, options?:
   checkOptionKeys('exportMetrics', options, 'log onWarning');
   const meter = checkOpenTelemetry(api, 'metrics', options).metrics.getMeter('quorate') as Meter;
   const instruments = new Map<string, Instrument>();
-  const add = (name: string, { type, help: description }: Described): void => {
+  const add = (name: string, { type, help: description }: MetricDescriptor): void => {
     const unit = /_seconds(_|$)/.test(name) ? 's' : /_bytes(_|$)/.test(name) ? 'By' : '1';
     const create = type === 'gauge' ? 'createObservableGauge' : 'createObservableCounter';
     if (!instruments.has(name)) instruments.set(name, meter[create](name, { description, unit }));
   };
-  const read: Read = (result) => {
+  const read: BatchCallback = (result) => {
     for (const { name, samples } of metrics.collect()) {
       for (const sample of samples) {
-        for (const [part, value, labels] of seriesOf(name, sample)) {
-          const instrument = instruments.get(part);
+        for (const [seriesName, value, labels] of seriesOf(name, sample)) {
+          const instrument = instruments.get(seriesName);
           if (instrument !== undefined) result.observe(instrument, value, labels);
         }
       }
@@ -53,6 +53,6 @@ export function exportMetrics(metrics: Metrics, api: OpenTelemetryApi, options?:
   });
 }
 
-function namesOf({ type, name }: Described): readonly string[] {
+function namesOf({ type, name }: MetricDescriptor): readonly string[] {
   return type === 'histogram' ? [`${name}_bucket`, `${name}_sum`, `${name}_count`] : [name];
 }

@@ -2,8 +2,14 @@ import type { Clock } from '../../../base/core/clock.js';
 import { checkOptionKeys } from '../../../base/core/options.js';
 import { reasonOf } from '../../../base/core/reason.js';
 import { checkClock } from '../../../base/core/system.js';
-import { recorder, whenEnded, type Call, type CommonMiddleware, type Ended } from '../../../traffic/rpc/middleware.js';
-import { takeParent } from '../../../traffic/rpc/trace-context.js';
+import {
+  recorder,
+  whenEnded,
+  type Call,
+  type CommonMiddleware,
+  type CallEndListener,
+} from '../../../traffic/rpc/middleware.js';
+import { extractParent } from '../../../traffic/rpc/trace-context.js';
 import {
   checkOpenTelemetry,
   ERROR,
@@ -47,16 +53,16 @@ export function callSpans(api: OpenTelemetryApi, options: CallSpansOptions): Com
     advice: { explicitBucketBoundaries: BUCKETS },
   });
   return recorder((next) => async (input, call): Promise<unknown> => {
-    const about = attributesOf(call);
-    takeParent(call.metadata);
-    const before = context.active();
-    const parent = side === 'server' ? propagation.extract(before, call.metadata) : before;
-    const settings = { kind: SPAN_KINDS[side], attributes: about };
-    const span = tracer.startSpan(about['rpc.method'], settings, parent);
-    const own = trace.setSpan(parent, span);
-    propagation.inject(own, call.metadata); // on a server, for its log line and for calls `within` this one
+    const attributes = attributesOf(call);
+    extractParent(call.metadata);
+    const activeContext = context.active();
+    const parent = side === 'server' ? propagation.extract(activeContext, call.metadata) : activeContext;
+    const settings = { kind: SPAN_KINDS[side], attributes };
+    const span = tracer.startSpan(attributes['rpc.method'], settings, parent);
+    const spanContext = trace.setSpan(parent, span);
+    propagation.inject(spanContext, call.metadata); // on a server, for its log line and for calls `within` this one
     const start = clock.now();
-    const ended: Ended = (code, error) => {
+    const onEnd: CallEndListener = (code, error) => {
       const result: Attributes = { 'rpc.status_code': code, ...(error !== undefined && { 'error.type': code }) };
       if (error !== undefined) {
         span.setStatus({ code: ERROR, message: reasonOf(error) });
@@ -64,9 +70,9 @@ export function callSpans(api: OpenTelemetryApi, options: CallSpansOptions): Com
       }
       span.setAttributes(result);
       span.end();
-      durations.record((clock.now() - start) / 1000, { ...about, ...result });
+      durations.record((clock.now() - start) / 1000, { ...attributes, ...result });
     };
-    return await whenEnded(call, () => context.with(own, async () => next(input, call)), ended);
+    return await whenEnded(call, () => context.with(spanContext, async () => next(input, call)), onEnd);
   });
 }
 

@@ -15,8 +15,8 @@ import { STATUS_FILE, type AgentStatus, type PublishedStatus } from './status.js
 
 /** How long an agent may take to answer, in milliseconds. */
 const DEADLINE_MS = 10_000;
-const LOOK_MS = 20;
-const FETCH_LOOK_MS = 150;
+const POLL_MS = 20;
+const FETCH_POLL_MS = 150;
 
 /** The result of {@link AgentClient.status}: the agent's status, and whether the agent is running. */
 export interface FoundStatus extends AgentStatus {
@@ -66,7 +66,7 @@ export class AgentClient {
     const { call, source } = checkDeploy(options);
     if (source !== null) {
       const request = { type: 'fetch', id: randomUUID(), version, source } as const;
-      while ((await this.#ask(request, call)).pending) await pause(systemClock, FETCH_LOOK_MS, call.signal);
+      while ((await this.#ask(request, call)).pending) await pause(systemClock, FETCH_POLL_MS, call.signal);
     }
     await this.#ask({ type: 'deploy', version }, call);
   }
@@ -87,13 +87,13 @@ export class AgentClient {
       throw new QuorateError('no-agent', `no agent uses ${this.#directory} now; start one, then try again`);
     const mailbox = new Mailbox(this.#directory);
     const id = randomBytes(8).toString('hex');
-    const answered = mailbox.ask(id, request);
+    const readAnswer = mailbox.ask(id, request);
     try {
-      for (const until = systemClock.now() + DEADLINE_MS; ; await pause(systemClock, LOOK_MS, signal)) {
-        const answer = answered() as AgentAnswer | null;
+      for (const deadline = systemClock.now() + DEADLINE_MS; ; await pause(systemClock, POLL_MS, signal)) {
+        const answer = readAnswer() as AgentAnswer | null;
         if (answer?.ok === true) return answer;
         if (answer !== null) throw new QuorateError(answer.code, answer.message);
-        if (systemClock.now() >= until)
+        if (systemClock.now() >= deadline)
           throw new TimeoutError('the agent', DEADLINE_MS, { outcome: mailbox.withdraw(id) ? 'failed' : 'unknown' });
       }
     } finally {

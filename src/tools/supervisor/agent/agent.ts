@@ -30,12 +30,12 @@ import {
 } from './options.js';
 import { AgentRequests } from './requests.js';
 import type { VersionSource } from './source.js';
-import { Mailbox, PRIVATE, readJson, writeJson } from './state-files.js';
+import { Mailbox, PRIVATE_MODE, readJson, writeJson } from './state-files.js';
 import { hasFinished, STATUS_FILE, type AgentStatus, type ProgramStatus, type PublishedStatus } from './status.js';
 import { SupervisedProgram } from './supervised-program.js';
 
 /** How often an agent checks its programs, in milliseconds. */
-const LOOK_MS = 100;
+const TICK_MS = 100;
 
 /**
  * Holds the machine's boot id, from an agent's first start until it stops its programs. An agent that finds it resumes,
@@ -44,7 +44,7 @@ const LOOK_MS = 100;
 const SESSION_FILE = 'session.json';
 
 /** Holds the programs that a fleet assigned to the agent, so that it can run them while the store is unavailable. */
-const GIVEN_FILE = 'programs.json';
+const ASSIGNED_FILE = 'programs.json';
 
 /**
  * Starts, watches, restarts and upgrades programs on this machine. Needs Linux. The agent keeps its state in a folder.
@@ -62,8 +62,8 @@ export async function openAgent(options: AgentOptions): Promise<Agent> {
       'unsupported-platform',
       `the agent needs Linux, because it reads /proc; this platform is ${process.platform}`,
     );
-  const given = readJson(join(state, GIVEN_FILE)) as Readonly<Record<string, ProgramOptions>> | null;
-  const settings = checkAgent(options, given ?? {});
+  const assignedPrograms = readJson(join(state, ASSIGNED_FILE)) as Readonly<Record<string, ProgramOptions>> | null;
+  const settings = checkAgent(options, assignedPrograms ?? {});
   mkdirSync(join(state, 'programs'), { recursive: true, mode: 0o750 });
   const unlock = await lock(state);
   let agent: Agent | null = null;
@@ -140,10 +140,10 @@ export class Agent implements AsyncDisposable {
     const { wanted } = this.#assignments;
     const listed = new Set(wanted.map(({ name }) => name));
     const others = readdirSync(join(this.#directory, 'programs')).filter((name) => !listed.has(name));
-    const gone =
+    const removed =
       others.length === 0 ? [] : checkPrograms(Object.fromEntries(others.map((name) => [name, { command: ['gone'] }])));
     const now = this.#clock.now();
-    const all = [...wanted, ...gone];
+    const all = [...wanted, ...removed];
     this.#supervision.set(all, now);
     const outdated: string[] = [];
     for (const program of all) {
@@ -153,23 +153,23 @@ export class Agent implements AsyncDisposable {
       const found = await supervised.adopt(assigned.version);
       const { lastEnd } = supervised;
       if (found === 'running' || found === 'outdated') this.#supervision.adopted(name, now);
-      if (found === 'outdated' && listed.has(name) && this.#assignments.foundOutdated(program, supervised.version))
+      if (found === 'outdated' && listed.has(name) && this.#assignments.recordOutdated(program, supervised.version))
         outdated.push(name);
       supervised.assign(this.#assignments.of(program));
-      const isOver = found === 'ended' && this.#isResumed && supervised.version === assigned.version;
-      if (isOver && lastEnd?.stopped === false) this.#supervision.endedBefore(name, lastEnd);
+      const hasEnded = found === 'ended' && this.#isResumed && supervised.version === assigned.version;
+      if (hasEnded && lastEnd?.stopped === false) this.#supervision.endedBefore(name, lastEnd);
     }
     for (const name of outdated) this.#supervision.restart(name, now); // only after all running programs are known
     writeJson(join(this.#directory, SESSION_FILE), this.#id.boot);
     this.#setWanted(wanted);
-    for (const [name, { run }] of this.#programs) if (run !== null) void this.#follow(name);
-    this.#cancel = this.#clock.after(0, () => this.#look()); // deferred, so that the caller can subscribe to the first events
+    for (const [name, { run }] of this.#programs) if (run !== null) void this.#watchExit(name);
+    this.#cancel = this.#clock.after(0, () => this.#tick()); // deferred, so that the caller can subscribe to the first events
   }
 
   #setWanted(programs: readonly Program[]): void {
     this.#supervision.set(programs, this.#clock.now());
-    const left = new Set(this.#supervision.names);
-    for (const name of this.#programs.keys()) if (!left.has(name)) this.#programs.delete(name);
+    const remaining = new Set(this.#supervision.names);
+    for (const name of this.#programs.keys()) if (!remaining.has(name)) this.#programs.delete(name);
   }
 
   #add(program: Program): SupervisedProgram {
@@ -179,30 +179,30 @@ export class Agent implements AsyncDisposable {
   }
 
   /** Runs one iteration of the supervision loop, and schedules the next. */
-  #look(): void {
+  #tick(): void {
     this.#cancel();
     if (this.#isLeaving) return;
     const [problem] = [
-      ...errorsOf(() => this.#mailbox.answer((request) => this.#requests.answer(request))),
-      ...errorsOf(() => this.#lookAtPrograms()),
-      ...errorsOf(() => this.#upgrade()),
-      ...errorsOf(() => this.#change()),
-      ...errorsOf(() => this.#act()),
+      ...catchErrors(() => this.#mailbox.answer((request) => this.#requests.answer(request))),
+      ...catchErrors(() => this.#checkPrograms()),
+      ...catchErrors(() => this.#upgrade()),
+      ...catchErrors(() => this.#change()),
+      ...catchErrors(() => this.#runActions()),
     ];
     this.#problem = problem === undefined ? null : reasonOf(problem);
     // On a full disk the programs keep running, and other processes see a stale status.
-    const [unpublished] = errorsOf(() => this.#publish());
-    const error = problem ?? unpublished;
+    const [publishError] = catchErrors(() => this.#publish());
+    const error = problem ?? publishError;
     const reason = error === undefined ? null : reasonOf(error);
     if (reason !== null && reason !== this.#reported) this.#fail('problem', error);
     this.#reported = reason;
     const now = this.#clock.now();
-    this.#cancel = this.#clock.after(Math.min(LOOK_MS, this.#supervision.wakeAfter(now) - now), () => this.#look());
+    this.#cancel = this.#clock.after(Math.min(TICK_MS, this.#supervision.wakeAfter(now) - now), () => this.#tick());
   }
 
-  #lookAtPrograms(): void {
+  #checkPrograms(): void {
     for (const [name, program] of this.#programs) {
-      const isReady = program.look(this.#settings.outputBytes);
+      const isReady = program.poll(this.#settings.outputBytes);
       if (program.run !== null) this.#supervision.ready(name, isReady);
     }
   }
@@ -216,7 +216,7 @@ export class Agent implements AsyncDisposable {
   #change(): void {
     // Wait for the first readiness checks. A program that wrongly appears unready would be restarted without regard to
     // quorum.
-    if (this.#isClosing || [...this.#programs.values()].some(({ isUnasked }) => isUnasked)) return;
+    if (this.#isClosing || [...this.#programs.values()].some(({ awaitsFirstProbe: isUnasked }) => isUnasked)) return;
     this.#assignments.change(this.#members());
     this.#assign();
   }
@@ -251,7 +251,7 @@ export class Agent implements AsyncDisposable {
     });
   }
 
-  #act(): void {
+  #runActions(): void {
     for (const { type, name } of this.#supervision.next(this.#clock.now())) {
       if (type === 'stop') this.#programs.get(name)!.run?.stop();
       else this.#start(name);
@@ -265,24 +265,24 @@ export class Agent implements AsyncDisposable {
       const stale = program.stalePath(version, this.#settings.versions);
       if (stale !== null) this.#fail('problem', stale);
       program.start(version, this.#settings.versions, this.#settings.keepRuns);
-      this.#tell('program-started', `${name} starts${version === null ? '' : ` with version ${version}`}`);
-      void this.#follow(name);
+      this.#emit('program-started', `${name} starts${version === null ? '' : ` with version ${version}`}`);
+      void this.#watchExit(name);
     } catch (error) {
       this.#report(error);
-      this.#exited(name, { code: null, signal: null, error: reasonOf(error) });
+      this.#onExit(name, { code: null, signal: null, error: reasonOf(error) });
     }
   }
 
-  async #follow(name: string): Promise<void> {
+  async #watchExit(name: string): Promise<void> {
     const exit = await this.#programs.get(name)!.ended();
     if (this.#isLeaving) return;
-    this.#exited(name, exit);
-    this.#look();
+    this.#onExit(name, exit);
+    this.#tick();
   }
 
-  #exited(name: string, exit: Exit): void {
-    const isGentle = this.#programs.get(name)?.lastEnd?.stopped === true && exit.signal !== 'SIGKILL';
-    this.#tell('program-exited', `${name} ${isGentle ? 'has stopped' : exitText(exit)}`);
+  #onExit(name: string, exit: Exit): void {
+    const wasGraceful = this.#programs.get(name)?.lastEnd?.stopped === true && exit.signal !== 'SIGKILL';
+    this.#emit('program-exited', `${name} ${wasGraceful ? 'has stopped' : exitText(exit)}`);
     this.#supervision.exited(name, exit, this.#clock.now());
     if (!this.#supervision.names.includes(name)) this.#programs.delete(name);
   }
@@ -293,33 +293,33 @@ export class Agent implements AsyncDisposable {
     if (text === this.#published || this.#isLeaving) return;
     writeJson(join(this.#directory, STATUS_FILE), published);
     this.#published = text;
-    this.#tellChanges(published.status);
+    this.#emitChanges(published.status);
   }
 
-  #tellChanges({ programs, rollout, change }: AgentStatus): void {
+  #emitChanges({ programs, rollout, change }: AgentStatus): void {
     const states = new Map(programs.map(({ name, state }) => [name, state as string]));
     if (rollout !== null) states.set(' rollout', `${rollout.phase} ${rollout.to}`);
     if (change) states.set(' change', `${change.phase} ${change.to}`);
     for (const [name, state] of states) {
       if (this.#lastStates.get(name) === state) continue;
-      if (state === 'ready') this.#tell('program-ready', `${name} is ready`);
+      if (state === 'ready') this.#emit('program-ready', `${name} is ready`);
       if (state === 'failed')
         this.#fail(
           'program-failed',
           new QuorateError('program-failed', `${name} exited too often, and will not be restarted`),
         );
-      if (name === ' rollout') this.#tell('rollout-changed', rolloutText(rollout!));
+      if (name === ' rollout') this.#emit('rollout-changed', rolloutText(rollout!));
       if (name !== ' change') continue;
       if (change!.phase === 'reverted')
         this.#fail('options-changed', new QuorateError('change-undone', changeText(change!)));
-      else this.#tell('options-changed', changeText(change!));
+      else this.#emit('options-changed', changeText(change!));
     }
     this.#lastStates = states;
   }
 
   #fail(event: string, error: unknown): void {
     this.#report(error);
-    this.#tell(event, reasonOf(error));
+    this.#emit(event, reasonOf(error));
   }
 
   #report(error: unknown): void {
@@ -327,7 +327,7 @@ export class Agent implements AsyncDisposable {
     else if (this.#listeners.size === 0) this.#warn(error);
   }
 
-  #tell(name: string, message: string): void {
+  #emit(name: string, message: string): void {
     for (const listener of this.#listeners) tell(() => listener({ name, message }));
   }
 
@@ -347,7 +347,7 @@ export class Agent implements AsyncDisposable {
         version: program.version ?? program.assignedVersion,
         pid: program.run?.id?.pid ?? null,
         leader: program.notice.leader,
-        says: program.says,
+        says: program.statusText,
         ends: this.#supervision.endsOf(name),
         lastEnd: program.lastEnd,
         run: program.run?.directory ?? null,
@@ -373,8 +373,8 @@ export class Agent implements AsyncDisposable {
           'program-failed',
           `${failed.name} exited too often; its output is in ${this.#directory}`,
         );
-      if (programs.every((program) => program.state === 'ready' || this.#isOver(program))) return;
-      await pause(this.#clock, LOOK_MS / 4, signal);
+      if (programs.every((program) => program.state === 'ready' || this.#isFinished(program))) return;
+      await pause(this.#clock, TICK_MS / 4, signal);
     }
   }
 
@@ -382,7 +382,7 @@ export class Agent implements AsyncDisposable {
    * Whether a program has ended and is not meant to run again. That includes a `temporary` program that was stopped
    * because another exited.
    */
-  #isOver({ name, state }: ProgramStatus): boolean {
+  #isFinished({ name, state }: ProgramStatus): boolean {
     if (state !== 'stopped') return state === 'exited';
     return this.#assignments.wanted.some((program) => program.name === name && program.restart === 'temporary');
   }
@@ -423,7 +423,7 @@ export class Agent implements AsyncDisposable {
     const names = this.#assignments.wanted.map(({ name }) => name);
     if (!names.includes(program)) throw new InvalidOptionError('program', program, `one of ${names.join(', ')}`);
     this.#supervision.restart(program, this.#clock.now());
-    this.#look();
+    this.#tick();
   }
 
   /**
@@ -440,12 +440,12 @@ export class Agent implements AsyncDisposable {
     if (this.#isClosing || this.#isLeaving) return;
     if (versions === undefined) this.#assignments.set(wanted);
     else {
-      writeJson(join(this.#directory, GIVEN_FILE), programs, PRIVATE);
-      this.#assignments.give(wanted, versions);
+      writeJson(join(this.#directory, ASSIGNED_FILE), programs, PRIVATE_MODE);
+      this.#assignments.setExternal(wanted, versions);
     }
     this.#setWanted(wanted);
     this.#assign();
-    this.#look();
+    this.#tick();
   }
 
   /** Stops all programs, and resolves when all their processes have ended. Closing twice is harmless. */
@@ -457,13 +457,13 @@ export class Agent implements AsyncDisposable {
     if (this.#isLeaving) return;
     this.#isClosing = true;
     this.#setWanted([]);
-    this.#look();
+    this.#tick();
     while (this.#supervision.names.length > 0) {
-      await pause(this.#clock, LOOK_MS / 4);
+      await pause(this.#clock, TICK_MS / 4);
       if (this.#isLeaving) return; // the programs are no longer tracked, and the folder belongs to the next agent
     }
     rmSync(join(this.#directory, SESSION_FILE), { force: true });
-    this.#assignments.forget();
+    this.#assignments.clear();
     await this.leave();
   }
 
@@ -473,7 +473,7 @@ export class Agent implements AsyncDisposable {
     this.#isLeaving = true;
     this.#cancel();
     this.#assignments.close();
-    errorsOf(() => this.#publishEnd()); // a full disk must not keep the folder locked
+    catchErrors(() => this.#publishEnd()); // a full disk must not keep the folder locked
     await this.downloads.close();
     await this.#unlock();
     this.#release();
@@ -495,7 +495,7 @@ export class Agent implements AsyncDisposable {
  * Runs an action and returns its error, if any, so that a failure such as a full disk does not block the agent's other
  * work.
  */
-function errorsOf(action: () => void): unknown[] {
+function catchErrors(action: () => void): unknown[] {
   try {
     action();
     return [];

@@ -4,21 +4,21 @@ import type { Clock } from '../../../base/core/clock.js';
 import type { Report } from '../../../base/core/report.js';
 import {
   Changes,
-  confirmed,
+  confirmChange,
   firstRecord,
   isChanging,
   keyOf,
   startIn,
   startOf,
-  withWanted,
+  withTarget,
   type ChangeMember,
   type ChangeRecord,
-  type Start,
-  type Starts,
+  type StartSpec,
+  type StartSpecs,
 } from '../rollout/changes.js';
-import { isUnderWay, withAbort, type RolloutStatus } from '../rollout/upgrades.js';
+import { isInProgress, withAbort, type RolloutStatus } from '../rollout/upgrades.js';
 import type { AgentSettings, Program } from './options.js';
-import { PRIVATE, readJson, writeJson } from './state-files.js';
+import { PRIVATE_MODE, readJson, writeJson } from './state-files.js';
 import { Versions } from './versions.js';
 
 /** The options and the version that a program should run with now. */
@@ -44,7 +44,7 @@ export class Assignments {
   /** The record as last written to disk. */
   #saved = '';
   /** Whether `#wanted` has changed since the record was updated. */
-  #isBehind = true;
+  #isDirty = true;
 
   /**
    * Resumes any rollout that a previous agent started.
@@ -67,11 +67,11 @@ export class Assignments {
     return this.#wanted;
   }
 
-  #starts(): Starts {
+  #starts(): StartSpecs {
     return Object.fromEntries(this.#wanted.map((program) => [program.name, startOf(program, this.#firstVersion)]));
   }
 
-  #startOf(program: Program): Start {
+  #startOf(program: Program): StartSpec {
     return startIn(this.#record, program.name, program.name) ?? startOf(program, this.#firstVersion);
   }
 
@@ -87,10 +87,10 @@ export class Assignments {
    * Records an adopted program whose options or version are outdated. Returns `true` if it must restart now, because
    * the previous agent exited in the middle of that step. Otherwise an options change will restart it.
    */
-  foundOutdated(program: Program, version: string | null): boolean {
+  recordOutdated(program: Program, version: string | null): boolean {
     const { name } = program;
     if (isChanging(this.#record, name) || (this.#versions.of(name) ?? version) !== version) return true;
-    const lost: Start = { ...startOf(program, version ?? this.#firstVersion), isLost: true };
+    const lost: StartSpec = { ...startOf(program, version ?? this.#firstVersion), isLost: true };
     const { starts, deployed } = this.#record;
     this.#record = { ...this.#record, starts: { ...starts, [deployed]: { ...starts[deployed], [name]: lost } } };
     return false;
@@ -99,19 +99,19 @@ export class Assignments {
   /** Sets a new program list. Programs that need a restart are restarted one at a time. */
   set(programs: readonly Program[]): void {
     this.#wanted = programs;
-    this.#isBehind = true;
+    this.#isDirty = true;
   }
 
   /** Sets programs and versions that were decided externally, such as by a fleet. They take effect immediately. */
-  give(programs: readonly Program[], versions: Readonly<Record<string, string>>): void {
+  setExternal(programs: readonly Program[], versions: Readonly<Record<string, string>>): void {
     this.#versions.set(versions);
-    const starts = programs.map((program): [string, Start] => {
+    const starts = programs.map((program): [string, StartSpec] => {
       const [before, start] = [this.#startOf(program), startOf(program, this.#firstVersion)];
       return [program.name, keyOf(before) === keyOf(start) ? { ...before, ready: start.ready } : start];
     });
     this.#save(firstRecord(Object.fromEntries(starts)));
     this.#wanted = programs;
-    this.#isBehind = false;
+    this.#isDirty = false;
   }
 
   /** Advances the upgrade, based on the programs' states. */
@@ -121,10 +121,10 @@ export class Assignments {
 
   /** Advances the options change, based on the programs' states. */
   change(members: readonly ChangeMember[]): void {
-    if (this.#isBehind) {
+    if (this.#isDirty) {
       const { rollout } = this.#record;
-      this.#save(withWanted(this.#record, { starts: this.#starts(), isDeployed: this.#versions.isDeployed }, members));
-      this.#isBehind = false;
+      this.#save(withTarget(this.#record, { starts: this.#starts(), isDeployed: this.#versions.isDeployed }, members));
+      this.#isDirty = false;
       // `members` is stale if a program has already started with the new options.
       if (this.#record.rollout !== rollout && Object.values(this.#record.versions).includes(this.#record.rollout!.to))
         return;
@@ -136,18 +136,18 @@ export class Assignments {
   /** Begins to upgrade the programs. @throws QuorateError with code `in-fleet`, `no-versions`, `no-such-version` or `rollout-running` */
   deploy(version: string, members: readonly ChangeMember[]): void {
     this.#versions.deploy(version, members);
-    this.#save(confirmed(this.#record, members));
+    this.#save(confirmChange(this.#record, members));
   }
 
   /** Rolls back the upgrade in progress, or else the options change. @throws QuorateError with code `no-rollout` */
   abort(): void {
-    if (isUnderWay(this.#versions.status)) this.#versions.abort();
+    if (isInProgress(this.#versions.status)) this.#versions.abort();
     else this.#save(withAbort(this.#record));
   }
 
   #save(record: ChangeRecord): void {
     const text = JSON.stringify(record);
-    if (text !== this.#saved) writeJson(this.#path, record, PRIVATE);
+    if (text !== this.#saved) writeJson(this.#path, record, PRIVATE_MODE);
     this.#saved = text;
     this.#record = record;
   }
@@ -157,7 +157,7 @@ export class Assignments {
   }
 
   /** Deletes the stored options. Once no program runs, there is nothing to roll back to. */
-  forget(): void {
+  clear(): void {
     rmSync(this.#path, { force: true });
   }
 

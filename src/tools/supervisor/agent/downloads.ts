@@ -15,7 +15,7 @@ import { requireVersions } from './versions.js';
 
 /** The file in a version's folder with the digest of its archive. */
 const DIGEST_FILE = '.quorate-sha256.json';
-const FETCH_WITHIN_MS = 30 * 60_000;
+const FETCH_TIMEOUT_MS = 30 * 60_000;
 const ATTEMPTS = 3;
 const BACK_OFF = { clock: systemClock, backoffMs: 1000, maxBackoffMs: 2000 };
 /** How much of a failure's reason is kept, in characters: tar may complain about every file. */
@@ -69,7 +69,7 @@ async function install(source: VersionSource, folder: string, scratch: string, s
   try {
     await remove(scratch);
     await mkdir(files, { recursive: true });
-    const limit = { clock: systemClock, timeoutMs: FETCH_WITHIN_MS, signal, what: 'the download' };
+    const limit = { clock: systemClock, timeoutMs: FETCH_TIMEOUT_MS, signal, what: 'the download' };
     const mayRetry = (error: unknown, failures: number): boolean => failures < ATTEMPTS && isWorthRetrying(error);
     await withLimit(limit, (end) =>
       retryTemporary({ ...BACK_OFF, signal: end }, () => download(source, archive, end), mayRetry),

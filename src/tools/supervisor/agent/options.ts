@@ -10,7 +10,7 @@ import {
   checkRecord,
 } from '../../../base/core/options.js';
 import { onErrorIn, reporter, type Report, type ReportOptions } from '../../../base/core/report.js';
-import { growingWaits, type GrowingWaitsOptions } from '../restarts/growing-waits.js';
+import { createRestartBackoff, type GrowingWaitsOptions } from '../restarts/restart-backoff.js';
 import { checkIntensity, type IntensityOptions } from '../restarts/intensity.js';
 import type { RestartKind, RestartStrategy, SupervisionRules } from '../restarts/supervision.js';
 import { checkRollout, type RolloutOptions } from '../rollout/rollout.js';
@@ -129,7 +129,7 @@ const NAME = /^[a-z\d][\w.-]{0,63}$/i;
  * @param assigned - the programs that a fleet last assigned to the agent
  * @throws InvalidOptionError
  */
-export function checkAgent(options: AgentOptions, given: Readonly<Record<string, ProgramOptions>>): AgentSettings {
+export function checkAgent(options: AgentOptions, assigned: Readonly<Record<string, ProgramOptions>>): AgentSettings {
   checkOptionKeys('openAgent', options, `${AGENT_KEYS} onError log`);
   const { strategy = 'one', waits, resetMs = 600_000, giveUp, versions, version } = options;
   const { gate, gateMs = 5000, outputBytes = 10_000_000, keepRuns = 10 } = options;
@@ -142,17 +142,17 @@ export function checkAgent(options: AgentOptions, given: Readonly<Record<string,
       `the name of a folder in ${versions}: the version to run until the first deploy`,
     );
   return {
-    programs: checkPrograms(options.programs ?? given),
+    programs: checkPrograms(options.programs ?? assigned),
     rules: {
       strategy,
-      waits: growingWaits(waits),
+      waits: createRestartBackoff(waits),
       resetMs: checkNumber('resetMs', resetMs, { min: 1 }),
       giveUp: checkIntensity(giveUp),
     },
     versions: versions === undefined ? null : resolve(checkText('versions', versions, 'a folder')),
     version: version === undefined ? null : checkVersion(version),
     rollout: checkRollout(options.rollout),
-    gate: gate === undefined ? null : withoutValue(gate, () => checkFunction('gate', gate)),
+    gate: gate === undefined ? null : checkRedacted(gate, () => checkFunction('gate', gate)),
     gateMs: checkNumber('gateMs', gateMs, { min: 1 }),
     outputBytes: checkNumber('outputBytes', outputBytes, { min: 1 }),
     keepRuns: checkNumber('keepRuns', keepRuns, { min: 1, max: 1000 }),
@@ -177,14 +177,14 @@ export function checkPrograms(programs: Readonly<Record<string, ProgramOptions>>
  */
 export function programsOf<Options extends object>(programs: Readonly<Record<string, Options>>): [string, Options][] {
   const allowed = 'an object with a program for each name';
-  return withoutValue(programs, () => checkRecord('programs', programs, allowed)).map(([name, program]) => {
+  return checkRedacted(programs, () => checkRecord('programs', programs, allowed)).map(([name, program]) => {
     if (!NAME.test(name))
       throw new InvalidOptionError(
         'programs',
         name,
         'names of letters, digits, dots, dashes and underscores, 64 at most',
       );
-    return [name, withoutValue(program, () => checkOptions(`programs.${name}`, program, 'an object with a command'))];
+    return [name, checkRedacted(program, () => checkOptions(`programs.${name}`, program, 'an object with a command'))];
   });
 }
 
@@ -200,7 +200,7 @@ export function invalidSecret(option: string, value: unknown, allowed: string): 
 }
 
 /** Runs a check, and redacts the value in its error. @throws InvalidOptionError from {@link invalidSecret} */
-export function withoutValue<Checked>(value: unknown, check: () => Checked): Checked {
+export function checkRedacted<Checked>(value: unknown, check: () => Checked): Checked {
   try {
     return check();
   } catch (error) {
@@ -211,7 +211,7 @@ export function withoutValue<Checked>(value: unknown, check: () => Checked): Che
 function checkProgram(name: string, option: string, program: ProgramOptions): Program {
   const { command, cwd, env = {}, restart = 'permanent', ready = 'started', stopMs = 10_000 } = program;
   checkOptionKeys(option, program, PROGRAM_KEYS);
-  const words = withoutValue(command, () => checkList(`${option}.command`, command, 'words'));
+  const words = checkRedacted(command, () => checkList(`${option}.command`, command, 'words'));
   if (words.length === 0 || !words.every(isPassable) || words[0] === '')
     throw new InvalidOptionError(
       `${option}.command`,
@@ -221,15 +221,15 @@ function checkProgram(name: string, option: string, program: ProgramOptions): Pr
   if (!['permanent', 'transient', 'temporary'].includes(restart))
     throw new InvalidOptionError(`${option}.restart`, restart, 'permanent, transient or temporary');
   if (ready !== 'started' && ready !== 'message' && !/^https?:\/\//.test(ready)) {
-    const wrong = [`${option}.ready`, ready, 'started, message, or an address that begins with http://'] as const;
-    throw /^\w*$/.test(ready) ? new InvalidOptionError(...wrong) : invalidSecret(...wrong);
+    const invalid = [`${option}.ready`, ready, 'started, message, or an address that begins with http://'] as const;
+    throw /^\w*$/.test(ready) ? new InvalidOptionError(...invalid) : invalidSecret(...invalid);
   }
-  const variables = withoutValue(env, () =>
+  const variables = checkRedacted(env, () =>
     checkRecord(`${option}.env`, env, 'an object with a text for each variable'),
   );
-  const wrong = variables.find(([key, value]) => !isPassable(key) || !isPassable(value));
-  if (wrong !== undefined)
-    throw invalidSecret(`${option}.env.${wrong[0].split('=')[0]}`, wrong[1], 'a text, without the character NUL');
+  const invalid = variables.find(([key, value]) => !isPassable(key) || !isPassable(value));
+  if (invalid !== undefined)
+    throw invalidSecret(`${option}.env.${invalid[0].split('=')[0]}`, invalid[1], 'a text, without the character NUL');
   return {
     name,
     command: [...words],

@@ -48,24 +48,24 @@ export class AgentRequests {
       this.#publish();
       return { ok: true };
     } catch (error) {
-      return refusal(error);
+      return errorAnswer(error);
     }
   }
 
   #fetch({ id, version, source }: AgentRequest & { readonly type: 'fetch' }): AgentAnswer {
-    const known = this.#fetches.get(id);
-    if (known !== undefined) return known.answer;
+    const existing = this.#fetches.get(id);
+    if (existing !== undefined) return existing.answer;
     evictOldest(this.#fetches, MAX_FETCHES - 1);
-    const begun: { answer: AgentAnswer } = { answer: { ok: true, pending: true } };
-    this.#fetches.set(id, begun);
+    const entry: { answer: AgentAnswer } = { answer: { ok: true, pending: true } };
+    this.#fetches.set(id, entry);
     this.#agent.fetch(version, source).then(
-      () => (begun.answer = { ok: true }),
-      (error: unknown) => (begun.answer = refusal(error)),
+      () => (entry.answer = { ok: true }),
+      (error: unknown) => (entry.answer = errorAnswer(error)),
     );
-    return begun.answer;
+    return entry.answer;
   }
 }
 
-function refusal(error: unknown): AgentAnswer {
+function errorAnswer(error: unknown): AgentAnswer {
   return { ok: false, code: isQuorateError(error) ? error.code : 'error', message: reasonOf(error) };
 }

@@ -2,7 +2,7 @@ import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { checkSignal } from '../../../base/waiting/index.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
-import { invalidSecret, withoutValue } from './options.js';
+import { invalidSecret, checkRedacted } from './options.js';
 
 /** Where agents download a version. */
 export interface VersionSource {
@@ -14,7 +14,7 @@ export interface VersionSource {
 
 /** A URL may hold a token, so errors do not show it. @throws InvalidOptionError */
 export function checkSource(source: Partial<VersionSource>): VersionSource {
-  const { url, sha256 } = withoutValue(source, () => checkOptions('source', source, 'an object with url and sha256'));
+  const { url, sha256 } = checkRedacted(source, () => checkOptions('source', source, 'an object with url and sha256'));
   const parsed = url !== undefined && URL.canParse(url) ? new URL(url) : null;
   if (parsed === null || !/^https?:$/.test(parsed.protocol) || parsed.username + parsed.password !== '')
     throw invalidSecret('url', url, 'an http or https address without a user name and password');
@@ -28,7 +28,7 @@ export function checkDeploy(options: (CallOptions & Partial<VersionSource>) | un
   readonly call: CallOptions;
   readonly source: VersionSource | null;
 } {
-  const given = checkOptionKeys('deploy', options, 'signal url sha256') ?? {};
-  const source = given.url === undefined && given.sha256 === undefined ? null : checkSource(given);
-  return { call: { signal: checkSignal(given.signal) }, source };
+  const checked = checkOptionKeys('deploy', options, 'signal url sha256') ?? {};
+  const source = checked.url === undefined && checked.sha256 === undefined ? null : checkSource(checked);
+  return { call: { signal: checkSignal(checked.signal) }, source };
 }

@@ -14,7 +14,7 @@ import { join } from 'node:path';
 import { QuorateError } from '../../../base/core/errors.js';
 
 /** The mode of files that hold program options, which may contain secrets. */
-export const PRIVATE = 0o600;
+export const PRIVATE_MODE = 0o600;
 
 /** Replaces a file atomically, so that neither a reader nor a crash exposes a partial write. */
 export function writeJson(path: string, value: unknown, mode = 0o640): void {

@@ -4,7 +4,7 @@ import { join, resolve } from 'node:path';
 import type { Clock } from '../../../base/core/clock.js';
 import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import { reasonOf } from '../../../base/core/reason.js';
-import { unlessThrown } from '../../../base/core/returned.js';
+import { tryOrUndefined } from '../../../base/core/callback-results.js';
 import { withLimit } from '../../../base/waiting/index.js';
 import { NOTIFY_VARIABLE, parseNotice, type Notice } from '../notify.js';
 import type { Exit } from '../restarts/supervision.js';
@@ -23,8 +23,8 @@ export interface EndedRun extends Exit {
 }
 
 /** The interval of HTTP readiness probes, in milliseconds. */
-const ASK_MS = 500;
-const ANSWER_MS = 5000;
+const PROBE_INTERVAL_MS = 500;
+const PROBE_TIMEOUT_MS = 5000;
 const MAX_NOTICE_BYTES = 1024;
 const UNREADY: Required<Notice> = { ready: false, leader: false, status: '' };
 
@@ -41,8 +41,8 @@ export class SupervisedProgram {
   #version: string | null = null;
   #notice = UNREADY;
   /** The result of the last readiness probe, and the run that it applies to. */
-  #answer: { readonly run: Run; readonly problem: string | null } | null = null;
-  #askAt = 0;
+  #lastProbe: { readonly run: Run; readonly problem: string | null } | null = null;
+  #nextProbeAt = 0;
   #isAdopted = false;
   #ended: EndedRun | null = null;
 
@@ -75,15 +75,17 @@ export class SupervisedProgram {
   }
 
   /** The status text that the program reported, or else why its readiness probe fails. */
-  get says(): string {
-    const problem = this.#run !== null && this.#answer?.run === this.#run ? this.#answer.problem : null;
+  get statusText(): string {
+    const problem = this.#run !== null && this.#lastProbe?.run === this.#run ? this.#lastProbe.problem : null;
     return this.#notice.status || (problem === null ? '' : `its ready URL ${problem}`);
   }
 
   /** Whether the program was adopted from a previous agent, and its first readiness probe has not finished. */
-  get isUnasked(): boolean {
+  get awaitsFirstProbe(): boolean {
     const { ready } = this.#program;
-    return this.#isAdopted && this.#run !== null && ready !== 'started' && ready !== 'message' && this.#answer === null;
+    return (
+      this.#isAdopted && this.#run !== null && ready !== 'started' && ready !== 'message' && this.#lastProbe === null
+    );
   }
 
   /** The version for the next start. */
@@ -93,11 +95,11 @@ export class SupervisedProgram {
 
   /** Sets the options for the next stop and start. Returns whether they require a restart. */
   assign(assignment: Assignment): boolean {
-    const isOther = this.#assigned !== null && this.#assigned.key !== assignment.key;
+    const hasChanged = this.#assigned !== null && this.#assigned.key !== assignment.key;
     this.#assigned = assignment;
     this.#program = assignment.program;
     if (this.#run !== null) this.#run.stopMs = assignment.program.stopMs;
-    return isOther;
+    return hasChanged;
   }
 
   /**
@@ -114,7 +116,7 @@ export class SupervisedProgram {
     const run = await Run.adopt(last, this.#clock, this.#program.stopMs);
     if (run === 'none') return run;
     if (run === 'ended') {
-      this.#end({ code: null, signal: null, stopped: false }, last);
+      this.#recordExit({ code: null, signal: null, stopped: false }, last);
       return run;
     }
     this.#run = run;
@@ -131,15 +133,19 @@ export class SupervisedProgram {
     writeFileSync(join(directory, FILES.spec), `${this.#specOf(version)}\n${version ?? ''}`);
     const home = version === null || versions === null ? process.cwd() : join(versions, version);
     const cwd = this.#cwdIn(home);
-    const own = {
+    const agentEnv = {
       QUORATE_PROGRAM: name,
       [NOTIFY_VARIABLE]: join(directory, FILES.notice),
       ...(version !== null && { QUORATE_VERSION: version }),
     };
     try {
-      this.#run = Run.start({ directory, command, cwd, env: { ...inherited(), ...env, ...own } }, this.#clock, stopMs);
+      this.#run = Run.start(
+        { directory, command, cwd, env: { ...inheritedEnv(), ...env, ...agentEnv } },
+        this.#clock,
+        stopMs,
+      );
     } catch (error) {
-      this.#end({ code: null, signal: null, error: reasonOf(error), stopped: false }, directory);
+      this.#recordExit({ code: null, signal: null, error: reasonOf(error), stopped: false }, directory);
       throw error;
     }
   }
@@ -159,8 +165,8 @@ export class SupervisedProgram {
     const former = join(versions, this.#version);
     const paths = [resolve(this.#cwdIn(join(versions, version))), ...this.#program.command];
     if (!paths.some((path) => `${path}/`.startsWith(`${former}/`))) return null;
-    const what = `${this.name} should run version ${version}, but its cwd or command is in ${former}`;
-    return new QuorateError('invalid-option', `${what}; use a path relative to the version's folder`);
+    const problem = `${this.name} should run version ${version}, but its cwd or command is in ${former}`;
+    return new QuorateError('invalid-option', `${problem}; use a path relative to the version's folder`);
   }
 
   /** Waits for the end of the run. */
@@ -169,34 +175,34 @@ export class SupervisedProgram {
     const exit = await run.ended();
     this.#run = null;
     this.#notice = UNREADY;
-    this.#end({ ...exit, stopped: run.wasStopped }, run.directory);
+    this.#recordExit({ ...exit, stopped: run.wasStopped }, run.directory);
     return exit;
   }
 
-  #end(exit: Omit<EndedRun, 'at'>, directory: string): void {
+  #recordExit(exit: Omit<EndedRun, 'at'>, directory: string): void {
     this.#ended = { ...exit, at: new Date(this.#clock.wall()).toISOString() };
     // Best effort: if the disk is full or the folder is gone, the next agent detects the exit by itself.
-    unlessThrown(() => writeJson(join(directory, FILES.ended), this.#ended));
+    tryOrUndefined(() => writeJson(join(directory, FILES.ended), this.#ended));
   }
 
   /** Reads the run's notice, and rotates its output if necessary. Returns whether the program is ready. */
-  look(outputBytes: number): boolean {
+  poll(outputBytes: number): boolean {
     const run = this.#run;
     if (run === null || run.id === null) return false;
-    limitOutput(run.directory, outputBytes, (action) => run.hold(action));
+    limitOutput(run.directory, outputBytes, (action) => run.suspendDuring(action));
     const text = readText(join(run.directory, FILES.notice));
     if (text !== '') this.#notice = parseNotice(text);
     const { ready } = this.#program;
     if (ready === 'started') return text === '' || this.#notice.ready;
     if (ready === 'message') return this.#notice.ready;
-    if (this.#clock.now() >= this.#askAt) void this.#ask(ready, run);
-    return this.#answer?.run === run && this.#answer.problem === null;
+    if (this.#clock.now() >= this.#nextProbeAt) void this.#probe(ready, run);
+    return this.#lastProbe?.run === run && this.#lastProbe.problem === null;
   }
 
-  async #ask(url: string, run: Run): Promise<void> {
-    this.#askAt = Infinity;
-    this.#answer = { run, problem: await problemAt(url, this.#clock) };
-    this.#askAt = this.#clock.now() + ASK_MS;
+  async #probe(url: string, run: Run): Promise<void> {
+    this.#nextProbeAt = Infinity;
+    this.#lastProbe = { run, problem: await probeUrl(url, this.#clock) };
+    this.#nextProbeAt = this.#clock.now() + PROBE_INTERVAL_MS;
   }
 
   /** Returns a fingerprint of the start options, to detect changes. It is a hash because they may contain secrets. */
@@ -212,22 +218,22 @@ export class SupervisedProgram {
  * Probes a readiness URL. Returns the problem, or `null` if it is ready. Never includes the URL, which may contain a
  * password.
  */
-async function problemAt(url: string, clock: Clock): Promise<string | null> {
-  const limit = { clock, timeoutMs: ANSWER_MS, what: 'the program', letsProcessEnd: true };
+async function probeUrl(url: string, clock: Clock): Promise<string | null> {
+  const limit = { clock, timeoutMs: PROBE_TIMEOUT_MS, what: 'the program', letsProcessEnd: true };
   try {
     const response = await withLimit(limit, (signal) => fetch(url, { signal, redirect: 'manual' }));
     await response.body?.cancel();
     return response.ok ? null : `answers with ${response.status}, not with 200 to 299`;
   } catch (error) {
     const { cause } = error as Error & { readonly cause?: NodeJS.ErrnoException };
-    if (isQuorateError(error, 'timeout')) return `does not answer within ${ANSWER_MS} ms`;
+    if (isQuorateError(error, 'timeout')) return `does not answer within ${PROBE_TIMEOUT_MS} ms`;
     if (cause === undefined) return 'must not have a user or a password';
     return `does not answer: ${cause.code ?? cause.message}`;
   }
 }
 
 /** Returns the agent's environment without the variables that systemd meant for the agent. */
-function inherited(): NodeJS.ProcessEnv {
+function inheritedEnv(): NodeJS.ProcessEnv {
   const { NOTIFY_SOCKET: _socket, WATCHDOG_USEC: _time, WATCHDOG_PID: _pid, ...others } = process.env;
   return others;
 }

@@ -7,7 +7,7 @@ import type { RolloutMember } from '../rollout/rollout.js';
 import {
   Upgrades,
   withAbort,
-  withoutWatch,
+  endWatchPeriod,
   withRollout,
   type RolloutStatus,
   type VersionRecord,
@@ -25,7 +25,7 @@ export class Versions {
   #record: VersionRecord;
   #upgrades: Upgrades;
   /** Whether versions are set externally, such as by a fleet, so that this agent runs no upgrades itself. */
-  #isGiven = false;
+  #isExternal = false;
 
   /**
    * Resumes any upgrade that a previous agent started.
@@ -62,7 +62,7 @@ export class Versions {
    * @throws QuorateError with code `in-fleet`, `no-versions`, `no-such-version` or `rollout-running`
    */
   deploy(version: string, members: readonly RolloutMember[]): void {
-    if (this.#isGiven)
+    if (this.#isExternal)
       throw new QuorateError('in-fleet', 'the agent is part of a fleet; deploy through the fleet instead');
     const folder = join(requireVersions(this.#settings.versions), checkVersion(version));
     if (!existsSync(folder))
@@ -73,7 +73,7 @@ export class Versions {
     const from = Object.fromEntries(members.map((member) => [member.name, member.version]));
     this.#begin(
       withRollout(
-        withoutWatch(this.#record, version, members, this.status),
+        endWatchPeriod(this.#record, version, members, this.status),
         version,
         from,
         this.status?.stuck === true,
@@ -88,7 +88,7 @@ export class Versions {
 
   /** Sets versions that were decided externally. */
   set(versions: Readonly<Record<string, string>>): void {
-    this.#isGiven = true;
+    this.#isExternal = true;
     if (JSON.stringify(versions) !== JSON.stringify(this.#record.versions) || this.#record.rollout !== null)
       this.#begin({ versions, rollout: null });
   }

@@ -61,7 +61,7 @@ export class Controller {
   #upgrade(view: FleetView): FleetRecord {
     const { rules, store, report } = this.#parts;
     const { change: _, sources: _sources, ...versions } = view.record;
-    if (this.#upgrades?.goesBy(versions) !== true) {
+    if (this.#upgrades?.matches(versions) !== true) {
       this.#upgrades?.close(); // an operator or another controller has changed the record
       this.#upgrades = new Upgrades(versions, rules, store.clock, report);
     }

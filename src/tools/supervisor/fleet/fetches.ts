@@ -30,7 +30,7 @@ export function isFetched(view: FleetView, id: string): boolean {
 export function withSource(record: FleetRecord, download: Download): FleetRecord {
   const former = Object.values(record.rollout!.from);
   const others = (record.sources ?? []).filter(({ version }) => version !== download.version);
-  const kept = others.filter(({ version }, at) => former.includes(version) || at >= others.length - KEPT_SOURCES);
+  const kept = others.filter(({ version }, index) => former.includes(version) || index >= others.length - KEPT_SOURCES);
   return { ...record, sources: [...kept, download] };
 }
 
@@ -38,7 +38,7 @@ export function withSource(record: FleetRecord, download: Download): FleetRecord
 export class HostFetches {
   readonly #agent: Agent;
   readonly #host: string;
-  readonly #asked = new Map<string, { readonly end: AbortController; failure?: string | null }>();
+  readonly #downloads = new Map<string, { readonly end: AbortController; failure?: string | null }>();
 
   constructor(agent: Agent, host: string) {
     this.#agent = agent;
@@ -47,29 +47,29 @@ export class HostFetches {
 
   /** Starts the downloads of pending deploys, and cancels the downloads of deploys that have ended. */
   follow(view: FleetView): void {
-    for (const id of this.#asked.keys()) if (view.fetches?.has(id) !== true) this.#drop(id);
+    for (const id of this.#downloads.keys()) if (view.fetches?.has(id) !== true) this.#drop(id);
     for (const [id, download] of view.fetches ?? [])
-      if (!this.#asked.has(id) && programsAt(view, this.#host).length > 0) void this.#fetch(id, download);
+      if (!this.#downloads.has(id) && programsAt(view, this.#host).length > 0) void this.#fetch(id, download);
   }
 
   async #fetch(id: string, download: Download): Promise<void> {
     const end = new AbortController();
-    this.#asked.set(id, { end });
+    this.#downloads.set(id, { end });
     const failure = await this.#agent
       .fetch(download.version, download, { signal: end.signal })
       .then(() => null, reasonOf);
-    if (!end.signal.aborted) this.#asked.set(id, { end, failure });
+    if (!end.signal.aborted) this.#downloads.set(id, { end, failure });
   }
 
   #drop(id: string): void {
-    this.#asked.get(id)!.end.abort();
-    this.#asked.delete(id);
+    this.#downloads.get(id)!.end.abort();
+    this.#downloads.delete(id);
   }
 
   /** See `HostRecord.fetched`. */
   get results(): Record<string, string | null> {
     return Object.fromEntries(
-      [...this.#asked].flatMap(([id, { failure }]) => (failure === undefined ? [] : [[id, failure]])),
+      [...this.#downloads].flatMap(([id, { failure }]) => (failure === undefined ? [] : [[id, failure]])),
     );
   }
 
@@ -81,6 +81,6 @@ export class HostFetches {
   }
 
   close(): void {
-    for (const id of this.#asked.keys()) this.#drop(id);
+    for (const id of this.#downloads.keys()) this.#drop(id);
   }
 }

@@ -27,7 +27,7 @@ import {
 } from './view.js';
 
 /** Options of {@link FleetMember}. */
-interface Joined {
+interface FleetMemberOptions {
   readonly agent: Agent;
   readonly host: string;
   readonly store: CoordinationStore;
@@ -39,7 +39,7 @@ interface Joined {
 }
 
 /** The interval of status reports and controller steps, in milliseconds. */
-const LOOK_MS = 200;
+const POLL_MS = 200;
 /** How long `close` waits for the store to end the sessions, in milliseconds. */
 const CLOSE_MS = 2000;
 /** The backoff before a loop restarts, for example after a store outage. */
@@ -54,7 +54,7 @@ export class FleetMember implements AsyncDisposable {
   readonly kind = 'fleet';
   /** The commands that operators can run on the `quorate/inspect` status page. */
   readonly commands: Readonly<Record<string, PartCommand>>;
-  readonly #joined: Required<Joined>;
+  readonly #options: Required<FleetMemberOptions>;
   readonly #entries = new Map<string, Entry>();
   readonly #closed = new AbortController();
   readonly #work: Promise<unknown>;
@@ -65,14 +65,14 @@ export class FleetMember implements AsyncDisposable {
   /** The programs and versions last passed to the agent, as JSON. */
   #applied = '';
   /** The change number of each applied program. */
-  #given: ReadonlyMap<string, string> = new Map();
+  #changeByProgram: ReadonlyMap<string, string> = new Map();
   #controls: HostRecord['controls'] = null;
   #changes: HostRecord['controls'] = null;
   #problem: string | null = null;
 
   /** @internal */
-  constructor(fleet: Fleet, joined: Joined) {
-    this.#joined = { ...joined, report: joined.report ?? reporter({}, 'a member of the fleet has a problem') };
+  constructor(fleet: Fleet, joined: FleetMemberOptions) {
+    this.#options = { ...joined, report: joined.report ?? reporter({}, 'a member of the fleet has a problem') };
     const version = { type: 'text', description: 'the new version' } as const;
     this.commands = {
       deploy: {
@@ -86,7 +86,7 @@ export class FleetMember implements AsyncDisposable {
       },
     };
     this.#fetches = new HostFetches(joined.agent, joined.host);
-    this.#work = Promise.all([this.#follow(), this.#tell(), this.#lead(), this.#standIn(), this.#catchUp()]);
+    this.#work = Promise.all([this.#follow(), this.#publishStatus(), this.#lead(), this.#standIn(), this.#catchUp()]);
   }
 
   /** Returns the status of the fleet, as this host knows it. */
@@ -97,24 +97,24 @@ export class FleetMember implements AsyncDisposable {
   /** Repeats an action with backoff until the member is closed. */
   async #repeat(action: () => Promise<void>): Promise<void> {
     const { signal } = this.#closed;
-    const { clock } = this.#joined.store;
-    for (let ends = 1; !signal.aborted; ends++) {
-      const began = clock.now();
+    const { clock } = this.#options.store;
+    for (let attempts = 1; !signal.aborted; attempts++) {
+      const startedAt = clock.now();
       try {
         await action();
       } catch (error) {
         if (signal.aborted) return;
         this.#problem = reasonOf(error);
-        this.#joined.report(error);
+        this.#options.report(error);
       }
-      if (clock.now() - began > BACK_OFF.maxBackoffMs) ends = 1;
-      await pauseInBackground(clock, backOffMs(BACK_OFF, ends), signal);
+      if (clock.now() - startedAt > BACK_OFF.maxBackoffMs) attempts = 1;
+      await pauseInBackground(clock, backOffMs(BACK_OFF, attempts), signal);
     }
   }
 
   /** Watches the fleet's keys in the store, and applies each change. */
   #follow(): Promise<void> {
-    const { store, prefix } = this.#joined;
+    const { store, prefix } = this.#options;
     return this.#repeat(async () => {
       for await (const event of store.watch(prefix, { signal: this.#closed.signal })) {
         if (event.type === 'resync') this.#entries.clear();
@@ -131,7 +131,7 @@ export class FleetMember implements AsyncDisposable {
 
   /** Downloads a version that was deployed while this host was offline. */
   #catchUp(): Promise<void> {
-    const { agent } = this.#joined;
+    const { agent } = this.#options;
     const { signal } = this.#closed;
     return this.#repeat(async () => {
       const missing = this.#missing;
@@ -143,35 +143,37 @@ export class FleetMember implements AsyncDisposable {
 
   /** Passes this host's programs to the agent. Without a plan, the agent keeps its current programs. */
   #apply(): void {
-    const { agent, host, prefix } = this.#joined;
+    const { agent, host, prefix } = this.#options;
     if (!this.#entries.has(`${prefix}plan`)) return;
     // Ignore host reports: the store may still hold one from an older agent on this host.
     const view: FleetView = { ...this.#view!, hosts: new Map() };
     this.#missing = this.#fetches.missing(view);
     if (this.#missing !== undefined) return;
-    const own = Object.entries(view.plan.programs).filter(([, { hosts }]) => hosts.includes(host));
-    const versions = own.flatMap(([name]): [string, string][] => {
+    const hostPrograms = Object.entries(view.plan.programs).filter(([, { hosts }]) => hosts.includes(host));
+    const versions = hostPrograms.flatMap(([name]): [string, string][] => {
       const version = versionIn(view, host, name);
       return version === null ? [] : [[name, version]];
     });
-    const programs = Object.fromEntries(own.map(([name]) => [name, optionsIn(view, host, name)]));
+    const programs = Object.fromEntries(hostPrograms.map(([name]) => [name, optionsIn(view, host, name)]));
     const text = JSON.stringify([programs, versions]);
     if (text !== this.#applied) agent.setPrograms(programs, Object.fromEntries(versions)); // unchanged if only a host report has changed
     this.#applied = text;
     const { change } = view.record;
-    this.#given = new Map(own.map(([name]) => [name, change ? changeOf(change, memberName(host, name)) : '0']));
+    this.#changeByProgram = new Map(
+      hostPrograms.map(([name]) => [name, change ? changeOf(change, memberName(host, name)) : '0']),
+    );
   }
 
   /** Publishes the programs' status for as long as this agent lives. */
-  #tell(): Promise<void> {
-    const { store, prefix, host, ttlMs, report: onError } = this.#joined;
+  #publishStatus(): Promise<void> {
+    const { store, prefix, host, ttlMs, report: onError } = this.#options;
     const { signal } = this.#closed;
     return this.#repeat(async () => {
       await using session = await store.openSession({ ttlMs, signal, onError });
       for (
         let last = '';
         !session.signal.aborted && !signal.aborted;
-        await pauseInBackground(store.clock, LOOK_MS, signal)
+        await pauseInBackground(store.clock, POLL_MS, signal)
       ) {
         const text = JSON.stringify(this.#record());
         if (text !== last) await store.put(`${prefix}hosts/${host}`, text, { session, signal });
@@ -181,12 +183,12 @@ export class FleetMember implements AsyncDisposable {
   }
 
   #record(): HostRecord {
-    const { programs } = this.#joined.agent.status();
+    const { programs } = this.#options.agent.status();
     return {
       programs: programs.map(({ name, state, version, leader, ends, lastEnd }) => ({
         ...{ name, state, version, leader, ends },
         ...(hasFinished(state, lastEnd) && { finished: true }),
-        ...(this.#given.has(name) && { change: this.#given.get(name)! }),
+        ...(this.#changeByProgram.has(name) && { change: this.#changeByProgram.get(name)! }),
       })),
       controls: this.#controls,
       changes: this.#changes,
@@ -197,7 +199,7 @@ export class FleetMember implements AsyncDisposable {
 
   /** Campaigns for the controller role, and drives upgrades and plan changes while elected. */
   #lead(): Promise<void> {
-    const { store, name, host, ttlMs, report: onError } = this.#joined;
+    const { store, name, host, ttlMs, report: onError } = this.#options;
     const { signal } = this.#closed;
     return this.#repeat(async () => {
       const election = new Election(store, `fleet-${name}`, { owner: host, ttlMs, onError });
@@ -208,7 +210,7 @@ export class FleetMember implements AsyncDisposable {
 
   /** Drives plan changes if the elected controller is too old to support them. */
   #standIn(): Promise<void> {
-    const { host } = this.#joined;
+    const { host } = this.#options;
     const isDue = (): boolean => this.#view !== null && this.#controls === null && standInOf(this.#view) === host;
     return this.#repeat(async () => {
       if (isDue()) await this.#control(false, isDue);
@@ -217,9 +219,9 @@ export class FleetMember implements AsyncDisposable {
 
   async #control(upgrades: boolean, isDue: () => boolean): Promise<void> {
     const { signal } = this.#closed;
-    const controller = new Controller(this.#joined, upgrades);
+    const controller = new Controller(this.#options, upgrades);
     try {
-      for (; isDue() && !signal.aborted; await pauseInBackground(this.#joined.store.clock, LOOK_MS, signal)) {
+      for (; isDue() && !signal.aborted; await pauseInBackground(this.#options.store.clock, POLL_MS, signal)) {
         if (this.#view === null) continue;
         const progress = await controller.next(this.#view, signal);
         this.#changes = progress.change;
@@ -239,7 +241,7 @@ export class FleetMember implements AsyncDisposable {
   async close(): Promise<void> {
     this.#closed.abort(new ClosedError('the membership in the fleet'));
     this.#fetches.close();
-    await waitAtMost({ clock: this.#joined.store.clock, timeoutMs: CLOSE_MS }, this.#work);
+    await waitAtMost({ clock: this.#options.store.clock, timeoutMs: CLOSE_MS }, this.#work);
   }
 
   /** The same as `close`, for `await using`. */

@@ -6,11 +6,18 @@ import { unlessRefused } from '../../../io/client/errors.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import type { CoordinationStore } from '../../../services/coordination/store.js';
 import type { Agent } from '../agent/agent.js';
-import { checkPrograms, checkVersion, programsOf, withoutValue } from '../agent/options.js';
+import { checkPrograms, checkVersion, programsOf, checkRedacted } from '../agent/options.js';
 import { checkDeploy, type VersionSource } from '../agent/source.js';
-import { confirmed } from '../rollout/changes.js';
+import { confirmChange } from '../rollout/changes.js';
 import { checkRollout, type RolloutOptions } from '../rollout/rollout.js';
-import { isUnderWay, withAbort, withoutWatch, withRollout, type Gate, type UpgradeRules } from '../rollout/upgrades.js';
+import {
+  isInProgress,
+  withAbort,
+  endWatchPeriod,
+  withRollout,
+  type Gate,
+  type UpgradeRules,
+} from '../rollout/upgrades.js';
 import { isFetched, withSource } from './fetches.js';
 import { FleetMember } from './fleet-member.js';
 import {
@@ -26,7 +33,7 @@ import {
 } from './view.js';
 
 /** How often a deploy checks whether the agents have its version, in milliseconds. */
-const LOOK_MS = 250;
+const POLL_MS = 250;
 
 /** Options of a {@link Fleet}. Use the same options for all agents of a fleet. */
 export interface FleetOptions extends ReportOptions {
@@ -84,16 +91,16 @@ export class Fleet {
    * @throws InvalidOptionError, and the errors of the store
    */
   async set(plan: FleetPlan, options?: CallOptions): Promise<void> {
-    const { programs, version } = withoutValue(plan, () => checkOptions('plan', plan, 'an object with programs'));
+    const { programs, version } = checkRedacted(plan, () => checkOptions('plan', plan, 'an object with programs'));
     checkOptionKeys('a plan', plan, 'programs version', this.#warnOnce);
-    for (const [program, given] of programsOf(programs)) {
-      const { hosts, ...own } = given;
-      checkPrograms({ [program]: own });
+    for (const [program, definition] of programsOf(programs)) {
+      const { hosts, ...programOptions } = definition;
+      checkPrograms({ [program]: programOptions });
       if (!Array.isArray(hosts)) throw new InvalidOptionError(`programs.${program}.hosts`, hosts, 'a list of hosts');
       for (const host of hosts as readonly string[]) checkName(`programs.${program}.hosts`, host);
     }
     if (version !== undefined) checkVersion(version);
-    await this.#keepPlan(options);
+    await this.#recordOldPlan(options);
     await this.#store.put(
       `${this.#prefix}plan`,
       JSON.stringify({ programs, version }),
@@ -105,7 +112,7 @@ export class Fleet {
    * Records the outgoing plan if the controller has not yet done so. Agents are running it, and a rollback returns to
    * it.
    */
-  async #keepPlan(options: CallOptions | undefined): Promise<void> {
+  async #recordOldPlan(options: CallOptions | undefined): Promise<void> {
     const keep = (view: FleetView): FleetRecord => {
       try {
         return [...view.hosts.values()].some(({ changes }) => changes !== undefined) ? withPlan(view) : view.record;
@@ -113,7 +120,7 @@ export class Fleet {
         return view.record; // an invalid hand-written plan, which the new plan replaces
       }
     };
-    await unlessRefused('state-damaged', this.#change(keep, options));
+    await unlessRefused('state-damaged', this.#updateRecord(keep, options));
   }
 
   /**
@@ -128,11 +135,11 @@ export class Fleet {
   async deploy(version: string, options?: CallOptions & Partial<VersionSource>): Promise<void> {
     checkVersion(version);
     const { call, source } = checkDeploy(options);
-    if (source === null) return this.#change((view) => withDeploy(view, version), call);
+    if (source === null) return this.#updateRecord((view) => withDeploy(view, version), call);
     withDeploy(await this.#view(call), version); // validate early, to avoid a pointless download
     const download = { version, ...source };
     await this.#fetch(download, call);
-    await this.#change((view) => withSource(withDeploy(view, version), download), call);
+    await this.#updateRecord((view) => withSource(withDeploy(view, version), download), call);
   }
 
   /** Waits until the agents have downloaded a version. The request is withdrawn when this call or process ends. */
@@ -143,7 +150,7 @@ export class Fleet {
     const id = String(await store.put(key, JSON.stringify(download), { ...call, session }));
     while (!isFetched(await this.#view(call), id)) {
       session.requireValid();
-      await pause(store.clock, LOOK_MS, call.signal);
+      await pause(store.clock, POLL_MS, call.signal);
     }
   }
 
@@ -153,15 +160,15 @@ export class Fleet {
    * @throws QuorateError with code `no-rollout` if neither is in progress, and any error of the store
    */
   async abort(options?: CallOptions): Promise<void> {
-    await this.#change((view) => {
+    await this.#updateRecord((view) => {
       const { change } = withPlan(view);
-      if (change === undefined || isUnderWay(view.record.rollout)) return withAbort(view.record);
+      if (change === undefined || isInProgress(view.record.rollout)) return withAbort(view.record);
       return { ...view.record, change: withAbort(change) };
     }, options);
   }
 
   /** Updates the record, and retries if the controller writes it concurrently. */
-  async #change(change: (view: FleetView) => FleetRecord, options: CallOptions | undefined): Promise<void> {
+  async #updateRecord(change: (view: FleetView) => FleetRecord, options: CallOptions | undefined): Promise<void> {
     const call = checkCall(options, this.#warnOnce);
     const attempt = async (): Promise<void> => {
       const view = await this.#view(call);
@@ -205,22 +212,22 @@ export class Fleet {
 /** Returns the record with a new upgrade started. @throws QuorateError with code `rollout-running` or `no-versions` */
 function withDeploy(view: FleetView, version: string): FleetRecord {
   const members = membersOf(view);
-  const without = members.find((member) => member.version === '');
-  if (members.length === 0 || without !== undefined)
+  const unversioned = members.find((member) => member.version === '');
+  if (members.length === 0 || unversioned !== undefined)
     throw new QuorateError(
       'no-versions',
-      `${without?.name ?? 'the fleet'} has no version to roll back to; set one in the plan`,
+      `${unversioned?.name ?? 'the fleet'} has no version to roll back to; set one in the plan`,
     );
   const { change } = view.record;
   const status = statusOf(view).rollout;
   const record = withRollout(
-    withoutWatch(view.record, version, members, status),
+    endWatchPeriod(view.record, version, members, status),
     version,
     Object.fromEntries(members.map((member) => [member.name, member.version])),
     status?.stuck === true,
   );
   if (change === undefined || record === view.record) return record;
-  return { ...record, change: { ...confirmed(change, members), plan: change.plan } };
+  return { ...record, change: { ...confirmChange(change, members), plan: change.plan } };
 }
 
 function checkCall(options: CallOptions | undefined, owner: WarnOnce): CallOptions {

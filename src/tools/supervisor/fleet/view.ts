@@ -10,13 +10,13 @@ import {
   isChanging,
   startIn,
   startOf,
-  withWanted,
+  withTarget,
   type ChangeMember,
   type ChangeRecord,
-  type Start,
+  type StartSpec,
 } from '../rollout/changes.js';
 import type { RolloutRecord } from '../rollout/rollout.js';
-import { isUnderWay, type RolloutStatus, type VersionRecord } from '../rollout/upgrades.js';
+import { isInProgress, type RolloutStatus, type VersionRecord } from '../rollout/upgrades.js';
 
 /** The definition of a program in a fleet's plan: its options, and the hosts that should run it. */
 export interface FleetProgram extends ProgramOptions {
@@ -101,7 +101,7 @@ export function memberName(host: string, program: string): string {
 }
 
 /** Whether a host has a running agent that is too old to wait for its turn in a plan change. */
-function isOld({ hosts }: FleetView, host: string): boolean {
+function hasLegacyAgent({ hosts }: FleetView, host: string): boolean {
   return hosts.has(host) && hosts.get(host)!.changes === undefined;
 }
 
@@ -110,17 +110,19 @@ function isOld({ hosts }: FleetView, host: string): boolean {
  * version.
  */
 function isCatchingUp({ hosts }: FleetView, host: string): boolean {
-  const wanted = hosts.get(host)?.downloading;
+  const downloading = hosts.get(host)?.downloading;
   return (
-    wanted !== undefined &&
-    [...hosts.values()].some(({ programs }) => programs.some(({ version }) => version === wanted))
+    downloading !== undefined &&
+    [...hosts.values()].some(({ programs }) => programs.some(({ version }) => version === downloading))
   );
 }
 
 /** Returns a member's current start options, or `undefined` if they come directly from the plan. */
-function startAt(view: FleetView, host: string, program: string): Start | undefined {
+function startAt(view: FleetView, host: string, program: string): StartSpec | undefined {
   const { change } = view.record;
-  return change === undefined || isOld(view, host) ? undefined : startIn(change, memberName(host, program), program);
+  return change === undefined || hasLegacyAgent(view, host)
+    ? undefined
+    : startIn(change, memberName(host, program), program);
 }
 
 /** The version that a member should run, or `null` if its agent decides. */
@@ -146,22 +148,22 @@ export function membersOf(view: FleetView): readonly ChangeMember[] {
   return Object.entries(view.plan.programs).flatMap(([group, { hosts, stateless }]) =>
     hosts.map((host) => {
       const name = memberName(host, group);
-      const found = view.hosts.get(host)?.programs.find((program) => program.name === group);
-      const version = versionIn(view, host, group) ?? found?.version ?? '';
-      const cannotWait = isOld(view, host);
+      const reported = view.hosts.get(host)?.programs.find((program) => program.name === group);
+      const version = versionIn(view, host, group) ?? reported?.version ?? '';
+      const cannotWait = hasLegacyAgent(view, host);
       const isBehind =
-        change !== undefined && !cannotWait && isChanging(change, name) && found?.change !== changeOf(change, name);
-      const isRight = (found?.version ?? '') === version && !isBehind;
-      const isFinished = found?.finished === true && isRight;
+        change !== undefined && !cannotWait && isChanging(change, name) && reported?.change !== changeOf(change, name);
+      const isCurrent = (reported?.version ?? '') === version && !isBehind;
+      const isFinished = reported?.finished === true && isCurrent;
       return {
         name,
         program: group,
         version,
-        isReady: (found?.state === 'ready' && isRight) || isFinished,
+        isReady: (reported?.state === 'ready' && isCurrent) || isFinished,
         isFinished,
-        hasEnded: found?.state === 'exited',
-        isLeader: found?.leader === true,
-        ends: isRight ? (found?.ends ?? 0) : 0,
+        hasEnded: reported?.state === 'exited',
+        isLeader: reported?.leader === true,
+        ends: isCurrent ? (reported?.ends ?? 0) : 0,
         group,
         isAway: !view.hosts.has(host) || isCatchingUp(view, host),
         stateless,
@@ -176,17 +178,17 @@ export function withPlan(view: FleetView): FleetRecord {
   const { plan, planRevision, record } = view;
   if (planRevision === undefined || record.change?.plan === String(planRevision)) return record;
   const programs = Object.entries(plan.programs);
-  const starts = Object.fromEntries(programs.map(([name, own]) => [name, startOf(own, plan.version ?? null)]));
+  const starts = Object.fromEntries(programs.map(([name, program]) => [name, startOf(program, plan.version ?? null)]));
   const wanted = { starts, isDeployed: record.deployed !== undefined };
-  const change = withWanted(record.change ?? firstRecord(starts), wanted, membersOf(view));
+  const change = withTarget(record.change ?? firstRecord(starts), wanted, membersOf(view));
   return { ...record, change: { ...change, plan: String(planRevision) } };
 }
 
 /** The host that drives plan changes if the controller is too old to support them, otherwise `undefined`. */
 export function standInOf(view: FleetView): string | undefined {
   const hosts = [...view.hosts.keys()].sort();
-  const isNeeded = hosts.some((host) => isOld(view, host) && view.hosts.get(host)!.controls !== null);
-  return isNeeded ? hosts.find((host) => !isOld(view, host)) : undefined;
+  const isNeeded = hosts.some((host) => hasLegacyAgent(view, host) && view.hosts.get(host)!.controls !== null);
+  return isNeeded ? hosts.find((host) => !hasLegacyAgent(view, host)) : undefined;
 }
 
 /** The status of a fleet. */
@@ -215,9 +217,9 @@ export function viewOf(prefix: string, entries: Iterable<Entry>): FleetView {
   const fetches = new Map<string, Download>();
   for (const entry of entries) {
     const key = entry.key.slice(prefix.length);
-    if (key === 'plan') [plan, planRevision] = [parsed(entry) as FleetPlan, entry.revision];
-    else if (key === 'versions') [record, revision] = [parsed(entry) as FleetRecord, entry.revision];
-    else if (key.startsWith('fetches/')) fetches.set(String(entry.revision), parsed(entry) as Download);
+    if (key === 'plan') [plan, planRevision] = [parseEntry(entry) as FleetPlan, entry.revision];
+    else if (key === 'versions') [record, revision] = [parseEntry(entry) as FleetRecord, entry.revision];
+    else if (key.startsWith('fetches/')) fetches.set(String(entry.revision), parseEntry(entry) as Download);
     else if (key.startsWith('hosts/')) {
       const host = parseHost(entry.text);
       if (host !== null) hosts.set(key.slice('hosts/'.length), host);
@@ -227,7 +229,7 @@ export function viewOf(prefix: string, entries: Iterable<Entry>): FleetView {
 }
 
 /** @throws QuorateError with code `state-damaged`. It omits the parser's error, which would quote program options */
-function parsed({ key, text }: Entry): unknown {
+function parseEntry({ key, text }: Entry): unknown {
   try {
     return JSON.parse(text);
   } catch {
@@ -248,8 +250,11 @@ function parseHost(text: string): HostRecord | null {
 export function statusOf(view: FleetView): FleetStatus {
   const hosts = Array.from(view.hosts, ([host, record]) => ({ host, ...record }));
   const controller = hosts.find(({ controls }) => controls !== null);
-  const shown = (rollout: RolloutRecord | null | undefined, progress: HostRecord['changes']): RolloutStatus | null => {
-    if (!isUnderWay(rollout)) return rollout ? { ...rollout, waitsFor: null, stuck: false } : null;
+  const toStatus = (
+    rollout: RolloutRecord | null | undefined,
+    progress: HostRecord['changes'],
+  ): RolloutStatus | null => {
+    if (!isInProgress(rollout)) return rollout ? { ...rollout, waitsFor: null, stuck: false } : null;
     return { ...rollout!, ...(progress ?? { waitsFor: 'the agents to choose a controller', stuck: false }) };
   };
   return {
@@ -258,7 +263,7 @@ export function statusOf(view: FleetView): FleetStatus {
       .filter(({ isReady }) => !isReady)
       .map(({ name }) => name),
     controller: controller?.host ?? null,
-    rollout: shown(view.record.rollout, controller?.controls),
-    change: shown(withPlan(view).change?.rollout, hosts.find(({ changes }) => changes)?.changes),
+    rollout: toStatus(view.record.rollout, controller?.controls),
+    change: toStatus(withPlan(view).change?.rollout, hosts.find(({ changes }) => changes)?.changes),
   };
 }

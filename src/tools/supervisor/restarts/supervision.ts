@@ -80,15 +80,15 @@ export class Supervision {
 
   /** Replaces the list of programs. Unlisted programs are stopped and removed, and new programs are started. */
   set(programs: readonly { readonly name: string; readonly restart: RestartKind }[], now: number): void {
-    const kept = new Map(this.#programs.map((program) => [program.name, program]));
+    const existing = new Map(this.#programs.map((program) => [program.name, program]));
     const listed = programs.map(({ name, restart }) => {
-      const program = kept.get(name) ?? newProgram(name, restart, this.#rules, now);
+      const program = existing.get(name) ?? newProgram(name, restart, this.#rules, now);
       if (program.isLeaving) Object.assign(program, { isLeaving: false, isWanted: true });
       program.restart = restart;
-      kept.delete(name);
+      existing.delete(name);
       return program;
     });
-    const leaving = [...kept.values()].filter(({ process }) => process !== 'none');
+    const leaving = [...existing.values()].filter(({ process }) => process !== 'none');
     for (const program of leaving) Object.assign(program, { isLeaving: true, isWanted: false, isGivenUp: false });
     this.#programs = [...listed, ...leaving];
   }
@@ -110,7 +110,7 @@ export class Supervision {
   }
 
   /** Sets whether a program should run. */
-  want(name: string, isWanted: boolean, now: number): void {
+  setWanted(name: string, isWanted: boolean, now: number): void {
     const program = this.#find(name);
     if (isWanted && !program.isWanted) {
       Object.assign(program, { ends: 0, startAt: now });
@@ -125,10 +125,10 @@ export class Supervision {
   restart(name: string, now: number): void {
     const program = this.#find(name);
     if (program.outcome === 'failed' && this.#rules.strategy !== 'one') this.#resume(now);
-    this.want(name, true, now);
+    this.setWanted(name, true, now);
     Object.assign(program, { mustStop: program.process === 'running', startAt: now, ends: 0 });
     if (this.#rules.strategy === 'one') return;
-    this.#takeAlong(this.#after(program).filter(({ process }) => process === 'running'));
+    this.#restartDependents(this.#dependentsOf(program).filter(({ process }) => process === 'running'));
   }
 
   /** Restarts the programs that were stopped by the shared restart limit, and resets its count. */
@@ -136,18 +136,18 @@ export class Supervision {
     this.#intensity.reset();
     for (const program of this.#programs) {
       if (!program.isGivenUp || program.restart === 'temporary') continue;
-      this.want(program.name, true, now);
-      if (program.process === 'running') this.#takeAlong([program, ...this.#after(program)]);
+      this.setWanted(program.name, true, now);
+      if (program.process === 'running') this.#restartDependents([program, ...this.#dependentsOf(program)]);
     }
   }
 
   /** Records that a program's process and all its descendants have exited. */
   exited(name: string, exit: Exit, now: number): void {
     const program = this.#find(name);
-    const wasMeant = program.process === 'stopping' || program.mustStop || !program.isWanted;
+    const wasExpected = program.process === 'stopping' || program.mustStop || !program.isWanted;
     Object.assign(program, { process: 'none', isReady: false, mustStop: false });
     if (program.isLeaving) this.#programs = this.#programs.filter((other) => other !== program);
-    if (wasMeant) return;
+    if (wasExpected) return;
     if (mayRestart(program.restart, exit)) return this.#restartAfter(program, now);
     program.isWanted = false;
     program.outcome = 'exited';
@@ -167,11 +167,11 @@ export class Supervision {
     if (now - program.startedAt >= resetMs) program.ends = 0;
     program.startAt = now + waits(++program.ends);
     const from = strategy === 'all' ? 0 : this.#programs.indexOf(program);
-    if (!isAlone) this.#takeAlong(this.#programs.slice(from));
+    if (!isAlone) this.#restartDependents(this.#programs.slice(from));
   }
 
   /** Stops dependent programs, and restarts them unless they are `temporary`. */
-  #takeAlong(programs: readonly Program[]): void {
+  #restartDependents(programs: readonly Program[]): void {
     for (const other of programs) {
       if (other.restart === 'temporary') other.isWanted = false;
       else other.mustStop = other.process === 'running';
@@ -204,7 +204,7 @@ export class Supervision {
 
   /** A program may stop only after its dependents have stopped. */
   #mayStop(program: Program): boolean {
-    return this.#rules.strategy === 'one' || this.#after(program).every(({ process }) => process === 'none');
+    return this.#rules.strategy === 'one' || this.#dependentsOf(program).every(({ process }) => process === 'none');
   }
 
   /** A program may start once its dependencies are ready, and its dependents that must restart have stopped. */
@@ -213,11 +213,11 @@ export class Supervision {
     const before = this.#programs.slice(0, this.#programs.indexOf(program));
     return (
       before.every(({ isWanted, isReady, mustStop }) => !isWanted || (isReady && !mustStop)) &&
-      this.#after(program).every(({ process, mustStop }) => process !== 'stopping' && !mustStop)
+      this.#dependentsOf(program).every(({ process, mustStop }) => process !== 'stopping' && !mustStop)
     );
   }
 
-  #after(program: Program): readonly Program[] {
+  #dependentsOf(program: Program): readonly Program[] {
     return this.#programs.slice(this.#programs.indexOf(program) + 1);
   }
 

@@ -2,10 +2,10 @@ import type { Clock } from '../../../base/core/clock.js';
 import type { Report } from '../../../base/core/report.js';
 import type { ProgramOptions } from '../agent/options.js';
 import type { RolloutMember } from './rollout.js';
-import { isUnderWay, Upgrades, type RolloutStatus, type UpgradeRules, type VersionRecord } from './upgrades.js';
+import { isInProgress, Upgrades, type RolloutStatus, type UpgradeRules, type VersionRecord } from './upgrades.js';
 
 /** The options that a program is started with. Changing them requires a restart. */
-export interface Start {
+export interface StartSpec {
   readonly command: readonly string[];
   readonly cwd: string | null;
   readonly env: Readonly<Record<string, string>>;
@@ -20,7 +20,7 @@ export interface Start {
 }
 
 /** Start options by program name. */
-export type Starts = Readonly<Record<string, Start>>;
+export type StartSpecs = Readonly<Record<string, StartSpec>>;
 
 /**
  * Each member's start options, and the latest change to them. Changes are numbered, and each is rolled out as if its
@@ -29,7 +29,7 @@ export type Starts = Readonly<Record<string, Start>>;
 export interface ChangeRecord extends VersionRecord {
   readonly deployed: string;
   /** Start options by change number. Holds only the changes that a member runs or may roll back to. */
-  readonly starts: Readonly<Record<string, Starts>>;
+  readonly starts: Readonly<Record<string, StartSpecs>>;
 }
 
 /** A member as a change sees it. Its `version` is that of its program. */
@@ -42,8 +42,8 @@ export interface ChangeMember extends RolloutMember {
 }
 
 /** The target start options of all programs. */
-export interface Wanted {
-  readonly starts: Starts;
+export interface TargetSpecs {
+  readonly starts: StartSpecs;
   /** Whether a version has been deployed, so that the initial version no longer matters. */
   readonly isDeployed: boolean;
 }
@@ -52,19 +52,19 @@ export interface Wanted {
 export function startOf(
   program: Pick<ProgramOptions, 'command' | 'env' | 'ready'> & { readonly cwd?: string | null },
   version: string | null,
-): Start {
+): StartSpec {
   const { command, cwd = null, env = {}, ready = 'started' } = program;
   return { command, cwd, env, ready, version };
 }
 
 /** Returns a key that is equal for two specs if they start the same process. */
-export function keyOf({ command, cwd, env, version, isLost }: Start): string {
+export function keyOf({ command, cwd, env, version, isLost }: StartSpec): string {
   const variables = Object.entries(env).sort(([a], [b]) => (a < b ? -1 : 1));
   return JSON.stringify([command, cwd, variables, version, isLost]);
 }
 
 /** The record of programs that have never been changed. */
-export function firstRecord(starts: Starts): ChangeRecord {
+export function firstRecord(starts: StartSpecs): ChangeRecord {
   return { versions: {}, rollout: null, deployed: '0', starts: { 0: starts } };
 }
 
@@ -74,58 +74,58 @@ export function changeOf({ versions, deployed }: ChangeRecord, member: string): 
 }
 
 /** Returns a member's current start options, or `undefined` if the record lacks its program. */
-export function startIn(record: ChangeRecord, member: string, program: string): Start | undefined {
+export function startIn(record: ChangeRecord, member: string, program: string): StartSpec | undefined {
   return startAt(record, changeOf(record, member), program);
 }
 
-function startAt({ starts }: ChangeRecord, change: string, program: string): Start | undefined {
+function startAt({ starts }: ChangeRecord, change: string, program: string): StartSpec | undefined {
   const found = starts[change] ?? {};
   return Object.hasOwn(found, program) ? found[program] : undefined;
 }
 
 /** Whether a member is part of the change in progress. */
 export function isChanging({ rollout }: ChangeRecord, member: string): boolean {
-  return isUnderWay(rollout) && Object.hasOwn(rollout!.from, member);
+  return isInProgress(rollout) && Object.hasOwn(rollout!.from, member);
 }
 
 /**
  * Returns a record that moves towards the target options. Differences that need no restart apply immediately. The rest
  * start a new change, which replaces any change in progress. A rolled-back change is retried.
  */
-export function withWanted(before: ChangeRecord, wanted: Wanted, members: readonly ChangeMember[]): ChangeRecord {
-  const record = withoutRestart(before, wanted);
+export function withTarget(before: ChangeRecord, target: TargetSpecs, members: readonly ChangeMember[]): ChangeRecord {
+  const record = withoutRestart(before, target);
   const { rollout, deployed } = record;
   const has = (change: string, program: string): boolean =>
-    keyOf(startAt(record, change, program)!) === keyOf(wanted.starts[program]!);
-  const last = isUnderWay(rollout) ? rollout!.to : deployed;
-  const isKnown = Object.keys(wanted.starts).every((program) => has(last, program));
+    keyOf(startAt(record, change, program)!) === keyOf(target.starts[program]!);
+  const last = isInProgress(rollout) ? rollout!.to : deployed;
+  const isKnown = Object.keys(target.starts).every((program) => has(last, program));
   if (isKnown && rollout?.phase !== 'reverted') return record;
   const to = String(Number(rollout?.to ?? deployed) + 1);
-  const base = confirmed(record, members).deployed;
+  const base = confirmChange(record, members).deployed;
   const changed = members.filter(({ name, program }) => !has(changeOf(record, name), program) || !has(base, program));
   // Switch unready members immediately: they have nothing to lose, and may need each other to become ready.
   const versions = changed.map(({ name, program, isReady, isAway, cannotWait }): [string, string] => {
-    const now = changeOf(record, name);
-    return [name, has(now, program) || (!isReady && !isAway && cannotWait !== true) ? to : now];
+    const current = changeOf(record, name);
+    return [name, has(current, program) || (!isReady && !isAway && cannotWait !== true) ? to : current];
   });
   const from = Object.fromEntries(changed.map(({ name }) => [name, base]));
-  return pruned({
+  return prune({
     ...record,
     versions: Object.fromEntries(versions),
     rollout: { to, from, phase: changed.length === 0 ? 'done' : 'forward', reason: null },
     deployed: changed.length === 0 ? to : base,
-    starts: { ...record.starts, [to]: wanted.starts },
+    starts: { ...record.starts, [to]: target.starts },
   });
 }
 
 /** Applies added and removed programs, and the changes that need no restart. */
-function withoutRestart(record: ChangeRecord, { starts, isDeployed }: Wanted): ChangeRecord {
-  const update = (change: string): Starts =>
+function withoutRestart(record: ChangeRecord, { starts, isDeployed }: TargetSpecs): ChangeRecord {
+  const update = (change: string): StartSpecs =>
     Object.fromEntries(
-      Object.entries(starts).map(([program, wanted]) => {
-        const found = startAt(record, change, program) ?? wanted;
-        const start = isDeployed ? { ...found, version: wanted.version } : found;
-        return [program, keyOf(start) === keyOf(wanted) ? { ...start, ready: wanted.ready } : start];
+      Object.entries(starts).map(([program, target]) => {
+        const found = startAt(record, change, program) ?? target;
+        const start = isDeployed ? { ...found, version: target.version } : found;
+        return [program, keyOf(start) === keyOf(target) ? { ...start, ready: target.ready } : start];
       }),
     );
   return {
@@ -138,21 +138,21 @@ function withoutRestart(record: ChangeRecord, { starts, isDeployed }: Wanted): C
  * Completes a change that is in its final watch period with all members ready, so that the next rollout rolls back no
  * further.
  */
-export function confirmed(record: ChangeRecord, members: readonly ChangeMember[]): ChangeRecord {
+export function confirmChange(record: ChangeRecord, members: readonly ChangeMember[]): ChangeRecord {
   const { rollout } = record;
   if (rollout?.phase !== 'forward') return record;
-  const own = members.filter(
+  const affected = members.filter(
     ({ name, isAway, cannotWait }) => isChanging(record, name) && !isAway && cannotWait !== true,
   );
-  if (own.length === 0 || !own.every(({ name, isReady }) => isReady && changeOf(record, name) === rollout.to))
+  if (affected.length === 0 || !affected.every(({ name, isReady }) => isReady && changeOf(record, name) === rollout.to))
     return record;
-  return pruned({ ...record, versions: {}, rollout: { ...rollout, phase: 'done' }, deployed: rollout.to });
+  return prune({ ...record, versions: {}, rollout: { ...rollout, phase: 'done' }, deployed: rollout.to });
 }
 
 /** Drops unused options, which may contain secrets. */
-function pruned(record: ChangeRecord): ChangeRecord {
+function prune(record: ChangeRecord): ChangeRecord {
   const { versions, deployed, rollout, starts } = record;
-  const used = [deployed, ...Object.values(versions), ...(isUnderWay(rollout) ? [rollout!.to] : [])];
+  const used = [deployed, ...Object.values(versions), ...(isInProgress(rollout) ? [rollout!.to] : [])];
   return { ...record, starts: Object.fromEntries(Object.entries(starts).filter(([change]) => used.includes(change))) };
 }
 
@@ -161,7 +161,7 @@ function pruned(record: ChangeRecord): ChangeRecord {
  * members act on it.
  */
 export class Changes {
-  readonly #begin: (record: VersionRecord) => Upgrades;
+  readonly #createUpgrades: (record: VersionRecord) => Upgrades;
   #upgrades: Upgrades | null = null;
   /** The version to pass to the gate: that of an already changed member. */
   #version = '';
@@ -169,8 +169,8 @@ export class Changes {
   /** @param report - receives gate failures */
   constructor(rules: UpgradeRules, clock: Clock, report: Report) {
     const { gate } = rules;
-    const own: UpgradeRules = { ...rules, gate: gate && ((_, signal) => gate(this.#version, signal)) };
-    this.#begin = (record) => new Upgrades(record, own, clock, report, 'change');
+    const changeRules: UpgradeRules = { ...rules, gate: gate && ((_, signal) => gate(this.#version, signal)) };
+    this.#createUpgrades = (record) => new Upgrades(record, changeRules, clock, report, 'change');
   }
 
   /**
@@ -178,14 +178,14 @@ export class Changes {
    */
   next(record: ChangeRecord, members: readonly ChangeMember[]): ChangeRecord {
     const { versions, rollout, deployed } = record;
-    if (this.#upgrades?.goesBy(record) !== true) {
+    if (this.#upgrades?.matches(record) !== true) {
       this.close();
-      this.#upgrades = this.#begin({ versions, rollout, deployed });
+      this.#upgrades = this.#createUpgrades({ versions, rollout, deployed });
     }
-    if (!isUnderWay(rollout)) return record;
+    if (!isInProgress(rollout)) return record;
     const { to } = rollout!;
     this.#version = members.find(({ name }) => changeOf(record, name) === to)?.version ?? '';
-    const seen = members.flatMap((member): RolloutMember[] => {
+    const participants = members.flatMap((member): RolloutMember[] => {
       const { name, program, isAway, hasEnded } = member;
       const [before, after] = [startAt(record, deployed, program), startAt(record, to, program)];
       const isSame = !isChanging(record, name) && (!before || !after || keyOf(before) === keyOf(after));
@@ -193,13 +193,13 @@ export class Changes {
       return isSame && hasEnded ? [] : [{ ...member, version: changeOf(record, name), stays }];
     });
     const before = this.#upgrades.record;
-    const after = this.#upgrades.next(seen);
-    return after === before ? record : pruned({ ...record, ...after });
+    const after = this.#upgrades.next(participants);
+    return after === before ? record : prune({ ...record, ...after });
   }
 
   /** Returns the status of a record's change, or `null` if it has none. */
   statusOf(record: ChangeRecord): RolloutStatus | null {
-    if (this.#upgrades?.goesBy(record) === true) return this.#upgrades.status;
+    if (this.#upgrades?.matches(record) === true) return this.#upgrades.status;
     return record.rollout && { ...record.rollout, waitsFor: null, stuck: false };
   }
 

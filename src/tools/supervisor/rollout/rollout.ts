@@ -97,10 +97,10 @@ export interface RolloutAction {
 const STUCK_MS = 600_000;
 
 /** The prefix of `waitsFor` while waiting for the gate. Agents of all releases report this exact text. */
-export const FOR_GATE = 'the gate, which';
+export const GATE_WAIT_PREFIX = 'the gate, which';
 
 /** One exit may have an external cause. Two in a row are blamed on the version. */
-const MAX_ENDS = 1;
+const MAX_EXITS = 1;
 
 /**
  * A rolling upgrade that rolls back automatically if the new version is bad. The caller polls `next`, which decides
@@ -110,13 +110,13 @@ export class Rollout {
   readonly #rules: Required<RolloutOptions>;
   readonly #hasGate: boolean;
   #record: RolloutRecord;
-  #measures: readonly Measure[] = [];
+  #verdicts: readonly Measure[] = [];
   /** Since when all upgraded members have been ready, with only `good` verdicts from the gate. */
-  #wellSince: number | null = null;
+  #healthySince: number | null = null;
   #unreadySince: number | null = null;
   #progressAt: number;
   /** The observation period of the current step, once it has started. */
-  #pauseMs = 0;
+  #observeMs = 0;
   /** Whether the rollback has waited longer than `readyMs` for a member. */
   #isBlocked = false;
   #waitsFor: string | null = null;
@@ -147,7 +147,7 @@ export class Rollout {
 
   /** Whether an operator should step in: a step is ten minutes late, or the rollback cannot continue. */
   isStuckAt(now: number): boolean {
-    return !this.isOver && (this.#isBlocked || now - this.#progressAt >= STUCK_MS + this.#pauseMs);
+    return !this.isOver && (this.#isBlocked || now - this.#progressAt >= STUCK_MS + this.#observeMs);
   }
 
   /**
@@ -155,26 +155,26 @@ export class Rollout {
    *
    * @param failure - the reason of an `error`
    */
-  measured(measure: Measure, failure?: string): void {
+  recordVerdict(measure: Measure, failure?: string): void {
     this.#gateFailure = failure;
-    this.#measures = [...this.#measures, measure].slice(-TOO_MANY_ERRORS);
-    if (measure !== 'good') this.#wellSince = null;
+    this.#verdicts = [...this.#verdicts, measure].slice(-TOO_MANY_ERRORS);
+    if (measure !== 'good') this.#healthySince = null;
   }
 
   /** Starts rolling back, unless the rollout is over or already rolling back. */
-  goBack(reason: string, now: number): void {
+  rollBack(reason: string, now: number): void {
     if (this.isOver || this.#record.phase === 'back') return;
     this.#record = { ...this.#record, phase: 'back', reason };
     this.#progressAt = now;
-    this.#pauseMs = 0;
+    this.#observeMs = 0;
   }
 
   /** Returns the next actions, based on the members' states. An empty list means to wait. */
   next(members: readonly RolloutMember[], now: number): readonly RolloutAction[] {
     const upgraded = members.filter(({ version, isAway }) => version === this.#record.to && !isAway);
     if (this.#record.phase === 'forward') {
-      const reason = this.#whyBack(upgraded, now);
-      if (reason !== null) this.goBack(reason, now);
+      const reason = this.#rollbackReason(upgraded, now);
+      if (reason !== null) this.rollBack(reason, now);
     }
     const actions = this.isOver
       ? []
@@ -185,9 +185,9 @@ export class Rollout {
     this.#isBlocked = this.#record.phase === 'back' && actions.length === 0 && this.#isLate(now);
     if (actions.length === 0) return actions;
     this.#progressAt = now;
-    this.#pauseMs = 0;
-    this.#measures = [];
-    this.#wellSince = this.#unreadySince = null;
+    this.#observeMs = 0;
+    this.#verdicts = [];
+    this.#healthySince = this.#unreadySince = null;
     return actions;
   }
 
@@ -196,15 +196,15 @@ export class Rollout {
     return now - this.#progressAt >= this.#rules.readyMs;
   }
 
-  #whyBack(upgraded: readonly RolloutMember[], now: number): string | null {
-    const ended = upgraded.find(({ ends }) => ends > MAX_ENDS);
+  #rollbackReason(upgraded: readonly RolloutMember[], now: number): string | null {
+    const ended = upgraded.find(({ ends }) => ends > MAX_EXITS);
     if (ended !== undefined) return `${ended.name} ended ${ended.ends} times in a row`;
     const unready = upgraded.find(({ isReady }) => !isReady);
     this.#unreadySince = unready === undefined ? null : (this.#unreadySince ?? now);
     if (unready !== undefined && now - this.#unreadySince! >= this.#rules.readyMs)
       return `${unready.name} was not ready within ${this.#rules.readyMs} ms`;
-    if (judge(this.#measures) !== 'back') return null;
-    return this.#measures.includes('bad')
+    if (judge(this.#verdicts) !== 'back') return null;
+    return this.#verdicts.includes('bad')
       ? 'the gate reported that it is bad'
       : `the gate failed ${TOO_MANY_ERRORS} times in a row${this.#gateFailure === undefined ? '' : `: ${this.#gateFailure}`}`;
   }
@@ -215,14 +215,14 @@ export class Rollout {
     now: number,
   ): readonly RolloutAction[] {
     const { to, from } = this.#record;
-    const left = members.filter(({ version, stays }) => version !== to && stays !== true);
+    const remaining = members.filter(({ version, stays }) => version !== to && stays !== true);
     const running = upgraded.filter(({ isFinished }) => !isFinished);
-    if (running.length > 0 && !this.#isWell(running, left.length === 0, now)) return [];
-    if (left.length === 0) {
+    if (running.length > 0 && !this.#isHealthy(running, remaining.length === 0, now)) return [];
+    if (remaining.length === 0) {
       this.#record = { ...this.#record, phase: 'done' };
       return [];
     }
-    const chosen = this.#choose(members, left, now).slice(0, running.length === 0 ? 1 : undefined);
+    const chosen = this.#choose(members, remaining, now).slice(0, running.length === 0 ? 1 : undefined);
     // Members that joined after the start also need a version to roll back to.
     for (const { name, version } of chosen.filter(({ name }) => !Object.hasOwn(from, name)))
       this.#record = { ...this.#record, from: { ...this.#record.from, [name]: version } };
@@ -230,50 +230,55 @@ export class Rollout {
   }
 
   /** Whether the upgraded members have been healthy for long enough. */
-  #isWell(upgraded: readonly RolloutMember[], isLast: boolean, now: number): boolean {
+  #isHealthy(upgraded: readonly RolloutMember[], isLast: boolean, now: number): boolean {
     const { canaryMs, settleMs, watchMs } = this.#rules;
     const unready = upgraded.find(({ isReady }) => !isReady);
     if (unready !== undefined) {
-      this.#wellSince = null;
-      return this.#waits(`${unready.name} to be ready`);
+      this.#healthySince = null;
+      return this.#waitFor(`${unready.name} to be ready`);
     }
-    if (this.#hasGate && judge(this.#measures) !== 'on') {
-      const failure = this.#measures.at(-1) === 'error' ? this.#gateFailure : undefined;
-      return this.#waits(
-        `${FOR_GATE} ${failure === undefined ? 'cannot say yet whether it is good' : `failed: ${failure}`}`,
+    if (this.#hasGate && judge(this.#verdicts) !== 'on') {
+      const failure = this.#verdicts.at(-1) === 'error' ? this.#gateFailure : undefined;
+      return this.#waitFor(
+        `${GATE_WAIT_PREFIX} ${failure === undefined ? 'cannot say yet whether it is good' : `failed: ${failure}`}`,
       );
     }
-    this.#wellSince ??= now;
-    this.#pauseMs = isLast ? watchMs : upgraded.length === 1 ? canaryMs : settleMs;
-    if (now - this.#wellSince >= this.#pauseMs) return true;
-    return this.#waits(`${upgraded.map(({ name }) => name).join(', ')} to run well for ${this.#pauseMs} ms`);
+    this.#healthySince ??= now;
+    this.#observeMs = isLast ? watchMs : upgraded.length === 1 ? canaryMs : settleMs;
+    if (now - this.#healthySince >= this.#observeMs) return true;
+    return this.#waitFor(`${upgraded.map(({ name }) => name).join(', ')} to run well for ${this.#observeMs} ms`);
   }
 
   #back(members: readonly RolloutMember[], now: number): readonly RolloutAction[] {
     const { from } = this.#record;
-    const left = members.filter(({ name, version }) => Object.hasOwn(from, name) && version !== from[name]);
-    if (left.length > 0) return this.#choose(members, left, now).map(({ name }) => ({ name, version: from[name]! }));
+    const remaining = members.filter(({ name, version }) => Object.hasOwn(from, name) && version !== from[name]);
+    if (remaining.length > 0)
+      return this.#choose(members, remaining, now).map(({ name }) => ({ name, version: from[name]! }));
     const unready = members.find(({ isReady, isAway }) => !isReady && !isAway);
     // Do not wait forever: the old version may be broken too, and the next upgrade must be able to start.
-    if (unready !== undefined && !this.#isLate(now)) this.#waits(`${unready.name} to be ready`);
+    if (unready !== undefined && !this.#isLate(now)) this.#waitFor(`${unready.name} to be ready`);
     else this.#record = { ...this.#record, phase: 'reverted' };
     return [];
   }
 
   /** Chooses the members for the next step. Unready members go first, and leaders go last, in a separate step. */
-  #choose(members: readonly RolloutMember[], left: readonly RolloutMember[], now: number): readonly RolloutMember[] {
-    const most = howManyAtOnce(this.#rules.maxUnavailable, members.length);
+  #choose(
+    members: readonly RolloutMember[],
+    remaining: readonly RolloutMember[],
+    now: number,
+  ): readonly RolloutMember[] {
+    const limit = batchSize(this.#rules.maxUnavailable, members.length);
     const rank = ({ isReady, isLeader }: RolloutMember): number => (!isReady ? 0 : isLeader ? 2 : 1);
     const chosen: RolloutMember[] = [];
-    for (const next of left.toSorted((a, b) => rank(a) - rank(b))) {
+    for (const next of remaining.toSorted((a, b) => rank(a) - rank(b))) {
       const [first] = chosen;
       const unavailable = members.filter((member) => !member.isReady || chosen.includes(member));
-      const isFull = (next.isReady ? unavailable : chosen).length >= most;
+      const isFull = (next.isReady ? unavailable : chosen).length >= limit;
       if (first !== undefined && (isFull || (rank(next) === 2 && rank(first) !== 2))) break;
-      const other = this.#inTheWayOf(next, members, chosen, now);
+      const other = this.#blockerOf(next, members, chosen, now);
       if (other === undefined) chosen.push(next);
       else if (first === undefined) {
-        this.#waits(`${other.name} to be ready, before ${next.name} can be stopped`);
+        this.#waitFor(`${other.name} to be ready, before ${next.name} can be stopped`);
         break;
       }
     }
@@ -286,7 +291,7 @@ export class Rollout {
    *
    * @param chosen - the members that stop in the same step
    */
-  #inTheWayOf(
+  #blockerOf(
     next: RolloutMember,
     members: readonly RolloutMember[],
     chosen: readonly RolloutMember[],
@@ -297,11 +302,12 @@ export class Rollout {
     const group = members
       .filter(({ group, isFinished, stateless }) => group === next.group && !isFinished && stateless !== true)
       .map((member) => (chosen.includes(member) ? { ...member, isReady: false } : member));
-    if (next.stateless !== true && moreMayFail(group) === 0) return unready ?? group.find(({ isReady }) => !isReady);
+    if (next.stateless !== true && failureTolerance(group) === 0)
+      return unready ?? group.find(({ isReady }) => !isReady);
     return this.#isLate(now) ? undefined : unready;
   }
 
-  #waits(what: string): false {
+  #waitFor(what: string): false {
     this.#waitsFor = what;
     return false;
   }
@@ -311,15 +317,15 @@ export class Rollout {
  * How many more members may fail. Groups of one or two have no member to spare; there it is 1 when all are ready, or they could never be
  * upgraded.
  */
-export function moreMayFail(members: readonly Pick<RolloutMember, 'isReady'>[]): number {
+export function failureTolerance(members: readonly Pick<RolloutMember, 'isReady'>[]): number {
   const ready = members.filter(({ isReady }) => isReady).length;
   const spare = ready - majoritySize(members.length);
   return members.length < 3 && ready === members.length ? 1 : Math.max(0, spare);
 }
 
 /** Returns how many members are upgraded at a time. A percentage is rounded down, as in Kubernetes. */
-export function howManyAtOnce(most: Required<RolloutOptions>['maxUnavailable'], members: number): number {
-  return typeof most === 'number' ? most : Math.max(1, Math.floor((Number.parseInt(most, 10) * members) / 100));
+export function batchSize(limit: Required<RolloutOptions>['maxUnavailable'], members: number): number {
+  return typeof limit === 'number' ? limit : Math.max(1, Math.floor((Number.parseInt(limit, 10) * members) / 100));
 }
 
 /** @throws InvalidOptionError */
@@ -332,13 +338,13 @@ export function checkRollout(options: RolloutOptions = {}): Required<RolloutOpti
     maxUnavailable = 1,
   } = checkOptions('rollout', options);
   checkOptionKeys('rollout', options, ROLLOUT_KEYS);
-  const given = { canaryMs, settleMs, watchMs, readyMs };
-  for (const [name, ms] of Object.entries(given)) checkNumber(`rollout.${name}`, ms, { min: 0 });
-  const isRight =
+  const durations = { canaryMs, settleMs, watchMs, readyMs };
+  for (const [name, ms] of Object.entries(durations)) checkNumber(`rollout.${name}`, ms, { min: 0 });
+  const isValid =
     typeof maxUnavailable === 'string'
       ? /^([1-9]\d?|100)%$/.test(maxUnavailable)
       : Number.isInteger(maxUnavailable) && maxUnavailable >= 1;
-  if (isRight) return { ...given, maxUnavailable };
+  if (isValid) return { ...durations, maxUnavailable };
   throw new InvalidOptionError(
     'rollout.maxUnavailable',
     maxUnavailable,

@@ -4,7 +4,7 @@ import { reasonOf } from '../../../base/core/reason.js';
 import type { Report } from '../../../base/core/report.js';
 import { withLimit } from '../../../base/waiting/index.js';
 import {
-  FOR_GATE,
+  GATE_WAIT_PREFIX,
   Rollout,
   type Measure,
   type RolloutMember,
@@ -65,7 +65,7 @@ export function withRollout(
   const { rollout } = record;
   if (rollout?.phase === 'back' && isStuck)
     return { ...record, rollout: { to, from: { ...members, ...rollout.from }, phase: 'forward', reason: null } };
-  if (rollout !== null && isUnderWay(rollout)) {
+  if (rollout !== null && isInProgress(rollout)) {
     if (rollout.to === to && rollout.phase === 'forward') return record; // a duplicate request
     const message = `the upgrade to ${rollout.to} is still running; wait until it ends, or abort it first`;
     throw new QuorateError('rollout-running', message);
@@ -74,36 +74,36 @@ export function withRollout(
 }
 
 /** Completes an upgrade that is only being watched, so that the upgrade to `next` can begin, and rolls back no further. */
-export function withoutWatch(
+export function endWatchPeriod(
   record: VersionRecord,
   next: string,
   members: readonly RolloutMember[],
   status: RolloutStatus | null,
 ): VersionRecord {
-  if (status?.waitsFor?.startsWith(FOR_GATE) === true) return record;
+  if (status?.waitsFor?.startsWith(GATE_WAIT_PREFIX) === true) return record;
   const { rollout } = record;
   if (rollout?.phase !== 'forward' || rollout.to === next || !members.some(({ isReady }) => isReady)) return record;
   if (!members.every(({ version, isReady, isAway }) => version === rollout.to && (isReady || isAway))) return record;
-  return completed(record, rollout);
+  return markDone(record, rollout);
 }
 
 /** Marks an upgrade as done. Also updates members that were removed from the list, since they may return. */
-function completed(record: VersionRecord, rollout: RolloutRecord): VersionRecord {
+function markDone(record: VersionRecord, rollout: RolloutRecord): VersionRecord {
   const versions = Object.fromEntries(Object.keys(record.versions).map((name) => [name, rollout.to]));
   return { ...record, versions, rollout: { ...rollout, phase: 'done' }, deployed: rollout.to };
 }
 
 /** Returns the record with its upgrade set to roll back. @throws QuorateError with code `no-rollout` */
-export function withAbort<Kept extends VersionRecord>(record: Kept): Kept {
+export function withAbort<Stored extends VersionRecord>(record: Stored): Stored {
   const { rollout } = record;
-  if (rollout === null || !isUnderWay(rollout))
+  if (rollout === null || !isInProgress(rollout))
     throw new QuorateError('no-rollout', 'no upgrade is under way; to undo a finished one, deploy the old version');
   if (rollout.phase === 'back') return record;
   return { ...record, rollout: { ...rollout, phase: 'back', reason: 'an operator aborted it' } };
 }
 
 /** Whether a rollout is moving forward or rolling back. */
-export function isUnderWay(rollout: RolloutRecord | null | undefined): boolean {
+export function isInProgress(rollout: RolloutRecord | null | undefined): boolean {
   return rollout?.phase === 'forward' || rollout?.phase === 'back';
 }
 
@@ -116,7 +116,7 @@ export class Upgrades {
   readonly #report: Report;
   readonly #subject: string;
   #record: VersionRecord;
-  #askAt = 0;
+  #nextGateAt = 0;
 
   /**
    * @param report - receives gate failures
@@ -138,10 +138,10 @@ export class Upgrades {
   next(members: readonly RolloutMember[]): VersionRecord {
     const rollout = this.#rollout;
     if (rollout === null || rollout.isOver) return this.#record;
-    this.#ask(rollout, members);
+    this.#pollGate(rollout, members);
     const actions = rollout.next(members, this.#clock.now());
     if (actions.length === 0 && this.#record.rollout === rollout.record) return this.#record;
-    if (rollout.record.phase === 'done') return (this.#record = completed(this.#record, rollout.record));
+    if (rollout.record.phase === 'done') return (this.#record = markDone(this.#record, rollout.record));
     const versions = { ...this.#record.versions };
     for (const { name, version } of actions) versions[name] = version;
     this.#record = { ...this.#record, versions, rollout: rollout.record };
@@ -154,7 +154,7 @@ export class Upgrades {
   }
 
   /** Whether another record has the same versions and rollout as the current record. */
-  goesBy({ versions, rollout }: VersionRecord): boolean {
+  matches({ versions, rollout }: VersionRecord): boolean {
     return JSON.stringify([versions, rollout]) === JSON.stringify([this.#record.versions, this.#record.rollout]);
   }
 
@@ -169,27 +169,27 @@ export class Upgrades {
   }
 
   /** Calls the gate if a call is due and a ready member runs the new version. */
-  #ask(rollout: Rollout, members: readonly RolloutMember[]): void {
+  #pollGate(rollout: Rollout, members: readonly RolloutMember[]): void {
     const { gate, gateMs } = this.#rules;
     const { phase, to } = rollout.record;
     const upgraded = members.filter(({ version, isAway, isFinished }) => version === to && !isAway && !isFinished);
-    const isNew = upgraded.some(({ isReady }) => isReady);
-    if (gate === null || phase !== 'forward' || !isNew || this.#clock.now() < this.#askAt) return;
-    this.#askAt = Infinity;
-    const askedOf = upgraded.every(({ isReady }) => isReady) ? this.#record : null;
+    const hasReadyMember = upgraded.some(({ isReady }) => isReady);
+    if (gate === null || phase !== 'forward' || !hasReadyMember || this.#clock.now() < this.#nextGateAt) return;
+    this.#nextGateAt = Infinity;
+    const checkedRecord = upgraded.every(({ isReady }) => isReady) ? this.#record : null;
     void this.#measure(gate, to).then(([measure, failure]) => {
       // A `good` verdict does not cover members that became ready after the gate was called.
-      rollout.measured(measure === 'good' && askedOf !== this.#record ? 'unknown' : measure, failure);
-      this.#askAt = this.#clock.now() + gateMs;
+      rollout.recordVerdict(measure === 'good' && checkedRecord !== this.#record ? 'unknown' : measure, failure);
+      this.#nextGateAt = this.#clock.now() + gateMs;
     });
   }
 
   async #measure(gate: Gate, version: string): Promise<[Measure, failure?: string]> {
     const { signal } = this.#closed;
-    const over = new AbortController();
+    const controller = new AbortController();
     const limit = { clock: this.#clock, timeoutMs: GATE_DEADLINE_MS, signal, what: 'it', letsProcessEnd: true };
     try {
-      const measure = await withLimit(limit, () => gate(version, over.signal));
+      const measure = await withLimit(limit, () => gate(version, controller.signal));
       if (['good', 'bad', 'unknown'].includes(measure)) return [measure];
       throw new Error(`it answered ${describeValue(measure)}`);
     } catch (cause) {
@@ -197,7 +197,7 @@ export class Upgrades {
       if (!signal.aborted) this.#report(new QuorateError('gate-failed', message, { cause }));
       return ['error', reasonOf(cause).slice(0, MAX_REASON)];
     } finally {
-      over.abort();
+      controller.abort();
     }
   }
 }

@@ -2,7 +2,7 @@ import { spawn, spawnSync, type ChildProcess } from 'node:child_process';
 import { accessSync, closeSync, constants, openSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { delimiter, join, resolve } from 'node:path';
 import { QuorateError } from '../../../base/core/errors.js';
-import { isArgumentOfAny, parseStat, readOrNothing, type ProcessId } from './processes.js';
+import { isArgumentOfAny, parseStat, readOrEmpty, type ProcessId } from './processes.js';
 
 /** The parameters for starting a process. */
 export interface Launch {
@@ -37,7 +37,7 @@ export const OUTPUT = 'output';
  */
 export function launch({ directory, command, cwd, env }: Launch): ChildProcess {
   const [name = '', ...args] = command;
-  const passed = throughShell(findProgram(name, cwd, env.PATH), env);
+  const passed = preserveEnv(findProgram(name, cwd, env.PATH), env);
   const output = openSync(join(directory, OUTPUT), 'a', 0o640);
   try {
     return spawn('/bin/sh', ['-c', LAUNCHER, join(directory, CLAIM), ...passed.command, ...args], {
@@ -54,10 +54,10 @@ export function launch({ directory, command, cwd, env }: Launch): ChildProcess {
 /** Resolves a program's path as a shell would. @throws QuorateError with code `cannot-start` */
 export function findProgram(name: string, cwd: string, path = '/usr/bin:/bin'): string {
   if (!isDirectory(cwd)) throw cannotStart(name, `its directory ${cwd} does not exist (ENOENT)`);
-  const places = name.includes('/') ? [''] : path.split(delimiter);
+  const searchPath = name.includes('/') ? [''] : path.split(delimiter);
   let denied = false;
-  for (const place of places) {
-    const file = resolve(cwd, place, name);
+  for (const folder of searchPath) {
+    const file = resolve(cwd, folder, name);
     try {
       accessSync(file, constants.X_OK);
       if (!isDirectory(file)) return file;
@@ -90,7 +90,7 @@ function cannotStart(name: string, reason: string): QuorateError {
  * Returns a run's process, or claims the run so that it can never start, and returns `null`. `'undecided'` means that
  * it is starting right now, so try again.
  */
-export function claimOf(directory: string): ProcessId | null | 'undecided' {
+export function resolveClaim(directory: string): ProcessId | null | 'undecided' {
   const path = join(directory, CLAIM);
   try {
     writeFileSync(path, 'none\n', { flag: 'wx' });
@@ -101,15 +101,15 @@ export function claimOf(directory: string): ProcessId | null | 'undecided' {
   // An empty file is still being written only if its launcher is running. Otherwise read it again, since the launcher
   // may just have finished.
   if (readFileSync(path, 'utf8') === '' && isArgumentOfAny(path)) return 'undecided';
-  return startedAs(directory);
+  return readClaim(directory);
 }
 
 /** Returns the process in a run's claim file, or `null` if none has been written. */
-export function startedAs(directory: string): ProcessId | null {
-  const text = readOrNothing(join(directory, CLAIM));
+export function readClaim(directory: string): ProcessId | null {
+  const text = readOrEmpty(join(directory, CLAIM));
   const space = text.indexOf(' ');
-  const facts = text.endsWith('\n') ? parseStat(text.slice(space + 1)) : null;
-  return facts && { pid: facts.pid, startTicks: facts.startTicks, boot: text.slice(0, space) };
+  const info = text.endsWith('\n') ? parseStat(text.slice(space + 1)) : null;
+  return info && { pid: info.pid, startTicks: info.startTicks, boot: text.slice(0, space) };
 }
 
 const ENV = '/usr/bin/env';
@@ -123,23 +123,23 @@ let canSplit: boolean | undefined;
  * `db.url`, so those are passed under temporary names, which `env` maps back. Values never appear in arguments, which
  * all users can read.
  */
-function throughShell(
+function preserveEnv(
   program: string,
   env: NodeJS.ProcessEnv,
 ): { readonly command: readonly string[]; readonly env: NodeJS.ProcessEnv } {
   const names = Object.keys(env).filter((name) => /^[^=]+$/.test(name) && !SHELL_NAME.test(name));
   if (names.length === 0 || !(canSplit ||= spawnSync(ENV, ['-S', '/bin/sh -c :']).status === 0))
     return { command: [program], env };
-  const carrier = (i: number): string => `QUORATE_VARIABLE_${i}`;
+  const tempName = (i: number): string => `QUORATE_VARIABLE_${i}`;
   const words = [
-    ...names.map((_, i) => `-u ${carrier(i)}`),
+    ...names.map((_, i) => `-u ${tempName(i)}`),
     '--',
-    ...names.map((name, i) => `'${name.replace(/['\\]/g, '\\$&')}'=\${${carrier(i)}}`),
+    ...names.map((name, i) => `'${name.replace(/['\\]/g, '\\$&')}'=\${${tempName(i)}}`),
   ];
   // `env` would treat a path that contains `=` as another variable.
   const start = program.includes('=') ? ['/usr/bin/nice', '-n', '0', program] : [program];
   return {
     command: [ENV, '-S', words.join(' '), ...start],
-    env: { ...env, ...Object.fromEntries(names.map((name, i) => [carrier(i), env[name]])) },
+    env: { ...env, ...Object.fromEntries(names.map((name, i) => [tempName(i), env[name]])) },
   };
 }

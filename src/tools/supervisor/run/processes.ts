@@ -1,5 +1,5 @@
 import { readdirSync, readFileSync } from 'node:fs';
-import { unlessThrown } from '../../../base/core/returned.js';
+import { tryOrUndefined } from '../../../base/core/callback-results.js';
 
 /**
  * Identifies a process uniquely. A pid is not enough because pids are reused, and start times are relative to a boot.
@@ -13,7 +13,7 @@ export interface ProcessId {
 }
 
 /** The fields of `/proc/PID/stat` that the agent uses. */
-export interface ProcessFacts {
+export interface ProcessStat {
   readonly pid: number;
   /** The state letter, such as `Z` for a zombie. */
   readonly state: string;
@@ -29,17 +29,17 @@ function bootId(): string {
 
 /** Returns the unique id of a process, or `null` if it does not exist. */
 export function processIdOf(pid: number): ProcessId | null {
-  const facts = readProcess(pid);
-  return facts && { pid, startTicks: facts.startTicks, boot: bootId() };
+  const stat = readProcess(pid);
+  return stat && { pid, startTicks: stat.startTicks, boot: bootId() };
 }
 
 /** Reads a process's status, or returns `null` if it does not exist. */
-export function readProcess(pid: number): ProcessFacts | null {
-  return parseStat(readOrNothing(`/proc/${pid}/stat`));
+export function readProcess(pid: number): ProcessStat | null {
+  return parseStat(readOrEmpty(`/proc/${pid}/stat`));
 }
 
 /** Parses `/proc/PID/stat`. The program name is in parentheses, and may itself contain parentheses. */
-export function parseStat(text: string): ProcessFacts | null {
+export function parseStat(text: string): ProcessStat | null {
   const pid = Number.parseInt(text, 10);
   const fields = text.slice(text.lastIndexOf(')') + 2).split(' ');
   const [state = '', , group] = fields;
@@ -50,19 +50,19 @@ export function parseStat(text: string): ProcessFacts | null {
 
 /** Whether this exact process is still running. A zombie does not count. */
 export function isAlive({ pid, startTicks, boot }: ProcessId): boolean {
-  const facts = readProcess(pid);
-  return facts !== null && facts.startTicks === startTicks && isRunning(facts) && boot === bootId();
+  const stat = readProcess(pid);
+  return stat !== null && stat.startTicks === startTicks && isRunning(stat) && boot === bootId();
 }
 
-function isRunning({ state }: ProcessFacts): boolean {
+function isRunning({ state }: ProcessStat): boolean {
   return state !== 'Z' && state !== 'X';
 }
 
 /** Lists all running processes. Takes a few milliseconds on a busy machine. */
-function listProcesses(): readonly ProcessFacts[] {
+function listProcesses(): readonly ProcessStat[] {
   return pids()
     .map(readProcess)
-    .filter((facts) => facts !== null && isRunning(facts)) as readonly ProcessFacts[];
+    .filter((stat) => stat !== null && isRunning(stat)) as readonly ProcessStat[];
 }
 
 function pids(): readonly number[] {
@@ -73,18 +73,18 @@ function pids(): readonly number[] {
 
 /** Whether a process's initial environment contains the given `NAME=value`. */
 function hasInEnvironment(pid: number, assignment: string): boolean {
-  return `\0${readOrNothing(`/proc/${pid}/environ`)}`.includes(`\0${assignment}\0`);
+  return `\0${readOrEmpty(`/proc/${pid}/environ`)}`.includes(`\0${assignment}\0`);
 }
 
 /** Whether any process has the given command-line argument. */
 export function isArgumentOfAny(argument: string): boolean {
-  return pids().some((pid) => `\0${readOrNothing(`/proc/${pid}/cmdline`)}`.includes(`\0${argument}\0`));
+  return pids().some((pid) => `\0${readOrEmpty(`/proc/${pid}/cmdline`)}`.includes(`\0${argument}\0`));
 }
 
 /** Reads a file, or returns `''` if it cannot be read. */
-export function readOrNothing(path: string): string {
+export function readOrEmpty(path: string): string {
   // It throws if the process has ended, or belongs to another user.
-  return unlessThrown(() => readFileSync(path, 'utf8')) ?? '';
+  return tryOrUndefined(() => readFileSync(path, 'utf8')) ?? '';
 }
 
 /**
@@ -94,21 +94,21 @@ export function readOrNothing(path: string): string {
  * The group is verified by its leader or by a marked member, since a group id is not reused while the group has
  * members.
  */
-export function remainsOf(leader: ProcessId, mark: string): readonly ProcessFacts[] {
+export function processTreeOf(leader: ProcessId, mark: string): readonly ProcessStat[] {
   if (leader.boot !== bootId()) return [];
   const all = listProcesses().filter(({ pid }) => pid !== process.pid);
   const marked = all.filter(({ pid }) => hasInEnvironment(pid, mark));
   const isSameGroup =
     readProcess(leader.pid)?.startTicks === leader.startTicks || marked.some(({ group }) => group === leader.pid);
-  const isIn = new Set(marked);
-  return all.filter((facts) => isIn.has(facts) || (isSameGroup && facts.group === leader.pid));
+  const markedSet = new Set(marked);
+  return all.filter((stat) => markedSet.has(stat) || (isSameGroup && stat.group === leader.pid));
 }
 
 /** Sends a signal to processes, after rechecking that each pid has not been reused. */
-export function signalAll(processes: readonly ProcessFacts[], signal: NodeJS.Signals): void {
+export function signalAll(processes: readonly ProcessStat[], signal: NodeJS.Signals): void {
   for (const { pid, startTicks } of processes) {
     if (readProcess(pid)?.startTicks !== startTicks) continue;
     // It throws if the process has just ended, or belongs to another user.
-    unlessThrown(() => process.kill(pid, signal));
+    tryOrUndefined(() => process.kill(pid, signal));
   }
 }

@@ -51,12 +51,12 @@ function numberOf(name: string): number {
  *
  * @param suspend - runs an action while the program cannot write
  */
-export function limitOutput(run: string, maxBytes: number, hold: (action: () => void) => void): void {
+export function limitOutput(run: string, maxBytes: number, suspend: (action: () => void) => void): void {
   const output = join(run, OUTPUT);
   const old = `${output}.old`;
   const { size = 0 } = statSync(output, { throwIfNoEntry: false }) ?? {};
   if (size <= maxBytes) return;
-  const keep = (copy: () => void): boolean => {
+  const tryCopy = (copy: () => void): boolean => {
     try {
       copy();
       return true;
@@ -65,9 +65,9 @@ export function limitOutput(run: string, maxBytes: number, hold: (action: () => 
       return false;
     }
   };
-  const isKept = keep(() => copyFileSync(output, old));
-  hold(() => {
-    if (isKept) keep(() => copyRest(output, old));
+  const isCopied = tryCopy(() => copyFileSync(output, old));
+  suspend(() => {
+    if (isCopied) tryCopy(() => copyRest(output, old));
     truncateSync(output);
   });
 }
@@ -78,11 +78,11 @@ function copyRest(from: string, to: string): void {
   try {
     const bytes = Buffer.allocUnsafe(1 << 20);
     // Fix the end offset up front, in case a writer could not be suspended.
-    for (let [at, end] = [statSync(to).size, statSync(from).size]; at < end;) {
-      const length = readSync(file, bytes, 0, bytes.length, at);
+    for (let [offset, end] = [statSync(to).size, statSync(from).size]; offset < end;) {
+      const length = readSync(file, bytes, 0, bytes.length, offset);
       if (length === 0) return;
       appendFileSync(to, bytes.subarray(0, length));
-      at += length;
+      offset += length;
     }
   } finally {
     closeSync(file);

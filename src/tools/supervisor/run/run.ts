@@ -2,18 +2,18 @@ import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import type { Clock } from '../../../base/core/clock.js';
 import { reasonOf } from '../../../base/core/reason.js';
-import { doubled, pause, pauseInBackground } from '../../../base/waiting/index.js';
+import { exponentialMs, pause, pauseInBackground } from '../../../base/waiting/index.js';
 import type { Exit } from '../restarts/supervision.js';
-import { whileHolding } from './holding.js';
-import { claimOf, launch, NOT_CLAIMED, startedAs, type Launch } from './launch.js';
-import { isAlive, remainsOf, signalAll, type ProcessId } from './processes.js';
+import { whileSuspended } from './suspend.js';
+import { resolveClaim, launch, NOT_CLAIMED, readClaim, type Launch } from './launch.js';
+import { isAlive, processTreeOf, signalAll, type ProcessId } from './processes.js';
 
 /** The environment variable that names a run's folder. All descendants of the run inherit it. */
 const RUN_VARIABLE = 'QUORATE_RUN';
 
 /** The first and the maximum interval for polling processes that send no exit event, in milliseconds. */
-const FIRST_LOOK_MS = 5;
-const LOOK_MS = 100;
+const FIRST_POLL_MS = 5;
+const POLL_MS = 100;
 
 const UNKNOWN: Exit = { code: null, signal: null };
 
@@ -25,7 +25,7 @@ export class Run {
   readonly #clock: Clock;
   #wasStopped = false;
   #killAt = Infinity;
-  #cleaning: Promise<void> | null = null;
+  #terminating: Promise<void> | null = null;
   #id: ProcessId | null = null;
   #child: ChildProcess | null = null;
 
@@ -36,10 +36,10 @@ export class Run {
   }
 
   /** Starts a run. Failures after the spawn call are reported by {@link Run.ended}. */
-  static start(given: Launch, clock: Clock, stopMs: number): Run {
-    const env = { ...given.env, [RUN_VARIABLE]: given.directory };
-    const run = new Run(given.directory, clock, stopMs);
-    run.#child = launch({ ...given, env });
+  static start(spec: Launch, clock: Clock, stopMs: number): Run {
+    const env = { ...spec.env, [RUN_VARIABLE]: spec.directory };
+    const run = new Run(spec.directory, clock, stopMs);
+    run.#child = launch({ ...spec, env });
     run.#child.unref();
     return run;
   }
@@ -49,23 +49,23 @@ export class Run {
    * never will.
    */
   static async adopt(directory: string, clock: Clock, stopMs: number): Promise<Run | 'ended' | 'none'> {
-    let id = claimOf(directory);
-    for (; id === 'undecided'; id = claimOf(directory)) await pause(clock, FIRST_LOOK_MS);
+    let id = resolveClaim(directory);
+    for (; id === 'undecided'; id = resolveClaim(directory)) await pause(clock, FIRST_POLL_MS);
     if (id === null) return 'none';
     const run = new Run(directory, clock, stopMs);
     run.#id = id;
-    return run.#remains().length === 0 ? 'ended' : run;
+    return run.#processes().length === 0 ? 'ended' : run;
   }
 
   /** The process; `null` while it starts. */
   get id(): ProcessId | null {
-    return (this.#id ??= startedAs(this.directory));
+    return (this.#id ??= readClaim(this.directory));
   }
 
   /** Waits for the main process to exit, then stops its remaining descendants. Call it only once. */
   async ended(): Promise<Exit> {
     const exit = await (this.#child === null ? this.#untilGone() : exitOf(this.#child));
-    if (this.id !== null) await this.#clean();
+    if (this.id !== null) await this.#terminate();
     else if (exit.code === NOT_CLAIMED)
       return { ...exit, error: 'was not started: the disk is full, or another agent has taken over its folder' };
     return exit;
@@ -79,40 +79,40 @@ export class Run {
   /** Sends SIGTERM, then SIGKILL to any process that outlasts `stopMs`. */
   stop(): void {
     this.#wasStopped = true;
-    void this.#clean();
+    void this.#terminate();
   }
 
   /** Runs a short action while all of the run's processes are suspended. */
-  hold(action: () => void): void {
-    whileHolding(this.#remains(), this.id?.pid ?? 0, action);
+  suspendDuring(action: () => void): void {
+    whileSuspended(this.#processes(), this.id?.pid ?? 0, action);
   }
 
   async #untilGone(): Promise<Exit> {
-    while (isAlive(this.#id!)) await pauseInBackground(this.#clock, LOOK_MS);
+    while (isAlive(this.#id!)) await pauseInBackground(this.#clock, POLL_MS);
     return UNKNOWN;
   }
 
-  #remains(): ReturnType<typeof remainsOf> {
-    return this.id === null ? [] : remainsOf(this.id, `${RUN_VARIABLE}=${this.directory}`);
+  #processes(): ReturnType<typeof processTreeOf> {
+    return this.id === null ? [] : processTreeOf(this.id, `${RUN_VARIABLE}=${this.directory}`);
   }
 
   /** Stops the process and its descendants, first with SIGTERM and then with SIGKILL. */
-  #clean(): Promise<void> {
+  #terminate(): Promise<void> {
     if (this.#killAt === Infinity) this.#killAt = this.#clock.now() + this.stopMs;
-    return (this.#cleaning ??= this.#endAll());
+    return (this.#terminating ??= this.#endAll());
   }
 
   async #endAll(): Promise<void> {
-    let wasAsked = false;
-    for (let looks = 0; ; looks++) {
+    let sentTerm = false;
+    for (let polls = 0; ; polls++) {
       const wasStarting = this.#isStarting; // read first, since the process may appear right after the search
       const mustKill = this.#clock.now() >= this.#killAt;
-      const isWaiting: boolean = wasAsked && !mustKill && this.id !== null && isAlive(this.id);
-      const remains: ReturnType<typeof remainsOf> = isWaiting ? [] : this.#remains();
-      if (remains.length === 0 && !isWaiting && !wasStarting) return;
-      if (mustKill || !wasAsked) signalAll(remains, mustKill ? 'SIGKILL' : 'SIGTERM');
-      wasAsked ||= remains.length > 0;
-      await pauseInBackground(this.#clock, doubled(FIRST_LOOK_MS, looks, LOOK_MS));
+      const isWaiting: boolean = sentTerm && !mustKill && this.id !== null && isAlive(this.id);
+      const processes: ReturnType<typeof processTreeOf> = isWaiting ? [] : this.#processes();
+      if (processes.length === 0 && !isWaiting && !wasStarting) return;
+      if (mustKill || !sentTerm) signalAll(processes, mustKill ? 'SIGKILL' : 'SIGTERM');
+      sentTerm ||= processes.length > 0;
+      await pauseInBackground(this.#clock, exponentialMs(FIRST_POLL_MS, polls, POLL_MS));
     }
   }
 

@@ -19,7 +19,7 @@ export function settingsOf(owner: SimulatedProcess, id: NodeId): AppSettings {
 }
 
 /** Like `createApp`, but gives rate limiters a clock that includes skipped time, since they cache refusals by `now`. */
-export function appOn(owner: SimulatedProcess, engine: AppEngine, settings: AppSettings): App {
+export function createSimulatedApp(owner: SimulatedProcess, engine: AppEngine, settings: AppSettings): App {
   const clock = { ...owner.clock, hold: () => owner.world.hold() };
   return createApp({ ...engine, rateLimiter: (name, rule) => engine.rateLimiter(name, { ...rule, clock }) }, settings);
 }
@@ -31,5 +31,5 @@ export function openTestClient(world: AppWorld, state: AnyState): App & TestHost
   const transport = test.transport(id);
   const settings = settingsOf(test, id);
   const engine = openAppClient({ ...settings, transport, members: world.settings.ids, state });
-  return Object.assign(appOn(test, engine, settings), { id, transport });
+  return Object.assign(createSimulatedApp(test, engine, settings), { id, transport });
 }

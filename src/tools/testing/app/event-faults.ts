@@ -36,11 +36,11 @@ const DISTURBANCES = { maxDelayMs: 10, maxWriteMs: 10 };
 export class EventFaults {
   readonly #world: AppWorld;
   readonly #members: Members<SimulatedMember>;
-  readonly #timed: RandomFaults;
+  readonly #timedFaults: RandomFaults;
   readonly #random: () => number;
   readonly #plan: FaultPlan | undefined;
   /** Resolves when the current injected fault ends; `undefined` if no fault is active. */
-  #ending: Promise<void> | undefined;
+  #activeFault: Promise<void> | undefined;
   /** The time by which other processes will have taken over the work that the last fault interrupted. */
   #recoveredAt = 0;
 
@@ -48,7 +48,7 @@ export class EventFaults {
   constructor(world: AppWorld, members: Members<SimulatedMember>, plan: FaultPlan | undefined) {
     this.#world = world;
     this.#members = members;
-    this.#timed = new RandomFaults(world, members, LONGEST_FAULT_MS);
+    this.#timedFaults = new RandomFaults(world, members, LONGEST_FAULT_MS);
     this.#random = world.random('fault points');
     this.#plan = plan;
   }
@@ -59,7 +59,7 @@ export class EventFaults {
     const { disturbances = DISTURBANCES, timeoutMs = WORKLOAD_MS } = options;
     const world = this.#world;
     const onFault = ({ type, members: ids }: Fault): void => {
-      if (['partition', 'isolate', 'heal'].includes(type)) world.note([type, ...ids].join(' ')); // members log the other faults themselves
+      if (['partition', 'isolate', 'heal'].includes(type)) world.record([type, ...ids].join(' ')); // members log the other faults themselves
       world.expectWork(LONGEST_FAULT_MS);
     };
     const run = (): Promise<Value> => {
@@ -70,51 +70,53 @@ export class EventFaults {
     const beforeRepair = async (hasFailed: boolean): Promise<void> => {
       if (!hasFailed) await this.#untilIdle();
       world.points.inject = undefined;
-      await this.#ending;
+      await this.#activeFault;
     };
-    const given = { ...pickOptions(options, 'definitionFor'), disturbances, onFault };
-    return world.perform(() => this.#timed.during(run, given, { strikes: this.#plan === undefined, beforeRepair }));
+    const faultOptions = { ...pickOptions(options, 'definitionFor'), disturbances, onFault };
+    return world.perform(() =>
+      this.#timedFaults.during(run, faultOptions, { injectsTimedFaults: this.#plan === undefined, beforeRepair }),
+    );
   }
 
   /** Each seed has its own fault rate, so that some runs get faults early in the workload and others late. */
   #randomPlan(): FaultPlan {
     const rate = 0.03 + 0.4 * this.#random() ** 2;
-    const struckAt: number[] = [];
+    const faultTimes: number[] = [];
     return () => {
       const now = this.#world.timeline.clock.now();
-      if (now - (struckAt.at(-MAX_BURST) ?? -Infinity) < BURST_MS || this.#random() >= rate) return undefined;
-      struckAt.push(now);
+      if (now - (faultTimes.at(-MAX_BURST) ?? -Infinity) < BURST_MS || this.#random() >= rate) return undefined;
+      faultTimes.push(now);
       const isHealthy = this.#members.all.every(({ isRunning, isFrozen }) => isRunning && !isFrozen);
       return isHealthy && this.#random() < 0.3 ? 'freeze' : 'crash';
     };
   }
 
   #inject(point: FaultPoint, plan: FaultPlan): boolean {
-    const { owner, moment, description } = point;
+    const { owner, phase, description } = point;
     const world = this.#world;
     const member = this.#members.running.find(({ id }) => id === owner.id);
     if (member === undefined || !owner.isAlive || this.#members.isClosed) return false;
-    if (moment !== 'timer') world.expectWork(QUIET_MS); // a polling loop is not work
-    const fault = this.#ending === undefined ? plan(point) : undefined;
+    if (phase !== 'timer') world.expectWork(QUIET_MS); // a polling loop is not work
+    const fault = this.#activeFault === undefined ? plan(point) : undefined;
     if (fault === undefined) return false;
     world.history.addFault(
       `process ${owner.id} ${fault === 'crash' ? 'crashed' : `froze for ${LONGEST_FAULT_MS / 1000} s`} ${description}`,
       callersIn(point.origin),
     );
-    this.#ending = world.test
-      .enter(() => this.#strike(member, fault))
+    this.#activeFault = world.test
+      .enter(() => this.#applyFault(member, fault))
       .catch((error: unknown) => void (this.#members.isClosed || world.fail(owner.id, error)))
-      .finally(() => (this.#ending = undefined));
+      .finally(() => (this.#activeFault = undefined));
     return true;
   }
 
-  async #strike(member: SimulatedMember, fault: PointFault): Promise<void> {
+  async #applyFault(member: SimulatedMember, fault: PointFault): Promise<void> {
     const { clock } = this.#world.timeline;
     this.#recoveredAt = clock.now() + LONGEST_FAULT_MS + (fault === 'freeze' ? QUIET_MS : 0);
     if (fault === 'freeze') return member.freeze(LONGEST_FAULT_MS);
     await member.crash();
     await pauseInBackground(clock, RESTART_MS);
-    await this.#timed.restart(member);
+    await this.#timedFaults.restart(member);
   }
 
   /**

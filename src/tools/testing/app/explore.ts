@@ -3,7 +3,7 @@ import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
 import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { checkSignal } from '../../../base/waiting/index.js';
 import type { FaultPlan, PointFault } from './event-faults.js';
-import type { Moment } from './fault-points.js';
+import type { FaultPhase } from './fault-points.js';
 import type { History } from './history.js';
 import { onTestTimeout } from './test-timeout.js';
 
@@ -34,7 +34,7 @@ export interface FaultCoverage {
 /** One occurrence of a fault point in a run. */
 interface Visit {
   readonly label: string;
-  readonly moment: Moment;
+  readonly phase: FaultPhase;
   /** Counts the visits of the point, from 1. */
   readonly pass: number;
 }
@@ -54,7 +54,7 @@ export const exploration = new AsyncLocalStorage<Run>();
 const FAULTS = ['crash', 'freeze'] as const;
 
 /** Faults with a lower rank find more bugs, so they are tried first. */
-const RANKS: Readonly<Record<PointFault, Record<Moment, number>>> = {
+const RANKS: Readonly<Record<PointFault, Record<FaultPhase, number>>> = {
   crash: { end: 0, timer: 1, write: 1, committed: 3, start: 4 },
   freeze: { timer: 2, write: 2, start: 4, committed: 5, end: 5 },
 };
@@ -96,7 +96,7 @@ export async function exploreFaults(
     const remedy = 'call openTestApp in it, and start the work of the members inside withFaults';
     throw new QuorateError('simulation-failed', `the scenario reached no fault point; ${remedy}`);
   }
-  const faults = inOrder(visits).slice(0, maxRuns);
+  const faults = rankFaults(visits).slice(0, maxRuns);
   const tried = new Set<string>();
   for (const fault of faults) {
     signal?.throwIfAborted();
@@ -106,9 +106,9 @@ export async function exploreFaults(
   return { points: points.length, covered: covered.length, runs: faults.length };
 }
 
-function inOrder(visits: readonly Visit[]): string[] {
+function rankFaults(visits: readonly Visit[]): string[] {
   return visits
-    .flatMap((visit) => FAULTS.map((fault) => ({ visit, fault, rank: RANKS[fault][visit.moment] })))
+    .flatMap((visit) => FAULTS.map((fault) => ({ visit, fault, rank: RANKS[fault][visit.phase] })))
     .sort((a, b) => a.visit.pass - b.visit.pass || a.rank - b.rank)
     .map(({ visit, fault }) => nameOf(fault, visit));
 }
@@ -121,11 +121,11 @@ async function runWith(
 ): Promise<{ visits: Visit[]; hasStruck: boolean }> {
   const result = { visits: [] as Visit[], hasStruck: false };
   const passes = new Map<string, number>();
-  const plan: FaultPlan = ({ label, moment }) => {
-    const visit = { label, moment, pass: (passes.get(label) ?? 0) + 1 };
+  const plan: FaultPlan = ({ label, phase }) => {
+    const visit = { label, phase, pass: (passes.get(label) ?? 0) + 1 };
     passes.set(label, visit.pass);
     result.visits.push(visit);
-    const fault = FAULTS.find((one) => nameOf(one, visit) === name);
+    const fault = FAULTS.find((candidate) => nameOf(candidate, visit) === name);
     result.hasStruck ||= fault !== undefined;
     return fault;
   };

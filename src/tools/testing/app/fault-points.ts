@@ -5,12 +5,12 @@ import type { Activity } from '../../../base/waiting/simulated.js';
 import type { SimulatedProcess } from './process.js';
 
 /** The phase of the user's code in which a fault can be injected. */
-export type Moment = 'start' | 'timer' | 'write' | 'committed' | 'end';
+export type FaultPhase = 'start' | 'timer' | 'write' | 'committed' | 'end';
 
 /** A point in the user's code that a process has reached, and where a fault can be injected. */
 export interface FaultPoint {
   readonly owner: SimulatedProcess;
-  readonly moment: Moment;
+  readonly phase: FaultPhase;
   /** Identifies the point in the code. It is the same for every job and process that reaches the point. */
   readonly label: string;
   /** A human-readable description of the point. */
@@ -19,7 +19,7 @@ export interface FaultPoint {
   readonly origin?: Error | undefined;
 }
 
-interface Running extends Activity {
+interface RunningActivity extends Activity {
   readonly owner: SimulatedProcess;
   /** How many timers and writes the activity has started. */
   waits: number;
@@ -32,8 +32,8 @@ const MAX_REMEMBERED = 10_000;
 export class FaultPoints {
   /** Returns whether it crashed or froze the process. */
   inject: ((point: FaultPoint) => boolean) | undefined;
-  readonly #context = new AsyncLocalStorage<Running>();
-  readonly #running = new Set<Running>();
+  readonly #context = new AsyncLocalStorage<RunningActivity>();
+  readonly #running = new Set<RunningActivity>();
   readonly #ranOn = new Map<string, NodeId[]>();
 
   /** Whether a handler or step is running. A lock may be held forever, so it does not count. */
@@ -57,11 +57,11 @@ export class FaultPoints {
     const running = { ...activity, owner, waits: 0 };
     const { code, item } = activity;
     const name = nameOf(activity);
-    const at = (moment: Moment, when: string): Promise<void> | undefined =>
-      this.#reach({ owner, moment, label: `${code}: ${moment}`, description: `in ${name}, ${when}` });
-    const struck = at('start', 'just before it began');
-    if (struck) await struck;
-    if (item !== undefined) this.#remember(name, owner.id);
+    const at = (phase: FaultPhase, when: string): Promise<void> | undefined =>
+      this.#reach({ owner, phase, label: `${code}: ${phase}`, description: `in ${name}, ${when}` });
+    const recovery = at('start', 'just before it began');
+    if (recovery) await recovery;
+    if (item !== undefined) this.#recordRun(name, owner.id);
     this.#running.add(running);
     try {
       return await this.#context.run(running, work);
@@ -99,14 +99,14 @@ export class FaultPoints {
    * Labels a timer or write. Waits are numbered within their activity, so code outside any activity, such as a polling
    * loop, gets no number.
    */
-  #beginWait(owner: SimulatedProcess, wait: string): (moment: Moment, when: string) => FaultPoint {
+  #beginWait(owner: SimulatedProcess, wait: string): (phase: FaultPhase, when: string) => FaultPoint {
     const running = this.#context.getStore();
     const isInside = running?.owner === owner && this.#running.has(running);
-    const place = isInside ? `${running.code}: wait ${++running.waits}, ${wait}` : `the program: ${wait}`;
+    const location = isInside ? `${running.code}: wait ${++running.waits}, ${wait}` : `the program: ${wait}`;
     const name = isInside ? nameOf(running) : 'the program';
-    return (moment, when) => {
-      const label = moment === 'committed' ? `${place} committed` : place;
-      return { owner, moment, label, description: `in ${name}, ${when}` };
+    return (phase, when) => {
+      const label = phase === 'committed' ? `${location} committed` : location;
+      return { owner, phase, label, description: `in ${name}, ${when}` };
     };
   }
 
@@ -118,7 +118,7 @@ export class FaultPoints {
     return this.inject?.(point) === true ? new Promise((resolve) => point.owner.call(resolve)) : undefined;
   }
 
-  #remember(name: string, id: NodeId): void {
+  #recordRun(name: string, id: NodeId): void {
     if (this.inject === undefined) return;
     this.#ranOn.set(name, [...(this.#ranOn.get(name) ?? []), id]);
     evictOldest(this.#ranOn, MAX_REMEMBERED);

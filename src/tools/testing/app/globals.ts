@@ -6,8 +6,8 @@ import timers from 'node:timers';
 import promises from 'node:timers/promises';
 import type { Cancel } from '../../../base/core/clock.js';
 import { systemClock } from '../../../base/core/system.js';
-import { adoptWork } from './adopt.js';
-import { noteFill, resetIdPackages } from './id-packages.js';
+import { virtualizeWork } from './virtualize.js';
+import { trackFill, resetIdPackages } from './id-packages.js';
 import { processes, type SimulatedProcess } from './process.js';
 import { detectRealIo } from './real-io.js';
 import { Replacements } from './replace.js';
@@ -76,7 +76,9 @@ function replaceTimers(): void {
   replace(promises, 'setTimeout', (owner, ms, ...rest: Rest) => sleep(owner, delayOf(ms), ...rest));
   replace(promises, 'setInterval', (owner, ms, ...rest: Rest) => ticks(owner, delayOf(ms), ...rest));
   replace(promises, 'setImmediate', (owner, ...rest: Rest) => sleep(owner, IMMEDIATE_MS, ...rest));
-  replace(promises.scheduler, 'wait', (owner, ms, more?: SleepOptions) => sleep(owner, delayOf(ms), undefined, more));
+  replace(promises.scheduler, 'wait', (owner, ms, options?: SleepOptions) =>
+    sleep(owner, delayOf(ms), undefined, options),
+  );
   replace(promises.scheduler, 'yield', (owner) => sleep(owner, IMMEDIATE_MS));
   replace(AbortSignal, 'timeout', timeoutSignal);
   // A crashed process never releases its holds, so they must not keep the real process alive.
@@ -89,8 +91,8 @@ function replaceClocks(): void {
   replace(process, 'uptime', ({ clock }) => clock.now() / 1000);
   replace(process.hrtime, 'bigint', nanoseconds);
   replace(process, 'hrtime', (owner, [seconds, rest]: [number, number] = [0, 0]) => {
-    const passed = nanoseconds(owner) - BigInt(seconds) * 1_000_000_000n - BigInt(rest);
-    return [Number(passed / 1_000_000_000n), Number(passed % 1_000_000_000n)];
+    const elapsed = nanoseconds(owner) - BigInt(seconds) * 1_000_000_000n - BigInt(rest);
+    return [Number(elapsed / 1_000_000_000n), Number(elapsed % 1_000_000_000n)];
   });
   replace(Date, 'now', ({ clock }) => clock.wall());
   const date = new Proxy(Date, {
@@ -105,12 +107,16 @@ function replaceDateFormats(): void {
   const { prototype } = Intl.DateTimeFormat;
   const format = Object.getOwnPropertyDescriptor(prototype, 'format');
   if (format?.get === undefined) return; // fake timers have already replaced these methods
-  const dated = (real: PlatformFunction): PlatformFunction =>
+  const withDefaultDate = (real: PlatformFunction): PlatformFunction =>
     new Proxy(real, { apply: (_, self, [date = Date.now()]: unknown[]) => real.call(self, date) });
-  replacements.set(prototype, 'formatToParts', dated(Reflect.get(prototype, 'formatToParts') as PlatformFunction));
+  replacements.set(
+    prototype,
+    'formatToParts',
+    withDefaultDate(Reflect.get(prototype, 'formatToParts') as PlatformFunction),
+  );
   Object.defineProperty(prototype, 'format', {
     get(this: object) {
-      return dated(format.get!.call(this) as PlatformFunction);
+      return withDefaultDate(format.get!.call(this) as PlatformFunction);
     },
   });
   replacements.onUndo(() => Object.defineProperty(prototype, 'format', format));
@@ -122,7 +128,7 @@ function replaceWebCrypto(): void {
     const real = (Reflect.get(subtle, name) as PlatformFunction).bind(subtle);
     replace(subtle, name, (owner, ...args) => {
       // Run outside any simulated process, so that the underlying requests are not virtualized twice.
-      return adoptWork(owner, Promise.resolve(processes.run(undefined as never, real, ...args)));
+      return virtualizeWork(owner, Promise.resolve(processes.run(undefined as never, real, ...args)));
     });
   }
 }
@@ -150,30 +156,30 @@ function replaceOutput(): void {
 
 function replaceRandomness(): void {
   replace(Math, 'random', ({ random }) => random());
-  replace(crypto, 'getRandomValues', fillGiven);
+  replace(crypto, 'getRandomValues', fillBuffer);
   const { randomFillSync } = nodeCrypto;
   replace(nodeCrypto, 'randomFillSync', (owner, ...args: [NodeJS.ArrayBufferView, number?, number?]) => {
     randomFillSync(...args); // checks the arguments
-    return fillGiven(owner, ...args);
+    return fillBuffer(owner, ...args);
   });
   for (const object of [crypto, nodeCrypto]) replace(object, 'randomUUID', uuid);
   replace(nodeCrypto, 'randomBytes', (owner, size: number, callback?: unknown) => {
-    return answer(owner, fill(owner.random, Buffer.alloc(size)), callback);
+    return returnOrCallBack(owner, fill(owner.random, Buffer.alloc(size)), callback);
   });
   replace(nodeCrypto, 'randomInt', (owner, ...args) => {
     const [max, min = 0] = args.filter((arg) => typeof arg === 'number').reverse();
-    return answer(owner, min + Math.floor(owner.random() * (max! - min)), args.at(-1));
+    return returnOrCallBack(owner, min + Math.floor(owner.random() * (max! - min)), args.at(-1));
   });
 }
 
 /** Returns a value, or passes it to the callback if there is one. */
-function answer(owner: SimulatedProcess, value: unknown, callback: unknown): unknown {
+function returnOrCallBack(owner: SimulatedProcess, value: unknown, callback: unknown): unknown {
   if (typeof callback !== 'function') return value;
   return void new VirtualTimer(owner, IMMEDIATE_MS, callback as () => void, [null, value]);
 }
 
 /** Fills the caller's buffer with seeded bytes. `offset` and `size` are in elements, not bytes. */
-function fillGiven(
+function fillBuffer(
   owner: SimulatedProcess,
   target: ArrayBufferView | ArrayBuffer,
   offset = 0,
@@ -182,7 +188,10 @@ function fillGiven(
   const view = ArrayBuffer.isView(target) ? target : new Uint8Array(target);
   const { BYTES_PER_ELEMENT: width = 1 } = view as Partial<Uint8Array>;
   const bytes = new Uint8Array(view.buffer, view.byteOffset, view.byteLength);
-  fill(noteFill(view) ? owner.world.poolRandom : owner.random, bytes.subarray(offset * width, (offset + size) * width));
+  fill(
+    trackFill(view) ? owner.world.poolRandom : owner.random,
+    bytes.subarray(offset * width, (offset + size) * width),
+  );
   return target;
 }
 

@@ -27,7 +27,7 @@ export function resetIdPackages(replacements: Replacements): void {
 }
 
 /** Call this when a buffer is filled with random bytes. Returns whether the buffer is a pool of nanoid or uuid. */
-export function noteFill(view: ArrayBufferView): boolean {
+export function trackFill(view: ArrayBufferView): boolean {
   const files = callerFiles().filter((file) => /node_modules[\\/](nanoid|uuid)[\\/]/.test(file));
   if (files.length === 0) return false;
   const v7 = files.find((file) => file.endsWith('v7.js'));
@@ -44,7 +44,7 @@ function callerFiles(): string[] {
   Error.prepareStackTrace = (_, sites) => sites.map((site) => site.getFileName() ?? '');
   Error.stackTraceLimit = 6;
   const trace = { stack: [] };
-  Error.captureStackTrace(trace, noteFill);
+  Error.captureStackTrace(trace, trackFill);
   const files = trace.stack;
   Object.assign(Error, before);
   return Array.isArray(files) ? files : []; // a sandbox may format stacks itself

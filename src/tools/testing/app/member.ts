@@ -13,7 +13,7 @@ import { openAppReplica } from '../../../services/app/embedded/member.js';
 import { SlowJournal } from '../state/disk.js';
 import type { Member } from '../state/members.js';
 import { checkDefinition } from '../state/options.js';
-import { appOn, settingsOf } from './apps.js';
+import { createSimulatedApp, settingsOf } from './apps.js';
 import { tearingFiles, type TearingFiles } from './files.js';
 import { SimulatedProcess } from './process.js';
 import type { TestAppOptions, TestHost, TestProgram } from './test-app.js';
@@ -31,7 +31,7 @@ const RESTART_MS = 1000;
 const HEARTBEATS = 4;
 
 /** One incarnation of a member's process, from start to crash or stop. */
-interface Run {
+interface Incarnation {
   readonly owner: SimulatedProcess;
   readonly transport: Transport;
   readonly journal: SlowJournal;
@@ -52,7 +52,7 @@ export class SimulatedMember implements Member {
   readonly #random: () => number;
   readonly #store = new MemoryStore();
   readonly #files: TearingFiles;
-  #run: Run | null = null;
+  #incarnation: Incarnation | null = null;
 
   constructor(id: NodeId, definition: AnyState, world: AppWorld, program: (host: TestHost) => TestProgram) {
     this.id = id;
@@ -60,19 +60,21 @@ export class SimulatedMember implements Member {
     this.#world = world;
     this.#program = program;
     this.#random = world.random(`member ${id}`);
-    this.#files = tearingFiles(this.#random, () => pauseInBackground(this.#run!.owner.clock, this.#beginWrite()));
+    this.#files = tearingFiles(this.#random, () =>
+      pauseInBackground(this.#incarnation!.owner.clock, this.#beginWrite()),
+    );
   }
 
   get isRunning(): boolean {
-    return this.#run !== null && this.#run.app !== null;
+    return this.#incarnation !== null && this.#incarnation.app !== null;
   }
 
   get isDown(): boolean {
-    return this.#run === null;
+    return this.#incarnation === null;
   }
 
   get isFrozen(): boolean {
-    return this.#run?.owner.isFrozen === true;
+    return this.#incarnation?.owner.isFrozen === true;
   }
 
   get replica(): Member['replica'] {
@@ -88,14 +90,21 @@ export class SimulatedMember implements Member {
     const owner = new SimulatedProcess(this.id, this.#world, this.#random, () => this.clockOffsetMs);
     const journal = new SlowJournal(this.#store, this.#world.timeline.protocolClock, () => this.#beginWrite());
     const transport = owner.transport(this.id);
-    const run: Run = (this.#run = { owner, transport, journal, started, ended: new AbortController(), app: null });
-    this.#world.note(`${this.id} starts`);
+    const incarnation: Incarnation = (this.#incarnation = {
+      owner,
+      transport,
+      journal,
+      started,
+      ended: new AbortController(),
+      app: null,
+    });
+    this.#world.record(`${this.id} starts`);
     try {
       await this.#files.tear();
-      await owner.enter(() => this.#open(run, definition));
+      await owner.enter(() => this.#open(incarnation, definition));
       this.definition = definition;
     } catch (error) {
-      await this.#end(run, 'cannot start');
+      await this.#end(incarnation, 'cannot start');
       throw error;
     }
   }
@@ -116,42 +125,42 @@ export class SimulatedMember implements Member {
   }
 
   async stop(): Promise<void> {
-    const run = this.#running;
-    const app = run.app!;
-    run.app = null;
-    this.#world.note(`${this.id} stops`);
+    const incarnation = this.#running;
+    const app = incarnation.app!;
+    incarnation.app = null;
+    this.#world.record(`${this.id} stops`);
     try {
-      await run.owner.enter(() => app.close());
-      await run.journal.close();
+      await incarnation.owner.enter(() => app.close());
+      await incarnation.journal.close();
     } finally {
-      await this.#end(run, 'has stopped');
+      await this.#end(incarnation, 'has stopped');
     }
   }
 
   async freeze(ms: number): Promise<void> {
     checkNumber('ms', ms, { min: 0, integer: false });
     const thaw = this.#running.owner.freeze();
-    this.#world.note(`${this.id} freezes for ${ms} ms`);
+    this.#world.record(`${this.id} freezes for ${ms} ms`);
     await pauseInBackground(this.#world.timeline.clock, ms);
-    this.#world.timeline.noteWork();
+    this.#world.timeline.recordWork();
     thaw();
   }
 
-  get #running(): Run {
-    if (this.isRunning) return this.#run!;
+  get #running(): Incarnation {
+    if (this.isRunning) return this.#incarnation!;
     throw new QuorateError('closed', `member ${this.id} is not running; await its restart first`);
   }
 
   /** Returns the duration of a write. Also records activity, since an idle app writes nothing. */
   #beginWrite(): number {
     const { timeline, network } = this.#world;
-    timeline.noteWork();
+    timeline.recordWork();
     return Math.max(Math.ceil(this.#random() * network.disturbances.maxWriteMs), 1);
   }
 
-  async #open(run: Run, state: AnyState): Promise<void> {
+  async #open(incarnation: Incarnation, state: AnyState): Promise<void> {
     const { id } = this;
-    const { owner, transport } = run;
+    const { owner, transport } = incarnation;
     const options: TestAppOptions = this.#world.settings.options;
     const host = { id, transport };
     const program = checkOptions('the result of program', this.#program(host), 'an object with start');
@@ -163,27 +172,30 @@ export class SimulatedMember implements Member {
       ...settings,
       state,
       transport,
-      journal: owner.device(run.journal),
-      files: owner.device(this.#files),
+      journal: owner.wrapDevice(incarnation.journal),
+      files: owner.wrapDevice(this.#files),
       members: Object.fromEntries(this.#world.settings.ids.map((member) => [member, null])),
       seed: Math.floor(this.#random() * 2 ** 32),
     });
     const { node } = engine.member;
-    node.on('leader', () => void (node.status().leader === id && this.#world.note(`${id} leads`)));
-    const app = (run.app = appOn(owner, engine, { ...settings, sagas: program.sagas ?? options.sagas }));
+    node.on('leader', () => void (node.status().leader === id && this.#world.record(`${id} leads`)));
+    const app = (incarnation.app = createSimulatedApp(owner, engine, {
+      ...settings,
+      sagas: program.sagas ?? options.sagas,
+    }));
     observeWrites(app, owner, state);
-    this.#supervise(run, () => program.start(app, host)).catch((error: unknown) => this.#world.fail(id, error));
+    this.#supervise(incarnation, () => program.start(app, host)).catch((error: unknown) => this.#world.fail(id, error));
   }
 
-  async #supervise(run: Run, start: () => unknown): Promise<void> {
+  async #supervise(incarnation: Incarnation, start: () => unknown): Promise<void> {
     try {
-      run.started.resolve(await start());
+      incarnation.started.resolve(await start());
     } catch (error) {
-      if (run.app !== null && !isTemporary(error)) throw error;
-      await pauseInBackground(run.owner.clock, RESTART_MS);
-      if (run.app === null) return; // the member was stopped during startup
-      await this.#end(run, `exits: ${reasonOf(error)}`);
-      await this.start(this.definition, run.started);
+      if (incarnation.app !== null && !isTemporary(error)) throw error;
+      await pauseInBackground(incarnation.owner.clock, RESTART_MS);
+      if (incarnation.app === null) return; // the member was stopped during startup
+      await this.#end(incarnation, `exits: ${reasonOf(error)}`);
+      await this.start(this.definition, incarnation.started);
     }
   }
 
@@ -195,9 +207,9 @@ export class SimulatedMember implements Member {
     throw new QuorateError('timeout', `the program of ${this.id} has not started within ${START_MS} ms; ${remedy}`);
   }
 
-  #end({ owner, journal, ended, transport }: Run, event: string): Promise<void> {
-    this.#run = null;
-    this.#world.note(`${this.id} ${event}`);
+  #end({ owner, journal, ended, transport }: Incarnation, event: string): Promise<void> {
+    this.#incarnation = null;
+    this.#world.record(`${this.id} ${event}`);
     owner.kill();
     journal.crash();
     const message = `member ${this.id} ended during the call; try again on a member that is running`;

@@ -25,7 +25,7 @@ export class SimulatedProcess {
   readonly appClock: SimulatedClock;
   #isAlive = true;
   #freezes = 0;
-  readonly #heldBack: (() => void)[] = [];
+  readonly #queuedCallbacks: (() => void)[] = [];
 
   /** @param offsetMs - how far its wall clock is ahead */
   constructor(id: NodeId, world: AppWorld, random: () => number, offsetMs = (): number => 0) {
@@ -39,7 +39,7 @@ export class SimulatedProcess {
       ...appClock,
       wall,
       now: () => {
-        world.noteUse(this);
+        world.recordUse(this);
         return appClock.now();
       },
       after: (ms, callback) => this.#after(appClock, ms, callback),
@@ -68,7 +68,7 @@ export class SimulatedProcess {
 
   /** Runs a callback, or queues it while the process is frozen. An uncaught error fails the test. */
   call(callback: () => void): void {
-    if (this.isFrozen || this.#heldBack.length > 0) this.#heldBack.push(callback);
+    if (this.isFrozen || this.#queuedCallbacks.length > 0) this.#queuedCallbacks.push(callback);
     else this.#callNow(callback);
   }
 
@@ -86,7 +86,7 @@ export class SimulatedProcess {
   }
 
   /** Wraps a journal or files. A dead process can start no call on them, and gets no result. */
-  device<Device extends object>(device: Device): Device {
+  wrapDevice<Device extends object>(device: Device): Device {
     const forward = (method: () => unknown, args: unknown[]): unknown => {
       if (!this.#isAlive) return new Promise(() => {});
       const result: unknown = Reflect.apply(method, device, args);
@@ -138,8 +138,8 @@ export class SimulatedProcess {
 
   /** Runs the queued callbacks, one per tick, so that promises settle between them. */
   #catchUp(): void {
-    if (this.isFrozen || this.#heldBack.length === 0) return;
-    this.#callNow(this.#heldBack.shift()!);
+    if (this.isFrozen || this.#queuedCallbacks.length === 0) return;
+    this.#callNow(this.#queuedCallbacks.shift()!);
     this.world.timeline.clock.after(0, () => this.#catchUp());
   }
 

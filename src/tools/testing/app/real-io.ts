@@ -1,18 +1,18 @@
 import { createHook } from 'node:async_hooks';
 import { Socket } from 'node:net';
 import { QuorateError } from '../../../base/core/errors.js';
-import { adoptImmediate, adoptRequest, adoptTimeout } from './adopt.js';
+import { virtualizeImmediate, virtualizeRequest, virtualizeTimeout } from './virtualize.js';
 import { processes } from './process.js';
 import type { Replacements } from './replace.js';
 
-const FAKE = 'pass a fake to your code instead';
+const USE_A_FAKE = 'pass a fake to your code instead';
 
 /** The resources of Node.js that take real time, each with its name and remedy. */
 const RESOURCES: readonly (readonly [type: RegExp, name: string, remedy: string])[] = [
   [/^(FSREQ|FSEVENT|STATWATCHER)/, 'the file system', 'read files and import modules before openTestApp'],
-  [/^(TCP|UDP|PIPECONNECT|PIPESERVER)/, 'a socket', FAKE],
-  [/^(GETADDRINFO|GETNAMEINFO|QUERYWRAP)/, 'DNS', FAKE],
-  [/^(PROCESSWRAP|WORKER)$/, 'a child process or a thread', FAKE],
+  [/^(TCP|UDP|PIPECONNECT|PIPESERVER)/, 'a socket', USE_A_FAKE],
+  [/^(GETADDRINFO|GETNAMEINFO|QUERYWRAP)/, 'DNS', USE_A_FAKE],
+  [/^(PROCESSWRAP|WORKER)$/, 'a child process or a thread', USE_A_FAKE],
 ];
 
 /**
@@ -21,7 +21,8 @@ const RESOURCES: readonly (readonly [type: RegExp, name: string, remedy: string]
  */
 export function detectRealIo(replacements: Replacements): void {
   const hook = createHook({
-    init: (_id, type, _trigger, resource) => void (type === 'PROMISE' || type === 'Microtask' || look(type, resource)),
+    init: (_id, type, _trigger, resource) =>
+      void (type === 'PROMISE' || type === 'Microtask' || checkResource(type, resource)),
   });
   hook.enable();
   replacements.onUndo(() => hook.disable());
@@ -29,7 +30,7 @@ export function detectRealIo(replacements: Replacements): void {
   // A connection that was opened before the test, such as a pooled one, creates no new async resource.
   const write = new Proxy(Reflect.get(Socket.prototype, 'write'), {
     apply(real, socket: Socket, args): unknown {
-      if (socket.remotePort !== undefined) fail(errorOf('a socket', FAKE));
+      if (socket.remotePort !== undefined) fail(errorOf('a socket', USE_A_FAKE));
       return Reflect.apply(real, socket, args);
     },
   });
@@ -39,20 +40,20 @@ export function detectRealIo(replacements: Replacements): void {
   if (!/undici/i.test(String(realFetch))) return; // the test has installed a fake
   replacements.set(globalThis, 'fetch', async (...args: Parameters<typeof fetch>) => {
     if (processes.getStore() === undefined) return realFetch(...args);
-    throw fail(errorOf('fetch', FAKE));
+    throw fail(errorOf('fetch', USE_A_FAKE));
   });
 }
 
-function look(type: string, resource: { ondone?: () => void; readonly cb?: unknown }): void {
+function checkResource(type: string, resource: { ondone?: () => void; readonly cb?: unknown }): void {
   const owner = processes.getStore();
   if (owner === undefined) return;
-  if (type === 'Timeout') return adoptTimeout(owner, resource);
-  if (type === 'Immediate') return adoptImmediate(owner, resource);
+  if (type === 'Timeout') return virtualizeTimeout(owner, resource);
+  if (type === 'Immediate') return virtualizeImmediate(owner, resource);
   const found = RESOURCES.find(([pattern]) => pattern.test(type));
   if (found !== undefined) fail(errorOf(found[1], found[2]));
   if (!/REQUEST$|^ZLIB$/.test(type)) return;
   // Synchronous calls create these resources too, but without a callback.
-  if (!/^RANDOM|^ZLIB$/.test(type)) return queueMicrotask(() => resource.ondone && adoptRequest(owner, resource));
+  if (!/^RANDOM|^ZLIB$/.test(type)) return queueMicrotask(() => resource.ondone && virtualizeRequest(owner, resource));
   const error = errorOf('the thread pool', 'call the synchronous function of node:crypto or node:zlib');
   queueMicrotask(() => void ((resource.ondone ?? resource.cb) && fail(error)));
 }
@@ -60,8 +61,8 @@ function look(type: string, resource: { ondone?: () => void; readonly cb?: unkno
 function errorOf(name: string, remedy: string): QuorateError {
   const { stackTraceLimit } = Error;
   Error.stackTraceLimit = 30; // the user's frame follows many Node.js frames
-  const found = `${processes.getStore()?.id} uses real I/O (${name}), which a seed cannot repeat`;
-  const error = new QuorateError('not-deterministic', `${found}; ${remedy}`);
+  const problem = `${processes.getStore()?.id} uses real I/O (${name}), which a seed cannot repeat`;
+  const error = new QuorateError('not-deterministic', `${problem}; ${remedy}`);
   Error.stackTraceLimit = stackTraceLimit;
   return error;
 }

@@ -8,21 +8,21 @@ import type { SimulatedProcess } from './process.js';
 export const IMMEDIATE_MS = 1 / 64;
 
 /** Normalizes a delay as Node.js does: a value out of range becomes 1 ms. */
-export function delayOf(given: unknown): number {
-  const ms = Math.trunc(Number(given));
+export function delayOf(delay: unknown): number {
+  const ms = Math.trunc(Number(delay));
   return ms >= 1 && ms < 2 ** 31 ? ms : 1;
 }
 
 /** The timers that were converted to numeric ids, so that `clearTimeout(+timer)` works. */
-const numbered = new Map<unknown, VirtualTimer>();
-let lastNumber = 2 ** 40; // above the ids of real timers
+const timersById = new Map<unknown, VirtualTimer>();
+let lastId = 2 ** 40; // above the ids of real timers
 
 /** A timeout, interval or immediate of a simulated process, with the same methods as a Node.js timer. */
 export class VirtualTimer {
   readonly #owner: SimulatedProcess;
   readonly #ms: number;
   readonly #fire: () => void;
-  readonly #number = ++lastNumber;
+  readonly #id = ++lastId;
   #cancel: Cancel | undefined;
   #release: Cancel | undefined;
   #hasRef = true;
@@ -43,7 +43,7 @@ export class VirtualTimer {
 
   /** Returns the virtual timer for an argument of `clearTimeout`; `undefined` for a real timer. */
   static of(handle: unknown): VirtualTimer | undefined {
-    return handle instanceof VirtualTimer ? handle : numbered.get(handle);
+    return handle instanceof VirtualTimer ? handle : timersById.get(handle);
   }
 
   refresh(): this {
@@ -75,12 +75,12 @@ export class VirtualTimer {
   }
 
   [Symbol.toPrimitive](): number {
-    numbered.set(this.#number, this);
-    return this.#number;
+    timersById.set(this.#id, this);
+    return this.#id;
   }
 
   #end(): this {
-    numbered.delete(this.#number);
+    timersById.delete(this.#id);
     this.#cancel?.();
     this.#cancel = undefined;
     return this.#setRef(this.#hasRef);

@@ -29,7 +29,7 @@ export class AppWorld extends World {
   readonly clients: App[] = [];
   /** The first failure that no caller awaited. */
   #failure: { readonly error: unknown; wasThrown: boolean } | undefined;
-  #openCalls = 0;
+  #pendingCalls = 0;
   #holds = 0;
   #released = deferred();
   #hasWarned = false;
@@ -41,9 +41,9 @@ export class AppWorld extends World {
     this.test = new SimulatedProcess('the test', this, this.random('test'));
   }
 
-  override note(event: string): void {
+  override record(event: string): void {
     this.history.add(event);
-    this.timeline.noteWork();
+    this.timeline.recordWork();
   }
 
   expectWork(inMs: number): void {
@@ -52,26 +52,26 @@ export class AppWorld extends World {
 
   /** Runs a call that the test makes on the test app, and adds the seed to any error. */
   async perform<Value>(call: () => Promise<Value>): Promise<Value> {
-    this.timeline.noteWork();
-    this.#openCalls++;
+    this.timeline.recordWork();
+    this.#pendingCalls++;
     try {
       this.#throwFailure();
       return await this.test.enter(call).finally(() => this.#throwFailure());
     } catch (error) {
       throw this.history.explain(error);
     } finally {
-      this.#openCalls--;
-      this.timeline.noteWork(); // the test continues from here
+      this.#pendingCalls--;
+      this.timeline.recordWork(); // the test continues from here
     }
   }
 
   /** Records a failure, and rejects the test's pending and future calls with it. */
   fail(id: NodeId, error: unknown): void {
     if (this.#failure !== undefined) return;
-    this.note(`${id} fails`);
+    this.record(`${id} fails`);
     this.#failure = { error: this.history.explain(error), wasThrown: false };
     this.driver.rejectAll(error);
-    if (this.#openCalls > 0) return;
+    if (this.#pendingCalls > 0) return;
     // The test may be awaiting a client instead, whose response will never arrive.
     warn(this.settings.options, 'simulation-failed', `all clients close, because ${id} failed: ${reasonOf(error)}`);
     this.test.clock.after(0, () => void this.closeClients().catch(() => {}));
@@ -86,7 +86,7 @@ export class AppWorld extends World {
     const { options } = this.settings;
     const report = reporter<unknown[]>(options, `${id} of a test app failed`);
     return (error, ...details) => {
-      this.note(`${id} reports: ${reasonOf(error)}`);
+      this.record(`${id} reports: ${reasonOf(error)}`);
       report(error, ...details);
     };
   }
@@ -106,16 +106,16 @@ export class AppWorld extends World {
   }
 
   /** Call this whenever the app of `owner` is used, to detect calls from other processes. */
-  noteUse(owner: SimulatedProcess): void {
+  recordUse(owner: SimulatedProcess): void {
     if (owner === this.test) return;
     const caller = processes.getStore();
-    if (caller === undefined) return this.#noteDirectCall();
+    if (caller === undefined) return this.#onDirectCall();
     if (caller === owner || caller === this.test || this.#hasWarned) return;
     this.#hasWarned = true;
-    const found = `${caller.id} calls the app of another process (${owner.id}), and will hang when that crashes`;
+    const problem = `${caller.id} calls the app of another process (${owner.id}), and will hang when that crashes`;
     const remedy = 'simulated processes share module variables, so keep the app in a variable of the option program';
-    this.note(found);
-    warn(this.settings.options, 'simulation-failed', `${found}; ${remedy}`);
+    this.record(problem);
+    warn(this.settings.options, 'simulation-failed', `${problem}; ${remedy}`);
   }
 
   /** @throws a failure that no call of the test has thrown */
@@ -130,7 +130,7 @@ export class AppWorld extends World {
    * Drives the clock briefly after the test calls a member directly. A member's calls share one hold, so the test's
    * call takes none if the member already has a pending call.
    */
-  #noteDirectCall(): void {
+  #onDirectCall(): void {
     queueMicrotask(() => this.#holds === 0 && this.timeline.clock.after(DIRECT_CALL_MS, this.hold()));
   }
 

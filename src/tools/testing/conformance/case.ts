@@ -35,28 +35,28 @@ export class ConformanceError extends QuorateError {
  * Runs a case with a timeout, because a call that never settles would hang the tests without explanation. Keeps the
  * process alive meanwhile.
  */
-export async function bounded(timeoutMs: number, run: () => Promise<void>): Promise<void> {
+export async function runWithTimeout(timeoutMs: number, run: () => Promise<void>): Promise<void> {
   const ended = run().then(() => true);
   if (await waitAtMost({ clock: systemClock, timeoutMs }, ended)) return;
   throw new ConformanceError(`expected the case to end within ${timeoutMs} ms; a call never settled`);
 }
 
-class Skipped extends Error {}
+class SkipError extends Error {}
 
 /** Ends a {@link skippableCase} as skipped unless the engine has a feature. */
 export function skipUnless(hasFeature: boolean, feature: string): asserts hasFeature {
-  if (!hasFeature) throw new Skipped(`the engine lacks ${feature}`);
+  if (!hasFeature) throw new SkipError(`the engine lacks ${feature}`);
 }
 
-/** Creates a {@link bounded} case whose body may call {@link skipUnless}. */
+/** Creates a {@link runWithTimeout} case whose body may call {@link skipUnless}. */
 export function skippableCase(name: string, timeoutMs: number, body: () => Promise<void>): ConformanceCase {
   async function run(): Promise<void> {
     // eslint-disable-next-line prefer-rest-params -- Jest takes a declared parameter for `done`, and Vitest for fixtures
     const context = arguments[0] as { skip?(reason: string): void } | undefined;
     try {
-      await bounded(timeoutMs, body);
+      await runWithTimeout(timeoutMs, body);
     } catch (error) {
-      if (!(error instanceof Skipped)) throw error;
+      if (!(error instanceof SkipError)) throw error;
       context?.skip?.(error.message);
     }
   }
@@ -64,37 +64,39 @@ export function skippableCase(name: string, timeoutMs: number, body: () => Promi
 }
 
 /** Asserts a condition. @param expected - describes the expectation, to follow the word "expected" */
-export function holds(condition: boolean, expected: string, seen?: unknown): asserts condition {
-  if (!condition) throw new ConformanceError(`expected ${expected}${seen === undefined ? '' : `; saw ${show(seen)}`}`);
+export function assert(condition: boolean, expected: string, actual?: unknown): asserts condition {
+  if (!condition)
+    throw new ConformanceError(`expected ${expected}${actual === undefined ? '' : `; saw ${show(actual)}`}`);
 }
 
 /** Asserts deep equality. @param label - describes the compared value */
-export function same(what: string, actual: unknown, expected: unknown): void {
+export function same(label: string, actual: unknown, expected: unknown): void {
   const difference = findDifference(expected, actual);
-  if (difference !== null) throw new ConformanceError(`${what}: ${difference}`);
+  if (difference !== null) throw new ConformanceError(`${label}: ${difference}`);
 }
 
 /** Asserts that the call throws a `QuorateError` with this code. */
-export function throws(what: string, code: string, call: () => unknown): void {
+export function throws(label: string, code: string, call: () => unknown): void {
   let result: unknown;
   try {
     result = call();
   } catch (error) {
     if (isQuorateError(error, code)) return;
-    throw new ConformanceError(`${what}: expected an error with code ${code}, saw ${show(error)}`, error);
+    throw new ConformanceError(`${label}: expected an error with code ${code}, saw ${show(error)}`, error);
   }
-  throw new ConformanceError(`${what}: expected an error with code ${code}, but it returned ${show(result)}`);
+  throw new ConformanceError(`${label}: expected an error with code ${code}, but it returned ${show(result)}`);
 }
 
 /** Asserts that the call rejects with the expected `QuorateError` code, or with the exact error object. */
-export async function rejects(what: string, fits: string | Error, call: () => Promise<unknown>): Promise<void> {
-  const wanted = typeof fits === 'string' ? `an error with code ${fits}` : `the error "${fits.message}"`;
+export async function rejects(label: string, expected: string | Error, call: () => Promise<unknown>): Promise<void> {
+  const description =
+    typeof expected === 'string' ? `an error with code ${expected}` : `the error "${expected.message}"`;
   let result: unknown;
   try {
     result = await call();
   } catch (error) {
-    if (typeof fits === 'string' ? isQuorateError(error, fits) : error === fits) return;
-    throw new ConformanceError(`${what}: expected ${wanted}, saw ${show(error)}`, error);
+    if (typeof expected === 'string' ? isQuorateError(error, expected) : error === expected) return;
+    throw new ConformanceError(`${label}: expected ${description}, saw ${show(error)}`, error);
   }
-  throw new ConformanceError(`${what}: expected ${wanted}, but it resolved with ${show(result)}`);
+  throw new ConformanceError(`${label}: expected ${description}, but it resolved with ${show(result)}`);
 }

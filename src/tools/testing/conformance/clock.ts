@@ -1,6 +1,6 @@
 import type { Clock } from '../../../base/core/clock.js';
 import { checkNumber } from '../../../base/core/options.js';
-import { bounded, holds, same, type ConformanceCase } from './case.js';
+import { runWithTimeout, assert, same, type ConformanceCase } from './case.js';
 
 /** How {@link clockCases} makes clocks. */
 export interface ClockSetup {
@@ -50,7 +50,7 @@ export function clockCases(setup: ClockSetup, supports: ClockSupports): readonly
   const test: ClockTest = (name, run) => ({
     name,
     run: () =>
-      bounded(timeoutMs, async () => {
+      runWithTimeout(timeoutMs, async () => {
         const clock = setup.clock();
         const wait = (ms: number): Promise<unknown> => new Promise<void>((resolve) => void clock.after(ms, resolve));
         await run(clock, setup.pass === undefined ? wait : (ms) => setup.pass!(clock, ms));
@@ -70,22 +70,22 @@ function timeCases(test: ClockTest): ConformanceCase[] {
   return [
     test('never goes back', async (clock, pass) => {
       let last = clock.now();
-      holds(Number.isFinite(last), 'now() to be a finite number', last);
+      assert(Number.isFinite(last), 'now() to be a finite number', last);
       for (let i = 0; i < 1000; i++) {
         if (i % 200 === 0) await pass(1);
         const now = clock.now();
-        holds(now >= last, `now() never to fall below ${last}`, now);
+        assert(now >= last, `now() never to fall below ${last}`, now);
         last = now;
       }
     }),
     test('moves on while time passes', async (clock, pass) => {
       const start = clock.now();
       await pass(10);
-      holds(clock.now() > start, `now() to have moved on from ${start} in 10 ms`, clock.now());
+      assert(clock.now() > start, `now() to have moved on from ${start} in 10 ms`, clock.now());
     }),
     test('tells the time of the day as milliseconds', async (clock) => {
       const wall = clock.wall();
-      holds(Number.isFinite(wall) && wall >= 0, 'wall() to be milliseconds since the Unix epoch', wall);
+      assert(Number.isFinite(wall) && wall >= 0, 'wall() to be milliseconds since the Unix epoch', wall);
     }),
   ];
 }
@@ -109,7 +109,7 @@ function timerCases(test: ClockTest, { earlyMs }: ClockSupports): ConformanceCas
       for (const ms of [0, -5, -Infinity, 1]) {
         let inside = true;
         clock.after(ms, () => {
-          holds(!inside, `a timer of ${ms} ms not to fire within the call`);
+          assert(!inside, `a timer of ${ms} ms not to fire within the call`);
           fired++;
         });
         same(`timers that fired within after(${ms})`, fired, 0);
@@ -123,7 +123,7 @@ function timerCases(test: ClockTest, { earlyMs }: ClockSupports): ConformanceCas
       clock.after(15, () => times.push(clock.now() - start));
       await pass(40);
       same('how often the timer fired', times.length, 1);
-      holds(times[0]! >= 15 - earlyMs, `a timer of 15 ms to fire at most ${earlyMs} ms early`, times[0]);
+      assert(times[0]! >= 15 - earlyMs, `a timer of 15 ms to fire at most ${earlyMs} ms early`, times[0]);
     }),
     test('takes delays beyond what platforms know, Infinity among them, for long', async (clock, pass) => {
       let fired = 0;

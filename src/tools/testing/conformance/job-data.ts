@@ -1,78 +1,89 @@
 import { MAX_BATCH, MAX_TEXT_BYTES, type ChildOutcome, type NewJob } from '../../../services/jobs/engine.js';
-import { holds, rejects, same, type ConformanceCase } from './case.js';
-import { fits, HOUR, idsOf, numbers, type Drafts, type JobBench, type JobTest } from './job-bench.js';
+import { assert, rejects, same, type ConformanceCase } from './case.js';
+import { assertFields, HOUR, idsOf, numbers, type Drafts, type JobFixture, type JobTest } from './job-fixture.js';
 
 /** Cases for adding jobs and reading them back. */
 export function dataCases(test: JobTest): ConformanceCase[] {
-  return [...adding(test), ...texts(test), ...children(test), ...formerChildren(test)];
+  return [...addCases(test), ...stringCases(test), ...childCases(test), ...childRetryCases(test)];
 }
 
-function adding(test: JobTest): ConformanceCase[] {
+function addCases(test: JobTest): ConformanceCase[] {
   return [
-    test('keeps a job as it was added, with the time of the engine', async (b) => {
+    test('keeps a job as it was added, with the time of the engine', async (f) => {
       const fields = { id: 'a', key: 'k', priority: -1000, input: '{"n": 1.0}', meta: 'm' };
-      const before = await b.now();
-      same('whether they are new', await b.add(fields, 'b'), [true, true]);
-      const after = await b.now();
-      const { addedAt, runAt } = await b.has('a', { ...fields, queue: b.queue, state: 'waiting', children: 0 });
-      await b.has('a', { attempts: 0, token: 0, finishedAt: null, progress: null, checkpoint: null, outcome: null });
-      await b.has('b', { key: null, input: '', meta: '' });
-      for (const at of [addedAt, runAt!])
-        holds(Number.isInteger(at) && before <= at && at <= after, `a whole time from ${before} to ${after}`, at);
-      same('a job that is not there', await b.engine.get(b.queue, 'c'), null);
-      same('states', await b.engine.states(b.queue, ['c', 'a']), [null, 'waiting']);
+      const before = await f.now();
+      same('whether they are new', await f.add(fields, 'b'), [true, true]);
+      const after = await f.now();
+      const { addedAt, runAt } = await f.assertJob('a', { ...fields, queue: f.queue, state: 'waiting', children: 0 });
+      await f.assertJob('a', {
+        attempts: 0,
+        token: 0,
+        finishedAt: null,
+        progress: null,
+        checkpoint: null,
+        outcome: null,
+      });
+      await f.assertJob('b', { key: null, input: '', meta: '' });
+      for (const time of [addedAt, runAt!])
+        assert(
+          Number.isInteger(time) && before <= time && time <= after,
+          `a whole time from ${before} to ${after}`,
+          time,
+        );
+      same('a job that is not there', await f.engine.get(f.queue, 'c'), null);
+      same('states', await f.engine.states(f.queue, ['c', 'a']), [null, 'waiting']);
     }),
-    test('drops a job whose id its queue has, in any state', async (b) => {
-      same('an id twice in a call', await b.add('a', 'b', { id: 'a', input: '2' }, 'c'), [true, true, false, true]);
-      const [first, second] = await b.only(['a', 'b', 'c']);
-      await b.finish([first!]);
-      await b.finish([second!], 'dead');
-      await b.add('d');
+    test('drops a job whose id its queue has, in any state', async (f) => {
+      same('an id twice in a call', await f.add('a', 'b', { id: 'a', input: '2' }, 'c'), [true, true, false, true]);
+      const [first, second] = await f.claimOnly(['a', 'b', 'c']);
+      await f.finish([first!]);
+      await f.finish([second!], 'dead');
+      await f.add('d');
       const again = ['a', 'b', 'c', 'd'].map((id) => ({ id, input: '3', key: 'k' }));
-      same('again', await b.add(...again, { id: 'e', key: 'k' }), [false, false, false, false, true]);
-      await b.has('a', { input: '', state: 'done' });
-      await b.only(['d', 'e']);
-      const [lower, upper] = [b.beside('x'), b.beside('X')];
-      same('in other queues', await b.add(...lower.jobs('a'), ...upper.jobs('a')), [true, true]);
-      await lower.only(['a']);
-      await upper.only(['a']);
+      same('again', await f.add(...again, { id: 'e', key: 'k' }), [false, false, false, false, true]);
+      await f.assertJob('a', { input: '', state: 'done' });
+      await f.claimOnly(['d', 'e']);
+      const [lower, upper] = [f.withQueue('x'), f.withQueue('X')];
+      same('in other queues', await f.add(...lower.jobs('a'), ...upper.jobs('a')), [true, true]);
+      await lower.claimOnly(['a']);
+      await upper.claimOnly(['a']);
     }),
-    test('adds none beyond maxJobs, and counts only unfinished jobs', async (b) => {
-      const side = b.beside('x');
-      const add = (...ids: string[]) => b.add(...side.jobs('s'), ...ids.map((id) => ({ id, maxJobs: 2 })));
+    test('adds none beyond maxJobs, and counts only unfinished jobs', async (f) => {
+      const side = f.withQueue('x');
+      const add = (...ids: string[]) => f.add(...side.jobs('s'), ...ids.map((id) => ({ id, maxJobs: 2 })));
       await rejects('adding three jobs with maxJobs 2', 'queue-full', () => add('a', 'b', 'c'));
-      same('the jobs after the refused add', await b.engine.states(b.queue, ['a', 'b', 'c']), [null, null, null]);
+      same('the jobs after the refused add', await f.engine.states(f.queue, ['a', 'b', 'c']), [null, null, null]);
       same('adding two jobs with maxJobs 2', await add('a', 'b', 'a'), [true, true, true, false]);
       same('a repeat in a full queue', await add('a', 'b'), [false, false, false]);
-      const [first, second] = await b.only(['a', 'b']);
+      const [first, second] = await f.claimOnly(['a', 'b']);
       await rejects('adding to a queue full of running jobs', 'queue-full', () => add('c'));
-      await b.finish([first!]);
-      await b.finish([second!], 'dead');
+      await f.finish([first!]);
+      await f.finish([second!], 'dead');
       same('adding to a queue of finished jobs', await add('c', 'd'), [false, true, true]);
-      await b.engine.remove(b.queue, ['c']);
-      const children = { group: `${b.queue}g`, jobs: b.jobs({ id: 'child', maxJobs: 2 }) };
-      await rejects('with a child', 'queue-full', () => b.add({ id: 'parent', maxJobs: 2, children }));
+      await f.engine.remove(f.queue, ['c']);
+      const children = { group: `${f.queue}g`, jobs: f.jobs({ id: 'child', maxJobs: 2 }) };
+      await rejects('with a child', 'queue-full', () => f.add({ id: 'parent', maxJobs: 2, children }));
       same('after a removal', await add('child'), [false, true]);
     }),
-    test('takes 1,000 jobs in a call, and sweeps no more at once', async (b) => {
+    test('takes 1,000 jobs in a call, and sweeps no more at once', async (f) => {
       const ids = numbers(MAX_BATCH);
-      await b.add(...ids);
-      await b.add('more');
-      same('states', await b.engine.states(b.queue, ids), new Array(MAX_BATCH).fill('waiting'));
-      await b.finish(await b.take(MAX_BATCH));
-      await b.finish(await b.take(1));
-      same('listed', new Set(idsOf((await b.pages('done', MAX_BATCH)).flat())).size, MAX_BATCH + 1);
+      await f.add(...ids);
+      await f.add('more');
+      same('states', await f.engine.states(f.queue, ids), new Array(MAX_BATCH).fill('waiting'));
+      await f.finish(await f.take(MAX_BATCH));
+      await f.finish(await f.take(1));
+      same('listed', new Set(idsOf((await f.pages('done', MAX_BATCH)).flat())).size, MAX_BATCH + 1);
       let swept = 0;
-      await b.until('sweeps to remove all', async () => {
-        const count = await b.engine.sweep(b.queue, { state: 'done', maxAgeMs: HOUR, maxCount: 0 });
-        holds(count <= MAX_BATCH, 'a sweep of at most 1,000 jobs', count);
+      await f.until('sweeps to remove all', async () => {
+        const count = await f.engine.sweep(f.queue, { state: 'done', maxAgeMs: HOUR, maxCount: 0 });
+        assert(count <= MAX_BATCH, 'a sweep of at most 1,000 jobs', count);
         return (swept += count) === MAX_BATCH + 1;
       });
     }),
   ];
 }
 
-const ODD = [
+const ODD_STRINGS = [
   ...[
     'a',
     'A',
@@ -113,75 +124,75 @@ const ODD = [
   ...['x'.repeat(255), `${'x'.repeat(254)}y`, '€'.repeat(85)],
 ];
 
-function texts(test: JobTest): ConformanceCase[] {
+function stringCases(test: JobTest): ConformanceCase[] {
   return [
-    test('keeps odd texts, and tells odd ids and keys apart', async (b) => {
-      const drafts = ODD.map((id) => ({ id, key: id, input: id, meta: id }));
-      same('whether they are new', await b.add(...drafts), new Array(ODD.length).fill(true));
-      const held = await b.only(ODD, { keyRate: { limit: 1, windowMs: HOUR } });
-      held.forEach((job, at) => fits('a claimed job', job, drafts[at]!));
-      const said = (id: string) => ({ progress: id, checkpoint: id, outcome: id });
-      const settlements = held.map(({ id, claim }) => ({ id, claim, type: 'dead' as const, ...said(id) }));
-      await b.engine.settle(b.queue, settlements);
-      const listed = (await b.pages('dead', 5)).flat();
-      same('the list', idsOf(listed).sort(), [...ODD].sort());
-      for (const job of listed) fits('a listed job', job, { key: job.id, ...said(job.id) });
-      await Promise.all(drafts.map((draft) => b.has(draft.id, draft)));
-      const isEven = ODD.map((_, at) => at % 2 === 0);
-      await b.engine.remove(
-        b.queue,
-        ODD.filter((_, at) => !isEven[at]),
+    test('keeps odd texts, and tells odd ids and keys apart', async (f) => {
+      const drafts = ODD_STRINGS.map((id) => ({ id, key: id, input: id, meta: id }));
+      same('whether they are new', await f.add(...drafts), new Array(ODD_STRINGS.length).fill(true));
+      const claimed = await f.claimOnly(ODD_STRINGS, { keyRate: { limit: 1, windowMs: HOUR } });
+      claimed.forEach((job, index) => assertFields('a claimed job', job, drafts[index]!));
+      const reportsOf = (id: string) => ({ progress: id, checkpoint: id, outcome: id });
+      const settlements = claimed.map(({ id, claim }) => ({ id, claim, type: 'dead' as const, ...reportsOf(id) }));
+      await f.engine.settle(f.queue, settlements);
+      const listed = (await f.pages('dead', 5)).flat();
+      same('the list', idsOf(listed).sort(), [...ODD_STRINGS].sort());
+      for (const job of listed) assertFields('a listed job', job, { key: job.id, ...reportsOf(job.id) });
+      await Promise.all(drafts.map((draft) => f.assertJob(draft.id, draft)));
+      const isEven = ODD_STRINGS.map((_, index) => index % 2 === 0);
+      await f.engine.remove(
+        f.queue,
+        ODD_STRINGS.filter((_, index) => !isEven[index]),
       );
-      same('which were still dead', await b.engine.retry(b.queue, ODD), isEven);
+      same('which were still dead', await f.engine.retry(f.queue, ODD_STRINGS), isEven);
     }),
-    test('keeps texts of 1 MiB, and ends an answer with the item that passes 2 MiB', async (b) => {
+    test('keeps texts of 1 MiB, and ends an answer with the item that passes 2 MiB', async (f) => {
       const large = '😀"\\\n\''.repeat(MAX_TEXT_BYTES / 8);
-      const isShort = (what: string, { length }: readonly unknown[]) =>
-        holds(length <= 3, `${what} of at most 3 items of 1 MiB`, length);
+      const assertShort = (label: string, { length }: readonly unknown[]) =>
+        assert(length <= 3, `${label} of at most 3 items of 1 MiB`, length);
       const ids = numbers(4);
-      for (const id of ids) await b.add({ id, input: large });
-      for (const page of await b.pages('waiting', 10)) isShort('a page', page);
-      same('listed', idsOf((await b.pages('waiting', 10)).flat()).sort(), ids);
-      const held = await b.take(4);
-      for (const job of held)
-        isShort(
+      for (const id of ids) await f.add({ id, input: large });
+      for (const page of await f.pages('waiting', 10)) assertShort('a page', page);
+      same('listed', idsOf((await f.pages('waiting', 10)).flat()).sort(), ids);
+      const claimed = await f.take(4);
+      for (const job of claimed)
+        assertShort(
           'a claim',
-          held.filter(({ claim }) => claim === job.claim),
+          claimed.filter(({ claim }) => claim === job.claim),
         );
-      holds(
-        held.every(({ input, attempts }) => input === large && attempts === 1),
+      assert(
+        claimed.every(({ input, attempts }) => input === large && attempts === 1),
         'large inputs to come back from one claim each',
       );
-      await b.settle(held[0]!, { type: 'done', progress: large, checkpoint: large, outcome: large });
-      const { progress, checkpoint, outcome } = await b.has(held[0]!.id, {});
-      holds(
+      await f.settle(claimed[0]!, { type: 'done', progress: large, checkpoint: large, outcome: large });
+      const { progress, checkpoint, outcome } = await f.assertJob(claimed[0]!.id, {});
+      assert(
         [progress, checkpoint, outcome].every((text) => text === large),
         'large texts of a worker to come back',
       );
-      const side = b.beside('x');
+      const side = f.withQueue('x');
       await side.add(parent(side, 'p', ...ids));
-      for (const child of await side.only(ids)) await side.settle(child, { type: 'done', outcome: large });
-      await side.next('p');
+      for (const child of await side.claimOnly(ids)) await side.settle(child, { type: 'done', outcome: large });
+      await side.claimNext('p');
       for (let from = 0; from < 4;) {
-        const page = await b.engine.childOutcomes(side.queue, 'p', from);
-        isShort('outcomes', page);
-        holds(page.length > 0 && page.every((child) => child.outcome === large), 'large outcomes to come back');
+        const page = await f.engine.childOutcomes(side.queue, 'p', from);
+        assertShort('outcomes', page);
+        assert(page.length > 0 && page.every((child) => child.outcome === large), 'large outcomes to come back');
         from += page.length;
       }
-      await b.engine.remove(b.queue, ids);
-      await b.engine.remove(side.queue, [...ids, 'p']);
+      await f.engine.remove(f.queue, ids);
+      await f.engine.remove(side.queue, [...ids, 'p']);
     }),
   ];
 }
 
 /** A parent job with these children. The group's name includes the first child's id. */
-export function parent(b: JobBench, id: string, ...drafts: Drafts): Pick<NewJob, 'id' | 'children'> {
-  const jobs = b.jobs(...drafts);
-  return { id, children: { group: `${b.queue}-${id}-${jobs[0]!.id}`, jobs } };
+export function parent(f: JobFixture, id: string, ...drafts: Drafts): Pick<NewJob, 'id' | 'children'> {
+  const jobs = f.jobs(...drafts);
+  return { id, children: { group: `${f.queue}-${id}-${jobs[0]!.id}`, jobs } };
 }
 
-async function ended(b: JobBench, id: string, expected: readonly ChildOutcome[], from = 0): Promise<void> {
-  const outcomes = await b.other.childOutcomes(b.queue, id, from);
+async function assertOutcomes(f: JobFixture, id: string, expected: readonly ChildOutcome[], from = 0): Promise<void> {
+  const outcomes = await f.other.childOutcomes(f.queue, id, from);
   same(
     'how the children ended',
     outcomes.map(({ state, outcome }) => ({ state, outcome })),
@@ -189,75 +200,75 @@ async function ended(b: JobBench, id: string, expected: readonly ChildOutcome[],
   );
 }
 
-function children(test: JobTest): ConformanceCase[] {
+function childCases(test: JobTest): ConformanceCase[] {
   return [
-    test('starts a parent when each child has finished or was removed, and keeps how', async (b) => {
-      const side = b.beside('x');
-      same('the answer', await b.add(parent(b, 'p', ...side.jobs('z', 'y', 'x'))), [true]);
-      await b.has('p', { state: 'waiting', runAt: null, children: 3 });
-      fits('counts', await b.engine.counts(b.queue), { waiting: 1, delayed: 0, oldestMs: 0 });
-      const [z, y] = await side.only(['z', 'y', 'x']);
-      await b.engine.remove(side.queue, ['x']);
+    test('starts a parent when each child has finished or was removed, and keeps how', async (f) => {
+      const side = f.withQueue('x');
+      same('the answer', await f.add(parent(f, 'p', ...side.jobs('z', 'y', 'x'))), [true]);
+      await f.assertJob('p', { state: 'waiting', runAt: null, children: 3 });
+      assertFields('counts', await f.engine.counts(f.queue), { waiting: 1, delayed: 0, oldestMs: 0 });
+      const [z, y] = await side.claimOnly(['z', 'y', 'x']);
+      await f.engine.remove(side.queue, ['x']);
       for (const _ of [1, 2]) await side.settle(y!, { type: 'dead', outcome: 'bad' });
-      await b.engine.remove(side.queue, ['y']);
+      await f.engine.remove(side.queue, ['y']);
       await side.settle(z!, { type: 'retry', delayMs: 0, outcome: 'not yet' });
-      await b.none();
-      await side.settle(await side.next('z'), { type: 'done', outcome: 'good' });
-      await b.engine.sweep(side.queue, { state: 'done', maxAgeMs: HOUR, maxCount: 0 });
-      holds((await b.next('p')).runAt !== null, 'a parent that started to have runAt');
+      await f.assertNone();
+      await side.settle(await side.claimNext('z'), { type: 'done', outcome: 'good' });
+      await f.engine.sweep(side.queue, { state: 'done', maxAgeMs: HOUR, maxCount: 0 });
+      assert((await f.claimNext('p')).runAt !== null, 'a parent that started to have runAt');
       const outcomes = [
         { state: 'done', outcome: 'good' },
         { state: 'dead', outcome: 'bad' },
         { state: 'removed', outcome: null },
       ] as const;
-      for (const from of [0, 2, 3]) await ended(b, 'p', outcomes.slice(from), from);
+      for (const from of [0, 2, 3]) await assertOutcomes(f, 'p', outcomes.slice(from), from);
     }),
-    test('adds children before their parent, at any depth, and only with it', async (b) => {
+    test('adds children before their parent, at any depth, and only with it', async (f) => {
       const key = 'k';
-      await b.add(
-        { ...parent(b, 'top', { ...parent(b, 'middle', { id: 'low', key }), key }), key },
+      await f.add(
+        { ...parent(f, 'top', { ...parent(f, 'middle', { id: 'low', key }), key }), key },
         { id: 'last', key },
       );
-      same('a parent again', await b.add(parent(b, 'top', 'stray')), [false]);
-      same('its child', await b.engine.get(b.queue, 'stray'), null);
-      for (const id of ['low', 'middle', 'top', 'last']) await b.finish(await b.only([id]));
-      await ended(b, 'top', [{ state: 'done', outcome: null }]);
+      same('a parent again', await f.add(parent(f, 'top', 'stray')), [false]);
+      same('its child', await f.engine.get(f.queue, 'stray'), null);
+      for (const id of ['low', 'middle', 'top', 'last']) await f.finish(await f.claimOnly([id]));
+      await assertOutcomes(f, 'top', [{ state: 'done', outcome: null }]);
     }),
   ];
 }
 
-function formerChildren(test: JobTest): ConformanceCase[] {
+function childRetryCases(test: JobTest): ConformanceCase[] {
   return [
-    test('counts a child once that ends twice, and tells its last end', async (b) => {
-      await b.add(parent(b, 'p', 'a', 'b'));
-      const [first, second] = await b.only(['a', 'b']);
-      await b.finish([first!], 'dead');
-      await b.engine.retry(b.queue, ['a']);
-      await b.settle(await b.next('a'), { type: 'done', outcome: 'mended' });
-      await b.none();
-      await b.finish([second!], 'dead');
-      await b.finish([await b.next('p')], 'dead');
-      await b.engine.retry(b.queue, ['b']);
-      await b.settle(await b.next('b'), { type: 'done', outcome: 'late' });
-      await b.has('p', { state: 'dead' });
-      await b.engine.retry(b.queue, ['p']);
-      await b.only(['p']);
-      await ended(
-        b,
+    test('counts a child once that ends twice, and tells its last end', async (f) => {
+      await f.add(parent(f, 'p', 'a', 'b'));
+      const [first, second] = await f.claimOnly(['a', 'b']);
+      await f.finish([first!], 'dead');
+      await f.engine.retry(f.queue, ['a']);
+      await f.settle(await f.claimNext('a'), { type: 'done', outcome: 'mended' });
+      await f.assertNone();
+      await f.finish([second!], 'dead');
+      await f.finish([await f.claimNext('p')], 'dead');
+      await f.engine.retry(f.queue, ['b']);
+      await f.settle(await f.claimNext('b'), { type: 'done', outcome: 'late' });
+      await f.assertJob('p', { state: 'dead' });
+      await f.engine.retry(f.queue, ['p']);
+      await f.claimOnly(['p']);
+      await assertOutcomes(
+        f,
         'p',
         ['mended', 'late'].map((outcome) => ({ state: 'done', outcome })),
       );
     }),
-    test('leaves the children of a removed parent, and hides them from a later one with its id', async (b) => {
-      await b.add(parent(b, 'p', 'early', 'late'));
-      const [early, late] = await b.only(['early', 'late']);
-      await b.finish([early!]);
-      await b.engine.remove(b.queue, ['p']);
-      await b.add(parent(b, 'p', 'new'));
-      await b.finish([late!]);
-      await b.finish(await b.only(['new']), 'dead');
-      await b.only(['p']);
-      await ended(b, 'p', [{ state: 'dead', outcome: null }]);
+    test('leaves the children of a removed parent, and hides them from a later one with its id', async (f) => {
+      await f.add(parent(f, 'p', 'early', 'late'));
+      const [early, late] = await f.claimOnly(['early', 'late']);
+      await f.finish([early!]);
+      await f.engine.remove(f.queue, ['p']);
+      await f.add(parent(f, 'p', 'new'));
+      await f.finish([late!]);
+      await f.finish(await f.claimOnly(['new']), 'dead');
+      await f.claimOnly(['p']);
+      await assertOutcomes(f, 'p', [{ state: 'dead', outcome: null }]);
     }),
   ];
 }

@@ -1,9 +1,9 @@
 import type { Clock } from '../../../base/core/clock.js';
 import { checkNumber } from '../../../base/core/options.js';
-import { checkClock, systemLabel } from '../../../base/core/system.js';
+import { checkClock, systemRandomId } from '../../../base/core/system.js';
 import type { JobEngine } from '../../../services/jobs/engine.js';
 import { skippableCase, type ConformanceCase } from './case.js';
-import { JobBench, type JobEnginePlace, type JobTest } from './job-bench.js';
+import { JobFixture, type JobEnginePlace, type JobTest } from './job-fixture.js';
 import { claimCases } from './job-claims.js';
 import { dataCases } from './job-data.js';
 import { featureCases } from './job-features.js';
@@ -35,18 +35,18 @@ export interface JobEngineSetup {
  */
 export function jobEngineCases(setup: JobEngineSetup): readonly ConformanceCase[] {
   const timeoutMs = checkNumber('timeoutMs', setup.timeoutMs ?? 60_000, { min: 1, integer: false });
-  const waiting = { clock: checkClock(setup.clock), patienceMs: timeoutMs / 2 };
+  const waiting = { clock: checkClock(setup.clock), timeoutMs: timeoutMs / 2 };
   const test: JobTest = (name, run) =>
     skippableCase(name, timeoutMs, async () => {
-      const place = await setup.place();
+      const storage = await setup.place();
       const engines: JobEngine[] = [];
       try {
-        while (engines.length < 2) engines.push(await place.open());
-        const queue = `kit${systemLabel().slice(0, 16)}`;
-        await run(new JobBench(engines[0]!, engines[1]!, queue, waiting));
+        while (engines.length < 2) engines.push(await storage.open());
+        const queue = `kit${systemRandomId().slice(0, 16)}`;
+        await run(new JobFixture(engines[0]!, engines[1]!, queue, waiting));
       } finally {
         await Promise.allSettled(engines.map((engine) => engine.close()));
-        await place.remove?.();
+        await storage.remove?.();
       }
     });
   return [

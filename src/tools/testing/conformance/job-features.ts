@@ -1,212 +1,216 @@
 /** Creates a case for an optional engine method. The case is skipped if the engine lacks the method. */
 import { CANCELLED_OUTCOME, type JobEngine, type UpsertedJob } from '../../../services/jobs/engine.js';
-import { holds, rejects, same, skipUnless, type ConformanceCase } from './case.js';
+import { assert, rejects, same, skipUnless, type ConformanceCase } from './case.js';
 import {
-  fits,
+  assertFields,
   HOUR,
   idsOf,
   numbers,
   SHORT_MS,
   type Drafts,
-  type Held,
-  type JobBench,
+  type ClaimedTestJob,
+  type JobFixture,
   type JobTest,
-} from './job-bench.js';
+} from './job-fixture.js';
 
 type FeatureTest = (
   method: keyof JobEngine,
   name: string,
-  run: (bench: JobBench, engine: Required<JobEngine>) => Promise<void>,
+  run: (fixture: JobFixture, engine: Required<JobEngine>) => Promise<void>,
 ) => ConformanceCase;
 
 export function featureCases(test: JobTest): ConformanceCase[] {
-  const ifItHas: FeatureTest = (method, name, run) =>
-    test(`${name}, if it has ${method}`, async (b) => {
-      skipUnless(b.engine[method] !== undefined, method);
-      await run(b, b.engine as Required<JobEngine>);
+  const featureTest: FeatureTest = (method, name, run) =>
+    test(`${name}, if it has ${method}`, async (f) => {
+      skipUnless(f.engine[method] !== undefined, method);
+      await run(f, f.engine as Required<JobEngine>);
     });
-  return [upserting, cancelling, advancing, explaining, scheduling].flatMap((cases) => cases(ifItHas));
+  return [upsertCases, cancelCases, exchangeAndRunNowCases, diagnosticCases, scheduleCases].flatMap((cases) =>
+    cases(featureTest),
+  );
 }
 
 const ofKey = (...ids: string[]): Drafts => ids.map((id) => ({ id, key: 'k' }));
 
-function upserted(b: JobBench, ifWaiting: UpsertedJob['ifWaiting'], ...drafts: Drafts): UpsertedJob[] {
-  return b.jobs(...drafts).map((job) => ({ ...job, key: job.key ?? 'k', input: job.id, ifWaiting }));
+function upserted(f: JobFixture, ifWaiting: UpsertedJob['ifWaiting'], ...drafts: Drafts): UpsertedJob[] {
+  return f.jobs(...drafts).map((job) => ({ ...job, key: job.key ?? 'k', input: job.id, ifWaiting }));
 }
 
-function upserting(test: FeatureTest): ConformanceCase[] {
+function upsertCases(test: FeatureTest): ConformanceCase[] {
   return [
-    test('upsert', 'replaces or keeps the last unstarted job of a key', async (b, engine) => {
-      const replace = (...drafts: Drafts) => engine.upsert(b.queue, upserted(b, 'replace', ...drafts));
+    test('upsert', 'replaces or keeps the last unstarted job of a key', async (f, engine) => {
+      const replace = (...drafts: Drafts) => engine.upsert(f.queue, upserted(f, 'replace', ...drafts));
       same('ids', await replace('a', 'b', { id: 'c', delayMs: HOUR, priority: 3, meta: 'm' }), ['a', 'a', 'a']);
-      same('a kept job', await engine.upsert(b.queue, upserted(b, 'keep', 'd')), ['a']);
+      same('a kept job', await engine.upsert(f.queue, upserted(f, 'keep', 'd')), ['a']);
       same('a repeat', await replace('a'), ['a']);
-      await b.has('a', { input: 'c', priority: 3, meta: 'm' });
-      await b.none();
+      await f.assertJob('a', { input: 'c', priority: 3, meta: 'm' });
+      await f.assertNone();
       same('in a full queue', await replace({ id: 'e', maxJobs: 1 }), ['a']);
       await rejects('a new job in a full queue', 'queue-full', () => replace('f', { id: 'g', key: 'g', maxJobs: 1 }));
-      fits('the job that starts', await b.next('a'), { input: 'e', priority: 0, meta: '' });
+      assertFields('the job that starts', await f.claimNext('a'), { input: 'e', priority: 0, meta: '' });
       same('behind a running job', await replace('h', 'i'), ['h', 'h']);
-      await b.none();
+      await f.assertNone();
     }),
-    test('upsert', 'drops the checkpoint of a job whose input it replaces', async (b, engine) => {
-      await b.add(...ofKey('a'));
-      await b.settle(await b.next('a'), { type: 'dead', checkpoint: 'half' });
-      await engine.retry(b.queue, ['a']);
-      const [id] = await engine.upsert(b.queue, upserted(b, 'replace', 'b'));
-      await b.has(id!, { input: 'b', checkpoint: null });
+    test('upsert', 'drops the checkpoint of a job whose input it replaces', async (f, engine) => {
+      await f.add(...ofKey('a'));
+      await f.settle(await f.claimNext('a'), { type: 'dead', checkpoint: 'half' });
+      await engine.retry(f.queue, ['a']);
+      const [id] = await engine.upsert(f.queue, upserted(f, 'replace', 'b'));
+      await f.assertJob(id!, { input: 'b', checkpoint: null });
     }),
-    test('upsert', 'delays a replaced job by at most maxDelayMs, and then keeps its turn', async (b, engine) => {
+    test('upsert', 'delays a replaced job by at most maxDelayMs, and then keeps its turn', async (f, engine) => {
       skipUnless(engine.caps.maxDelay === true, 'maxDelay');
       const replace = (id: string) =>
-        engine.upsert(b.queue, [{ ...upserted(b, 'replace', { id, delayMs: HOUR })[0]!, maxDelayMs: SHORT_MS }]);
+        engine.upsert(f.queue, [{ ...upserted(f, 'replace', { id, delayMs: HOUR })[0]!, maxDelayMs: SHORT_MS }]);
       for (const input of ['a', 'b', 'c']) {
         await replace(input);
-        const { addedAt, runAt } = await b.has('a', { input });
+        const { addedAt, runAt } = await f.assertJob('a', { input });
         same('the delay', runAt! - addedAt, SHORT_MS);
-        await b.pass(SHORT_MS);
-        await b.add(`after ${input}`);
-        await engine.counts(b.queue);
+        await f.pass(SHORT_MS);
+        await f.add(`after ${input}`);
+        await engine.counts(f.queue);
       }
-      await b.next('a');
+      await f.claimNext('a');
     }),
-    test('upsert', 'adds one job for concurrent upserts', async (b, engine) => {
-      const calls = numbers(6).map((id, at) => (at % 2 ? engine : b.other).upsert!(b.queue, upserted(b, 'keep', id)));
+    test('upsert', 'adds one job for concurrent upserts', async (f, engine) => {
+      const calls = numbers(6).map((id, index) =>
+        (index % 2 ? engine : f.other).upsert!(f.queue, upserted(f, 'keep', id)),
+      );
       same('the number of ids', new Set((await Promise.all(calls)).flat()).size, 1);
-      fits('counts', await engine.counts(b.queue), { waiting: 1 });
+      assertFields('counts', await engine.counts(f.queue), { waiting: 1 });
     }),
   ];
 }
 
-function cancelling(test: FeatureTest): ConformanceCase[] {
-  const marking = (['dead', 'removed'] as const).map((mode) =>
-    test('cancel', `holds the key of a running job that is to end as ${mode}`, async (b, engine) => {
-      const renew = async ({ id, claim }: Held) =>
-        (await engine.exchange(b.queue, [{ id, claim, type: 'renew', ttlMs: 1 }], null)).answers;
-      await b.add(...ofKey('a', 'b'));
-      const first = await b.next('a');
-      same('answers', await engine.cancel(b.queue, ['a', 'nobody'], mode), ['marked', false]);
-      await b.none();
+function cancelCases(test: FeatureTest): ConformanceCase[] {
+  const runningJobCases = (['dead', 'removed'] as const).map((mode) =>
+    test('cancel', `holds the key of a running job that is to end as ${mode}`, async (f, engine) => {
+      const renew = async ({ id, claim }: ClaimedTestJob) =>
+        (await engine.exchange(f.queue, [{ id, claim, type: 'renew', ttlMs: 1 }], null)).answers;
+      await f.add(...ofKey('a', 'b'));
+      const first = await f.claimNext('a');
+      same('answers', await engine.cancel(f.queue, ['a', 'nobody'], mode), ['marked', false]);
+      await f.assertNone();
       same('a renewal', await renew(first), [mode]);
-      const second = await b.next('a');
-      fits('the job after its lease', second, { cancelled: mode });
+      const second = await f.claimNext('a');
+      assertFields('the job after its lease', second, { cancelled: mode });
       same('a renewal by the former worker', await renew(first), [false]);
-      await b.settle(second, { type: 'retry', delayMs: HOUR, outcome: '{}' });
-      await b.only(['b']);
-      if (mode === 'dead') await b.has('a', { state: 'dead', outcome: CANCELLED_OUTCOME });
-      else same('the job', await engine.get(b.queue, 'a'), null);
+      await f.settle(second, { type: 'retry', delayMs: HOUR, outcome: '{}' });
+      await f.claimOnly(['b']);
+      if (mode === 'dead') await f.assertJob('a', { state: 'dead', outcome: CANCELLED_OUTCOME });
+      else same('the job', await engine.get(f.queue, 'a'), null);
     }),
   );
   return [
-    ...marking,
-    test('cancel', 'leaves no mark on a cancelled child that succeeds', async (b, engine) => {
-      await b.add({ id: 'parent', children: { group: b.queue, jobs: b.jobs('a') } });
-      const child = await b.next('a');
-      await engine.cancel(b.queue, ['a'], 'dead');
-      await b.settle(child, { type: 'done' });
-      await b.next('parent');
-      same('outcomes', await engine.childOutcomes(b.queue, 'parent', 0), [{ state: 'done', outcome: null }]);
+    ...runningJobCases,
+    test('cancel', 'leaves no mark on a cancelled child that succeeds', async (f, engine) => {
+      await f.add({ id: 'parent', children: { group: f.queue, jobs: f.jobs('a') } });
+      const child = await f.claimNext('a');
+      await engine.cancel(f.queue, ['a'], 'dead');
+      await f.settle(child, { type: 'done' });
+      await f.claimNext('parent');
+      same('outcomes', await engine.childOutcomes(f.queue, 'parent', 0), [{ state: 'done', outcome: null }]);
     }),
-    test('cancel', 'lets a cancelled parent that is retried wait for its children', async (b, engine) => {
-      await b.add({ id: 'parent', children: { group: b.queue, jobs: b.jobs('a', 'b') } });
-      const children = await b.only(['a', 'b']);
+    test('cancel', 'lets a cancelled parent that is retried wait for its children', async (f, engine) => {
+      await f.add({ id: 'parent', children: { group: f.queue, jobs: f.jobs('a', 'b') } });
+      const children = await f.claimOnly(['a', 'b']);
       for (const child of children) {
-        same('answers', await engine.cancel(b.queue, ['parent'], 'dead'), [true]);
-        await b.finish([child]);
-        await b.none();
-        await b.has('parent', { state: 'dead', outcome: CANCELLED_OUTCOME });
-        await engine.retry(b.queue, ['parent']);
-        if (child.id === 'a') await b.none();
+        same('answers', await engine.cancel(f.queue, ['parent'], 'dead'), [true]);
+        await f.finish([child]);
+        await f.assertNone();
+        await f.assertJob('parent', { state: 'dead', outcome: CANCELLED_OUTCOME });
+        await engine.retry(f.queue, ['parent']);
+        if (child.id === 'a') await f.assertNone();
       }
-      await b.only(['parent']);
+      await f.claimOnly(['parent']);
     }),
-    test('watchControl', 'wakes the worker of a cancelled job', async (b, engine) => {
-      skipUnless(b.engine.cancel !== undefined, 'cancel');
-      await b.add('dead', 'removed');
-      await b.take(2);
+    test('watchControl', 'wakes the worker of a cancelled job', async (f, engine) => {
+      skipUnless(f.engine.cancel !== undefined, 'cancel');
+      await f.add('dead', 'removed');
+      await f.take(2);
       let calls = 0;
-      (engine.caps.wakes ? b.other : engine).watchControl!(b.queue, 'cancelled', () => calls++);
-      await b.until('a watch to wake when it begins', () => calls > 0);
+      (engine.caps.wakes ? f.other : engine).watchControl!(f.queue, 'cancelled', () => calls++);
+      await f.until('a watch to wake when it begins', () => calls > 0);
       for (const mode of ['dead', 'removed'] as const) {
         calls = 0;
-        await engine.cancel(b.queue, [mode], mode);
-        await b.until(`a watch to wake for the mode ${mode}`, () => calls > 0);
+        await engine.cancel(f.queue, [mode], mode);
+        await f.until(`a watch to wake for the mode ${mode}`, () => calls > 0);
       }
     }),
   ];
 }
 
-function advancing(test: FeatureTest): ConformanceCase[] {
+function exchangeAndRunNowCases(test: FeatureTest): ConformanceCase[] {
   return [
-    test('exchange', 'ends a job and claims the next of its key in one call', async (b, engine) => {
-      await b.add(...ofKey('a', 'b', 'c'));
-      const { claim } = await b.next('a');
+    test('exchange', 'ends a job and claims the next of its key in one call', async (f, engine) => {
+      await f.add(...ofKey('a', 'b', 'c'));
+      const { claim } = await f.claimNext('a');
       const ends = ['a', 'c'].map((id) => ({ id, claim, type: 'done' as const }));
       for (const isRepeat of [false, true]) {
-        const next = { id: `${b.queue}-next`, isRepeat, maxJobs: 3, ttlMs: HOUR, limits: {} };
-        const { answers, claimed } = await engine.exchange(b.queue, ends, next);
+        const next = { id: `${f.queue}-next`, isRepeat, maxJobs: 3, ttlMs: HOUR, limits: {} };
+        const { answers, claimed } = await engine.exchange(f.queue, ends, next);
         same('answers', answers, [true, false]);
         same('the claimed jobs', idsOf(claimed!.jobs), ['b']);
       }
-      await b.has('b', { attempts: 1 });
+      await f.assertJob('b', { attempts: 1 });
     }),
-    test('runNow', 'ends a delay or the pause before a retry', async (b, engine) => {
-      await b.add('retried', 'running', ...['a', 'b'].map((id) => ({ id, key: 'k', delayMs: HOUR })));
-      const [retried] = await b.only(['retried', 'running']);
-      await b.settle(retried!, { type: 'retry', delayMs: HOUR });
-      same('answers', await engine.runNow(b.queue, ['retried', 'running', 'b', 'x']), [true, false, true, false]);
-      await b.only(['retried']);
-      await engine.runNow(b.queue, ['a']);
-      await b.finish(await b.only(['a']));
-      await b.only(['b']);
+    test('runNow', 'ends a delay or the pause before a retry', async (f, engine) => {
+      await f.add('retried', 'running', ...['a', 'b'].map((id) => ({ id, key: 'k', delayMs: HOUR })));
+      const [retried] = await f.claimOnly(['retried', 'running']);
+      await f.settle(retried!, { type: 'retry', delayMs: HOUR });
+      same('answers', await engine.runNow(f.queue, ['retried', 'running', 'b', 'x']), [true, false, true, false]);
+      await f.claimOnly(['retried']);
+      await engine.runNow(f.queue, ['a']);
+      await f.finish(await f.claimOnly(['a']));
+      await f.claimOnly(['b']);
     }),
   ];
 }
 
-function explaining(test: FeatureTest): ConformanceCase[] {
+function diagnosticCases(test: FeatureTest): ConformanceCase[] {
   return [
-    test('listKey', 'lists the jobs of a key in their order', async (b, engine) => {
-      await b.add(...ofKey('z', '9', '10', 'a'), { id: 'other', key: 'kk', delayMs: HOUR });
-      await b.settle(await b.next('z'), { type: 'retry', delayMs: HOUR });
-      const first = await engine.listKey(b.queue, { key: 'k', after: null, limit: 2 });
-      const second = await engine.listKey(b.queue, { key: 'k', after: first.next, limit: 2 });
+    test('listKey', 'lists the jobs of a key in their order', async (f, engine) => {
+      await f.add(...ofKey('z', '9', '10', 'a'), { id: 'other', key: 'kk', delayMs: HOUR });
+      await f.settle(await f.claimNext('z'), { type: 'retry', delayMs: HOUR });
+      const first = await engine.listKey(f.queue, { key: 'k', after: null, limit: 2 });
+      const second = await engine.listKey(f.queue, { key: 'k', after: first.next, limit: 2 });
       same('pages', [idsOf(first.jobs), idsOf(second.jobs), second.next], [['9', '10'], ['a'], null]);
       same('started', first.started, 1);
-      const waiting = (await b.pages('waiting', 2)).flat().filter(({ key }) => key === 'k');
+      const waiting = (await f.pages('waiting', 2)).flat().filter(({ key }) => key === 'k');
       same('the order of list', idsOf(waiting), ['z', '9', '10', 'a']);
     }),
-    test('stalls', 'reports the first lease and the key that is blocked longest', async (b, engine) => {
-      fits('an empty queue', await engine.stalls(b.queue), {
+    test('stalls', 'reports the first lease and the key that is blocked longest', async (f, engine) => {
+      assertFields('an empty queue', await engine.stalls(f.queue), {
         firstLeaseEndsAt: null,
         isRateLimited: false,
         blocked: null,
       });
       const keys = ['m', 'a', 'z'];
-      await b.add(...keys.map((key) => ({ id: key, key })));
-      await b.take(3);
+      await f.add(...keys.map((key) => ({ id: key, key })));
+      await f.take(3);
       for (const key of keys) {
-        await b.add({ id: `behind ${key}`, key });
-        await b.pass();
+        await f.add({ id: `behind ${key}`, key });
+        await f.pass();
       }
-      const { now, firstLeaseEndsAt, blocked } = await engine.stalls(b.queue);
-      holds(
+      const { now, firstLeaseEndsAt, blocked } = await engine.stalls(f.queue);
+      assert(
         firstLeaseEndsAt! > now && firstLeaseEndsAt! <= now + HOUR,
         'a lease to end within an hour',
         firstLeaseEndsAt,
       );
-      same('blocked', blocked, { key: 'm', dueAt: (await b.has('behind m', {})).runAt });
+      same('blocked', blocked, { key: 'm', dueAt: (await f.assertJob('behind m', {})).runAt });
     }),
   ];
 }
 
-function scheduling(test: FeatureTest): ConformanceCase[] {
+function scheduleCases(test: FeatureTest): ConformanceCase[] {
   return [
-    test('dueSchedules', 'lists schedules by due time and by name', async (b, engine) => {
-      const now = await b.now();
+    test('dueSchedules', 'lists schedules by due time and by name', async (f, engine) => {
+      const now = await f.now();
       const set = (name: string, expected: string | null, text: string | null, dueAt?: number) =>
-        b.other.changeSchedule(b.queue, { name, expected, text, dueAt, jobs: [] });
+        f.other.changeSchedule(f.queue, { name, expected, text, dueAt, jobs: [] });
       const due = async (limit: number) => {
-        const { schedules, nextAt } = await engine.dueSchedules(b.queue, limit);
+        const { schedules, nextAt } = await engine.dueSchedules(f.queue, limit);
         return [...schedules.map(({ name }) => name), nextAt];
       };
       for (const [name, dueAt] of Object.entries({ a: now - 1, B: now - 2, c: now - 3, d: now + HOUR, e: undefined }))
@@ -214,7 +218,7 @@ function scheduling(test: FeatureTest): ConformanceCase[] {
       await set('e', 'outdated', 't', now - 9);
       same('the first two', await due(2), ['c', 'B', now - 1]);
       same('all that are due', await due(9), ['c', 'B', 'a', now + HOUR]);
-      const { schedules } = await engine.listSchedules(b.queue, { after: 'B', limit: 2 });
+      const { schedules } = await engine.listSchedules(f.queue, { after: 'B', limit: 2 });
       same(
         'a page',
         schedules,
@@ -224,7 +228,7 @@ function scheduling(test: FeatureTest): ConformanceCase[] {
       await set('B', 't', 't');
       await set('d', 't', 't', now - 4);
       same('after changes', await due(9), ['d', 'c', null]);
-      fits('all', await engine.listSchedules(b.queue, { after: null, limit: 0 }), { count: 4 });
+      assertFields('all', await engine.listSchedules(f.queue, { after: null, limit: 0 }), { count: 4 });
     }),
   ];
 }

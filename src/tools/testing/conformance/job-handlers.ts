@@ -4,7 +4,7 @@ import { pause } from '../../../base/waiting/index.js';
 import { Jobs } from '../../../services/jobs/jobs.js';
 import type { Job } from '../../../services/jobs/run.js';
 import { same, type ConformanceCase } from './case.js';
-import { HOUR, SHORT_MS, type JobTest } from './job-bench.js';
+import { HOUR, SHORT_MS, type JobTest } from './job-fixture.js';
 
 /** Handlers that exceed their timeout. Each has its own key. */
 const MISBEHAVIOURS: Readonly<Record<string, (clock: Clock, signal: AbortSignal) => unknown>> = {
@@ -20,7 +20,7 @@ const MISBEHAVIOURS: Readonly<Record<string, (clock: Clock, signal: AbortSignal)
 /** Runs real workers on both engines. */
 export function handlerCases(test: JobTest, clock: Clock): ConformanceCase[] {
   return [
-    test('keeps the order of keys under handlers that hang, block and ignore their signal', async (b) => {
+    test('keeps the order of keys under handlers that hang, block and ignore their signal', async (f) => {
       const events = new Map(Object.keys(MISBEHAVIOURS).map((key) => [key, [] as string[]]));
       const handler = async ({ key, input, signal }: Job<number>): Promise<void> => {
         events.get(key!)!.push(`start ${input}`);
@@ -30,16 +30,16 @@ export function handlerCases(test: JobTest, clock: Clock): ConformanceCase[] {
           events.get(key!)!.push(`end ${input}`);
         }
       };
-      await b.add(
+      await f.add(
         ...[...events.keys()].flatMap((key) => ['1', '2', '3'].map((input) => ({ id: key + input, key, input }))),
       );
-      const workers = [b.engine, b.other].map((engine) =>
+      const workers = [f.engine, f.other].map((engine) =>
         new Jobs(engine, { clock, pollMs: SHORT_MS, onError() {} })
-          .queue<number>(b.queue, { timeoutMs: SHORT_MS, maxAttempts: 1 })
+          .queue<number>(f.queue, { timeoutMs: SHORT_MS, maxAttempts: 1 })
           .work(handler, { concurrency: 2 }),
       );
       try {
-        await b.until('all handlers to end', () => [...events.values()].every(({ length }) => length >= 6));
+        await f.until('all handlers to end', () => [...events.values()].every(({ length }) => length >= 6));
       } finally {
         await Promise.all(workers.map((worker) => worker.close()));
       }

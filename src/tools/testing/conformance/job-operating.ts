@@ -1,64 +1,64 @@
 import type { JobEngine, NewJob } from '../../../services/jobs/engine.js';
-import { holds, rejects, same, type ConformanceCase } from './case.js';
-import { fits, HOUR, idsOf, numbers, SHORT_MS, type JobBench, type JobTest } from './job-bench.js';
+import { assert, rejects, same, type ConformanceCase } from './case.js';
+import { assertFields, HOUR, idsOf, numbers, SHORT_MS, type JobFixture, type JobTest } from './job-fixture.js';
 import { parent } from './job-data.js';
 
 /** Cases for operator queries and actions, schedules, watches and closing. */
 export function operatingCases(test: JobTest): ConformanceCase[] {
-  return [seeing, changing, schedules, watching].flatMap((cases) => cases(test));
+  return [queryCases, actionCases, scheduleCases, watchCases].flatMap((cases) => cases(test));
 }
 
-function seeing(test: JobTest): ConformanceCase[] {
+function queryCases(test: JobTest): ConformanceCase[] {
   return [
-    test('counts jobs, and tells for how long the oldest could have started', async (b) => {
+    test('counts jobs, and tells for how long the oldest could have started', async (f) => {
       const zero = { waiting: 0, running: 0, done: 0, dead: 0, delayed: 0, oldestMs: 0, isPaused: false };
-      const counted = async (expected: object) =>
-        fits('counts', await b.other.counts(b.queue), { ...zero, ...expected });
-      await counted({});
-      await b.add('done', 'dead', 'retry', { id: 'k0', key: 'k' }, { id: 'k1', key: 'k' });
-      await b.add({ id: 'later', delayMs: HOUR }, ...['j0', 'j1'].map((id) => ({ id, key: 'j', delayMs: HOUR })));
-      const [done, dead, retry] = await b.only(['done', 'dead', 'retry', 'k0']);
-      await b.finish([done!]);
-      await b.finish([dead!], 'dead');
-      await b.settle(retry!, { type: 'retry', delayMs: HOUR });
-      await b.pass();
-      await counted({ waiting: 5, running: 1, done: 1, dead: 1, delayed: 3 });
-      const from = await b.now();
-      await b.add({ id: 'old', delayMs: 1 });
-      await b.pass(SHORT_MS + 1);
-      await b.add({ id: 'new', priority: 1 });
-      const { oldestMs, delayed } = await b.engine.counts(b.queue);
-      holds(oldestMs >= SHORT_MS && oldestMs <= (await b.now()) - from, 'the age of the oldest job', oldestMs);
+      const assertCounts = async (expected: object) =>
+        assertFields('counts', await f.other.counts(f.queue), { ...zero, ...expected });
+      await assertCounts({});
+      await f.add('done', 'dead', 'retry', { id: 'k0', key: 'k' }, { id: 'k1', key: 'k' });
+      await f.add({ id: 'later', delayMs: HOUR }, ...['j0', 'j1'].map((id) => ({ id, key: 'j', delayMs: HOUR })));
+      const [done, dead, retry] = await f.claimOnly(['done', 'dead', 'retry', 'k0']);
+      await f.finish([done!]);
+      await f.finish([dead!], 'dead');
+      await f.settle(retry!, { type: 'retry', delayMs: HOUR });
+      await f.pass();
+      await assertCounts({ waiting: 5, running: 1, done: 1, dead: 1, delayed: 3 });
+      const from = await f.now();
+      await f.add({ id: 'old', delayMs: 1 });
+      await f.pass(SHORT_MS + 1);
+      await f.add({ id: 'new', priority: 1 });
+      const { oldestMs, delayed } = await f.engine.counts(f.queue);
+      assert(oldestMs >= SHORT_MS && oldestMs <= (await f.now()) - from, 'the age of the oldest job', oldestMs);
       same('delayed, when one became due', delayed, 3);
-      await b.engine.remove(b.queue, ['done', 'dead', 'retry', 'k0', 'k1', 'later', 'j0', 'j1', 'old', 'new']);
-      await counted({});
+      await f.engine.remove(f.queue, ['done', 'dead', 'retry', 'k0', 'k1', 'later', 'j0', 'j1', 'old', 'new']);
+      await assertCounts({});
     }),
-    test('lists each state in pages, and finished jobs newest first', async (b) => {
-      const listed = async (state: 'waiting' | 'running' | 'done' | 'dead') => idsOf((await b.pages(state, 2)).flat());
+    test('lists each state in pages, and finished jobs newest first', async (f) => {
+      const listed = async (state: 'waiting' | 'running' | 'done' | 'dead') => idsOf((await f.pages(state, 2)).flat());
       same('a queue that was never used', await listed('done'), []);
-      await b.add(...numbers(9));
-      const held = await b.only(numbers(9));
-      for (const at of [2, 0, 4, 5, 1, 3]) {
-        await b.finish([held[at]!], at % 2 === 0 ? 'done' : 'dead');
-        await b.pass();
+      await f.add(...numbers(9));
+      const claimed = await f.claimOnly(numbers(9));
+      for (const index of [2, 0, 4, 5, 1, 3]) {
+        await f.finish([claimed[index]!], index % 2 === 0 ? 'done' : 'dead');
+        await f.pass();
       }
-      await b.add({ id: 'a', key: 'k' }, { id: 'b', key: 'k' }, { id: 'c', delayMs: HOUR }, parent(b, 'd', 'e'));
+      await f.add({ id: 'a', key: 'k' }, { id: 'b', key: 'k' }, { id: 'c', delayMs: HOUR }, parent(f, 'd', 'e'));
       same('done', await listed('done'), ['4', '0', '2']);
       same('dead', await listed('dead'), ['3', '1', '5']);
       same('running', (await listed('running')).sort(), ['6', '7', '8']);
       same('waiting', (await listed('waiting')).sort(), ['a', 'b', 'c', 'd', 'e']);
-      const { next } = await b.engine.list(b.queue, { state: 'done', after: null, limit: 2 });
-      await b.engine.remove(b.queue, ['4', '0']);
-      const { jobs } = await b.engine.list(b.queue, { state: 'done', after: next, limit: 2 });
+      const { next } = await f.engine.list(f.queue, { state: 'done', after: null, limit: 2 });
+      await f.engine.remove(f.queue, ['4', '0']);
+      const { jobs } = await f.engine.list(f.queue, { state: 'done', after: next, limit: 2 });
       same('the page after one whose jobs were removed', idsOf(jobs), ['2']);
     }),
-    test('names the queues that have jobs or schedules, or are paused', async (b) => {
-      const names = ['a', 'b', 'c'].map((suffix) => b.queue + suffix);
-      await b.beside('c').add('job');
-      await b.engine.setPaused(names[0]!, true);
-      await b.engine.changeSchedule(names[1]!, { name: 's', expected: null, text: 't', jobs: [] });
-      const all = await b.other.queues();
-      holds(all.length <= 1000, 'at most 1,000 queues', all.length);
+    test('names the queues that have jobs or schedules, or are paused', async (f) => {
+      const names = ['a', 'b', 'c'].map((suffix) => f.queue + suffix);
+      await f.withQueue('c').add('job');
+      await f.engine.setPaused(names[0]!, true);
+      await f.engine.changeSchedule(names[1]!, { name: 's', expected: null, text: 't', jobs: [] });
+      const all = await f.other.queues();
+      assert(all.length <= 1000, 'at most 1,000 queues', all.length);
       if (all.length < 1000)
         same(
           'queues',
@@ -69,176 +69,176 @@ function seeing(test: JobTest): ConformanceCase[] {
   ];
 }
 
-function changing(test: JobTest): ConformanceCase[] {
+function actionCases(test: JobTest): ConformanceCase[] {
   return [
-    test('starts nothing in a paused queue, and takes jobs and settlements', async (b) => {
-      await b.add('lost', 'ends');
-      const [lost, ends] = await b.only(['lost', 'ends']);
-      for (const _ of [1, 2]) await b.engine.setPaused(b.queue, true);
-      await b.settle(lost!, { type: 'renew', ttlMs: 1 });
-      await b.finish([ends!]);
-      await b.add('new');
-      await b.pass(2);
-      await b.none();
-      fits('counts', await b.other.counts(b.queue), { isPaused: true, waiting: 1 });
-      await b.other.setPaused(b.queue, false);
-      await b.only(['lost', 'new']);
+    test('starts nothing in a paused queue, and takes jobs and settlements', async (f) => {
+      await f.add('lost', 'ends');
+      const [lost, ends] = await f.claimOnly(['lost', 'ends']);
+      for (const _ of [1, 2]) await f.engine.setPaused(f.queue, true);
+      await f.settle(lost!, { type: 'renew', ttlMs: 1 });
+      await f.finish([ends!]);
+      await f.add('new');
+      await f.pass(2);
+      await f.assertNone();
+      assertFields('counts', await f.other.counts(f.queue), { isPaused: true, waiting: 1 });
+      await f.other.setPaused(f.queue, false);
+      await f.claimOnly(['lost', 'new']);
     }),
-    test('makes a dead job wait again, last of its key and with no attempts', async (b) => {
-      await b.add(...numbers(3).map((id) => ({ id, key: 'k' })));
-      const first = await b.next('0');
-      await b.finish([first], 'dead');
-      const dead = await b.has('0', { state: 'dead' });
-      same('answers', await b.engine.retry(b.queue, ['1', '0', 'nobody']), [false, true, false]);
-      same('again', await b.engine.retry(b.queue, ['0']), [false]);
-      await b.has('0', { state: 'waiting', attempts: 0, token: dead.token, finishedAt: null });
-      for (const id of ['1', '2', '0']) await b.finish(await b.only([id]));
-      const { token } = await b.has('0', { attempts: 1 });
-      holds(token > dead.token, `a token above ${dead.token}`, token);
-      same('a job that is done', await b.engine.retry(b.queue, ['0']), [false]);
-      fits('counts', await b.engine.counts(b.queue), { waiting: 0, done: 3, dead: 0 });
+    test('makes a dead job wait again, last of its key and with no attempts', async (f) => {
+      await f.add(...numbers(3).map((id) => ({ id, key: 'k' })));
+      const first = await f.claimNext('0');
+      await f.finish([first], 'dead');
+      const dead = await f.assertJob('0', { state: 'dead' });
+      same('answers', await f.engine.retry(f.queue, ['1', '0', 'nobody']), [false, true, false]);
+      same('again', await f.engine.retry(f.queue, ['0']), [false]);
+      await f.assertJob('0', { state: 'waiting', attempts: 0, token: dead.token, finishedAt: null });
+      for (const id of ['1', '2', '0']) await f.finish(await f.claimOnly([id]));
+      const { token } = await f.assertJob('0', { attempts: 1 });
+      assert(token > dead.token, `a token above ${dead.token}`, token);
+      same('a job that is done', await f.engine.retry(f.queue, ['0']), [false]);
+      assertFields('counts', await f.engine.counts(f.queue), { waiting: 0, done: 3, dead: 0 });
     }),
-    test('retries the jobs of a key in the order of the given ids', async (b) => {
-      await b.add(...numbers(3).map((id) => ({ id, key: 'k' })));
-      for (const id of numbers(3)) await b.finish([await b.next(id)], 'dead');
-      await b.engine.retry(b.queue, ['1', '2', '0']);
-      for (const id of ['1', '2', '0']) await b.finish(await b.only([id]));
+    test('retries the jobs of a key in the order of the given ids', async (f) => {
+      await f.add(...numbers(3).map((id) => ({ id, key: 'k' })));
+      for (const id of numbers(3)) await f.finish([await f.claimNext(id)], 'dead');
+      await f.engine.retry(f.queue, ['1', '2', '0']);
+      for (const id of ['1', '2', '0']) await f.finish(await f.claimOnly([id]));
     }),
-    test('forgets a removed job, and refuses its worker when the id is used again', async (b) => {
-      await b.add('a');
-      const former = await b.next('a');
-      await b.settle(former, { type: 'renew', ttlMs: 1, checkpoint: 'old' });
-      same('answers', await b.engine.remove(b.queue, ['nobody', 'a']), [false, true]);
-      same('again', await b.engine.remove(b.queue, ['a']), [false]);
-      same('its id', await b.add('a'), [true]);
-      const [job] = await b.only(['a']);
-      fits('the new job', job!, { attempts: 1, checkpoint: null, wasLost: false });
-      same('the former worker', await b.settle(former, { type: 'done' }), false);
+    test('forgets a removed job, and refuses its worker when the id is used again', async (f) => {
+      await f.add('a');
+      const former = await f.claimNext('a');
+      await f.settle(former, { type: 'renew', ttlMs: 1, checkpoint: 'old' });
+      same('answers', await f.engine.remove(f.queue, ['nobody', 'a']), [false, true]);
+      same('again', await f.engine.remove(f.queue, ['a']), [false]);
+      same('its id', await f.add('a'), [true]);
+      const [job] = await f.claimOnly(['a']);
+      assertFields('the new job', job!, { attempts: 1, checkpoint: null, wasLost: false });
+      same('the former worker', await f.settle(former, { type: 'done' }), false);
     }),
-    test('sweeps the oldest finished jobs of a state, by count and by age', async (b) => {
+    test('sweeps the oldest finished jobs of a state, by count and by age', async (f) => {
       const sweep = (state: 'done' | 'dead', maxAgeMs: number, maxCount: number) =>
-        b.engine.sweep(b.queue, { state, maxAgeMs, maxCount });
+        f.engine.sweep(f.queue, { state, maxAgeMs, maxCount });
       const ids = ['c', 'a', 'b', 'dead', 'runs'];
-      await b.add(...ids);
-      for (const job of (await b.only(ids)).slice(0, 4)) {
-        await b.finish([job], job.id === 'dead' ? 'dead' : 'done');
-        await b.pass(2);
+      await f.add(...ids);
+      for (const job of (await f.claimOnly(ids)).slice(0, 4)) {
+        await f.finish([job], job.id === 'dead' ? 'dead' : 'done');
+        await f.pass(2);
       }
       same('within both limits', await sweep('done', HOUR, 3), 0);
       same('by count', await sweep('done', HOUR, 1), 2);
-      same('states', await b.engine.states(b.queue, ids), [null, null, 'done', 'dead', 'running']);
+      same('states', await f.engine.states(f.queue, ids), [null, null, 'done', 'dead', 'running']);
       same('by age', await sweep('dead', 1, 1000), 1);
-      fits('counts', await b.engine.counts(b.queue), { done: 1, dead: 0, running: 1 });
-      same('the id of a swept job', await b.add('a'), [true]);
+      assertFields('counts', await f.engine.counts(f.queue), { done: 1, dead: 0, running: 1 });
+      same('the id of a swept job', await f.add('a'), [true]);
     }),
   ];
 }
 
-function schedules(test: JobTest): ConformanceCase[] {
-  const read = async (b: JobBench, name: string | null) =>
-    (await b.other.schedules(b.queue, name)).schedules.map(({ name, text }) => [name, text]);
+function scheduleCases(test: JobTest): ConformanceCase[] {
+  const read = async (f: JobFixture, name: string | null) =>
+    (await f.other.schedules(f.queue, name)).schedules.map(({ name, text }) => [name, text]);
   return [
-    test('changes a schedule and adds its jobs in one step, if it is as expected', async (b) => {
+    test('changes a schedule and adds its jobs in one step, if it is as expected', async (f) => {
       const change = (expected: string | null, text: string | null, ...jobs: NewJob[]) =>
-        b.engine.changeSchedule(b.queue, { name: 's', expected, text, jobs });
-      same('a schedule that does not exist', await change('a', 'b', ...b.jobs('no')), false);
+        f.engine.changeSchedule(f.queue, { name: 's', expected, text, jobs });
+      same('a schedule that does not exist', await change('a', 'b', ...f.jobs('no')), false);
       same('removing a schedule that does not exist', await change(null, null), true);
-      same('a new one', await change(null, 'a', ...b.jobs('1')), true);
-      for (const wrong of [null, 'A', 'a ', '']) same('another text', await change(wrong, 'b', ...b.jobs('no')), false);
-      await rejects('a full queue', 'queue-full', () => change('a', 'b', ...b.jobs({ id: 'no', maxJobs: 1 })));
+      same('a new one', await change(null, 'a', ...f.jobs('1')), true);
+      for (const wrong of [null, 'A', 'a ', '']) same('another text', await change(wrong, 'b', ...f.jobs('no')), false);
+      await rejects('a full queue', 'queue-full', () => change('a', 'b', ...f.jobs({ id: 'no', maxJobs: 1 })));
       same('the same text', await change('a', 'a'), true);
-      same('with a job that is there', await change('a', 'b', ...b.jobs('1', '2')), true);
-      same('the schedule', await read(b, 's'), [['s', 'b']]);
+      same('with a job that is there', await change('a', 'b', ...f.jobs('1', '2')), true);
+      same('the schedule', await read(f, 's'), [['s', 'b']]);
       same('removing it', await change('b', null), true);
-      same('what is left', await read(b, null), []);
-      await b.only(['1', '2']);
+      same('what is left', await read(f, null), []);
+      await f.claimOnly(['1', '2']);
     }),
-    test('keeps schedules by queue and name', async (b) => {
+    test('keeps schedules by queue and name', async (f) => {
       const text = '😀"\\\n\''.repeat(256);
       for (const name of ['c', 'a', 'b'])
-        await b.engine.changeSchedule(b.queue, { name, expected: null, text, jobs: [] });
+        await f.engine.changeSchedule(f.queue, { name, expected: null, text, jobs: [] });
       same(
         'all',
-        await read(b, null),
+        await read(f, null),
         ['a', 'b', 'c'].map((name) => [name, text]),
       );
-      same('of another queue', await read(b.beside('x'), null), []);
+      same('of another queue', await read(f.withQueue('x'), null), []);
       for (const name of ['A', 'a ', '__proto__', '😀']) {
-        same('a schedule that does not exist', await read(b, name), []);
-        await b.engine.changeSchedule(b.queue, { name, expected: null, text: name, jobs: [] });
-        same('one by its name', await read(b, name), [[name, name]]);
+        same('a schedule that does not exist', await read(f, name), []);
+        await f.engine.changeSchedule(f.queue, { name, expected: null, text: name, jobs: [] });
+        same('one by its name', await read(f, name), [[name, name]]);
       }
     }),
   ];
 }
 
 /** Asserts that a change wakes the same engine's watcher, and the other engine's too if `caps.wakes` is set. */
-async function wakes(
-  b: JobBench,
+async function assertWakes(
+  f: JobFixture,
   topic: 'ready' | 'finished',
   cause: string,
   change: (engine: JobEngine) => Promise<unknown>,
 ) {
-  const engines = b.engine.caps.wakes ? [b.engine, b.other] : [b.engine];
+  const engines = f.engine.caps.wakes ? [f.engine, f.other] : [f.engine];
   const woken = new Set<number>();
-  const cancels = engines.map((engine, at) => engine.watch(b.queue, topic, () => woken.add(at)));
+  const cancels = engines.map((engine, index) => engine.watch(f.queue, topic, () => woken.add(index)));
   try {
-    await b.until('a watch to wake when it begins', () => woken.size === engines.length);
-    await b.none();
+    await f.until('a watch to wake when it begins', () => woken.size === engines.length);
+    await f.assertNone();
     woken.clear();
-    await change(b.engine);
-    await b.until(`a watch of ${topic} to wake after ${cause}`, () => woken.size === engines.length);
+    await change(f.engine);
+    await f.until(`a watch of ${topic} to wake after ${cause}`, () => woken.size === engines.length);
   } finally {
     for (const cancel of cancels) cancel();
   }
 }
 
-function watching(test: JobTest): ConformanceCase[] {
+function watchCases(test: JobTest): ConformanceCase[] {
   return [
-    test('wakes workers after each change that lets a job start', async (b) => {
-      const { queue } = b;
-      const side = b.beside('x');
+    test('wakes workers after each change that lets a job start', async (f) => {
+      const { queue } = f;
+      const side = f.withQueue('x');
       const starts = async (id: string, cause: string, change: (engine: JobEngine) => Promise<unknown>) => {
-        await wakes(b, 'ready', cause, change);
-        return b.next(id);
+        await assertWakes(f, 'ready', cause, change);
+        return f.claimNext(id);
       };
-      await wakes(b, 'ready', 'add with a delay', () => b.add({ id: 'later', delayMs: HOUR }));
-      let job = await starts('0', 'add', () => b.add(...numbers(3).map((id) => ({ id, key: 'k' }))));
+      await assertWakes(f, 'ready', 'add with a delay', () => f.add({ id: 'later', delayMs: HOUR }));
+      let job = await starts('0', 'add', () => f.add(...numbers(3).map((id) => ({ id, key: 'k' }))));
       job = await starts('0', 'a failure', (e) =>
         e.settle(queue, [{ id: '0', claim: job.claim, type: 'retry', delayMs: 0 }]),
       );
-      await starts('1', 'the end of the job before', () => b.finish([job]));
-      await b.finish([await starts('2', 'remove', (e) => e.remove(queue, ['1']))], 'dead');
+      await starts('1', 'the end of the job before', () => f.finish([job]));
+      await f.finish([await starts('2', 'remove', (e) => e.remove(queue, ['1']))], 'dead');
       await starts('2', 'retry', (e) => e.retry(queue, ['2']));
       await starts('s', 'a schedule', (e) =>
-        e.changeSchedule(queue, { name: 's', expected: null, text: 't', jobs: b.jobs('s') }),
+        e.changeSchedule(queue, { name: 's', expected: null, text: 't', jobs: f.jobs('s') }),
       );
-      await b.add(parent(b, 'p', ...side.jobs('child')));
-      await starts('p', 'the end of a child', async () => side.finish([await side.next('child')]));
-      await b.engine.setPaused(queue, true);
-      await b.add('held');
+      await f.add(parent(f, 'p', ...side.jobs('child')));
+      await starts('p', 'the end of a child', async () => side.finish([await side.claimNext('child')]));
+      await f.engine.setPaused(queue, true);
+      await f.add('held');
       await starts('held', 'a pause', (e) => e.setPaused(queue, false));
     }),
-    test('wakes callers after a job has finished or was removed, until they cancel', async (b) => {
-      await b.add('a', 'b', 'c');
-      const [first, second] = await b.only(['a', 'b', 'c']);
+    test('wakes callers after a job has finished or was removed, until they cancel', async (f) => {
+      await f.add('a', 'b', 'c');
+      const [first, second] = await f.claimOnly(['a', 'b', 'c']);
       let calls = 0;
-      const cancel = b.engine.watch(b.queue, 'finished', () => calls++);
-      await b.until('a watch to wake when it begins', () => calls > 0);
+      const cancel = f.engine.watch(f.queue, 'finished', () => calls++);
+      await f.until('a watch to wake when it begins', () => calls > 0);
       cancel();
       calls = 0;
-      await wakes(b, 'finished', 'done', () => b.finish([first!]));
-      await wakes(b, 'finished', 'dead', () => b.finish([second!], 'dead'));
-      await wakes(b, 'finished', 'remove', (engine) => engine.remove(b.queue, ['c']));
+      await assertWakes(f, 'finished', 'done', () => f.finish([first!]));
+      await assertWakes(f, 'finished', 'dead', () => f.finish([second!], 'dead'));
+      await assertWakes(f, 'finished', 'remove', (engine) => engine.remove(f.queue, ['c']));
       same('calls after cancelling', calls, 0);
     }),
-    test('refuses calls once it is closed', async (b) => {
-      const { engine, queue } = b;
-      await b.add('a');
+    test('refuses calls once it is closed', async (f) => {
+      const { engine, queue } = f;
+      await f.add('a');
       await engine.close();
       await engine.close();
-      await rejects('add', 'closed', () => b.add('b'));
-      await rejects('claim', 'closed', () => b.claim());
+      await rejects('add', 'closed', () => f.add('b'));
+      await rejects('claim', 'closed', () => f.claim());
       await rejects('settle', 'closed', () => engine.settle(queue, [{ id: 'a', claim: 'c', type: 'done' }]));
       await rejects('get', 'closed', () => engine.get(queue, 'a'));
       await rejects('counts', 'closed', () => engine.counts(queue));

@@ -1,64 +1,67 @@
 /** Cases for the capability `roundTrips`: after a change is undone, jobs run as they would have without it. */
 import type { JobEngine } from '../../../services/jobs/engine.js';
 import { same, skipUnless, type ConformanceCase } from './case.js';
-import { HOUR, numbers, type JobBench, type JobTest } from './job-bench.js';
+import { HOUR, numbers, type JobFixture, type JobTest } from './job-fixture.js';
 import { parent } from './job-data.js';
 
-type TripTest = (name: string, run: (bench: JobBench, engine: Required<JobEngine>) => Promise<void>) => ConformanceCase;
+type TripTest = (
+  name: string,
+  run: (fixture: JobFixture, engine: Required<JobEngine>) => Promise<void>,
+) => ConformanceCase;
 
 export function roundTripCases(test: JobTest): ConformanceCase[] {
   const ifCapable: TripTest = (name, run) =>
-    test(`${name}, if it has roundTrips`, async (b) => {
-      skipUnless(b.engine.caps.roundTrips === true, 'roundTrips');
-      for (const method of ['cancel', 'upsert'] as const) skipUnless(b.engine[method] !== undefined, method);
-      await run(b, b.engine as Required<JobEngine>);
+    test(`${name}, if it has roundTrips`, async (f) => {
+      skipUnless(f.engine.caps.roundTrips === true, 'roundTrips');
+      for (const method of ['cancel', 'upsert'] as const) skipUnless(f.engine[method] !== undefined, method);
+      await run(f, f.engine as Required<JobEngine>);
     });
   return [singleJobs, trees].flatMap((cases) => cases(ifCapable));
 }
 
 function singleJobs(test: TripTest): ConformanceCase[] {
   return [
-    test('keeps due times and key order through pause, cancel, retry and resume', async (b, engine) => {
-      await b.add('postponed', 'failed');
-      for (const job of await b.take(2))
-        await b.settle(job, { type: 'retry', delayMs: HOUR, isUncounted: job.id === 'postponed' });
-      await b.add({ id: 'delayed', delayMs: HOUR });
-      await b.add(...numbers(3).map((id) => ({ id, key: 'k', delayMs: id === '2' ? HOUR : 0 })));
-      const later = await Promise.all(['postponed', 'delayed', '2'].map((id) => b.has(id, {})));
+    test('keeps due times and key order through pause, cancel, retry and resume', async (f, engine) => {
+      await f.add('postponed', 'failed');
+      for (const job of await f.take(2))
+        await f.settle(job, { type: 'retry', delayMs: HOUR, isUncounted: job.id === 'postponed' });
+      await f.add({ id: 'delayed', delayMs: HOUR });
+      await f.add(...numbers(3).map((id) => ({ id, key: 'k', delayMs: id === '2' ? HOUR : 0 })));
+      const later = await Promise.all(['postponed', 'delayed', '2'].map((id) => f.assertJob(id, {})));
       const ids = ['postponed', 'failed', 'delayed', ...numbers(3)];
-      await engine.setPaused(b.queue, true);
-      await engine.cancel(b.queue, ids, 'dead');
-      await engine.retry(b.queue, ids);
-      await b.none();
-      await engine.setPaused(b.queue, false);
-      for (const due of [['failed', '0'], ['1'], []]) await b.finish(await b.only(due));
-      for (const { id, runAt } of later) await b.has(id, { state: 'waiting', runAt });
+      await engine.setPaused(f.queue, true);
+      await engine.cancel(f.queue, ids, 'dead');
+      await engine.retry(f.queue, ids);
+      await f.assertNone();
+      await engine.setPaused(f.queue, false);
+      for (const due of [['failed', '0'], ['1'], []]) await f.finish(await f.claimOnly(due));
+      for (const { id, runAt } of later) await f.assertJob(id, { state: 'waiting', runAt });
     }),
     ...(['retry', 'renew'] as const).map((type) =>
-      test(`applies a lowered keyConcurrency to ${type === 'retry' ? 'retries' : 'expired leases'}`, async (b) => {
-        await b.add(...numbers(3).map((id) => ({ id, key: 'k' })));
+      test(`applies a lowered keyConcurrency to ${type === 'retry' ? 'retries' : 'expired leases'}`, async (f) => {
+        await f.add(...numbers(3).map((id) => ({ id, key: 'k' })));
         const settlement = { type, delayMs: 0, ttlMs: 1 };
-        for (const job of await b.only(numbers(3), { keyConcurrency: 3 })) await b.settle(job, settlement);
-        await b.pass(2);
-        const claims = await Promise.all([b.engine, b.other].map((engine) => b.claim({ maxJobs: 2 }, engine)));
-        const held = claims.flatMap(({ jobs }) => jobs);
-        if (held.length === 0) held.push(...(await b.take(1)));
-        same('the number of jobs that start', held.length, 1);
-        await b.add('unrelated');
-        await b.only(['unrelated']);
-        await b.finish(held);
-        await b.take(2, { limits: { keyConcurrency: 2 } });
+        for (const job of await f.claimOnly(numbers(3), { keyConcurrency: 3 })) await f.settle(job, settlement);
+        await f.pass(2);
+        const claims = await Promise.all([f.engine, f.other].map((engine) => f.claim({ maxJobs: 2 }, engine)));
+        const claimed = claims.flatMap(({ jobs }) => jobs);
+        if (claimed.length === 0) claimed.push(...(await f.take(1)));
+        same('the number of jobs that start', claimed.length, 1);
+        await f.add('unrelated');
+        await f.claimOnly(['unrelated']);
+        await f.finish(claimed);
+        await f.take(2, { limits: { keyConcurrency: 2 } });
       }),
     ),
-    test('never takes a job that has run or has its own id for a duplicate', async (b, engine) => {
-      await b.add({ id: 'ran', key: 'a' });
-      await b.finish([await b.next('ran')], 'dead');
-      await engine.retry(b.queue, ['ran']);
-      await b.add({ id: 'named', key: 'b', meta: '{"hasOwnId":true}' });
+    test('never takes a job that has run or has its own id for a duplicate', async (f, engine) => {
+      await f.add({ id: 'ran', key: 'a' });
+      await f.finish([await f.claimNext('ran')], 'dead');
+      await engine.retry(f.queue, ['ran']);
+      await f.add({ id: 'named', key: 'b', meta: '{"hasOwnId":true}' });
       for (const ifWaiting of ['replace', 'keep'] as const) {
-        const jobs = b.jobs({ id: 'a', key: 'a' }, { id: 'b', key: 'b' }).map((job) => ({ ...job, ifWaiting }));
-        same(`the ids with ${ifWaiting}`, await engine.upsert(b.queue, jobs), ['a', 'b']);
-        await engine.remove(b.queue, ['a', 'b']);
+        const jobs = f.jobs({ id: 'a', key: 'a' }, { id: 'b', key: 'b' }).map((job) => ({ ...job, ifWaiting }));
+        same(`the ids with ${ifWaiting}`, await engine.upsert(f.queue, jobs), ['a', 'b']);
+        await engine.remove(f.queue, ['a', 'b']);
       }
     }),
   ];
@@ -68,27 +71,27 @@ function trees(test: TripTest): ConformanceCase[] {
   const keys = { 'no key': [null, null], 'one key': ['k', 'k'], 'a key at both ends': ['k', null] } as const;
   return [
     ...Object.entries(keys).map(([name, [key, middleKey]]) =>
-      test(`runs a tree with ${name} bottom-up after retries in any order`, async (bench, engine) => {
+      test(`runs a tree with ${name} bottom-up after retries in any order`, async (fixture, engine) => {
         // A digit is a job, and a space separates calls.
-        for (const [at, order] of ['012', '210', '201', '0 2 1', '1 0 2', '1 2 0', '0'].entries()) {
-          const b = bench.beside(String(at));
-          await b.add({ ...parent(b, '2', { ...parent(b, '1', { id: '0', key }), key: middleKey }), key });
+        for (const [index, order] of ['012', '210', '201', '0 2 1', '1 0 2', '1 2 0', '0'].entries()) {
+          const f = fixture.withQueue(String(index));
+          await f.add({ ...parent(f, '2', { ...parent(f, '1', { id: '0', key }), key: middleKey }), key });
           const calls = order.split(' ').map((ids) => ids.split(''));
-          await engine.cancel(b.queue, calls.flat(), 'dead');
-          for (const ids of calls) await engine.retry(b.queue, ids);
-          for (const id of numbers(3)) await b.finish(await b.only([id]));
+          await engine.cancel(f.queue, calls.flat(), 'dead');
+          for (const ids of calls) await engine.retry(f.queue, ids);
+          for (const id of numbers(3)) await f.finish(await f.claimOnly([id]));
         }
       }),
     ),
-    test('keeps the place of a parent that waits for a retried child in another queue', async (b, engine) => {
-      const side = b.beside('x');
-      await b.add({ ...parent(b, 'p', ...side.jobs({ id: 'child', key: 'k' })), key: 'k' }, { id: 'last', key: 'k' });
+    test('keeps the place of a parent that waits for a retried child in another queue', async (f, engine) => {
+      const side = f.withQueue('x');
+      await f.add({ ...parent(f, 'p', ...side.jobs({ id: 'child', key: 'k' })), key: 'k' }, { id: 'last', key: 'k' });
       await engine.cancel(side.queue, ['child'], 'dead');
       await engine.retry(side.queue, ['child']);
-      await b.none();
-      await side.settle(await side.next('child'), { type: 'done', outcome: 'good' });
-      await b.only(['p']);
-      same('outcomes', await engine.childOutcomes(b.queue, 'p', 0), [{ state: 'done', outcome: 'good' }]);
+      await f.assertNone();
+      await side.settle(await side.claimNext('child'), { type: 'done', outcome: 'good' });
+      await f.claimOnly(['p']);
+      same('outcomes', await engine.childOutcomes(f.queue, 'p', 0), [{ state: 'done', outcome: 'good' }]);
     }),
   ];
 }

@@ -1,40 +1,40 @@
 import type { Journal } from '../../../base/core/journal.js';
 import { findDifference, show } from '../compare.js';
-import { ConformanceError, holds, rejects, same, type ConformanceCase } from './case.js';
+import { ConformanceError, assert, rejects, same, type ConformanceCase } from './case.js';
 import {
   entries,
   entry,
   gated,
-  loose,
+  unindexed,
   replayed,
-  shown,
+  format,
   source,
-  type JournalBench,
+  type JournalFixture,
   type JournalSupports,
   type JournalTest,
-} from './journal-bench.js';
+} from './journal-fixture.js';
 
 /** Cases for closing, reopening, opening twice and power loss. */
 export function lifetimeCases(test: JournalTest, supports: JournalSupports): ConformanceCase[] {
   return [
-    ...closing(test, supports),
-    ...(supports.persistent ? reopening(test) : []),
+    ...closeCases(test, supports),
+    ...(supports.persistent ? reopenCases(test) : []),
     ...(supports.exclusive ? [test('rejects a second opening while it is open', opensOnce)] : []),
-    ...(supports.crashes ? crashing(test) : []),
+    ...(supports.crashes ? crashCases(test) : []),
   ];
 }
 
-function closing(test: JournalTest, supports: JournalSupports): ConformanceCase[] {
+function closeCases(test: JournalTest, supports: JournalSupports): ConformanceCase[] {
   return [
-    test('waits for the appends under way when it closes', async (journal, bench) => {
+    test('waits for the appends under way when it closes', async (journal, fixture) => {
       const appended = [1, 2, 3].map((index) => journal.append([entry('g', index)]));
       await journal.close();
       await Promise.all(appended);
-      if (supports.persistent) same('what is left', await replayed(await bench.open()), shown(entries('g', 1, 3)));
+      if (supports.persistent) same('what is left', await replayed(await fixture.open()), format(entries('g', 1, 3)));
     }),
     test('closes more than once, and refuses everything afterwards', async (journal) => {
       await journal.append([entry('g', 1)]);
-      const begun = journal.replay();
+      const replay = journal.replay();
       await Promise.all([journal.close(), journal.close()]);
       await journal[Symbol.asyncDispose]();
       await rejects('append', 'closed', () => journal.append([entry('g', 2)]));
@@ -42,105 +42,107 @@ function closing(test: JournalTest, supports: JournalSupports): ConformanceCase[
       await rejects('readCheckpoint', 'closed', () => journal.readCheckpoint('g', 0, 1));
       await rejects('checkpoint', 'closed', () => journal.checkpoint('g', source('x'), { keepFrom: 1, carry: [] }));
       await rejects('replay', 'closed', () => replayed(journal));
-      await rejects('a replay from before', 'closed', () => begun[Symbol.asyncIterator]().next());
+      await rejects('a replay from before', 'closed', () => replay[Symbol.asyncIterator]().next());
     }),
-    test('changes nothing by a checkpoint that is cut off by closing', async (journal, bench) => {
+    test('changes nothing by a checkpoint that is cut off by closing', async (journal, fixture) => {
       await journal.append([entry('g', 1)]);
       const gate = gated('state');
       const checkpoint = journal.checkpoint('g', gate.chunks, { keepFrom: Infinity, carry: [] });
       const refused = rejects('the checkpoint', 'closed', () => checkpoint);
       await Promise.all([refused, journal.close().then(() => gate.open())]);
-      if (supports.persistent) same('what is left', await replayed(await bench.open()), ['g1:g1']);
+      if (supports.persistent) same('what is left', await replayed(await fixture.open()), ['g1:g1']);
     }),
   ];
 }
 
-function reopening(test: JournalTest): ConformanceCase[] {
+function reopenCases(test: JournalTest): ConformanceCase[] {
   return [
-    test('finds everything again after each of many openings', async (_journal, bench) => {
+    test('finds everything again after each of many openings', async (_journal, fixture) => {
       const expected: string[] = [];
       for (let index = 1; index <= 10; index++) {
-        const journal = await bench.reopen();
-        await journal.append([entry('g', index), loose('g', `vote ${index}`)]);
+        const journal = await fixture.reopen();
+        await journal.append([entry('g', index), unindexed('g', `vote ${index}`)]);
         expected.push(`g${index}:g${index}`, `g0:vote ${index}`);
-        same('the replayed records', await replayed(await bench.reopen()), expected);
+        same('the replayed records', await replayed(await fixture.reopen()), expected);
       }
     }),
-    test('knows after an opening which entry may come next', async (journal, bench) => {
+    test('knows after an opening which entry may come next', async (journal, fixture) => {
       await journal.append([...entries('g', 1, 3), ...entries('h', 1, 1)]);
-      const reopened = await bench.reopen();
+      const reopened = await fixture.reopen();
       await rejects('a gap', 'invalid-option', () => reopened.append([entry('g', 5)]));
       await rejects('a gap in another group', 'invalid-option', () => reopened.append([entry('h', 3)]));
       await reopened.append([entry('g', 4), entry('h', 2)]);
-      same('the entries read', shown(await reopened.read('g', 3, 9)), ['g3:g3', 'g4:g4']);
+      same('the entries read', format(await reopened.read('g', 3, 9)), ['g3:g3', 'g4:g4']);
     }),
-    test('replaces by a checkpoint what was stored before an opening', async (journal, bench) => {
-      await journal.append([...entries('g', 1, 3), loose('g', 'vote')]);
-      await journal.checkpoint('g', source('old'), { keepFrom: 2, carry: [loose('g', 'carried')] });
-      const reopened = await bench.reopen();
+    test('replaces by a checkpoint what was stored before an opening', async (journal, fixture) => {
+      await journal.append([...entries('g', 1, 3), unindexed('g', 'vote')]);
+      await journal.checkpoint('g', source('old'), { keepFrom: 2, carry: [unindexed('g', 'carried')] });
+      const reopened = await fixture.reopen();
       await reopened.checkpoint('g', source('new'), { keepFrom: 3, carry: [] });
-      same('the replayed records', await replayed(await bench.reopen()), ['g=new', 'g3:g3']);
+      same('the replayed records', await replayed(await fixture.reopen()), ['g=new', 'g3:g3']);
     }),
-    test('finds nothing of what it refused', async (journal, bench) => {
+    test('finds nothing of what it refused', async (journal, fixture) => {
       await journal.append([entry('g', 1)]);
-      await rejects('a gap', 'invalid-option', () => journal.append([loose('g', 'vote'), entry('g', 7)]));
-      same('the replayed records', await replayed(await bench.reopen()), ['g1:g1']);
+      await rejects('a gap', 'invalid-option', () => journal.append([unindexed('g', 'vote'), entry('g', 7)]));
+      same('the replayed records', await replayed(await fixture.reopen()), ['g1:g1']);
     }),
   ];
 }
 
-async function opensOnce(journal: Journal, bench: JournalBench): Promise<void> {
+async function opensOnce(journal: Journal, fixture: JournalFixture): Promise<void> {
   await journal.append([entry('g', 1)]);
   const second = await Promise.resolve()
-    .then(() => bench.place.open())
+    .then(() => fixture.storage.open())
     .catch(() => null);
   await second?.close();
-  holds(second === null, 'a second opening to reject while the journal is open');
+  assert(second === null, 'a second opening to reject while the journal is open');
   await journal.append([entry('g', 2)]);
-  const reopened = await bench.reopen();
+  const reopened = await fixture.reopen();
   same('the replayed records', await replayed(reopened), ['g1:g1', 'g2:g2']);
 }
 
-function crashing(test: JournalTest): ConformanceCase[] {
+function crashCases(test: JournalTest): ConformanceCase[] {
   return [
-    test('keeps all that it acknowledged when the power goes', async (journal, bench) => {
-      await journal.append([...entries('g', 1, 5), loose('g', 'vote')]);
+    test('keeps all that it acknowledged when the power goes', async (journal, fixture) => {
+      await journal.append([...entries('g', 1, 5), unindexed('g', 'vote')]);
       await journal.append([entry('g', 4, 'new')]);
-      await journal.checkpoint('g', source('state'), { keepFrom: 3, carry: [loose('g', 'carried')] });
+      await journal.checkpoint('g', source('state'), { keepFrom: 3, carry: [unindexed('g', 'carried')] });
       await journal.append([entry('h', 1)]);
       const expected = ['g=state', 'g0:carried', 'g3:g3', 'g4:new', 'h1:h1'];
-      same('what has survived', await replayed(await bench.crash()), expected);
+      same('what has survived', await replayed(await fixture.crash()), expected);
     }),
-    test('keeps a prefix of what was under way when the power went', async (journal, bench) => {
-      let one = journal;
+    test('keeps a prefix of what was under way when the power went', async (journal, fixture) => {
+      let current = journal;
       for (let round = 0, next = 1; round < 8; round++, next += 20) {
-        const calls = Array.from({ length: 10 }, (_, i) => one.append(entries('g', next + 2 * i, next + 2 * i + 1)));
+        const calls = Array.from({ length: 10 }, (_, i) =>
+          current.append(entries('g', next + 2 * i, next + 2 * i + 1)),
+        );
         const settled = Promise.allSettled(calls);
         await calls[round % 3];
-        one = await bench.crash();
+        current = await fixture.crash();
         await settled;
-        const survived = await one.read('g', 1, Infinity);
-        same('what has survived', shown(survived), shown(entries('g', 1, survived.length)));
-        holds(survived.length >= next + 1 + 2 * (round % 3), 'all that was acknowledged to survive', survived.length);
+        const survived = await current.read('g', 1, Infinity);
+        same('what has survived', format(survived), format(entries('g', 1, survived.length)));
+        assert(survived.length >= next + 1 + 2 * (round % 3), 'all that was acknowledged to survive', survived.length);
         const rest = entries('g', survived.length + 1, next + 19);
-        if (rest.length > 0) await one.append(rest);
+        if (rest.length > 0) await current.append(rest);
       }
     }),
-    test('has the old state or the new one, whole, when the power goes during a checkpoint', async (journal, bench) => {
-      let one = journal;
-      await one.append(entries('g', 1, 30));
-      let old = await replayed(one);
+    test('has the old state or the new one, whole, when the power goes during a checkpoint', async (journal, fixture) => {
+      let current = journal;
+      await current.append(entries('g', 1, 30));
+      let old = await replayed(current);
       for (let round = 1; round <= 8; round++) {
         const state = `state ${round} `.repeat(3000);
-        const keep = { keepFrom: 3 * round, carry: [loose('g', `carried ${round}`)] };
-        const done = Promise.allSettled([one.checkpoint('g', source(state, state), keep)]);
+        const keep = { keepFrom: 3 * round, carry: [unindexed('g', `carried ${round}`)] };
+        const done = Promise.allSettled([current.checkpoint('g', source(state, state), keep)]);
         for (let turn = 0; turn < round * 7; turn++) await Promise.resolve();
-        one = await bench.crash();
+        current = await fixture.crash();
         await done;
-        const survived = await replayed(one);
-        const whole = [`g=${state}${state}`, `g0:carried ${round}`, ...shown(entries('g', 3 * round, 30))];
-        const fits = [old, whole].some((wanted) => findDifference(wanted, survived) === null);
-        if (!fits) throw new ConformanceError(`expected the old state or the new one, saw ${show(survived)}`);
+        const survived = await replayed(current);
+        const whole = [`g=${state}${state}`, `g0:carried ${round}`, ...format(entries('g', 3 * round, 30))];
+        const matches = [old, whole].some((wanted) => findDifference(wanted, survived) === null);
+        if (!matches) throw new ConformanceError(`expected the old state or the new one, saw ${show(survived)}`);
         old = survived;
       }
     }),

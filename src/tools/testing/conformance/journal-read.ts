@@ -3,25 +3,25 @@ import { rejects, same, type ConformanceCase } from './case.js';
 import {
   entries,
   entry,
-  loose,
+  unindexed,
   replayed,
-  shown,
-  shownItem,
+  format,
+  formatItem,
   source,
-  type JournalBench,
+  type JournalFixture,
   type JournalTest,
-} from './journal-bench.js';
+} from './journal-fixture.js';
 
 /** Cases for `read` and `replay`. */
 export function readCases(test: JournalTest): ConformanceCase[] {
-  return [...reading(test), ...readingBeside(test), ...replaying(test)];
+  return [...rangeCases(test), ...edgeCases(test), ...replayCases(test)];
 }
 
-function reading(test: JournalTest): ConformanceCase[] {
+function rangeCases(test: JournalTest): ConformanceCase[] {
   return [
     test('reads what lies between two indexes', async (journal) => {
       await journal.append(entries('g', 1, 5));
-      const read = async (from: number, to: number): Promise<string[]> => shown(await journal.read('g', from, to));
+      const read = async (from: number, to: number): Promise<string[]> => format(await journal.read('g', from, to));
       same('2 to 4', await read(2, 4), ['g2:g2', 'g3:g3', 'g4:g4']);
       same('0 to 1', await read(0, 1), ['g1:g1']);
       same('4 to Infinity', await read(4, Infinity), ['g4:g4', 'g5:g5']);
@@ -29,9 +29,9 @@ function reading(test: JournalTest): ConformanceCase[] {
       same('4 to 3', await read(4, 3), []);
       same('another group', await journal.read('other', 1, 9), []);
     }),
-    test('reads as many as fit into maxBytes, but one at least', async (journal, bench) => {
+    test('reads as many as fit into maxBytes, but one at least', async (journal, fixture) => {
       await journal.append(entries('g', 1, 3, 'x'.repeat(100)));
-      const reopened = await bench.reopen();
+      const reopened = await fixture.reopen();
       const count = async (maxBytes: number): Promise<number> => (await reopened.read('g', 1, 3, { maxBytes })).length;
       same('counts', await Promise.all([0, 99, 199, 200, 299, 300, Infinity].map(count)), [1, 1, 1, 2, 2, 3, 3]);
     }),
@@ -40,16 +40,16 @@ function reading(test: JournalTest): ConformanceCase[] {
       same('the number of entries of 300,000 bytes', (await journal.read('g', 1, 5)).length, 3);
     }),
     test('reads no records with index 0', async (journal) => {
-      await journal.append([loose('g', 'vote'), entry('g', 1), loose('g', 'other vote')]);
-      same('the entries read', shown(await journal.read('g', 0, 9)), ['g1:g1']);
+      await journal.append([unindexed('g', 'vote'), entry('g', 1), unindexed('g', 'other vote')]);
+      same('the entries read', format(await journal.read('g', 0, 9)), ['g1:g1']);
     }),
-    test('reads across other groups and large records', async (journal, bench) => {
+    test('reads across other groups and large records', async (journal, fixture) => {
       for (let index = 1; index <= 20; index++) {
         const big = entry('big', index, `${index}`.repeat(10_000));
         await journal.append(index % 3 === 0 ? [big, entry('small', index / 3)] : [big]);
       }
-      const reopened = await bench.reopen();
-      same('the small ones', shown(await reopened.read('small', 1, 99)), shown(entries('small', 1, 6)));
+      const reopened = await fixture.reopen();
+      same('the small ones', format(await reopened.read('small', 1, 99)), format(entries('small', 1, 6)));
       const indexes = (await reopened.read('big', 3, 19)).map(({ index }) => index);
       same(
         'the big ones',
@@ -61,21 +61,21 @@ function reading(test: JournalTest): ConformanceCase[] {
   ];
 }
 
-function readingBeside(test: JournalTest): ConformanceCase[] {
+function edgeCases(test: JournalTest): ConformanceCase[] {
   return [
     test('reads on while appends are under way', async (journal) => {
       await journal.append(entries('g', 1, 3));
       const appended = journal.append(entries('g', 4, 200));
-      same('the first ones', shown(await journal.read('g', 1, 3)), shown(entries('g', 1, 3)));
+      same('the first ones', format(await journal.read('g', 1, 3)), format(entries('g', 1, 3)));
       await appended;
-      same('the last ones', shown(await journal.read('g', 199, 201)), shown(entries('g', 199, 200)));
+      same('the last ones', format(await journal.read('g', 199, 201)), format(entries('g', 199, 200)));
     }),
     test('leaves what it read as it was when entries are replaced', async (journal) => {
       await journal.append(entries('g', 1, 3));
       const read = await journal.read('g', 1, 3);
       await journal.append([entry('g', 1, 'new')]);
       await journal.checkpoint('g', source('state'), { keepFrom: Infinity, carry: [] });
-      same('what was read before', shown(read), shown(entries('g', 1, 3)));
+      same('what was read before', format(read), format(entries('g', 1, 3)));
     }),
     test('refuses to read what is no range', async (journal) => {
       await journal.append([entry('g', 1)]);
@@ -87,40 +87,39 @@ function readingBeside(test: JournalTest): ConformanceCase[] {
     }),
     test('stops when its signal aborts', async (journal) => {
       await journal.append(entries('g', 1, 2));
-      const enough = new Error('enough');
-      const signal = AbortSignal.abort(enough);
-      await rejects('read', enough, () => journal.read('g', 1, 2, { signal }));
+      const reason = new Error('enough');
+      const signal = AbortSignal.abort(reason);
+      await rejects('read', reason, () => journal.read('g', 1, 2, { signal }));
       await journal.checkpoint('g', source('state'), { keepFrom: 1, carry: [] });
       const controller = new AbortController();
-      await rejects('replay', enough, async () => {
-        for await (const _ of journal.replay({ signal: controller.signal })) controller.abort(enough);
+      await rejects('replay', reason, async () => {
+        for await (const _ of journal.replay({ signal: controller.signal })) controller.abort(reason);
       });
     }),
   ];
 }
 
-function replaying(test: JournalTest): ConformanceCase[] {
+function replayCases(test: JournalTest): ConformanceCase[] {
   return [
-    test('is not hindered by a replay that is left early', async (journal, bench) => {
+    test('is not hindered by a replay that is left early', async (journal, fixture) => {
       await journal.append(entries('g', 1, 2));
       for await (const _ of journal.replay()) break;
       await journal.append([entry('g', 3)]);
-      same('the number of records', (await replayed(await bench.reopen())).length, 3);
+      same('the number of records', (await replayed(await fixture.reopen())).length, 3);
     }),
-    test('replays what was there when the replay began', (journal) => replaysAsOfItsBegin(journal, {})),
-    test('replays one group as it was when the replay began', (journal) =>
-      replaysAsOfItsBegin(journal, { group: 'g' })),
+    test('replays what was there when the replay began', (journal) => replaysSnapshot(journal, {})),
+    test('replays one group as it was when the replay began', (journal) => replaysSnapshot(journal, { group: 'g' })),
     test('replays several times at once', async (journal) => {
-      await journal.append([...entries('g', 1, 50), loose('h', 'vote')]);
+      await journal.append([...entries('g', 1, 50), unindexed('h', 'vote')]);
       const all = await Promise.all([replayed(journal), replayed(journal), replayed(journal)]);
-      for (const items of all) same('the replayed records', items, [...shown(entries('g', 1, 50)), 'h0:vote']);
+      for (const items of all) same('the replayed records', items, [...format(entries('g', 1, 50)), 'h0:vote']);
     }),
-    test('replays on when the chunks of a checkpoint are not taken', async (journal, bench) => {
+    test('replays on when the chunks of a checkpoint are not taken', async (journal, fixture) => {
       await journal.append([entry('g', 1), entry('h', 1)]);
-      await journal.checkpoint('g', source('x'.repeat(300_000)), { keepFrom: 1, carry: [loose('g', 'carried')] });
+      await journal.checkpoint('g', source('x'.repeat(300_000)), { keepFrom: 1, carry: [unindexed('g', 'carried')] });
       const items: string[] = [];
-      for await (const item of (await bench.reopen()).replay()) {
-        items.push(item.type === 'checkpoint' ? `${item.group}=?` : (shown([item.record])[0] ?? ''));
+      for await (const item of (await fixture.reopen()).replay()) {
+        items.push(item.type === 'checkpoint' ? `${item.group}=?` : (format([item.record])[0] ?? ''));
       }
       same('the replayed records', items, ['g=?', 'g0:carried', 'g1:g1', 'h1:h1']);
     }),
@@ -129,9 +128,12 @@ function replaying(test: JournalTest): ConformanceCase[] {
   ];
 }
 
-async function replaysGroups(journal: Journal, bench: JournalBench): Promise<void> {
-  await journal.append([entry('a', 1), entry('b', 1), loose('a', 'vote'), loose('c', 'only')]);
-  await journal.checkpoint('b', source('state of b'), { keepFrom: 1, carry: [loose('b', 'one'), loose('b', 'two')] });
+async function replaysGroups(journal: Journal, fixture: JournalFixture): Promise<void> {
+  await journal.append([entry('a', 1), entry('b', 1), unindexed('a', 'vote'), unindexed('c', 'only')]);
+  await journal.checkpoint('b', source('state of b'), {
+    keepFrom: 1,
+    carry: [unindexed('b', 'one'), unindexed('b', 'two')],
+  });
   await journal.checkpoint('a', source('state of a'), { keepFrom: 2, carry: [] });
   await journal.append([entry('b', 2), entry('a', 2)]);
   const expected = {
@@ -139,7 +141,7 @@ async function replaysGroups(journal: Journal, bench: JournalBench): Promise<voi
     b: ['b=state of b', 'b0:one', 'b0:two', 'b1:b1', 'b2:b2'],
     c: ['c0:only'],
   };
-  for (const items of [await replayed(journal), await replayed(await bench.reopen())]) {
+  for (const items of [await replayed(journal), await replayed(await fixture.reopen())]) {
     for (const [group, wanted] of Object.entries(expected)) {
       const ofGroup = items.filter((item) => item.startsWith(group));
       same(`the replayed records of ${group}`, ofGroup, wanted);
@@ -147,23 +149,28 @@ async function replaysGroups(journal: Journal, bench: JournalBench): Promise<voi
   }
 }
 
-async function replaysAsOfItsBegin(journal: Journal, options: ReplayOptions): Promise<void> {
-  await journal.append([...entries('g', 1, 3), loose('g', 'vote')]);
-  await journal.checkpoint('g', source('old'), { keepFrom: 2, carry: [loose('g', 'carried')] });
+async function replaysSnapshot(journal: Journal, options: ReplayOptions): Promise<void> {
+  await journal.append([...entries('g', 1, 3), unindexed('g', 'vote')]);
+  await journal.checkpoint('g', source('old'), { keepFrom: 2, carry: [unindexed('g', 'carried')] });
   const replay = journal.replay(options)[Symbol.asyncIterator]();
   const first = await replay.next();
-  await journal.append([entry('g', 2, 'new'), loose('g', 'later')]);
+  await journal.append([entry('g', 2, 'new'), unindexed('g', 'later')]);
   await journal.checkpoint('g', source('new'), { keepFrom: Infinity, carry: [] });
-  const items = [await shownItem(first.value as ReplayItem), ...(await rest(replay))];
+  const items = [await formatItem(first.value as ReplayItem), ...(await drain(replay))];
   same('the replayed records', items, ['g=old', 'g0:carried', 'g2:g2', 'g3:g3']);
 }
 
 /** The replay may include other groups, because a journal may ignore the `group` option. */
-async function replaysOneGroup(journal: Journal, bench: JournalBench): Promise<void> {
-  await journal.append([...entries('a', 1, 4), loose('a', 'vote'), entry('b', 1), loose('c', 'only')]);
-  await journal.append([loose('a', 'second vote'), entry('b', 2), loose('b', 'old vote'), entry('a', 3, 'new')]);
-  await journal.checkpoint('b', source('state of b'), { keepFrom: 2, carry: [loose('b', 'carried')] });
-  await journal.append([loose('b', 'vote'), entry('a', 4), entry('b', 3)]);
+async function replaysOneGroup(journal: Journal, fixture: JournalFixture): Promise<void> {
+  await journal.append([...entries('a', 1, 4), unindexed('a', 'vote'), entry('b', 1), unindexed('c', 'only')]);
+  await journal.append([
+    unindexed('a', 'second vote'),
+    entry('b', 2),
+    unindexed('b', 'old vote'),
+    entry('a', 3, 'new'),
+  ]);
+  await journal.checkpoint('b', source('state of b'), { keepFrom: 2, carry: [unindexed('b', 'carried')] });
+  await journal.append([unindexed('b', 'vote'), entry('a', 4), entry('b', 3)]);
   const expected = {
     a: ['a1:a1', 'a2:a2', 'a0:vote', 'a0:second vote', 'a3:new', 'a4:a4'],
     b: ['b=state of b', 'b0:carried', 'b2:b2', 'b0:vote', 'b3:b3'],
@@ -172,19 +179,19 @@ async function replaysOneGroup(journal: Journal, bench: JournalBench): Promise<v
   };
   const check = async (open: Journal): Promise<void> => {
     for (const [group, wanted] of Object.entries(expected)) {
-      const items = await rest(open.replay({ group })[Symbol.asyncIterator]());
+      const items = await drain(open.replay({ group })[Symbol.asyncIterator]());
       const ofGroup = items.filter((item) => item.startsWith(group));
       same(`the replayed records of ${group}`, ofGroup, wanted);
     }
   };
   await check(journal);
-  await check(await bench.reopen());
+  await check(await fixture.reopen());
 }
 
-async function rest(replay: AsyncIterator<ReplayItem>): Promise<string[]> {
+async function drain(replay: AsyncIterator<ReplayItem>): Promise<string[]> {
   const items: string[] = [];
   for (let next = await replay.next(); next.done !== true; next = await replay.next()) {
-    items.push(await shownItem(next.value));
+    items.push(await formatItem(next.value));
   }
   return items;
 }

@@ -1,7 +1,7 @@
 import { checkNumber } from '../../../base/core/options.js';
-import { bounded, type ConformanceCase } from './case.js';
+import { runWithTimeout, type ConformanceCase } from './case.js';
 import { appendCases } from './journal-append.js';
-import { JournalBench, type JournalSetup, type JournalSupports, type JournalTest } from './journal-bench.js';
+import { JournalFixture, type JournalSetup, type JournalSupports, type JournalTest } from './journal-fixture.js';
 import { checkpointCases } from './journal-checkpoint.js';
 import { lifetimeCases } from './journal-lifetime.js';
 import { readCases } from './journal-read.js';
@@ -20,13 +20,13 @@ export function journalCases(setup: JournalSetup, supports: JournalSupports): re
   const test: JournalTest = (name, run) => ({
     name,
     run: () =>
-      bounded(timeoutMs, async () => {
-        const place = await setup.place();
-        const bench = new JournalBench(place, await place.open(), supports);
+      runWithTimeout(timeoutMs, async () => {
+        const storage = await setup.place();
+        const fixture = new JournalFixture(storage, await storage.open(), supports);
         try {
-          await run(bench.journal, bench);
+          await run(fixture.journal, fixture);
         } finally {
-          await bench.end();
+          await fixture.end();
         }
       }),
   });

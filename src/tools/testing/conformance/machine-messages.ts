@@ -1,14 +1,14 @@
 import { isBytes } from '../../../base/core/bytes.js';
 import { findDifference } from '../compare.js';
-import { holds, same, type ConformanceCase } from './case.js';
+import { assert, same, type ConformanceCase } from './case.js';
 import { record, type MachineSetup } from './machine-run.js';
-import { FOREIGN_VALUES, messageValues } from './values.js';
+import { UNENCODABLE_VALUES, messageValues } from './values.js';
 
 /** The maximum messages checked per run, because each yields dozens of corrupted variants. */
-const MOST_MESSAGES = 50;
+const MAX_MESSAGES = 50;
 
 /** Values that replace a field in a corrupted message. */
-const DAMAGE: readonly unknown[] = [
+const BAD_VALUES: readonly unknown[] = [
   undefined,
   null,
   -1,
@@ -31,13 +31,13 @@ export function parsingCases<Message, Command, Output, Write, State>(
   runs: number,
 ): ConformanceCase[] {
   const parse: Parse = (value) => setup.parseMessage!(value);
-  const each = (name: string, check: (message: unknown) => void): ConformanceCase => ({
+  const perMessage = (name: string, check: (message: unknown) => void): ConformanceCase => ({
     name,
     async run() {
       for (let seed = 1; seed <= runs; seed++) {
         const { steps } = record(setup, seed);
-        const messages = steps.flatMap(({ effects }) => effects.flatMap((one) => one.messages));
-        for (const { message } of messages.slice(0, MOST_MESSAGES)) check(message);
+        const messages = steps.flatMap(({ effects }) => effects.flatMap((batch) => batch.messages));
+        for (const { message } of messages.slice(0, MAX_MESSAGES)) check(message);
       }
     },
   });
@@ -47,7 +47,7 @@ export function parsingCases<Message, Command, Output, Write, State>(
       async run() {
         const garbage = [
           ...messageValues(Number.POSITIVE_INFINITY),
-          ...FOREIGN_VALUES,
+          ...UNENCODABLE_VALUES,
           { type: 'no such type' },
           { type: null },
           [{ type: 'x' }],
@@ -55,18 +55,18 @@ export function parsingCases<Message, Command, Output, Write, State>(
         for (const value of garbage) same('the result of parseMessage for garbage', parse(value), undefined);
       },
     },
-    each('accepts each message that the machine sends, as it is', (message) => {
+    perMessage('accepts each message that the machine sends, as it is', (message) => {
       same('the result of parseMessage', parse(structuredClone(message)), message);
     }),
-    each('ignores unknown fields of messages', (message) => {
+    perMessage('ignores unknown fields of messages', (message) => {
       if (typeof message !== 'object' || message === null) return;
       same('the result of parseMessage for an unknown field', parse({ ...message, unheardOf: 1 }), message);
     }),
-    each('never throws at a damaged message, and is idempotent on what it accepts', (message) => {
-      for (const damaged of damages(message)) {
+    perMessage('never throws at a damaged message, and is idempotent on what it accepts', (message) => {
+      for (const damaged of corruptions(message)) {
         const before = structuredClone(damaged);
         const parsed = parse(damaged);
-        holds(findDifference(before, damaged) === null, 'parseMessage not to change its argument', damaged);
+        assert(findDifference(before, damaged) === null, 'parseMessage not to change its argument', damaged);
         if (parsed !== undefined) same('a message that is parsed again', parse(parsed), parsed);
       }
     }),
@@ -74,11 +74,11 @@ export function parsingCases<Message, Command, Output, Write, State>(
 }
 
 /** Yields copies of the value, each with one field replaced by a bad value. */
-function* damages(value: unknown): Iterable<unknown> {
+function* corruptions(value: unknown): Iterable<unknown> {
   if (typeof value !== 'object' || value === null || isBytes(value)) return;
   for (const key of Object.keys(value)) {
     const part = (value as Record<string, unknown>)[key];
-    for (const other of [...DAMAGE, ...damages(part)]) {
+    for (const other of [...BAD_VALUES, ...corruptions(part)]) {
       yield Array.isArray(value) ? value.with(Number(key), other) : { ...value, [key]: other };
     }
   }

@@ -1,6 +1,6 @@
 import { NOTHING, type Effects, type Input, type Machine } from '../../../base/core/machine.js';
 import { nextRandom, seedRandom } from '../../../base/core/random.js';
-import { ConformanceError, holds } from './case.js';
+import { ConformanceError, assert } from './case.js';
 
 /** How {@link machineCases} creates machines and their inputs. */
 export interface MachineSetup<Message, Command, Output, Write, State> {
@@ -51,7 +51,7 @@ export interface RecordedRun<Message, Command, Output, Write, State> {
 }
 
 /** Limits calls of `take()`, because a machine that never stops producing effects would hang its host. */
-const MOST_TAKES = 1000;
+const MAX_TAKES = 1000;
 
 /** Calls `take()` until it returns `NOTHING`. */
 export function takeAll<Message, Output, Write>(
@@ -63,7 +63,7 @@ export function takeAll<Message, Output, Write>(
     const empty = writes.length + messages.length + outputs.length === 0;
     if (empty) throw new ConformanceError('expected take() to return NOTHING itself when there is nothing to do');
     all.push(effects);
-    holds(all.length <= MOST_TAKES, `take() to return NOTHING within ${MOST_TAKES} takes`);
+    assert(all.length <= MAX_TAKES, `take() to return NOTHING within ${MAX_TAKES} takes`);
   }
   return all;
 }

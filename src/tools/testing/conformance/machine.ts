@@ -1,6 +1,6 @@
 import { checkNumber } from '../../../base/core/options.js';
 import { findDifference } from '../compare.js';
-import { ConformanceError, holds, same, type ConformanceCase } from './case.js';
+import { ConformanceError, assert, same, type ConformanceCase } from './case.js';
 import { parsingCases } from './machine-messages.js';
 import { record, takeAll, type MachineSetup, type RecordedRun, type RecordedStep } from './machine-run.js';
 import { checkPlain, freezeDeep } from './plain.js';
@@ -14,7 +14,7 @@ export interface MachineSupports {
 }
 
 /** The maximum consecutive wakes that a machine may request for the same time. */
-const MOST_WAKES = 100;
+const MAX_WAKES = 100;
 
 /**
  * Returns the conformance cases that every `Machine` must pass, for any test runner. They run the machine on random
@@ -44,14 +44,14 @@ export function machineCases<Message, Command, Output, Write, State>(
   return [
     eachRun('wants its first wake at once, and arms its timers then', firstWake),
     eachRun('returns NOTHING exactly when there is nothing to do', takesUntilNothing),
-    eachRun('does the same for the same inputs', sameAgain),
+    eachRun('does the same for the same inputs', isDeterministic),
     eachRun('changes nothing about its inputs', frozenInputs),
-    eachRun('never touches again what it gave away', givenAway),
-    eachRun('goes on alike from a copy of its state, at every step', fromCopies),
+    eachRun('never touches again what it gave away', keepsEffectsIntact),
+    eachRun('goes on alike from a copy of its state, at every step', resumesFromCopies),
     eachRun('has plain data for a state', plainState),
-    eachRun('changes nothing when it is looked at', onlyLooks),
+    eachRun('changes nothing when it is looked at', hasPureGetters),
     eachRun('lets effects wait for writes that it has made only', waitsForWrites),
-    eachRun('comes to rest when it is woken', comesToRest),
+    eachRun('comes to rest when it is woken', advancesWakeAt),
     ...(supports.earlyWakesIdle ? [eachRun('does nothing at a wake that comes too early', earlyWakes)] : []),
     eachRun('sends plain data only', plainMessages),
     ...(setup.parseMessage === undefined ? [] : parsingCases(setup, runs)),
@@ -66,7 +66,7 @@ function firstWake<M, C, O, W, S>({ seed }: AnyRun<M, C, O, W, S>, setup: AnySet
   same('wakeAt of a new machine', machine.wakeAt, -Infinity);
   machine.step({ type: 'wake' }, 5000);
   takeAll(machine);
-  holds(machine.wakeAt > 5000, 'wakeAt to be later than the first wake', machine.wakeAt);
+  assert(machine.wakeAt > 5000, 'wakeAt to be later than the first wake', machine.wakeAt);
 }
 
 function takesUntilNothing<M, C, O, W, S>(
@@ -82,7 +82,7 @@ function takesUntilNothing<M, C, O, W, S>(
   }
 }
 
-function sameAgain<M, C, O, W, S>({ seed, steps }: AnyRun<M, C, O, W, S>, setup: AnySetup<M, C, O, W, S>): void {
+function isDeterministic<M, C, O, W, S>({ seed, steps }: AnyRun<M, C, O, W, S>, setup: AnySetup<M, C, O, W, S>): void {
   const machine = setup.start(seed);
   for (const [number, step] of steps.entries()) {
     machine.step(structuredClone(step.input), step.now);
@@ -94,7 +94,7 @@ function frozenInputs<M, C, O, W, S>({ seed, steps }: AnyRun<M, C, O, W, S>, set
   const machine = setup.start(seed);
   for (const [number, step] of steps.entries()) {
     const input = freezeDeep(structuredClone(step.input));
-    const effects = untouched(() => {
+    const effects = catchMutation(() => {
       machine.step(input, step.now);
       return takeAll(machine);
     });
@@ -104,7 +104,7 @@ function frozenInputs<M, C, O, W, S>({ seed, steps }: AnyRun<M, C, O, W, S>, set
 }
 
 /** Runs `call`, and reports a `TypeError` as a write to a frozen input. */
-function untouched<T>(call: () => T): T {
+function catchMutation<T>(call: () => T): T {
   try {
     return call();
   } catch (error) {
@@ -116,13 +116,16 @@ function untouched<T>(call: () => T): T {
   }
 }
 
-function givenAway<M, C, O, W, S>({ seed, steps }: AnyRun<M, C, O, W, S>): void {
+function keepsEffectsIntact<M, C, O, W, S>({ seed, steps }: AnyRun<M, C, O, W, S>): void {
   for (const [number, { live, effects }] of steps.entries()) {
     same(`seed ${seed}: the effects of step ${number}, at the end of the run`, live, effects);
   }
 }
 
-function fromCopies<M, C, O, W, S>({ seed, steps }: AnyRun<M, C, O, W, S>, setup: AnySetup<M, C, O, W, S>): void {
+function resumesFromCopies<M, C, O, W, S>(
+  { seed, steps }: AnyRun<M, C, O, W, S>,
+  setup: AnySetup<M, C, O, W, S>,
+): void {
   for (const [number, step] of steps.entries()) {
     const before = number === 0 ? setup.start(seed).state() : steps[number - 1]!.state;
     const machine = setup.resume(structuredClone(before), seed);
@@ -142,7 +145,7 @@ function plainState<M, C, O, W, S>({ seed }: AnyRun<M, C, O, W, S>, setup: AnySe
   }
 }
 
-function onlyLooks<M, C, O, W, S>({ seed, steps }: AnyRun<M, C, O, W, S>, setup: AnySetup<M, C, O, W, S>): void {
+function hasPureGetters<M, C, O, W, S>({ seed, steps }: AnyRun<M, C, O, W, S>, setup: AnySetup<M, C, O, W, S>): void {
   const machine = setup.start(seed);
   for (const [number, step] of steps.entries()) {
     for (let i = 0; i < 3; i++) void [machine.wakeAt, machine.state()];
@@ -157,18 +160,18 @@ function waitsForWrites<M, C, O, W, S>({ steps }: AnyRun<M, C, O, W, S>): void {
   for (const { writes, messages, outputs } of steps.flatMap(({ effects }) => effects)) {
     written += writes.length;
     for (const { after } of [...messages, ...outputs]) {
-      holds(Number.isSafeInteger(after) && after >= 0, '`after` to be the number of a write, or 0', after);
-      holds(after <= written, `\`after\` to be at most ${written}, the last write`, after);
+      assert(Number.isSafeInteger(after) && after >= 0, '`after` to be the number of a write, or 0', after);
+      assert(after <= written, `\`after\` to be at most ${written}, the last write`, after);
     }
   }
 }
 
-function comesToRest<M, C, O, W, S>({ seed, steps }: AnyRun<M, C, O, W, S>, setup: AnySetup<M, C, O, W, S>): void {
+function advancesWakeAt<M, C, O, W, S>({ seed, steps }: AnyRun<M, C, O, W, S>, setup: AnySetup<M, C, O, W, S>): void {
   for (const { state, wakeAt } of steps) {
     if (!Number.isFinite(wakeAt)) continue;
     const machine = setup.resume(structuredClone(state), seed);
     for (let wakes = 0; machine.wakeAt <= wakeAt; wakes++) {
-      holds(wakes < MOST_WAKES, `wakeAt to move on from ${wakeAt} within ${MOST_WAKES} wakes`);
+      assert(wakes < MAX_WAKES, `wakeAt to move on from ${wakeAt} within ${MAX_WAKES} wakes`);
       machine.step({ type: 'wake' }, wakeAt);
       takeAll(machine);
     }
@@ -180,10 +183,10 @@ function earlyWakes<M, C, O, W, S>({ seed, steps }: AnyRun<M, C, O, W, S>, setup
     if (wakeAt <= now) continue;
     const machine = setup.resume(structuredClone(state), seed);
     machine.step({ type: 'wake' }, now);
-    const what = `seed ${seed}: an early wake after step ${number}`;
-    same(`${what}: effects`, takeAll(machine), []);
-    same(`${what}: the state`, machine.state(), state);
-    same(`${what}: wakeAt`, machine.wakeAt, wakeAt);
+    const label = `seed ${seed}: an early wake after step ${number}`;
+    same(`${label}: effects`, takeAll(machine), []);
+    same(`${label}: the state`, machine.state(), state);
+    same(`${label}: wakeAt`, machine.wakeAt, wakeAt);
   }
 }
 
@@ -194,12 +197,12 @@ function plainMessages<M, C, O, W, S>({ steps }: AnyRun<M, C, O, W, S>): void {
 }
 
 function expectStep<M, C, O, W, S>(
-  what: string,
+  label: string,
   step: RecordedStep<M, C, O, W, S>,
   effects: unknown,
   machine: { state(): S; readonly wakeAt: number },
 ): void {
-  if (findDifference(step.effects, effects) !== null) same(`${what}: effects`, effects, step.effects);
-  same(`${what}: the state`, machine.state(), step.state);
-  same(`${what}: wakeAt`, machine.wakeAt, step.wakeAt);
+  if (findDifference(step.effects, effects) !== null) same(`${label}: effects`, effects, step.effects);
+  same(`${label}: the state`, machine.state(), step.state);
+  same(`${label}: wakeAt`, machine.wakeAt, step.wakeAt);
 }

@@ -7,19 +7,19 @@ import { ConformanceError } from './case.js';
  *
  * @param kind - a `message` must be serializable; a `state` may also contain non-finite numbers and `undefined`
  */
-export function checkPlain(what: string, value: unknown, kind: 'message' | 'state', path = ''): void {
+export function checkPlain(label: string, value: unknown, kind: 'message' | 'state', path = ''): void {
   if (value === null || typeof value === 'boolean' || typeof value === 'string') return;
   if (typeof value === 'number' && (kind === 'state' || Number.isFinite(value))) return;
   if (value === undefined && (kind === 'state' || path.includes('.'))) return; // an omitted field
   if (isBytes(value)) return;
   if (Array.isArray(value)) {
-    return value.forEach((part, i) => checkPlain(what, part, kind, `${path}[${i}]`));
+    return value.forEach((part, i) => checkPlain(label, part, kind, `${path}[${i}]`));
   }
   if (!isPlainObject(value)) {
     const kindOf = typeof value === 'object' ? 'an object of a class' : typeof value;
-    throw new ConformanceError(`${what}: expected plain data${path === '' ? '' : ` at ${path}`}, saw ${kindOf}`);
+    throw new ConformanceError(`${label}: expected plain data${path === '' ? '' : ` at ${path}`}, saw ${kindOf}`);
   }
-  for (const [key, part] of Object.entries(value)) checkPlain(what, part, kind, `${path}.${key}`);
+  for (const [key, part] of Object.entries(value)) checkPlain(label, part, kind, `${path}.${key}`);
 }
 
 /** Deeply freezes and returns a value. Byte arrays are skipped, because they cannot be frozen. */

@@ -6,9 +6,9 @@ import type { Grant } from '../../../services/coordination/recipes/grant.js';
 import { IdBlocks } from '../../../services/coordination/recipes/id-blocks.js';
 import type { CoordinationStore } from '../../../services/coordination/store.js';
 import { retryCall } from '../../../services/coordination/waits.js';
-import { holds } from './case.js';
+import { assert } from './case.js';
 import { mutexOf, QUIET } from './production-recipes.js';
-import { texts, type Follower, type StoreBench, type StorePlace } from './store-bench.js';
+import { pairsOf, type WatchRecorder, type StoreFixture, type StorePlace } from './store-fixture.js';
 
 /**
  * The servers of a case that injects a failure. Clients from `open` connect to a server that keeps working, if there is
@@ -27,35 +27,35 @@ export interface DisruptedPlace extends StorePlace {
  * Checks locks, ids and watches across a failure. The affected client holds a lock, allocates ids and watches keys,
  * while another client waits for the lock.
  */
-export async function survives(
-  bench: StoreBench,
-  place: DisruptedPlace,
+export async function checkDisruption(
+  fixture: StoreFixture,
+  servers: DisruptedPlace,
   { losesData }: { readonly losesData: boolean },
 ): Promise<void> {
-  const exposed = bench.keep(await (place.openExposed?.() ?? place.open()));
-  const other = await bench.open();
+  const exposed = fixture.track(await (servers.openExposed?.() ?? servers.open()));
+  const other = await fixture.open();
   for (const name of 'abcdefgh') await other.put(`watched/${name}`, 'before');
-  const follower = await bench.follow(exposed, 'watched/');
+  const watcher = await fixture.watch(exposed, 'watched/');
   const ids = new IdBlocks(exposed, 'orders', { log: QUIET });
   const { last } = await ids.take();
-  const owner = await mutexOf(exposed, bench.ttlMs).lock();
-  const next = waitBehind(owner, other, bench.ttlMs);
+  const owner = await mutexOf(exposed, fixture.ttlMs).lock();
+  const next = waitBehind(owner, other, fixture.ttlMs);
   next.catch(() => {}); // awaited below, unless the case fails first
-  await untilQueued(bench, other);
+  await untilQueued(fixture, other);
 
-  await place.disrupt();
-  await waitAtMost({ clock: systemClock, timeoutMs: bench.ttlMs + bench.maxExpiryDelayMs }, next);
-  await place.heal?.();
+  await servers.disrupt();
+  await waitAtMost({ clock: systemClock, timeoutMs: fixture.ttlMs + fixture.maxExpiryDelayMs }, next);
+  await servers.heal?.();
   await owner.release();
   const { grant, overlapMs } = await next;
 
   if (!losesData && other.caps.keepsTtl !== false)
-    holds(overlapMs <= 0, 'no ms left of the validUntil of the old owner when the next owner has the lock', overlapMs);
+    assert(overlapMs <= 0, 'no ms left of the validUntil of the old owner when the next owner has the lock', overlapMs);
   if (other.caps.fencing !== 'none') checkTokens(owner, grant, losesData);
   await grant.release();
-  await lockInTurn([exposed, other, await bench.open(), exposed], bench.ttlMs);
+  await lockInTurn([exposed, other, await fixture.open(), exposed], fixture.ttlMs);
   await checkIds(exposed, ids, last, losesData);
-  await checkWatch(other, follower);
+  await checkWatch(other, watcher);
 }
 
 async function waitBehind(
@@ -67,16 +67,16 @@ async function waitBehind(
   return { grant, overlapMs: owner.validUntil - systemClock.now() };
 }
 
-async function untilQueued(bench: StoreBench, store: CoordinationStore): Promise<void> {
-  const places = await bench.follow(store, mutexOf(store, bench.ttlMs).prefix);
-  await places.until(() => places.state.size >= 2, 'the second process to wait for the lock');
+async function untilQueued(fixture: StoreFixture, store: CoordinationStore): Promise<void> {
+  const lockQueue = await fixture.watch(store, mutexOf(store, fixture.ttlMs).prefix);
+  await lockQueue.until(() => lockQueue.state.size >= 2, 'the second process to wait for the lock');
 }
 
 function checkTokens(owner: Grant, next: Grant, losesData: boolean): void {
   const seen = [owner, next].map(({ token, cluster }) => ({ token, cluster }));
-  const isOther = owner.cluster !== next.cluster;
-  if (losesData) holds(isOther || next.token > owner.token, 'a higher token, or one of another cluster', seen);
-  else holds(!isOther && next.token > owner.token, 'a higher token of the same cluster', seen);
+  const isOtherCluster = owner.cluster !== next.cluster;
+  if (losesData) assert(isOtherCluster || next.token > owner.token, 'a higher token, or one of another cluster', seen);
+  else assert(!isOtherCluster && next.token > owner.token, 'a higher token of the same cluster', seen);
 }
 
 /** Checks that old and new clients can each take the lock, with tokens that a fence accepts. */
@@ -88,17 +88,17 @@ async function lockInTurn(stores: readonly CoordinationStore[], ttlMs: number): 
 async function checkIds(store: CoordinationStore, ids: IdBlocks, last: number, losesData: boolean): Promise<void> {
   try {
     const { first } = await retryCall(store, undefined, () => ids.take());
-    holds(first > last, `an id above ${last}`, first);
+    assert(first > last, `an id above ${last}`, first);
   } catch (error) {
-    const mayGoBack = losesData || store.caps.fencing === 'none';
-    if (!mayGoBack || !isQuorateError(error, 'went-back')) throw error;
+    const mayRegress = losesData || store.caps.fencing === 'none';
+    if (!mayRegress || !isQuorateError(error, 'went-back')) throw error;
   }
 }
 
-async function checkWatch(writer: CoordinationStore, follower: Follower): Promise<void> {
+async function checkWatch(writer: CoordinationStore, watcher: WatchRecorder): Promise<void> {
   await retryCall(writer, undefined, () => writer.delete('watched/a'));
   await retryCall(writer, undefined, () => writer.put('watched/z', 'after'));
-  const there = texts((await retryCall(writer, undefined, () => writer.list('watched/'))).entries).join();
-  const shown = (): string[] => Array.from(follower.state, ([key, text]) => `${key}=${text}`).sort();
-  await follower.until(() => shown().join() === there, 'an earlier watch to show the current keys');
+  const expected = pairsOf((await retryCall(writer, undefined, () => writer.list('watched/'))).entries).join();
+  const watchedEntries = (): string[] => Array.from(watcher.state, ([key, text]) => `${key}=${text}`).sort();
+  await watcher.until(() => watchedEntries().join() === expected, 'an earlier watch to show the current keys');
 }

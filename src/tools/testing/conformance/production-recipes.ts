@@ -3,8 +3,8 @@ import { IdBlocks } from '../../../services/coordination/recipes/id-blocks.js';
 import { Mutex } from '../../../services/coordination/recipes/mutex.js';
 import { Tasks } from '../../../services/coordination/recipes/tasks/tasks.js';
 import type { CoordinationStore } from '../../../services/coordination/store.js';
-import { holds, same } from './case.js';
-import type { StoreBench } from './store-bench.js';
+import { assert, same } from './case.js';
+import type { StoreFixture } from './store-fixture.js';
 
 /** A no-op for `onError` or `log`, because the cases cause failures on purpose. */
 export const QUIET = (): void => {};
@@ -22,8 +22,9 @@ export function tasksOf(store: CoordinationStore, ttlMs: number): Tasks {
 /** Adds tasks, and runs a worker until it has handled all of them. */
 export async function runTasks(tasks: Tasks, ids: readonly string[]): Promise<void> {
   for (const id of ids) await tasks.add(id, null);
-  const [left, all, stop] = [new Set(ids), deferred(), new AbortController()];
-  const handler = ({ id }: { readonly id: string }): void => void (left.delete(id) && left.size === 0 && all.resolve());
+  const [remaining, all, stop] = [new Set(ids), deferred(), new AbortController()];
+  const handler = ({ id }: { readonly id: string }): void =>
+    void (remaining.delete(id) && remaining.size === 0 && all.resolve());
   const working = tasks.work(handler, { signal: stop.signal });
   working.catch(all.reject);
   await all.promise;
@@ -32,23 +33,23 @@ export async function runTasks(tasks: Tasks, ids: readonly string[]): Promise<vo
 }
 
 /** Exercises every kind of store request that locks, watches, ids and tasks make. */
-export async function runsRecipes(bench: StoreBench): Promise<void> {
-  const { ttlMs } = bench;
-  const [store, other] = [await bench.open(), await bench.open()];
-  const places = await bench.follow(other, mutexOf(other, ttlMs).prefix);
+export async function runsRecipes(fixture: StoreFixture): Promise<void> {
+  const { ttlMs } = fixture;
+  const [store, other] = [await fixture.open(), await fixture.open()];
+  const lockQueue = await fixture.watch(other, mutexOf(other, ttlMs).prefix);
   const owner = await mutexOf(store, ttlMs).lock();
   const waiting = mutexOf(other, ttlMs).run(({ token }) => token);
   waiting.catch(QUIET); // awaited below, unless the case fails first
-  await places.until(() => places.state.size === 2, 'a watch to show the owner and the waiter');
+  await lockQueue.until(() => lockQueue.state.size === 2, 'a watch to show the owner and the waiter');
   if (store.caps.guards) await store.put('guarded', '1', { guard: owner });
   await owner.release();
-  holds((await waiting) > owner.token, 'the next owner to have a higher token');
+  assert((await waiting) > owner.token, 'the next owner to have a higher token');
 
-  const [first, second] = [store, other].map((each) => new IdBlocks(each, 'orders', { unsafe: true }));
+  const [first, second] = [store, other].map((client) => new IdBlocks(client, 'orders', { unsafe: true }));
   same('the blocks of two processes', [(await first!.take()).first, (await second!.take()).first], [1, 1001]);
   await runTasks(tasksOf(store, ttlMs), ['a', 'b']);
 
-  const silent = await bench.openSilent();
+  const silent = await fixture.openSilent();
   await silent.put('mine', '1', { session: await silent.openSession({ ttlMs }) });
   await store.untilGone('mine');
 }

@@ -1,9 +1,9 @@
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { bounded, type ConformanceCase } from './case.js';
-import { survives, type DisruptedPlace } from './production-disruptions.js';
-import { handsOverAtOneCost, renewsBesideWaiters, runsTasksAtOneCost, type CountedPlace } from './production-load.js';
+import { runWithTimeout, type ConformanceCase } from './case.js';
+import { checkDisruption, type DisruptedPlace } from './production-disruptions.js';
+import { checkHandoverCost, checkRenewalUnderLoad, checkTaskCost, type CountedPlace } from './production-load.js';
 import { runsRecipes } from './production-recipes.js';
-import { StoreBench, type StorePlace, type StoreSetup } from './store-bench.js';
+import { StoreFixture, type StorePlace, type StoreSetup } from './store-fixture.js';
 
 /**
  * How {@link productionCases} gets its servers: give a function for each condition that applies to your engine. Each
@@ -75,36 +75,36 @@ export function productionCases(setup: ProductionSetup): readonly ConformanceCas
   for (const [name, value] of Object.entries({ waiters, tasks })) checkNumber(name, value, { min: 20 });
   checkNumber('timeoutMs', timeoutMs, { min: 1, integer: false });
   const times: Omit<StoreSetup, 'place'> = { ttlMs, maxExpiryDelayMs: setup.maxExpiryDelayMs ?? 5000 };
-  const test = <Place extends StorePlace>(
+  const test = <Servers extends StorePlace>(
     name: string,
-    start: (() => Place | Promise<Place>) | undefined,
-    run: (bench: StoreBench, place: Place) => Promise<void>,
+    start: (() => Servers | Promise<Servers>) | undefined,
+    run: (fixture: StoreFixture, storage: Servers) => Promise<void>,
   ): ConformanceCase[] => {
     if (start === undefined) return [];
-    const onBench = async (): Promise<void> => {
-      const place = await start();
-      const bench = new StoreBench(place, times);
-      await run(bench, place).finally(() => bench.end());
+    const runCase = async (): Promise<void> => {
+      const storage = await start();
+      const fixture = new StoreFixture(storage, times);
+      await run(fixture, storage).finally(() => fixture.end());
     };
-    return [{ name, run: () => bounded(timeoutMs, onBench) }];
+    return [{ name, run: () => runWithTimeout(timeoutMs, runCase) }];
   };
   const { leastRights, operatorSettings, load } = setup;
   return [
     ...(Object.keys(DISRUPTIONS) as (keyof typeof DISRUPTIONS)[]).flatMap((key) =>
-      test(`keeps its promises when ${DISRUPTIONS[key]}`, setup[key], (bench, place) =>
-        survives(bench, place, { losesData: key === 'lostData' }),
+      test(`keeps its promises when ${DISRUPTIONS[key]}`, setup[key], (fixture, storage) =>
+        checkDisruption(fixture, storage, { losesData: key === 'lostData' }),
       ),
     ),
     ...test('runs locks, watches, ids and tasks with the least rights', leastRights, runsRecipes),
     ...test('runs locks, watches, ids and tasks under the settings of an operator', operatorSettings, runsRecipes),
-    ...test('hands a lock over at the same cost when ten times as many wait', load, (bench, place) =>
-      handsOverAtOneCost(bench, place, waiters),
+    ...test('hands a lock over at the same cost when ten times as many wait', load, (fixture, storage) =>
+      checkHandoverCost(fixture, storage, waiters),
     ),
-    ...test('renews and releases while it waits for many different locks', load, (bench) =>
-      renewsBesideWaiters(bench, waiters),
+    ...test('renews and releases while it waits for many different locks', load, (fixture) =>
+      checkRenewalUnderLoad(fixture, waiters),
     ),
-    ...test('runs a task at the same cost in a queue of ten times the length', load, (bench, place) =>
-      runsTasksAtOneCost(bench, place, tasks),
+    ...test('runs a task at the same cost in a queue of ten times the length', load, (fixture, storage) =>
+      checkTaskCost(fixture, storage, tasks),
     ),
   ];
 }

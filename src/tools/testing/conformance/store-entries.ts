@@ -1,17 +1,17 @@
 import { isQuorateError } from '../../../base/core/errors.js';
 import type { CoordinationStore } from '../../../services/coordination/store.js';
-import { holds, rejects, same, skipUnless, type ConformanceCase } from './case.js';
-import { texts, type StoreTest } from './store-bench.js';
+import { assert, rejects, same, skipUnless, type ConformanceCase } from './case.js';
+import { pairsOf, type StoreTest } from './store-fixture.js';
 
 /** Keys that an engine might mistake for paths, patterns or escapes, in sorted order. */
 const ODD_KEYS = [' ', '%2F', '*', '..', '/', '//', 'a', 'a b', 'a/', 'a/b', 'a>', 'é', '日本', '🐑'];
 
 /** Cases for reading, writing and listing keys. */
 export function entryCases(test: StoreTest): ConformanceCase[] {
-  return [...values(test), ...conditions(test), ...listings(test), ...limits(test)];
+  return [...valueCases(test), ...conditionCases(test), ...listCases(test), ...limitCases(test)];
 }
 
-function values(test: StoreTest): ConformanceCase[] {
+function valueCases(test: StoreTest): ConformanceCase[] {
   return [
     test('returns what was stored, and null for what was not', async (store) => {
       const revision = await store.put('a', 'one');
@@ -42,9 +42,9 @@ function values(test: StoreTest): ConformanceCase[] {
       same('the second time', await store.delete('a'), false);
       same('what is left', await store.get('a'), null);
     }),
-    test('shows a client what another one has written', async (store, bench) => {
+    test('shows a client what another one has written', async (store, fixture) => {
       skipUnless(store.caps.linearizable, 'caps.linearizable');
-      const other = await bench.open();
+      const other = await fixture.open();
       for (let round = 0; round < 10; round++) {
         await store.put('a', `${round}`);
         same('what the other one reads', (await other.get('a'))?.text, `${round}`);
@@ -53,7 +53,7 @@ function values(test: StoreTest): ConformanceCase[] {
   ];
 }
 
-function conditions(test: StoreTest): ConformanceCase[] {
+function conditionCases(test: StoreTest): ConformanceCase[] {
   return [
     test('creates a key once', async (store) => {
       const revision = await store.put('a', 'first', { ifRevision: 0n });
@@ -77,8 +77,8 @@ function conditions(test: StoreTest): ConformanceCase[] {
       await rejects('a write over the old one', 'conflict', () => store.put('a', 'lost', { ifRevision: old }));
       await rejects('a deletion of the old one', 'conflict', () => store.delete('a', { ifRevision: old }));
     }),
-    test('loses no increment of clients that write at once', async (store, bench) => {
-      const clients = [store, await bench.open(), await bench.open()];
+    test('loses no increment of clients that write at once', async (store, fixture) => {
+      const clients = [store, await fixture.open(), await fixture.open()];
       await store.put('sum', '0');
       await Promise.all(clients.map((client) => increment(client, 10)));
       same('the sum', (await store.get('sum'))?.text, '30');
@@ -109,19 +109,19 @@ async function increment(store: CoordinationStore, times: number): Promise<void>
   }
 }
 
-function listings(test: StoreTest): ConformanceCase[] {
+function listCases(test: StoreTest): ConformanceCase[] {
   return [
     test('lists what begins with a prefix, in the order of the keys', async (store) => {
       for (const key of ['a/2', 'b', 'a/10', 'a', 'a/1', 'a0']) await store.put(key, key);
       const { entries, revision } = await store.list('a/');
-      same('the entries', texts(entries), ['a/1=a/1', 'a/10=a/10', 'a/2=a/2']);
-      holds(revision >= entries[0]!.revision, 'the listing to be as new as its entries', revision);
+      same('the entries', pairsOf(entries), ['a/1=a/1', 'a/10=a/10', 'a/2=a/2']);
+      assert(revision >= entries[0]!.revision, 'the listing to be as new as its entries', revision);
       same('a prefix of nothing', (await store.list('c')).entries, []);
     }),
     test('lists only the first entries of a prefix', async (store) => {
       for (const key of ['a/3', 'a/1', 'b', 'a/2', 'a']) await store.put(key, key);
-      same('the first two', texts((await store.list('a/', { limit: 2 })).entries), ['a/1=a/1', 'a/2=a/2']);
-      same('the first ten', texts((await store.list('a/', { limit: 10 })).entries).length, 3);
+      same('the first two', pairsOf((await store.list('a/', { limit: 2 })).entries), ['a/1=a/1', 'a/2=a/2']);
+      same('the first ten', pairsOf((await store.list('a/', { limit: 10 })).entries).length, 3);
     }),
     test('takes keys as they are', async (store) => {
       for (const key of [...ODD_KEYS].reverse()) await store.put(key, `value of ${key}`);
@@ -132,7 +132,7 @@ function listings(test: StoreTest): ConformanceCase[] {
         ODD_KEYS,
       );
       for (const key of ODD_KEYS) same(`the value of ${key}`, (await store.get(key))?.text, `value of ${key}`);
-      same('what begins with a/', texts((await store.list('a/')).entries), ['a/=value of a/', 'a/b=value of a/b']);
+      same('what begins with a/', pairsOf((await store.list('a/')).entries), ['a/=value of a/', 'a/b=value of a/b']);
       for (const key of ODD_KEYS) same(`deleting ${key}`, await store.delete(key), true);
     }),
     test('finds who stands before in a queue', async (store) => {
@@ -151,14 +151,14 @@ function listings(test: StoreTest): ConformanceCase[] {
       const second = await store.enqueue('q/', 'a', 'two');
       await rejects('the same place again', 'conflict', () => store.enqueue('q/', 'b', 'three'));
       same('before the first', first.previous, null);
-      same('before the second', texts([second.previous!]), ['q/b=one']);
+      same('before the second', pairsOf([second.previous!]), ['q/b=one']);
       const entry = await store.get('q/a');
       same('the second place', [entry?.text, entry?.revision], ['two', second.revision]);
     }),
   ];
 }
 
-function limits(test: StoreTest): ConformanceCase[] {
+function limitCases(test: StoreTest): ConformanceCase[] {
   return [
     test('takes keys and values up to its limits, and names those beyond', async (store) => {
       const { maxKeyBytes, maxValueBytes } = store.caps;

@@ -1,13 +1,13 @@
 import { systemClock } from '../../../base/core/system.js';
-import { holds, rejects, same, type ConformanceCase } from './case.js';
-import type { StoreTest } from './store-bench.js';
+import { assert, rejects, same, type ConformanceCase } from './case.js';
+import type { StoreTest } from './store-fixture.js';
 
 /** Cases for sessions and the keys attached to them. */
 export function sessionCases(test: StoreTest): ConformanceCase[] {
-  return [...endings(test), ...lifetimes(test)];
+  return [...closeCases(test), ...expiryCases(test)];
 }
 
-function endings(test: StoreTest): ConformanceCase[] {
+function closeCases(test: StoreTest): ConformanceCase[] {
   return [
     test('deletes the keys of a session with it, and no others', async (store, { ttlMs }) => {
       const session = await store.openSession({ ttlMs });
@@ -21,50 +21,50 @@ function endings(test: StoreTest): ConformanceCase[] {
       same('a key that never had one', (await store.get('other'))?.text, '1');
       await rejects('a write with it', 'closed', () => store.put('a', '1', { session }));
     }),
-    test('ends its sessions when it is closed', async (store, bench) => {
-      const other = await bench.open();
-      await store.put('mine', '1', { session: await store.openSession({ ttlMs: bench.ttlMs }) });
-      const follower = await bench.follow(other, 'mine');
+    test('ends its sessions when it is closed', async (store, fixture) => {
+      const other = await fixture.open();
+      await store.put('mine', '1', { session: await store.openSession({ ttlMs: fixture.ttlMs }) });
+      const watcher = await fixture.watch(other, 'mine');
       await store.close();
-      await follower.until(() => follower.state.size === 0, 'the key to be deleted');
+      await watcher.until(() => watcher.state.size === 0, 'the key to be deleted');
     }),
-    test('refuses a write with a session that the engine has ended', async (store, bench) => {
-      const silent = await bench.openSilent();
-      const session = await silent.openSession({ ttlMs: bench.ttlMs });
+    test('refuses a write with a session that the engine has ended', async (store, fixture) => {
+      const silent = await fixture.openSilent();
+      const session = await silent.openSession({ ttlMs: fixture.ttlMs });
       await silent.put('mine', '1', { session });
-      const follower = await bench.follow(store, 'mine');
-      await follower.until(() => follower.state.size === 0, 'the key of a silent owner to expire');
+      const watcher = await fixture.watch(store, 'mine');
+      await watcher.until(() => watcher.state.size === 0, 'the key of a silent owner to expire');
       await rejects('a write with it', 'session-lost', () => silent.put('again', '1', { session }));
     }),
   ];
 }
 
-function lifetimes(test: StoreTest): ConformanceCase[] {
+function expiryCases(test: StoreTest): ConformanceCase[] {
   return [
-    test('ends the session of an owner that is silent, and not before its time', async (store, bench) => {
-      const { ttlMs, maxExpiryDelayMs } = bench;
-      const silent = await bench.openSilent();
+    test('ends the session of an owner that is silent, and not before its time', async (store, fixture) => {
+      const { ttlMs, maxExpiryDelayMs } = fixture;
+      const silent = await fixture.openSilent();
       const openedAt = systemClock.now();
       const session = await silent.openSession({ ttlMs });
       await silent.put('mine', '1', { session });
-      const follower = await bench.follow(store, 'mine');
-      await follower.until(() => follower.state.size === 0, 'the key of a silent owner to expire');
+      const watcher = await fixture.watch(store, 'mine');
+      await watcher.until(() => watcher.state.size === 0, 'the key of a silent owner to expire');
       const livedMs = systemClock.now() - openedAt;
-      holds(livedMs >= ttlMs * 0.99, `the session to live for ${ttlMs} ms`, livedMs);
-      holds(livedMs <= ttlMs + maxExpiryDelayMs, `the session to end within ${ttlMs + maxExpiryDelayMs} ms`, livedMs);
+      assert(livedMs >= ttlMs * 0.99, `the session to live for ${ttlMs} ms`, livedMs);
+      assert(livedMs <= ttlMs + maxExpiryDelayMs, `the session to end within ${ttlMs + maxExpiryDelayMs} ms`, livedMs);
     }),
-    test('keeps the session of an owner that is alive', async (store, bench) => {
-      const { ttlMs, maxExpiryDelayMs } = bench;
-      const silent = await bench.openSilent();
+    test('keeps the session of an owner that is alive', async (store, fixture) => {
+      const { ttlMs, maxExpiryDelayMs } = fixture;
+      const silent = await fixture.openSilent();
       const session = await store.openSession({ ttlMs });
       await store.put('alive', '1', { session });
-      const follower = await bench.follow(store, 'clock/');
+      const watcher = await fixture.watch(store, 'clock/');
       // Wait for two unrenewed sessions to expire in sequence, which takes longer than the live session could last
       // without renewals.
       for (const key of ['clock/1', 'clock/2']) {
         await silent.put(key, '1', { session: await silent.openSession({ ttlMs: ttlMs + maxExpiryDelayMs / 2 }) });
-        await follower.until(() => follower.state.has(key), 'a watch to report a key');
-        await follower.until(() => follower.state.size === 0, 'the key of a silent owner to expire');
+        await watcher.until(() => watcher.state.has(key), 'a watch to report a key');
+        await watcher.until(() => watcher.state.size === 0, 'the key of a silent owner to expire');
       }
       session.requireValid();
       same('the key of the owner that is alive', (await store.get('alive'))?.text, '1');

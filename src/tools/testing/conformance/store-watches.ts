@@ -1,36 +1,36 @@
 import { seededRandom } from '../../../base/core/random.js';
 import type { WatchEvent } from '../../../services/coordination/store.js';
-import { holds, rejects, same, type ConformanceCase } from './case.js';
-import type { StoreTest } from './store-bench.js';
+import { assert, rejects, same, type ConformanceCase } from './case.js';
+import type { StoreTest } from './store-fixture.js';
 
 /** Cases for watches. */
 export function watchCases(test: StoreTest): ConformanceCase[] {
-  return [...changes(test), ...ends(test)];
+  return [...changeCases(test), ...waitAndCloseCases(test)];
 }
 
-function changes(test: StoreTest): ConformanceCase[] {
+function changeCases(test: StoreTest): ConformanceCase[] {
   return [
-    test('begins a watch with all that is there', async (store, bench) => {
+    test('begins a watch with all that is there', async (store, fixture) => {
       await store.put('a/1', 'one');
       await store.put('b', 'other');
-      const follower = await bench.follow(store, 'a/');
-      same('the first event', follower.events[0]?.type, 'resync');
-      same('what is there', [...follower.state], [['a/1', 'one']]);
+      const watcher = await fixture.watch(store, 'a/');
+      same('the first event', watcher.events[0]?.type, 'resync');
+      same('what is there', [...watcher.state], [['a/1', 'one']]);
     }),
-    test('tells each change under a prefix, in order', async (store, bench) => {
-      const follower = await bench.follow(store, 'a/');
+    test('tells each change under a prefix, in order', async (store, fixture) => {
+      const watcher = await fixture.watch(store, 'a/');
       await store.put('a/1', 'one');
-      await follower.until(() => follower.state.get('a/1') === 'one', 'a watch to report a new key');
+      await watcher.until(() => watcher.state.get('a/1') === 'one', 'a watch to report a new key');
       await store.put('b', 'other');
       await store.put('a/1', 'two');
-      await follower.until(() => follower.state.get('a/1') === 'two', 'a watch to report a new value');
+      await watcher.until(() => watcher.state.get('a/1') === 'two', 'a watch to report a new value');
       await store.delete('a/1');
-      await follower.until(() => follower.state.size === 0, 'a watch to report a deletion');
-      same('the events', follower.events.map(shown), ['resync', 'put a/1=one', 'put a/1=two', 'delete a/1']);
+      await watcher.until(() => watcher.state.size === 0, 'a watch to report a deletion');
+      same('the events', watcher.events.map(formatEvent), ['resync', 'put a/1=one', 'put a/1=two', 'delete a/1']);
     }),
-    test('tells what other clients change, until the same is seen everywhere', async (store, bench) => {
-      const clients = [store, await bench.open()];
-      const follower = await bench.follow(store, 'a/');
+    test('tells what other clients change, until the same is seen everywhere', async (store, fixture) => {
+      const clients = [store, await fixture.open()];
+      const watcher = await fixture.watch(store, 'a/');
       const random = seededRandom(1);
       for (let round = 0; round < 100; round++) {
         const client = clients[round % 2]!;
@@ -39,37 +39,37 @@ function changes(test: StoreTest): ConformanceCase[] {
         else await client.put(key, `${round}`);
       }
       await store.put('a/last', 'done');
-      await follower.until(() => follower.state.has('a/last'), 'a watch to report the last change');
+      await watcher.until(() => watcher.state.has('a/last'), 'a watch to report the last change');
       const { entries } = await store.list('a/');
-      const told = [...follower.state].sort(([a], [b]) => (a < b ? -1 : 1));
+      const reported = [...watcher.state].sort(([a], [b]) => (a < b ? -1 : 1));
       same(
         'the state that the watch reported',
-        told,
+        reported,
         entries.map(({ key, text }) => [key, text]),
       );
     }),
   ];
 }
 
-function ends(test: StoreTest): ConformanceCase[] {
+function waitAndCloseCases(test: StoreTest): ConformanceCase[] {
   return [
-    test('gives a put the revision that the writer got', async (store, bench) => {
-      const follower = await bench.follow(store, 'a');
+    test('gives a put the revision that the writer got', async (store, fixture) => {
+      const watcher = await fixture.watch(store, 'a');
       const revision = await store.put('a', '1');
-      await follower.until(() => follower.events.length > 1, 'a watch to report a new key');
-      const event = follower.events[1]!;
-      holds(event.type === 'put' && event.entry.revision === revision, `the revision ${revision}`, event);
+      await watcher.until(() => watcher.events.length > 1, 'a watch to report a new key');
+      const event = watcher.events[1]!;
+      assert(event.type === 'put' && event.entry.revision === revision, `the revision ${revision}`, event);
     }),
-    test('waits until a key is gone, whatever happens to keys that begin with it', async (store, bench) => {
-      const other = await bench.open();
+    test('waits until a key is gone, whatever happens to keys that begin with it', async (store, fixture) => {
+      const other = await fixture.open();
       for (const key of ['a', 'a/b', 'ab']) await store.put(key, '');
-      const happened: string[] = [];
-      const gone = store.untilGone('a').then(() => happened.push('it is gone'));
+      const events: string[] = [];
+      const gone = store.untilGone('a').then(() => events.push('it is gone'));
       for (const key of ['a/b', 'ab']) await other.delete(key);
-      happened.push('others are gone');
+      events.push('others are gone');
       await other.delete('a');
       await gone;
-      same('what happened', happened, ['others are gone', 'it is gone']);
+      same('what happened', events, ['others are gone', 'it is gone']);
       await store.untilGone('never there');
       const reason = new Error('enough');
       await store.put('a', '');
@@ -94,7 +94,7 @@ function ends(test: StoreTest): ConformanceCase[] {
   ];
 }
 
-function shown(event: WatchEvent): string {
+function formatEvent(event: WatchEvent): string {
   if (event.type === 'resync') return 'resync';
   return event.type === 'put' ? `put ${event.entry.key}=${event.entry.text}` : `delete ${event.key}`;
 }

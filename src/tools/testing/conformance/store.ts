@@ -1,6 +1,6 @@
 import { checkNumber } from '../../../base/core/options.js';
 import { skippableCase, type ConformanceCase } from './case.js';
-import { StoreBench, type StoreSetup, type StoreTest } from './store-bench.js';
+import { StoreFixture, type StoreSetup, type StoreTest } from './store-fixture.js';
 import { entryCases } from './store-entries.js';
 import { sessionCases } from './store-sessions.js';
 import { watchCases } from './store-watches.js';
@@ -15,11 +15,11 @@ export function storeCases(setup: StoreSetup): readonly ConformanceCase[] {
   const timeoutMs = checkNumber('timeoutMs', setup.timeoutMs ?? 30_000, { min: 1, integer: false });
   const test: StoreTest = (name, run) =>
     skippableCase(name, timeoutMs, async () => {
-      const bench = new StoreBench(await setup.place(), setup);
+      const fixture = new StoreFixture(await setup.place(), setup);
       try {
-        await run(await bench.open(), bench);
+        await run(await fixture.open(), fixture);
       } finally {
-        await bench.end();
+        await fixture.end();
       }
     });
   return [...entryCases(test), ...sessionCases(test), ...watchCases(test)];

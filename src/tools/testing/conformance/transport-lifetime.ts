@@ -1,5 +1,5 @@
-import { holds, same, type ConformanceCase } from './case.js';
-import type { TransportBench, TransportSupports, TransportTest } from './transport-bench.js';
+import { assert, same, type ConformanceCase } from './case.js';
+import type { TransportFixture, TransportSupports, TransportTest } from './transport-fixture.js';
 
 /** Cases for peers that connect and disconnect, and for closing a transport. */
 export function lifetimeCases(test: TransportTest, supports: TransportSupports): ConformanceCase[] {
@@ -9,23 +9,23 @@ export function lifetimeCases(test: TransportTest, supports: TransportSupports):
     test('forgets an address when told null, whether it knew one or not', forgetsAddresses),
     ...(supports.notices
       ? [
-          test('tells listeners of peers that come and go', comingAndGoing),
+          test('tells listeners of peers that come and go', reportsPeerChanges),
           test('tells those who listen late of the peers that are there', lateListeners),
           test('tells nothing to who stopped listening before it was told', stoppedEarly),
           test('tells its own listeners that peers are gone when it closes', ownListeners),
-          test('returns false for a peer that has gone', gonePeers),
+          test('returns false for a peer that has gone', disconnectedPeers),
         ]
       : []),
-    ...(supports.addresses ? [test('answers a peer whose address it was never told', answersStrangers)] : []),
-    ...(supports.reopens ? [test('lets a node come back under its id', comesBack)] : []),
+    ...(supports.addresses ? [test('answers a peer whose address it was never told', repliesToUnknownPeers)] : []),
+    ...(supports.reopens ? [test('lets a node come back under its id', reconnects)] : []),
   ];
 }
 
-async function closesTwice(bench: TransportBench): Promise<void> {
-  const [a] = await bench.openAll('a', 'b');
+async function closesTwice(fixture: TransportFixture): Promise<void> {
+  const [a] = await fixture.openAll('a', 'b');
   const { address } = a.status();
-  holds(typeof address === 'string' || address === null, 'an address, or null', address);
-  if (bench.supports.addresses) holds(address !== null, 'an address that peers can connect to');
+  assert(typeof address === 'string' || address === null, 'an address, or null', address);
+  if (fixture.supports.addresses) assert(address !== null, 'an address that peers can connect to');
   await Promise.all([a.close(), a.close()]);
   await a.close();
   await a[Symbol.asyncDispose]();
@@ -33,95 +33,95 @@ async function closesTwice(bench: TransportBench): Promise<void> {
   a.setAddress('b', null);
 }
 
-async function nothingAfterClose(bench: TransportBench): Promise<void> {
-  const [a, b, c] = await bench.openAll('a', 'b', 'c');
-  const atA = bench.watch(a, 'c');
-  const atB = bench.watch(b, 'c');
-  await bench.deliver(b, 'c', atA, 'a', 'before');
+async function nothingAfterClose(fixture: TransportFixture): Promise<void> {
+  const [a, b, c] = await fixture.openAll('a', 'b', 'c');
+  const atA = fixture.watch(a, 'c');
+  const atB = fixture.watch(b, 'c');
+  await fixture.deliver(b, 'c', atA, 'a', 'before');
   const flood = (): void => {
     for (let i = 0; i < 20; i++) b.channel('c').send('a', i);
   };
   flood();
-  await bench.close(a);
+  await fixture.close(a);
   const [messages, notices] = [atA.messages.length, atA.notices.length];
   flood();
-  holds(!a.channel('c').send('b', 'late'), 'send on a closed transport to return false');
-  await bench.meanwhile(b, c);
+  assert(!a.channel('c').send('b', 'late'), 'send on a closed transport to return false');
+  await fixture.roundTrips(b, c);
   same('the number of messages at the closed node', atA.messages.length, messages);
   same('the number of notices at the closed node', atA.notices.length, notices);
   same('what the closed node sent', atB.messages, []);
 }
 
-async function forgetsAddresses(bench: TransportBench): Promise<void> {
-  const [a, b] = await bench.openAll('a', 'b');
+async function forgetsAddresses(fixture: TransportFixture): Promise<void> {
+  const [a, b] = await fixture.openAll('a', 'b');
   a.setAddress('nobody', null);
   a.setAddress('b', null);
   a.setAddress('b', null);
   a.setAddress('a', a.status().address); // setting its own address has no effect
-  bench.introduce(a, b);
-  await bench.settle();
-  const atB = bench.watch(b, 'c');
-  await bench.deliver(a, 'c', atB, 'b', 'still here');
+  fixture.introduce(a, b);
+  await fixture.settle();
+  const atB = fixture.watch(b, 'c');
+  await fixture.deliver(a, 'c', atB, 'b', 'still here');
   a.setAddress('b', null);
   const peer = a.status().peers.find(({ id }) => id === 'b');
   same('the address of a peer after setAddress(id, null)', peer?.address ?? null, null);
 }
 
-async function comingAndGoing(bench: TransportBench): Promise<void> {
-  const a = await bench.open('a');
-  const atA = bench.watch(a, 'c');
-  await bench.open('b');
-  await atA.noticed('b up');
-  const c = await bench.open('c');
-  await atA.noticed('c up');
-  await bench.close(c);
-  await atA.noticed('c down');
+async function reportsPeerChanges(fixture: TransportFixture): Promise<void> {
+  const a = await fixture.open('a');
+  const atA = fixture.watch(a, 'c');
+  await fixture.open('b');
+  await atA.untilNotice('b up');
+  const c = await fixture.open('c');
+  await atA.untilNotice('c up');
+  await fixture.close(c);
+  await atA.untilNotice('c down');
   same('the notices', atA.notices, ['b up', 'c up', 'c down']);
 }
 
-async function lateListeners(bench: TransportBench): Promise<void> {
-  const [a] = await bench.openAll('a', 'b', 'c');
-  const late = bench.watch(a, 'late');
-  await late.noticed('b up');
-  await late.noticed('c up');
+async function lateListeners(fixture: TransportFixture): Promise<void> {
+  const [a] = await fixture.openAll('a', 'b', 'c');
+  const late = fixture.watch(a, 'late');
+  await late.untilNotice('b up');
+  await late.untilNotice('c up');
   same('the notices', [...late.notices].sort(), ['b up', 'c up']);
 }
 
-async function stoppedEarly(bench: TransportBench): Promise<void> {
-  const [a] = await bench.openAll('a', 'b');
-  const first = bench.watch(a, 'c');
+async function stoppedEarly(fixture: TransportFixture): Promise<void> {
+  const [a] = await fixture.openAll('a', 'b');
+  const first = fixture.watch(a, 'c');
   first.stop();
-  const second = bench.watch(a, 'c');
-  await second.noticed('b up');
+  const second = fixture.watch(a, 'c');
+  await second.untilNotice('b up');
   same('the notices of the one that stopped', first.notices, []);
   same('the notices of the other one', second.notices, ['b up']);
 }
 
-async function ownListeners(bench: TransportBench): Promise<void> {
-  const [a] = await bench.openAll('a', 'b');
-  const atA = bench.watch(a, 'c');
-  await atA.noticed('b up');
-  await bench.close(a);
+async function ownListeners(fixture: TransportFixture): Promise<void> {
+  const [a] = await fixture.openAll('a', 'b');
+  const atA = fixture.watch(a, 'c');
+  await atA.untilNotice('b up');
+  await fixture.close(a);
   same('the notices when close has resolved', atA.notices, ['b up', 'b down']);
 }
 
-async function gonePeers(bench: TransportBench): Promise<void> {
-  const [a, b] = await bench.openAll('a', 'b');
-  const atA = bench.watch(a, 'c');
-  await bench.close(b);
-  await atA.noticed('b down');
-  holds(!a.channel('c').send('b', 1), 'send to a peer that has gone to return false');
+async function disconnectedPeers(fixture: TransportFixture): Promise<void> {
+  const [a, b] = await fixture.openAll('a', 'b');
+  const atA = fixture.watch(a, 'c');
+  await fixture.close(b);
+  await atA.untilNotice('b down');
+  assert(!a.channel('c').send('b', 1), 'send to a peer that has gone to return false');
   const connected = a.status().peers.some(({ id, connected }) => id === 'b' && connected);
-  holds(!connected, 'a peer that has gone not to be connected', a.status().peers);
+  assert(!connected, 'a peer that has gone not to be connected', a.status().peers);
 }
 
-async function answersStrangers(bench: TransportBench): Promise<void> {
-  const [a, b] = [await bench.openAlone('a'), await bench.openAlone('b')];
-  const atA = bench.watch(a, 'c');
-  bench.watch(b, 'c', (from) => b.channel('c').send(from, 'answer'));
-  bench.introduce(a, b);
-  await bench.settle();
-  await bench.until(
+async function repliesToUnknownPeers(fixture: TransportFixture): Promise<void> {
+  const [a, b] = [await fixture.openAlone('a'), await fixture.openAlone('b')];
+  const atA = fixture.watch(a, 'c');
+  fixture.watch(b, 'c', (from) => b.channel('c').send(from, 'answer'));
+  fixture.introduce(a, b);
+  await fixture.settle();
+  await fixture.until(
     atA,
     'an answer',
     () => atA.messages.length > 0,
@@ -130,16 +130,16 @@ async function answersStrangers(bench: TransportBench): Promise<void> {
   same('the answer', atA.messages[0], { from: 'b', message: 'answer' });
 }
 
-async function comesBack(bench: TransportBench): Promise<void> {
-  const [a, b] = await bench.openAll('a', 'b');
-  const atA = bench.watch(a, 'c');
-  if (bench.supports.notices) await atA.noticed('b up');
-  await bench.close(b);
-  const again = await bench.open('b');
-  const atAgain = bench.watch(again, 'c');
+async function reconnects(fixture: TransportFixture): Promise<void> {
+  const [a, b] = await fixture.openAll('a', 'b');
+  const atA = fixture.watch(a, 'c');
+  if (fixture.supports.notices) await atA.untilNotice('b up');
+  await fixture.close(b);
+  const reopened = await fixture.open('b');
+  const atReopened = fixture.watch(reopened, 'c');
   const wanted = ['b up', 'b down', 'b up'];
-  if (bench.supports.notices) await atA.until('the notices of a new run', () => atA.notices.length >= wanted.length);
-  await bench.deliver(a, 'c', atAgain, 'b', 'welcome back');
-  await bench.deliver(again, 'c', atA, 'a', 'thank you');
-  if (bench.supports.notices) same('the notices', atA.notices, wanted);
+  if (fixture.supports.notices) await atA.until('the notices of a new run', () => atA.notices.length >= wanted.length);
+  await fixture.deliver(a, 'c', atReopened, 'b', 'welcome back');
+  await fixture.deliver(reopened, 'c', atA, 'a', 'thank you');
+  if (fixture.supports.notices) same('the notices', atA.notices, wanted);
 }

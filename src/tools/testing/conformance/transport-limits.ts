@@ -1,6 +1,6 @@
 import { trySend, type PeerStatus, type Transport } from '../../../base/core/transport.js';
-import { holds, same, throws, type ConformanceCase } from './case.js';
-import type { TransportBench, TransportSupports, TransportTest } from './transport-bench.js';
+import { assert, same, throws, type ConformanceCase } from './case.js';
+import type { TransportFixture, TransportSupports, TransportTest } from './transport-fixture.js';
 
 const QUEUED_BYTES = 64 * 1024;
 
@@ -17,76 +17,83 @@ export function limitCases(test: TransportTest, supports: TransportSupports): Co
     test('drops what nobody listens to, and counts it', nobodyListens),
     test('returns false for peers that nobody knows, and never throws', unknownPeers),
     test('carries a message as large as it says, and drops and counts a larger one', oversized),
-    test('says why it drops a message, and how large one may be, where it says so at all', saysWhy),
+    test('says why it drops a message, and how large one may be, where it says so at all', reportsDropReasons),
     test('counts messages by peer', countsByPeer),
     test('refuses what is no node id', refusesIds),
     ...(supports.queuedMessages === null
       ? []
-      : [test('bounds the queue of a peer, and counts what it drops', bounded)]),
+      : [test('bounds the queue of a peer, and counts what it drops', boundsQueue)]),
   ];
 }
 
-async function oneListener(bench: TransportBench): Promise<void> {
-  const [a, b] = await bench.openAll('a', 'b');
-  const first = bench.watch(b, 'c');
-  throws('a second listener', 'channel-in-use', () => bench.watch(b, 'c'));
-  await bench.deliver(a, 'c', first, 'b', 1);
+async function oneListener(fixture: TransportFixture): Promise<void> {
+  const [a, b] = await fixture.openAll('a', 'b');
+  const first = fixture.watch(b, 'c');
+  throws('a second listener', 'channel-in-use', () => fixture.watch(b, 'c'));
+  await fixture.deliver(a, 'c', first, 'b', 1);
   first.stop();
-  const second = bench.watch(b, 'c');
+  const second = fixture.watch(b, 'c');
   first.stop(); // must not stop the second listener
-  await bench.deliver(a, 'c', second, 'b', 2);
-  bench.sameMessages('what the first listener got', first, [1]);
-  const isLate = !bench.exact && second.contents.includes(1); // a duplicate may have been in flight
-  bench.sameMessages('what the second listener got', second, isLate ? [1, 2] : [2]);
+  await fixture.deliver(a, 'c', second, 'b', 2);
+  fixture.sameMessages('what the first listener got', first, [1]);
+  const isLate = !fixture.exact && second.contents.includes(1); // a duplicate may have been in flight
+  fixture.sameMessages('what the second listener got', second, isLate ? [1, 2] : [2]);
 }
 
-async function nobodyListens(bench: TransportBench): Promise<void> {
-  const [a, b] = await bench.openAll('a', 'b');
+async function nobodyListens(fixture: TransportFixture): Promise<void> {
+  const [a, b] = await fixture.openAll('a', 'b');
   const before = refusedBy(b);
   b.channel('silent');
-  const stopped = bench.watch(b, 'stopped');
+  const stopped = fixture.watch(b, 'stopped');
   stopped.stop();
-  const atB = bench.watch(b, 'c');
+  const atB = fixture.watch(b, 'c');
   for (const channel of ['silent', 'unknown', 'stopped']) a.channel(channel).send('b', 1);
-  await bench.deliver(a, 'c', atB, 'b', 'last');
-  if (bench.supports.ordered && bench.exact) same('the number of refused messages', refusedBy(b) - before, 3);
+  await fixture.deliver(a, 'c', atB, 'b', 'last');
+  if (fixture.supports.ordered && fixture.exact) same('the number of refused messages', refusedBy(b) - before, 3);
   same('the messages of a stopped listener', stopped.messages, []);
-  const late = bench.watch(b, 'silent');
-  await bench.meanwhile(a, b);
-  if (bench.supports.ordered) same('the messages of a listener that was added too late', late.messages, []);
+  const late = fixture.watch(b, 'silent');
+  await fixture.roundTrips(a, b);
+  if (fixture.supports.ordered) same('the messages of a listener that was added too late', late.messages, []);
 }
 
-async function unknownPeers(bench: TransportBench): Promise<void> {
-  const a = await bench.open('a');
-  holds(!a.channel('c').send('nobody', 1), 'send to a peer that nobody knows to return false');
+async function unknownPeers(fixture: TransportFixture): Promise<void> {
+  const a = await fixture.open('a');
+  assert(!a.channel('c').send('nobody', 1), 'send to a peer that nobody knows to return false');
   a.setAddress('nobody', null);
-  holds(!a.channel('c').send('nobody', 1), 'send to a peer without an address to return false');
+  assert(!a.channel('c').send('nobody', 1), 'send to a peer without an address to return false');
 }
 
-async function oversized(bench: TransportBench): Promise<void> {
-  const [a, b] = await bench.openAll('a', 'b');
-  const atB = bench.watch(b, 'c');
+async function oversized(fixture: TransportFixture): Promise<void> {
+  const [a, b] = await fixture.openAll('a', 'b');
+  const atB = fixture.watch(b, 'c');
   const { maxBytes } = a.channel('c').supports;
   const size = Math.min(maxBytes, 1024 * 1024) - ENVELOPE;
-  await bench.deliver(a, 'c', atB, 'b', new Uint8Array(size).fill(1));
+  await fixture.deliver(a, 'c', atB, 'b', new Uint8Array(size).fill(1));
   if (maxBytes > LARGEST_TRIED) return;
   const before = peerOf(a, 'b').dropped;
-  holds(!a.channel('c').send('b', new Uint8Array(maxBytes + 1)), 'send of more than supports.maxBytes to return false');
+  assert(
+    !a.channel('c').send('b', new Uint8Array(maxBytes + 1)),
+    'send of more than supports.maxBytes to return false',
+  );
   same('the number of dropped messages', peerOf(a, 'b').dropped - before, 1);
-  await bench.deliver(a, 'c', atB, 'b', 'small');
-  holds(
+  await fixture.deliver(a, 'c', atB, 'b', 'small');
+  assert(
     atB.contents.every((content) => content === 'small' || (content as Uint8Array).length === size),
     'nothing of it to arrive',
   );
 }
 
-async function saysWhy(bench: TransportBench): Promise<void> {
-  const [a] = await bench.openAll('a', 'b');
+async function reportsDropReasons(fixture: TransportFixture): Promise<void> {
+  const [a] = await fixture.openAll('a', 'b');
   const channel = a.channel('c');
   const { maxBytes } = channel.supports;
   if (channel.maxBytesTo !== undefined) {
     const toB = channel.maxBytesTo('b');
-    holds(toB !== undefined && toB > 0 && toB <= maxBytes, `maxBytesTo of a connected peer from 1 to ${maxBytes}`, toB);
+    assert(
+      toB !== undefined && toB > 0 && toB <= maxBytes,
+      `maxBytesTo of a connected peer from 1 to ${maxBytes}`,
+      toB,
+    );
     same('maxBytesTo of a peer that nobody knows', channel.maxBytesTo('nobody'), undefined);
   }
   if (channel.trySend === undefined) return;
@@ -96,57 +103,57 @@ async function saysWhy(bench: TransportBench): Promise<void> {
     const tooLarge = new Uint8Array(maxBytes + 1);
     same('trySend of more than supports.maxBytes', channel.trySend('b', tooLarge), 'too-large');
   }
-  await bench.close(a);
+  await fixture.close(a);
   same('trySend on a closed transport', channel.trySend('b', 1), 'closed');
 }
 
-async function countsByPeer(bench: TransportBench): Promise<void> {
-  const [a, b] = await bench.openAll('a', 'b', 'c');
-  const atB = bench.watch(b, 'c');
+async function countsByPeer(fixture: TransportFixture): Promise<void> {
+  const [a, b] = await fixture.openAll('a', 'b', 'c');
+  const atB = fixture.watch(b, 'c');
   const [sending, receiving] = [peerOf(a, 'b'), peerOf(b, 'a')];
-  for (let i = 0; i < 3; i++) await bench.deliver(a, 'c', atB, 'b', i);
+  for (let i = 0; i < 3; i++) await fixture.deliver(a, 'c', atB, 'b', i);
   const [sent, received] = [peerOf(a, 'b'), peerOf(b, 'a')];
-  holds(sent.sent - sending.sent >= 3, 'three more messages sent', sent);
-  holds(received.received - receiving.received >= 3, 'three more messages received', received);
-  if (bench.exact) same('the growth of the counter `sent`', sent.sent - sending.sent, 3);
-  if (bench.exact) same('the growth of the counter `received`', received.received - receiving.received, 3);
+  assert(sent.sent - sending.sent >= 3, 'three more messages sent', sent);
+  assert(received.received - receiving.received >= 3, 'three more messages received', received);
+  if (fixture.exact) same('the growth of the counter `sent`', sent.sent - sending.sent, 3);
+  if (fixture.exact) same('the growth of the counter `received`', received.received - receiving.received, 3);
   same('the growth of the counter `dropped`', sent.dropped - sending.dropped, 0);
   same('whether the peers are connected', [sent.connected, received.connected], [true, true]);
   const ids = a.status().peers.map(({ id }) => id);
   same('the peers of a', ids.sort(), ['b', 'c']);
 }
 
-async function refusesIds(bench: TransportBench): Promise<void> {
-  const a = await bench.open('a');
+async function refusesIds(fixture: TransportFixture): Promise<void> {
+  const a = await fixture.open('a');
   for (const id of ['', 'with space', 'x'.repeat(129)]) {
     throws('setAddress with an invalid node id', 'invalid-option', () => a.setAddress(id, null));
   }
 }
 
-async function bounded(bench: TransportBench): Promise<void> {
-  const [a, b] = await bench.openAll('a', 'b');
-  const atB = bench.watch(b, 'c');
+async function boundsQueue(fixture: TransportFixture): Promise<void> {
+  const [a, b] = await fixture.openAll('a', 'b');
+  const atB = fixture.watch(b, 'c');
   const before = peerOf(a, 'b').dropped;
-  const most = bench.supports.queuedMessages! + 1;
-  const taken: number[] = [];
-  for (let i = 0; i < most; i++) {
+  const attempts = fixture.supports.queuedMessages! + 1;
+  const accepted: number[] = [];
+  for (let i = 0; i < attempts; i++) {
     const bytes = new Uint8Array(QUEUED_BYTES).fill(i & 0xff);
-    if (a.channel('c').send('b', { number: i, bytes })) taken.push(i);
+    if (a.channel('c').send('b', { number: i, bytes })) accepted.push(i);
   }
-  holds(taken.length > 0, 'some of the messages to be taken');
-  holds(taken.length < most, `at most ${most - 1} messages to be taken in one go`, taken.length);
-  same('the number of dropped messages', peerOf(a, 'b').dropped - before, most - taken.length);
-  const reason = trySend(a.channel('c'), 'b', { number: most, bytes: new Uint8Array(QUEUED_BYTES) });
-  holds(reason === 'queue-full' || reason === 'dropped', 'trySend into a full queue to say queue-full', reason);
+  assert(accepted.length > 0, 'some of the messages to be taken');
+  assert(accepted.length < attempts, `at most ${attempts - 1} messages to be taken in one go`, accepted.length);
+  same('the number of dropped messages', peerOf(a, 'b').dropped - before, attempts - accepted.length);
+  const reason = trySend(a.channel('c'), 'b', { number: attempts, bytes: new Uint8Array(QUEUED_BYTES) });
+  assert(reason === 'queue-full' || reason === 'dropped', 'trySend into a full queue to say queue-full', reason);
   const { queuedBytes } = peerOf(a, 'b');
-  holds(queuedBytes >= 0 && Number.isFinite(queuedBytes), 'queuedBytes to be a number of bytes', queuedBytes);
-  if (bench.exact) await atB.count(taken.length);
-  await bench.deliver(a, 'c', atB, 'b', 'again');
+  assert(queuedBytes >= 0 && Number.isFinite(queuedBytes), 'queuedBytes to be a number of bytes', queuedBytes);
+  if (fixture.exact) await atB.count(accepted.length);
+  await fixture.deliver(a, 'c', atB, 'b', 'again');
   const numbers = atB.contents
     .filter((content) => content !== 'again')
     .map((content) => (content as { number: number }).number);
-  holds(
-    numbers.every((number) => taken.includes(number)),
+  assert(
+    numbers.every((number) => accepted.includes(number)),
     'only messages that were taken',
     numbers,
   );
@@ -158,7 +165,7 @@ function refusedBy(transport: Transport): number {
 }
 
 function peerOf(transport: Transport, id: string): PeerStatus {
-  const peer = transport.status().peers.find((known) => known.id === id);
-  holds(peer !== undefined, `status().peers to have ${id}`, transport.status().peers);
+  const peer = transport.status().peers.find((status) => status.id === id);
+  assert(peer !== undefined, `status().peers to have ${id}`, transport.status().peers);
   return peer;
 }

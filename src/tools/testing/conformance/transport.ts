@@ -1,13 +1,18 @@
 import { checkNumber } from '../../../base/core/options.js';
 import { systemClock } from '../../../base/core/system.js';
-import { bounded, type ConformanceCase } from './case.js';
-import { TransportBench, type TransportSetup, type TransportSupports, type TransportTest } from './transport-bench.js';
+import { runWithTimeout, type ConformanceCase } from './case.js';
+import {
+  TransportFixture,
+  type TransportSetup,
+  type TransportSupports,
+  type TransportTest,
+} from './transport-fixture.js';
 import { deliveryCases } from './transport-delivery.js';
 import { lifetimeCases } from './transport-lifetime.js';
 import { limitCases } from './transport-limits.js';
 
 /** An upper bound on the number of waits in a case, which sets the case's overall timeout. */
-const MOST_WAITS = 10;
+const MAX_WAITS = 10;
 
 /**
  * Returns the conformance cases that every `Transport` must pass, for any test runner. They run on the system clock or
@@ -20,16 +25,16 @@ const MOST_WAITS = 10;
  */
 export function transportCases(setup: TransportSetup, supports: TransportSupports): readonly ConformanceCase[] {
   const timeoutMs = checkNumber('timeoutMs', setup.timeoutMs ?? 5000, { min: 1, integer: false });
-  const patience = { clock: setup.clock ?? systemClock, timeoutMs };
+  const waitLimit = { clock: setup.clock ?? systemClock, timeoutMs };
   const test: TransportTest = (name, run) => ({
     name,
     run: () =>
-      bounded(MOST_WAITS * timeoutMs, async () => {
-        const bench = new TransportBench(await setup.network(), supports, patience);
+      runWithTimeout(MAX_WAITS * timeoutMs, async () => {
+        const fixture = new TransportFixture(await setup.network(), supports, waitLimit);
         try {
-          await run(bench);
+          await run(fixture);
         } finally {
-          await bench.end();
+          await fixture.end();
         }
       }),
   });

@@ -41,7 +41,7 @@ const SMALL_VALUES: readonly unknown[] = [
 ];
 
 /** Values that a message must not hold, each with a single violation. */
-export const FOREIGN_VALUES: readonly unknown[] = [
+export const UNENCODABLE_VALUES: readonly unknown[] = [
   undefined,
   NaN,
   { deep: [Infinity] },

@@ -58,11 +58,11 @@ export function exponentialTrace(options: ExponentialTraceOptions): HeartbeatTra
 function nextExponential(random: RandomState): number {
   for (let whole = 0; ; whole++) {
     const first = nextUint32(random);
-    let falls = 0;
+    let descents = 0;
     for (let last = first, next = nextUint32(random); next < last; next = nextUint32(random)) {
       last = next;
-      falls++;
+      descents++;
     }
-    if (falls % 2 === 0) return whole + first / 0x1_0000_0000;
+    if (descents % 2 === 0) return whole + first / 0x1_0000_0000;
   }
 }

@@ -89,9 +89,9 @@ class Measurement {
   /** The time, past or future, from which the process is suspected unless another heartbeat arrives. */
   #suspectedFrom = Infinity;
   /** The next crash to evaluate. Crashes after all lower sequence numbers have been evaluated. */
-  #crash = 0;
+  #nextCrash = 0;
   /** How many heartbeats below `#nextCrash` were not lost. */
-  #unlost = 0;
+  #deliveredCount = 0;
   #maxDetection = 0;
   readonly #mistakes = new Float64Array(BATCHES);
   readonly #suspected = new Float64Array(BATCHES);
@@ -110,16 +110,16 @@ class Measurement {
 
   run(): MeasuredDetector {
     const order = this.#order;
-    for (let place = 0; place < order.length; place++) {
-      const sequence = order[place]!;
-      if (sequence > this.#crash) this.#crashBefore(sequence, place);
+    for (let index = 0; index < order.length; index++) {
+      const sequence = order[index]!;
+      if (sequence > this.#nextCrash) this.#evaluateCrashes(sequence, index);
       const at = this.#arrivedAt[sequence]!;
       const before = this.#suspectedFrom;
       this.#suspectedFrom = suspectedFrom(this.#detector, before, at, sequence);
-      if (before < at && this.#suspectedFrom > at) this.#mistake(before, at);
+      if (before < at && this.#suspectedFrom > at) this.#recordMistake(before, at);
     }
-    this.#crashBefore(this.#sentAt.length, order.length);
-    this.#mistake(this.#suspectedFrom, this.#end);
+    this.#evaluateCrashes(this.#sentAt.length, order.length);
+    this.#recordMistake(this.#suspectedFrom, this.#end);
     return this.#result();
   }
 
@@ -127,20 +127,20 @@ class Measurement {
    * Evaluates a crash after each heartbeat below `sequence`, which is the next heartbeat to arrive and the highest so
    * far.
    */
-  #crashBefore(sequence: number, place: number): void {
-    const first = this.#crash;
-    for (let crash = first; crash < sequence; crash++) if (this.#arrivedAt[crash]! < Infinity) this.#unlost++;
-    const late = this.#unlost > place ? this.#late(sequence, place) : [];
-    this.#crash = sequence;
+  #evaluateCrashes(sequence: number, index: number): void {
+    const first = this.#nextCrash;
+    for (let crash = first; crash < sequence; crash++) if (this.#arrivedAt[crash]! < Infinity) this.#deliveredCount++;
+    const late = this.#deliveredCount > index ? this.#lateHeartbeats(sequence, index) : [];
+    this.#nextCrash = sequence;
     for (let crash = Math.max(first, this.#warmUp); crash < sequence; crash++) {
-      this.#detected(crash, late.length === 0 ? this.#suspectedFrom : this.#suspectedAfter(crash, late));
+      this.#recordDetection(crash, late.length === 0 ? this.#suspectedFrom : this.#suspectedAfter(crash, late));
     }
   }
 
   /** Returns the heartbeats that were sent before `sequence` but arrive after it, in arrival order. */
-  #late(sequence: number, place: number): number[] {
+  #lateHeartbeats(sequence: number, index: number): number[] {
     const late: number[] = [];
-    for (let next = place; late.length < this.#unlost - place; next++) {
+    for (let next = index; late.length < this.#deliveredCount - index; next++) {
       if (this.#order[next]! < sequence) late.push(this.#order[next]!);
     }
     return late;
@@ -160,16 +160,16 @@ class Measurement {
     return from;
   }
 
-  #detected(crash: number, from: number): void {
+  #recordDetection(crash: number, from: number): void {
     const sentAt = this.#sentAt[crash]!;
-    const took = Math.max(0, from - sentAt);
+    const detectionMs = Math.max(0, from - sentAt);
     const batch = this.#batch(sentAt);
     this.#crashes[batch]!++;
-    this.#detection[batch]! += took;
-    if (took > this.#maxDetection) this.#maxDetection = took;
+    this.#detection[batch]! += detectionMs;
+    if (detectionMs > this.#maxDetection) this.#maxDetection = detectionMs;
   }
 
-  #mistake(from: number, to: number): void {
+  #recordMistake(from: number, to: number): void {
     if (!(from >= this.#start && from < this.#end)) return;
     const batch = this.#batch(from);
     this.#mistakes[batch]!++;
@@ -233,12 +233,12 @@ const BATCHES = 100;
  * @param denominators - one per batch, or the total if all batches have the same denominator
  */
 function ratioOf(numerators: Float64Array, denominators: Float64Array | number): Estimate {
-  const even = typeof denominators === 'number';
-  const denominator = even ? denominators : sum(denominators);
+  const isUniform = typeof denominators === 'number';
+  const denominator = isUniform ? denominators : sum(denominators);
   const value = sum(numerators) / denominator;
-  const squares = numerators.reduce((total, each, i) => {
-    const share = even ? denominator / BATCHES : denominators[i]!;
-    return total + (each - value * share) ** 2;
+  const squares = numerators.reduce((total, numerator, i) => {
+    const share = isUniform ? denominator / BATCHES : denominators[i]!;
+    return total + (numerator - value * share) ** 2;
   }, 0);
   return { value, standardError: Math.sqrt((squares * BATCHES) / (BATCHES - 1)) / denominator };
 }

@@ -40,9 +40,9 @@ export function arrivalOrder(arrivedAt: Float64Array): Uint32Array {
   for (let sequence = 0; sequence < arrivedAt.length; sequence++) {
     const at = arrivedAt[sequence]!;
     if (at === Infinity) continue;
-    let place = arrived++;
-    for (; place > 0 && arrivedAt[order[place - 1]!]! > at; place--) order[place] = order[place - 1]!;
-    order[place] = sequence;
+    let index = arrived++;
+    for (; index > 0 && arrivedAt[order[index - 1]!]! > at; index--) order[index] = order[index - 1]!;
+    order[index] = sequence;
   }
   return order.subarray(0, arrived);
 }

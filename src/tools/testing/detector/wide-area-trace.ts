@@ -13,16 +13,16 @@ export interface WideAreaTraceOptions {
 }
 
 const INTERVAL = 103.5;
-const LEAST_DELAY = 135;
-const LOST = 0.004;
+const MIN_DELAY = 135;
+const LOSS_RATE = 0.004;
 const LONGEST_BURST = 1093;
 /** The extra delay above the minimum is the sum of four uniform numbers, each up to one of these scales. */
-const [CALM, SLOW, VERY_SLOW] = [1.6, 24, 56];
+const [NORMAL, SLOW, VERY_SLOW] = [1.6, 24, 56];
 /** The fraction of messages that are slow or very slow, and the fraction of those that are very slow. */
 const SLOW_SHARE = 0.068;
 const VERY_SLOW_SHARE = 1 / 17;
 /** The mean length of a run of slow messages. */
-const SPELL = 40;
+const MEAN_SLOW_RUN = 40;
 
 /**
  * Generates a trace of heartbeats over a wide-area network. It is synthetic, and matches only these statistics, which
@@ -47,32 +47,32 @@ export function wideAreaTrace(options: WideAreaTraceOptions): HeartbeatTrace {
     max: 2 ** 28,
   });
   const random = seedRandom(options.seed, options.bursts ? 1 : 0);
-  return regularTrace(heartbeats, INTERVAL, options.bursts ? inBursts(random) : byChance(random));
+  return regularTrace(heartbeats, INTERVAL, options.bursts ? burstyDelays(random) : independentDelays(random));
 }
 
-function byChance(random: RandomState): () => number {
-  return () => (nextRandom(random) < LOST ? Infinity : delay(random, nextRandom(random) < SLOW_SHARE));
+function independentDelays(random: RandomState): () => number {
+  return () => (nextRandom(random) < LOSS_RATE ? Infinity : delay(random, nextRandom(random) < SLOW_SHARE));
 }
 
-function inBursts(random: RandomState): () => number {
+function burstyDelays(random: RandomState): () => number {
   // The mean burst length. With P(length >= n) = 1/n up to `LONGEST_BURST`, it is the harmonic sum 1 + 1/2 + 1/3 ...
   let meanBurst = 0;
   for (let n = 1; n <= LONGEST_BURST; n++) meanBurst += 1 / n;
-  const burstBegins = LOST / (1 - LOST) / meanBurst;
-  const spellBegins = SLOW_SHARE / (1 - SLOW_SHARE) / SPELL;
+  const burstChance = LOSS_RATE / (1 - LOSS_RATE) / meanBurst;
+  const slowRunChance = SLOW_SHARE / (1 - SLOW_SHARE) / MEAN_SLOW_RUN;
   let slow = false;
   let toLose = 0;
   return () => {
-    slow = nextRandom(random) < (slow ? 1 - 1 / SPELL : spellBegins);
+    slow = nextRandom(random) < (slow ? 1 - 1 / MEAN_SLOW_RUN : slowRunChance);
     if (toLose > 0) return --toLose > 0 ? Infinity : delay(random, slow);
-    if (nextRandom(random) >= burstBegins) return delay(random, slow);
+    if (nextRandom(random) >= burstChance) return delay(random, slow);
     toLose = Math.min(Math.floor(0x1_0000_0000 / (nextUint32(random) + 1)), LONGEST_BURST);
     return Infinity;
   };
 }
 
 function delay(random: RandomState, slow: boolean): number {
-  const scale = slow ? (nextRandom(random) < VERY_SLOW_SHARE ? VERY_SLOW : SLOW) : CALM;
+  const scale = slow ? (nextRandom(random) < VERY_SLOW_SHARE ? VERY_SLOW : SLOW) : NORMAL;
   const sum = nextRandom(random) + nextRandom(random) + nextRandom(random) + nextRandom(random);
-  return LEAST_DELAY + scale * sum;
+  return MIN_DELAY + scale * sum;
 }

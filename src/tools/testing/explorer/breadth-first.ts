@@ -1,12 +1,12 @@
 import type { Budget } from './budget.js';
-import type { Space } from './space.js';
-import { grown, TupleTable } from './tuple-table.js';
+import type { StateSpace } from './space.js';
+import { growArray, TupleTable } from './tuple-table.js';
 
 /** Called for each new state, which is in `space.successor`. `chain` returns the path to that state. */
-export type Visit = (chain: () => readonly Uint32Array[]) => void;
+export type StateVisitor = (chain: () => readonly Uint32Array[]) => void;
 
 /** The statistics of a search. */
-export interface Counts {
+export interface SearchStats {
   readonly distinct: number;
   readonly generated: number;
   readonly depth: number;
@@ -25,13 +25,13 @@ const NONE = 0xffff_ffff;
  * Breadth-first search. States get ids in discovery order, so the table doubles as the queue: all ids above the current
  * state are pending. Only each state's parent is stored, and the steps of a path are recovered by replaying them.
  */
-export function breadthFirst<State>(space: Space<State>, visit: Visit, budget: Budget): Counts {
+export function breadthFirst<State>(space: StateSpace<State>, visit: StateVisitor, budget: Budget): SearchStats {
   return new BreadthFirst(space, visit, budget).run();
 }
 
 class BreadthFirst<State> {
-  readonly #space: Space<State>;
-  readonly #visit: Visit;
+  readonly #space: StateSpace<State>;
+  readonly #visit: StateVisitor;
   readonly #budget: Budget;
   readonly #states = new TupleTable();
   #parents = new Uint32Array(256);
@@ -40,13 +40,13 @@ class BreadthFirst<State> {
   /** The id of the state being expanded. */
   #current = 0;
 
-  constructor(space: Space<State>, visit: Visit, budget: Budget) {
+  constructor(space: StateSpace<State>, visit: StateVisitor, budget: Budget) {
     this.#space = space;
     this.#visit = visit;
     this.#budget = budget;
   }
 
-  run(): Counts {
+  run(): SearchStats {
     const { width } = this.#space;
     const budget = this.#budget;
     budget.progress = () => this.#progress();
@@ -84,14 +84,14 @@ class BreadthFirst<State> {
     const budget = this.#budget;
     if (!budget.tick()) return;
     this.#generated++;
-    const { found, width } = this.#space;
+    const { successor, width } = this.#space;
     if (!this.#space.within()) return;
     const states = this.#states;
-    const known = states.size;
-    if (known >= budget.maxStates && !states.has(found, width)) return budget.stop('maxStates');
-    const id = states.add(found, width);
-    if (id < known) return;
-    if (id >= this.#parents.length) this.#parents = grown(this.#parents, id + 1);
+    const knownCount = states.size;
+    if (knownCount >= budget.maxStates && !states.has(successor, width)) return budget.stop('maxStates');
+    const id = states.add(successor, width);
+    if (id < knownCount) return;
+    if (id >= this.#parents.length) this.#parents = growArray(this.#parents, id + 1);
     this.#parents[id] = parent;
     this.#visit(() => this.#chain(id));
   }

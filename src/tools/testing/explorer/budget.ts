@@ -27,9 +27,9 @@ export class Budget {
   readonly #longestPeriod: number;
   #period = 1;
   #ticksLeft = 1;
-  #ticksUntold = 0;
+  #ticksSinceReport = 0;
   #readAt = 0;
-  #toldAt = 0;
+  #reportedAt = 0;
 
   /** @throws InvalidOptionError naming the option, the value and what is allowed */
   constructor(options: ExploreOptions) {
@@ -68,7 +68,7 @@ export class Budget {
 
   /** Call this once for each unit of work that the model does. Returns whether the search may continue. */
   tick(): boolean {
-    if (this.stopped === null && --this.#ticksLeft === 0) this.#look();
+    if (this.stopped === null && --this.#ticksLeft === 0) this.#checkClock();
     return this.stopped === null;
   }
 
@@ -76,13 +76,13 @@ export class Budget {
    * Checks the time limit and reports progress. The interval between checks doubles, or halves if the last one took a
    * millisecond or more.
    */
-  #look(): void {
+  #checkClock(): void {
     const { elapsedMs } = this;
     if (elapsedMs >= this.#maxMs) this.stop('maxMs');
-    this.#ticksUntold += this.#period;
-    if (this.#ticksUntold >= PERIOD || elapsedMs - this.#toldAt >= 1) {
-      this.#ticksUntold = 0;
-      this.#toldAt = elapsedMs;
+    this.#ticksSinceReport += this.#period;
+    if (this.#ticksSinceReport >= PERIOD || elapsedMs - this.#reportedAt >= 1) {
+      this.#ticksSinceReport = 0;
+      this.#reportedAt = elapsedMs;
       this.#onProgress?.({ ...this.progress(), elapsedMs });
     }
     const isSlow = elapsedMs - this.#readAt >= 1;

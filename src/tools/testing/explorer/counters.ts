@@ -24,6 +24,6 @@ export function countOf(word: number, counter: Counter): number {
 }
 
 /** Returns `word` with a counter incremented. */
-export function counted(word: number, counter: Counter): number {
+export function incrementCounter(word: number, counter: Counter): number {
   return word + (1 << SHIFTS[counter]);
 }

@@ -1,8 +1,8 @@
-import type { Counts, Visit } from './breadth-first.js';
+import type { SearchStats, StateVisitor } from './breadth-first.js';
 import type { Budget } from './budget.js';
 import { FingerprintSet } from './fingerprint-set.js';
 import type { ExploreProgress } from './result.js';
-import type { Space } from './space.js';
+import type { StateSpace } from './space.js';
 
 /** A state on the search path, with its successors concatenated in one array. */
 export interface Frame {
@@ -15,29 +15,29 @@ export interface Frame {
 export class Expander<State> {
   /** How many steps {@link frame} has taken. */
   generated = 0;
-  readonly #space: Space<State>;
+  readonly #space: StateSpace<State>;
   readonly #budget: Budget;
-  readonly #skipsStill: boolean;
+  readonly #skipsStutter: boolean;
   #buffer = new Uint32Array(1024);
 
-  /** @param skipsStill - whether to also omit stuttering steps, which leave the state unchanged */
-  constructor(space: Space<State>, budget: Budget, skipsStill = false) {
+  /** @param skipsStutter - whether to also omit stuttering steps, which leave the state unchanged */
+  constructor(space: StateSpace<State>, budget: Budget, skipsStutter = false) {
     this.#space = space;
     this.#budget = budget;
-    this.#skipsStill = skipsStill;
+    this.#skipsStutter = skipsStutter;
   }
 
   /** Expands a state into a frame. */
   frame(words: Uint32Array): Frame {
-    const { width, found } = this.#space;
+    const { width, successor } = this.#space;
     let used = 0;
     this.#budget.tick();
     this.#space.expand(words, () => {
       if (!this.#budget.tick()) return;
       this.generated++;
-      if (!this.#space.within() || (this.#skipsStill && this.#space.still(words))) return;
+      if (!this.#space.within() || (this.#skipsStutter && this.#space.isStutter(words))) return;
       while (used + width > this.#buffer.length) this.#enlarge();
-      this.#buffer.set(found, used);
+      this.#buffer.set(successor, used);
       used += width;
     });
     return { words, successors: this.#buffer.slice(0, used), next: 0 };
@@ -62,7 +62,7 @@ export function nextSuccessor(frame: Frame, width: number): Uint32Array | undefi
  * Depth-first search. Visited states are stored only as fingerprints. Full states are kept only for the current path
  * and its pending successors.
  */
-export function depthFirst<State>(space: Space<State>, visit: Visit, budget: Budget): Counts {
+export function depthFirst<State>(space: StateSpace<State>, visit: StateVisitor, budget: Budget): SearchStats {
   const seen = new FingerprintSet();
   const expander = new Expander(space, budget);
   const path: Frame[] = [];
@@ -71,7 +71,7 @@ export function depthFirst<State>(space: Space<State>, visit: Visit, budget: Bud
     if (budget.stopped !== null || !seen.add(words)) return;
     if (seen.size > budget.maxStates) return budget.stop('maxStates');
     depth = Math.max(depth, path.length + 1);
-    space.found.set(words);
+    space.successor.set(words);
     visit(() => [...path.map((frame) => frame.words), words]);
     if (path.length + 1 > budget.maxDepth - 1) path.push({ words, successors: new Uint32Array(0), next: 0 });
     else path.push(expander.frame(words));
@@ -83,20 +83,20 @@ export function depthFirst<State>(space: Space<State>, visit: Visit, budget: Bud
   const initial: Uint32Array[] = [];
   budget.progress = counts;
   space.initial(() => {
-    if (budget.tick() && space.within()) initial.push(space.found.slice());
+    if (budget.tick() && space.within()) initial.push(space.successor.slice());
   });
-  let cut = false;
+  let hitMaxDepth = false;
   for (const start of initial) {
     enter(start);
     while (path.length > 0 && budget.stopped === null) {
       const top = path.at(-1)!;
-      cut ||= path.length === budget.maxDepth;
+      hitMaxDepth ||= path.length === budget.maxDepth;
       const words = nextSuccessor(top, space.width);
       if (words === undefined) path.pop();
       else enter(words);
     }
   }
-  if (cut) budget.stop('maxDepth');
+  if (hitMaxDepth) budget.stop('maxDepth');
   const { distinct, generated } = counts();
   const { elapsedMs } = budget;
   const memory = budget.memoryUsed();

@@ -1,10 +1,10 @@
 import type { Budget } from './budget.js';
 import { Expander, nextSuccessor, type Frame } from './depth-first.js';
-import type { Space } from './space.js';
+import type { StateSpace } from './space.js';
 import { TupleTable } from './tuple-table.js';
 
 /** A counterexample to a liveness property: a run that never reaches a state in which the property holds. */
-export interface Escape {
+export interface LivenessViolation {
   readonly chain: readonly Uint32Array[];
   /** The index in `chain` to which the last state loops back; `null` for a finite run. */
   readonly loopsTo: number | null;
@@ -18,36 +18,36 @@ const DONE = -1;
  * until it finds a dead end or a cycle. The result is inconclusive if the budget stopped the search. Linear in those
  * states and their transitions.
  */
-export function findEscape<State>(
-  space: Space<State>,
+export function findLivenessViolation<State>(
+  space: StateSpace<State>,
   holds: (state: State) => boolean,
   budget: Budget,
-): Escape | null {
-  return new EscapeSearch(space, holds, budget).run();
+): LivenessViolation | null {
+  return new LivenessSearch(space, holds, budget).run();
 }
 
-class EscapeSearch<State> {
-  readonly #space: Space<State>;
+class LivenessSearch<State> {
+  readonly #space: StateSpace<State>;
   readonly #holds: (state: State) => boolean;
   readonly #budget: Budget;
   readonly #expander: Expander<State>;
   readonly #seen = new TupleTable();
   /** For each visited state, its index in `#path`, or `DONE`. */
-  readonly #places: number[] = [];
+  readonly #pathIndexes: number[] = [];
   readonly #path: { frame: Frame; id: number; moves: boolean }[] = [];
 
-  constructor(space: Space<State>, holds: (state: State) => boolean, budget: Budget) {
+  constructor(space: StateSpace<State>, holds: (state: State) => boolean, budget: Budget) {
     this.#space = space;
     this.#holds = holds;
     this.#budget = budget;
     this.#expander = new Expander(space, budget, true);
   }
 
-  run(): Escape | null {
-    const { width, found } = this.#space;
+  run(): LivenessViolation | null {
+    const { width, successor } = this.#space;
     const starts: Uint32Array[] = [];
     this.#space.initial(() => {
-      if (this.#space.within()) starts.push(found.slice());
+      if (this.#space.within()) starts.push(successor.slice());
     });
     for (const start of starts) {
       this.#enter(start);
@@ -55,27 +55,27 @@ class EscapeSearch<State> {
         if (this.#budget.stopped !== null) return null;
         const top = this.#path.at(-1)!;
         const words = nextSuccessor(top.frame, width);
-        const escape = words === undefined ? this.#leave() : this.#step(words);
-        if (escape !== null) return escape;
+        const violation = words === undefined ? this.#leave() : this.#step(words);
+        if (violation !== null) return violation;
       }
     }
     return null;
   }
 
   /** Backtracks from the last state of the path. If that state is a dead end, returns the path as a counterexample. */
-  #leave(): Escape | null {
+  #leave(): LivenessViolation | null {
     const { moves, id } = this.#path.at(-1)!;
     if (!moves) return { chain: this.#chain(), loopsTo: null };
     this.#path.pop();
-    this.#places[id] = DONE;
+    this.#pathIndexes[id] = DONE;
     return null;
   }
 
-  #step(words: Uint32Array): Escape | null {
+  #step(words: Uint32Array): LivenessViolation | null {
     const top = this.#path.at(-1)!;
     top.moves = true;
-    const place = this.#enter(words);
-    return place === DONE ? null : { chain: this.#chain(), loopsTo: place };
+    const index = this.#enter(words);
+    return index === DONE ? null : { chain: this.#chain(), loopsTo: index };
   }
 
   /**
@@ -83,10 +83,10 @@ class EscapeSearch<State> {
    */
   #enter(words: Uint32Array): number {
     if (this.#holds(this.#space.state(words))) return DONE;
-    const known = this.#seen.size;
+    const knownCount = this.#seen.size;
     const id = this.#seen.add(words, words.length);
-    if (id < known) return this.#places[id]!;
-    this.#places[id] = this.#path.length;
+    if (id < knownCount) return this.#pathIndexes[id]!;
+    this.#pathIndexes[id] = this.#path.length;
     this.#path.push({ frame: this.#expander.frame(words), id, moves: false });
     return DONE;
   }

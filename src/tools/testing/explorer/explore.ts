@@ -1,14 +1,14 @@
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkBoolean, checkList, checkNumber, checkOptions } from '../../../base/core/options.js';
 import { checkSynchronous } from '../simulation/settings.js';
-import { breadthFirst, type Counts, type Visit } from './breadth-first.js';
+import { breadthFirst, type SearchStats, type StateVisitor } from './breadth-first.js';
 import { Budget } from './budget.js';
 import { depthFirst } from './depth-first.js';
-import { findEscape } from './eventually.js';
+import { findLivenessViolation } from './eventually.js';
 import { ModelSpace } from './model-space.js';
 import { propertiesOf, type Model, type Property } from './model.js';
 import type { ExploreOptions, ExploreResult, PropertyResult } from './result.js';
-import type { Space } from './space.js';
+import type { StateSpace } from './space.js';
 
 /**
  * Model checker: visits every reachable state of a model, within its bounds, and checks its properties. A simulation
@@ -45,7 +45,7 @@ function checkModel<State, Action>(model: Model<State, Action>): void {
 }
 
 /** Wraps a property to require a boolean result, so that a predicate without `return` cannot appear to hold. */
-function checked<State>({ kind, name, holds }: Property<State>): Property<State> {
+function withResultCheck<State>({ kind, name, holds }: Property<State>): Property<State> {
   checkSynchronous(`the property ${name}`, holds);
   const answer = (state: State): boolean => checkBoolean(`the result of the property ${name}`, holds(state));
   return { kind, name, holds: answer };
@@ -53,7 +53,7 @@ function checked<State>({ kind, name, holds }: Property<State>): Property<State>
 
 /** Searches a state space, and checks the properties. */
 export function search<State>(
-  space: Space<State>,
+  space: StateSpace<State>,
   properties: readonly Property<State>[],
   options: ExploreOptions,
   budget: Budget,
@@ -62,14 +62,14 @@ export function search<State>(
   if (order !== 'breadth-first' && order !== 'depth-first') {
     throw new InvalidOptionError('order', order, "'breadth-first' or 'depth-first'");
   }
-  const watch = new Watch(space, properties.map(checked), budget);
-  const run: (space: Space<State>, visit: Visit, budget: Budget) => Counts =
+  const checker = new PropertyChecker(space, properties.map(withResultCheck), budget);
+  const run: (space: StateSpace<State>, visit: StateVisitor, budget: Budget) => SearchStats =
     order === 'breadth-first' ? breadthFirst : depthFirst;
-  const { distinct, generated, depth, bytes, elapsedMs, memory } = run(space, watch.visit, budget);
+  const { distinct, generated, depth, bytes, elapsedMs, memory } = run(space, checker.visit, budget);
   // No state was checked, and that must not look like success.
   if (distinct === 0 && budget.stopped === null)
     throw new InvalidOptionError('within', false, 'true for at least one initial state');
-  const results = watch.results(budget.stopped === null);
+  const results = checker.results(budget.stopped === null);
   return {
     distinct,
     generated,
@@ -86,31 +86,31 @@ export function search<State>(
 }
 
 /** Checks each new state against the properties. */
-class Watch<State> {
-  readonly #space: Space<State>;
+class PropertyChecker<State> {
+  readonly #space: StateSpace<State>;
   readonly #properties: readonly Property<State>[];
   readonly #budget: Budget;
   /** The path to the state that decided a property, once there is one. */
   readonly #chains: (readonly Uint32Array[] | undefined)[];
   /** The indexes of the properties that are still undecided. */
-  #open: number[];
+  #undecided: number[];
 
-  constructor(space: Space<State>, properties: readonly Property<State>[], budget: Budget) {
+  constructor(space: StateSpace<State>, properties: readonly Property<State>[], budget: Budget) {
     this.#space = space;
     this.#properties = properties;
     this.#budget = budget;
     this.#chains = properties.map(() => undefined);
-    this.#open = properties.flatMap(({ kind }, i) => (kind === 'eventually' ? [] : [i]));
+    this.#undecided = properties.flatMap(({ kind }, i) => (kind === 'eventually' ? [] : [i]));
   }
 
-  readonly visit: Visit = (chain) => {
-    if (this.#open.length === 0) return;
-    const state = this.#space.state(this.#space.found);
-    for (const i of this.#open) {
+  readonly visit: StateVisitor = (chain) => {
+    if (this.#undecided.length === 0) return;
+    const state = this.#space.state(this.#space.successor);
+    for (const i of this.#undecided) {
       const { kind, holds } = this.#properties[i]!;
       if (holds(state) !== (kind === 'sometimes')) continue;
       this.#chains[i] = chain();
-      this.#open = this.#open.filter((other) => other !== i);
+      this.#undecided = this.#undecided.filter((other) => other !== i);
       if (kind === 'always') this.#budget.stop('violation');
     }
   };
@@ -120,7 +120,7 @@ class Watch<State> {
       const { kind, name } = property;
       if (kind === 'eventually') return this.#eventually(property, complete);
       const chain = this.#chains[i];
-      const path = chain === undefined ? null : this.#space.follow(chain);
+      const path = chain === undefined ? null : this.#space.replayPath(chain);
       const found = kind === 'sometimes' ? 'holds' : 'violated';
       const missing = kind === 'always' ? 'holds' : complete ? 'violated' : 'undecided';
       return { kind, name, outcome: path === null ? missing : found, path, loopsTo: null };
@@ -129,10 +129,10 @@ class Watch<State> {
 
   #eventually({ kind, name, holds }: Property<State>, complete: boolean): PropertyResult<State> {
     if (!complete) return { kind, name, outcome: 'undecided', path: null, loopsTo: null };
-    const escape = findEscape(this.#space, holds, this.#budget);
+    const violation = findLivenessViolation(this.#space, holds, this.#budget);
     if (this.#budget.stopped !== null) return { kind, name, outcome: 'undecided', path: null, loopsTo: null };
-    if (escape === null) return { kind, name, outcome: 'holds', path: null, loopsTo: null };
-    const path = this.#space.follow(escape.chain);
-    return { kind, name, outcome: 'violated', path, loopsTo: escape.loopsTo };
+    if (violation === null) return { kind, name, outcome: 'holds', path: null, loopsTo: null };
+    const path = this.#space.replayPath(violation.chain);
+    return { kind, name, outcome: 'violated', path, loopsTo: violation.loopsTo };
   }
 }

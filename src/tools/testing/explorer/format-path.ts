@@ -17,7 +17,7 @@ export function formatPath<State>(path: readonly Step<State>[], loopsTo: number 
 }
 
 /** Longer lines are truncated. */
-const MOST_CHARACTERS = 240;
+const MAX_LINE_LENGTH = 240;
 
 /**
  * Returns one line per changed field. Descends into an object if the old value was an object too, or if its text is too
@@ -26,17 +26,17 @@ const MOST_CHARACTERS = 240;
 function describeChanges(before: unknown, after: unknown, name = ''): readonly string[] {
   if (before === after) return [];
   const text = describePlain(after);
-  if (isPlainObject(after) && (isPlainObject(before) || name === '' || text.length > MOST_CHARACTERS)) {
-    const known = isPlainObject(before) ? before : {};
-    const within = (field: string): string => (name === '' ? field : `${name}.${field}`);
-    return Object.keys(after).flatMap((field) => describeChanges(known[field], after[field], within(field)));
+  if (isPlainObject(after) && (isPlainObject(before) || name === '' || text.length > MAX_LINE_LENGTH)) {
+    const previous = isPlainObject(before) ? before : {};
+    const pathOf = (field: string): string => (name === '' ? field : `${name}.${field}`);
+    return Object.keys(after).flatMap((field) => describeChanges(previous[field], after[field], pathOf(field)));
   }
   if (text === describePlain(before)) return [];
   return [shorten(name === '' ? text : `${name}: ${text}`)];
 }
 
 function shorten(line: string): string {
-  return line.length > MOST_CHARACTERS ? `${line.slice(0, MOST_CHARACTERS - 3)}...` : line;
+  return line.length > MAX_LINE_LENGTH ? `${line.slice(0, MAX_LINE_LENGTH - 3)}...` : line;
 }
 
 function isPlainObject(value: unknown): value is Record<string, unknown> {

@@ -50,15 +50,15 @@ export class Interner {
    */
   id(value: unknown, depth = 0): number {
     if (typeof value !== 'object' || value === null) return this.#primitive(value);
-    const known = this.#objects.get(value);
-    if (known !== undefined) return known;
+    const existing = this.#objects.get(value);
+    if (existing !== undefined) return existing;
     if (depth > MAX_DEPTH) throw notPlain(`nested deeper than ${MAX_DEPTH}`);
     return this.#compound(value, depth);
   }
 
   #primitive(value: unknown): number {
-    const known = this.#primitives.get(value);
-    if (known !== undefined) return known;
+    const existing = this.#primitives.get(value);
+    if (existing !== undefined) return existing;
     if (typeof value === 'function' || typeof value === 'symbol') throw notPlain(`a ${typeof value}`);
     const id = this.#values.push(value) - 1;
     this.#primitives.set(value, id);
@@ -107,9 +107,9 @@ export class Interner {
 
   /** Encodes members sorted by id. Any order works, as long as equal sets get the same order. */
   #sortedPairs(kind: number, pairs: readonly (readonly unknown[])[], depth: number): number {
-    const numbers = pairs.map((pair) => pair.map((part) => this.id(part, depth + 1)));
-    numbers.sort((a, b) => a[0]! - b[0]!);
-    const flat = numbers.flat();
+    const ids = pairs.map((pair) => pair.map((part) => this.id(part, depth + 1)));
+    ids.sort((a, b) => a[0]! - b[0]!);
+    const flat = ids.flat();
     const scratch = this.#scratch(depth, flat.length + 1);
     scratch[0] = kind;
     scratch.set(flat, 1);
@@ -128,10 +128,10 @@ export class Interner {
     return names.length + 1;
   }
 
-  #scratch(depth: number, least: number): Uint32Array {
+  #scratch(depth: number, minLength: number): Uint32Array {
     const scratch = this.#scratches[depth];
-    if (scratch !== undefined && scratch.length >= least) return scratch;
-    return (this.#scratches[depth] = new Uint32Array(Math.max(16, least * 2)));
+    if (scratch !== undefined && scratch.length >= minLength) return scratch;
+    return (this.#scratches[depth] = new Uint32Array(Math.max(16, minLength * 2)));
   }
 }
 

@@ -1,11 +1,11 @@
 import { QuorateError } from '../../../base/core/errors.js';
-import { counted, countOf, type Counter } from './counters.js';
+import { incrementCounter, countOf, type Counter } from './counters.js';
 import type { Envelope, ExploredNode, MachineModel, MachinesState } from './machine-model.js';
 import { Networks } from './network.js';
-import { NodeTable, type NodeInput, type Outcome } from './node-table.js';
+import { NodeTable, type NodeInput, type StepOutcome } from './node-table.js';
 import { describePlain } from './plain.js';
 import { Renamings } from './renamings.js';
-import type { Space, Step } from './space.js';
+import type { StateSpace, Step } from './space.js';
 import { SymmetryCheck } from './symmetry-check.js';
 import { TupleTable } from './tuple-table.js';
 
@@ -16,17 +16,17 @@ const NO_NETWORK = 0xffff_ffff;
  * The maximum depth of replies that `#isObsolete` follows. Nodes that reply to each other endlessly count as having an
  * effect.
  */
-const MAX_ANSWERS = 3;
+const MAX_REPLY_DEPTH = 3;
 
 /**
  * The state space of a cluster of machines. A state is a tuple of the ids of its nodes, network and history, plus the
  * packed counts of crashes, commands, notices, losses and duplications. A step replaces some of these words.
  */
-export class MachineSpace<Message, Command, Output, Write, State, History> implements Space<
+export class MachineSpace<Message, Command, Output, Write, State, History> implements StateSpace<
   MachinesState<Message, State, History>
 > {
   readonly width: number;
-  readonly found: Uint32Array<ArrayBuffer>;
+  readonly successor: Uint32Array<ArrayBuffer>;
   readonly #model: MachineModel<Message, Command, Output, Write, State, History>;
   readonly #nodes: NodeTable<Message, Command, Output, Write, State, History>;
   readonly #networks: Networks;
@@ -37,9 +37,9 @@ export class MachineSpace<Message, Command, Output, Write, State, History> imple
   readonly #maxLosses: number;
   readonly #maxDuplications: number;
   // The indexes of the words that follow the nodes in a state.
-  readonly #network: number;
-  readonly #history: number;
-  readonly #counters: number;
+  readonly #networkIndex: number;
+  readonly #historyIndex: number;
+  readonly #countersIndex: number;
   /** `null` without symmetry. */
   readonly #renamings: Renamings<Message, Command, Output, Write, State, History> | null;
   readonly #check: SymmetryCheck | null;
@@ -56,96 +56,96 @@ export class MachineSpace<Message, Command, Output, Write, State, History> imple
     this.#maxInFlight = maxInFlight;
     this.#maxLosses = lossy === true ? Infinity : Number(lossy);
     this.#maxDuplications = duplicating === true ? 0 : Number(duplicating); // `Networks` handles unlimited duplication
-    this.#network = model.nodes.length;
-    this.#history = this.#network + 1;
-    this.#counters = this.#network + 2;
+    this.#networkIndex = model.nodes.length;
+    this.#historyIndex = this.#networkIndex + 1;
+    this.#countersIndex = this.#networkIndex + 2;
     this.width = model.nodes.length + 3;
-    this.found = new Uint32Array(this.width);
+    this.successor = new Uint32Array(this.width);
     this.#actual = new Uint32Array(this.width);
     const renamings = model.symmetry && new Renamings(model, this.#nodes, this.#networks, this.width);
     this.#renamings = renamings ?? null;
     this.#check = renamings === undefined ? null : new SymmetryCheck(this, renamings);
   }
 
-  initial(found: () => void): void {
+  initial(emit: () => void): void {
     const renamings = this.#renamings;
-    if (renamings === null) return this.#starts(found);
-    this.#check?.starts((visit) => this.#starts(visit));
-    this.#starts(() => this.#represent(found));
+    if (renamings === null) return this.#starts(emit);
+    this.#check?.checkInitial((visit) => this.#starts(visit));
+    this.#starts(() => this.#canonicalize(emit));
   }
 
-  #starts(found: () => void): void {
+  #starts(emit: () => void): void {
     const words = new Uint32Array(this.width);
-    this.#model.nodes.forEach((id, place) => (words[place] = this.#nodes.unborn(id)));
-    words[this.#network] = this.#networks.empty();
-    words[this.#history] = this.#nodes.interner.id(this.#model.history?.initial ?? null);
+    this.#model.nodes.forEach((id, nodeIndex) => (words[nodeIndex] = this.#nodes.initialNode(id)));
+    words[this.#networkIndex] = this.#networks.empty();
+    words[this.#historyIndex] = this.#nodes.interner.id(this.#model.history?.initial ?? null);
     this.#label = () => 'start';
-    this.#startFrom(words, 0, found);
+    this.#startFrom(words, 0, emit);
   }
 
   /** Starts one node after the other. */
-  #startFrom(words: Uint32Array, place: number, found: () => void): void {
-    if (place === this.#model.nodes.length) {
-      this.found.set(words);
-      return found();
+  #startFrom(words: Uint32Array, nodeIndex: number, emit: () => void): void {
+    if (nodeIndex === this.#model.nodes.length) {
+      this.successor.set(words);
+      return emit();
     }
-    for (const outcome of this.#nodes.step(place, words[place]!, { type: 'start' })) {
-      this.#apply(words, place, outcome, words[this.#network]!, NO_ENVELOPE);
-      this.#startFrom(this.found.slice(), place + 1, found);
+    for (const outcome of this.#nodes.step(nodeIndex, words[nodeIndex]!, { type: 'start' })) {
+      this.#apply(words, nodeIndex, outcome, words[this.#networkIndex]!, NO_ENVELOPE);
+      this.#startFrom(this.successor.slice(), nodeIndex + 1, emit);
     }
   }
 
-  expand(words: Uint32Array, found: () => void): void {
-    if (this.#renamings === null) return this.#expand(words, found);
-    this.#check?.steps(words, (from, visit) => this.#expand(from, visit));
-    this.#expand(words, () => this.#represent(found));
+  expand(words: Uint32Array, emit: () => void): void {
+    if (this.#renamings === null) return this.#expand(words, emit);
+    this.#check?.checkSteps(words, (from, visit) => this.#expand(from, visit));
+    this.#expand(words, () => this.#canonicalize(emit));
   }
 
   /** Replaces `successor` with the representative of its symmetry class. */
-  #represent(found: () => void): void {
-    this.#actual.set(this.found);
-    this.#renamings?.represent(this.found);
-    found();
+  #canonicalize(emit: () => void): void {
+    this.#actual.set(this.successor);
+    this.#renamings?.canonicalize(this.successor);
+    emit();
   }
 
-  still(words: Uint32Array): boolean {
-    const actual = this.#renamings === null ? this.found : this.#actual;
+  isStutter(words: Uint32Array): boolean {
+    const actual = this.#renamings === null ? this.successor : this.#actual;
     return actual.every((word, i) => word === words[i]);
   }
 
-  #expand(words: Uint32Array, found: () => void): void {
-    this.#deliver(words, found);
-    for (let place = 0; place < this.#model.nodes.length; place++) {
-      this.#fire(words, place, found);
-      this.#notice(words, place, found);
-      this.#store(words, place, found);
-      this.#command(words, place, found);
-      this.#crash(words, place, found);
+  #expand(words: Uint32Array, emit: () => void): void {
+    this.#deliver(words, emit);
+    for (let nodeIndex = 0; nodeIndex < this.#model.nodes.length; nodeIndex++) {
+      this.#fire(words, nodeIndex, emit);
+      this.#notice(words, nodeIndex, emit);
+      this.#store(words, nodeIndex, emit);
+      this.#command(words, nodeIndex, emit);
+      this.#crash(words, nodeIndex, emit);
     }
   }
 
-  #deliver(words: Uint32Array, found: () => void): void {
-    const network = words[this.#network]!;
-    const maySpare = countOf(words[this.#counters]!, 'duplications') < this.#maxDuplications;
+  #deliver(words: Uint32Array, emit: () => void): void {
+    const network = words[this.#networkIndex]!;
+    const mayDuplicate = countOf(words[this.#countersIndex]!, 'duplications') < this.#maxDuplications;
     for (const envelope of this.#networks.deliverable(network)) {
-      const place = this.#nodes.destination(envelope);
-      for (const outcome of this.#nodes.step(place, words[place]!, { type: 'message', envelope })) {
-        if (!this.#networks.ordered && unchanged(words[place]!, outcome)) continue;
+      const nodeIndex = this.#nodes.destination(envelope);
+      for (const outcome of this.#nodes.step(nodeIndex, words[nodeIndex]!, { type: 'message', envelope })) {
+        if (!this.#networks.ordered && unchanged(words[nodeIndex]!, outcome)) continue;
         let withoutCopy = NO_NETWORK;
         this.#label = () => this.#describe(envelope);
         for (const next of this.#networks.afterDelivery(network, envelope)) {
-          if (next === network && unchanged(words[place]!, outcome)) continue;
-          this.#apply(words, place, outcome, next, envelope);
-          withoutCopy = this.found[this.#network]!;
-          found();
+          if (next === network && unchanged(words[nodeIndex]!, outcome)) continue;
+          this.#apply(words, nodeIndex, outcome, next, envelope);
+          withoutCopy = this.successor[this.#networkIndex]!;
+          emit();
         }
-        if (!maySpare || unchanged(words[place]!, outcome)) continue;
+        if (!mayDuplicate || unchanged(words[nodeIndex]!, outcome)) continue;
         this.#label = () => `${this.#describe(envelope)}, which also stays in flight`;
-        this.#apply(words, place, outcome, network, envelope);
-        if (this.found[this.#network] === withoutCopy) continue; // the duplicate would have no effect
-        this.#counting('duplications', found)();
+        this.#apply(words, nodeIndex, outcome, network, envelope);
+        if (this.successor[this.#networkIndex] === withoutCopy) continue; // the duplicate would have no effect
+        this.#counting('duplications', emit)();
       }
-      this.#lose(words, envelope, found);
+      this.#lose(words, envelope, emit);
     }
   }
 
@@ -153,158 +153,158 @@ export class MachineSpace<Message, Command, Output, Write, State, History> imple
    * Drops a message. In an ordered network only the head of a queue can be lost; later messages can be lost once they
    * reach the head.
    */
-  #lose(words: Uint32Array, envelope: number, found: () => void): void {
-    if (countOf(words[this.#counters]!, 'losses') >= this.#maxLosses) return;
-    this.found.set(words);
-    this.found[this.#network] = this.#networks.without(words[this.#network]!, envelope);
+  #lose(words: Uint32Array, envelope: number, emit: () => void): void {
+    if (countOf(words[this.#countersIndex]!, 'losses') >= this.#maxLosses) return;
+    this.successor.set(words);
+    this.successor[this.#networkIndex] = this.#networks.without(words[this.#networkIndex]!, envelope);
     this.#label = () => `lost: ${this.#describe(envelope)}`;
-    if (this.#maxLosses === Infinity) found();
-    else this.#counting('losses', found)();
+    if (this.#maxLosses === Infinity) emit();
+    else this.#counting('losses', emit)();
   }
 
-  #fire(words: Uint32Array, place: number, found: () => void): void {
-    for (const timer of this.#nodes.timers(place, words[place]!)) {
-      const label = (): string => `${this.#model.nodes[place]!}: timer ${this.#nodes.timerName(timer)}`;
-      this.#step(words, place, { type: 'timer', timer }, label, found);
+  #fire(words: Uint32Array, nodeIndex: number, emit: () => void): void {
+    for (const timer of this.#nodes.timers(nodeIndex, words[nodeIndex]!)) {
+      const label = (): string => `${this.#model.nodes[nodeIndex]!}: timer ${this.#nodes.timerName(timer)}`;
+      this.#step(words, nodeIndex, { type: 'timer', timer }, label, emit);
     }
   }
 
-  #notice(words: Uint32Array, place: number, found: () => void): void {
-    if (countOf(words[this.#counters]!, 'notices') >= (this.#model.peerNotices ?? 0)) return;
-    for (const notice of this.#nodes.notices(place, words[place]!)) {
+  #notice(words: Uint32Array, nodeIndex: number, emit: () => void): void {
+    if (countOf(words[this.#countersIndex]!, 'notices') >= (this.#model.peerNotices ?? 0)) return;
+    for (const notice of this.#nodes.notices(nodeIndex, words[nodeIndex]!)) {
       const label = (): string => {
         const { id, up } = this.#nodes.peerOf(notice);
-        return `${this.#model.nodes[place]!}: notices that ${id} ${up ? 'connected' : 'disconnected'}`;
+        return `${this.#model.nodes[nodeIndex]!}: notices that ${id} ${up ? 'connected' : 'disconnected'}`;
       };
-      this.#step(words, place, { type: 'peer', notice }, label, this.#counting('notices', found));
+      this.#step(words, nodeIndex, { type: 'peer', notice }, label, this.#counting('notices', emit));
     }
   }
 
   /** Wraps `emit` so that it first increments a counter. */
-  #counting(counter: Counter, found: () => void): () => void {
+  #counting(counter: Counter, emit: () => void): () => void {
     return () => {
-      this.found[this.#counters] = counted(this.found[this.#counters]!, counter);
-      found();
+      this.successor[this.#countersIndex] = incrementCounter(this.successor[this.#countersIndex]!, counter);
+      emit();
     };
   }
 
-  #store(words: Uint32Array, place: number, found: () => void): void {
-    const writes = this.#nodes.node(words[place]!).pending[0];
+  #store(words: Uint32Array, nodeIndex: number, emit: () => void): void {
+    const writes = this.#nodes.node(words[nodeIndex]!).pending[0];
     if (writes === undefined) return;
-    const label = (): string => `${this.#model.nodes[place]!}: stored ${describePlain(writes)}`;
-    this.#step(words, place, { type: 'store' }, label, found);
+    const label = (): string => `${this.#model.nodes[nodeIndex]!}: stored ${describePlain(writes)}`;
+    this.#step(words, nodeIndex, { type: 'store' }, label, emit);
   }
 
-  #command(words: Uint32Array, place: number, found: () => void): void {
-    const given = countOf(words[this.#counters]!, 'commands');
-    if (this.#model.commands === undefined || given >= (this.#model.maxCommands ?? 1)) return;
-    for (const command of this.#nodes.commands(place, words[place]!, given)) {
+  #command(words: Uint32Array, nodeIndex: number, emit: () => void): void {
+    const commandCount = countOf(words[this.#countersIndex]!, 'commands');
+    if (this.#model.commands === undefined || commandCount >= (this.#model.maxCommands ?? 1)) return;
+    for (const command of this.#nodes.commands(nodeIndex, words[nodeIndex]!, commandCount)) {
       const label = (): string =>
-        `${this.#model.nodes[place]!}: command ${describePlain(this.#nodes.interner.value(command))}`;
-      this.#step(words, place, { type: 'command', command }, label, this.#counting('commands', found));
+        `${this.#model.nodes[nodeIndex]!}: command ${describePlain(this.#nodes.interner.value(command))}`;
+      this.#step(words, nodeIndex, { type: 'command', command }, label, this.#counting('commands', emit));
     }
   }
 
-  #crash(words: Uint32Array, place: number, found: () => void): void {
-    if (countOf(words[this.#counters]!, 'crashes') >= (this.#model.crashes ?? 0)) return;
-    const underWay = this.#nodes.node(words[place]!).pending.flat().length;
-    for (let keep = 0; keep <= underWay; keep++) {
+  #crash(words: Uint32Array, nodeIndex: number, emit: () => void): void {
+    if (countOf(words[this.#countersIndex]!, 'crashes') >= (this.#model.crashes ?? 0)) return;
+    const pendingWrites = this.#nodes.node(words[nodeIndex]!).pending.flat().length;
+    for (let keep = 0; keep <= pendingWrites; keep++) {
       const label = (): string => {
-        const kept = underWay === 0 ? '' : `, ${keep} of ${underWay} pending writes kept`;
-        return `${this.#model.nodes[place]!}: crash and restart${kept}`;
+        const kept = pendingWrites === 0 ? '' : `, ${keep} of ${pendingWrites} pending writes kept`;
+        return `${this.#model.nodes[nodeIndex]!}: crash and restart${kept}`;
       };
-      this.#step(words, place, { type: 'crash', keep }, label, this.#counting('crashes', found), true);
+      this.#step(words, nodeIndex, { type: 'crash', keep }, label, this.#counting('crashes', emit), true);
     }
   }
 
   /** Generates a step that is not a delivery. A step that changes nothing is skipped, unless `always` is set. */
   #step(
     words: Uint32Array,
-    place: number,
+    nodeIndex: number,
     input: NodeInput,
     label: () => string,
-    found: () => void,
+    emit: () => void,
     always = input.type === 'command',
   ): void {
-    for (const outcome of this.#nodes.step(place, words[place]!, input)) {
-      if (!always && unchanged(words[place]!, outcome)) continue;
+    for (const outcome of this.#nodes.step(nodeIndex, words[nodeIndex]!, input)) {
+      if (!always && unchanged(words[nodeIndex]!, outcome)) continue;
       this.#label = label;
-      this.#apply(words, place, outcome, words[this.#network]!, NO_ENVELOPE);
-      found();
+      this.#apply(words, nodeIndex, outcome, words[this.#networkIndex]!, NO_ENVELOPE);
+      emit();
     }
   }
 
   /** Writes into `successor` the result of applying an outcome to `words`, with its network replaced by `network`. */
   #apply(
     words: Uint32Array,
-    place: number,
-    outcome: Outcome<Message, Output>,
+    nodeIndex: number,
+    outcome: StepOutcome<Message, Output>,
     network: number,
     received: number,
   ): void {
-    this.found.set(words);
-    this.found[place] = outcome.node;
-    this.found[this.#network] = outcome.sent.reduce((all, sent) => this.#networks.with(all, sent), network);
-    if (this.#model.monotonic === true && !this.#networks.ordered) this.#removeSpent();
+    this.successor.set(words);
+    this.successor[nodeIndex] = outcome.node;
+    this.successor[this.#networkIndex] = outcome.sent.reduce((all, sent) => this.#networks.with(all, sent), network);
+    if (this.#model.monotonic === true && !this.#networks.ordered) this.#removeObsolete();
     if (this.#model.history === undefined) return;
-    this.found[this.#history] = this.#remember(words[this.#history]!, place, outcome, received);
+    this.successor[this.#historyIndex] = this.#advanceHistory(words[this.#historyIndex]!, nodeIndex, outcome, received);
   }
 
   /** Removes messages that have no effect from the network of `successor`. */
-  #removeSpent(): void {
-    for (const envelope of this.#networks.envelopes(this.found[this.#network]!)) {
-      if (!this.#isSpent(envelope)) continue;
-      this.found[this.#network] = this.#networks.without(this.found[this.#network]!, envelope);
+  #removeObsolete(): void {
+    for (const envelope of this.#networks.envelopes(this.successor[this.#networkIndex]!)) {
+      if (!this.#isObsolete(envelope)) continue;
+      this.successor[this.#networkIndex] = this.#networks.without(this.successor[this.#networkIndex]!, envelope);
     }
   }
 
   /** Whether neither a message nor its transitive replies would change anything in `successor`. */
-  #isSpent(envelope: number, answers = 0): boolean {
-    if (answers > MAX_ANSWERS) return false;
-    const place = this.#nodes.destination(envelope);
-    const node = this.found[place]!;
-    for (const outcome of this.#nodes.step(place, node, { type: 'message', envelope })) {
+  #isObsolete(envelope: number, depth = 0): boolean {
+    if (depth > MAX_REPLY_DEPTH) return false;
+    const nodeIndex = this.#nodes.destination(envelope);
+    const node = this.successor[nodeIndex]!;
+    for (const outcome of this.#nodes.step(nodeIndex, node, { type: 'message', envelope })) {
       if (outcome.node !== node || outcome.events.length > outcome.sent.length) return false;
-      for (const answer of outcome.sent) if (!this.#isSpent(answer, answers + 1)) return false;
+      for (const reply of outcome.sent) if (!this.#isObsolete(reply, depth + 1)) return false;
     }
     return true;
   }
 
-  #remember(history: number, place: number, outcome: Outcome<Message, Output>, received: number): number {
+  #advanceHistory(history: number, nodeIndex: number, outcome: StepOutcome<Message, Output>, received: number): number {
     this.#tuple[0] = history;
     this.#tuple[1] = outcome.id;
     this.#tuple[2] = received;
     const key = this.#histories.add(this.#tuple, 3);
-    return (this.#nextHistories[key] ??= this.#nextHistory(history, place, outcome, received));
+    return (this.#nextHistories[key] ??= this.#nextHistory(history, nodeIndex, outcome, received));
   }
 
-  #nextHistory(number: number, place: number, outcome: Outcome<Message, Output>, received: number): number {
+  #nextHistory(historyId: number, nodeIndex: number, outcome: StepOutcome<Message, Output>, received: number): number {
     const { received: onReceived, sent: onSent, output: onOutput } = this.#model.history!;
-    let history = this.#nodes.interner.value(number) as History;
+    let history = this.#nodes.interner.value(historyId) as History;
     if (received !== NO_ENVELOPE && onReceived !== undefined) {
       history = onReceived(history, this.#nodes.envelope(received));
     }
     for (const event of outcome.events) {
       if (event.type === 'sent') history = onSent === undefined ? history : onSent(history, event.envelope);
-      else if (onOutput !== undefined) history = onOutput(history, this.#model.nodes[place]!, event.output);
+      else if (onOutput !== undefined) history = onOutput(history, this.#model.nodes[nodeIndex]!, event.output);
     }
     return this.#nodes.interner.id(history);
   }
 
   within(): boolean {
-    if (this.#networks.size(this.found[this.#network]!) > this.#maxInFlight) return false;
-    return this.#model.within?.(this.state(this.found)) ?? true;
+    if (this.#networks.size(this.successor[this.#networkIndex]!) > this.#maxInFlight) return false;
+    return this.#model.within?.(this.state(this.successor)) ?? true;
   }
 
   state(words: Uint32Array): MachinesState<Message, State, History> {
     const nodes: Record<string, ExploredNode<State>> = {};
-    this.#model.nodes.forEach((id, place) => (nodes[id] = this.#nodes.node(words[place]!)));
+    this.#model.nodes.forEach((id, nodeIndex) => (nodes[id] = this.#nodes.node(words[nodeIndex]!)));
     const messages: Envelope<Message>[] = [];
-    for (const envelope of this.#networks.envelopes(words[this.#network]!)) {
+    for (const envelope of this.#networks.envelopes(words[this.#networkIndex]!)) {
       messages.push(this.#nodes.envelope(envelope));
     }
-    const history = this.#nodes.interner.value(words[this.#history]!) as History;
-    const counts = words[this.#counters]!;
+    const history = this.#nodes.interner.value(words[this.#historyIndex]!) as History;
+    const counts = words[this.#countersIndex]!;
     return {
       nodes,
       messages,
@@ -321,17 +321,17 @@ export class MachineSpace<Message, Command, Output, Write, State, History> imple
    * Replays `chain` through actual states, so that nodes keep their ids even though `chain` holds symmetry
    * representatives.
    */
-  follow(chain: readonly Uint32Array[]): readonly Step<MachinesState<Message, State, History>>[] {
+  replayPath(chain: readonly Uint32Array[]): readonly Step<MachinesState<Message, State, History>>[] {
     let actual: Uint32Array | undefined;
     return chain.map((words) => {
       let action: string | undefined;
       const from = actual;
       const compare = (): void => {
-        if (action !== undefined || !this.found.every((word, i) => word === words[i])) return;
+        if (action !== undefined || !this.successor.every((word, i) => word === words[i])) return;
         action = this.#label();
         actual = this.#renamings === null ? words : this.#actual.slice();
       };
-      const visit = (): void => this.#represent(compare);
+      const visit = (): void => this.#canonicalize(compare);
       if (from === undefined) this.#starts(visit);
       else this.#expand(from, visit);
       if (action === undefined)
@@ -343,12 +343,12 @@ export class MachineSpace<Message, Command, Output, Write, State, History> imple
     });
   }
 
-  #describe(number: number): string {
-    const { from, to, message } = this.#nodes.envelope(number);
+  #describe(envelopeId: number): string {
+    const { from, to, message } = this.#nodes.envelope(envelopeId);
     return `${from} -> ${to}: ${this.#model.describe?.(message) ?? describePlain(message)}`;
   }
 }
 
-function unchanged<Message, Output>(node: number, outcome: Outcome<Message, Output>): boolean {
+function unchanged<Message, Output>(node: number, outcome: StepOutcome<Message, Output>): boolean {
   return outcome.node === node && outcome.events.length === 0;
 }

@@ -4,59 +4,59 @@ import type { Budget } from './budget.js';
 import { compareValues } from './compare.js';
 import { Interner } from './interner.js';
 import type { Model } from './model.js';
-import type { Space, Step } from './space.js';
+import type { StateSpace, Step } from './space.js';
 import { representative } from './symmetry.js';
 
 /**
  * The state space of a {@link Model}. A plain-object state is the tuple of its interned fields, and any other state is
  * a tuple of one id. A field that a step leaves unchanged costs only one comparison.
  */
-export class ModelSpace<State, Action> implements Space<State> {
+export class ModelSpace<State, Action> implements StateSpace<State> {
   readonly width: number;
-  readonly found: Uint32Array<ArrayBuffer>;
+  readonly successor: Uint32Array<ArrayBuffer>;
   readonly #model: Model<State, Action>;
   readonly #interner: Interner;
   readonly #freeze: boolean;
   /** Whether the search is still running. Once it has stopped, it ignores further successors. */
-  readonly #goOn: () => boolean;
+  readonly #shouldContinue: () => boolean;
   /** The field names of a state; `null` if states are not plain objects. */
   readonly #names: readonly string[] | null;
-  #foundState!: State;
+  #successorState!: State;
   /** With symmetry, the last successor before canonicalization. */
   #actual!: State;
 
   constructor(model: Model<State, Action>, freeze: boolean, budget: Budget) {
     this.#model = model;
-    this.#goOn = () => budget.tick();
+    this.#shouldContinue = () => budget.tick();
     this.#freeze = freeze;
     this.#interner = new Interner(freeze);
     this.#names = fieldsOf(model.initial[0]);
     this.width = this.#names?.length ?? 1;
-    this.found = new Uint32Array(this.width);
+    this.successor = new Uint32Array(this.width);
   }
 
-  initial(found: () => void): void {
+  initial(emit: () => void): void {
     for (const state of this.#model.initial) {
       this.#encode(state, null, null);
-      found();
+      emit();
     }
   }
 
-  expand(words: Uint32Array, found: () => void): void {
+  expand(words: Uint32Array, emit: () => void): void {
     const from = this.state(words);
     this.#model.next(from, (_, next) => {
       this.#encode(next, from, words);
-      found();
+      emit();
     });
   }
 
-  still(words: Uint32Array): boolean {
-    if (this.#model.symmetry === undefined) return this.found.every((word, i) => word === words[i]);
+  isStutter(words: Uint32Array): boolean {
+    if (this.#model.symmetry === undefined) return this.successor.every((word, i) => word === words[i]);
     return compareValues(this.#actual, this.state(words)) === 0;
   }
 
   within(): boolean {
-    return this.#model.within?.(this.#foundState) ?? true;
+    return this.#model.within?.(this.#successorState) ?? true;
   }
 
   state(words: Uint32Array): State {
@@ -70,7 +70,7 @@ export class ModelSpace<State, Action> implements Space<State> {
    * With symmetry, `chain` holds representatives, and a step may lead to a different member of the next symmetry class.
    * So the path is replayed through actual states, and parts keep their names.
    */
-  follow(chain: readonly Uint32Array[]): readonly Step<State>[] {
+  replayPath(chain: readonly Uint32Array[]): readonly Step<State>[] {
     const start = this.#model.initial.find((state) => this.#matches(state, chain[0]!))!;
     const steps: Step<State>[] = [{ action: 'start', state: start }];
     for (const target of chain.slice(1)) {
@@ -90,7 +90,7 @@ export class ModelSpace<State, Action> implements Space<State> {
 
   #matches(state: State, words: Uint32Array): boolean {
     this.#encode(state, null, null, () => true);
-    return this.found.every((word, i) => word === words[i]);
+    return this.successor.every((word, i) => word === words[i]);
   }
 
   #describe(action: Action): string {
@@ -99,17 +99,22 @@ export class ModelSpace<State, Action> implements Space<State> {
   }
 
   /** Encodes a state into `successor`. Fields that it shares with `parent` reuse the parent's ids. */
-  #encode(actual: State, known: State | null, knownWords: Uint32Array | null, goOn = this.#goOn): void {
+  #encode(
+    actual: State,
+    parent: State | null,
+    parentWords: Uint32Array | null,
+    shouldContinue = this.#shouldContinue,
+  ): void {
     const { symmetry } = this.#model;
     let state = actual;
     if (symmetry !== undefined) {
       this.#actual = actual;
-      state = representative(symmetry, actual, goOn);
+      state = representative(symmetry, actual, shouldContinue);
     }
-    this.#foundState = state;
+    this.#successorState = state;
     const names = this.#names;
     if (names === null) {
-      this.found[0] = this.#interner.id(state);
+      this.successor[0] = this.#interner.id(state);
       return;
     }
     const fields = state as Record<string, unknown>;
@@ -117,8 +122,8 @@ export class ModelSpace<State, Action> implements Space<State> {
     for (let i = 0; i < names.length; i++) {
       const name = names[i]!;
       const value = fields[name];
-      const same = known !== null && value === (known as Record<string, unknown>)[name];
-      this.found[i] = same ? knownWords![i]! : this.#interner.id(value);
+      const same = parent !== null && value === (parent as Record<string, unknown>)[name];
+      this.successor[i] = same ? parentWords![i]! : this.#interner.id(value);
     }
   }
 }

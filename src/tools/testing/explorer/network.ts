@@ -64,8 +64,8 @@ export class Networks {
   /** Returns the network with one copy of an envelope removed. */
   without(network: number, envelope: number): number {
     const list = this.#lists.get(network);
-    const place = list.indexOf(envelope);
-    list.copyWithin(place, place + 1);
+    const index = list.indexOf(envelope);
+    list.copyWithin(index, index + 1);
     return this.#lists.add(list, list.length - 1);
   }
 
@@ -75,16 +75,16 @@ export class Networks {
     const length = this.#lists.length(network);
     if (this.#scratch.length < length + 1) this.#scratch = new Uint32Array(2 * length + 2);
     const { words } = this.#lists;
-    let place = length;
-    while (place > 0 && this.#goesBefore(envelope, words[start + place - 1]!)) place--;
-    if (this.#duplicating && !this.#ordered && place > 0 && words[start + place - 1] === envelope) return network;
-    for (let i = 0; i < place; i++) this.#scratch[i] = words[start + i]!;
-    this.#scratch[place] = envelope;
-    for (let i = place; i < length; i++) this.#scratch[i + 1] = words[start + i]!;
+    let index = length;
+    while (index > 0 && this.#goesBefore(envelope, words[start + index - 1]!)) index--;
+    if (this.#duplicating && !this.#ordered && index > 0 && words[start + index - 1] === envelope) return network;
+    for (let i = 0; i < index; i++) this.#scratch[i] = words[start + i]!;
+    this.#scratch[index] = envelope;
+    for (let i = index; i < length; i++) this.#scratch[i + 1] = words[start + i]!;
     return this.#lists.add(this.#scratch, length + 1);
   }
 
-  #goesBefore(added: number, there: number): boolean {
-    return this.#ordered ? this.#pairOf(added) < this.#pairOf(there) : added < there;
+  #goesBefore(added: number, existing: number): boolean {
+    return this.#ordered ? this.#pairOf(added) < this.#pairOf(existing) : added < existing;
   }
 }

@@ -15,14 +15,14 @@ const MAX_TURNS = 1000;
 const ARMED = 1e15;
 
 /** A message or output that a node emits during a step. */
-export type Event<Message, Output> =
+export type NodeEvent<Message, Output> =
   | { readonly type: 'sent'; readonly envelope: Envelope<Message> }
   | { readonly type: 'output'; readonly output: Output };
 
 /** An effect that waits for the write numbered `after`. */
-export interface Held<Message, Output> {
+export interface DeferredEffect<Message, Output> {
   readonly after: number;
-  readonly event: Event<Message, Output>;
+  readonly event: NodeEvent<Message, Output>;
 }
 
 /** The fields that machines keep in their state by convention. */
@@ -39,13 +39,13 @@ export class NodeRun<Message, Command, Output, Write, State, History> {
   /** The time that is passed to the machine with each input. */
   now = 0;
   /** The messages and outputs that the node emitted, in order. */
-  readonly events: Event<Message, Output>[] = [];
+  readonly events: NodeEvent<Message, Output>[] = [];
   readonly #model: MachineModel<Message, Command, Output, Write, State, History>;
   readonly #id: NodeId;
   readonly #machine: Machine<Message, Command, Output, Write, State>;
   readonly #durable: State | null;
   #pending: (readonly Write[])[];
-  #held: Held<Message, Output>[];
+  #deferred: DeferredEffect<Message, Output>[];
   #written: number;
   #stored: number;
   readonly #inputs: Input<Message, Command>[] = [];
@@ -64,7 +64,7 @@ export class NodeRun<Message, Command, Output, Write, State, History> {
     this.#machine = model.create(id, state);
     this.#durable = clonePlain(node.durable);
     this.#pending = [...node.pending] as (readonly Write[])[];
-    this.#held = [...node.held] as Held<Message, Output>[];
+    this.#deferred = [...node.held] as DeferredEffect<Message, Output>[];
     this.#written = node.written;
     this.#stored = node.stored;
   }
@@ -74,7 +74,7 @@ export class NodeRun<Message, Command, Output, Write, State, History> {
     this.#inputs.push(input);
     let turns = 0;
     for (let next = this.#inputs.shift(); next !== undefined; next = this.#inputs.shift()) {
-      if (++turns > MAX_TURNS) throw doesNotRest(this.#id);
+      if (++turns > MAX_TURNS) throw endlessEffectsError(this.#id);
       this.#machine.step(next, this.now);
       this.#drain();
     }
@@ -89,13 +89,13 @@ export class NodeRun<Message, Command, Output, Write, State, History> {
   /** Makes the oldest batch of pending writes durable. */
   storeOldest(): void {
     const writes = this.#pending.shift()!;
-    this.#keep(writes);
+    this.#persist(writes);
     this.#onStored(this.#stored + writes.length);
     this.input({ type: 'stored', upTo: this.#stored });
   }
 
   /** How many random numbers the machine drew. */
-  drawn(): number {
+  drawCount(): number {
     const random = (this.#machine.state() as Conventions | null)?.random;
     return random === undefined ? 0 : drawsTaken(random);
   }
@@ -104,14 +104,15 @@ export class NodeRun<Message, Command, Output, Write, State, History> {
   finish(): ExploredNode<State> {
     const state = this.#machine.state();
     const by = this.#renumber(state);
-    rest(state as Conventions);
+    normalizeIdle(state as Conventions);
     this.#model.normalize?.(state);
-    const held = by === 0 ? this.#held : this.#held.map(({ after, event }) => ({ after: after - by, event }));
+    const deferred =
+      by === 0 ? this.#deferred : this.#deferred.map(({ after, event }) => ({ after: after - by, event }));
     return {
       state,
       durable: this.#durable,
       pending: this.#pending,
-      held: inAnyOrder(this.#model, held),
+      held: normalizeEffects(this.#model, deferred),
       written: this.#written - by,
       stored: this.#stored - by,
     };
@@ -132,7 +133,7 @@ export class NodeRun<Message, Command, Output, Write, State, History> {
   #drain(): void {
     let turns = 0;
     for (let effects = this.#machine.take(); effects !== NOTHING; effects = this.#machine.take()) {
-      if (++turns > MAX_TURNS) throw doesNotRest(this.#id);
+      if (++turns > MAX_TURNS) throw endlessEffectsError(this.#id);
       if (effects.writes.length > 0) this.#write(effects.writes);
       for (const { to, message, after } of effects.messages) {
         this.#emit(after, { type: 'sent', envelope: { from: this.#id, to, message } });
@@ -147,28 +148,28 @@ export class NodeRun<Message, Command, Output, Write, State, History> {
       this.#pending.push(writes);
       return;
     }
-    this.#keep(writes);
+    this.#persist(writes);
     this.#onStored(this.#written);
     this.#inputs.push({ type: 'stored', upTo: this.#stored });
   }
 
-  #keep(writes: readonly Write[]): void {
+  #persist(writes: readonly Write[]): void {
     if (this.#durable !== null) for (const write of writes) this.#model.replay?.(this.#durable, clonePlain(write));
   }
 
   #onStored(upTo: number): void {
     this.#stored = upTo;
-    const ready = this.#held.filter(({ after }) => after <= upTo);
-    this.#held = this.#held.filter(({ after }) => after > upTo);
+    const ready = this.#deferred.filter(({ after }) => after <= upTo);
+    this.#deferred = this.#deferred.filter(({ after }) => after > upTo);
     for (const { event } of ready) this.#release(event);
   }
 
-  #emit(after: number, event: Event<Message, Output>): void {
+  #emit(after: number, event: NodeEvent<Message, Output>): void {
     if (after <= this.#stored) this.#release(event);
-    else this.#held.push({ after, event });
+    else this.#deferred.push({ after, event });
   }
 
-  #release(event: Event<Message, Output>): void {
+  #release(event: NodeEvent<Message, Output>): void {
     this.events.push(event);
     if (event.type !== 'output') return;
     for (const command of this.#model.answer?.(this.#id, event.output) ?? []) {
@@ -181,13 +182,13 @@ export class NodeRun<Message, Command, Output, Write, State, History> {
  * Normalizes deferred effects. If neither the network nor the history observes the send order, messages are sorted and
  * put last. Outputs keep their order.
  */
-export function inAnyOrder<Message, Output>(
+export function normalizeEffects<Message, Output>(
   { network, history }: { readonly network?: NetworkModel; readonly history?: { readonly sent?: unknown } },
-  held: readonly Held<Message, Output>[],
-): Held<Message, Output>[] {
-  if (network?.ordered === true || history?.sent !== undefined) return [...held];
-  const messages = held.filter(({ event }) => event.type === 'sent');
-  return [...held.filter(({ event }) => event.type !== 'sent'), ...messages.sort(compareValues)];
+  deferred: readonly DeferredEffect<Message, Output>[],
+): DeferredEffect<Message, Output>[] {
+  if (network?.ordered === true || history?.sent !== undefined) return [...deferred];
+  const messages = deferred.filter(({ event }) => event.type === 'sent');
+  return [...deferred.filter(({ event }) => event.type !== 'sent'), ...messages.sort(compareValues)];
 }
 
 /** Returns a copy of the state in which `timer` is due. */
@@ -203,22 +204,22 @@ export function armedTimers(state: unknown): readonly string[] | undefined {
 }
 
 /** Normalizes an idle machine's state: timers record only whether they are armed, and the random generator is reset. */
-function rest(state: Conventions | null): void {
+function normalizeIdle(state: Conventions | null): void {
   if (typeof state !== 'object' || state === null) return;
   const { timers } = state;
   if (timers !== undefined) {
     for (const name of Object.keys(timers)) if (timers[name]! < Infinity) timers[name] = ARMED;
   }
-  withoutRandom(state);
+  resetRandom(state);
 }
 
 /** Resets a state's random generator in place, since each step starts with a scripted generator. */
-export function withoutRandom<State>(state: State): State {
+export function resetRandom<State>(state: State): State {
   const conventions = state as Conventions | null;
   if (conventions?.random !== undefined) conventions.random = { ...IDLE_RANDOM };
   return state;
 }
 
-function doesNotRest(id: string): QuorateError {
+function endlessEffectsError(id: string): QuorateError {
   return new QuorateError('does-not-rest', `${id} keeps producing effects; take() must return NOTHING in the end`);
 }

@@ -3,7 +3,7 @@ import type { NodeId } from '../../../base/core/node-id.js';
 import { findDifference } from '../compare.js';
 import { Interner } from './interner.js';
 import type { Envelope, ExploredNode, MachineModel } from './machine-model.js';
-import { armedTimers, makeDue, NodeRun, withoutRandom, type Event } from './node-run.js';
+import { armedTimers, makeDue, NodeRun, resetRandom, type NodeEvent } from './node-run.js';
 import { clonePlain } from './plain.js';
 import { scriptedRandom } from './scripted-random.js';
 import { TupleTable } from './tuple-table.js';
@@ -19,7 +19,7 @@ export type NodeInput =
   | { readonly type: 'start' };
 
 /** The result of one step of a node. */
-export interface Outcome<Message, Output> {
+export interface StepOutcome<Message, Output> {
   /** The id of this outcome, unique among all outcomes. */
   readonly id: number;
   /** The id of the node's state after the step. */
@@ -27,7 +27,7 @@ export interface Outcome<Message, Output> {
   /** The ids of the envelopes that the node sent. */
   readonly sent: readonly number[];
   /** The messages and outputs of the step, in order. */
-  readonly events: readonly Event<Message, Output>[];
+  readonly events: readonly NodeEvent<Message, Output>[];
 }
 
 /** The one timer of a machine that does not keep its deadlines in `timers`. */
@@ -42,11 +42,11 @@ const KINDS = ['message', 'command', 'timer', 'peer', 'store', 'crash', 'start']
 export class NodeTable<Message, Command, Output, Write, State, History> {
   readonly interner = new Interner(true);
   readonly #model: MachineModel<Message, Command, Output, Write, State, History>;
-  readonly #places: ReadonlyMap<NodeId, number>;
+  readonly #nodeIndexes: ReadonlyMap<NodeId, number>;
   readonly #envelopes = new TupleTable();
   readonly #tuple = new Uint32Array(4);
   readonly #steps = new TupleTable();
-  readonly #outcomes: (readonly Outcome<Message, Output>[])[] = [];
+  readonly #outcomes: (readonly StepOutcome<Message, Output>[])[] = [];
   readonly #timerNames: string[] = [];
   /** Caches the timers that may fire, by node state and node index. */
   readonly #timers: (readonly number[])[] = [];
@@ -55,7 +55,7 @@ export class NodeTable<Message, Command, Output, Write, State, History> {
 
   constructor(model: MachineModel<Message, Command, Output, Write, State, History>) {
     this.#model = model;
-    this.#places = new Map(model.nodes.map((id, place) => [id, place]));
+    this.#nodeIndexes = new Map(model.nodes.map((id, nodeIndex) => [id, nodeIndex]));
   }
 
   /** Returns the node state with an id. */
@@ -64,13 +64,13 @@ export class NodeTable<Message, Command, Output, Write, State, History> {
   }
 
   /** Returns the id of a node's state before its first start. */
-  unborn(id: NodeId): number {
-    return this.#born(this.#model.initialState(id));
+  initialNode(id: NodeId): number {
+    return this.#freshNode(this.#model.initialState(id));
   }
 
   /** Returns the envelope with an id. */
-  envelope(number: number): Envelope<Message> {
-    const start = this.#envelopes.start(number);
+  envelope(envelopeId: number): Envelope<Message> {
+    const start = this.#envelopes.start(envelopeId);
     const { words } = this.#envelopes;
     const { nodes } = this.#model;
     const message = this.interner.value(words[start + 2]!) as Message;
@@ -78,36 +78,36 @@ export class NodeTable<Message, Command, Output, Write, State, History> {
   }
 
   /** The index of the node that receives an envelope. */
-  destination(number: number): number {
-    return this.#envelopes.words[this.#envelopes.start(number) + 1]!;
+  destination(envelopeId: number): number {
+    return this.#envelopes.words[this.#envelopes.start(envelopeId) + 1]!;
   }
 
   /** A number that identifies an envelope's sender and receiver. */
-  pair(number: number): number {
-    const start = this.#envelopes.start(number);
+  pair(envelopeId: number): number {
+    const start = this.#envelopes.start(envelopeId);
     return this.#envelopes.words[start]! * this.#model.nodes.length + this.#envelopes.words[start + 1]!;
   }
 
   /** The ids of a node's armed timers that may fire. */
-  timers(place: number, node: number): readonly number[] {
-    const key = node * this.#model.nodes.length + place;
-    return (this.#timers[key] ??= this.#findTimers(place, node));
+  timers(nodeIndex: number, node: number): readonly number[] {
+    const key = node * this.#model.nodes.length + nodeIndex;
+    return (this.#timers[key] ??= this.#findTimers(nodeIndex, node));
   }
 
-  #findTimers(place: number, node: number): readonly number[] {
+  #findTimers(nodeIndex: number, node: number): readonly number[] {
     const { state } = this.node(node);
-    const id = this.#model.nodes[place]!;
-    const armed = armedTimers(state) ?? (this.#wakeAt(place, node) < Infinity ? [WAKE] : []);
+    const id = this.#model.nodes[nodeIndex]!;
+    const armed = armedTimers(state) ?? (this.#wakeAt(nodeIndex, node) < Infinity ? [WAKE] : []);
     const names = armed.filter((name) => this.#model.mayFire?.(id, name, state) ?? true);
     return names.map((name) => {
-      const known = this.#timerNames.indexOf(name);
-      return known >= 0 ? known : this.#timerNames.push(name) - 1;
+      const existing = this.#timerNames.indexOf(name);
+      return existing >= 0 ? existing : this.#timerNames.push(name) - 1;
     });
   }
 
   /** When a machine in that state would wake. */
-  #wakeAt(place: number, node: number): number {
-    return this.#model.create(this.#model.nodes[place]!, clonePlain(this.node(node).state)).wakeAt;
+  #wakeAt(nodeIndex: number, node: number): number {
+    return this.#model.create(this.#model.nodes[nodeIndex]!, clonePlain(this.node(node).state)).wakeAt;
   }
 
   /** The name of a timer. */
@@ -116,24 +116,24 @@ export class NodeTable<Message, Command, Output, Write, State, History> {
   }
 
   /** The ids of the commands that a node may receive. */
-  commands(place: number, node: number, given: number): readonly number[] {
-    const commands = this.#model.commands?.(this.#model.nodes[place]!, this.node(node).state, given) ?? [];
+  commands(nodeIndex: number, node: number, commandCount: number): readonly number[] {
+    const commands = this.#model.commands?.(this.#model.nodes[nodeIndex]!, this.node(node).state, commandCount) ?? [];
     return commands.map((command) => this.interner.id(command));
   }
 
   /** The peer notifications that a node may receive, encoded as numbers. {@link peerOf} decodes them. */
-  notices(place: number, node: number): readonly number[] {
-    const key = node * this.#model.nodes.length + place;
-    return (this.#notices[key] ??= this.#findNotices(place, node));
+  notices(nodeIndex: number, node: number): readonly number[] {
+    const key = node * this.#model.nodes.length + nodeIndex;
+    return (this.#notices[key] ??= this.#findNotices(nodeIndex, node));
   }
 
-  #findNotices(place: number, node: number): readonly number[] {
+  #findNotices(nodeIndex: number, node: number): readonly number[] {
     const { nodes } = this.#model;
     const { state } = this.node(node);
-    const all = nodes.flatMap((_, peer) => (peer === place ? [] : [2 * peer, 2 * peer + 1]));
+    const all = nodes.flatMap((_, peer) => (peer === nodeIndex ? [] : [2 * peer, 2 * peer + 1]));
     return all.filter((notice) => {
       const { id, up } = this.peerOf(notice);
-      return this.#model.mayNotice?.(nodes[place]!, id, up, state) ?? true;
+      return this.#model.mayNotice?.(nodes[nodeIndex]!, id, up, state) ?? true;
     });
   }
 
@@ -143,57 +143,57 @@ export class NodeTable<Message, Command, Output, Write, State, History> {
   }
 
   /** Returns the possible outcomes of an input, one for each distinct result of the random draws. */
-  step(place: number, node: number, input: NodeInput): readonly Outcome<Message, Output>[] {
-    this.#tuple[0] = place;
+  step(nodeIndex: number, node: number, input: NodeInput): readonly StepOutcome<Message, Output>[] {
+    this.#tuple[0] = nodeIndex;
     this.#tuple[1] = node;
     this.#tuple[2] = KINDS.indexOf(input.type);
     this.#tuple[3] = argument(input);
     const key = this.#steps.add(this.#tuple, 4);
-    return (this.#outcomes[key] ??= this.#explore(place, node, input));
+    return (this.#outcomes[key] ??= this.#explore(nodeIndex, node, input));
   }
 
-  #explore(place: number, node: number, input: NodeInput): readonly Outcome<Message, Output>[] {
+  #explore(nodeIndex: number, node: number, input: NodeInput): readonly StepOutcome<Message, Output>[] {
     const { draws = [0.5] } = this.#model;
     const [first] = draws;
-    const run = this.#run(place, node, input, first!, first!);
-    const drawn = run.drawn(); // read before normalization resets the generator
+    const run = this.#run(nodeIndex, node, input, first!, first!);
+    const drawn = run.drawCount(); // read before normalization resets the generator
     const outcomes = [this.#outcome(run)];
     if (drawn === 0 || draws.length === 1) return outcomes;
-    for (const one of draws) {
-      for (const two of draws) {
-        const other = this.#outcome(this.#run(place, node, input, one, two));
-        if (!outcomes.some((known) => sameOutcome(known, other))) outcomes.push(other);
+    for (const firstDraw of draws) {
+      for (const secondDraw of draws) {
+        const other = this.#outcome(this.#run(nodeIndex, node, input, firstDraw, secondDraw));
+        if (!outcomes.some((existing) => sameOutcome(existing, other))) outcomes.push(other);
       }
     }
     return outcomes;
   }
 
-  #outcome(run: NodeRun<Message, Command, Output, Write, State, History>): Outcome<Message, Output> {
+  #outcome(run: NodeRun<Message, Command, Output, Write, State, History>): StepOutcome<Message, Output> {
     const node = this.interner.id(run.finish());
-    const events = run.events.filter((event) => event.type === 'output' || this.#places.has(event.envelope.to));
+    const events = run.events.filter((event) => event.type === 'output' || this.#nodeIndexes.has(event.envelope.to));
     const sent = events.flatMap((event) => (event.type === 'sent' ? [this.envelopeId(event.envelope)] : []));
     return { id: this.#outcomeCount++, node, sent, events };
   }
 
   /** Interns an envelope, and returns its id. */
   envelopeId({ from, to, message }: Envelope<Message>): number {
-    this.#tuple[0] = this.#places.get(from)!;
-    this.#tuple[1] = this.#places.get(to)!;
+    this.#tuple[0] = this.#nodeIndexes.get(from)!;
+    this.#tuple[1] = this.#nodeIndexes.get(to)!;
     this.#tuple[2] = this.interner.id(message);
     return this.#envelopes.add(this.#tuple, 3);
   }
 
   #run(
-    place: number,
+    nodeIndex: number,
     node: number,
     input: NodeInput,
     first: number,
     second: number,
   ): NodeRun<Message, Command, Output, Write, State, History> {
-    const id = this.#model.nodes[place]!;
+    const id = this.#model.nodes[nodeIndex]!;
     const before = this.#prepared(this.node(node), input);
     const run = new NodeRun(this.#model, id, before, scriptedRandom(first, second));
-    if (input.type === 'timer' && before === this.node(node)) run.now = Math.max(0, this.#wakeAt(place, node));
+    if (input.type === 'timer' && before === this.node(node)) run.now = Math.max(0, this.#wakeAt(nodeIndex, node));
     if (input.type === 'start' || input.type === 'crash') run.start();
     else if (input.type === 'store') run.storeOldest();
     else run.input(this.#inputOf(input));
@@ -210,11 +210,11 @@ export class NodeTable<Message, Command, Output, Write, State, History> {
     const durable = clonePlain(node.durable)!;
     const kept = node.pending.flat().slice(0, input.keep) as Write[];
     for (const write of kept) this.#model.replay?.(durable, clonePlain(write));
-    return this.node(this.#born(durable));
+    return this.node(this.#freshNode(durable));
   }
 
-  #born(state: State): number {
-    const durable = (this.#model.crashes ?? 0) > 0 ? withoutRandom(clonePlain(state)) : null;
+  #freshNode(state: State): number {
+    const durable = (this.#model.crashes ?? 0) > 0 ? resetRandom(clonePlain(state)) : null;
     return this.interner.id({ state, durable, pending: [], held: [], written: 0, stored: 0 });
   }
 
@@ -245,6 +245,6 @@ function argument(input: NodeInput): number {
 }
 
 /** Whether two outcomes have the same node state and structurally equal events. */
-function sameOutcome<Message, Output>(a: Outcome<Message, Output>, b: Outcome<Message, Output>): boolean {
+function sameOutcome<Message, Output>(a: StepOutcome<Message, Output>, b: StepOutcome<Message, Output>): boolean {
   return a.node === b.node && findDifference(a.events, b.events) === null;
 }

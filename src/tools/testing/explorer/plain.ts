@@ -18,10 +18,10 @@ function cloneObject(value: object): unknown {
 
 /** Formats plain data as readable JSON, with substitutes for the types that JSON lacks. */
 export function describePlain(value: unknown): string {
-  return JSON.stringify(value, brief) ?? 'undefined';
+  return JSON.stringify(value, replacer) ?? 'undefined';
 }
 
-function brief(_name: string, value: unknown): unknown {
+function replacer(_name: string, value: unknown): unknown {
   if (value instanceof Set) return [...(value as Set<unknown>)];
   if (value instanceof Map) return [...(value as Map<unknown, unknown>)];
   if (isBytes(value)) return `${value.length} bytes`;

@@ -3,7 +3,7 @@ import type { NodeId } from '../../../base/core/node-id.js';
 import type { Envelope, MachineModel } from './machine-model.js';
 import { renameBy, type Rename } from './machine-symmetry.js';
 import type { Networks } from './network.js';
-import { inAnyOrder, type Held } from './node-run.js';
+import { normalizeEffects, type DeferredEffect } from './node-run.js';
 import type { NodeTable } from './node-table.js';
 
 /** With more permutations, the reduction would cost more time than it saves. */
@@ -29,7 +29,7 @@ export class Renamings<Message, Command, Output, Write, State, History> {
   readonly #networks: Networks;
   /** All permutations except the identity. */
   readonly #all: readonly Renaming[];
-  readonly #places: number;
+  readonly #nodeCount: number;
   #best: Uint32Array<ArrayBuffer>;
   #candidate: Uint32Array<ArrayBuffer>;
 
@@ -42,13 +42,13 @@ export class Renamings<Message, Command, Output, Write, State, History> {
     this.#model = model;
     this.#nodes = nodes;
     this.#networks = networks;
-    this.#places = model.nodes.length;
+    this.#nodeCount = model.nodes.length;
     this.#best = new Uint32Array(width);
     this.#candidate = new Uint32Array(width);
     const groups = model.symmetry!.groups.map((group) => group.map((id) => model.nodes.indexOf(id)));
-    const orders = arrangements(groups, [model.nodes.map((_, place) => place)]);
+    const orders = arrangements(groups, [model.nodes.map((_, nodeIndex) => nodeIndex)]);
     this.#all = orders.slice(1).map((sources) => ({
-      rename: renameBy(new Map(sources.map((source, place) => [model.nodes[source]!, model.nodes[place]!]))),
+      rename: renameBy(new Map(sources.map((source, nodeIndex) => [model.nodes[source]!, model.nodes[nodeIndex]!]))),
       sources,
       nodes: [],
       networks: [],
@@ -65,23 +65,23 @@ export class Renamings<Message, Command, Output, Write, State, History> {
    * Replaces a state with the representative of its symmetry class: its lexicographically smallest renaming. Interned
    * ids never change, so the result does not depend on the order of discovery.
    */
-  represent(words: Uint32Array): void {
+  canonicalize(words: Uint32Array): void {
     this.#best.set(words);
-    for (let way = 0; way < this.#all.length; way++) {
-      if (this.#rename(way, words, this.#best)) [this.#best, this.#candidate] = [this.#candidate, this.#best];
+    for (let permutation = 0; permutation < this.#all.length; permutation++) {
+      if (this.#rename(permutation, words, this.#best)) [this.#best, this.#candidate] = [this.#candidate, this.#best];
     }
     words.set(this.#best);
   }
 
   /** Returns a copy of a state with one permutation applied. */
-  renamed(way: number, words: Uint32Array): Uint32Array<ArrayBuffer> {
-    this.#rename(way, words, null);
+  renamed(permutation: number, words: Uint32Array): Uint32Array<ArrayBuffer> {
+    this.#rename(permutation, words, null);
     return this.#candidate.slice();
   }
 
   /** Writes the renamed state into `#candidate`. Returns false as soon as the result cannot be smaller than `bound`. */
-  #rename(way: number, words: Uint32Array, bound: Uint32Array | null): boolean {
-    const renaming = this.#all[way]!;
+  #rename(permutation: number, words: Uint32Array, bound: Uint32Array | null): boolean {
+    const renaming = this.#all[permutation]!;
     let isLess = bound === null;
     for (let i = 0; i < words.length; i++) {
       const word = this.#word(renaming, words, i);
@@ -93,36 +93,40 @@ export class Renamings<Message, Command, Output, Write, State, History> {
   }
 
   #word(renaming: Renaming, words: Uint32Array, i: number): number {
-    const behind = i - this.#places;
-    if (behind < 0) return this.#node(renaming, words[renaming.sources[i]!]!, renaming.sources[i]!);
-    if (behind === 0) return (renaming.networks[words[i]!] ??= this.#renameNetwork(renaming, words[i]!));
-    if (behind === 1) return (renaming.histories[words[i]!] ??= this.#renameHistory(renaming, words[i]!));
+    const pastNodes = i - this.#nodeCount;
+    if (pastNodes < 0) return this.#node(renaming, words[renaming.sources[i]!]!, renaming.sources[i]!);
+    if (pastNodes === 0) return (renaming.networks[words[i]!] ??= this.#renameNetwork(renaming, words[i]!));
+    if (pastNodes === 1) return (renaming.histories[words[i]!] ??= this.#renameHistory(renaming, words[i]!));
     return words[i]!;
   }
 
-  #node(renaming: Renaming, node: number, place: number): number {
-    const key = node * this.#places + place;
-    return (renaming.nodes[key] ??= this.#renameNode(renaming, node, this.#model.nodes[place]!));
+  #node(renaming: Renaming, node: number, nodeIndex: number): number {
+    const key = node * this.#nodeCount + nodeIndex;
+    return (renaming.nodes[key] ??= this.#renameNode(renaming, node, this.#model.nodes[nodeIndex]!));
   }
 
-  #renameNode({ rename }: Renaming, number: number, id: NodeId): number {
+  #renameNode({ rename }: Renaming, internedId: number, id: NodeId): number {
     const symmetry = this.#model.symmetry!;
     const rewrite = (state: State): State => symmetry.state?.(state, rename, id) ?? rename(state);
-    const { state, durable, pending, held, ...counts } = this.#nodes.node(number);
+    const { state, durable, pending, held, ...counts } = this.#nodes.node(internedId);
     const writes = pending as readonly (readonly Write[])[];
     return this.#nodes.interner.id({
       ...counts,
       state: rewrite(state),
       durable: durable === null ? null : rewrite(durable),
       pending: writes.map((batch) => batch.map((write) => symmetry.write?.(write, rename, id) ?? rename(write))),
-      held: inAnyOrder(
+      held: normalizeEffects(
         this.#model,
-        (held as readonly Held<Message, Output>[]).map((waiting) => this.#renameHeld(waiting, id, rename)),
+        (held as readonly DeferredEffect<Message, Output>[]).map((effect) => this.#renameDeferred(effect, id, rename)),
       ),
     });
   }
 
-  #renameHeld({ after, event }: Held<Message, Output>, id: NodeId, rename: Rename): Held<Message, Output> {
+  #renameDeferred(
+    { after, event }: DeferredEffect<Message, Output>,
+    id: NodeId,
+    rename: Rename,
+  ): DeferredEffect<Message, Output> {
     if (event.type === 'sent') {
       return { after, event: { ...event, envelope: this.#renameEnvelope(event.envelope, rename) } };
     }
@@ -145,9 +149,9 @@ export class Renamings<Message, Command, Output, Write, State, History> {
     return renamed;
   }
 
-  #renameHistory({ rename }: Renaming, number: number): number {
+  #renameHistory({ rename }: Renaming, internedId: number): number {
     const { interner } = this.#nodes;
-    const history = interner.value(number) as History;
+    const history = interner.value(internedId) as History;
     return interner.id(this.#model.symmetry!.history?.(history, rename) ?? rename(history));
   }
 }
@@ -164,7 +168,7 @@ function arrangements(
     throw new InvalidOptionError('symmetry.groups', groups, `groups with at most ${MAX_RENAMINGS} permutations`);
   }
   const arranged = orders.flatMap((order) => {
-    return all.map((permuted) => order.map((source, place) => permuted[group.indexOf(place)] ?? source));
+    return all.map((permuted) => order.map((source, nodeIndex) => permuted[group.indexOf(nodeIndex)] ?? source));
   });
   return arrangements(others, arranged);
 }

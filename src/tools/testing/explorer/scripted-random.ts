@@ -1,7 +1,7 @@
 import type { RandomState } from '../../../base/core/random.js';
 
 /** The inverse of 9 modulo 2^32. */
-const NINTH = 0x38e3_8e39;
+const INVERSE_OF_9 = 0x38e3_8e39;
 
 /** The normalized generator state of an idle machine, which retains nothing of earlier draws. */
 export const IDLE_RANDOM: Readonly<RandomState> = { a: 0, b: 0, c: 0, d: 0 };
@@ -12,7 +12,7 @@ export const IDLE_RANDOM: Readonly<RandomState> = { a: 0, b: 0, c: 0, d: 0 };
  */
 export function scriptedRandom(first: number, second: number): RandomState {
   const [one, two] = [toUint32(first), toUint32(second)];
-  return { a: one, b: 0, c: Math.imul(two - 1, NINTH) >>> 0, d: 0 };
+  return { a: one, b: 0, c: Math.imul(two - 1, INVERSE_OF_9) >>> 0, d: 0 };
 }
 
 /** How many numbers were drawn from a {@link scriptedRandom}. */

@@ -24,39 +24,39 @@ export interface Symmetry<State> {
 }
 
 /** 10!, the number of orders of ten parts with equal keys. With more orders, a search would make no progress. */
-const MOST_ORDERS = 3_628_800;
+const MAX_ORDERS = 3_628_800;
 /** With fewer parts than this, trying all orders is faster than finding the equivalent ones. */
-const LEAST_TWINS = 5;
+const MIN_PARTS_FOR_TWINS = 5;
 
 /**
  * Returns the representative of a state's symmetry class: the structurally smallest of all renamings that sort the
  * parts by key. All states of a class have the same set of such renamings, so the result does not depend on discovery
  * order or tie-breaking. O(product of the factorials of the numbers of parts with equal keys).
  *
- * @param goOn - called before each order. If it returns false, the function stops early and its result is meaningless
+ * @param shouldContinue - called before each order. If it returns false, the function stops early and its result is meaningless
  * @throws InvalidOptionError when there are too many orders
  */
 export function representative<State>(
   symmetry: Symmetry<State>,
   state: State,
-  goOn: () => boolean = () => true,
+  shouldContinue: () => boolean = () => true,
 ): State {
   const keys = Array.from({ length: symmetry.size }, (_, part) => symmetry.key?.(state, part) ?? null);
   const parts = keys.map((_, part) => part).sort((a, b) => compareValues(keys[a], keys[b]));
   const twins = twinsOf(symmetry, state, parts, keys);
-  let least: State | undefined;
+  let smallest: State | undefined;
   forEachOrder(parts, keys, twins, 0, (order) => {
-    if (!goOn()) return false;
+    if (!shouldContinue()) return false;
     const candidate = symmetry.permute(state, inverse(order));
-    if (least === undefined || compareValues(candidate, least) < 0) least = candidate;
+    if (smallest === undefined || compareValues(candidate, smallest) < 0) smallest = candidate;
     return true;
   });
-  return least ?? state;
+  return smallest ?? state;
 }
 
 function inverse(order: readonly number[]): number[] {
   const permutation = new Array<number>(order.length);
-  for (let place = 0; place < order.length; place++) permutation[order[place]!] = place;
+  for (let index = 0; index < order.length; index++) permutation[order[index]!] = index;
   return permutation;
 }
 
@@ -74,18 +74,18 @@ function twinsOf<State>(
   let orders = 1;
   for (let from = 0, to = 1; from < parts.length; from = to++) {
     while (to < parts.length && compareValues(keys[parts[from]!], keys[parts[to]!]) === 0) to++;
-    const alike = parts.slice(from, to);
-    if (alike.length < LEAST_TWINS) continue;
+    const sameKey = parts.slice(from, to);
+    if (sameKey.length < MIN_PARTS_FOR_TWINS) continue;
     const counts = new Map<number, number>();
-    alike.forEach((part, i) => {
+    sameKey.forEach((part, i) => {
       const twin = [...counts.keys()].find((first) => areTwins(symmetry, state, first, part)) ?? part;
       const count = (counts.get(twin) ?? 0) + 1;
       counts.set(twin, count);
       twins[part] = twin;
       orders *= (i + 1) / count;
     });
-    if (orders <= MOST_ORDERS * 1.001) continue; // allow for rounding errors
-    const allowed = `a function that gives different parts different keys: ${alike.length} parts of one state have the same key, too many to try in every order`;
+    if (orders <= MAX_ORDERS * 1.001) continue; // allow for rounding errors
+    const allowed = `a function that gives different parts different keys: ${sameKey.length} parts of one state have the same key, too many to try in every order`;
     throw new InvalidOptionError('symmetry.key', 'key' in symmetry ? 'not selective enough' : undefined, allowed);
   }
   return twins;
@@ -113,9 +113,9 @@ function forEachOrder(
     if (other > from && compareValues(keys[parts[from]!], keys[parts[other]!]) !== 0) break;
     if (hasTwin(parts, twins, from, other)) continue;
     swap(parts, from, other);
-    const goesOn = forEachOrder(parts, keys, twins, from + 1, visit);
+    const shouldContinue = forEachOrder(parts, keys, twins, from + 1, visit);
     swap(parts, from, other);
-    if (!goesOn) return false;
+    if (!shouldContinue) return false;
   }
   return true;
 }

@@ -17,8 +17,8 @@ export function hashWords(words: Uint32Array, from: number, length: number, seed
 }
 
 /** Returns a copy of `array` that is 1.5 times as long, and has at least `minLength` elements. */
-export function grown(array: Uint32Array<ArrayBuffer>, least: number): Uint32Array<ArrayBuffer> {
-  const larger = new Uint32Array(Math.max(least, array.length + (array.length >> 1)));
+export function growArray(array: Uint32Array<ArrayBuffer>, minLength: number): Uint32Array<ArrayBuffer> {
+  const larger = new Uint32Array(Math.max(minLength, array.length + (array.length >> 1)));
   larger.set(array);
   return larger;
 }
@@ -63,8 +63,8 @@ export class TupleTable {
   /** Adds the first `length` words of `tuple` if absent, and returns the tuple's id. */
   add(tuple: Uint32Array, length: number): number {
     const slot = this.#find(tuple, length);
-    const known = this.#slots[slot]!;
-    return known === EMPTY ? this.#insert(slot, tuple, length) : known;
+    const existing = this.#slots[slot]!;
+    return existing === EMPTY ? this.#insert(slot, tuple, length) : existing;
   }
 
   /** Whether the table contains a tuple. */
@@ -94,8 +94,8 @@ export class TupleTable {
   #insert(slot: number, tuple: Uint32Array, length: number): number {
     const id = this.#size++;
     const start = this.#starts[id]!;
-    if (start + length > this.words.length) this.words = grown(this.words, start + length);
-    if (id + 2 > this.#starts.length) this.#starts = grown(this.#starts, id + 2);
+    if (start + length > this.words.length) this.words = growArray(this.words, start + length);
+    if (id + 2 > this.#starts.length) this.#starts = growArray(this.#starts, id + 2);
     for (let i = 0; i < length; i++) this.words[start + i] = tuple[i]!;
     this.#starts[id + 1] = start + length;
     this.#slots[slot] = id;

@@ -22,27 +22,27 @@ export class Candidates {
   /** Each entry's index in time order. */
   readonly #rank: Int32Array;
   readonly #isOpen: Uint8Array;
-  readonly #known: number;
-  readonly #open: number;
+  readonly #completedHead: number;
+  readonly #openHead: number;
   readonly #scratch: Uint32Array;
 
   constructor(operations: readonly Interval[]) {
     const entries = 2 * operations.length;
-    this.#known = entries;
-    this.#open = entries + 1;
+    this.#completedHead = entries;
+    this.#openHead = entries + 1;
     this.#next = new Int32Array(entries + 2);
     this.#previous = new Int32Array(entries + 2);
     this.#rank = new Int32Array(entries);
     this.#isOpen = Uint8Array.from(operations, ({ returnedAt }) => (returnedAt === Infinity ? 1 : 0));
     this.#scratch = new Uint32Array(operations.length + 2);
-    this.#link(inOrder(operations));
+    this.#link(sortEntries(operations));
   }
 
   /** The earliest return among the remaining operations; {@link NONE} if all completed operations are linearized. */
   firstReturn(): number {
-    let entry = this.#next[this.#known]!;
-    while (entry !== this.#known && (entry & 1) === 0) entry = this.#next[entry]!;
-    return entry === this.#known ? NONE : entry;
+    let entry = this.#next[this.#completedHead]!;
+    while (entry !== this.#completedHead && (entry & 1) === 0) entry = this.#next[entry]!;
+    return entry === this.#completedHead ? NONE : entry;
   }
 
   /** An entry's index in time order. */
@@ -62,7 +62,7 @@ export class Candidates {
 
   /** The first candidate that was called before `firstReturn`; {@link NONE} if there is none. */
   first(firstReturn: number): number {
-    return this.#from(this.#next[this.#known]!, firstReturn);
+    return this.#from(this.#next[this.#completedHead]!, firstReturn);
   }
 
   /** The candidate to try after `operation`. */
@@ -100,22 +100,22 @@ export class Candidates {
 
   #from(entry: number, firstReturn: number): number {
     if (entry !== firstReturn) return entry >> 1;
-    return this.#fromOpen(this.#next[this.#open]!, firstReturn);
+    return this.#fromOpen(this.#next[this.#openHead]!, firstReturn);
   }
 
   #fromOpen(entry: number, firstReturn: number): number {
-    return entry === this.#open || this.#rank[entry]! > this.#rank[firstReturn]! ? NONE : entry >> 1;
+    return entry === this.#openHead || this.#rank[entry]! > this.#rank[firstReturn]! ? NONE : entry >> 1;
   }
 
   #link(order: readonly number[]): void {
-    let [lastKnown, lastOpen] = [this.#known, this.#open];
+    let [lastCompleted, lastOpen] = [this.#completedHead, this.#openHead];
     for (const [rank, entry] of order.entries()) {
       this.#rank[entry] = rank;
       if (this.#isOpen[entry >> 1] === 1) lastOpen = this.#join(lastOpen, entry);
-      else lastKnown = this.#join(lastKnown, entry);
+      else lastCompleted = this.#join(lastCompleted, entry);
     }
-    this.#join(lastKnown, this.#known);
-    this.#join(lastOpen, this.#open);
+    this.#join(lastCompleted, this.#completedHead);
+    this.#join(lastOpen, this.#openHead);
   }
 
   #join(entry: number, next: number): number {
@@ -136,7 +136,7 @@ export class Candidates {
 }
 
 /** Sorts calls and returns by time. On a tie calls come first, so that the operations count as concurrent. */
-function inOrder(operations: readonly Interval[]): number[] {
+function sortEntries(operations: readonly Interval[]): number[] {
   const timeOf = (entry: number): number =>
     (entry & 1) === 0 ? operations[entry >> 1]!.calledAt : operations[entry >> 1]!.returnedAt;
   const entries: number[] = [];

@@ -3,7 +3,7 @@ import { checkList, checkNumber, checkOptionKeys, checkOptions } from '../../../
 import { explain } from './explain.js';
 import type { History, HistoryOperation } from './history.js';
 import type { SequentialModel } from './model.js';
-import { Search, type Furthest, type Placeable } from './search.js';
+import { Search, type LongestPrefix, type SearchOperation } from './search.js';
 
 /** Options of {@link checkLinearizability}. */
 export interface LinearizabilityOptions {
@@ -91,14 +91,14 @@ export function checkLinearizability<State, Input, Output>(
   checkNumber('maxMemoryBytes', maxMemoryBytes, { min: 1 });
   const result = new Check(history, model, maxSteps, maxMemoryBytes).run(partitionsOf(history, model));
   return result.verdict === 'violation'
-    ? { ...result, operations: membersOf(result.partition, history, model) }
+    ? { ...result, operations: operationsOf(result.partition, history, model) }
     : result;
 }
 
 /** A partition that is not decided yet. */
-interface Undecided<State, Input, Output> {
+interface PartitionSearch<State, Input, Output> {
   readonly name: string;
-  readonly operations: readonly Placeable<Input, Output>[];
+  readonly operations: readonly SearchOperation<Input, Output>[];
   readonly search: Search<State, Input, Output>;
 }
 
@@ -109,8 +109,8 @@ class Check<State, Input, Output> {
   readonly #maxSteps: number;
   readonly #maxBytes: number;
   readonly #orders = new Map<string, readonly number[]>();
-  readonly #givenUp: string[] = [];
-  #undecided: Undecided<State, Input, Output>[] = [];
+  readonly #abandoned: string[] = [];
+  #undecided: PartitionSearch<State, Input, Output>[] = [];
   #steps = 0;
   #bytes = 0;
 
@@ -132,10 +132,10 @@ class Check<State, Input, Output> {
       if (violation !== null) return violation;
     }
     for (let slice = 2 * FIRST_SLICE; this.#undecided.length > 0 && this.#steps < this.#maxSteps; slice *= 2) {
-      const violation = this.#goOn(slice);
+      const violation = this.#runRound(slice);
       if (violation !== null) return violation;
     }
-    const undecided = [...this.#givenUp, ...this.#undecided.map(({ name }) => name)];
+    const undecided = [...this.#abandoned, ...this.#undecided.map(({ name }) => name)];
     if (undecided.length > 0) return { verdict: 'unknown', steps: this.#steps, undecided };
     return { verdict: 'ok', steps: this.#steps, orders: this.#orders };
   }
@@ -146,59 +146,59 @@ class Check<State, Input, Output> {
    */
   #begin(name: string, operations: readonly number[]): LinearizabilityResult | null {
     if (this.#steps >= this.#maxSteps) {
-      this.#givenUp.push(name);
+      this.#abandoned.push(name);
       return null;
     }
-    if (happensInTurn(this.#model, this.#history, operations)) {
+    if (isValidSequence(this.#model, this.#history, operations)) {
       this.#steps += operations.length;
       this.#orders.set(name, operations);
       return null;
     }
-    const placeables = operations.map((index) => placeable(this.#history, index));
-    const hindsight = this.#model.hindsight?.(placeables);
-    if (hindsight === null) return this.#violation(name, this.#explain(placeables));
-    const search = new Search(this.#model, placeables, hindsight);
-    return this.#turn({ name, operations: placeables, search }, FIRST_SLICE);
+    const searchOperations = operations.map((index) => toSearchOperation(this.#history, index));
+    const hindsight = this.#model.hindsight?.(searchOperations);
+    if (hindsight === null) return this.#violation(name, this.#explain(searchOperations));
+    const search = new Search(this.#model, searchOperations, hindsight);
+    return this.#runSlice({ name, operations: searchOperations, search }, FIRST_SLICE);
   }
 
   /** Runs one slice for each undecided partition. */
-  #goOn(slice: number): LinearizabilityResult | null {
+  #runRound(slice: number): LinearizabilityResult | null {
     const waiting = this.#undecided;
     this.#undecided = [];
-    for (const one of waiting) {
-      this.#bytes -= one.search.bytes;
-      const violation = this.#turn(one, slice);
+    for (const entry of waiting) {
+      this.#bytes -= entry.search.bytes;
+      const violation = this.#runSlice(entry, slice);
       if (violation !== null) return violation;
     }
     return null;
   }
 
-  #turn(one: Undecided<State, Input, Output>, slice: number): LinearizabilityResult | null {
-    const { name, operations, search } = one;
+  #runSlice(entry: PartitionSearch<State, Input, Output>, slice: number): LinearizabilityResult | null {
+    const { name, operations, search } = entry;
     const before = search.steps;
     const state = search.run(Math.min(slice, this.#maxSteps - this.#steps), this.#maxBytes - this.#bytes);
     this.#steps += search.steps - before;
     if (state === 'found') this.#orders.set(name, search.order());
-    if (state === 'going on') this.#keep(one);
+    if (state === 'going on') this.#requeue(entry);
     if (state !== 'impossible') return null;
     const isExact = this.#model.hindsight === undefined;
     return this.#violation(name, isExact ? search.furthest() : this.#explain(operations));
   }
 
-  #keep(one: Undecided<State, Input, Output>): void {
-    const { bytes } = one.search;
-    if (this.#bytes + bytes > this.#maxBytes) this.#givenUp.push(one.name);
+  #requeue(entry: PartitionSearch<State, Input, Output>): void {
+    const { bytes } = entry.search;
+    if (this.#bytes + bytes > this.#maxBytes) this.#abandoned.push(entry.name);
     else {
-      this.#undecided.push(one);
+      this.#undecided.push(entry);
       this.#bytes += bytes;
     }
   }
 
-  #explain(operations: readonly Placeable<Input, Output>[]): Furthest {
+  #explain(operations: readonly SearchOperation<Input, Output>[]): LongestPrefix {
     return explain(this.#model, operations, { steps: EXPLANATION_STEPS, bytes: this.#maxBytes });
   }
 
-  #violation(partition: string, { order, stuckAt, state }: Furthest): LinearizabilityResult {
+  #violation(partition: string, { order, stuckAt, state }: LongestPrefix): LinearizabilityResult {
     const found = { partition, operations: [], prefix: order, culprit: stuckAt, state };
     return { verdict: 'violation', steps: this.#steps, ...found };
   }
@@ -208,7 +208,7 @@ class Check<State, Input, Output> {
  * Whether the operations are sequential in the given order, and the model allows them. Then no search is needed, as for
  * most partitions of a large map.
  */
-function happensInTurn<State, Input, Output>(
+function isValidSequence<State, Input, Output>(
   model: SequentialModel<State, Input, Output>,
   history: History<Input, Output>,
   operations: readonly number[],
@@ -225,7 +225,10 @@ function happensInTurn<State, Input, Output>(
   return true;
 }
 
-function placeable<Input, Output>(history: History<Input, Output>, index: number): Placeable<Input, Output> {
+function toSearchOperation<Input, Output>(
+  history: History<Input, Output>,
+  index: number,
+): SearchOperation<Input, Output> {
   const operation = history[index]!;
   const { input, calledAt } = operation;
   if (operation.outcome !== 'ok') return { index, input, output: undefined, calledAt, returnedAt: Infinity };
@@ -252,7 +255,7 @@ function partitionsOf<State, Input, Output>(
 }
 
 /** All operations of a partition, including those that needed no linearizing. */
-function membersOf<State, Input, Output>(
+function operationsOf<State, Input, Output>(
   name: string,
   history: History<Input, Output>,
   model: SequentialModel<State, Input, Output>,

@@ -1,5 +1,5 @@
 import type { SequentialModel } from './model.js';
-import { Search, type Furthest, type Placeable } from './search.js';
+import { Search, type LongestPrefix, type SearchOperation } from './search.js';
 
 /** How many steps and how much memory an explanation may take. */
 export interface ExplanationBudget {
@@ -15,21 +15,21 @@ export interface ExplanationBudget {
  */
 export function explain<State, Input, Output>(
   model: SequentialModel<State, Input, Output>,
-  operations: readonly Placeable<Input, Output>[],
+  operations: readonly SearchOperation<Input, Output>[],
   { steps, bytes }: ExplanationBudget,
-): Furthest {
+): LongestPrefix {
   const returned = operations
     .filter(({ returnedAt }) => returnedAt !== Infinity)
     .sort((a, b) => a.returnedAt - b.returnedAt || a.index - b.index);
-  const each = Math.ceil(steps / Math.log2(returned.length + 1));
+  const stepsPerProbe = Math.ceil(steps / Math.log2(returned.length + 1));
   let order: readonly number[] = [];
   let [possible, impossible] = [0, returned.length];
   while (impossible - possible > 1) {
     const middle = Math.floor((possible + impossible) / 2);
-    const some = beginning(operations, returned.slice(0, middle));
-    const hindsight = model.hindsight?.(some);
-    const search = hindsight === null ? null : new Search(model, some, hindsight);
-    const state = search === null ? 'impossible' : search.run(each, bytes);
+    const prefix = prefixOf(operations, returned.slice(0, middle));
+    const hindsight = model.hindsight?.(prefix);
+    const search = hindsight === null ? null : new Search(model, prefix, hindsight);
+    const state = search === null ? 'impossible' : search.run(stepsPerProbe, bytes);
     if (state === 'impossible') impossible = middle;
     else possible = middle;
     if (state === 'found') order = search!.order();
@@ -41,7 +41,7 @@ export function explain<State, Input, Output>(
 function stateAfter<State, Input, Output>(
   order: readonly number[],
   model: SequentialModel<State, Input, Output>,
-  operations: readonly Placeable<Input, Output>[],
+  operations: readonly SearchOperation<Input, Output>[],
 ): string {
   const byIndex = new Map(operations.map((operation) => [operation.index, operation]));
   let state = model.init();
@@ -55,10 +55,10 @@ function stateAfter<State, Input, Output>(
 /**
  * The prefix of the history in which exactly `returned` have completed. The other calls in it have unknown outcomes.
  */
-function beginning<Input, Output>(
-  operations: readonly Placeable<Input, Output>[],
-  returned: readonly Placeable<Input, Output>[],
-): Placeable<Input, Output>[] {
+function prefixOf<Input, Output>(
+  operations: readonly SearchOperation<Input, Output>[],
+  returned: readonly SearchOperation<Input, Output>[],
+): SearchOperation<Input, Output>[] {
   const end = returned.at(-1)!.returnedAt;
   const required = new Set(returned);
   return operations

@@ -27,32 +27,32 @@ export function parseKeyValueHistory(lines: Iterable<string>): KeyValueOperation
     throw new InvalidOptionError('lines', lines, 'a list of lines, such as text.split("\\n")');
   const operations: KeyValueOperation[] = [];
   const open = new Map<number, number>();
-  let number = 0;
+  let lineNumber = 0;
   let last = -Infinity;
   for (const line of lines) {
-    number++;
+    lineNumber++;
     if (line.trim() === '') continue;
-    const fields = parseLine(line, number);
+    const fields = parseLine(line, lineNumber);
     const { type, id, timeNs } = fields;
-    if (typeof id !== 'number') throw malformed(number, 'needs a number as "id"');
+    if (typeof id !== 'number') throw malformed(lineNumber, 'needs a number as "id"');
     if (typeof timeNs !== 'number' || !Number.isFinite(timeNs)) {
-      throw malformed(number, 'needs a number as "timeNs"');
+      throw malformed(lineNumber, 'needs a number as "timeNs"');
     }
-    const at: number = Math.max(timeNs / NS_PER_MS, after(last));
+    const at: number = Math.max(timeNs / NS_PER_MS, nextTime(last));
     last = at;
-    if (type === 'call') open.set(id, operations.push(parseCall(fields, at, number)) - 1);
-    else if (type === 'return') applyReturn(operations, open, { id, fields, at, number });
-    else throw malformed(number, 'needs "call" or "return" as "type"');
+    if (type === 'call') open.set(id, operations.push(parseCall(fields, at, lineNumber)) - 1);
+    else if (type === 'return') applyReturn(operations, open, { id, fields, at, number: lineNumber });
+    else throw malformed(lineNumber, 'needs "call" or "return" as "type"');
   }
   return operations;
 }
 
 /** Returns the next later time: one nanosecond later, or the smallest representable step for large values. */
-function after(at: number): number {
+function nextTime(at: number): number {
   return at === -Infinity ? at : at + Math.max(1 / NS_PER_MS, Math.abs(at) * Number.EPSILON);
 }
 
-function parseLine(line: string, number: number): Fields {
+function parseLine(line: string, lineNumber: number): Fields {
   const text = readText(line);
   try {
     const value: unknown = JSON.parse(text);
@@ -60,18 +60,18 @@ function parseLine(line: string, number: number): Fields {
   } catch {
     // reported below
   }
-  throw malformed(number, 'is not a JSON object');
+  throw malformed(lineNumber, 'is not a JSON object');
 }
 
-function parseCall(fields: Fields, calledAt: number, number: number): KeyValueOperation {
+function parseCall(fields: Fields, calledAt: number, lineNumber: number): KeyValueOperation {
   const { op, key, value, process, replica } = fields;
-  const by = typeof replica === 'string' ? replica : process;
-  if (typeof by !== 'number' && typeof by !== 'string') throw malformed(number, 'has no "process"');
-  if (typeof key !== 'string') throw malformed(number, 'needs a string as "key"');
-  if (op === 'put' && value === undefined) throw malformed(number, 'has no "value" to put');
-  if (op !== 'put' && op !== 'get') throw malformed(number, 'needs "put" or "get" as "op"');
+  const caller = typeof replica === 'string' ? replica : process;
+  if (typeof caller !== 'number' && typeof caller !== 'string') throw malformed(lineNumber, 'has no "process"');
+  if (typeof key !== 'string') throw malformed(lineNumber, 'needs a string as "key"');
+  if (op === 'put' && value === undefined) throw malformed(lineNumber, 'has no "value" to put');
+  if (op !== 'put' && op !== 'get') throw malformed(lineNumber, 'needs "put" or "get" as "op"');
   const input: KeyValueInput = op === 'put' ? { op, key, value } : { op, key };
-  return { process: by, input, calledAt, outcome: 'unknown', returnedAt: null };
+  return { process: caller, input, calledAt, outcome: 'unknown', returnedAt: null };
 }
 
 /** A parsed `return` line. */
@@ -83,21 +83,21 @@ interface ReturnLine {
 }
 
 function applyReturn(operations: KeyValueOperation[], open: Map<number, number>, line: ReturnLine): void {
-  const { id, fields, at, number } = line;
+  const { id, fields, at, number: lineNumber } = line;
   const index = open.get(id);
   if (index === undefined)
-    throw malformed(number, `returns from call ${id}, which was never made or has already returned`);
+    throw malformed(lineNumber, `returns from call ${id}, which was never made or has already returned`);
   open.delete(id);
   const { process, input, calledAt } = operations[index]!;
   const common = { process, input, calledAt, returnedAt: at };
   const { outcome, found, value } = fields;
   if (outcome === 'failed' || outcome === 'unknown') operations[index] = { ...common, outcome };
-  else if (outcome !== 'ok') throw malformed(number, 'needs "ok", "failed" or "unknown" as "outcome"');
+  else if (outcome !== 'ok') throw malformed(lineNumber, 'needs "ok", "failed" or "unknown" as "outcome"');
   else if (input.op !== 'get') operations[index] = { ...common, outcome, output: undefined };
-  else if (typeof found !== 'boolean') throw malformed(number, 'needs true or false as "found"');
+  else if (typeof found !== 'boolean') throw malformed(lineNumber, 'needs true or false as "found"');
   else operations[index] = { ...common, outcome, output: { found, value } };
 }
 
-function malformed(line: number, what: string): MalformedError {
-  return new MalformedError(`line ${line} of the history ${what}`);
+function malformed(line: number, problem: string): MalformedError {
+  return new MalformedError(`line ${line} of the history ${problem}`);
 }

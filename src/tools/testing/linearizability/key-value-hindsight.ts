@@ -7,7 +7,7 @@ type Operation = HindsightOperation<KeyValueInput, KeyValueOutput>;
 /**
  * Represents every string that is not a prefix of any value still to be read. Only a put or a delete leaves this state.
  */
-const UNREAD_TEXT: KeyValueState = { found: true, value: '' };
+const UNOBSERVED: KeyValueState = { found: true, value: '' };
 
 /**
  * Prunes the search for one key, using the values that reads returned. A string only grows until it is replaced. So a
@@ -22,19 +22,19 @@ export function keyValueHindsight(
   operations: readonly Operation[],
   step: SequentialModel<KeyValueState, KeyValueInput, KeyValueOutput>['step'],
 ): Hindsight<KeyValueState, KeyValueInput, KeyValueOutput> {
-  const reads = new ReadTexts(operations);
-  const idle = idleWrites(operations);
+  const reads = new ObservedStrings(operations);
+  const unobserved = unobservedWrites(operations);
   return {
     step(state, operation) {
-      if (idle.has(operation)) return null;
+      if (unobserved.has(operation)) return null;
       const { input, output, calledAt } = operation;
-      if (state === UNREAD_TEXT && (input.op === 'append' || input.op === 'get'))
+      if (state === UNOBSERVED && (input.op === 'append' || input.op === 'get'))
         return input.op === 'append' ? state : null;
       const next = step(state, input, output);
       if (next === null || typeof next.value !== 'string') return next;
-      return reads.mayCome(next.value, calledAt) ? next : UNREAD_TEXT;
+      return reads.mayBeRead(next.value, calledAt) ? next : UNOBSERVED;
     },
-    key: (state) => (state === UNREAD_TEXT ? 'unread' : keyOfValue(state)),
+    key: (state) => (state === UNOBSERVED ? 'unread' : keyOfValue(state)),
   };
 }
 
@@ -44,7 +44,7 @@ export function keyOfValue({ found, value }: KeyValueState): string {
 }
 
 /** The strings that reads returned. */
-class ReadTexts {
+class ObservedStrings {
   /** The distinct strings, sorted. `#until` has the latest time at which each could have been read. */
   readonly #texts: string[];
   readonly #until: number[];
@@ -60,26 +60,26 @@ class ReadTexts {
   }
 
   /** Whether a string with this prefix can be read at or after `since`. */
-  mayCome(beginning: string, since: number): boolean {
+  mayBeRead(prefix: string, since: number): boolean {
     let [from, to] = [0, this.#texts.length];
     while (from < to) {
       const middle = (from + to) >> 1;
-      if (this.#texts[middle]! < beginning) from = middle + 1;
+      if (this.#texts[middle]! < prefix) from = middle + 1;
       else to = middle;
     }
-    for (; this.#texts[from]?.startsWith(beginning) === true; from++) if (this.#until[from]! >= since) return true;
+    for (; this.#texts[from]?.startsWith(prefix) === true; from++) if (this.#until[from]! >= since) return true;
     return false;
   }
 }
 
-function idleWrites(operations: readonly Operation[]): Set<Operation> {
+function unobservedWrites(operations: readonly Operation[]): Set<Operation> {
   const seen = operations.flatMap(({ output }) => (output?.found === true ? [output.value] : []));
   const open = operations.filter(({ returnedAt }) => returnedAt === Infinity);
-  return new Set(open.filter(({ input }) => 'value' in input && !seen.some((value) => shows(value, input.value))));
+  return new Set(open.filter(({ input }) => 'value' in input && !seen.some((value) => mayContain(value, input.value))));
 }
 
 /** Whether `value` could contain `written`, from a put or an append. */
-function shows(value: unknown, written: unknown): boolean {
+function mayContain(value: unknown, written: unknown): boolean {
   if (typeof value !== 'string') return isSame(value, written);
   return typeof written !== 'string' || value.includes(written); // an append treats a non-string as empty
 }

@@ -1,4 +1,4 @@
-import { unlessThrown } from '../../../base/core/returned.js';
+import { tryOrUndefined } from '../../../base/core/callback-results.js';
 import { canonicalText } from './canonical.js';
 import type { HistoryOperation } from './history.js';
 
@@ -10,9 +10,9 @@ export type Describe<Input, Output> = (operation: HistoryOperation<Input, Output
  * built-in models, and prints any other input as it is.
  */
 export function describeOperation(operation: HistoryOperation<unknown, unknown>): string {
-  const asked = describeInput(operation.input);
-  if (operation.outcome !== 'ok' || operation.output === undefined) return asked;
-  return `${asked} → ${describeOutput(operation.output)}`;
+  const call = describeInput(operation.input);
+  if (operation.outcome !== 'ok' || operation.output === undefined) return call;
+  return `${call} → ${describeOutput(operation.output)}`;
 }
 
 function describeInput(input: unknown): string {
@@ -33,16 +33,16 @@ function isObject(value: unknown): value is Readonly<Record<string, unknown>> {
 }
 
 function textOf(value: unknown): string {
-  return unlessThrown(() => canonicalText(value)) ?? String(value);
+  return tryOrUndefined(() => canonicalText(value)) ?? String(value);
 }
 
 /** Truncates a string to `length` characters. */
-export function shortened(text: string, length: number): string {
+export function truncate(text: string, length: number): string {
   return text.length <= length ? text : `${text.slice(0, length - 1)}…`;
 }
 
 /** Escapes a string for HTML or SVG. */
-export function escaped(text: string): string {
+export function escapeXml(text: string): string {
   // Replace characters that XML forbids, since a broken store's response may contain them.
   const plain = text.replace(/[\u0000-\u0008\u000b\u000c\u000e-\u001f\ufffe\uffff]/g, '\ufffd');
   return plain.replaceAll('&', '&amp;').replaceAll('<', '&lt;').replaceAll('>', '&gt;').replaceAll('"', '&quot;');

@@ -2,7 +2,7 @@ import { grouped } from '../../../base/collections/grouped.js';
 import type { HistoryOperation } from './history.js';
 
 /** An operation to draw. */
-export interface Shown {
+export interface TimelineItem {
   /** The operation's index in the history. */
   readonly index: number;
   readonly operation: HistoryOperation<unknown, unknown>;
@@ -12,7 +12,7 @@ export interface Shown {
 }
 
 /** Where an operation is drawn. */
-export interface Bar extends Shown {
+export interface Bar extends TimelineItem {
   readonly left: number;
   readonly right: number;
   /** The row, counted from the top of the picture. */
@@ -47,10 +47,10 @@ const PADDING = 8;
 const CHARACTER = 6.7;
 const BADGE = 22;
 
-interface Moment {
+interface TimelineEvent {
   readonly at: number;
   readonly isCall: boolean;
-  readonly shown: Shown;
+  readonly item: TimelineItem;
 }
 
 /**
@@ -58,40 +58,40 @@ interface Moment {
  * label, or longer if other events overlap it. This keeps hundreds of operations readable even if their durations
  * differ by orders of magnitude.
  */
-export function layOut(shown: readonly Shown[], left: number): Layout {
-  const lefts = new Map<Shown, number>();
-  const rights = new Map<Shown, number>();
+export function layOut(items: readonly TimelineItem[], left: number): Layout {
+  const lefts = new Map<TimelineItem, number>();
+  const rights = new Map<TimelineItem, number>();
   const ticks: Tick[] = [];
   let x = left;
-  for (const { at, isCall, shown: one } of momentsOf(shown)) {
+  for (const { at, isCall, item } of eventsOf(items)) {
     x += GAP;
-    if (!isCall) x = Math.max(x, lefts.get(one)! + widthOf(one));
-    (isCall ? lefts : rights).set(one, x);
+    if (!isCall) x = Math.max(x, lefts.get(item)! + widthOf(item));
+    (isCall ? lefts : rights).set(item, x);
     ticks.push({ at, x });
   }
-  const placed = shown.map((one) => {
-    const from = lefts.get(one)!;
-    return { ...one, left: from, right: rights.get(one) ?? from + widthOf(one) };
+  const placed = items.map((item) => {
+    const from = lefts.get(item)!;
+    return { ...item, left: from, right: rights.get(item) ?? from + widthOf(item) };
   });
   const right = Math.max(x, ...placed.map((bar) => bar.right)) + 3 * GAP;
-  return { ...intoLanes(placed), ticks, right };
+  return { ...assignLanes(placed), ticks, right };
 }
 
-function momentsOf(shown: readonly Shown[]): Moment[] {
-  const moments = shown.flatMap((one): Moment[] => {
-    const { calledAt, returnedAt } = one.operation;
-    const call = { at: calledAt, isCall: true, shown: one };
-    return returnedAt === null ? [call] : [call, { at: returnedAt, isCall: false, shown: one }];
+function eventsOf(items: readonly TimelineItem[]): TimelineEvent[] {
+  const events = items.flatMap((item): TimelineEvent[] => {
+    const { calledAt, returnedAt } = item.operation;
+    const call = { at: calledAt, isCall: true, item };
+    return returnedAt === null ? [call] : [call, { at: returnedAt, isCall: false, item }];
   });
-  return moments.sort((a, b) => a.at - b.at || Number(b.isCall) - Number(a.isCall));
+  return events.sort((a, b) => a.at - b.at || Number(b.isCall) - Number(a.isCall));
 }
 
-function widthOf({ label, number }: Shown): number {
+function widthOf({ label, number }: TimelineItem): number {
   return label.length * CHARACTER + 2 * PADDING + (number === null ? 0 : BADGE);
 }
 
 /** Assigns each process a lane, with several rows if the process has overlapping operations. */
-function intoLanes(placed: readonly Omit<Bar, 'row'>[]): Pick<Layout, 'bars' | 'lanes' | 'rows'> {
+function assignLanes(placed: readonly Omit<Bar, 'row'>[]): Pick<Layout, 'bars' | 'lanes' | 'rows'> {
   const byProcess = grouped(placed, (bar) => String(bar.operation.process));
   const processes = [...byProcess.keys()].sort((a, b) => Number(a) - Number(b) || (a < b ? -1 : 1));
   const bars: Bar[] = [];

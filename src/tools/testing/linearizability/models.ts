@@ -1,6 +1,6 @@
 import { canonicalText, isSame } from './canonical.js';
 import { keyOfValue, keyValueHindsight } from './key-value-hindsight.js';
-import { anything, hasField, mistakesBy, naming, returning } from './mistakes.js';
+import { acceptAny, hasField, validateByOp, expectName, expectOutput } from './validation.js';
 import type { SequentialModel } from './model.js';
 
 /** An operation on a register. A read returns the value; a write returns nothing. */
@@ -35,33 +35,33 @@ export interface Held {
   readonly value: unknown;
 }
 
-const registerMistake = mistakesBy("'read' or 'write'", { read: anything, get: anything, write: anything });
+const validateRegister = validateByOp("'read' or 'write'", { read: acceptAny, get: acceptAny, write: acceptAny });
 
-const casRegisterMistake = mistakesBy("'read', 'write' or 'cas'", {
-  read: anything,
-  get: anything,
-  write: anything,
-  cas: returning('true or false', isBoolean),
+const validateCasRegister = validateByOp("'read', 'write' or 'cas'", {
+  read: acceptAny,
+  get: acceptAny,
+  write: acceptAny,
+  cas: expectOutput('true or false', isBoolean),
 });
 
-const keyValueMistake = mistakesBy("'get', 'put', 'append' or 'delete'", {
-  get: naming(
+const validateKeyValue = validateByOp("'get', 'put', 'append' or 'delete'", {
+  get: expectName(
     'key',
-    returning('{ found: true, value } or { found: false }', (output) => {
+    expectOutput('{ found: true, value } or { found: false }', (output) => {
       return hasField(output, 'found') && isBoolean((output as { readonly found: unknown }).found);
     }),
   ),
-  put: naming('key', anything),
-  append: naming('key', anything),
-  delete: naming('key', anything),
+  put: expectName('key', acceptAny),
+  append: expectName('key', acceptAny),
+  delete: expectName('key', acceptAny),
 });
 
-const lockMistake = mistakesBy("'acquire' or 'release'", {
-  acquire: naming(
+const validateLock = validateByOp("'acquire' or 'release'", {
+  acquire: expectName(
     'owner',
-    returning('a fencing token, or null', (output) => output === null || typeof output === 'number'),
+    expectOutput('a fencing token, or null', (output) => output === null || typeof output === 'number'),
   ),
-  release: naming('owner', returning('true or false', isBoolean)),
+  release: expectName('owner', expectOutput('true or false', isBoolean)),
 });
 
 function isBoolean(value: unknown): boolean {
@@ -83,7 +83,7 @@ export function registerModel(initial: unknown = null): SequentialModel<Held, Re
     step: stepRegister,
     key: ({ value }) => canonicalText(value),
     isRead,
-    mistake: registerMistake,
+    mistake: validateRegister,
   };
 }
 
@@ -107,7 +107,7 @@ export function casRegisterModel(initial: unknown = null): SequentialModel<Held,
   };
   const isReading = (input: CasRegisterInput, output: unknown): boolean =>
     isRead(input) || (input.op === 'cas' && output === false);
-  return { ...registerModel(initial), step, isRead: isReading, mistake: casRegisterMistake };
+  return { ...registerModel(initial), step, isRead: isReading, mistake: validateCasRegister };
 }
 
 /** The state of one key in the model of a key-value store. */
@@ -130,7 +130,7 @@ export function keyValueModel(): SequentialModel<KeyValueState, KeyValueInput, K
     key: keyOfValue,
     partition: ({ key }) => key,
     isRead,
-    mistake: keyValueMistake,
+    mistake: validateKeyValue,
     hindsight: (operations) => keyValueHindsight(operations, stepKeyValue),
   };
 }
@@ -171,7 +171,7 @@ export function lockModel(): SequentialModel<LockState, LockInput, LockOutput> {
     step: stepLock,
     key: ({ holder, token }) => `${token} ${holder === null ? 'free' : JSON.stringify(holder)}`,
     isRead: (_input, output) => output === null || output === false,
-    mistake: lockMistake,
+    mistake: validateLock,
   };
 }
 

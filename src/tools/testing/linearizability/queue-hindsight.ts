@@ -2,15 +2,15 @@ import { NONE } from './candidates.js';
 import { canonicalText } from './canonical.js';
 import type { Hindsight, SequentialModel } from './model.js';
 import {
-  emptiness,
-  fateOf,
-  trafficOf,
-  type Fate,
+  emptyDequeueLifetime,
+  lifetimeOf,
+  groupByValue,
+  type ValueLifetime,
   type QueueInput,
   type QueueOperation,
   type QueueOutput,
-} from './queue-fates.js';
-import { inTurn, mayBeEmptyBetween, narrow, putPairs } from './queue-order.js';
+} from './queue-lifetimes.js';
+import { sortLifetimes, mayBeEmptyBetween, narrowSpans, enqueueConstraints } from './queue-order.js';
 import type { QueueState } from './queue.js';
 
 type QueueModel = SequentialModel<QueueState, QueueInput, QueueOutput>;
@@ -26,25 +26,27 @@ export function queueHindsight(
 ): Hindsight<QueueState, QueueInput, QueueOutput> | null {
   const blind = operations.filter(isBlind);
   const firstBlindCall = blind.reduce((first, { calledAt }) => Math.min(first, calledAt), Infinity);
-  const fates = new Map<string, Fate>();
-  const traffic = trafficOf(operations);
-  for (const [text, { puts, takes }] of traffic) {
+  const lifetimes = new Map<string, ValueLifetime>();
+  const byValue = groupByValue(operations);
+  for (const [text, { puts, takes }] of byValue) {
     const required = takes.filter((take) => operations[take]!.returnedAt !== Infinity);
     if (required.length > puts.length) return null;
-    if (puts.length === 1 && takes.length <= 1) fates.set(text, fateOf({ puts, takes }, operations, firstBlindCall));
+    if (puts.length === 1 && takes.length <= 1)
+      lifetimes.set(text, lifetimeOf({ puts, takes }, operations, firstBlindCall));
   }
-  const values = [...fates.values()];
-  const empty = emptinesses(operations);
-  if (!narrow([...values, ...empty])) return null;
-  const ordered = inTurn(values);
-  const isAllKnown = blind.length === 0 && fates.size === traffic.size;
-  const mayPass = (later: Fate, earlier: Fate): boolean => !isAllKnown || mayBeEmptyBetween(later, earlier, empty);
-  const known = knownValues(operations, fates);
+  const values = [...lifetimes.values()];
+  const empty = emptyDequeuesOf(operations);
+  if (!narrowSpans([...values, ...empty])) return null;
+  const ordered = sortLifetimes(values);
+  const isAllKnown = blind.length === 0 && lifetimes.size === byValue.size;
+  const mayOvertake = (later: ValueLifetime, earlier: ValueLifetime): boolean =>
+    !isAllKnown || mayBeEmptyBetween(later, earlier, empty);
+  const valueInfos = describeValues(operations, lifetimes);
   return {
-    step: wiserStep(step, (value) => known.get(value)!.fate, ordered, blind.length),
-    key: (state) => state.map((value) => known.get(value)!.name).join(' '),
+    step: pruningStep(step, (value) => valueInfos.get(value)!.lifetime, ordered, blind.length),
+    key: (state) => state.map((value) => valueInfos.get(value)!.name).join(' '),
     windows: windowsOf([...values, ...empty], operations),
-    pairs: putPairs(ordered, mayPass),
+    pairs: enqueueConstraints(ordered, mayOvertake),
     eager: new Set(
       values.flatMap(({ taken, takenBy }) => (taken.until !== Infinity && takenBy !== NONE ? [takenBy] : [])),
     ),
@@ -55,45 +57,45 @@ function isBlind({ input, output }: Pick<QueueOperation, 'input' | 'output'>): b
   return input.op === 'dequeue' && output === undefined;
 }
 
-function emptinesses(operations: readonly QueueOperation[]): Fate[] {
+function emptyDequeuesOf(operations: readonly QueueOperation[]): ValueLifetime[] {
   return operations.flatMap(({ input, output, returnedAt }, i) =>
-    input.op === 'dequeue' && output === null && returnedAt !== Infinity ? [emptiness(i, operations)] : [],
+    input.op === 'dequeue' && output === null && returnedAt !== Infinity ? [emptyDequeueLifetime(i, operations)] : [],
   );
 }
 
-function windowsOf(fates: readonly Fate[], operations: readonly QueueOperation[]) {
+function windowsOf(lifetimes: readonly ValueLifetime[], operations: readonly QueueOperation[]) {
   const windows = operations.map(({ calledAt, returnedAt }) => ({ calledAt, returnedAt }));
-  for (const { put, putBy, taken, takenBy } of fates) {
+  for (const { put, putBy, taken, takenBy } of lifetimes) {
     windows[putBy] = { calledAt: put.from, returnedAt: put.until };
     if (takenBy !== NONE) windows[takenBy] = { calledAt: taken.from, returnedAt: taken.until };
   }
   return windows;
 }
 
-/** A value's name in state keys, and its lifetime (`fate`), if known. */
-interface KnownValue {
+/** A value's name in state keys, and its lifetime (`lifetime`), if known. */
+interface ValueInfo {
   readonly name: string | number;
-  readonly fate: Fate | undefined;
+  readonly lifetime: ValueLifetime | undefined;
 }
 
 /**
  * Describes every value that may be in the queue. Equal values share a name, and so do all values that no dequeue
  * returned.
  */
-function knownValues(
+function describeValues(
   operations: readonly QueueOperation[],
-  fates: ReadonlyMap<string, Fate>,
-): ReadonlyMap<unknown, KnownValue> {
-  const known = new Map<unknown, KnownValue>();
+  lifetimes: ReadonlyMap<string, ValueLifetime>,
+): ReadonlyMap<unknown, ValueInfo> {
+  const valueInfos = new Map<unknown, ValueInfo>();
   const names = new Map<string, number>();
   for (const { input } of operations) {
-    if (input.op !== 'enqueue' || known.has(input.value)) continue;
+    if (input.op !== 'enqueue' || valueInfos.has(input.value)) continue;
     const text = canonicalText(input.value);
-    const fate = fates.get(text);
+    const lifetime = lifetimes.get(text);
     if (!names.has(text)) names.set(text, names.size);
-    known.set(input.value, { name: fate?.isSeen === false ? '*' : names.get(text)!, fate });
+    valueInfos.set(input.value, { name: lifetime?.isSeen === false ? '*' : names.get(text)!, lifetime });
   }
-  return known;
+  return valueInfos;
 }
 
 /**
@@ -106,30 +108,31 @@ function knownValues(
  *
  * No rule may distinguish interchangeable values, because one state represents them all.
  */
-function wiserStep(
+function pruningStep(
   step: QueueModel['step'],
-  fateOfValue: (value: unknown) => Fate | undefined,
-  ordered: readonly Fate[],
-  blind: number,
+  lifetimeOfValue: (value: unknown) => ValueLifetime | undefined,
+  ordered: readonly ValueLifetime[],
+  blindCount: number,
 ): Hindsight<QueueState, QueueInput, QueueOutput>['step'] {
-  const places = new Map(ordered.map((fate, place) => [fate, place]));
-  const isOutOfTurn = (tail: Fate | undefined, fate: Fate): boolean =>
-    tail !== undefined && tail.takenBy !== NONE && fate.takenBy !== NONE && places.get(tail)! > places.get(fate)!;
-  const mayPut = (state: QueueState, fate: Fate): boolean => {
-    if (fate.put.until === Infinity) return false; // omitting this enqueue is equally valid
-    if (state.length > 0 && isOutOfTurn(fateOfValue(state.at(-1)), fate)) return false;
+  const ranks = new Map(ordered.map((lifetime, rank) => [lifetime, rank]));
+  const isOutOfOrder = (tail: ValueLifetime | undefined, lifetime: ValueLifetime): boolean =>
+    tail !== undefined && tail.takenBy !== NONE && lifetime.takenBy !== NONE && ranks.get(tail)! > ranks.get(lifetime)!;
+  const mayEnqueue = (state: QueueState, lifetime: ValueLifetime): boolean => {
+    if (lifetime.put.until === Infinity) return false; // omitting this enqueue is equally valid
+    if (state.length > 0 && isOutOfOrder(lifetimeOfValue(state.at(-1)), lifetime)) return false;
     return (
-      fate.taken.until === Infinity || state.filter((value) => fateOfValue(value)?.isSeen === false).length <= blind
+      lifetime.taken.until === Infinity ||
+      state.filter((value) => lifetimeOfValue(value)?.isSeen === false).length <= blindCount
     );
   };
   return (state, operation) => {
     const { input, output } = operation;
     if (input.op === 'enqueue') {
-      const fate = fateOfValue(input.value);
-      if (fate !== undefined && !mayPut(state, fate)) return null;
+      const lifetime = lifetimeOfValue(input.value);
+      if (lifetime !== undefined && !mayEnqueue(state, lifetime)) return null;
     } else if (isBlind(operation) && state.length > 0) {
-      const fate = fateOfValue(state[0]);
-      if (fate !== undefined && fate.takenBy !== NONE) return null;
+      const lifetime = lifetimeOfValue(state[0]);
+      if (lifetime !== undefined && lifetime.takenBy !== NONE) return null;
     }
     return step(state, input, output);
   };

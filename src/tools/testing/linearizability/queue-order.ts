@@ -1,5 +1,5 @@
-import type { Pair } from './precedence.js';
-import type { Fate } from './queue-fates.js';
+import type { PrecedencePair } from './precedence.js';
+import type { ValueLifetime } from './queue-lifetimes.js';
 
 /**
  * Narrows the enqueue and dequeue spans to a fixed point, using the FIFO rule: a value is enqueued before another
@@ -7,18 +7,22 @@ import type { Fate } from './queue-fates.js';
  * complete histories of distinct values this test is sufficient (Henzinger, Sezgin & Vafeiadis, "Aspect-oriented
  * linearizability proofs", 2013, section 4). Takes O(n log n) time.
  */
-export function narrow(fates: readonly Fate[]): boolean {
+export function narrowSpans(lifetimes: readonly ValueLifetime[]): boolean {
   for (;;) {
-    const hasChanged = [putBeforeTaken(fates), follow(fates, 'put', 'taken'), follow(fates, 'taken', 'put')];
-    if (fates.some(({ put, taken }) => put.from > put.until || taken.from > taken.until)) return false;
+    const hasChanged = [
+      enforceEnqueueFirst(lifetimes),
+      propagateOrder(lifetimes, 'put', 'taken'),
+      propagateOrder(lifetimes, 'taken', 'put'),
+    ];
+    if (lifetimes.some(({ put, taken }) => put.from > put.until || taken.from > taken.until)) return false;
     if (!hasChanged.includes(true)) return true;
   }
 }
 
 /** Applies the rule that a value is enqueued before it is dequeued. Returns whether a span changed. */
-function putBeforeTaken(fates: readonly Fate[]): boolean {
+function enforceEnqueueFirst(lifetimes: readonly ValueLifetime[]): boolean {
   let hasChanged = false;
-  for (const { put, taken } of fates) {
+  for (const { put, taken } of lifetimes) {
     if (put.from <= taken.from && put.until <= taken.until) continue;
     taken.from = Math.max(taken.from, put.from);
     put.until = Math.min(put.until, taken.until);
@@ -31,9 +35,13 @@ function putBeforeTaken(fates: readonly Fate[]): boolean {
  * If one value's `source` event certainly precedes another's, narrows their `target` spans to the same order. Returns
  * whether a span changed.
  */
-function follow(fates: readonly Fate[], known: 'put' | 'taken', other: 'put' | 'taken'): boolean {
-  const byEnd = fates.map((fate) => ({ at: fate[known].until, span: fate[other] })).sort(inTime);
-  const byBegin = fates.map((fate) => ({ at: fate[known].from, span: fate[other] })).sort(inTime);
+function propagateOrder(
+  lifetimes: readonly ValueLifetime[],
+  source: 'put' | 'taken',
+  target: 'put' | 'taken',
+): boolean {
+  const byEnd = lifetimes.map((lifetime) => ({ at: lifetime[source].until, span: lifetime[target] })).sort(byTime);
+  const byBegin = lifetimes.map((lifetime) => ({ at: lifetime[source].from, span: lifetime[target] })).sort(byTime);
   let hasChanged = false;
   let [next, latest] = [0, -Infinity];
   for (const { at, span } of byBegin) {
@@ -52,11 +60,11 @@ function follow(fates: readonly Fate[], known: 'put' | 'taken', other: 'put' | '
   return hasChanged;
 }
 
-interface Moment {
+interface Timed {
   readonly at: number;
 }
 
-function inTime(a: Moment, b: Moment): number {
+function byTime(a: Timed, b: Timed): number {
   return a.at === b.at ? 0 : a.at - b.at; // both may be infinite
 }
 
@@ -70,45 +78,52 @@ function inTime(a: Moment, b: Moment): number {
  * between them, and the queue is still empty wherever it was, except between y and x. So if any valid order exists, one
  * exists in which adjacent values follow this sort order.
  */
-export function inTurn(fates: readonly Fate[]): Fate[] {
-  const moments = ({ put, taken }: Fate): readonly number[] => [taken.until, put.until, put.from, taken.from];
-  return fates
-    .map((fate) => ({ fate, at: moments(fate) }))
+export function sortLifetimes(lifetimes: readonly ValueLifetime[]): ValueLifetime[] {
+  const boundsOf = ({ put, taken }: ValueLifetime): readonly number[] => [taken.until, put.until, put.from, taken.from];
+  return lifetimes
+    .map((lifetime) => ({ fate: lifetime, at: boundsOf(lifetime) }))
     .sort((a, b) => {
-      const i = a.at.findIndex((moment, k) => moment !== b.at[k]);
+      const i = a.at.findIndex((bound, k) => bound !== b.at[k]);
       return i === -1 ? 0 : a.at[i]! - b.at[i]!;
     })
-    .map(({ fate }) => fate);
+    .map(({ fate: lifetime }) => lifetime);
 }
 
 /**
  * Returns ordering constraints between overlapping enqueues: a value that is certainly dequeued first must be enqueued
  * first. Linear in the number of overlapping pairs.
  *
- * @param mayPass - whether the later of two values in the order of {@link inTurn} may still be enqueued first
+ * @param mayOvertake - whether the later of two values in the order of {@link sortLifetimes} may still be enqueued first
  */
-export function putPairs(ordered: readonly Fate[], mayPass: (later: Fate, earlier: Fate) => boolean): Pair[] {
-  const places = new Map(ordered.map((fate, place) => [fate, place]));
+export function enqueueConstraints(
+  ordered: readonly ValueLifetime[],
+  mayOvertake: (later: ValueLifetime, earlier: ValueLifetime) => boolean,
+): PrecedencePair[] {
+  const ranks = new Map(ordered.map((lifetime, rank) => [lifetime, rank]));
   const required = ordered.filter(({ put }) => put.until !== Infinity).sort((a, b) => a.put.from - b.put.from);
-  const pairs: Pair[] = [];
-  let current: Fate[] = [];
-  for (const one of required) {
-    current = current.filter(({ put }) => put.until >= one.put.from);
-    for (const other of current) {
-      const [earlier, later] = places.get(one)! < places.get(other)! ? [one, other] : [other, one];
+  const pairs: PrecedencePair[] = [];
+  let overlapping: ValueLifetime[] = [];
+  for (const lifetime of required) {
+    overlapping = overlapping.filter(({ put }) => put.until >= lifetime.put.from);
+    for (const other of overlapping) {
+      const [earlier, later] = ranks.get(lifetime)! < ranks.get(other)! ? [lifetime, other] : [other, lifetime];
       const isCertain = earlier.taken.until < later.taken.from;
-      if (isCertain || !mayPass(later, earlier)) pairs.push([earlier.putBy, later.putBy]);
+      if (isCertain || !mayOvertake(later, earlier)) pairs.push([earlier.putBy, later.putBy]);
     }
-    current.push(one);
+    overlapping.push(lifetime);
   }
   return pairs;
 }
 
 /**
  * Whether a dequeue can find the queue empty after `first` is dequeued and before `second` is enqueued. If all
- * lifetimes are known, this is the only reason why two values might have to deviate from the order of {@link inTurn}.
+ * lifetimes are known, this is the only reason why two values might have to deviate from the order of {@link sortLifetimes}.
  */
-export function mayBeEmptyBetween(first: Fate, second: Fate, empty: readonly Fate[]): boolean {
+export function mayBeEmptyBetween(
+  first: ValueLifetime,
+  second: ValueLifetime,
+  empty: readonly ValueLifetime[],
+): boolean {
   const [from, until] = [first.taken.from, second.put.until];
   return from <= until && empty.some(({ put }) => put.from <= until && put.until >= from);
 }

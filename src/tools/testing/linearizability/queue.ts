@@ -1,7 +1,7 @@
 import { canonicalText, isSame } from './canonical.js';
-import { anything, hasField, mistakesBy, returning } from './mistakes.js';
+import { acceptAny, hasField, validateByOp, expectOutput } from './validation.js';
 import type { SequentialModel } from './model.js';
-import type { QueueInput, QueueOutput } from './queue-fates.js';
+import type { QueueInput, QueueOutput } from './queue-lifetimes.js';
 import { queueHindsight } from './queue-hindsight.js';
 
 /** The values in a queue, oldest first. */
@@ -22,9 +22,9 @@ export function queueModel(): SequentialModel<QueueState, QueueInput, QueueOutpu
   };
 }
 
-const mistake = mistakesBy("'enqueue' or 'dequeue'", {
-  enqueue: anything,
-  dequeue: returning('{ value }, or null when the queue was empty', (output) => {
+const mistake = validateByOp("'enqueue' or 'dequeue'", {
+  enqueue: acceptAny,
+  dequeue: expectOutput('{ value }, or null when the queue was empty', (output) => {
     return output === null || hasField(output, 'value');
   }),
 });

@@ -22,7 +22,7 @@ export interface HistoryRecorderOptions {
 }
 
 /** An operation that is being recorded. It is mutated in place, because a history may have a million operations. */
-interface Recorded<Input, Output> {
+interface RecordedOperation<Input, Output> {
   readonly process: number | string;
   readonly input: Input;
   readonly calledAt: number;
@@ -45,7 +45,7 @@ const TICK_MS = 1e-6;
 export class HistoryRecorder<Input, Output> {
   readonly #clock: Pick<Clock, 'now'> | null;
   readonly #maxOperations: number;
-  readonly #operations: Recorded<Input, Output>[] = [];
+  readonly #operations: RecordedOperation<Input, Output>[] = [];
   #last = 0;
 
   /** @throws `InvalidOptionError` */
@@ -110,7 +110,7 @@ export class HistoryRecorder<Input, Output> {
     return this.#operations.slice() as HistoryOperation<Input, Output>[];
   }
 
-  #end(id: number, outcome: Recorded<Input, Output>['outcome']): void {
+  #end(id: number, outcome: RecordedOperation<Input, Output>['outcome']): void {
     const operation = this.#operations[id]!;
     operation.outcome = outcome;
     operation.returnedAt = this.#now();

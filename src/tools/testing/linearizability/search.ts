@@ -6,7 +6,7 @@ import { IMPOSSIBLE, States, type Step } from './states.js';
 import { twinsOf } from './twins.js';
 
 /** An operation of a partition. */
-export interface Placeable<Input, Output> extends Interval, Step<Input, Output> {
+export interface SearchOperation<Input, Output> extends Interval, Step<Input, Output> {
   /** The operation's index in the history. */
   readonly index: number;
 }
@@ -15,7 +15,7 @@ export interface Placeable<Input, Output> extends Interval, Step<Input, Output> 
 export type SearchState = 'going on' | 'found' | 'impossible';
 
 /** The furthest point that a failed search reached. Operations are identified by their index in the history. */
-export interface Furthest {
+export interface LongestPrefix {
   readonly order: readonly number[];
   /** The earliest-returning operation that could not be linearized. */
   readonly stuckAt: number;
@@ -38,7 +38,7 @@ const OPEN_PER_STEP = 16;
  * length of the history.
  */
 export class Search<State, Input, Output> {
-  readonly #operations: readonly Placeable<Input, Output>[];
+  readonly #operations: readonly SearchOperation<Input, Output>[];
   readonly #candidates: Candidates;
   readonly #precedence: Precedence;
   readonly #states: States<State, Input, Output>;
@@ -47,12 +47,12 @@ export class Search<State, Input, Output> {
   /**
    * The stack of linearized operations. The next two stacks hold the state and the first return before each operation.
    */
-  readonly #placed: number[] = [];
+  readonly #linearized: number[] = [];
   readonly #statesBefore: number[] = [];
   readonly #returnsBefore: number[] = [];
   /** For each operation, an identical operation that must be tried first; see {@link twinsOf}. */
   readonly #twins: Int32Array;
-  readonly #isPlaced: Uint8Array;
+  readonly #isLinearized: Uint8Array;
   readonly #isEager: Uint8Array;
   #state = 0;
   #firstReturn: number;
@@ -61,14 +61,14 @@ export class Search<State, Input, Output> {
   /** The highest rank of a first return so far, and the number of linearized operations at that point. */
   #bestRank: number;
   #bestCount = 0;
-  #best: Furthest | null = null;
+  #best: LongestPrefix | null = null;
   /** Whether the current order is the best so far, and not yet saved in `#best`. */
   #isBest = true;
 
   /** @param hindsight - the model's pruning hints for these operations, if any */
   constructor(
     model: SequentialModel<State, Input, Output>,
-    operations: readonly Placeable<Input, Output>[],
+    operations: readonly SearchOperation<Input, Output>[],
     hindsight: Hindsight<State, Input, Output> | null = null,
   ) {
     const windows = hindsight?.windows ?? operations;
@@ -77,7 +77,7 @@ export class Search<State, Input, Output> {
     this.#candidates = new Candidates(windows);
     this.#precedence = new Precedence(operations.length, hindsight?.pairs ?? []);
     this.#twins = twinsOf(operations, windows);
-    this.#isPlaced = new Uint8Array(operations.length);
+    this.#isLinearized = new Uint8Array(operations.length);
     this.#isEager = Uint8Array.from(operations, ({ input, output }, i) => {
       if (windows[i]!.returnedAt === Infinity) return 0;
       return hindsight?.eager?.has(i) === true || model.isRead?.(input, output) === true ? 1 : 0;
@@ -99,11 +99,11 @@ export class Search<State, Input, Output> {
 
   /** The order that was found, as indexes into the history. */
   order(): number[] {
-    return this.#placed.map((operation) => this.#operations[operation]!.index);
+    return this.#linearized.map((operation) => this.#operations[operation]!.index);
   }
 
   /** The furthest point reached. Valid only after `run` has returned `impossible`. */
-  furthest(): Furthest {
+  furthest(): LongestPrefix {
     return this.#best!;
   }
 
@@ -113,7 +113,7 @@ export class Search<State, Input, Output> {
     while (this.#steps < end) {
       if (this.#firstReturn === NONE) return 'found';
       if (this.#next !== NONE) this.#try(this.#next);
-      else if (this.#placed.length > 0) this.#goBack();
+      else if (this.#linearized.length > 0) this.#backtrack();
       else return this.#giveUp();
       if (this.bytes > maxBytes) break;
     }
@@ -124,11 +124,11 @@ export class Search<State, Input, Output> {
     this.#steps++;
     const state = this.#mustWait(operation) ? IMPOSSIBLE : this.#states.next(this.#state, operation);
     this.#next = this.#candidates.after(operation, this.#firstReturn);
-    if (state === IMPOSSIBLE || this.#isNeedless(operation, state)) return;
+    if (state === IMPOSSIBLE || this.#isRedundant(operation, state)) return;
     if (this.#isEager[operation] === 1) this.#next = NONE;
     this.#candidates.take(operation);
     const firstReturn = this.#candidates.firstReturn();
-    if (firstReturn === NONE || this.#isNew(state, firstReturn)) this.#place(operation, state, firstReturn);
+    if (firstReturn === NONE || this.#isNew(state, firstReturn)) this.#linearize(operation, state, firstReturn);
     else this.#candidates.putBack(operation);
   }
 
@@ -137,26 +137,26 @@ export class Search<State, Input, Output> {
     if (this.#firstReturn === NONE) return NONE;
     const first = this.#candidates.first(this.#firstReturn);
     for (let at = first; at !== NONE; at = this.#candidates.after(at, this.#firstReturn)) {
-      const isFit = this.#isEager[at] === 1 && !this.#mustWait(at);
-      if (isFit && this.#states.next(this.#state, at) !== IMPOSSIBLE) return at;
+      const isEligible = this.#isEager[at] === 1 && !this.#mustWait(at);
+      if (isEligible && this.#states.next(this.#state, at) !== IMPOSSIBLE) return at;
     }
     return first;
   }
 
   /** Whether a predecessor or a twin of `operation` must come first. */
   #mustWait(operation: number): boolean {
-    if (!this.#precedence.isFree(operation)) return true;
+    if (!this.#precedence.isReady(operation)) return true;
     const twin = this.#twins[operation]!;
-    return twin !== NONE && this.#isPlaced[twin] === 0 && this.#candidates.isCandidate(twin, this.#firstReturn);
+    return twin !== NONE && this.#isLinearized[twin] === 0 && this.#candidates.isCandidate(twin, this.#firstReturn);
   }
 
   /**
    * Whether `operation` or the previous operation has an unknown outcome, and could be omitted without changing the
    * state.
    */
-  #isNeedless(operation: number, state: number): boolean {
+  #isRedundant(operation: number, state: number): boolean {
     if (state === this.#state && this.#candidates.isOpen(operation)) return true;
-    const last = this.#placed.at(-1);
+    const last = this.#linearized.at(-1);
     if (last === undefined || !this.#candidates.isOpen(last)) return false;
     return this.#states.next(this.#statesBefore.at(-1)!, operation) === state;
   }
@@ -168,9 +168,9 @@ export class Search<State, Input, Output> {
     return this.#visited.add(words, length) === size;
   }
 
-  #place(operation: number, state: number, firstReturn: number): void {
-    this.#placed.push(operation);
-    this.#isPlaced[operation] = 1;
+  #linearize(operation: number, state: number, firstReturn: number): void {
+    this.#linearized.push(operation);
+    this.#isLinearized[operation] = 1;
     this.#precedence.take(operation);
     this.#statesBefore.push(this.#state);
     this.#returnsBefore.push(this.#firstReturn);
@@ -178,17 +178,17 @@ export class Search<State, Input, Output> {
     this.#firstReturn = firstReturn;
     this.#next = this.#firstToTry();
     const rank = this.#candidates.rankOf(firstReturn);
-    if (rank < this.#bestRank || (rank === this.#bestRank && this.#placed.length <= this.#bestCount)) return;
+    if (rank < this.#bestRank || (rank === this.#bestRank && this.#linearized.length <= this.#bestCount)) return;
     this.#bestRank = rank;
-    this.#bestCount = this.#placed.length;
+    this.#bestCount = this.#linearized.length;
     this.#isBest = true;
   }
 
   /** Undoes the last operation. Extending an order never makes it worse, so the best order needs saving only here. */
-  #goBack(): void {
-    if (this.#isBest) this.#noteBest();
-    const operation = this.#placed.pop()!;
-    this.#isPlaced[operation] = 0;
+  #backtrack(): void {
+    if (this.#isBest) this.#saveBest();
+    const operation = this.#linearized.pop()!;
+    this.#isLinearized[operation] = 0;
     this.#precedence.putBack(operation);
     this.#candidates.putBack(operation);
     this.#state = this.#statesBefore.pop()!;
@@ -197,11 +197,11 @@ export class Search<State, Input, Output> {
   }
 
   #giveUp(): SearchState {
-    if (this.#isBest) this.#noteBest();
+    if (this.#isBest) this.#saveBest();
     return 'impossible';
   }
 
-  #noteBest(): void {
+  #saveBest(): void {
     const stuckAt = this.#operations[this.#firstReturn >> 1]!.index;
     this.#best = { order: this.order(), stuckAt, state: this.#states.describe(this.#state) };
     this.#isBest = false;

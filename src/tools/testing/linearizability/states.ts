@@ -27,13 +27,13 @@ export class States<State, Input, Output> {
 
   /** The initial state gets the id 0. */
   constructor(
-    first: State,
+    initial: State,
     model: Pick<Hindsight<State, Input, Output>, 'step' | 'key'>,
     operations: readonly HindsightOperation<Input, Output>[],
   ) {
     this.#model = model;
     this.#operations = operations;
-    this.#idOf(first);
+    this.#idOf(initial);
   }
 
   /** The approximate memory use. */
@@ -43,8 +43,8 @@ export class States<State, Input, Output> {
 
   /** The id of the state after `operation`, or {@link IMPOSSIBLE}. */
   next(from: number, operation: number): number {
-    const known = this.#steps[from]!.get(operation);
-    if (known !== undefined) return known;
+    const cached = this.#steps[from]!.get(operation);
+    if (cached !== undefined) return cached;
     const state = this.#model.step(this.#states[from]!, this.#operations[operation]!);
     const to = state === null ? IMPOSSIBLE : this.#idOf(state);
     this.#steps[from]!.set(operation, to);
@@ -59,8 +59,8 @@ export class States<State, Input, Output> {
 
   #idOf(state: State): number {
     const key = this.#model.key(state);
-    const known = this.#ids.get(key);
-    if (known !== undefined) return known;
+    const cached = this.#ids.get(key);
+    if (cached !== undefined) return cached;
     const id = this.#states.push(state) - 1;
     this.#ids.set(key, id);
     this.#steps.push(new Map());

@@ -1,5 +1,5 @@
-import { escaped, shortened } from './labels.js';
-import { layOut, type Bar, type Lane, type Layout, type Shown, type Tick } from './layout.js';
+import { escapeXml, truncate } from './labels.js';
+import { layOut, type Bar, type Lane, type Layout, type TimelineItem, type Tick } from './layout.js';
 
 const NAMES_WIDTH = 92;
 const ROW_HEIGHT = 30;
@@ -27,12 +27,12 @@ export interface Drawing {
 }
 
 /** Draws a standalone SVG with a lane for each process, and a bar from call to return for each operation. */
-export function drawTimeline(shown: readonly Shown[], culprit: number | null, title: string): Drawing {
-  const layout = layOut(shown, NAMES_WIDTH);
+export function drawTimeline(items: readonly TimelineItem[], culprit: number | null, title: string): Drawing {
+  const layout = layOut(items, NAMES_WIDTH);
   const bottom = TOP + layout.rows * ROW_HEIGHT;
   const names = layout.lanes.map((lane, i) => drawLane(lane, i, NAMES_WIDTH - 4));
   const parts = [
-    `<title>${escaped(title)}</title>`,
+    `<title>${escapeXml(title)}</title>`,
     ...layout.lanes.map((lane, i) => drawLane(lane, i, layout.right)),
     drawAxis(layout.ticks, bottom),
     ...layout.bars.map((bar) => drawTail(bar, layout.right)),
@@ -53,7 +53,7 @@ function drawLane({ process, firstRow, rows }: Lane, i: number, right: number): 
   const [y, height] = [TOP + firstRow * ROW_HEIGHT, rows * ROW_HEIGHT];
   const fill = i % 2 === 0 ? '#f6f8fa' : '#ffffff';
   const lane = `<rect x="0" y="${y}" width="${px(right)}" height="${height}" fill="${fill}"/>`;
-  const name = escaped(shortened(process, NAME_LENGTH));
+  const name = escapeXml(truncate(process, NAME_LENGTH));
   return `${lane}<text x="10" y="${y + height / 2 + 4}" font-weight="600" fill="#1f2328">${name}</text>`;
 }
 
@@ -99,10 +99,10 @@ function drawBar(bar: Bar, isCulprit: boolean): string {
   const strike = operation.outcome === 'failed' ? ' text-decoration="line-through"' : '';
   const badge = number === null ? '' : `<tspan font-weight="700">${number}</tspan> `;
   return [
-    `<g${isCulprit ? ' id="culprit"' : ''}><title>${escaped(hint(bar, index))}</title>`,
+    `<g${isCulprit ? ' id="culprit"' : ''}><title>${escapeXml(tooltipOf(bar, index))}</title>`,
     `<rect x="${px(left)}" y="${y}" width="${px(right - left)}" height="${BAR_HEIGHT}" rx="4" fill="${fill}"`,
     ` stroke="${stroke}" stroke-width="${weight}"${dashes}/>`,
-    `<text x="${px(left + 7)}" y="${y + 15}" fill="${text}"${strike}>${badge}${escaped(label)}</text></g>`,
+    `<text x="${px(left + 7)}" y="${y + 15}" fill="${text}"${strike}>${badge}${escapeXml(label)}</text></g>`,
   ].join('');
 }
 
@@ -112,7 +112,7 @@ function coloursOf({ number, operation }: Bar, isCulprit: boolean): Colours {
   return number === null ? LEFT_OUT : PLACED;
 }
 
-function hint({ operation, label }: Bar, index: number): string {
+function tooltipOf({ operation, label }: Bar, index: number): string {
   const { process, outcome, calledAt, returnedAt } = operation;
   const end =
     returnedAt === null ? 'no return' : `${outcome === 'unknown' ? 'given up' : outcome} at ${timeText(returnedAt)}`;

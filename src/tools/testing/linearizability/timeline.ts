@@ -1,8 +1,8 @@
 import { checkList, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import type { LinearizabilityResult } from './check.js';
 import type { History } from './history.js';
-import { describeOperation, escaped, shortened, type Describe } from './labels.js';
-import type { Shown } from './layout.js';
+import { describeOperation, escapeXml, truncate, type Describe } from './labels.js';
+import type { TimelineItem } from './layout.js';
 import { drawTimeline, type Drawing } from './svg.js';
 
 /** Options of {@link renderTimeline}. */
@@ -25,7 +25,7 @@ const LABEL_LENGTH = 30;
 const STATE_LENGTH = 300;
 
 /** How many operations of the order are listed below the timeline. */
-const LISTED = 15;
+const MAX_LISTED = 15;
 
 /**
  * Renders a checked history as a self-contained HTML page, without scripts. The timeline has a lane for each process,
@@ -50,17 +50,17 @@ export function renderTimeline<Input, Output>(
   const culprit = result.verdict === 'violation' ? result.culprit : null;
   const window = windowOf(all, culprit, maxOperations);
   const numbers = numbersOf(result);
-  const shown = all.slice(window.from, window.to).map((index): Shown => ({
+  const shown = all.slice(window.from, window.to).map((index): TimelineItem => ({
     index,
     operation: history[index]!,
-    label: shortened(describe(history[index]!), LABEL_LENGTH),
+    label: truncate(describe(history[index]!), LABEL_LENGTH),
     number: numbers.get(index) ?? null,
   }));
   return page(title, [
     `<p>${summaryOf(history, result, describe)}</p>`,
     legend(culprit !== null),
     picture(drawTimeline(shown, culprit, title)),
-    `<p class="note">${noteOf(window, all.length)}</p>`,
+    `<p class="note">${captionOf(window, all.length)}</p>`,
     ...(result.verdict === 'violation' ? [listing(history, result.prefix, describe)] : []),
   ]);
 }
@@ -107,25 +107,25 @@ function summaryOf<Input, Output>(
     return `${history.length} operations${partitions}. The numbers are an order that explains what was returned.`;
   }
   if (result.verdict === 'unknown') {
-    const named = result.undecided.slice(0, 5).map((name) => `<code>${escaped(JSON.stringify(name))}</code>`);
+    const named = result.undecided.slice(0, 5).map((name) => `<code>${escapeXml(JSON.stringify(name))}</code>`);
     return `After ${result.steps} steps the search had neither found an order nor ruled one out in ${named.join(', ')}${result.undecided.length > 5 ? ' and others' : ''}.`;
   }
   const { culprit, prefix, state } = result;
   const { process } = history[culprit]!;
   return (
-    `Operation <a href="#culprit">#${culprit}</a>, <code>${escaped(shortened(describe(history[culprit]!), STATE_LENGTH))}</code> ` +
-    `of process ${escaped(String(process))}, cannot be placed: no valid order contains both it and everything that returned ` +
+    `Operation <a href="#culprit">#${culprit}</a>, <code>${escapeXml(truncate(describe(history[culprit]!), STATE_LENGTH))}</code> ` +
+    `of process ${escapeXml(String(process))}, cannot be placed: no valid order contains both it and everything that returned ` +
     `before it. The longest order without it has ${prefix.length} operations, numbered here, and leaves the state ` +
-    `<code>${escaped(shortened(state, STATE_LENGTH))}</code>.`
+    `<code>${escapeXml(truncate(state, STATE_LENGTH))}</code>.`
   );
 }
 
-function noteOf({ from, to }: Window, total: number): string {
-  const left = [from > 0 ? `${from} earlier` : '', to < total ? `${total - to} later` : ''].filter(
+function captionOf({ from, to }: Window, total: number): string {
+  const omitted = [from > 0 ? `${from} earlier` : '', to < total ? `${total - to} later` : ''].filter(
     (text) => text !== '',
   );
-  const cut = left.length === 0 ? '' : ` ${left.join(' and ')} operations are not drawn.`;
-  return `Time runs to the right; only the order of calls and returns is to scale.${cut}`;
+  const omittedText = omitted.length === 0 ? '' : ` ${omitted.join(' and ')} operations are not drawn.`;
+  return `Time runs to the right; only the order of calls and returns is to scale.${omittedText}`;
 }
 
 function listing<Input, Output>(
@@ -133,11 +133,11 @@ function listing<Input, Output>(
   prefix: readonly number[],
   describe: Describe<Input, Output>,
 ): string {
-  const first = Math.max(0, prefix.length - LISTED);
+  const first = Math.max(0, prefix.length - MAX_LISTED);
   const items = prefix.slice(first).map((index) => {
     const operation = history[index]!;
-    const text = escaped(shortened(describe(operation), STATE_LENGTH));
-    return `<li><code>${text}</code> <span class="note">#${index}, process ${escaped(String(operation.process))}</span></li>`;
+    const text = escapeXml(truncate(describe(operation), STATE_LENGTH));
+    return `<li><code>${text}</code> <span class="note">#${index}, process ${escapeXml(String(operation.process))}</span></li>`;
   });
   const heading = first === 0 ? 'The longest order' : 'The end of the longest order';
   return `<h2>${heading}</h2><ol start="${first + 1}">${items.join('')}</ol>`;
@@ -176,8 +176,8 @@ function page(title: string, parts: readonly string[]): string {
   return [
     '<!doctype html>',
     '<html lang="en"><head><meta charset="utf-8"><meta name="viewport" content="width=device-width, initial-scale=1">',
-    `<title>${escaped(title)}</title><style>${STYLE}</style></head><body>`,
-    `<h1>${escaped(title)}</h1>`,
+    `<title>${escapeXml(title)}</title><style>${STYLE}</style></head><body>`,
+    `<h1>${escapeXml(title)}</h1>`,
     ...parts,
     '</body></html>',
     '',

@@ -23,12 +23,12 @@ export function twinsOf(
 }
 
 function inOrderOfReturn(windows: readonly Interval[]): number[] {
-  const inTurn = (a: number, b: number): number => {
+  const compare = (a: number, b: number): number => {
     const [one, other] = [windows[a]!, windows[b]!];
     const byReturn = one.returnedAt === other.returnedAt ? 0 : one.returnedAt - other.returnedAt; // both may be infinite
     return byReturn || one.calledAt - other.calledAt || a - b;
   };
-  return Array.from(windows.keys()).sort(inTurn);
+  return Array.from(windows.keys()).sort(compare);
 }
 
 /** A key that is equal for identical operations. Values that are not plain data are compared by identity. */

@@ -4,20 +4,20 @@ import { findDifference, show } from '../compare.js';
 import type { RecordedEvent } from './recording.js';
 import type { ReplayRules } from './rules.js';
 
-type Sent = RecordedEvent & { readonly type: 'send' };
+type SendEvent = RecordedEvent & { readonly type: 'send' };
 
-interface Wanted {
+interface ExpectedMessage {
   readonly at: number;
   readonly value: unknown;
   /** The message's index in the recorded events. */
-  readonly place: number;
+  readonly index: number;
 }
 
 /** A sequence of messages that must arrive in order. */
-interface Expected {
+interface ExpectedSequence {
   /** A readable description of the peer, channel and stream. */
   readonly name: string;
-  readonly messages: Wanted[];
+  readonly messages: ExpectedMessage[];
   next: number;
 }
 
@@ -34,7 +34,7 @@ export function withoutClusterId(message: unknown): unknown {
  */
 export class Expectations {
   readonly #rules: ReplayRules;
-  readonly #expected = new Map<string, Expected>();
+  readonly #expected = new Map<string, ExpectedSequence>();
   /** The position of each recorded message within its stream, from 1. */
   readonly #ordinals = new Map<RecordedEvent, number>();
   #horizon = Infinity;
@@ -45,7 +45,7 @@ export class Expectations {
   /** @param events - the recorded events. Messages that the transport dropped are not expected */
   constructor(events: readonly RecordedEvent[], rules: ReplayRules) {
     this.#rules = rules;
-    for (const [place, event] of events.entries()) if (event.type === 'send' && event.taken) this.#expect(event, place);
+    for (const [index, event] of events.entries()) if (event.type === 'send' && event.taken) this.#expect(event, index);
   }
 
   /** How many messages were as expected. */
@@ -59,7 +59,7 @@ export class Expectations {
   }
 
   /** Whether a recorded message has arrived, or is not required. */
-  has(event: Sent): boolean {
+  has(event: SendEvent): boolean {
     return (this.#expected.get(this.#key(event))?.next ?? 0) >= (this.#ordinals.get(event) ?? 0);
   }
 
@@ -67,8 +67,8 @@ export class Expectations {
    * Marks the events from `index` on as not replayed yet. No message may match a response beyond that point, so an
    * acknowledgement of an unsent message is detected.
    */
-  toldUpTo(place: number): void {
-    this.#horizon = place;
+  setHorizon(index: number): void {
+    this.#horizon = index;
   }
 
   /** Marks the end of the recording. Extra messages from the node are ignored from now on. */
@@ -82,58 +82,58 @@ export class Expectations {
   }
 
   /** Compares a received message with the next expected message. */
-  came(channel: string, peer: NodeId, message: unknown): void {
+  receive(channel: string, peer: NodeId, message: unknown): void {
     if (this.#mismatch !== null) return;
-    const seen = this.#normalise(channel, peer, message);
-    if (seen === undefined) return;
+    const actual = this.#normalise(channel, peer, message);
+    if (actual === undefined) return;
     const expected = this.#expected.get(this.#key({ channel, peer, message }));
-    if (expected !== undefined) this.#skipCovered(expected, seen);
-    const wanted = expected?.messages[expected.next];
-    if (expected === undefined || wanted === undefined) {
+    if (expected !== undefined) this.#skipCovered(expected, actual);
+    const nextMessage = expected?.messages[expected.next];
+    if (expected === undefined || nextMessage === undefined) {
       if (this.#ended) return;
-      this.#mismatch = `expected no more messages to ${peer} on channel ${channel}, got ${show(seen)}`;
+      this.#mismatch = `expected no more messages to ${peer} on channel ${channel}, got ${show(actual)}`;
       return;
     }
-    const difference = findDifference(wanted.value, seen);
+    const difference = findDifference(nextMessage.value, actual);
     if (difference === null) {
       expected.next++;
       this.#compared++;
-    } else if (!this.#covers(wanted.value, seen)) {
-      const where = `message ${expected.next + 1} ${expected.name} (at ${wanted.at} ms)`;
-      this.#mismatch = `${where}: expected ${show(wanted.value)}, got ${show(seen)}; ${difference}`;
+    } else if (!this.#covers(nextMessage.value, actual)) {
+      const where = `message ${expected.next + 1} ${expected.name} (at ${nextMessage.at} ms)`;
+      this.#mismatch = `${where}: expected ${show(nextMessage.value)}, got ${show(actual)}; ${difference}`;
     }
   }
 
   /** Records a mismatch because an expected message did not arrive in time. */
-  missed(waitedMs: number): void {
+  recordTimeout(waitedMs: number): void {
     for (const { name, messages, next } of this.#expected.values()) {
-      const wanted = messages[next];
-      if (wanted === undefined || this.#mismatch !== null) continue;
-      const where = `message ${next + 1} ${name} (at ${wanted.at} ms)`;
-      this.#mismatch = `${where}: expected ${show(wanted.value)}, got nothing within ${waitedMs} ms`;
+      const nextMessage = messages[next];
+      if (nextMessage === undefined || this.#mismatch !== null) continue;
+      const where = `message ${next + 1} ${name} (at ${nextMessage.at} ms)`;
+      this.#mismatch = `${where}: expected ${show(nextMessage.value)}, got nothing within ${waitedMs} ms`;
     }
   }
 
   /**
    * Skips expected messages that `actual` supersedes, provided that the next expected message is before the horizon.
    */
-  #skipCovered(expected: Expected, seen: unknown): void {
+  #skipCovered(expected: ExpectedSequence, actual: unknown): void {
     let next = expected.next;
-    while (next < expected.messages.length && this.#covers(seen, expected.messages[next]!.value)) next++;
+    while (next < expected.messages.length && this.#covers(actual, expected.messages[next]!.value)) next++;
     const reached = expected.messages[next];
-    if (reached !== undefined && reached.place < this.#horizon) expected.next = next;
+    if (reached !== undefined && reached.index < this.#horizon) expected.next = next;
   }
 
-  #expect(event: Sent, place: number): void {
+  #expect(event: SendEvent, index: number): void {
     const { channel, peer, message, at } = event;
     const value = this.#normalise(channel, peer, message);
     if (value === undefined) return;
     const stream = this.#stream(event);
     const name = `to ${peer} on channel ${channel}${stream === '' ? '' : `, stream ${stream}`}`;
-    const known = this.#expected.get(this.#key(event)) ?? { name, messages: [], next: 0 };
-    known.messages.push({ at, value, place });
-    this.#ordinals.set(event, known.messages.length);
-    this.#expected.set(this.#key(event), known);
+    const sequence = this.#expected.get(this.#key(event)) ?? { name, messages: [], next: 0 };
+    sequence.messages.push({ at, value, index });
+    this.#ordinals.set(event, sequence.messages.length);
+    this.#expected.set(this.#key(event), sequence);
   }
 
   #normalise(channel: string, peer: NodeId, sent: unknown): unknown {
@@ -145,12 +145,12 @@ export class Expectations {
     return this.#rules.covers?.(later, earlier) ?? false;
   }
 
-  #stream({ channel, peer, message }: Pick<Sent, 'channel' | 'peer' | 'message'>): string {
+  #stream({ channel, peer, message }: Pick<SendEvent, 'channel' | 'peer' | 'message'>): string {
     return this.#rules.stream?.(message, channel, peer) ?? '';
   }
 
   /** Neither channels nor ids hold spaces. */
-  #key(sent: Pick<Sent, 'channel' | 'peer' | 'message'>): string {
+  #key(sent: Pick<SendEvent, 'channel' | 'peer' | 'message'>): string {
     return `${sent.channel} ${sent.peer} ${this.#stream(sent)}`;
   }
 }

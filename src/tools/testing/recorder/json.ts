@@ -37,12 +37,12 @@ export function fromJson(value: unknown, depth = 1): unknown {
   const fields = value as Readonly<Record<string, unknown>>;
   if (Object.keys(fields).length === 1) {
     if (typeof fields[BYTES] === 'string') return decodeBase64(fields[BYTES]);
-    if (typeof fields[ESCAPED] === 'object' && fields[ESCAPED] !== null) return parts(fields[ESCAPED], depth);
+    if (typeof fields[ESCAPED] === 'object' && fields[ESCAPED] !== null) return fieldsFromJson(fields[ESCAPED], depth);
   }
-  return parts(fields, depth);
+  return fieldsFromJson(fields, depth);
 }
 
-function parts(fields: object, depth: number): unknown {
+function fieldsFromJson(fields: object, depth: number): unknown {
   return Object.fromEntries(Object.entries(fields).map(([key, part]) => [key, fromJson(part, depth + 1)]));
 }
 

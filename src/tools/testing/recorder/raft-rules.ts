@@ -42,7 +42,7 @@ function followerRules(name: string, campaigns: readonly string[], unplayed: rea
   const codec = raftCodec();
   return {
     codec: (channel) => (channel === name ? codec : undefined),
-    normalise: (message, channel) => (channel === name ? compared(message as RaftMessage, campaigns) : message),
+    normalise: (message, channel) => (channel === name ? toComparable(message as RaftMessage, campaigns) : message),
     stream: (message, channel) => (channel === name ? kindOf(message as RaftMessage) : ''),
     covers: (later, earlier) => isAcknowledgement(later) && isAcknowledgement(earlier) && isBeyond(later, earlier),
     plays: (message, channel) => channel !== name || !isAnswer(message as RaftMessage, unplayed),
@@ -54,7 +54,7 @@ function followerRules(name: string, campaigns: readonly string[], unplayed: rea
  * introductions, since a fresh server has a different journal. All other messages are compared, so a server that
  * becomes leader is detected.
  */
-function compared(message: RaftMessage, campaigns: readonly string[]): unknown {
+function toComparable(message: RaftMessage, campaigns: readonly string[]): unknown {
   if (campaigns.includes(message.type) || message.type === 'introduction') return undefined;
   if (message.type !== 'appendEntriesReply' || message.round === 0) return message;
   const { type, term, round } = message; // a heartbeat reply reports whatever is durable at that instant

@@ -45,7 +45,7 @@ export class RecordingTransport implements Transport {
   readonly #channels = new Map<string, Channel>();
   readonly #lines: string[] = [];
   #characters = 0;
-  #cut = false;
+  #isTruncated = false;
 
   /** @throws InvalidOptionError */
   constructor(transport: Transport, options: RecordingOptions = {}) {
@@ -65,15 +65,15 @@ export class RecordingTransport implements Transport {
 
   /** Returns the events recorded so far, as JSON lines. */
   toText(): string {
-    const lines = [formatHeader(this.id), ...this.#lines, ...(this.#cut ? ['{"type":"cut"}'] : [])];
+    const lines = [formatHeader(this.id), ...this.#lines, ...(this.#isTruncated ? ['{"type":"cut"}'] : [])];
     return `${lines.join('\n')}\n`;
   }
 
   channel(name: string, options?: ChannelOptions): Channel {
-    const known = this.#channels.get(name);
-    if (known !== undefined) return known;
-    const note = (event: NewEvent): void => this.#note(event);
-    const channel = new RecordingChannel(this.#inner.channel(name, options), note);
+    const existing = this.#channels.get(name);
+    if (existing !== undefined) return existing;
+    const record = (event: NewEvent): void => this.#record(event);
+    const channel = new RecordingChannel(this.#inner.channel(name, options), record);
     this.#channels.set(name, channel);
     return channel;
   }
@@ -95,12 +95,12 @@ export class RecordingTransport implements Transport {
     return this.close();
   }
 
-  #note(event: NewEvent): void {
-    if (this.#cut) return;
+  #record(event: NewEvent): void {
+    if (this.#isTruncated) return;
     const line = formatEvent({ at: this.#clock.now() - this.#startedAt, ...event });
     this.#characters += line.length;
-    this.#cut = this.#lines.length >= this.#maxEvents || this.#characters > this.#maxCharacters;
-    if (!this.#cut) this.#lines.push(line);
+    this.#isTruncated = this.#lines.length >= this.#maxEvents || this.#characters > this.#maxCharacters;
+    if (!this.#isTruncated) this.#lines.push(line);
   }
 }
 
@@ -108,11 +108,11 @@ type NewEvent = RecordedEvent extends infer Event ? (Event extends RecordedEvent
 
 class RecordingChannel implements Channel {
   readonly #inner: Channel;
-  readonly #note: (event: NewEvent) => void;
+  readonly #record: (event: NewEvent) => void;
 
-  constructor(inner: Channel, note: (event: NewEvent) => void) {
+  constructor(inner: Channel, record: (event: NewEvent) => void) {
     this.#inner = inner;
-    this.#note = note;
+    this.#record = record;
   }
 
   get name(): string {
@@ -129,7 +129,7 @@ class RecordingChannel implements Channel {
 
   trySend(to: NodeId, message: unknown): DropReason | null {
     const dropped = trySend(this.#inner, to, message);
-    this.#note({ type: 'send', channel: this.name, peer: to, message, taken: dropped === null });
+    this.#record({ type: 'send', channel: this.name, peer: to, message, taken: dropped === null });
     return dropped;
   }
 
@@ -145,11 +145,11 @@ class RecordingChannel implements Channel {
     const channel = this.name;
     return this.#inner.listen({
       message: (from, message) => {
-        this.#note({ type: 'receive', channel, peer: from, message });
+        this.#record({ type: 'receive', channel, peer: from, message });
         listener.message(from, message);
       },
       peer: (id, up) => {
-        this.#note({ type: 'peer', channel, peer: id, up });
+        this.#record({ type: 'peer', channel, peer: id, up });
         listener.peer?.(id, up);
       },
     });

@@ -107,10 +107,10 @@ function parseHeader({ recording, node }: Fields, where: string): NodeId {
   throw new MalformedError(`${where} must be the header, {"recording":1,"node":ID}`);
 }
 
-function parseEvent(fields: Fields, before: number, where: string): RecordedEvent {
-  const { type, at = before, channel, peer, message, taken = true, up } = fields;
-  if (typeof at !== 'number' || !(at >= before && at < Infinity)) {
-    throw new MalformedError(`${where}: "at" must be a number of milliseconds, at least ${before}`);
+function parseEvent(fields: Fields, previousAt: number, where: string): RecordedEvent {
+  const { type, at = previousAt, channel, peer, message, taken = true, up } = fields;
+  if (typeof at !== 'number' || !(at >= previousAt && at < Infinity)) {
+    throw new MalformedError(`${where}: "at" must be a number of milliseconds, at least ${previousAt}`);
   }
   if (typeof channel !== 'string' || channel === '') throw new MalformedError(`${where}: "channel" must be a name`);
   if (!isNodeId(peer)) throw new MalformedError(`${where}: "peer" must be the id of a node`);

@@ -107,16 +107,16 @@ class Replay {
 
   async run(): Promise<ReplayResult> {
     const { events } = this.#recording;
-    const inTurn = this.#options.pace !== 'time';
-    if (inTurn) {
-      this.#expectations.toldUpTo(placeOfReceive(events, 0));
+    const waitsForAnswers = this.#options.pace !== 'time';
+    if (waitsForAnswers) {
+      this.#expectations.setHorizon(nextReceiveIndex(events, 0));
       await this.#openAll();
     }
     for (let i = 0; i < events.length && this.#expectations.mismatch === null; i++) {
-      await (inTurn ? this.#inItsTurn(events, i) : this.#atItsTime(events, i));
+      await (waitsForAnswers ? this.#replayByAnswers(events, i) : this.#replayByTime(events, i));
     }
     this.#expectations.end();
-    await this.#orMissed(() => this.#expectations.complete);
+    await this.#awaitExpected(() => this.#expectations.complete);
     const { mismatch, compared } = this.#expectations;
     return { mismatch, compared, played: this.#played };
   }
@@ -129,7 +129,7 @@ class Replay {
    * Replays an event at its recorded time. Simultaneous events from one peer are delivered together; any other event
    * waits for its own tick.
    */
-  async #atItsTime(events: readonly RecordedEvent[], index: number): Promise<void> {
+  async #replayByTime(events: readonly RecordedEvent[], index: number): Promise<void> {
     const event = events[index]!;
     const before = events[index - 1];
     const { clock } = this.#options;
@@ -138,17 +138,17 @@ class Replay {
     if (!together) await this.#pause(this.#startedAt + event.at - clock.now());
     if (event.type === 'receive') this.#send(await this.#peer(event.peer), event);
     else if (event.up) await this.#peer(event.peer);
-    else await this.#leave(event.peer);
+    else await this.#disconnect(event.peer);
   }
 
-  async #inItsTurn(events: readonly RecordedEvent[], index: number): Promise<void> {
+  async #replayByAnswers(events: readonly RecordedEvent[], index: number): Promise<void> {
     const event = events[index]!;
     if (event.type === 'receive') {
       await this.#keepGap(event.at);
-      this.#expectations.toldUpTo(placeOfReceive(events, index + 1));
+      this.#expectations.setHorizon(nextReceiveIndex(events, index + 1));
       this.#send(await this.#peer(event.peer), event);
     } else if (event.type === 'send' && event.taken) {
-      await this.#orMissed(() => this.#expectations.has(event));
+      await this.#awaitExpected(() => this.#expectations.has(event));
     }
   }
 
@@ -167,14 +167,14 @@ class Replay {
   async #openAll(): Promise<void> {
     const ids = [...new Set(this.#recording.events.map(({ peer }) => peer))];
     for (const id of ids) await this.#peer(id);
-    const late = await this.#until(() => ids.every((id) => this.#connected.has(id)));
+    const timedOut = await this.#until(() => ids.every((id) => this.#connected.has(id)));
     this.#lastPlayed = { at: this.#recording.events[0]?.at ?? 0, now: this.#options.clock.now() };
-    if (late) this.#expectations.missed(this.#options.timeoutMs);
+    if (timedOut) this.#expectations.recordTimeout(this.#options.timeoutMs);
   }
 
   async #peer(id: NodeId): Promise<Transport> {
-    const known = this.#peers.get(id);
-    if (known !== undefined) return known;
+    const existing = this.#peers.get(id);
+    if (existing !== undefined) return existing;
     const transport = await this.#options.open(id);
     this.#peers.set(id, transport);
     const channels = this.#recording.events.filter(({ peer }) => peer === id).map(({ channel }) => channel);
@@ -186,25 +186,25 @@ class Replay {
     const codec = this.#options.codec?.(name);
     transport.channel(name, codec === undefined ? {} : { codec }).listen({
       message: (from, message) => {
-        if (from === this.#recording.node) this.#expectations.came(name, transport.id, message);
-        this.#changed();
+        if (from === this.#recording.node) this.#expectations.receive(name, transport.id, message);
+        this.#notifyWaiters();
       },
       peer: (id, up) => {
         if (id === this.#recording.node) this.#connected[up ? 'add' : 'delete'](transport.id);
-        this.#changed();
+        this.#notifyWaiters();
       },
     });
   }
 
-  async #leave(id: NodeId): Promise<void> {
+  async #disconnect(id: NodeId): Promise<void> {
     const transport = this.#peers.get(id);
     this.#peers.delete(id);
     await transport?.close();
   }
 
-  async #orMissed(condition: () => boolean): Promise<void> {
-    const late = await this.#until(() => condition() || this.#expectations.mismatch !== null);
-    if (late) this.#expectations.missed(this.#options.timeoutMs);
+  async #awaitExpected(condition: () => boolean): Promise<void> {
+    const timedOut = await this.#until(() => condition() || this.#expectations.mismatch !== null);
+    if (timedOut) this.#expectations.recordTimeout(this.#options.timeoutMs);
   }
 
   /** Resolves with false once the condition holds, or with true on a timeout. */
@@ -212,17 +212,17 @@ class Replay {
     return new Promise((resolve, reject) => {
       const end = (settle: () => void): void => {
         unwatch();
-        this.#waiters.delete(look);
+        this.#waiters.delete(check);
         settle();
       };
-      const look = (): void => (condition() ? end(() => resolve(false)) : undefined);
+      const check = (): void => (condition() ? end(() => resolve(false)) : undefined);
       const unwatch = watchLimit(
         this.#options,
         () => end(() => resolve(true)),
         (reason) => end(() => reject(reason)),
       );
-      this.#waiters.add(look);
-      look();
+      this.#waiters.add(check);
+      check();
     });
   }
 
@@ -230,13 +230,13 @@ class Replay {
     return pause(this.#options.clock, ms, this.#options.signal);
   }
 
-  #changed(): void {
-    for (const look of this.#waiters) look();
+  #notifyWaiters(): void {
+    for (const check of this.#waiters) check();
   }
 }
 
 /** The index of the first `receive` event at or after `from`. */
-function placeOfReceive(events: readonly RecordedEvent[], from: number): number {
-  for (let place = from; place < events.length; place++) if (events[place]!.type === 'receive') return place;
+function nextReceiveIndex(events: readonly RecordedEvent[], from: number): number {
+  for (let index = from; index < events.length; index++) if (events[index]!.type === 'receive') return index;
   return Infinity;
 }

@@ -16,7 +16,7 @@ export interface SimulatedCheckpoint<Write, Checkpoint> {
 
 /** The index of a corrupted record; -1 for the checkpoint. */
 interface Damage {
-  readonly place: number;
+  readonly index: number;
   /** Whether the record was the last on the disk. A reader then mistakes the corruption for a torn write. */
   readonly last: boolean;
 }
@@ -31,13 +31,13 @@ export class SimulatedDisk<Write, Checkpoint> {
   records: Write[] = [];
   /** The durable checkpoint. */
   checkpoint: Checkpoint | null = null;
-  readonly #changed: () => void;
+  readonly #onQueued: () => void;
   #queue: Operation<Write, Checkpoint>[] = [];
   #damage: Damage | null = null;
 
   /** @param changed - called when an operation is queued */
   constructor(changed: () => void) {
-    this.#changed = changed;
+    this.#onQueued = changed;
   }
 
   /** Whether no operation is pending. */
@@ -52,24 +52,24 @@ export class SimulatedDisk<Write, Checkpoint> {
 
   /** Whether these records can be read, that is, none of them has flipped bits. */
   readable(records: readonly Write[]): boolean {
-    return this.#damage === null || this.#damage.place < 0 || !records.includes(this.records[this.#damage.place]!);
+    return this.#damage === null || this.#damage.index < 0 || !records.includes(this.records[this.#damage.index]!);
   }
 
   /** Whether the checkpoint can be read. */
   get checkpointReadable(): boolean {
-    return this.#damage === null || this.#damage.place >= 0;
+    return this.#damage === null || this.#damage.index >= 0;
   }
 
   /** Appends records; `done` is called when they are durable, or never if the node crashes first. */
   append(writes: readonly Write[], done: () => void): void {
     this.#queue.push({ writes, replacement: null, done });
-    this.#changed();
+    this.#onQueued();
   }
 
   /** Replaces the checkpoint and the records that it does not keep, atomically. */
   replace(replacement: SimulatedCheckpoint<Write, Checkpoint>, done: () => void): void {
     this.#queue.push({ writes: null, replacement, done });
-    this.#changed();
+    this.#onQueued();
   }
 
   /** Makes the oldest pending operation durable, and calls its `done`. */
@@ -109,9 +109,9 @@ export class SimulatedDisk<Write, Checkpoint> {
   flipBits(where: number): void {
     const first = this.checkpoint === null ? 0 : -1;
     const last = this.records.length - 1;
-    const place = where === 1 ? last : first + Math.floor(where * (last - first));
-    if (place < first || (place === last && where < 1)) return;
-    this.#damage ??= { place, last: place === last && place >= 0 };
+    const index = where === 1 ? last : first + Math.floor(where * (last - first));
+    if (index < first || (index === last && where < 1)) return;
+    this.#damage ??= { index, last: index === last && index >= 0 };
   }
 
   /** Erases all data and all pending operations. */
@@ -133,8 +133,8 @@ export class SimulatedDisk<Write, Checkpoint> {
    */
   open(): boolean {
     if (this.#damage === null) return true;
-    const { place, last } = this.#damage;
-    if (!last || place !== this.records.length - 1) return false;
+    const { index, last } = this.#damage;
+    if (!last || index !== this.records.length - 1) return false;
     this.records.pop();
     this.#damage = null;
     return true;
@@ -154,11 +154,11 @@ export class SimulatedDisk<Write, Checkpoint> {
     this.checkpoint = checkpoint;
     this.records = [...carry];
     let damage: Damage | null = null;
-    for (let place = 0; place < old.length; place++) {
-      if (!keep(old[place]!)) continue;
+    for (let index = 0; index < old.length; index++) {
+      if (!keep(old[index]!)) continue;
       // The record no longer counts as last: later records may be gone from this list, but not from the disk.
-      if (place === this.#damage?.place) damage = { place: this.records.length, last: false };
-      this.records.push(old[place]!);
+      if (index === this.#damage?.index) damage = { index: this.records.length, last: false };
+      this.records.push(old[index]!);
     }
     this.#damage = damage; // damage to the old checkpoint is discarded with it
   }

@@ -1,7 +1,7 @@
 import type { NodeId } from '../../../base/core/node-id.js';
 import { checkList, checkNumber, checkOptionKeys, checkOptions, type NumberRange } from '../../../base/core/options.js';
 import { nextRandom, seedRandom, type RandomState } from '../../../base/core/random.js';
-import { settingsOver, type Range } from './settings.js';
+import { resolveSettings, type Range } from './settings.js';
 
 export type { Range };
 
@@ -139,54 +139,73 @@ class Nemesis {
   readonly #durationMs: number;
   readonly #weights: NemesisWeights;
   readonly #random: RandomState;
-  readonly #drawn: TimedFault[] = [];
+  readonly #faults: TimedFault[] = [];
   /** The nodes that have not lost their disk yet. */
-  readonly #mortal: NodeId[];
+  readonly #nodesWithDisk: NodeId[];
 
   constructor({ seed, nodes, durationMs, weights }: NemesisOptions) {
     this.#nodes = checkList('nodes', nodes, 'node ids');
     this.#durationMs = checkNumber('durationMs', durationMs, { min: 0, integer: false });
-    this.#weights = settingsOver('weights', defaultWeights, weights, limitsOfWeight);
+    this.#weights = resolveSettings('weights', defaultWeights, weights, limitsOfWeight);
     this.#random = seedRandom(seed, 0xfa17);
-    this.#mortal = [...nodes];
+    this.#nodesWithDisk = [...nodes];
   }
 
   draw(): readonly TimedFault[] {
     const weights = this.#weights;
-    this.#every(weights.cutEveryMs, () => ({ type: 'cut', links: this.#partition(), ms: this.#in(weights.cutMs) }));
-    this.#every(weights.clogEveryMs, () => ({ type: 'clog', links: this.#partition(), ms: this.#in(weights.clogMs) }));
-    this.#every(weights.crashEveryMs, () => ({ type: 'crash', node: this.#node(), downMs: this.#in(weights.downMs) }));
-    this.#every(weights.pauseEveryMs, () => ({ type: 'pause', node: this.#node(), ms: this.#in(weights.pauseMs) }));
-    this.#every(weights.stallEveryMs, () => ({ type: 'stall', node: this.#node(), ms: this.#in(weights.stallMs) }));
+    this.#every(weights.cutEveryMs, () => ({ type: 'cut', links: this.#partition(), ms: this.#drawIn(weights.cutMs) }));
+    this.#every(weights.clogEveryMs, () => ({
+      type: 'clog',
+      links: this.#partition(),
+      ms: this.#drawIn(weights.clogMs),
+    }));
+    this.#every(weights.crashEveryMs, () => ({
+      type: 'crash',
+      node: this.#randomNode(),
+      downMs: this.#drawIn(weights.downMs),
+    }));
+    this.#every(weights.pauseEveryMs, () => ({
+      type: 'pause',
+      node: this.#randomNode(),
+      ms: this.#drawIn(weights.pauseMs),
+    }));
+    this.#every(weights.stallEveryMs, () => ({
+      type: 'stall',
+      node: this.#randomNode(),
+      ms: this.#drawIn(weights.stallMs),
+    }));
     this.#every(weights.diskFailureEveryMs, () => {
-      return { type: 'diskFailure', node: this.#node(), downMs: this.#in(weights.downMs) };
+      return { type: 'diskFailure', node: this.#randomNode(), downMs: this.#drawIn(weights.downMs) };
     });
     this.#every(weights.clockJumpEveryMs, () => {
-      return { type: 'clockJump', node: this.#node(), ms: this.#in(weights.clockJumpMs) };
+      return { type: 'clockJump', node: this.#randomNode(), ms: this.#drawIn(weights.clockJumpMs) };
     });
     this.#loseDisks(weights.lostDiskEveryMs, (node) => {
       const fails = nextRandom(this.#random) < 0.5;
       const where = nextRandom(this.#random);
       return fails ? { type: 'diskFailure', node, downMs: Infinity } : { type: 'bitFlip', node, where };
     });
-    this.#loseDisks(weights.wipeEveryMs, (node) => ({ type: 'wipe', node, downMs: this.#in(weights.downMs) }));
+    this.#loseDisks(weights.wipeEveryMs, (node) => ({ type: 'wipe', node, downMs: this.#drawIn(weights.downMs) }));
     this.#crashAfterSteps();
-    return this.#drawn;
+    return this.#faults;
   }
 
   #every(meanMs: number, fault: () => Fault): void {
     if (meanMs === Infinity) return;
     for (let at = this.#gap(meanMs); at < this.#durationMs; at += this.#gap(meanMs)) {
-      this.#drawn.push({ at, fault: fault() });
+      this.#faults.push({ at, fault: fault() });
     }
   }
 
   /** Each node loses its disk once at most, and a majority never does. */
   #loseDisks(meanMs: number, fault: (node: NodeId) => Fault): void {
-    const leastLeft = (this.#nodes.length >> 1) + 1;
+    const majority = (this.#nodes.length >> 1) + 1;
     this.#every(meanMs, () => {
-      if (this.#mortal.length === leastLeft) return { type: 'crash', node: this.#node(), downMs: 1 };
-      const [node] = this.#mortal.splice(Math.floor(nextRandom(this.#random) * this.#mortal.length), 1) as [NodeId];
+      if (this.#nodesWithDisk.length === majority) return { type: 'crash', node: this.#randomNode(), downMs: 1 };
+      const [node] = this.#nodesWithDisk.splice(
+        Math.floor(nextRandom(this.#random) * this.#nodesWithDisk.length),
+        1,
+      ) as [NodeId];
       return fault(node);
     });
   }
@@ -197,14 +216,14 @@ class Nemesis {
     let afterStep = 0;
     for (let crash = 0; crash < MAX_STEP_CRASHES; crash++) {
       afterStep += 1 + Math.floor(this.#gap(crashEverySteps));
-      this.#drawn.push({ afterStep, fault: { type: 'crash', node: null, downMs: this.#in(downMs) } });
+      this.#faults.push({ afterStep, fault: { type: 'crash', node: null, downMs: this.#drawIn(downMs) } });
     }
   }
 
   /** Draws a network partition: an isolated node, a random split, a one-way split, or a bridge. */
   #partition(): readonly Link[] {
     const kind = nextRandom(this.#random);
-    const chosen = this.#node();
+    const chosen = this.#randomNode();
     const side = new Set(this.#nodes.filter((id) => (kind < 0.3 ? id === chosen : nextRandom(this.#random) < 0.5)));
     const oneWay = kind >= 0.6 && kind < 0.8;
     const bridge = kind >= 0.8 ? chosen : null;
@@ -227,11 +246,11 @@ class Nemesis {
     return 2 * mean * nextRandom(this.#random);
   }
 
-  #in([least, most]: Range): number {
-    return least + nextRandom(this.#random) * (most - least);
+  #drawIn([min, max]: Range): number {
+    return min + nextRandom(this.#random) * (max - min);
   }
 
-  #node(): NodeId {
+  #randomNode(): NodeId {
     return this.#nodes[Math.floor(nextRandom(this.#random) * this.#nodes.length)]!;
   }
 }

@@ -1,7 +1,7 @@
 import type { NodeId } from '../../../base/core/node-id.js';
 import type { NumberRange } from '../../../base/core/options.js';
 import type { Link } from './faults.js';
-import { settingsOver, type Range } from './settings.js';
+import { resolveSettings, type Range } from './settings.js';
 
 /** The normal behaviour of the network, disks and clocks in a simulation. Faults are injected in addition. */
 export interface Conditions {
@@ -45,8 +45,8 @@ export const calmConditions: Conditions = {
 };
 
 /** Validates `conditions`, and fills in omitted fields from `base`. @throws InvalidOptionError */
-export function conditionsOver(conditions: Partial<Conditions> | undefined, others = defaultConditions): Conditions {
-  return settingsOver('conditions', others, conditions, limitsOfCondition);
+export function resolveConditions(conditions: Partial<Conditions> | undefined, base = defaultConditions): Conditions {
+  return resolveSettings('conditions', base, conditions, limitsOfCondition);
 }
 
 /** Numeric conditions are fractions. `clockDrift` must stay below 1, or a clock could stop. */
@@ -116,7 +116,7 @@ export class SimulatedNetwork {
   }
 
   /** Restores `links`, and delivers their held-back messages. */
-  mend(links: readonly Link[]): void {
+  restore(links: readonly Link[]): void {
     for (const [from, to] of links) this.#cut.delete(keyOf(from, to));
     for (const [from, to] of links) this.#unclog(keyOf(from, to));
   }

@@ -5,7 +5,7 @@ import type { Fault } from './faults.js';
 import { InvariantViolation, type SimulatedHost, type SimulatedProtocol } from './protocol.js';
 
 /** The services that a simulation provides to a {@link SimulatedNode}. */
-export interface World<Message> {
+export interface SimulationEnvironment<Message> {
   /** The virtual time. */
   now(): number;
   random(): number;
@@ -14,20 +14,20 @@ export interface World<Message> {
   send(from: NodeId, to: NodeId, message: Message): void;
   /** How long the next disk operation takes. */
   diskMs(): number;
-  note(node: NodeId, what: { readonly type: string }): void;
+  record(node: NodeId, event: { readonly type: string }): void;
   /** Called before a node takes a step. */
-  stepping(node: NodeId, input: { readonly type: string }): void;
+  beforeStep(node: NodeId, input: { readonly type: string }): void;
   /** Called after a node has taken a step, and all checks have passed. */
-  stepped(node: NodeId): void;
+  afterStep(node: NodeId): void;
   /** Called when a node starts or stops. */
-  changed(node: NodeId, up: boolean): void;
+  statusChanged(node: NodeId, up: boolean): void;
 }
 
 /** A {@link Fault} of one node. */
 export type NodeFault = Extract<Fault, { readonly node: NodeId | null }>;
 
 /** An effect that waits for a write. */
-interface Held<Message, Output> {
+interface DeferredEffect<Message, Output> {
   readonly after: number;
   /** The message's receiver; `null` for an output. */
   readonly to: NodeId | null;
@@ -62,7 +62,7 @@ export class SimulatedNode<Message, Command, Output, Write, State, Application, 
   up = false;
   lost = false;
   application!: Application;
-  readonly #world: World<Message>;
+  readonly #world: SimulationEnvironment<Message>;
   readonly #protocol: SimulatedProtocol<Message, Command, Output, Write, State, Application, Checkpoint>;
   readonly #clockRate: number;
   #clockOffset = 0;
@@ -71,23 +71,23 @@ export class SimulatedNode<Message, Command, Output, Write, State, Application, 
   #incarnation = 0;
   #written = 0;
   #stored = 0;
-  #held: Held<Message, Output>[] = [];
+  #deferred: DeferredEffect<Message, Output>[] = [];
   /** The virtual time of the scheduled wake-up. */
   #wakeEventAt = Infinity;
   #diskWorking = false;
   /** The virtual time at which a disk stall ends. */
   #stalledUntil = 0;
   /** If not `null`, the next write fails, and the node is down for this many milliseconds. */
-  #diskFails: number | null = null;
+  #failureDownMs: number | null = null;
   /** Incremented when a pause starts or ends, so it is odd during a pause. */
   #pauses = 0;
   #postponed: Postponed[] = [];
   /** Whether more inputs follow in the same turn. Effects are collected only after the last input. */
-  #gathering = false;
+  #isBatching = false;
 
   constructor(
     id: NodeId,
-    world: World<Message>,
+    world: SimulationEnvironment<Message>,
     protocol: SimulatedProtocol<Message, Command, Output, Write, State, Application, Checkpoint>,
     clockRate: number,
   ) {
@@ -102,16 +102,16 @@ export class SimulatedNode<Message, Command, Output, Write, State, Application, 
   }
 
   command(command: Command, delayMs = 0): void {
-    this.#soon(delayMs, () => this.#step({ type: 'command', command }));
+    this.#schedule(delayMs, () => this.#step({ type: 'command', command }));
   }
 
   /** Starts a new incarnation from the contents of the disk. */
   start(): void {
     if (!this.disk.open()) {
       this.lost = true;
-      return this.#world.note(this.id, NO_START);
+      return this.#world.record(this.id, NO_START);
     }
-    this.#world.note(this.id, START);
+    this.#world.record(this.id, START);
     const { machine, application } = this.#protocol.start(this.id, this.disk);
     this.#machine = machine;
     this.application = application;
@@ -121,7 +121,7 @@ export class SimulatedNode<Message, Command, Output, Write, State, Application, 
     this.#stored = 0;
     this.#wakeEventAt = Infinity;
     this.#armWake();
-    this.#world.changed(this.id, true);
+    this.#world.statusChanged(this.id, true);
   }
 
   /** Delivers a message to the machine, or defers it during a pause. */
@@ -133,13 +133,13 @@ export class SimulatedNode<Message, Command, Output, Write, State, Application, 
   }
 
   /** Notifies the machine after `delayMs` that a peer connected or disconnected. */
-  noticePeer(id: NodeId, up: boolean, delayMs: number): void {
-    this.#soon(delayMs, () => this.#step({ type: 'peer', id, up }));
+  notifyPeerChange(id: NodeId, up: boolean, delayMs: number): void {
+    this.#schedule(delayMs, () => this.#step({ type: 'peer', id, up }));
   }
 
   /** Applies a fault to this node. */
-  suffer(fault: NodeFault): void {
-    this.#world.note(this.id, fault);
+  applyFault(fault: NodeFault): void {
+    this.#world.record(this.id, fault);
     switch (fault.type) {
       case 'crash':
         return this.#crash(fault.downMs);
@@ -149,7 +149,7 @@ export class SimulatedNode<Message, Command, Output, Write, State, Application, 
         this.#stalledUntil = this.#world.now() + fault.ms;
         return;
       case 'diskFailure':
-        this.#diskFails = fault.downMs;
+        this.#failureDownMs = fault.downMs;
         return;
       case 'bitFlip':
         return this.disk.flipBits(fault.where);
@@ -166,7 +166,7 @@ export class SimulatedNode<Message, Command, Output, Write, State, Application, 
   /** Ends all faults of this node, except a lost disk. */
   heal(): void {
     this.#stalledUntil = 0;
-    this.#diskFails = null;
+    this.#failureDownMs = null;
     if (this.up) this.disk.repair();
     this.#resume();
     if (!this.up && !this.lost) this.start();
@@ -175,14 +175,14 @@ export class SimulatedNode<Message, Command, Output, Write, State, Application, 
   #crash(downMs: number): void {
     this.up = false;
     this.#incarnation++;
-    this.#held = [];
+    this.#deferred = [];
     this.#postponed = [];
     this.#pauses += this.#pauses % 2;
     this.#diskWorking = false;
-    this.#diskFails = null;
+    this.#failureDownMs = null;
     const reached = { type: 'reachedTheDisk', ...this.disk.crash(() => this.#world.random()) };
-    if (reached.operations + reached.records > 0) this.#world.note(this.id, reached);
-    this.#world.changed(this.id, false);
+    if (reached.operations + reached.records > 0) this.#world.record(this.id, reached);
+    this.#world.statusChanged(this.id, false);
     const stop = this.#incarnation;
     if (downMs === Infinity) this.lost = true;
     else this.#world.after(downMs, () => (this.#incarnation === stop && !this.lost ? this.start() : undefined));
@@ -202,14 +202,14 @@ export class SimulatedNode<Message, Command, Output, Write, State, Application, 
     this.#pauses++;
     const postponed = this.#postponed;
     this.#postponed = [];
-    this.#gathering = true;
+    this.#isBatching = true;
     for (const { incarnation, action } of postponed) this.#perform(incarnation, action);
-    this.#gathering = false;
+    this.#isBatching = false;
     if (this.up) this.#endTurn();
   }
 
   /** Schedules an action for the current incarnation. */
-  #soon(ms: number, action: () => void): void {
+  #schedule(ms: number, action: () => void): void {
     const incarnation = this.#incarnation;
     this.#world.after(ms, () => this.#perform(incarnation, action));
   }
@@ -222,16 +222,16 @@ export class SimulatedNode<Message, Command, Output, Write, State, Application, 
   }
 
   #step(input: Input<Message, Command>): void {
-    this.#world.stepping(this.id, input);
+    this.#world.beforeStep(this.id, input);
     this.#machine.step(input, this.#localTime());
-    if (!this.#gathering) this.#endTurn();
+    if (!this.#isBatching) this.#endTurn();
   }
 
   #endTurn(): void {
     this.#drive();
     this.#armWake();
     this.#protocol.check(this);
-    this.#world.stepped(this.id);
+    this.#world.afterStep(this.id);
   }
 
   #drive(): void {
@@ -244,12 +244,12 @@ export class SimulatedNode<Message, Command, Output, Write, State, Application, 
       for (let i = 0; i < effects.messages.length; i++) {
         const { to, message, after } = effects.messages[i]!;
         if (after <= this.#stored) this.#world.send(this.id, to, message);
-        else this.#held.push({ after, to, effect: message });
+        else this.#deferred.push({ after, to, effect: message });
       }
       for (let i = 0; i < effects.outputs.length; i++) {
         const { output, after } = effects.outputs[i]!;
         if (after <= this.#stored) this.#protocol.deliver(this, output);
-        else this.#held.push({ after, to: null, effect: output });
+        else this.#deferred.push({ after, to: null, effect: output });
       }
     }
   }
@@ -267,12 +267,12 @@ export class SimulatedNode<Message, Command, Output, Write, State, Application, 
   /** Marks the writes up to `upTo` as durable, and releases the effects that waited for them. */
   #release(upTo: number): void {
     this.#stored = upTo;
-    if (this.#held.length === 0) return;
-    const held = this.#held;
-    this.#held = [];
-    for (let i = 0; i < held.length; i++) {
-      const { after, to, effect } = held[i]!;
-      if (after > upTo) this.#held.push(held[i]!);
+    if (this.#deferred.length === 0) return;
+    const deferred = this.#deferred;
+    this.#deferred = [];
+    for (let i = 0; i < deferred.length; i++) {
+      const { after, to, effect } = deferred[i]!;
+      if (after > upTo) this.#deferred.push(deferred[i]!);
       else if (to !== null) this.#world.send(this.id, to, effect as Message);
       else this.#protocol.deliver(this, effect as Output);
     }
@@ -283,9 +283,9 @@ export class SimulatedNode<Message, Command, Output, Write, State, Application, 
     if (this.#diskWorking || this.disk.idle) return;
     this.#diskWorking = true;
     const stall = Math.max(0, this.#stalledUntil - this.#world.now());
-    this.#soon(stall + this.#world.diskMs(), () => {
+    this.#schedule(stall + this.#world.diskMs(), () => {
       this.#diskWorking = false;
-      if (this.#diskFails !== null) return this.#crash(this.#diskFails); // a failed write ends the incarnation
+      if (this.#failureDownMs !== null) return this.#crash(this.#failureDownMs); // a failed write ends the incarnation
       this.disk.completeNext();
       if (this.up) this.#workDisk();
     });
@@ -297,7 +297,7 @@ export class SimulatedNode<Message, Command, Output, Write, State, Application, 
     const at = Math.max(this.#world.now(), due);
     if (!this.up || at >= this.#wakeEventAt) return;
     this.#wakeEventAt = at;
-    this.#soon(at - this.#world.now(), () => {
+    this.#schedule(at - this.#world.now(), () => {
       if (this.#wakeEventAt !== at) return; // superseded by an earlier wake-up
       this.#wakeEventAt = Infinity;
       if (this.#machine.wakeAt <= this.#localTime()) this.#step(WAKE);

@@ -128,17 +128,17 @@ function start<Message, Command, Output, Write, State, Checkpoint>(
 
 /**
  * Draws the next client command for a node; `null` for none.
- * @param given - the number of commands so far in the run
+ * @param commandCount - the number of commands so far in the run
  */
 export function drawCommand<Command, Write, State, Checkpoint>(
   scenario: Pick<ScenarioChecks<Command, never, Write, State, Checkpoint>, 'command'>,
   model: Pick<Partial<ClusterModel<never, Command, never, never, State>>, 'commands'>,
   host: SimulatedHost<Command, Write, State, null, Checkpoint>,
   random: () => number,
-  given: number,
+  commandCount: number,
 ): Command | null {
   if (scenario.command !== undefined) return scenario.command(host, random);
-  const commands = model.commands?.(host.id, host.state(), given) ?? [];
+  const commands = model.commands?.(host.id, host.state(), commandCount) ?? [];
   return commands.length === 0 ? null : commands[Math.floor(random() * commands.length)]!;
 }
 

@@ -17,16 +17,16 @@ export type Range = readonly [least: number, most: number];
  * @param limits - returns the limits of a numeric setting, by name
  * @throws InvalidOptionError
  */
-export function settingsOver<Settings extends { readonly [Name in keyof Settings]: number | Range }>(
+export function resolveSettings<Settings extends { readonly [Name in keyof Settings]: number | Range }>(
   option: string,
   defaults: Settings,
-  given: Partial<Settings> = {},
+  overrides: Partial<Settings> = {},
   limits: (name: string) => NumberRange,
 ): Settings {
-  checkOptionKeys(option, checkOptions(option, given), Object.keys(defaults).join(' ') as never);
+  checkOptionKeys(option, checkOptions(option, overrides), Object.keys(defaults).join(' ') as never);
   const settings = { ...defaults };
   for (const name in defaults) {
-    const value = given[name] ?? defaults[name];
+    const value = overrides[name] ?? defaults[name];
     if (typeof defaults[name] === 'number') checkNumber(`${option}.${name}`, value, limits(name));
     else checkRange(`${option}.${name}`, value);
     settings[name] = value;
@@ -35,9 +35,9 @@ export function settingsOver<Settings extends { readonly [Name in keyof Settings
 }
 
 function checkRange(name: string, value: unknown): void {
-  const [least, most] = Array.isArray(value) ? (value as unknown[]) : [];
-  const right = typeof least === 'number' && typeof most === 'number' && 0 <= least && least <= most && most < Infinity;
-  if (!right) throw new InvalidOptionError(name, value, 'a minimum and a maximum in milliseconds, such as [1, 10]');
+  const [min, max] = Array.isArray(value) ? (value as unknown[]) : [];
+  const isValid = typeof min === 'number' && typeof max === 'number' && 0 <= min && min <= max && max < Infinity;
+  if (!isValid) throw new InvalidOptionError(name, value, 'a minimum and a maximum in milliseconds, such as [1, 10]');
 }
 
 /** Checks that a delay is a number. Any value except NaN is allowed. @throws InvalidOptionError */

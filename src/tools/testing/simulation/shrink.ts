@@ -11,15 +11,15 @@ import { checkSynchronous } from './settings.js';
  */
 export function shrink<T>(items: readonly T[], fails: (items: readonly T[]) => boolean, budget = 500): readonly T[] {
   checkSynchronous('fails', fails);
-  let left = items;
+  let remaining = items;
   let tries = budget;
-  for (let size = left.length >> 1; size >= 1;) {
+  for (let size = remaining.length >> 1; size >= 1;) {
     let removed = false;
-    for (let start = 0; start < left.length && tries > 0;) {
+    for (let start = 0; start < remaining.length && tries > 0;) {
       tries--;
-      const without = [...left.slice(0, start), ...left.slice(start + size)];
+      const without = [...remaining.slice(0, start), ...remaining.slice(start + size)];
       if (fails(without)) {
-        left = without;
+        remaining = without;
         removed = true;
       } else {
         start += size;
@@ -28,5 +28,5 @@ export function shrink<T>(items: readonly T[], fails: (items: readonly T[]) => b
     if (tries === 0) break;
     if (!removed || size > 1) size >>= 1;
   }
-  return left;
+  return remaining;
 }

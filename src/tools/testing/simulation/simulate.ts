@@ -133,9 +133,10 @@ export function simulate<Message, Command, Output, Write, State>(
   const total = { runs: 0, steps: 0, commands: 0, trace: 0 };
   for (let seed = first; seed < first + seeds; seed++) {
     const faults = options.faults ?? nemesis({ seed, nodes, durationMs, weights });
-    const run = (some: readonly TimedFault[]): Run => runOnce(make(seed), options, { ...settings, seed, faults: some });
+    const run = (subset: readonly TimedFault[]): Run =>
+      runOnce(make(seed), options, { ...settings, seed, faults: subset });
     const { failure, steps, commands, trace } = run(faults);
-    if (failure !== null) throw new SimulationError(failure, shrunk(failure, run));
+    if (failure !== null) throw new SimulationError(failure, shrinkFailure(failure, run));
     total.runs++;
     total.steps += steps;
     total.commands += commands;
@@ -208,7 +209,7 @@ function runOnce<Message, Command, Output, Write, State>(
   const state = seedRandom(seed, 0xc11e);
   const random = (): number => nextRandom(state);
   let commands = 0;
-  const ask = (): void => {
+  const sendCommand = (): void => {
     if (simulation.now >= durationMs) return;
     const host = hosts[Math.floor(random() * hosts.length)]!;
     const command = host.up ? drawCommand(scenario, model, host, random, commands) : null;
@@ -216,11 +217,11 @@ function runOnce<Message, Command, Output, Write, State>(
       host.command(command);
       commands++;
     }
-    simulation.after(2 * commandEveryMs * random(), ask);
+    simulation.after(2 * commandEveryMs * random(), sendCommand);
   };
   let failure: Failure | null = null;
   try {
-    if (scenario.command !== undefined || model.commands !== undefined) simulation.after(0, ask);
+    if (scenario.command !== undefined || model.commands !== undefined) simulation.after(0, sendCommand);
     simulation.run(durationMs);
     simulation.heal();
     simulation.run(settleMs);
@@ -233,7 +234,7 @@ function runOnce<Message, Command, Output, Write, State>(
 }
 
 /** Shrinks a failure to the fewest faults found that still cause the same kind of error. */
-function shrunk(failure: Failure, run: (faults: readonly TimedFault[]) => Run): Failure {
+function shrinkFailure(failure: Failure, run: (faults: readonly TimedFault[]) => Run): Failure {
   let smallest = failure;
   const fails = (faults: readonly TimedFault[]): boolean => {
     const { failure: found } = run(faults);
@@ -241,13 +242,13 @@ function shrunk(failure: Failure, run: (faults: readonly TimedFault[]) => Run): 
     smallest = found;
     return true;
   };
-  const faults = happened(failure);
+  const faults = faultsBefore(failure);
   if (fails(faults) && !fails([])) shrink(faults, fails, SHRINK_RUNS);
   return smallest;
 }
 
 /** The faults that preceded a failure. Later faults cannot have caused it. */
-function happened({ faults, at, step }: Failure): readonly TimedFault[] {
+function faultsBefore({ faults, at, step }: Failure): readonly TimedFault[] {
   return faults.filter((timed) => ('at' in timed ? timed.at <= at : timed.afterStep <= step));
 }
 
@@ -256,13 +257,13 @@ function kindOf(error: unknown): string {
 }
 
 function describe(first: Failure, { cause, seed, step, at, faults, recent }: Failure): string {
-  const what = cause instanceof Error ? cause.message : show(cause);
+  const reason = cause instanceof Error ? cause.message : show(cause);
   const events = recent.split('\n').slice(-SHOWN_EVENTS);
   return [
-    `seed ${seed}: ${what}, after step ${step}, at ${at.toFixed(3)} ms`,
+    `seed ${seed}: ${reason}, after step ${step}, at ${at.toFixed(3)} ms`,
     faults.length === 0
       ? 'it happens without any fault'
-      : `needs ${faults.length} of the ${happened(first).length} faults:`,
+      : `needs ${faults.length} of the ${faultsBefore(first).length} faults:`,
     ...faults.map((timed) => `  ${show(timed)}`),
     'last events:',
     ...events.map((event) => `  ${event}`),

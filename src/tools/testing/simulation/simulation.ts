@@ -3,8 +3,8 @@ import type { NodeId } from '../../../base/core/node-id.js';
 import { checkBoolean, checkList, checkNumber, checkOptionKeys } from '../../../base/core/options.js';
 import { nextRandom, seedRandom, type RandomState } from '../../../base/core/random.js';
 import type { Fault, Link, TimedFault } from './faults.js';
-import { calmConditions, conditionsOver, SimulatedNetwork, type Conditions, type Delivery } from './network.js';
-import { SimulatedNode, type World } from './node.js';
+import { calmConditions, resolveConditions, SimulatedNetwork, type Conditions, type Delivery } from './network.js';
+import { SimulatedNode, type SimulationEnvironment } from './node.js';
 import type { SimulatedHost, SimulatedProtocol } from './protocol.js';
 import { checkDelay } from './settings.js';
 import { formatEvent, Trace, type TraceEvent } from './trace.js';
@@ -107,12 +107,12 @@ export class Simulation<Message, Command, Output, Write, State, Application, Che
   ) {
     checkOptionKeys('Simulation', options, 'seed nodes conditions faults peerNotices onEvent onSend');
     const { seed, nodes, conditions, faults = [], onEvent, onSend } = options;
-    this.#conditions = conditionsOver(conditions);
+    this.#conditions = resolveConditions(conditions);
     this.#random = seedRandom(checkNumber('seed', seed, { min: 0 }), 1);
     this.#peerNotices = checkBoolean('peerNotices', options.peerNotices ?? true);
     this.#onEvent = onEvent;
     this.#onSend = onSend;
-    const world = this.#world();
+    const world = this.#createEnvironment();
     const { clockDrift } = this.#conditions;
     const rate = (): number => (clockDrift > 0 ? 1 + (this.random() * 2 - 1) * clockDrift : 1);
     this.#nodes = new Map(
@@ -178,10 +178,10 @@ export class Simulation<Message, Command, Output, Write, State, Application, Che
   /** Injects a fault now. Does nothing after `heal`. */
   fault(fault: Fault, stepped: NodeId | null = null): void {
     if (this.#healed) return;
-    if (fault.type === 'cut') return this.#forAWhile(fault.ms, this.#network.cut(fault.links));
-    if (fault.type === 'clog') return this.#forAWhile(fault.ms, this.#network.clog(fault.links));
+    if (fault.type === 'cut') return this.#endFaultAfter(fault.ms, this.#network.cut(fault.links));
+    if (fault.type === 'clog') return this.#endFaultAfter(fault.ms, this.#network.clog(fault.links));
     const node = this.#nodes.get(fault.node ?? stepped ?? '');
-    if (node?.up === true) node.suffer(fault);
+    if (node?.up === true) node.applyFault(fault);
   }
 
   /**
@@ -194,7 +194,7 @@ export class Simulation<Message, Command, Output, Write, State, Application, Che
 
   /** Restores these links early. Messages that a `clog` fault held back are delivered. */
   mend(links: readonly Link[]): void {
-    this.#network.mend(links);
+    this.#network.restore(links);
   }
 
   /**
@@ -204,7 +204,7 @@ export class Simulation<Message, Command, Output, Write, State, Application, Che
    * @throws InvalidOptionError
    */
   setConditions(conditions: Partial<Omit<Conditions, 'clockDrift'>>): void {
-    this.#conditions = conditionsOver(conditions, this.#conditions);
+    this.#conditions = resolveConditions(conditions, this.#conditions);
   }
 
   /** The last events, oldest first, one per line. */
@@ -212,24 +212,24 @@ export class Simulation<Message, Command, Output, Write, State, Application, Che
     return this.#trace.recent.map(formatEvent).join('\n');
   }
 
-  #world(): World<Message> {
+  #createEnvironment(): SimulationEnvironment<Message> {
     return {
       now: () => this.#now,
       random: () => this.random(),
       after: (ms, action) => this.after(ms, action),
       send: (from, to, message) => this.#send(from, to, message),
       diskMs: () => this.#between(this.#conditions.diskMs),
-      note: (node, what) => this.#note(node, what),
-      stepping: (node, input) => {
+      record: (node, event) => this.#record(node, event),
+      beforeStep: (node, input) => {
         this.#steps++;
-        this.#note(node, input);
+        this.#record(node, input);
       },
-      stepped: (node) => this.#faultAfterStep(node),
-      changed: (id, up) => this.#tellPeers(id, up),
+      afterStep: (node) => this.#faultAfterStep(node),
+      statusChanged: (id, up) => this.#notifyPeers(id, up),
     };
   }
 
-  #forAWhile(ms: number, end: () => void): void {
+  #endFaultAfter(ms: number, end: () => void): void {
     this.after(ms, () => {
       if (!this.#healed) end();
     });
@@ -256,10 +256,10 @@ export class Simulation<Message, Command, Output, Write, State, Application, Che
    * Notifies about half of the other nodes, after a short delay, that a node started or stopped. Such notifications are
    * only hints.
    */
-  #tellPeers(id: NodeId, up: boolean): void {
+  #notifyPeers(id: NodeId, up: boolean): void {
     if (!this.#peerNotices) return;
     for (const node of this.#nodes.values()) {
-      if (node.id !== id && node.up && this.random() < 0.5) node.noticePeer(id, up, this.random() * 20);
+      if (node.id !== id && node.up && this.random() < 0.5) node.notifyPeerChange(id, up, this.random() * 20);
     }
   }
 
@@ -282,12 +282,12 @@ export class Simulation<Message, Command, Output, Write, State, Application, Che
     return delayed > 0 && this.random() < delayed ? latency + this.#between(delayMs) : latency;
   }
 
-  #between([least, most]: readonly [number, number]): number {
-    return least + this.random() * (most - least);
+  #between([min, max]: readonly [number, number]): number {
+    return min + this.random() * (max - min);
   }
 
-  #note(node: NodeId, what: { readonly type: string }): void {
-    this.#trace.add(this.#now, node, what);
-    this.#onEvent?.({ at: this.#now, node, what });
+  #record(node: NodeId, event: { readonly type: string }): void {
+    this.#trace.add(this.#now, node, event);
+    this.#onEvent?.({ at: this.#now, node, what: event });
   }
 }

@@ -12,10 +12,10 @@ export interface TraceEvent {
 
 /** Formats an event of a simulation as one line of text. */
 export function formatEvent({ at, node, what }: TraceEvent): string {
-  return `${at.toFixed(3)} ${node} ${JSON.stringify(what, brief)}`;
+  return `${at.toFixed(3)} ${node} ${JSON.stringify(what, replacer)}`;
 }
 
-function brief(_key: string, value: unknown): unknown {
+function replacer(_key: string, value: unknown): unknown {
   if (typeof value === 'bigint') return String(value);
   return isBytes(value) ? `${value.length} bytes` : value;
 }
@@ -30,16 +30,16 @@ export class Trace {
   // The latest events, in three parallel ring buffers.
   readonly #times: Float64Array;
   readonly #nodes: NodeId[] = [];
-  readonly #whats: TraceEvent['what'][] = [];
-  readonly #keep: number;
+  readonly #details: TraceEvent['what'][] = [];
+  readonly #capacity: number;
   readonly #codes = new Map<string, number>();
   #added = 0;
   #hash = 0x811c_9dc5;
 
-  /** @param keep - how many events to keep */
-  constructor(keep: number) {
-    this.#keep = keep;
-    this.#times = new Float64Array(keep);
+  /** @param capacity - how many events to keep */
+  constructor(capacity: number) {
+    this.#capacity = capacity;
+    this.#times = new Float64Array(capacity);
   }
 
   /** The hash of everything so far. */
@@ -49,19 +49,19 @@ export class Trace {
 
   /** The last events, oldest first. */
   get recent(): readonly TraceEvent[] {
-    const first = Math.max(0, this.#added - this.#keep);
+    const first = Math.max(0, this.#added - this.#capacity);
     return Array.from({ length: this.#added - first }, (_, i) => {
-      const place = (first + i) % this.#keep;
-      return { at: this.#times[place]!, node: this.#nodes[place]!, what: this.#whats[place]! };
+      const slot = (first + i) % this.#capacity;
+      return { at: this.#times[slot]!, node: this.#nodes[slot]!, what: this.#details[slot]! };
     });
   }
 
   /** Adds an event. */
   add(at: number, node: NodeId, what: TraceEvent['what']): void {
-    const place = this.#added++ % this.#keep;
-    this.#times[place] = at;
-    this.#nodes[place] = node;
-    this.#whats[place] = what;
+    const slot = this.#added++ % this.#capacity;
+    this.#times[slot] = at;
+    this.#nodes[slot] = node;
+    this.#details[slot] = what;
     bits.setFloat64(0, at);
     this.#mix(bits.getInt32(0));
     this.#mix(bits.getInt32(4));

@@ -43,7 +43,7 @@ export interface FaultOptions {
 /** Hooks with which a test app adds its own faults. */
 interface Extension {
   /** Whether to inject faults at random times. */
-  readonly strikes: boolean;
+  readonly injectsTimedFaults: boolean;
   /** Runs after the timed faults have ended, and before the members catch up. */
   readonly beforeRepair?: (hasFailed: boolean) => Promise<void>;
 }
@@ -51,10 +51,10 @@ interface Extension {
 const DISTURBANCES: Disturbances = { loss: 0.01, duplication: 0.01, maxDelayMs: 20, maxWriteMs: 10 };
 
 /** In election timeouts: the maximum delay before the first fault, duration of a fault, and gap between faults. */
-const [FIRST, FAULT, CALM] = [0.1, 3, 3];
+const [MAX_FIRST_DELAY, MAX_DURATION, MAX_GAP] = [0.1, 3, 3];
 
 /** The share of faults that are freezes, where members can freeze. */
-const FREEZES = 0.2;
+const FREEZE_SHARE = 0.2;
 
 /**
  * Injects random faults into a cluster, one at a time. Each fault is short, so that calls can succeed before they time
@@ -80,29 +80,31 @@ export class RandomFaults {
   async during<Value>(
     workload: () => Value | PromiseLike<Value>,
     options: FaultOptions,
-    more: Extension = { strikes: true },
+    extension: Extension = { injectsTimedFaults: true },
   ): Promise<Value> {
     const disturbances = this.#check(workload, options);
     const { network, driver } = this.#world;
-    const [over, before] = [new AbortController(), network.disturbances];
+    const [done, before] = [new AbortController(), network.disturbances];
     this.#options = options;
     network.disturbances = disturbances;
     // Only the first failure is thrown, since it is the root cause. For example, a failed restart makes later calls
     // time out.
     const failures: unknown[] = [];
-    const failed = (error: unknown): undefined => void failures.push(error);
-    const striking = more.strikes ? this.#strikeUntil(over.signal).catch(failed) : Promise.resolve();
+    const recordFailure = (error: unknown): undefined => void failures.push(error);
+    const injecting = extension.injectsTimedFaults
+      ? this.#injectUntil(done.signal).catch(recordFailure)
+      : Promise.resolve();
     const repair = async (): Promise<void> => {
-      await striking;
+      await injecting;
       await this.#undo();
-      await more.beforeRepair?.(failures.length > 0);
+      await extension.beforeRepair?.(failures.length > 0);
       await this.#members.settleStart(this.#members.all);
       await this.#members.catchUp();
     };
-    const value = await (async () => workload())().catch(failed);
-    over.abort();
+    const value = await (async () => workload())().catch(recordFailure);
+    done.abort();
     network.disturbances = before;
-    if (!this.#members.isClosed) await driver.call(repair()).catch(failed);
+    if (!this.#members.isClosed) await driver.call(repair()).catch(recordFailure);
     this.#options = null;
     if (failures.length > 0) throw failures[0];
     return value as Value;
@@ -118,15 +120,15 @@ export class RandomFaults {
     throw new InvalidOptionError('workload', workload, 'the only running workload; await the earlier withFaults first');
   }
 
-  async #strikeUntil(signal: AbortSignal): Promise<void> {
+  async #injectUntil(signal: AbortSignal): Promise<void> {
     const { timeline } = this.#world;
-    const goesOnAfter = async (ms: number): Promise<boolean> => {
+    const continuesAfter = async (ms: number): Promise<boolean> => {
       await pauseInBackground(timeline.clock, ms, signal);
-      timeline.noteActivity();
+      timeline.recordActivity();
       return !signal.aborted && !this.#members.isClosed;
     };
-    for (let calm = FIRST; await goesOnAfter(this.#upTo(calm)); calm = CALM) {
-      if ((await this.#strike()) && (await goesOnAfter(this.#faultMs()))) await this.#undo();
+    for (let gap = MAX_FIRST_DELAY; await continuesAfter(this.#upTo(gap)); gap = MAX_GAP) {
+      if ((await this.#injectFault()) && (await continuesAfter(this.#faultMs()))) await this.#undo();
     }
   }
 
@@ -135,34 +137,34 @@ export class RandomFaults {
   }
 
   #faultMs(): number {
-    return this.#longestMs === undefined ? this.#upTo(FAULT) : Math.ceil(this.#random() ** 3 * this.#longestMs);
+    return this.#longestMs === undefined ? this.#upTo(MAX_DURATION) : Math.ceil(this.#random() ** 3 * this.#longestMs);
   }
 
   /** Injects one fault. Returns `false` if the fault has already ended, and needs no undoing. */
-  async #strike(): Promise<boolean> {
+  async #injectFault(): Promise<boolean> {
     const { network } = this.#world;
     const { all, running, leader } = this.#members;
     const victim = (this.#random() < 0.5 ? leader : undefined) ?? running[Math.floor(this.#random() * running.length)];
     if (victim === undefined) return true;
-    if (victim.freeze !== undefined && this.#random() < FREEZES) {
+    if (victim.freeze !== undefined && this.#random() < FREEZE_SHARE) {
       await victim.freeze(this.#faultMs());
       return false;
     }
     const draw = this.#random();
     if (draw < 0.5) {
       const victims = draw < 0.1 ? running : [victim];
-      this.#note('crash', victims);
+      this.#report('crash', victims);
       await Promise.all(victims.map((member) => member.crash()));
     } else if (draw < 0.6) {
-      this.#note('stop', [victim]);
+      this.#report('stop', [victim]);
       await this.#members.stop(victim);
     } else if (draw < 0.8 || all.length === 1) {
-      this.#note('isolate', [victim]);
+      this.#report('isolate', [victim]);
       network.isolate(victim.id);
     } else {
       const others = all.filter((member) => member !== victim);
       const side = [victim, ...others.slice(1).filter(() => this.#random() < 0.25)];
-      this.#note('partition', side);
+      this.#report('partition', side);
       network.partition([side, others.filter((member) => !side.includes(member))].map(idsOf));
     }
     return true;
@@ -171,7 +173,7 @@ export class RandomFaults {
   async #undo(): Promise<void> {
     const { network } = this.#world;
     const { all } = this.#members;
-    if (network.ids.some((a) => all.some(({ id }) => !network.links(a, id)))) this.#note('heal', []);
+    if (network.ids.some((a) => all.some(({ id }) => !network.canReach(a, id)))) this.#report('heal', []);
     network.reconnect();
     for (const member of all) await this.restart(member);
   }
@@ -180,11 +182,11 @@ export class RandomFaults {
   async restart(member: Member): Promise<void> {
     if (!member.isDown) return;
     const definition = this.#options?.definitionFor?.(member.id, this.#random) ?? member.definition;
-    this.#note('restart', [member]);
+    this.#report('restart', [member]);
     await this.#members.start(member, definition);
   }
 
-  #note(type: Fault['type'], members: readonly Member[]): void {
+  #report(type: Fault['type'], members: readonly Member[]): void {
     this.#options?.onFault?.({ atMs: this.#world.timeline.clock.now(), type, members: idsOf(members) });
   }
 }

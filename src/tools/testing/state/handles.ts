@@ -55,7 +55,7 @@ function functionsOf<Result>(names: object, call: (name: string, args: readonly 
 }
 
 /** Wraps calls so that they move the clock. */
-function driven<State extends AnyState>(
+function drivenCalls<State extends AnyState>(
   { driver }: World,
   { commands, queries }: State,
   call: (name: string, args: readonly unknown[]) => unknown,
@@ -72,8 +72,8 @@ function drivenWatch<State extends AnyState>(
   { driver }: World,
   watcher: () => { readonly watch: unknown },
 ): WatchQuery<State> {
-  const open = (...given: unknown[]): QueryWatch<unknown> => {
-    const watch = (watcher().watch as (...given: unknown[]) => QueryWatch<unknown>)(...given);
+  const open = (...args: unknown[]): QueryWatch<unknown> => {
+    const watch = (watcher().watch as (...args: unknown[]) => QueryWatch<unknown>)(...args);
     const next = watch.next.bind(watch);
     let reads = 0;
     watch.next = () => (reads++ === 0 ? driver.call(next()) : driver.follow(next()));
@@ -93,8 +93,8 @@ export function memberHandle<State extends AnyState>(world: World, member: Membe
   };
   return {
     id,
-    state: driven(world, definition, (name, args) => call(member.replica.state, name, args)),
-    with: (settings) => driven(world, definition, (name, args) => call(member.replica.with(settings), name, args)),
+    state: drivenCalls(world, definition, (name, args) => call(member.replica.state, name, args)),
+    with: (settings) => drivenCalls(world, definition, (name, args) => call(member.replica.with(settings), name, args)),
     watch: drivenWatch(world, () => member.replica),
     local: functionsOf(definition.queries as object, (name, args) => call(member.replica.local, name, args)),
     get isRunning() {
@@ -120,13 +120,13 @@ export function openTestClient<State extends AnyState>(world: World, id: NodeId,
     random: world.random(`client ${id}`),
   });
   const wrap = (calls: object): Calls<State> =>
-    driven(world, state, (name, args) => (calls as Functions)[name]!(...args));
+    drivenCalls(world, state, (name, args) => (calls as Functions)[name]!(...args));
   let closing: Promise<void> | undefined;
   const close = (): Promise<void> => (closing ??= driver.call(client.close().finally(() => transport.close())));
   return {
     id,
     state: wrap(client.state),
-    with: (given) => wrap(client.with(given)),
+    with: (callSettings) => wrap(client.with(callSettings)),
     watch: drivenWatch(world, () => client),
     close,
     [Symbol.asyncDispose]: close,

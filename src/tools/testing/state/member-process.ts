@@ -15,7 +15,7 @@ import { checkDefinition } from './options.js';
 import type { World } from './world.js';
 
 /** One incarnation of a member, from start to crash or stop. */
-interface Run {
+interface Incarnation {
   readonly transport: Transport;
   readonly journal: SlowJournal;
   /** `null` while the replica is opening. */
@@ -33,8 +33,8 @@ export class MemberProcess implements Member {
   readonly #world: World;
   readonly #random: () => number;
   readonly #store = new MemoryStore();
-  #run: Run | null = null;
-  #runs = 0;
+  #incarnation: Incarnation | null = null;
+  #incarnations = 0;
 
   constructor(id: NodeId, definition: AnyState, world: World) {
     this.id = id;
@@ -44,17 +44,17 @@ export class MemberProcess implements Member {
   }
 
   get isRunning(): boolean {
-    return this.#run !== null && this.#run.replica !== null && !this.#run.isStopping;
+    return this.#incarnation !== null && this.#incarnation.replica !== null && !this.#incarnation.isStopping;
   }
 
   /** Whether the member is neither running, starting nor stopping. */
   get isDown(): boolean {
-    return this.#run === null;
+    return this.#incarnation === null;
   }
 
   /** @throws QuorateError with code `closed` if the member is not running */
   get replica(): Replica<AnyState, ReplicaNode> {
-    if (this.isRunning) return this.#run!.replica!;
+    if (this.isRunning) return this.#incarnation!.replica!;
     throw new QuorateError('closed', `member ${this.id} is not running; await its restart first`);
   }
 
@@ -67,11 +67,11 @@ export class MemberProcess implements Member {
     const writeMs = (): number => Math.ceil(this.#random() * network.disturbances.maxWriteMs);
     const journal = new SlowJournal(this.#store, timeline.protocolClock, writeMs);
     const transport = network.transport(this.id);
-    const run: Run = (this.#run = { transport, journal, replica: null, isStopping: false });
-    timeline.noteActivity();
+    const incarnation: Incarnation = (this.#incarnation = { transport, journal, replica: null, isStopping: false });
+    timeline.recordActivity();
     try {
       const report = reporter({ ...options, clock: timeline.clock }, `member ${this.id} of a test cluster failed`);
-      run.replica = await openReplicaOn(
+      incarnation.replica = await openReplicaOn(
         {
           ...pickOptions(options, 'callTimeoutMs maxWatches replicate log'),
           transport,
@@ -79,14 +79,14 @@ export class MemberProcess implements Member {
           state: definition,
           clock: this.#withOffset(timeline.stateClock),
           random: this.#random,
-          onError: (error) => void (this.#run === run && report(error)), // a crashed process reports nothing
+          onError: (error) => void (this.#incarnation === incarnation && report(error)), // a crashed process reports nothing
           onWarning: options.onWarning ?? (({ code, message }) => warn(options, code, message)),
         },
         (parts) => this.#openNode(parts),
       );
       this.definition = definition;
     } catch (error) {
-      await this.#end(run);
+      await this.#end(incarnation);
       throw error;
     }
   }
@@ -94,28 +94,28 @@ export class MemberProcess implements Member {
   /** Kills the member immediately. Nothing more is sent or written. */
   async crash(): Promise<void> {
     const { replica } = this;
-    await this.#end(this.#run!);
+    await this.#end(this.#incarnation!);
     await replica.close();
   }
 
   /** Stops the member gracefully. A leader transfers leadership first. */
   async stop(): Promise<void> {
     const { replica } = this;
-    const run = this.#run!;
-    run.isStopping = true;
+    const incarnation = this.#incarnation!;
+    incarnation.isStopping = true;
     try {
       await replica.stop();
-      await run.journal.close();
+      await incarnation.journal.close();
     } finally {
-      await this.#end(run);
+      await this.#end(incarnation);
     }
   }
 
-  #end(run: Run): Promise<void> {
-    this.#run = null;
-    this.#world.timeline.noteActivity();
-    run.journal.crash();
-    return run.transport.close();
+  #end(incarnation: Incarnation): Promise<void> {
+    this.#incarnation = null;
+    this.#world.timeline.recordActivity();
+    incarnation.journal.crash();
+    return incarnation.transport.close();
   }
 
   async #openNode(parts: NodeParts): Promise<ReplicaNode> {
@@ -123,21 +123,25 @@ export class MemberProcess implements Member {
     const { stateMachine } = parts;
     const apply = stateMachine.apply.bind(stateMachine);
     let lastDue: unknown;
-    stateMachine.apply = (...given) => {
-      const answers = apply(...given);
-      const due = (stateMachine as CollectionMachine).contents.store.agenda.next?.[0]; // the timer for a new deadline must fire on time
-      if (!areKeepAlives(answers) || due !== lastDue) timeline.noteActivity();
+    stateMachine.apply = (...args) => {
+      const answers = apply(...args);
+      const due = (stateMachine as CollectionMachine).contents.store.scheduler.next?.[0]; // the timer for a new deadline must fire on time
+      if (!areKeepAlives(answers) || due !== lastDue) timeline.recordActivity();
       lastDue = due;
       return answers;
     };
-    const own = {
+    const overrides = {
       members: Object.fromEntries(settings.ids.map((id) => [id, null])),
       clock: this.#withOffset(timeline.protocolClock),
       seed: Math.floor(this.#random() * 2 ** 32),
-      incarnation: ++this.#runs,
+      incarnation: ++this.#incarnations,
     };
-    const node = await settings.openNode({ ...pickOptions(settings.options, RAFT_TUNING_KEYS), ...parts, ...own });
-    node.on('leader', () => timeline.noteActivity());
+    const node = await settings.openNode({
+      ...pickOptions(settings.options, RAFT_TUNING_KEYS),
+      ...parts,
+      ...overrides,
+    });
+    node.on('leader', () => timeline.recordActivity());
     return node;
   }
 

@@ -13,7 +13,7 @@ import type { World } from './world.js';
 const ANNOUNCE_MS = 2000;
 
 /** How many election timeouts to wait for a leader, and how many polls to make per timeout. */
-const [ELECTIONS, LOOKS] = [30, 100];
+const [MAX_ELECTIONS, POLLS_PER_ELECTION] = [30, 100];
 
 /** A member of a test, across its crashes and restarts. */
 export interface Member {
@@ -68,7 +68,7 @@ export class Members<Process extends Member = Member> {
   /** @throws InvalidOptionError for an unknown id */
   get(id: NodeId): Process {
     this.checkOpen();
-    const member = this.all.find((one) => one.id === id);
+    const member = this.all.find((candidate) => candidate.id === id);
     if (member !== undefined) return member;
     throw new InvalidOptionError('id', id, `the id of a member: ${this.#world.settings.ids.join(', ')}`);
   }
@@ -108,21 +108,21 @@ export class Members<Process extends Member = Member> {
 
   /** Waits until each member that can reach a majority has applied all acknowledged commands. */
   async catchUp(members: readonly Process[] = this.all): Promise<void> {
-    const timeoutMs = ELECTIONS * Math.max(this.#world.settings.electionTimeoutMs, 1000);
+    const timeoutMs = MAX_ELECTIONS * Math.max(this.#world.settings.electionTimeoutMs, 1000);
     for (const member of members) if (this.#reachesMajority(member)) await member.replica.ready({ timeoutMs });
   }
 
   /** @throws QuorateError with code `timeout` */
   async awaitLeader(): Promise<NodeId> {
     const { settings, timeline } = this.#world;
-    for (let look = 0; look < ELECTIONS * LOOKS; look++) {
+    for (let poll = 0; poll < MAX_ELECTIONS * POLLS_PER_ELECTION; poll++) {
       this.checkOpen();
       const { leader } = this;
       if (leader !== undefined) return leader.id;
-      await pause(timeline.clock, settings.electionTimeoutMs / LOOKS);
+      await pause(timeline.clock, settings.electionTimeoutMs / POLLS_PER_ELECTION);
     }
     const running = this.running.map(({ id }) => id).join(', ') || 'none';
-    const message = `no leader was elected within ${ELECTIONS * settings.electionTimeoutMs} ms (running: ${running})`;
+    const message = `no leader was elected within ${MAX_ELECTIONS * settings.electionTimeoutMs} ms (running: ${running})`;
     throw new QuorateError('timeout', `${message}; restart members or call heal, so that a majority is connected`);
   }
 
@@ -143,7 +143,7 @@ export class Members<Process extends Member = Member> {
 
   #reachedBy(member: Process): Process[] {
     if (member.isFrozen === true) return [];
-    return this.running.filter(({ id, isFrozen }) => isFrozen !== true && this.#world.network.links(member.id, id));
+    return this.running.filter(({ id, isFrozen }) => isFrozen !== true && this.#world.network.canReach(member.id, id));
   }
 
   #isMajority(members: readonly Process[]): boolean {

@@ -18,10 +18,10 @@ export interface Disturbances {
 }
 
 /** Checks disturbances and fills in the defaults. @throws InvalidOptionError */
-export function checkDisturbances(given: Disturbances): Required<Disturbances> {
-  checkOptionKeys('disturb', checkOptions('disturbances', given), 'loss duplication maxDelayMs maxWriteMs');
+export function checkDisturbances(options: Disturbances): Required<Disturbances> {
+  checkOptionKeys('disturb', checkOptions('disturbances', options), 'loss duplication maxDelayMs maxWriteMs');
   const check = (name: keyof Disturbances, max: number): number =>
-    checkNumber(name, given[name] ?? 0, { min: 0, max, integer: false });
+    checkNumber(name, options[name] ?? 0, { min: 0, max, integer: false });
   return {
     loss: check('loss', 1),
     duplication: check('duplication', 1),
@@ -66,7 +66,7 @@ export class FaultyNetwork {
   /** Opens the transport of a member or a client. */
   transport(id: NodeId): Transport {
     this.#ids.add(id);
-    for (const other of this.#ids) if (!this.links(id, other)) this.#network.disconnect(id, other);
+    for (const other of this.#ids) if (!this.canReach(id, other)) this.#network.disconnect(id, other);
     const inner = this.#network.transport(id);
     let isOpen = true;
     const close = (): Promise<void> => {
@@ -76,7 +76,7 @@ export class FaultyNetwork {
     return {
       id,
       channel: (name, options) =>
-        this.#disturbed(inner.channel(name, options), (from) => isOpen && this.links(from, id)),
+        this.#withDisturbances(inner.channel(name, options), (from) => isOpen && this.canReach(from, id)),
       setAddress: (peer, address) => inner.setAddress(peer, address),
       status: () => inner.status(),
       close,
@@ -85,7 +85,7 @@ export class FaultyNetwork {
   }
 
   /** Whether two nodes can reach each other. */
-  links(a: NodeId, b: NodeId): boolean {
+  canReach(a: NodeId, b: NodeId): boolean {
     if (a === b) return true;
     if (this.#isolated.has(a) || this.#isolated.has(b)) return false;
     return !this.#sides.has(a) || !this.#sides.has(b) || this.#sides.get(a) === this.#sides.get(b);
@@ -108,21 +108,21 @@ export class FaultyNetwork {
 
   #change(change: () => unknown): void {
     const { ids } = this;
-    const pairs = ids.flatMap((a, at) => ids.slice(0, at).map((b) => ({ a, b, wasLinked: this.links(a, b) })));
+    const pairs = ids.flatMap((a, at) => ids.slice(0, at).map((b) => ({ a, b, wasLinked: this.canReach(a, b) })));
     change();
     for (const { a, b, wasLinked } of pairs) {
-      if (wasLinked !== this.links(a, b)) this.#network[wasLinked ? 'disconnect' : 'connect'](a, b);
+      if (wasLinked !== this.canReach(a, b)) this.#network[wasLinked ? 'disconnect' : 'connect'](a, b);
     }
   }
 
-  #disturbed(channel: Channel, reaches: (from: NodeId) => boolean): Channel {
+  #withDisturbances(channel: Channel, reaches: (from: NodeId) => boolean): Channel {
     const listen = (listener: ChannelListener): (() => void) => {
       let isListening = true;
-      const lines = new Map<NodeId, unknown[]>();
+      const queues = new Map<NodeId, unknown[]>();
       const stop = channel.listen({
         message: (from, sent) => {
-          if (!lines.has(from)) lines.set(from, []);
-          this.#deliver(sent, this.#isLikeTcp ? lines.get(from)! : [], (message) => {
+          if (!queues.has(from)) queues.set(from, []);
+          this.#deliver(sent, this.#isLikeTcp ? queues.get(from)! : [], (message) => {
             if (isListening && reaches(from)) listener.message(from, message);
           });
         },
@@ -142,14 +142,14 @@ export class FaultyNetwork {
     };
   }
 
-  /** @param line - the in-flight messages that this message must not overtake */
-  #deliver(message: unknown, line: unknown[], receive: (message: unknown) => void): void {
+  /** @param queue - the in-flight messages that this message must not overtake */
+  #deliver(message: unknown, queue: unknown[], receive: (message: unknown) => void): void {
     const { loss, duplication } = this.disturbances;
     const maxDelayMs = Math.max(this.disturbances.maxDelayMs, this.#isLikeTcp ? 1 : 0);
-    const arrive = (): void => receive(line.shift());
+    const arrive = (): void => receive(queue.shift());
     if (this.#random() < loss) return;
     for (let copies = this.#random() < duplication ? 2 : 1; copies > 0; copies--) {
-      line.push(message);
+      queue.push(message);
       if (maxDelayMs === 0) arrive();
       else this.#clock.after(Math.ceil(this.#random() * maxDelayMs), arrive);
     }

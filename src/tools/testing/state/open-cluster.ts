@@ -31,15 +31,15 @@ export async function openTestCluster<State extends AnyState>(
   await driver.call(members.open());
 
   const clients: Pick<TestClient, 'close'>[] = [];
-  const client = <Own extends AnyState>(own = definition as AnyState as Own): TestClient<Own> => {
+  const client = <Own extends AnyState>(clientDefinition = definition as AnyState as Own): TestClient<Own> => {
     members.checkOpen();
-    checkDefinition(own);
-    const opened = openTestClient(world, network.newClientId(), own);
+    checkDefinition(clientDefinition);
+    const opened = openTestClient(world, network.newClientId(), clientDefinition);
     clients.push(opened);
     return opened;
   };
   const closeAll = async (): Promise<void> => {
-    await Promise.all([members.close(), ...clients.map((one) => one.close())]);
+    await Promise.all([members.close(), ...clients.map((openedClient) => openedClient.close())]);
   };
   let closing: Promise<void> | undefined;
   const close = (): Promise<void> => (closing ??= driver.call(closeAll()).finally(() => driver.close()));
@@ -62,7 +62,7 @@ export async function openTestCluster<State extends AnyState>(
       await driver.call(members.restart(member, next ?? member.definition));
       return memberHandle(world, member);
     },
-    withFaults: (workload, given = {}) => faults.during(workload, given),
+    withFaults: (workload, faultOptions = {}) => faults.during(workload, faultOptions),
     close,
     [Symbol.asyncDispose]: close,
   };
@@ -76,25 +76,25 @@ export function faultControls(
   const { network, settings } = world;
   const begin = (...event: unknown[]): void => {
     members.checkOpen();
-    world.note(event.join(' '));
+    world.record(event.join(' '));
   };
-  const known = (id: NodeId): NodeId => {
+  const checkId = (id: NodeId): NodeId => {
     if (network.ids.includes(id)) return id;
     throw new InvalidOptionError('id', id, `the id of a member or a client: ${network.ids.join(', ')}`);
   };
   return {
-    partition(...given) {
-      begin('partition', ...given);
-      const groups = given.map((group) => checkList('a group', group, 'ids').map(known));
+    partition(...sides) {
+      begin('partition', ...sides);
+      const groups = sides.map((group) => checkList('a group', group, 'ids').map(checkId));
       const named = groups.flat();
-      if (named.length === 0) throw new InvalidOptionError('groups', given, "lists of ids, such as ['a'], ['b', 'c']");
-      const twice = named.find((id, at) => named.indexOf(id) < at);
-      if (twice !== undefined) throw new InvalidOptionError('id', twice, 'in only one group');
+      if (named.length === 0) throw new InvalidOptionError('groups', sides, "lists of ids, such as ['a'], ['b', 'c']");
+      const duplicate = named.find((id, at) => named.indexOf(id) < at);
+      if (duplicate !== undefined) throw new InvalidOptionError('id', duplicate, 'in only one group');
       network.partition([...groups, settings.ids.filter((id) => !named.includes(id))]);
     },
     isolate(id) {
       begin('isolate', id);
-      network.isolate(known(id));
+      network.isolate(checkId(id));
     },
     disturb(disturbances) {
       begin('disturb');

@@ -77,8 +77,8 @@ function checkIds(members: number | readonly NodeId[]): readonly NodeId[] {
     throw new InvalidOptionError('members', members, "a number, or a list of ids such as ['a', 'b', 'c']");
   }
   const ids = members.map((id: NodeId) => checkNodeId('an id in members', id));
-  const twice = ids.find((id, at) => ids.indexOf(id) < at);
-  if (twice !== undefined) throw new InvalidOptionError('an id in members', twice, 'in the list only once');
+  const duplicate = ids.find((id, at) => ids.indexOf(id) < at);
+  if (duplicate !== undefined) throw new InvalidOptionError('an id in members', duplicate, 'in the list only once');
   return ids;
 }
 

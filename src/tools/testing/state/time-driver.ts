@@ -129,7 +129,7 @@ export class TimeDriver {
     const wait: Wait = { kind, until, expire: () => expire(resolve, reject), reject };
     work?.then(resolve, reject);
     if (!this.#isHalted) this.#waits.add(wait);
-    if (kind !== 'advance') this.#timeline.noteActivity();
+    if (kind !== 'advance') this.#timeline.recordActivity();
     if (this.#isClosed) this.close();
     else if (!this.#isDriving) void this.#drive();
     return promise.finally(() => {

@@ -8,7 +8,7 @@ interface Timer {
 }
 
 /** The longest interval of maintenance timers (session keep-alives, clock comparisons), in milliseconds. */
-const UPKEEP_MS = 60_000;
+const MAINTENANCE_MS = 60_000;
 
 /**
  * A cluster is idle after this many election timeouts without activity. An election and its follow-up work take less.
@@ -38,14 +38,14 @@ export class Timeline {
   /** The sum of all leaps. */
   #leaptMs = 0;
   #activeAt = 0;
-  #landedAt = 0;
+  #lastLeapEnd = 0;
   /** There is no leap before this time. */
   #busyUntil = 0;
   readonly #wallMs: number;
   readonly #electionTimeoutMs: number;
   readonly #leapShare: number;
   readonly #exact = new EventQueue<Timer>();
-  readonly #upkeep = new EventQueue<Timer>();
+  readonly #maintenance = new EventQueue<Timer>();
   /** The protocol timers. Their deadlines exclude the time skipped by leaps. */
   readonly #protocol = new EventQueue<Timer>();
 
@@ -60,9 +60,9 @@ export class Timeline {
   readonly stateClock: Clock = {
     ...this.clock,
     after: (ms, callback) => {
-      if (ms <= UPKEEP_MS) return arm(this.#isIdle ? this.#upkeep : this.#exact, this.#now, ms, callback);
+      if (ms <= MAINTENANCE_MS) return arm(this.#isIdle ? this.#maintenance : this.#exact, this.#now, ms, callback);
       return this.clock.after(ms, () => {
-        this.noteActivity();
+        this.recordActivity();
         callback();
       });
     },
@@ -92,12 +92,12 @@ export class Timeline {
   readonly appClock: SimulatedClock = {
     ...this.protocolClock,
     after: (ms, callback) => {
-      if (ms <= UPKEEP_MS) return this.protocolClock.after(ms, callback);
-      const cancels = [this.#runUpTo(ms, UPKEEP_MS), this.programClock.after(ms, callback)]; // a renewal may still cancel the timer
+      if (ms <= MAINTENANCE_MS) return this.protocolClock.after(ms, callback);
+      const cancels = [this.#preventLeapsBefore(ms, MAINTENANCE_MS), this.programClock.after(ms, callback)]; // a renewal may still cancel the timer
       return () => cancels.forEach((cancel) => cancel());
     },
     expectWork: (dueInMs, pollMs) => {
-      if (dueInMs < Infinity) this.#runUpTo(dueInMs + pollMs, 2 * pollMs);
+      if (dueInMs < Infinity) this.#preventLeapsBefore(dueInMs + pollMs, 2 * pollMs);
     },
   };
 
@@ -108,14 +108,14 @@ export class Timeline {
   }
 
   /** Records activity other than maintenance, which prevents leaps for the next few seconds. */
-  noteActivity(): void {
+  recordActivity(): void {
     this.#activeAt = this.#now;
   }
 
   /** Records work by an app. This prevents leaps for a minute, so that the work's short timers are exact. */
-  noteWork(): void {
-    this.noteActivity();
-    this.#stayBusy(UPKEEP_MS);
+  recordWork(): void {
+    this.recordActivity();
+    this.#stayBusy(MAINTENANCE_MS);
   }
 
   #stayBusy(ms: number): void {
@@ -123,7 +123,7 @@ export class Timeline {
   }
 
   /** Prevents leaps during the last `lastMs` of the next `ms`. */
-  #runUpTo(ms: number, lastMs: number): Cancel {
+  #preventLeapsBefore(ms: number, lastMs: number): Cancel {
     return this.clock.after(Math.max(ms - lastMs, 0), () => this.#stayBusy(Math.min(ms, lastMs)));
   }
 
@@ -131,11 +131,11 @@ export class Timeline {
   step(limit: number, mayLeap: boolean): boolean {
     if (mayLeap) this.#leap(limit);
     const protocolAt = nextAt(this.#protocol) + this.#leaptMs;
-    const at = Math.min(protocolAt, nextAt(this.#exact), nextAt(this.#upkeep));
+    const at = Math.min(protocolAt, nextAt(this.#exact), nextAt(this.#maintenance));
     if (at === Infinity && limit === Infinity) return false;
     this.#now = Math.max(this.#now, Math.min(at, limit));
     if (at > limit) return false;
-    const queue = at === protocolAt ? this.#protocol : at === this.#exact.nextAt ? this.#exact : this.#upkeep;
+    const queue = at === protocolAt ? this.#protocol : at === this.#exact.nextAt ? this.#exact : this.#maintenance;
     queue.take()!.callback!();
     return true;
   }
@@ -147,13 +147,13 @@ export class Timeline {
   /** Skips idle time if possible. Leaves one election timeout between leaps, so that late maintenance can finish. */
   #leap(limit: number): void {
     const gapMs = this.#electionTimeoutMs;
-    if (!this.#isIdle || this.#now <= this.#busyUntil || this.#now - this.#landedAt < gapMs) return;
-    const longestMs = Math.max(UPKEEP_MS, (this.#now - this.#activeAt) * this.#leapShare);
+    if (!this.#isIdle || this.#now <= this.#busyUntil || this.#now - this.#lastLeapEnd < gapMs) return;
+    const longestMs = Math.max(MAINTENANCE_MS, (this.#now - this.#activeAt) * this.#leapShare);
     const end = Math.min(this.#now + longestMs, nextAt(this.#exact) - gapMs, limit - gapMs);
     const ms = Math.floor(end - this.#now); // an integer, to add no rounding errors to the protocol's time
     if (ms < gapMs) return;
     this.#leaptMs += ms;
-    this.#landedAt = this.#now += ms;
+    this.#lastLeapEnd = this.#now += ms;
   }
 }
 

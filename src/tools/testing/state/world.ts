@@ -20,8 +20,8 @@ export class World {
   }
 
   /** Records an event, so that the time after it does not count as idle. */
-  note(_event: string): void {
-    this.timeline.noteActivity();
+  record(_event: string): void {
+    this.timeline.recordActivity();
   }
 
   /** Creates a separate seeded generator for each purpose, so that draws for one purpose do not affect the others. */

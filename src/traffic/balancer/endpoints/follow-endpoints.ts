@@ -98,8 +98,8 @@ export function sourceReporter(options: ReportOptions, source: object): Report {
   const report = reporter(options, 'the list of servers was not updated');
   if (onErrorIn(options)) return report;
   return (error) => {
-    const isOver = isQuorateError(error, 'closed') || (Object(error) as Partial<Error>).name === 'AbortError';
-    if (!isOver && !(skipsInvalid(source) && reasonForNone(error) === undefined)) report(error);
+    const isClosed = isQuorateError(error, 'closed') || (Object(error) as Partial<Error>).name === 'AbortError';
+    if (!isClosed && !(skipsInvalid(source) && noServersReason(error) === undefined)) report(error);
   };
 }
 
@@ -118,11 +118,11 @@ export async function* untilAborted<T>(
       yield result.value;
     }
   } finally {
-    void end(iterator); // not awaited, since the generator may be stuck
+    void closeIterator(iterator); // not awaited, since the generator may be stuck
   }
 }
 
-async function end(iterator: AsyncIterator<unknown>): Promise<void> {
+async function closeIterator(iterator: AsyncIterator<unknown>): Promise<void> {
   try {
     await iterator.return?.();
   } catch {
@@ -143,8 +143,8 @@ export class EndpointsRefusedError extends QuorateError {
   declare isEmpty?: true;
 
   constructor(message: string, options: { readonly cause?: unknown; readonly isEntry?: boolean } = {}) {
-    const what = options.isEntry ? 'an entry in a server list was skipped' : 'a server list was rejected';
-    super('endpoints-refused', `${what}: ${message}`, options);
+    const summary = options.isEntry ? 'an entry in a server list was skipped' : 'a server list was rejected';
+    super('endpoints-refused', `${summary}: ${message}`, options);
   }
 }
 
@@ -157,7 +157,7 @@ function emptyListError(): EndpointsRefusedError {
 }
 
 /** The hint for a user who passes registry instances instead of endpoints. */
-export const USE_ENDPOINTS = '; with a registry, pass endpoints(), not watch() or list()';
+export const USE_ENDPOINTS_HINT = '; with a registry, pass endpoints(), not watch() or list()';
 
 /**
  * Whether a source asks for invalid entries to be skipped. Its entries come from different processes, so the others are
@@ -171,7 +171,7 @@ export function skipsInvalid(source: object): boolean {
  * The explanation to append to "there are no servers". Returns `undefined` if the source had no error, or only an empty
  * list.
  */
-export function reasonForNone(error: unknown): string | undefined {
+export function noServersReason(error: unknown): string | undefined {
   const isEmpty = error instanceof EndpointsRefusedError && error.isEmpty === true;
   return error === undefined || isEmpty ? undefined : reasonOf(error);
 }
@@ -188,10 +188,10 @@ function checkEndpoints(list: unknown, maxNodes: number, skipped?: unknown[]): r
     throw new EndpointsRefusedError(`it has ${list.length} servers, more than maxNodes, which is ${maxNodes}`);
   const endpoints: Endpoint[] = [];
   for (const [index, value] of list.entries()) {
-    const read = readEndpoint(value, index);
-    if (typeof read !== 'string') endpoints.push(read);
-    else if (skipped === undefined) throw new EndpointsRefusedError(read);
-    else skipped.push(new EndpointsRefusedError(read, { isEntry: true }));
+    const parsed = readEndpoint(value, index);
+    if (typeof parsed !== 'string') endpoints.push(parsed);
+    else if (skipped === undefined) throw new EndpointsRefusedError(parsed);
+    else skipped.push(new EndpointsRefusedError(parsed, { isEntry: true }));
   }
   return endpoints;
 }
@@ -201,7 +201,7 @@ function readEndpoint(value: unknown, index: number): Endpoint | string {
   const fields = typeof value === 'string' ? { node: value } : value;
   const { node, weight, priority, zone } = (fields ?? {}) as { readonly [Field in keyof Endpoint]?: unknown };
   if (typeof node !== 'string' || !NAME.test(node)) {
-    const remedy = 'address' in Object(value) ? USE_ENDPOINTS : '';
+    const remedy = 'address' in Object(value) ? USE_ENDPOINTS_HINT : '';
     return `entry ${index} must have a name of 1 to 512 printable ASCII characters without spaces${remedy}`;
   }
   if (weight !== undefined && !(isNumber(weight) && weight >= 0))

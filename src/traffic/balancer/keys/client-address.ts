@@ -1,6 +1,6 @@
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkList, checkFewKeys, checkOptions } from '../../../base/core/options.js';
-import { checkSync } from '../../../base/core/returned.js';
+import { checkSync } from '../../../base/core/callback-results.js';
 import { canonicalIp } from '../../../base/id/ip.js';
 import { checkFunction } from '../checks.js';
 import { fieldValue, type HeaderFields } from './http-request.js';
@@ -158,7 +158,7 @@ export function trustedProxies(entries: Iterable<string>): (address: string) => 
   const prefixes = Array.from(checkList('trustedProxies', entries, 'addresses'), parsePrefix);
   return (address) => {
     const bytes = ipBytes(address);
-    return bytes !== undefined && prefixes.some((prefix) => begins(bytes, prefix));
+    return bytes !== undefined && prefixes.some((prefix) => matchesPrefix(bytes, prefix));
   };
 }
 
@@ -180,7 +180,7 @@ function mask(bits: number, i: number): number {
   return 0xff & ~(0xff >> Math.min(8, Math.max(0, bits - 8 * i)));
 }
 
-function begins(address: Uint8Array, { bytes, bits }: Prefix): boolean {
+function matchesPrefix(address: Uint8Array, { bytes, bits }: Prefix): boolean {
   return bytes.length === address.length && bytes.every((byte, i) => ((byte ^ address[i]!) & mask(bits, i)) === 0);
 }
 
@@ -189,7 +189,7 @@ function invalid(i: number, entry: string, allowed: string): InvalidOptionError 
 }
 
 /** A provider gives each customer at least a /64 network. */
-const IPV6_BYTES = 8;
+const IPV6_NETWORK_BYTES = 8;
 
 /**
  * Returns a key for per-client limits: the whole IPv4 address, or the first 64 bits of an IPv6 address. An IPv6 client
@@ -201,7 +201,7 @@ export function clientNetwork(address: string): string | undefined {
   const bytes = ipBytes(address);
   if (bytes === undefined) return undefined;
   if (bytes.length === 4) return bytes.join('.');
-  return `${Array.from(bytes.subarray(0, IPV6_BYTES), (byte) => byte.toString(16).padStart(2, '0')).join('')}/64`;
+  return `${Array.from(bytes.subarray(0, IPV6_NETWORK_BYTES), (byte) => byte.toString(16).padStart(2, '0')).join('')}/64`;
 }
 
 /** The 4 or 16 bytes of an IP address; undefined if it is invalid. An IPv4-mapped address gives 4 bytes. */

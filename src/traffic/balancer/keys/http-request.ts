@@ -31,7 +31,7 @@ export function checkToken(option: string, name: string): string {
  * @param name - in lower case
  */
 export function fieldValue(fields: HeaderFields, name: string, separator = ', '): string | undefined {
-  if (isLookup(fields)) return fields.get(name) ?? undefined;
+  if (hasGetMethod(fields)) return fields.get(name) ?? undefined;
   // Node.js lower-cases header names, so try that before a case-insensitive search.
   const key = Object.hasOwn(fields, name) ? name : Object.keys(fields).find((other) => other.toLowerCase() === name);
   const value = key === undefined ? undefined : fields[key];
@@ -39,7 +39,7 @@ export function fieldValue(fields: HeaderFields, name: string, separator = ', ')
 }
 
 /** Whether the headers have a `get` method. A header named "get" is not a function. */
-export function isLookup(fields: HeaderFields): fields is { get(name: string): string | null | undefined } {
+export function hasGetMethod(fields: HeaderFields): fields is { get(name: string): string | null | undefined } {
   return typeof fields.get === 'function';
 }
 
@@ -137,11 +137,11 @@ export function uriKey(options: UriKeyOptions = {}): (request: Pick<HttpRequest,
   if (len !== undefined) checkNumber('len', len, { min: 1 });
   if (depth !== undefined) checkNumber('depth', depth, { min: 1 });
   return ({ url }) => {
-    const all = splitTarget(url ?? '').path;
-    let end = Math.min(len ?? Infinity, indexOrEnd(all, '#'));
-    if (!whole) end = Math.min(end, indexOrEnd(all, '?'));
-    if (depth !== undefined) end = Math.min(end, levels(all, depth));
-    return all.slice(0, end) || undefined;
+    const path = splitTarget(url ?? '').path;
+    let end = Math.min(len ?? Infinity, indexOrEnd(path, '#'));
+    if (!whole) end = Math.min(end, indexOrEnd(path, '?'));
+    if (depth !== undefined) end = Math.min(end, endOfSegments(path, depth));
+    return path.slice(0, end) || undefined;
   };
 }
 
@@ -171,7 +171,7 @@ function indexOrEnd(text: string, character: string): number {
 }
 
 /** The index of the slash after `depth` segments, or the length of the text. */
-function levels(text: string, depth: number): number {
+function endOfSegments(text: string, depth: number): number {
   let at = -1;
   for (let slashes = 0; slashes <= depth; slashes++) {
     at = text.indexOf('/', at + 1);

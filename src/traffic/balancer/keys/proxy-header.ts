@@ -31,7 +31,7 @@ const MAX_PORT = 65_535;
 
 /** The address families of version 2: the sizes of an address and a port, and how to read them. */
 const IPV4 = { addressBytes: 4, portBytes: 2, read: (b: Uint8Array, port: number) => ipEndpoint(b.join('.'), port) };
-const IPV6 = { addressBytes: 16, portBytes: 2, read: (b: Uint8Array, port: number) => ipEndpoint(groups(b), port) };
+const IPV6 = { addressBytes: 16, portBytes: 2, read: (b: Uint8Array, port: number) => ipEndpoint(formatIpv6(b), port) };
 const UNIX = { addressBytes: 108, portBytes: 0, read: unixEndpoint };
 const FAMILIES = [undefined, IPV4, IPV6, UNIX];
 
@@ -46,14 +46,14 @@ const FAMILIES = [undefined, IPV4, IPV6, UNIX];
  */
 export function parseProxyHeader(bytes: Uint8Array): ProxyHeader | 'incomplete' {
   if (bytes.length === 0) return 'incomplete';
-  if (begins(bytes, V1_START)) return parseV1(bytes);
-  if (begins(bytes, V2_START)) return parseV2(bytes);
+  if (matchesSignature(bytes, V1_START)) return parseV1(bytes);
+  if (matchesSignature(bytes, V2_START)) return parseV2(bytes);
   throw malformed('it does not start with the signature of version 1 or 2');
 }
 
 /** Whether the bytes that have arrived match the signature. */
-function begins(bytes: Uint8Array, start: Uint8Array): boolean {
-  return bytes.subarray(0, start.length).every((byte, i) => byte === start[i]);
+function matchesSignature(bytes: Uint8Array, signature: Uint8Array): boolean {
+  return bytes.subarray(0, signature.length).every((byte, i) => byte === signature[i]);
 }
 
 function parseV1(bytes: Uint8Array): ProxyHeader | 'incomplete' {
@@ -100,12 +100,12 @@ function parseV2(bytes: Uint8Array): ProxyHeader | 'incomplete' {
 
   // The header holds both addresses, followed by both ports.
   const { addressBytes, read } = family;
-  const end = (which: 0 | 1): ProxyEndpoint => {
+  const readEndpoint = (which: 0 | 1): ProxyEndpoint => {
     const at = V2_FIXED_BYTES + which * addressBytes;
     const port = V2_FIXED_BYTES + 2 * addressBytes + 2 * which;
     return read(bytes.subarray(at, at + addressBytes), bytes[port]! * 256 + bytes[port + 1]!);
   };
-  return { source: end(0), destination: end(1), length };
+  return { source: readEndpoint(0), destination: readEndpoint(1), length };
 }
 
 function ipEndpoint(text: string, port: number): ProxyEndpoint {
@@ -114,7 +114,7 @@ function ipEndpoint(text: string, port: number): ProxyEndpoint {
   return { address, port };
 }
 
-function groups(bytes: Uint8Array): string {
+function formatIpv6(bytes: Uint8Array): string {
   const numbers = Array.from({ length: 8 }, (_, i) => bytes[2 * i]! * 256 + bytes[2 * i + 1]!);
   return numbers.map((group) => group.toString(16)).join(':');
 }
@@ -126,8 +126,8 @@ function unixEndpoint(bytes: Uint8Array): ProxyEndpoint {
   return { path: used[0] === 0 && used.length === 1 ? '' : decoder.decode(used) };
 }
 
-function malformed(what: string): MalformedError {
-  return new MalformedError(`invalid PROXY protocol header: ${what}`);
+function malformed(problem: string): MalformedError {
+  return new MalformedError(`invalid PROXY protocol header: ${problem}`);
 }
 
 type IpEndpoint = Extract<ProxyEndpoint, { readonly port: number }>;
@@ -135,16 +135,17 @@ type IpEndpoint = Extract<ProxyEndpoint, { readonly port: number }>;
 /**
  * Writes a PROXY protocol header for a TCP connection.
  *
- * @param ends - canonical addresses of one family. Without them, the header says that the proxy itself connects
+ * @param endpoints - canonical addresses of one family. Without them, the header says that the proxy itself connects
  */
 export function formatProxyHeader(
   version: 1 | 2,
-  ends?: readonly [source: IpEndpoint, destination: IpEndpoint],
+  endpoints?: readonly [source: IpEndpoint, destination: IpEndpoint],
 ): Uint8Array {
-  if (ends === undefined) return version === 1 ? formatV1(['UNKNOWN']) : Uint8Array.of(...V2_START, V2_LOCAL, 0, 0, 0);
-  const addresses = ends.map(({ address }) => address);
-  const ports = ends.map(({ port }) => port);
-  const isIpv6 = ends[0].address.includes(':');
+  if (endpoints === undefined)
+    return version === 1 ? formatV1(['UNKNOWN']) : Uint8Array.of(...V2_START, V2_LOCAL, 0, 0, 0);
+  const addresses = endpoints.map(({ address }) => address);
+  const ports = endpoints.map(({ port }) => port);
+  const isIpv6 = endpoints[0].address.includes(':');
   if (version === 1) return formatV1([isIpv6 ? 'TCP6' : 'TCP4', ...addresses, ...ports]);
   const rest = [
     ...addresses.flatMap((address) => [...ipBytes(address)!]),

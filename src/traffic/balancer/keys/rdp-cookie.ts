@@ -35,6 +35,6 @@ export function rdpCookie(bytes: Uint8Array, name = 'mstshash'): { readonly cook
   return { cookie: key?.toLowerCase() === name.toLowerCase() ? cookie! : null };
 }
 
-function malformed(what: string): MalformedError {
-  return new MalformedError(`invalid RDP (X.224) connection request: ${what}`);
+function malformed(problem: string): MalformedError {
+  return new MalformedError(`invalid RDP (X.224) connection request: ${problem}`);
 }

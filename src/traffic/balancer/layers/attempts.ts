@@ -3,12 +3,12 @@ import { wasNotSent, wasNotSentTo } from '../../../base/core/error-meaning.js';
 import { InvalidOptionError, isQuorateError } from '../../../base/core/errors.js';
 import { checkFunction, checkNumber } from '../../../base/core/options.js';
 import { checkClock } from '../../../base/core/system.js';
-import { backOffMs, checkSignal, noteError, pause, type BackOff } from '../../../base/waiting/index.js';
+import { backOffMs, checkSignal, recordLastError, pause, type BackOff } from '../../../base/waiting/index.js';
 import { RetryBudget } from '../../resilience/retry-budget.js';
 import { isOutOfTime, isOwnFault } from '../../resilience/verdict.js';
 import type { Balancer, Lease, RequestResult } from '../balancer.js';
 import { checkBalancer } from '../checks.js';
-import { withAllInside, type Layer } from './layer.js';
+import { walkLayers, type Layer } from './layer.js';
 import type { OutlierEjection } from './outlier-ejection.js';
 import { pickExcept } from './pick-except.js';
 import { queues } from './server-queue.js';
@@ -41,14 +41,14 @@ export type CookieSend<T> = (
 ) => T | Promise<T>;
 
 /** Normalizes the arguments after `balancer`: inserts `undefined` if the optional context was omitted. */
-export function withContext(call: readonly unknown[]): readonly unknown[] {
-  return typeof call[0] === 'function' && typeof call[1] !== 'function' ? [undefined, ...call] : call;
+export function withContext(args: readonly unknown[]): readonly unknown[] {
+  return typeof args[0] === 'function' && typeof args[1] !== 'function' ? [undefined, ...args] : args;
 }
 
 /** The second argument of `send`, with `forward` and `respond` if the lease is from `CookieSessions`. */
 export function attemptOf(lease: Lease, attempt: number, signal: AbortSignal): Attempt {
-  const { node: _, done: __, ...more } = lease;
-  return { ...more, attempt, signal };
+  const { node: _, done: __, ...extras } = lease;
+  return { ...extras, attempt, signal };
 }
 
 /** The default retry budget of each balancer. */
@@ -74,7 +74,7 @@ export function beginAttempts<Context>(
   send: Send<unknown>,
   options: Partial<AttemptRules>,
   defaultAttempts: number,
-): AttemptNodes<Context> {
+): AttemptTracker<Context> {
   const clock = checkClock(options.clock);
   const maxAttempts = checkNumber('maxAttempts', options.maxAttempts ?? defaultAttempts, { min: 1 });
   checkBalancer('balancer', balancer, 'pick');
@@ -83,7 +83,7 @@ export function beginAttempts<Context>(
   const signal = checkSignal(options.signal);
   budget.deposit();
   const rules = { budget, maxAttempts, clock, signal, defaults: defaultLimits(options) };
-  return new AttemptNodes(balancer as Balancer<Context>, context, rules);
+  return new AttemptTracker(balancer as Balancer<Context>, context, rules);
 }
 
 export const ANSWERED: RequestResult = { failed: false, aborted: false };
@@ -94,11 +94,11 @@ export const ABORTED: RequestResult = { failed: false, aborted: true };
  * Converts the error of an attempt into a result for the balancer. An abort by the caller does not count against the
  * server, unless it was a timeout, as with `AbortSignal.timeout`.
  *
- * @param hadAllTime - whether this was the first attempt. Only then does a timeout count against the server, because
+ * @param isFirstAttempt - whether this was the first attempt. Only then does a timeout count against the server, because
  * later attempts had less time
  */
-export function resultOf(error: unknown, signal: AbortSignal | undefined, hadAllTime: boolean): RequestResult {
-  if (signal?.aborted === true) return hadAllTime && isOutOfTime(signal) ? FAILED : ABORTED;
+export function resultOf(error: unknown, signal: AbortSignal | undefined, isFirstAttempt: boolean): RequestResult {
+  if (signal?.aborted === true) return isFirstAttempt && isOutOfTime(signal) ? FAILED : ABORTED;
   return isOwnFault(error) ? ABORTED : FAILED;
 }
 
@@ -135,11 +135,11 @@ export interface AttemptRules {
   readonly wasNotTaken?: (error: unknown) => boolean;
 }
 
-/** How {@link AttemptNodes.run} sends and retries a request. */
-export interface Repeating<T> extends BackOff {
+/** How {@link AttemptTracker.run} sends and retries a request. */
+export interface RetryPlan<T> extends BackOff {
   readonly send: (lease: Lease, attempt: number) => T | Promise<T>;
   /** Whether it is safe and useful to send the request again. */
-  readonly mayRepeat: (error: unknown) => boolean;
+  readonly mayRetry: (error: unknown) => boolean;
   readonly random?: (() => number) | undefined;
   readonly onRetry?: ((node: string, error: unknown, attempt: number) => void) | undefined;
   /**
@@ -156,7 +156,7 @@ export interface Repeating<T> extends BackOff {
  * balancer. Shared by `retrying`, `hedged`, HTTP and RPC. Promise-based code calls {@link run}; event-driven code calls
  * the individual methods.
  */
-export class AttemptNodes<Context> {
+export class AttemptTracker<Context> {
   readonly rules: AttemptRules;
   /** The servers that an attempt did not reach. */
   readonly unreachable = new Set<string>();
@@ -164,12 +164,12 @@ export class AttemptNodes<Context> {
   readonly #context: Context;
   readonly #tried = new Set<string>();
   #lastNode = '';
-  #begun = 0;
+  #attemptCount = 0;
   /** Whether a failed connect may have followed a redirect, so that the attempt did put load on its server. */
   #mayBeOtherHost = false;
   /** The number of attempts that count towards `maxAttempts`. */
   #counted = 0;
-  #pauses = 0;
+  #backoffCount = 0;
 
   constructor(balancer: Balancer<Context>, context: Context, rules: AttemptRules) {
     this.#balancer = balancer;
@@ -178,7 +178,7 @@ export class AttemptNodes<Context> {
   }
 
   /** How much time is left for further attempts. */
-  get leftMs(): number {
+  get remainingMs(): number {
     return Math.max(0, (this.rules.deadline ?? Infinity) - this.rules.clock.now());
   }
 
@@ -188,35 +188,35 @@ export class AttemptNodes<Context> {
    * @param failure - the error of an attempt that the caller has already made, if any
    * @throws the error of the last attempt; the balancer's error for the first pick; `signal.reason`
    */
-  async run<T>(repeating: Repeating<T>, failure?: { readonly error: unknown }): Promise<T> {
+  async run<T>(plan: RetryPlan<T>, failure?: { readonly error: unknown }): Promise<T> {
     const { signal } = this.rules;
     for (;;) {
-      const lease = await (failure === undefined ? this.acquireNext() : this.after(failure.error, repeating));
+      const lease = await (failure === undefined ? this.acquireNext() : this.acquireRetry(failure.error, plan));
       this.dropIfAborted(lease);
       let value: T;
       try {
-        value = await repeating.send(lease, this.#begun);
+        value = await plan.send(lease, this.#attemptCount);
       } catch (error) {
-        this.failed(lease, error);
+        this.recordFailure(lease, error);
         failure = { error };
         continue;
       }
-      if (failure !== undefined) noteError(signal);
+      if (failure !== undefined) recordLastError(signal);
       lease.done(signal?.aborted === true ? ABORTED : ANSWERED);
       return value;
     }
   }
 
   /** Backs off if needed, and picks the server for a retry. @throws `error` if no retry is allowed */
-  async after(error: unknown, repeating: Repeating<unknown>): Promise<Lease> {
+  async acquireRetry(error: unknown, plan: RetryPlan<unknown>): Promise<Lease> {
     const { signal, budget, wasNotTaken } = this.rules;
-    const { mayRepeat, onRetry, onNoneLeft } = repeating;
+    const { mayRetry, onRetry, onNoneLeft } = plan;
     signal?.throwIfAborted();
     const isFree = wasNotTaken?.(error) === true;
-    if (!(isFree ? this.leftMs > 0 : this.#mayTryAgain()) || !mayRepeat(error)) throw error;
-    if (!isFree && this.#mustPay()) budget.withdraw();
-    onRetry?.(this.#lastNode, error, this.#begun);
-    noteError(signal, error);
+    if (!(isFree ? this.remainingMs > 0 : this.#mayTryAgain()) || !mayRetry(error)) throw error;
+    if (!isFree && this.#needsBudget()) budget.withdraw();
+    onRetry?.(this.#lastNode, error, this.#attemptCount);
+    recordLastError(signal, error);
     for (;;) {
       if (onNoneLeft !== undefined) {
         const other = this.#tried.size === 0 ? undefined : this.tryOther();
@@ -225,24 +225,24 @@ export class AttemptNodes<Context> {
         this.#tried.clear();
         this.unreachable.clear();
       }
-      if (!(await this.#pause(repeating))) throw error;
+      if (!(await this.#backOff(plan))) throw error;
       try {
         return await this.acquireNext();
-      } catch (none) {
+      } catch (pickError) {
         signal?.throwIfAborted();
         // The attempt's error is more informative than the balancer's.
-        if (onNoneLeft === undefined || !isQuorateError(none, 'no-node')) throw error;
+        if (onNoneLeft === undefined || !isQuorateError(pickError, 'no-node')) throw error;
       }
     }
   }
 
   /** Waits for the backoff. Returns false if no time is left for another attempt. */
-  async #pause(repeating: Repeating<unknown>): Promise<boolean> {
-    if (repeating.backoffMs === 0) return true;
-    const ms = (repeating.leastPauseMs?.() ?? 0) + backOffMs(repeating, ++this.#pauses, repeating.random);
-    if (ms >= this.leftMs) return false;
+  async #backOff(plan: RetryPlan<unknown>): Promise<boolean> {
+    if (plan.backoffMs === 0) return true;
+    const ms = (plan.leastPauseMs?.() ?? 0) + backOffMs(plan, ++this.#backoffCount, plan.random);
+    if (ms >= this.remainingMs) return false;
     await pause(this.rules.clock, ms, this.rules.signal);
-    return this.leftMs > 0;
+    return this.remainingMs > 0;
   }
 
   /** Releases a lease that was acquired just as the caller aborted. @throws `signal.reason` */
@@ -254,14 +254,14 @@ export class AttemptNodes<Context> {
   }
 
   /** Records an attempt on a server. Callers need this only if they picked the server themselves. */
-  note(node: string): void {
+  recordAttempt(node: string): void {
     this.#tried.add((this.#lastNode = node));
-    this.#begun++;
+    this.#attemptCount++;
     this.#counted++;
   }
 
   /** Tells the balancer that an attempt ended with an error. */
-  failed(lease: Lease, error: unknown, isFirst = this.#begun === 1): void {
+  recordFailure(lease: Lease, error: unknown, isFirst = this.#attemptCount === 1): void {
     const { signal, isAnswer, wasNotTaken } = this.rules;
     if (wasNotTaken?.(error) === true) this.#counted--;
     if (wasNotSent(error)) {
@@ -273,32 +273,32 @@ export class AttemptNodes<Context> {
   }
 
   /** Picks a server for an extra attempt, if the rules allow it. Charges the budget only if `pick` finds a server. */
-  another(pick: () => Lease | undefined): Lease | undefined {
-    const mustPay = this.#mustPay();
+  tryExtraAttempt(pick: () => Lease | undefined): Lease | undefined {
+    const needsBudget = this.#needsBudget();
     const lease = this.#mayTryAgain() ? pick() : undefined;
-    if (lease !== undefined && mustPay) this.rules.budget.withdraw();
+    if (lease !== undefined && needsBudget) this.rules.budget.withdraw();
     return lease;
   }
 
   /** Returns whether a retry may wait in the balancer's queue, and if so charges the budget. */
-  payToWait(): boolean {
-    return queues.has(this.#balancer) && this.#mayTryAgain() && (!this.#mustPay() || this.rules.budget.withdraw());
+  reserveQueuedRetry(): boolean {
+    return queues.has(this.#balancer) && this.#mayTryAgain() && (!this.#needsBudget() || this.rules.budget.withdraw());
   }
 
   #mayTryAgain(): boolean {
     const { maxAttempts, budget } = this.rules;
     const counted = this.#counted - (this.#ignoresUnreachable('maxAttempts') ? this.unreachable.size : 0);
-    return counted < maxAttempts && this.leftMs > 0 && (budget.balance >= 1 || !this.#mustPay());
+    return counted < maxAttempts && this.remainingMs > 0 && (budget.balance >= 1 || !this.#needsBudget());
   }
 
-  #mustPay(): boolean {
+  #needsBudget(): boolean {
     return !(this.unreachable.has(this.#lastNode) && this.#ignoresUnreachable('budget'));
   }
 
   #ignoresUnreachable(limit: keyof DefaultLimits): boolean {
     if (this.unreachable.size === 0 || this.#mayBeOtherHost || this.rules.defaults?.[limit] !== true) return false;
-    const within: Partial<Balancer<Context>>[] = [...withAllInside(this.#balancer)]; // `CookieSessions` has no `nodes`
-    return within.some(({ nodes }) => nodes?.some((node) => !this.#tried.has(node)));
+    const layers: Partial<Balancer<Context>>[] = [...walkLayers(this.#balancer)]; // `CookieSessions` has no `nodes`
+    return layers.some(({ nodes }) => nodes?.some((node) => !this.#tried.has(node)));
   }
 
   /** Picks an untried server if possible, or else any server. Waits if the balancer has a queue. */
@@ -306,11 +306,11 @@ export class AttemptNodes<Context> {
     const other = this.#tried.size === 0 ? undefined : this.tryOther();
     if (other !== undefined) return other;
     const { signal, deadline } = this.rules;
-    const limit = { signal, ...(deadline !== undefined && { timeoutMs: Math.max(1, Math.ceil(this.leftMs)) }) };
+    const limit = { signal, ...(deadline !== undefined && { timeoutMs: Math.max(1, Math.ceil(this.remainingMs)) }) };
     const queue = this.unreachable.size === 0 ? undefined : queues.get(this.#balancer);
     if (queue !== undefined) return queue.acquire(() => this.pickReachable(), limit);
     const lease = await (this.#balancer.acquire?.(this.#context, limit) ?? this.#balancer.pick(this.#context));
-    this.note(lease.node);
+    this.recordAttempt(lease.node);
     return lease;
   }
 
@@ -326,13 +326,13 @@ export class AttemptNodes<Context> {
       if (isQuorateError(error, 'overloaded')) throw error;
       lease = this.#balancer.pick(this.#context);
     }
-    this.note(lease.node);
+    this.recordAttempt(lease.node);
     return lease;
   }
 
   /** Picks a server outside `except` (by default, the tried servers), if one is free now. Never throws. */
   tryUntried(except: ReadonlySet<string> = this.#tried): Lease | undefined {
-    return this.#try(() => pickExcept(this.#balancer, this.#context, except));
+    return this.#tryPick(() => pickExcept(this.#balancer, this.#context, except));
   }
 
   /**
@@ -342,23 +342,23 @@ export class AttemptNodes<Context> {
   tryOther(except: ReadonlySet<string> = this.#tried): Lease | undefined {
     const other = this.tryUntried(except);
     if (other !== undefined) return other;
-    const within = [...withAllInside(this.#balancer)] as Partial<Pick<OutlierEjection, 'endOther'>>[];
-    return within.some((layer) => layer.endOther?.(except)) ? this.tryUntried(except) : undefined;
+    const layers = [...walkLayers(this.#balancer)] as Partial<Pick<OutlierEjection, 'endOther'>>[];
+    return layers.some((layer) => layer.endOther?.(except)) ? this.tryUntried(except) : undefined;
   }
 
   /** Picks an untried server, or else any server, if one is free now. Never throws. */
   tryAny(): Lease | undefined {
-    return this.tryUntried() ?? this.#try(() => this.#balancer.pick(this.#context));
+    return this.tryUntried() ?? this.#tryPick(() => this.#balancer.pick(this.#context));
   }
 
   /** Picks for a further attempt. Errors are dropped, since the caller gets the result of an earlier attempt. */
-  #try(pick: () => Lease): Lease | undefined {
-    const within = [...withAllInside(this.#balancer)] as Partial<Layer<Context>>[];
-    const sessions = within.filter(({ remembersNodes }) => remembersNodes);
+  #tryPick(pick: () => Lease): Lease | undefined {
+    const layers = [...walkLayers(this.#balancer)] as Partial<Layer<Context>>[];
+    const sessions = layers.filter(({ remembersNodes }) => remembersNodes);
     for (const layer of sessions) layer.isFurtherAttempt = true; // a session moves only after the new server has responded
     try {
       const lease = pick();
-      this.note(lease.node);
+      this.recordAttempt(lease.node);
       return lease;
     } catch {
       return undefined;

@@ -1,6 +1,6 @@
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { readFlag } from '../../../base/core/returned.js';
+import { readFlag } from '../../../base/core/callback-results.js';
 import type { Lease } from '../balancer.js';
 import { checkFunction } from '../checks.js';
 import { Grouped, isLease, type Group, type GroupedOptions } from './grouped.js';

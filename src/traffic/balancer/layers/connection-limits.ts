@@ -3,8 +3,8 @@ import { InvalidOptionError, isQuorateError, OverloadedError } from '../../../ba
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { checkClock } from '../../../base/core/system.js';
 import type { WaitOptions } from '../../resilience/policy.js';
-import { heardLease, type Balancer, type Lease } from '../balancer.js';
-import { Layer, refuseInside, withAllInside } from './layer.js';
+import { observeLease, type Balancer, type Lease } from '../balancer.js';
+import { Layer, forbidInside, walkLayers } from './layer.js';
 import { pickExcept } from './pick-except.js';
 import { mayPanic } from './priority-levels.js';
 import { queues, ServerQueue } from './server-queue.js';
@@ -60,11 +60,10 @@ export class ConnectionLimits<Context = void> extends Layer<Context> implements 
     checkOptions('options', options, 'an object with maxPerNode');
     const { maxPerNode, maxQueued = 1000, queueTimeoutMs = 5000 } = options;
     const clock = checkClock(options.clock);
-    refuseInside(ConnectionLimits, inner, ConnectionLimits, 'only the lower limit would apply; remove one of them');
-    this.#slowStart = slowStartIn(inner);
+    forbidInside(ConnectionLimits, inner, ConnectionLimits, 'only the lower limit would apply; remove one of them');
+    this.#slowStart = findSlowStart(inner);
     this.#mayPanic = mayPanic(inner);
-    for (const inside of withAllInside(inner))
-      if (inside instanceof Layer) inside.onTold = () => this.#queue.serveSoon();
+    for (const inside of walkLayers(inner)) if (inside instanceof Layer) inside.onTold = () => this.#queue.serveSoon();
     this.#maxPerNode = checkNumber('maxPerNode', maxPerNode, { min: 1 });
     checkNumber('maxQueued', maxQueued, { min: 0 });
     checkNumber('queueTimeoutMs', queueTimeoutMs, { min: 0 });
@@ -151,10 +150,10 @@ export class ConnectionLimits<Context = void> extends Layer<Context> implements 
     const { node } = lease;
     const requests = this.#inFlight.get(node) ?? refuseUnknown(lease);
     if (++requests.count === this.#maxPerNode) this.#setFull(node, true);
-    return heardLease(lease, () => {
+    return observeLease(lease, () => {
       if (requests.count-- === this.#maxPerNode) this.#setFull(node, false);
       if (requests.count === 0 && !this.has(node)) this.#inFlight.delete(node);
-      this.#queue.released();
+      this.#queue.onRelease();
     });
   }
 
@@ -178,10 +177,10 @@ function refuseUnknown({ node }: Lease): never {
 }
 
 /** Finds the inner `SlowStart` layer. @throws LayerOrderError if it is inside a grouping layer */
-function slowStartIn<Context>(balancer: Balancer<Context>): SlowStart<Context> | undefined {
+function findSlowStart<Context>(balancer: Balancer<Context>): SlowStart<Context> | undefined {
   if (balancer instanceof SlowStart) return balancer as SlowStart<Context>;
-  if (balancer instanceof Layer) return slowStartIn((balancer as Layer<Context>).inside[0]!);
-  const harm = 'in a group, a server that was full for a moment would start slowly';
-  refuseInside(ConnectionLimits, balancer, SlowStart, `${harm}; use SlowStart around ${balancer.constructor.name}`);
+  if (balancer instanceof Layer) return findSlowStart((balancer as Layer<Context>).inside[0]!);
+  const problem = 'in a group, a server that was full for a moment would start slowly';
+  forbidInside(ConnectionLimits, balancer, SlowStart, `${problem}; use SlowStart around ${balancer.constructor.name}`);
   return undefined;
 }

@@ -1,7 +1,7 @@
 import { InvalidOptionError, isQuorateError, type QuorateError } from '../../../base/core/errors.js';
 import { NoNodeError, type Balancer, type Lease, type NodeState } from '../balancer.js';
 import { checkAvailable, checkFunction, checkNode, isEmpty, MAX_WEIGHT } from '../checks.js';
-import { LayerOrderError, withAllInside, type Layer } from './layer.js';
+import { LayerOrderError, walkLayers, type Layer } from './layer.js';
 import { shareQueue } from './server-queue.js';
 
 /**
@@ -37,15 +37,15 @@ export abstract class Grouped<Key, Context> implements Balancer<Context> {
 
   constructor(make: () => Balancer<Context>) {
     this.#make = make;
-    this.#sample = this.#made();
-    for (const inside of withAllInside(this.#sample)) {
+    this.#sample = this.#createBalancer();
+    for (const inside of walkLayers(this.#sample)) {
       const { judgesHealth, remembersNodes } = inside as Partial<Layer>;
       if (!judgesHealth && !remembersNodes) continue;
       const [outer, inner] = [new.target.name, inside.constructor.name];
-      const harm = judgesHealth
+      const problem = judgesHealth
         ? `${outer} would not know which servers are down`
         : 'each group would have its own sessions';
-      throw new LayerOrderError(outer, inner, `${harm}; use ${inner} around ${outer}`);
+      throw new LayerOrderError(outer, inner, `${problem}; use ${inner} around ${outer}`);
     }
   }
 
@@ -126,12 +126,12 @@ export abstract class Grouped<Key, Context> implements Balancer<Context> {
     checkNode(node, weight);
     const key = this.keyOf(node);
     const before = this.#groupOf.get(node);
-    const group = this.#groups.get(key) ?? new Group(key, this.#made());
+    const group = this.#groups.get(key) ?? new Group(key, this.#createBalancer());
     group.add(node, weight, before?.isAvailable(node) ?? true, this.partOf(node));
     this.#groups.set(key, group);
     this.#groupOf.set(node, group);
     if (before === undefined) this.revision++;
-    else if (before !== group) this.#leave(before, node);
+    else if (before !== group) this.#removeFromGroup(before, node);
     this.changed(group);
   }
 
@@ -140,7 +140,7 @@ export abstract class Grouped<Key, Context> implements Balancer<Context> {
     if (group === undefined) return false;
     this.#groupOf.delete(node);
     this.revision++;
-    this.#leave(group, node);
+    this.#removeFromGroup(group, node);
     return true;
   }
 
@@ -156,13 +156,13 @@ export abstract class Grouped<Key, Context> implements Balancer<Context> {
     return group?.isAvailable(node) ? group.balancer.pickNode(node) : undefined;
   }
 
-  #leave(group: Group<Key, Context>, node: string): void {
+  #removeFromGroup(group: Group<Key, Context>, node: string): void {
     group.remove(node);
     if (group.empty) this.#groups.delete(group.key);
     this.changed(group);
   }
 
-  #made(): Balancer<Context> {
+  #createBalancer(): Balancer<Context> {
     const balancer = checkFunction('make', this.#make)();
     const allowed = 'a function that returns a new balancer without servers';
     if (!isEmpty(balancer)) throw new InvalidOptionError('make', this.#make, allowed);
@@ -177,7 +177,7 @@ export function isLease(found: Lease | Error | undefined): found is Lease {
 }
 
 /** A server's weight and availability as set from outside. */
-interface Told {
+interface ServerState {
   weight: number;
   available: boolean;
   /** The server's slow-start factor, rounded up to 128ths so that sums are exact. */
@@ -195,7 +195,7 @@ export class Group<Key, Context> {
   /** The number of available servers with a weight above 0, where a server in slow start counts as less than one. */
   ready = 0;
   #panics = false;
-  readonly #told = new Map<string, Told>();
+  readonly #servers = new Map<string, ServerState>();
 
   constructor(key: Key, balancer: Balancer<Context>) {
     this.key = key;
@@ -210,75 +210,75 @@ export class Group<Key, Context> {
   set panics(panics: boolean) {
     if (this.#panics === panics) return;
     this.#panics = panics;
-    for (const [node, { available }] of this.#told) this.balancer.setAvailable(node, available || panics);
+    for (const [node, { available }] of this.#servers) this.balancer.setAvailable(node, available || panics);
   }
 
   /** Whether the group has no servers, not even with weight 0. */
   get empty(): boolean {
-    return this.#told.size === 0;
+    return this.#servers.size === 0;
   }
 
   /** The available servers with a weight above 0, in the order in which they were added. */
   *pickable(): Generator<string> {
-    for (const [node, { weight, available }] of this.#told) if (available && weight > 0) yield node;
+    for (const [node, { weight, available }] of this.#servers) if (available && weight > 0) yield node;
   }
 
   /** Whether the group is draining: its only available servers have weight 0. O(servers). */
   get drains(): boolean {
-    return this.available === 0 && [...this.#told.values()].some(({ available }) => available);
+    return this.available === 0 && [...this.#servers.values()].some(({ available }) => available);
   }
 
   /** The total weight of the available servers. O(servers), because a running sum would drift. */
   get availableWeight(): number {
     let sum = 0;
-    for (const { weight, available } of this.#told.values()) if (available) sum += weight;
+    for (const { weight, available } of this.#servers.values()) if (available) sum += weight;
     return Math.min(sum, MAX_WEIGHT);
   }
 
   /** Whether a server of the group is available. */
   isAvailable(node: string): boolean {
-    return this.#told.get(node)?.available === true;
+    return this.#servers.get(node)?.available === true;
   }
 
   stateOf(node: string): NodeState | undefined {
-    return this.#told.get(node);
+    return this.#servers.get(node);
   }
 
   /** Adds a server, or changes its weight. If this throws, nothing has changed. @throws InvalidOptionError */
   add(node: string, weight: number, available: boolean, part = 1): void {
     this.balancer.add(node, weight);
-    const before = this.#told.get(node);
-    if (before !== undefined) this.#count(before, -1);
-    const told = { weight, available, part: Math.ceil(128 * part) / 128 };
-    this.#told.set(node, told);
-    this.#count(told, 1);
+    const before = this.#servers.get(node);
+    if (before !== undefined) this.#adjustCounts(before, -1);
+    const state = { weight, available, part: Math.ceil(128 * part) / 128 };
+    this.#servers.set(node, state);
+    this.#adjustCounts(state, 1);
     this.balancer.setAvailable(node, available || this.#panics);
   }
 
   remove(node: string): void {
-    const told = this.#told.get(node);
-    if (told === undefined) return;
-    this.#count(told, -1);
-    this.#told.delete(node);
+    const state = this.#servers.get(node);
+    if (state === undefined) return;
+    this.#adjustCounts(state, -1);
+    this.#servers.delete(node);
     this.balancer.remove(node);
   }
 
   /** Marks a server as available or down. Returns whether its availability changed. */
   setAvailable(node: string, available: boolean): boolean {
-    const told = this.#told.get(node);
-    if (told === undefined || told.available === available) return false;
-    this.#count(told, -1);
-    told.available = available;
-    this.#count(told, 1);
+    const state = this.#servers.get(node);
+    if (state === undefined || state.available === available) return false;
+    this.#adjustCounts(state, -1);
+    state.available = available;
+    this.#adjustCounts(state, 1);
     this.balancer.setAvailable(node, available || this.#panics);
     return true;
   }
 
-  #count({ weight, available, part }: Told, by: 1 | -1): void {
+  #adjustCounts({ weight, available, part }: ServerState, delta: 1 | -1): void {
     if (weight === 0) return;
-    this.hosts += by;
+    this.hosts += delta;
     if (!available) return;
-    this.available += by;
-    this.ready += by * part;
+    this.available += delta;
+    this.ready += delta * part;
   }
 }

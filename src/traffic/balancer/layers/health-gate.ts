@@ -1,8 +1,8 @@
 import { checkBoolean, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { ignoreRejection, readFlag } from '../../../base/core/returned.js';
+import { ignoreRejection, readFlag } from '../../../base/core/callback-results.js';
 import type { HealthSource } from '../../health/health-source.js';
 import type { Balancer } from '../balancer.js';
-import { Layer, withAllInside } from './layer.js';
+import { Layer, walkLayers } from './layer.js';
 import type { OutlierEjection } from './outlier-ejection.js';
 
 /** Options of {@link HealthGate}. */
@@ -77,7 +77,7 @@ export class HealthGate<Context = void> extends Layer<Context> implements Dispos
   #endEjection(node: string): void {
     if (!this.#endsEjections) return;
     this.onRecovery?.(node);
-    for (const inside of withAllInside(this.inner)) (inside as Partial<OutlierEjection>).endEjection?.(node);
+    for (const inside of walkLayers(this.inner)) (inside as Partial<OutlierEjection>).endEjection?.(node);
   }
 
   protected override added(node: string): void {

@@ -1,6 +1,6 @@
 import type { Cancel, Clock } from '../../../base/core/clock.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { readFlag } from '../../../base/core/returned.js';
+import { readFlag } from '../../../base/core/callback-results.js';
 import { deferred, keepLinked, watchLimit } from '../../../base/waiting/index.js';
 import type { RetryBudget } from '../../resilience/retry-budget.js';
 import { isSameEverywhere } from '../../resilience/verdict.js';
@@ -12,7 +12,7 @@ import {
   attemptOf,
   beginAttempts,
   withContext,
-  type AttemptNodes,
+  type AttemptTracker,
   type CookieSend,
   type Send,
 } from './attempts.js';
@@ -78,43 +78,43 @@ export async function hedged<Context, T>(
   checkOptions('options', options, 'an object with a delayMs');
   checkOptionKeys('hedged', options, 'idempotent budget delayMs maxAttempts signal clock');
   const delayMs = checkNumber('delayMs', options.delayMs, { min: 0, integer: false });
-  const nodes = beginAttempts(balancer, context, send, options, 2);
+  const tracker = beginAttempts(balancer, context, send, options, 2);
   const maxAttempts = readFlag(options.idempotent ?? true) ? Infinity : 1; // the tracker enforces `options.maxAttempts`
-  return new Hedge(nodes, { send, delayMs, maxAttempts, mayRepeat: (error) => !isSameEverywhere(error) }).run();
+  return new Hedge(tracker, { send, delayMs, maxAttempts, mayRetry: (error) => !isSameEverywhere(error) }).run();
 }
 
 /** Options of a {@link Hedge}. */
-interface Hedging<T> {
+interface HedgePlan<T> {
   readonly send: Send<T>;
   readonly delayMs: number;
   /** A hard limit on attempts, including those that the tracker does not count. */
   readonly maxAttempts: number;
   /** Whether it is useful to send the request again after this error. */
-  readonly mayRepeat: (error: unknown) => boolean;
+  readonly mayRetry: (error: unknown) => boolean;
   /** Whether the retry may go to the same server, if there is no other. Default: true */
   readonly mayRepeatThere?: (error: unknown) => boolean;
 }
 
 /** One hedged request, whose attempts may overlap. */
 export class Hedge<Context, T> {
-  readonly #nodes: AttemptNodes<Context>;
-  readonly #hedging: Hedging<T>;
-  readonly #underWay = new Set<AbortController>();
+  readonly #tracker: AttemptTracker<Context>;
+  readonly #plan: HedgePlan<T>;
+  readonly #inFlight = new Set<AbortController>();
   readonly #answer = deferred<T>();
   #attempts = 0;
   #ended = false;
   #stopTimer: Cancel = () => {};
 
-  constructor(nodes: AttemptNodes<Context>, hedging: Hedging<T>) {
-    this.#nodes = nodes;
-    this.#hedging = hedging;
+  constructor(tracker: AttemptTracker<Context>, plan: HedgePlan<T>) {
+    this.#tracker = tracker;
+    this.#plan = plan;
   }
 
   /** @param picked - the server of the first attempt, if the caller has picked it */
   async run(picked?: Lease): Promise<T> {
-    const { clock, signal } = this.#nodes.rules;
-    const first = picked ?? (await this.#nodes.acquireNext());
-    this.#nodes.dropIfAborted(first);
+    const { clock, signal } = this.#tracker.rules;
+    const first = picked ?? (await this.#tracker.acquireNext());
+    this.#tracker.dropIfAborted(first);
     const unwatch = watchLimit(
       { clock, signal },
       () => {},
@@ -127,45 +127,45 @@ export class Hedge<Context, T> {
   /** Starts an attempt and the timer of the next hedge. Time in the queue does not count towards the delay. */
   #begin(lease: Lease): void {
     this.#stopTimer();
-    const hedge = (): void => void this.#beginAnother(() => this.#nodes.tryUntried());
-    this.#stopTimer = this.#nodes.rules.clock.after(this.#hedging.delayMs, hedge);
+    const hedge = (): void => void this.#beginAnother(() => this.#tracker.tryUntried());
+    this.#stopTimer = this.#tracker.rules.clock.after(this.#plan.delayMs, hedge);
     this.#attempt(lease, ++this.#attempts).catch((error: unknown) => this.#fail(error)); // only the balancer's own errors reach this handler
   }
 
   #beginAnother(pick: () => Lease | undefined): boolean {
-    const lease = this.#attempts < this.#hedging.maxAttempts ? this.#nodes.another(pick) : undefined;
+    const lease = this.#attempts < this.#plan.maxAttempts ? this.#tracker.tryExtraAttempt(pick) : undefined;
     if (lease !== undefined) this.#begin(lease);
     return lease !== undefined;
   }
 
   async #attempt(lease: Lease, attempt: number): Promise<void> {
     const controller = new AbortController();
-    this.#underWay.add(controller);
+    this.#inFlight.add(controller);
     let value: T;
     try {
-      value = await this.#hedging.send(lease.node, attemptOf(lease, attempt, controller.signal));
+      value = await this.#plan.send(lease.node, attemptOf(lease, attempt, controller.signal));
     } catch (error) {
-      this.#underWay.delete(controller);
-      return this.#failed(lease, error, attempt === 1);
+      this.#inFlight.delete(controller);
+      return this.#onAttemptError(lease, error, attempt === 1);
     }
-    this.#underWay.delete(controller);
+    this.#inFlight.delete(controller);
     lease.done(this.#ended ? ABORTED : ANSWERED);
-    keepLinked(value, controller, this.#nodes.rules.signal);
+    keepLinked(value, controller, this.#tracker.rules.signal);
     this.#answer.resolve(value);
     this.#end();
   }
 
-  #failed(lease: Lease, error: unknown, isFirst: boolean): void {
-    const { signal, isAnswer } = this.#nodes.rules;
+  #onAttemptError(lease: Lease, error: unknown, isFirst: boolean): void {
+    const { signal, isAnswer } = this.#tracker.rules;
     if (this.#ended && signal?.aborted !== true) return lease.done(ABORTED); // another attempt was quicker
-    this.#nodes.failed(lease, error, isFirst);
+    this.#tracker.recordFailure(lease, error, isFirst);
     if (this.#ended) return;
-    const mayRepeat = this.#hedging.mayRepeat(error);
-    const needsOther = this.#hedging.mayRepeatThere?.(error) === false;
-    if (mayRepeat && !needsOther && this.#retryFromQueue(error)) return;
-    const pick = (): Lease | undefined => (needsOther ? this.#nodes.tryUntried() : this.#nodes.tryAny());
-    if (mayRepeat && this.#beginAnother(pick)) return;
-    if (this.#underWay.size === 0 || (!mayRepeat && isAnswer?.(error) === true)) this.#fail(error);
+    const mayRetry = this.#plan.mayRetry(error);
+    const needsOther = this.#plan.mayRepeatThere?.(error) === false;
+    if (mayRetry && !needsOther && this.#retryFromQueue(error)) return;
+    const pick = (): Lease | undefined => (needsOther ? this.#tracker.tryUntried() : this.#tracker.tryAny());
+    if (mayRetry && this.#beginAnother(pick)) return;
+    if (this.#inFlight.size === 0 || (!mayRetry && isAnswer?.(error) === true)) this.#fail(error);
   }
 
   /**
@@ -173,10 +173,10 @@ export class Hedge<Context, T> {
    * queued.
    */
   #retryFromQueue(error: unknown): boolean {
-    if (this.#underWay.size > 0 || this.#attempts >= this.#hedging.maxAttempts || !this.#nodes.payToWait())
+    if (this.#inFlight.size > 0 || this.#attempts >= this.#plan.maxAttempts || !this.#tracker.reserveQueuedRetry())
       return false;
     this.#stopTimer();
-    this.#nodes
+    this.#tracker
       .acquireNext()
       .then((lease) => (this.#ended ? lease.done(ABORTED) : this.#begin(lease)))
       .catch(() => this.#fail(error));
@@ -191,7 +191,7 @@ export class Hedge<Context, T> {
   #end(): void {
     this.#ended = true;
     this.#stopTimer();
-    for (const controller of this.#underWay)
+    for (const controller of this.#inFlight)
       controller.abort(new Error('another attempt has answered, or the caller gave up'));
   }
 }

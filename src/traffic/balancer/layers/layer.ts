@@ -5,7 +5,7 @@ import { checkAvailable, checkEmpty, checkNode } from '../checks.js';
 import { shareQueue } from './server-queue.js';
 
 /** A server's weight and availability as set from outside. */
-interface Told {
+interface ServerState {
   weight: number;
   available: boolean;
   /** The effective weight that was passed to the inner balancer. */
@@ -34,7 +34,7 @@ export abstract class Layer<Context = void> implements Balancer<Context> {
   onTold: (() => void) | undefined;
   /** Called when a server has proved that it is healthy again, if the layer knows that. @internal */
   onRecovery: ((node: string) => void) | undefined;
-  readonly #told = new Map<string, Told>();
+  readonly #servers = new Map<string, ServerState>();
 
   /**
    * @param inner - the balancer to wrap. It must be empty: add servers to the outermost layer
@@ -78,36 +78,36 @@ export abstract class Layer<Context = void> implements Balancer<Context> {
 
   /** Whether this layer has the server. */
   protected has(node: string): boolean {
-    return this.#told.has(node);
+    return this.#servers.has(node);
   }
 
   /** Whether a server is available and has a weight above 0, before this layer's own rules apply. */
   protected wasToldAvailable(node: string): boolean {
-    const told = this.#told.get(node);
-    return told !== undefined && told.available && told.weight > 0;
+    const state = this.#servers.get(node);
+    return state !== undefined && state.available && state.weight > 0;
   }
 
   /** Updates a server's weight and availability in the inner balancer. Ignored for unknown servers. */
   protected tell(node: string): void {
-    const told = this.#told.get(node);
-    if (told === undefined) return;
-    const weight = told.weight * this.factor(node);
-    if (weight !== told.passedOn) this.#passOn(node, told, weight);
-    this.inner.setAvailable(node, told.available && this.allows(node));
+    const state = this.#servers.get(node);
+    if (state === undefined) return;
+    const weight = state.weight * this.factor(node);
+    if (weight !== state.passedOn) this.#setInnerWeight(node, state, weight);
+    this.inner.setAvailable(node, state.available && this.allows(node));
     this.onTold?.();
   }
 
-  #passOn(node: string, told: Told, weight: number): void {
+  #setInnerWeight(node: string, state: ServerState, weight: number): void {
     this.inner.add(node, weight);
-    told.passedOn = weight;
+    state.passedOn = weight;
   }
 
   get nodes(): readonly string[] {
-    return [...this.#told.keys()];
+    return [...this.#servers.keys()];
   }
 
   stateOf(node: string): NodeState | undefined {
-    return this.#told.get(node);
+    return this.#servers.get(node);
   }
 
   /**
@@ -126,20 +126,20 @@ export abstract class Layer<Context = void> implements Balancer<Context> {
 
   add(node: string, weight = 1): void {
     checkNode(node, weight);
-    const told = this.#told.get(node);
-    if (told !== undefined) {
-      this.#passOn(node, told, weight * this.factor(node));
-      told.weight = weight;
+    const state = this.#servers.get(node);
+    if (state !== undefined) {
+      this.#setInnerWeight(node, state, weight * this.factor(node));
+      state.weight = weight;
       return;
     }
     this.inner.add(node, weight);
-    this.#told.set(node, { weight, available: true, passedOn: weight });
+    this.#servers.set(node, { weight, available: true, passedOn: weight });
     this.added(node);
     this.tell(node);
   }
 
   remove(node: string): boolean {
-    if (!this.#told.delete(node)) return false;
+    if (!this.#servers.delete(node)) return false;
     this.inner.remove(node);
     this.removed(node);
     return true;
@@ -147,16 +147,16 @@ export abstract class Layer<Context = void> implements Balancer<Context> {
 
   setAvailable(node: string, available: boolean): void {
     available = checkAvailable(available);
-    const told = this.#told.get(node);
-    if (told === undefined || told.available === available) return;
-    told.available = available;
+    const state = this.#servers.get(node);
+    if (state === undefined || state.available === available) return;
+    state.available = available;
     this.availabilityChanged(node, available);
     this.tell(node);
   }
 
   pick(context: Context): Lease {
     this.update();
-    if (this.#told.size === 0 && this.inner.nodes.length > 0)
+    if (this.#servers.size === 0 && this.inner.nodes.length > 0)
       warnOnce(
         'inner',
         'invalid-option',
@@ -173,10 +173,10 @@ export abstract class Layer<Context = void> implements Balancer<Context> {
 }
 
 /** Yields a balancer and all balancers nested in it, outermost first. */
-export function* withAllInside<Context>(balancer: Balancer<Context>): Generator<Balancer<Context>> {
+export function* walkLayers<Context>(balancer: Balancer<Context>): Generator<Balancer<Context>> {
   yield balancer;
   const inside = (balancer as Partial<Layer<Context>>).inside ?? [];
-  for (const inner of inside) yield* withAllInside(inner);
+  for (const inner of inside) yield* walkLayers(inner);
 }
 
 /** Layers are nested in the wrong order. Code `layer-order`: the message says what to do. */
@@ -191,14 +191,19 @@ export class LayerOrderError extends QuorateError {
 }
 
 /** A balancer class, which may be abstract. */
-type Class = abstract new (...values: never[]) => Balancer<never>;
+type BalancerClass = abstract new (...values: never[]) => Balancer<never>;
 
 /**
  * Throws if `balancer` is or contains an instance of `forbidden`.
  *
  * @throws LayerOrderError
  */
-export function refuseInside(outer: Class, balancer: Balancer<never>, refused: Class, reason: string): void {
-  for (const inside of withAllInside(balancer))
-    if (inside instanceof refused) throw new LayerOrderError(outer.name, inside.constructor.name, reason);
+export function forbidInside(
+  outer: BalancerClass,
+  balancer: Balancer<never>,
+  forbidden: BalancerClass,
+  reason: string,
+): void {
+  for (const inside of walkLayers(balancer))
+    if (inside instanceof forbidden) throw new LayerOrderError(outer.name, inside.constructor.name, reason);
 }

@@ -1,6 +1,6 @@
 import { OutlierDetector, type OutlierDetectorOptions, type OutlierStatus } from '../../health/outlier-detector.js';
-import { heardLease, type Balancer, type Lease } from '../balancer.js';
-import { Layer, refuseInside, withAllInside } from './layer.js';
+import { observeLease, type Balancer, type Lease } from '../balancer.js';
+import { Layer, forbidInside, walkLayers } from './layer.js';
 
 /**
  * Temporarily ejects servers whose requests fail more often than others. Call `done({ failed: true })` when the server
@@ -32,19 +32,19 @@ export class OutlierEjection<Context = void> extends Layer<Context> {
    */
   constructor(inner: Balancer<Context>, options: OutlierDetectorOptions = {}) {
     super(inner);
-    refuseInside(OutlierEjection, inner, OutlierEjection, 'both would count the same failures; use one of them');
+    forbidInside(OutlierEjection, inner, OutlierEjection, 'both would count the same failures; use one of them');
     this.outlierDetector = new OutlierDetector({
       ...options,
-      onEjection: (node, ...why) => {
+      onEjection: (node, ...details) => {
         this.tell(node);
-        options.onEjection?.(node, ...why);
+        options.onEjection?.(node, ...details);
       },
       onReturn: (node) => {
         this.tell(node);
         options.onReturn?.(node);
       },
     });
-    for (const inside of withAllInside(inner))
+    for (const inside of walkLayers(inner))
       if (inside instanceof Layer) inside.onRecovery = (node) => this.endEjection(node);
   }
 
@@ -95,9 +95,9 @@ export class OutlierEjection<Context = void> extends Layer<Context> {
   }
 
   protected override given(lease: Lease): Lease {
-    const ended = this.outlierDetector.begin(lease.node);
-    return heardLease(lease, (result) => {
-      if (result?.aborted !== true) ended(result?.failed === true);
+    const recordResult = this.outlierDetector.begin(lease.node);
+    return observeLease(lease, (result) => {
+      if (result?.aborted !== true) recordResult(result?.failed === true);
     });
   }
 }

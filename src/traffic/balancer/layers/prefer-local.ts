@@ -58,7 +58,7 @@ export class PreferLocal<Context = void> extends Grouped<string, Context> {
   #stale = true;
   #localShare = 0;
   /** The other zones, each with the total weight of its available servers. */
-  #others = new Map<Group<string, Context>, number>();
+  #otherZones = new Map<Group<string, Context>, number>();
 
   /** @throws InvalidOptionError, LayerOrderError */
   constructor(options: PreferLocalOptions<Context>) {
@@ -90,9 +90,10 @@ export class PreferLocal<Context = void> extends Grouped<string, Context> {
     this.#refresh();
     const drawn = draw(this.#random);
     const share = this.#localShare;
-    const zone = drawn < share ? this.group(this.#zone) : byWeight(this.#others, (drawn - share) / (1 - share));
+    const zone =
+      drawn < share ? this.group(this.#zone) : chooseByWeight(this.#otherZones, (drawn - share) / (1 - share));
     const found = this.attempt(zone, context);
-    return isLease(found) ? found : this.firstOf(this.#inTurn(), context);
+    return isLease(found) ? found : this.firstOf(this.#fallbackOrder(), context);
   }
 
   /** @internal */
@@ -110,41 +111,41 @@ export class PreferLocal<Context = void> extends Grouped<string, Context> {
   #refresh(): void {
     if (!this.#stale) return;
     this.#stale = false;
-    this.#others = new Map();
+    this.#otherZones = new Map();
     for (const group of this.groups)
-      if (group.key !== this.#zone && group.available > 0) this.#others.set(group, group.availableWeight);
+      if (group.key !== this.#zone && group.available > 0) this.#otherZones.set(group, group.availableWeight);
     this.#localShare = this.#localShareOf(this.group(this.#zone));
   }
 
   #localShareOf(local: Group<string, Context> | undefined): number {
     if (local === undefined || local.available === 0) return 0;
-    if (this.#others.size === 0) return 1;
+    if (this.#otherZones.size === 0) return 1;
     const weight = local.availableWeight;
     let total = weight;
-    for (const other of this.#others.values()) total += other;
+    for (const other of this.#otherZones.values()) total += other;
     const healthy = (this.#overprovisioning * local.ready) / local.hosts;
     // Without `localShareOfClients`, the last term is Infinity and has no effect.
     return Math.min(1, healthy, weight / total / this.#localShareOfClients);
   }
 
   /** Yields the local zone, then a few zones drawn by weight, then the rest. */
-  *#inTurn(): Generator<Group<string, Context> | undefined> {
+  *#fallbackOrder(): Generator<Group<string, Context> | undefined> {
     yield this.group(this.#zone);
-    const left = new Map(this.#others);
-    for (let drawn = 0; drawn < MAX_CHOICES && left.size > 0; drawn++) {
-      const zone = byWeight(left, draw(this.#random))!;
-      left.delete(zone);
+    const remaining = new Map(this.#otherZones);
+    for (let drawn = 0; drawn < MAX_CHOICES && remaining.size > 0; drawn++) {
+      const zone = chooseByWeight(remaining, draw(this.#random))!;
+      remaining.delete(zone);
       yield zone;
     }
-    yield* left.keys();
+    yield* remaining.keys();
   }
 }
 
 /** Chooses an item in proportion to its weight, given a random number in [0, 1). */
-function byWeight<T>(weights: ReadonlyMap<T, number>, place: number): T | undefined {
+function chooseByWeight<T>(weights: ReadonlyMap<T, number>, fraction: number): T | undefined {
   let total = 0;
   for (const weight of weights.values()) total += weight;
-  let at = place * total;
+  let at = fraction * total;
   let last: T | undefined;
   for (const [item, weight] of weights) {
     last = item;

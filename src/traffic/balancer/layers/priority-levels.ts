@@ -3,7 +3,7 @@ import { systemRandom } from '../../../base/core/system.js';
 import type { Balancer, Lease } from '../balancer.js';
 import { checkFunction, draw } from '../checks.js';
 import { Grouped, isLease, type Group, type GroupedOptions } from './grouped.js';
-import { refuseInside, withAllInside } from './layer.js';
+import { forbidInside, walkLayers } from './layer.js';
 import { checkOverprovisioning, divideLoad, type LoadDivision, type PriorityLoadsOptions } from './priority-loads.js';
 
 /** Options of {@link PriorityLevels}. */
@@ -76,8 +76,8 @@ export class PriorityLevels<Context = void> extends Grouped<number, Context> {
     this.#overprovisioning = checkOverprovisioning(overprovisioning);
     this.#panicThreshold = checkNumber('panicThreshold', panicThreshold, { min: 0, max: 1, integer: false });
     this.#random = checkFunction('random', random);
-    for (const made of this.inside)
-      refuseInside(PriorityLevels, made, PriorityLevels, 'use only one, and number all levels with priorityOf');
+    for (const inner of this.inside)
+      forbidInside(PriorityLevels, inner, PriorityLevels, 'use only one, and number all levels with priorityOf');
   }
 
   /** All levels that have servers, the most preferred first. O(levels). */
@@ -93,7 +93,7 @@ export class PriorityLevels<Context = void> extends Grouped<number, Context> {
    * @throws NoNodeError if no server is available; OverloadedError if the available servers are full
    */
   pick(context: Context): Lease {
-    const found = this.attempt(this.#draw(), context);
+    const found = this.attempt(this.#drawLevel(), context);
     return isLease(found) ? found : this.firstOf(this.#levels, context);
   }
 
@@ -113,7 +113,7 @@ export class PriorityLevels<Context = void> extends Grouped<number, Context> {
     this.#levels.forEach((level, i) => (level.panics = this.#division.panics[i]!));
   }
 
-  #draw(): Group<number, Context> | undefined {
+  #drawLevel(): Group<number, Context> | undefined {
     let at = 100 * draw(this.#random);
     for (let i = 0; i < this.#levels.length; i++) {
       at -= this.#division.loads[i]!;
@@ -125,5 +125,5 @@ export class PriorityLevels<Context = void> extends Grouped<number, Context> {
 
 /** Whether a balancer contains a `PriorityLevels`, which may panic and then pick unavailable servers. */
 export function mayPanic<Context>(balancer: Balancer<Context>): boolean {
-  return [...withAllInside(balancer)].some((inside) => inside instanceof PriorityLevels);
+  return [...walkLayers(balancer)].some((inside) => inside instanceof PriorityLevels);
 }

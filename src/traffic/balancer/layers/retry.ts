@@ -2,9 +2,9 @@ import type { Clock } from '../../../base/core/clock.js';
 import { wasNotSent } from '../../../base/core/error-meaning.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { warnOnce } from '../../../base/core/report.js';
-import { ignoreRejection, numberSource } from '../../../base/core/returned.js';
+import { ignoreRejection, numberSource } from '../../../base/core/callback-results.js';
 import { systemRandom } from '../../../base/core/system.js';
-import { whileHeld } from '../../../base/waiting/index.js';
+import { holdProcessUntil } from '../../../base/waiting/index.js';
 import { canRepeat, isSafeToRepeat, type RepeatRules } from '../../resilience/calls/repeating.js';
 import type { RetryBudget } from '../../resilience/retry-budget.js';
 import type { Balancer } from '../balancer.js';
@@ -55,7 +55,7 @@ export interface RetryOptions extends RepeatRules {
 
 const KEYS = 'idempotent wasNotDone budget maxAttempts isRetryable backoffMs maxBackoffMs onRetry signal random clock';
 
-const NOT_RETRIED =
+const NOT_RETRIED_WARNING =
   'retrying did not retry a failed connection, since it cannot tell whether that is safe. If send makes one ' +
   'request, follows no redirects and pipes no body, pass wasNotDone: wasNotSent (from quorate/core); ' +
   'otherwise idempotent: false';
@@ -100,23 +100,23 @@ export async function retrying<Context, T>(
   const backoffMs = checkNumber('backoffMs', options.backoffMs ?? 0, { min: 0, integer: false });
   const maxBackoffMs = options.maxBackoffMs ?? Math.max(1000, backoffMs);
   checkNumber('maxBackoffMs', maxBackoffMs, { min: 0, integer: false });
-  const nodes = beginAttempts(balancer, context, send, options, 3);
-  const { clock, signal } = nodes.rules;
-  const answer = nodes.run({
+  const tracker = beginAttempts(balancer, context, send, options, 3);
+  const { clock, signal } = tracker.rules;
+  const answer = tracker.run({
     send: (lease, attempt) => send(lease.node, attemptOf(lease, attempt, signal ?? new AbortController().signal)),
-    mayRepeat: (error) => mayRepeat(error, options),
+    mayRetry: (error) => mayRetry(error, options),
     backoffMs,
     maxBackoffMs,
     random,
     onRetry,
   });
-  return whileHeld(clock, answer);
+  return holdProcessUntil(clock, answer);
 }
 
-function mayRepeat(error: unknown, rules: RetryOptions): boolean {
+function mayRetry(error: unknown, rules: RetryOptions): boolean {
   const { idempotent, wasNotDone, isRetryable } = rules;
   if (idempotent === undefined && wasNotDone === undefined && wasNotSent(error) && !canRepeat(error, rules))
-    warnOnce('not retried', 'invalid-option', () => NOT_RETRIED);
+    warnOnce('not retried', 'invalid-option', () => NOT_RETRIED_WARNING);
   if (isRetryable === undefined) return isSafeToRepeat(error, rules);
   return canRepeat(error, rules) && ignoreRejection(isRetryable(error));
 }

@@ -10,7 +10,7 @@ import type { Balancer } from '../balancer.js';
  * How often queued requests retry their pick. Polling is needed because only a pick notices that an ejection has
  * expired.
  */
-const TRY_EVERY_MS = 100;
+const POLL_INTERVAL_MS = 100;
 
 /** The queue of each `ConnectionLimits`, and of each layer around one. */
 export const queues = /* @__PURE__ */ new WeakMap<object, ServerQueue>();
@@ -39,8 +39,8 @@ export class ServerQueue {
   outer: ServerQueue | undefined;
   readonly #clock: Clock;
   readonly #waiting: WaitingQueue<() => object, object>;
-  #willServe = false;
-  #stopTrying: Cancel | undefined;
+  #isServeScheduled = false;
+  #cancelPoll: Cancel | undefined;
 
   constructor(limit: number, timeoutMs: number, clock: Clock) {
     this.timeoutMs = timeoutMs;
@@ -60,7 +60,7 @@ export class ServerQueue {
     if (free) return free;
     const waiting = this.#waiting.wait(pick, options) as Promise<T>;
     waiting.catch(() => this.serveSoon()); // a retry that avoided a free server may have blocked the requests behind it
-    this.#keepTrying();
+    this.#poll();
     return await waiting;
   }
 
@@ -68,7 +68,7 @@ export class ServerQueue {
    * Serves the queue after a request ends. This is deferred if there are enclosing layers, which may eject the server
    * once they see the result.
    */
-  released(): void {
+  onRelease(): void {
     if (this.outer === undefined) this.#waiting.serve(pickIfFree);
     else this.serveSoon();
   }
@@ -79,11 +79,11 @@ export class ServerQueue {
    */
   serveSoon(): void {
     if (this.outer !== this) this.outer?.serveSoon();
-    if (this.#willServe || this.length === 0) return;
-    this.#willServe = true;
+    if (this.#isServeScheduled || this.length === 0) return;
+    this.#isServeScheduled = true;
     queueMicrotask(() => {
       this.#waiting.serve(pickIfFree);
-      this.#willServe = false; // reset last, or a pick that changes availability would loop forever
+      this.#isServeScheduled = false; // reset last, or a pick that changes availability would loop forever
     });
   }
 
@@ -94,14 +94,14 @@ export class ServerQueue {
 
   close(): void {
     this.#waiting.close();
-    this.#stopTrying?.();
+    this.#cancelPoll?.();
   }
 
-  #keepTrying(): void {
-    this.#stopTrying ??= this.#clock.after(TRY_EVERY_MS, () => {
-      this.#stopTrying = undefined;
+  #poll(): void {
+    this.#cancelPoll ??= this.#clock.after(POLL_INTERVAL_MS, () => {
+      this.#cancelPoll = undefined;
       this.#waiting.serve(pickIfFree);
-      if (this.length > 0) this.#keepTrying();
+      if (this.length > 0) this.#poll();
     });
   }
 }

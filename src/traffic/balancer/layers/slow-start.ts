@@ -1,9 +1,9 @@
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { numberSource } from '../../../base/core/returned.js';
+import { numberSource } from '../../../base/core/callback-results.js';
 import { systemNow } from '../../../base/core/system.js';
 import type { Balancer } from '../balancer.js';
 import type { Grouped } from './grouped.js';
-import { Layer, LayerOrderError, refuseInside, withAllInside } from './layer.js';
+import { Layer, LayerOrderError, forbidInside, walkLayers } from './layer.js';
 
 /** How often weights are updated in one window. Each update costs O(servers). */
 const STEPS = 100;
@@ -40,7 +40,7 @@ const REMEDY = 'use EarliestDeadlineFirst, SmoothWeightedRoundRobin, WeightedRan
  * Why each kind of weighting rules out slow start. Wrapped in a function, because bundlers cannot tree-shake top-level
  * template strings.
  */
-const refusals = () => ({
+const unsupportedReasons = () => ({
   ignored: `it ignores weights; ${REMEDY}`,
   whole: `its weights must be whole numbers; ${REMEDY}`,
   placed: `each change of a weight would move keys to other servers; ${REMEDY}, or leave out SlowStart`,
@@ -72,7 +72,7 @@ export class SlowStart<Context = void> extends Layer<Context> {
   /** The servers in slow start, each with its start time. */
   readonly #starting = new Map<string, number>();
   readonly #full = new Set<string>();
-  #toldAt = -Infinity;
+  #updatedAt = -Infinity;
   /** Whether a request has been made. Servers added before that skip slow start. */
   #inUse = false;
 
@@ -82,7 +82,7 @@ export class SlowStart<Context = void> extends Layer<Context> {
    */
   constructor(inner: Balancer<Context>, options: SlowStartOptions = {}) {
     super(inner);
-    refuseWhatCannotStart(inner);
+    checkSupportsSlowStart(inner);
     checkOptionKeys('SlowStart', options, 'windowMs aggression minWeight now');
     checkOptions('options', options);
     const { windowMs = 60_000, aggression = 1, minWeight = 0.1, now } = options;
@@ -90,7 +90,7 @@ export class SlowStart<Context = void> extends Layer<Context> {
     this.#exponent = 1 / checkNumber('aggression', aggression, { min: 0.1, integer: false });
     this.#minWeight = checkNumber('minWeight', minWeight, { min: 0.01, max: 1, integer: false });
     this.#now = numberSource('now', now, systemNow);
-    for (const inside of withAllInside(inner))
+    for (const inside of walkLayers(inner))
       if ('partOf' in inside) (inside as Grouped<unknown, Context>).partOf = (node) => this.factor(node);
   }
 
@@ -102,7 +102,7 @@ export class SlowStart<Context = void> extends Layer<Context> {
   /** @internal */
   override update(): void {
     this.#inUse = true;
-    if (this.#starting.size > 0) this.#grow();
+    if (this.#starting.size > 0) this.#updateWeights();
   }
 
   /**
@@ -136,18 +136,18 @@ export class SlowStart<Context = void> extends Layer<Context> {
   protected override factor(node: string): number {
     const since = this.#starting.get(node);
     if (since === undefined) return 1;
-    const grown = (Math.max(this.#now() - since, 1) / this.#windowMs) ** this.#exponent;
-    return Math.min(1, Math.max(this.#minWeight, grown));
+    const progress = (Math.max(this.#now() - since, 1) / this.#windowMs) ** this.#exponent;
+    return Math.min(1, Math.max(this.#minWeight, progress));
   }
 
   #begin(node: string): void {
     if (this.#inUse) this.#starting.set(node, this.#now());
   }
 
-  #grow(): void {
+  #updateWeights(): void {
     const now = this.#now();
-    if (now - this.#toldAt < this.#windowMs / STEPS) return;
-    this.#toldAt = now;
+    if (now - this.#updatedAt < this.#windowMs / STEPS) return;
+    this.#updatedAt = now;
     for (const [node, since] of this.#starting) {
       if (now - since >= this.#windowMs) this.#starting.delete(node);
       this.tell(node);
@@ -156,12 +156,12 @@ export class SlowStart<Context = void> extends Layer<Context> {
 }
 
 /** @throws LayerOrderError */
-function refuseWhatCannotStart(inner: Balancer<never>): void {
-  refuseInside(SlowStart, inner, SlowStart, 'servers would start twice as slowly; use one of them');
-  for (const inside of withAllInside(inner)) {
+function checkSupportsSlowStart(inner: Balancer<never>): void {
+  forbidInside(SlowStart, inner, SlowStart, 'servers would start twice as slowly; use one of them');
+  for (const inside of walkLayers(inner)) {
     const reason = (inside as Partial<Layer>).judgesHealth
       ? `servers that recover would get their full weight at once; use ${inside.constructor.name} around SlowStart`
-      : inside.weighting && refusals()[inside.weighting];
+      : inside.weighting && unsupportedReasons()[inside.weighting];
     if (reason !== undefined) throw new LayerOrderError(SlowStart.name, inside.constructor.name, reason);
   }
 }

@@ -1,9 +1,9 @@
 import { InvalidOptionError, isQuorateError, type QuorateError } from '../../../base/core/errors.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { heardLease, NoNodeError, type Balancer, type Lease } from '../balancer.js';
+import { observeLease, NoNodeError, type Balancer, type Lease } from '../balancer.js';
 import { checkEmpty, checkFunction } from '../checks.js';
 import { Grouped, isLease, MAX_CHOICES, type Group, type GroupedOptions } from './grouped.js';
-import { refuseInside } from './layer.js';
+import { forbidInside } from './layer.js';
 import { PriorityLevels } from './priority-levels.js';
 import { shareQueue } from './server-queue.js';
 
@@ -54,7 +54,7 @@ export class TwoLevels<Context = void> extends Grouped<string, Context> {
     checkFunction('groupOf', groupOf);
     const reason =
       'in panic mode it would pick groups that have no available server; use PriorityLevels around TwoLevels';
-    refuseInside(TwoLevels, groups, PriorityLevels, reason);
+    forbidInside(TwoLevels, groups, PriorityLevels, reason);
     this.#groups = groups;
     shareQueue(this, groups);
     this.#groupOf = groupOf;
@@ -68,11 +68,11 @@ export class TwoLevels<Context = void> extends Grouped<string, Context> {
    */
   pick(context: Context): Lease {
     this.#refresh();
-    const closed: string[] = [];
+    const disabled: string[] = [];
     try {
-      return this.#pickOpen(context, closed);
+      return this.#pickFromGroups(context, disabled);
     } finally {
-      for (const group of closed) this.#groups.setAvailable(group, true);
+      for (const group of disabled) this.#groups.setAvailable(group, true);
     }
   }
 
@@ -82,7 +82,7 @@ export class TwoLevels<Context = void> extends Grouped<string, Context> {
     const lease = super.pickNode(node);
     if (lease === undefined) return undefined;
     const group = this.#groups.pickNode(this.groupOfNode(node)!.key);
-    if (group !== undefined) return heardLease(lease, group.done);
+    if (group !== undefined) return observeLease(lease, group.done);
     lease.done({ aborted: true });
     return undefined;
   }
@@ -91,7 +91,7 @@ export class TwoLevels<Context = void> extends Grouped<string, Context> {
   protected keyOf(node: string): string {
     const group = this.#groupOf(node);
     if (typeof group !== 'string' || group === '') throw new InvalidOptionError(`group of ${node}`, group, 'a name');
-    this.#givenWeight(group);
+    this.#customWeight(group);
     return group;
   }
 
@@ -101,31 +101,31 @@ export class TwoLevels<Context = void> extends Grouped<string, Context> {
   }
 
   /** Picks groups until one has a free server. The others are made unavailable, and listed in `disabled`. */
-  #pickOpen(context: Context, closed: string[]): Lease {
+  #pickFromGroups(context: Context, disabled: string[]): Lease {
     let full: QuorateError | undefined;
     for (let group = this.#pickGroup(context); group !== undefined; group = this.#pickGroup(context)) {
       const found = this.attempt(this.group(group.node), context);
-      if (isLease(found)) return heardLease(found, group.done);
+      if (isLease(found)) return observeLease(found, group.done);
       full ??= found;
-      group.done(NOT_MADE);
-      if (closed.includes(group.node)) break; // the balancer ignores availability, and would return this group forever
-      closed.push(group.node);
+      group.done(NOT_SENT);
+      if (disabled.includes(group.node)) break; // the balancer ignores availability, and would return this group forever
+      disabled.push(group.node);
       this.#groups.setAvailable(group.node, false);
-      if (closed.length === MAX_CHOICES) return this.#pickBehind(group.node, context, full);
+      if (disabled.length === MAX_CHOICES) return this.#scanGroupsAfter(group.node, context, full);
     }
     throw full ?? new NoNodeError(this.nodes.length);
   }
 
   /** Tries all groups in order, starting after `last`. */
-  #pickBehind(last: string, context: Context, full: QuorateError | undefined): Lease {
+  #scanGroupsAfter(last: string, context: Context, full: QuorateError | undefined): Lease {
     const groups = Array.from(this.groups);
     const next = groups.findIndex(({ key }) => key === last) + 1;
     for (const group of [...groups.slice(next), ...groups.slice(0, next)]) {
       const lease = this.#groups.stateOf?.(group.key)?.weight === 0 ? undefined : this.#groups.pickNode(group.key);
       const found = lease && this.attempt(group, context);
-      if (isLease(found)) return heardLease(found, lease!.done);
+      if (isLease(found)) return observeLease(found, lease!.done);
       full ??= found;
-      lease?.done(NOT_MADE);
+      lease?.done(NOT_SENT);
     }
     throw full ?? new NoNodeError(this.nodes.length);
   }
@@ -146,14 +146,14 @@ export class TwoLevels<Context = void> extends Grouped<string, Context> {
       if (group === undefined) this.#groups.remove(key);
       else {
         const { available, drains } = group;
-        this.#groups.add(key, drains ? 0 : (this.#givenWeight(key) ?? group.availableWeight));
+        this.#groups.add(key, drains ? 0 : (this.#customWeight(key) ?? group.availableWeight));
         this.#groups.setAvailable(key, available > 0 || drains);
       }
     }
     this.#stale.clear();
   }
 
-  #givenWeight(group: string): number | undefined {
+  #customWeight(group: string): number | undefined {
     const weight = this.#weightOf?.(group);
     const range = { min: 0, max: Number.MAX_VALUE, integer: false };
     return weight === undefined ? undefined : checkNumber(`weight of ${group}`, weight, range);
@@ -161,4 +161,4 @@ export class TwoLevels<Context = void> extends Grouped<string, Context> {
 }
 
 /** The result for a group without a free server. `failed` is for balancers that ignore `aborted`. */
-const NOT_MADE = { failed: true, aborted: true };
+const NOT_SENT = { failed: true, aborted: true };

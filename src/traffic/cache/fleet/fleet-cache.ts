@@ -30,9 +30,9 @@ import {
   type LoadContext,
   type Loader,
 } from '../options.js';
-import { Copies, type Answer } from './copies.js';
+import { HotCache, type OwnerResponse } from './hot-cache.js';
 import { packDates, unpackDates } from './dates.js';
-import { Deletes } from './deletes.js';
+import { Invalidator } from './invalidator.js';
 
 /** Options of {@link FleetCache}. The options of `Cache` apply to the keys that this member owns. */
 export interface FleetCacheOptions<Value> extends Omit<CacheOptions<string, Value>, 'load' | 'onError'>, ReportOptions {
@@ -88,7 +88,7 @@ export interface FleetCacheStatus {
 }
 
 /** How long a member may be unreachable before a process warning is emitted. */
-const RESTART_MS = 10_000;
+const RESTART_GRACE_MS = 10_000;
 /** An id that is also an address: `host:port`, or a URL. */
 const ADDRESS = /:\d+$|:\/\//;
 /** A no-op request that members of all versions answer. */
@@ -106,8 +106,8 @@ const PING = { type: 'forget', keys: [] };
 export class FleetCache<Value> implements AsyncDisposable {
   readonly #id: NodeId;
   readonly #ring = new HashRing();
-  readonly #own: Cache<string, Value>;
-  readonly #hot: Copies<Value>;
+  readonly #main: Cache<string, Value>;
+  readonly #hot: HotCache<Value>;
   readonly #options: CacheOptions<string, Value>;
   readonly #requests: ChannelRequests;
   readonly #transport: Transport;
@@ -116,12 +116,12 @@ export class FleetCache<Value> implements AsyncDisposable {
   readonly #pingMs: number | null;
   /** Whether a message can be lost while its peer stays connected. */
   readonly #isLossy: boolean;
-  readonly #deletes: Deletes;
-  readonly #following = new AbortController();
+  readonly #invalidator: Invalidator;
+  readonly #shutdown = new AbortController();
   readonly #clock: Clock;
   readonly #warnsOnly: boolean;
   /** When each unreachable owner first failed to respond. */
-  readonly #awaySince = new Map<NodeId, number>();
+  readonly #unreachableSince = new Map<NodeId, number>();
   readonly #onError: (error: unknown) => void;
   #ownersAway = 0;
 
@@ -134,7 +134,7 @@ export class FleetCache<Value> implements AsyncDisposable {
     checkOptionKeys('FleetCache', options, `${CACHE_KEYS} transport members channelName hotTtlMs ownerTimeoutMs`);
     const report = reporter(options, 'a fleet cache could not load a value or reach a member');
     const onError = (error: unknown): void => {
-      if (!this.#following.signal.aborted) report(error); // after `close`, all requests fail
+      if (!this.#shutdown.signal.aborted) report(error); // after `close`, all requests fail
     };
     checkFunction('load', load, 'a function that loads the value of a key');
     if (typeof (transport as Partial<typeof transport> | undefined)?.channel !== 'function')
@@ -146,9 +146,14 @@ export class FleetCache<Value> implements AsyncDisposable {
     this.#clock = clock;
     this.#warnsOnly = !onErrorIn(options) && options.log === undefined;
     this.#options = { ...pickOptions(options, CACHE_KEYS), onError };
-    this.#own = new Cache(this.#options);
-    const ask = this.#ask.bind(this);
-    this.#hot = new Copies(this.#options, { clock, hotTtlMs: options.hotTtlMs, ownerTimeoutMs: timeoutMs, ask });
+    this.#main = new Cache(this.#options);
+    const fetchFromOwner = this.#fetchFromOwner.bind(this);
+    this.#hot = new HotCache(this.#options, {
+      clock,
+      hotTtlMs: options.hotTtlMs,
+      ownerTimeoutMs: timeoutMs,
+      fetchFromOwner,
+    });
     const listed = isSource(members) ? [] : readMembers(members, transport);
     for (const { id } of listed) this.#ring.add(id);
     const channel = transport.channel(channelName);
@@ -160,18 +165,18 @@ export class FleetCache<Value> implements AsyncDisposable {
       onError,
       handler: (body, context) => this.#serve(body, context),
     });
-    this.#deletes = new Deletes({
+    this.#invalidator = new Invalidator({
       clock,
       random: options.random,
       onError,
-      tell: (member, keys, mostMs = Infinity) =>
-        this.#requests.request(member, { type: 'forget', keys }, { timeoutMs: Math.min(timeoutMs, mostMs) }),
+      sendDelete: (member, keys, maxMs = Infinity) =>
+        this.#requests.request(member, { type: 'forget', keys }, { timeoutMs: Math.min(timeoutMs, maxMs) }),
     });
     this.#transport = transport;
     this.#addresses = new MemberAddresses(transport);
     this.#addresses.add(listed);
-    this.#list(this.#ring.nodes);
-    if (isSource(members)) void this.#follow(members, sourceReporter(options, members));
+    this.#setMembers(this.#ring.nodes);
+    if (isSource(members)) void this.#watchMembers(members, sourceReporter(options, members));
   }
 
   /**
@@ -181,7 +186,7 @@ export class FleetCache<Value> implements AsyncDisposable {
    * key's owner; the signal's reason if it aborts
    */
   async fetch(key: string, options?: FetchOptions): Promise<Value | undefined> {
-    return this.#ownerOf(key) === this.#id ? this.#own.fetch(key, options) : this.#hot.fetch(key, options);
+    return this.#ownerOf(key) === this.#id ? this.#main.fetch(key, options) : this.#hot.fetch(key, options);
   }
 
   /**
@@ -193,24 +198,24 @@ export class FleetCache<Value> implements AsyncDisposable {
    */
   async delete(key: string): Promise<void> {
     const owner = this.#ownerOf(key);
-    const text = String(key); // members reject a whole request if one of its keys is a number
-    const keys = new Set([text]);
+    const stringKey = String(key); // members reject a whole request if one of its keys is a number
+    const keys = new Set([stringKey]);
     // Delete at the owner first. Otherwise another member could fetch the old value from it and cache it again.
-    if (owner !== this.#id) await this.#deletes.tell(owner, keys);
-    this.#forget([text]);
-    this.#deletes.record(text);
+    if (owner !== this.#id) await this.#invalidator.sendDelete(owner, keys);
+    this.#deleteLocal([stringKey]);
+    this.#invalidator.record(stringKey);
     const others = this.#ring.nodes.filter((id) => id !== owner && id !== this.#id);
-    await Promise.all(others.map((id) => this.#deletes.tell(id, keys)));
+    await Promise.all(others.map((id) => this.#invalidator.sendDelete(id, keys)));
   }
 
   /** Removes all keys from every member. Members that are unreachable are treated as by {@link FleetCache.delete}. */
   async clear(): Promise<void> {
     // Twice: during the first round, a member may copy an old value from an owner that has not cleared yet.
     for (let round = 0; round < 2; round++) {
-      this.#forget(null);
-      this.#deletes.record(null);
+      this.#deleteLocal(null);
+      this.#invalidator.record(null);
       const others = this.#ring.nodes.filter((id) => id !== this.#id);
-      await Promise.all(others.map((id) => this.#deletes.tell(id, null)));
+      await Promise.all(others.map((id) => this.#invalidator.sendDelete(id, null)));
     }
   }
 
@@ -218,17 +223,17 @@ export class FleetCache<Value> implements AsyncDisposable {
   status(): FleetCacheStatus {
     return {
       members: this.#ring.nodes,
-      own: this.#own.status(),
+      own: this.#main.status(),
       hot: this.#hot.cache.status(),
       ownersAway: this.#ownersAway,
-      behind: this.#deletes.behind,
+      behind: this.#invalidator.behind,
     };
   }
 
   /** Stops serving other members, which then load this member's keys themselves. Safe to call twice. */
   async close(): Promise<void> {
-    this.#following.abort();
-    this.#deletes.close();
+    this.#shutdown.abort();
+    this.#invalidator.close();
     this.#addresses.close();
     await this.#requests.close();
   }
@@ -243,18 +248,18 @@ export class FleetCache<Value> implements AsyncDisposable {
     return this.#ring.get(key) ?? this.#id;
   }
 
-  async #ask(key: string, { signal }: LoadContext): Promise<Answer<Value>> {
-    if (typeof key !== 'string') return this.#answer(key, signal);
+  async #fetchFromOwner(key: string, { signal }: LoadContext): Promise<OwnerResponse<Value>> {
+    if (typeof key !== 'string') return this.#fetchLocal(key, signal);
     const owner = this.#ownerOf(key);
     try {
       const answer = await this.#request(owner, key, signal);
-      this.#awaySince.delete(owner);
-      return parseAnswer(answer) as Answer<Value>;
+      this.#unreachableSince.delete(owner);
+      return parseAnswer(answer) as OwnerResponse<Value>;
     } catch (error) {
       if (signal.aborted || isQuorateError(error, 'load-failed')) throw error;
       this.#ownersAway++;
       if (!(this.#warnsOnly && this.#mayBeRestarting(owner, error))) this.#onError(error);
-      return this.#answer(key, signal);
+      return this.#fetchLocal(key, signal);
     }
   }
 
@@ -289,11 +294,12 @@ export class FleetCache<Value> implements AsyncDisposable {
   #mayBeRestarting(owner: NodeId, error: unknown): boolean {
     if (!isQuorateError(error, 'unreachable') && !isQuorateError(error, 'connection-lost')) return false;
     const now = this.#clock.now();
-    if (!this.#awaySince.has(owner)) {
-      for (const id of this.#awaySince.keys()) if (!this.#ring.nodes.includes(id)) this.#awaySince.delete(id);
-      this.#awaySince.set(owner, now);
+    if (!this.#unreachableSince.has(owner)) {
+      for (const id of this.#unreachableSince.keys())
+        if (!this.#ring.nodes.includes(id)) this.#unreachableSince.delete(id);
+      this.#unreachableSince.set(owner, now);
     }
-    return now - this.#awaySince.get(owner)! < RESTART_MS;
+    return now - this.#unreachableSince.get(owner)! < RESTART_GRACE_MS;
   }
 
   /**
@@ -302,11 +308,11 @@ export class FleetCache<Value> implements AsyncDisposable {
    */
   async #serve(body: unknown, context: RequestContext): Promise<unknown> {
     const request = parseRequest(body);
-    this.#deletes.meet(context.from);
-    if (request.type === 'forget') return this.#forget(request.keys);
+    this.#invalidator.markSeen(context.from);
+    if (request.type === 'forget') return this.#deleteLocal(request.keys);
     const { signal } = context;
     try {
-      const answer = await this.#answer(request.key, signal);
+      const answer = await this.#fetchLocal(request.key, signal);
       return request.readsDates ? this.#reply(context, answer) : answer;
     } catch (error) {
       if (!signal.aborted) this.#onError(error);
@@ -318,7 +324,7 @@ export class FleetCache<Value> implements AsyncDisposable {
    * Tries to send the response as is. If the codec rejects it, returns a copy with packed dates, so only such values
    * are scanned for dates.
    */
-  #reply(context: RequestContext, answer: Answer<Value>): object {
+  #reply(context: RequestContext, answer: OwnerResponse<Value>): object {
     try {
       this.#requests.tryReply(context, answer);
       return answer;
@@ -328,36 +334,38 @@ export class FleetCache<Value> implements AsyncDisposable {
   }
 
   /** Fetches a value from this member's main cache, with its remaining lifetime. */
-  async #answer(key: string, signal: AbortSignal): Promise<Answer<Value>> {
+  async #fetchLocal(key: string, signal: AbortSignal): Promise<OwnerResponse<Value>> {
     const { ttlMs, staleWhileRevalidateMs = 0, staleIfErrorMs = 0 } = this.#options;
-    const fetched = this.#own.fetch(key, { signal });
-    const before = { ...this.#own.entryOf(key) }; // copied, because a background refresh may overwrite the entry
+    const fetched = this.#main.fetch(key, { signal });
+    const before = { ...this.#main.entryOf(key) }; // copied, because a background refresh may overwrite the entry
     const value = await fetched;
     if (value === undefined) return {};
     if (typeof ttlMs !== 'function') return { value };
-    const entry = [this.#own.entryOf(key), before].find((one) => one?.value === value);
+    const entry = [this.#main.entryOf(key), before].find((item) => item?.value === value);
     const leftMs = (entry?.freshUntil ?? Infinity) + staleWhileRevalidateMs - this.#clock.now();
     const replacesError = leftMs <= 0 && staleIfErrorMs > 0; // without a copy, each fetch would reach the failing source
     return Number.isFinite(leftMs) && !replacesError ? { value, leftMs } : { value };
   }
 
-  #forget(keys: readonly string[] | null): void {
-    for (const cache of [this.#own, this.#hot.cache]) {
+  #deleteLocal(keys: readonly string[] | null): void {
+    for (const cache of [this.#main, this.#hot.cache]) {
       if (keys === null) cache.clear();
-      else for (const key of keys.flatMap(formsOf)) cache.delete(key as string);
+      else for (const key of keys.flatMap(keyVariantsOf)) cache.delete(key as string);
     }
   }
 
-  #list(members: readonly NodeId[]): void {
-    const known = new Set(this.#transport.status().peers.flatMap(({ id, address }) => (address ? [id] : [])));
-    this.#addresses.add(members.filter((id) => ADDRESS.test(id) && !known.has(id)).map((id) => ({ id, address: id })));
+  #setMembers(members: readonly NodeId[]): void {
+    const withAddress = new Set(this.#transport.status().peers.flatMap(({ id, address }) => (address ? [id] : [])));
+    this.#addresses.add(
+      members.filter((id) => ADDRESS.test(id) && !withAddress.has(id)).map((id) => ({ id, address: id })),
+    );
     this.#addresses.keep(members);
-    this.#deletes.list(members.filter((id) => id !== this.#id));
+    this.#invalidator.setMembers(members.filter((id) => id !== this.#id));
   }
 
-  async #follow(members: Parameters<typeof followEndpoints>[1], onError: Report): Promise<void> {
-    const { signal } = this.#following;
-    const onEndpoints = (endpoints: readonly Endpoint[]): void => this.#list(endpoints.map(({ node }) => node));
+  async #watchMembers(members: Parameters<typeof followEndpoints>[1], onError: Report): Promise<void> {
+    const { signal } = this.#shutdown;
+    const onEndpoints = (endpoints: readonly Endpoint[]): void => this.#setMembers(endpoints.map(({ node }) => node));
     try {
       await followEndpoints(this.#ring, members, { signal, onError, onEndpoints });
     } catch (error) {
@@ -389,21 +397,21 @@ type FleetRequest =
 function parseRequest(body: unknown): FleetRequest {
   const { type, key, keys, readsDates } = Object(body) as Readonly<Record<string, unknown>>;
   if (type === 'fetch' && typeof key === 'string') return { type, key, readsDates: readsDates === true };
-  if (type === 'forget' && (keys === null || (Array.isArray(keys) && keys.every((one) => typeof one === 'string'))))
+  if (type === 'forget' && (keys === null || (Array.isArray(keys) && keys.every((item) => typeof item === 'string'))))
     return { type, keys };
   throw new MalformedError('the message is not a FleetCache request; give the cache its own channelName');
 }
 
 /** @throws MalformedError */
-function parseAnswer(body: unknown): Answer<unknown> {
+function parseAnswer(body: unknown): OwnerResponse<unknown> {
   unpackDates(Object(body) as object);
-  const { value, leftMs } = Object(body) as Answer<unknown>;
+  const { value, leftMs } = Object(body) as OwnerResponse<unknown>;
   if (typeof body === 'object' && body !== null) return Number.isFinite(leftMs) ? { value, leftMs } : { value };
   throw new MalformedError("the key's owner sent an invalid answer; give the cache its own channelName");
 }
 
 /** Returns a numeric key as both a string and a number, because applications use ids in both forms. */
-function formsOf(key: unknown): readonly unknown[] {
+function keyVariantsOf(key: unknown): readonly unknown[] {
   if (typeof key === 'number') return [key, String(key)];
   return typeof key === 'string' && String(Number(key)) === key ? [key, Number(key)] : [key];
 }

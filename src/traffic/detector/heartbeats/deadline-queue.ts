@@ -15,7 +15,7 @@ export class DeadlineQueue {
   /** The span of one rotation. Deadlines further ahead are allowed, but are slower to find. */
   readonly horizonMs: number;
   /** Counts the entries and bitmap words that were read, as a measure of cost. */
-  looks = 0;
+  reads = 0;
   readonly #tickMs: number;
   /** The deadline of each entry; `Infinity` for none. */
   #deadlines = new Float64Array(0);
@@ -29,7 +29,7 @@ export class DeadlineQueue {
   /** A lower bound on the ticks of all deadlines. */
   #lowest = 0;
   /** Whether some deadline is known to fall exactly on the tick `#lowest`. */
-  #exact = false;
+  #isLowestExact = false;
 
   /** @throws InvalidOptionError */
   constructor(tickMs: number) {
@@ -65,7 +65,7 @@ export class DeadlineQueue {
   #takeLowest(due: number[]): void {
     for (let index = this.#first[bucketOf(this.#lowest)]!; index !== NONE;) {
       const next = this.#next[index]!;
-      this.looks++;
+      this.reads++;
       if (this.#tickOf(this.#deadlines[index]!) === this.#lowest) {
         this.#unlink(index);
         due.push(index);
@@ -93,7 +93,7 @@ export class DeadlineQueue {
     this.#occupied[bucket >>> 5]! |= 1 << (bucket & 31);
     if (this.#count++ === 0 || tick <= this.#lowest) {
       this.#lowest = tick;
-      this.#exact = true;
+      this.#isLowestExact = true;
     }
   }
 
@@ -109,13 +109,13 @@ export class DeadlineQueue {
     if (next === NONE && previous === NONE) this.#occupied[bucket >>> 5]! &= ~(1 << (bucket & 31));
     this.#deadlines[index] = Infinity;
     this.#count--;
-    if (tick === this.#lowest) this.#exact = false;
+    if (tick === this.#lowest) this.#isLowestExact = false;
   }
 
   #nextTick(): number {
-    if (!this.#exact) {
+    if (!this.#isLowestExact) {
       this.#lowest = this.#withinRotation() ?? this.#lowestOfAll();
-      this.#exact = true;
+      this.#isLowestExact = true;
     }
     return this.#lowest;
   }
@@ -126,30 +126,31 @@ export class DeadlineQueue {
     for (let distance = 0; distance < BUCKETS;) {
       const bucket = (start + distance) & (BUCKETS - 1);
       const bits = this.#occupied[bucket >>> 5]! >>> (bucket & 31);
-      this.looks++;
+      this.reads++;
       if (bits === 0) {
         distance += 32 - (bucket & 31);
         continue;
       }
       const skipped = 31 - Math.clz32(bits & -bits); // count trailing zeros
       distance += skipped;
-      if (distance < BUCKETS && this.#holds(bucket + skipped, this.#lowest + distance)) return this.#lowest + distance;
+      if (distance < BUCKETS && this.#hasTick(bucket + skipped, this.#lowest + distance))
+        return this.#lowest + distance;
       distance++;
     }
     return null;
   }
 
   /** Whether a bucket has an entry of that tick, and not only of later rotations. */
-  #holds(bucket: number, tick: number): boolean {
+  #hasTick(bucket: number, tick: number): boolean {
     for (let index = this.#first[bucket]!; index !== NONE; index = this.#next[index]!) {
-      this.looks++;
+      this.reads++;
       if (this.#tickOf(this.#deadlines[index]!) === tick) return true;
     }
     return false;
   }
 
   #lowestOfAll(): number {
-    this.looks += this.#deadlines.length;
+    this.reads += this.#deadlines.length;
     return this.#tickOf(this.#deadlines.reduce((a, b) => Math.min(a, b)));
   }
 

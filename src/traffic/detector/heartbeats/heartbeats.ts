@@ -8,7 +8,7 @@ import { logIn, onErrorIn, reporter, type Report, type ReportOptions } from '../
 import { checkClock } from '../../../base/core/system.js';
 import type { Channel, Transport } from '../../../base/core/transport.js';
 import type { WithGpidOrText } from '../../../base/id/gpid.js';
-import { deferred, whileHeld } from '../../../base/waiting/index.js';
+import { deferred, holdProcessUntil } from '../../../base/waiting/index.js';
 import { Driver } from '../../../io/driver/driver.js';
 import { Emitter, type NodeEmitter } from '../../../io/driver/emitter.js';
 import { tell, tellFailure } from '../../../io/driver/node-events.js';
@@ -25,7 +25,7 @@ import type {
 import { HeartbeatMachine } from './machine.js';
 import { checkLoad, checkMetadata, parseMessage, type HeartbeatMessage } from './messages.js';
 import type { HeartbeatOptions } from './options.js';
-import { OwnRun } from './own-run.js';
+import { LocalIncarnation } from './local-incarnation.js';
 import type { HeartbeatPeer } from './peer.js';
 import { initialState, type HeartbeatCounters, type HeartbeatState } from './state.js';
 
@@ -119,10 +119,10 @@ export class Heartbeats extends Emitter<HeartbeatsEvents> {
   #progressAt = -Infinity;
   #malformed = 0;
   #dropped = 0;
-  readonly #left = deferred();
+  readonly #stopAnnounced = deferred();
   /** Set by `stop`. Connections that close afterwards cause no suspicion. */
   #isStopping = false;
-  #over = false;
+  #isClosed = false;
   #failed: QuorateError | null = null;
 
   /**
@@ -140,7 +140,7 @@ export class Heartbeats extends Emitter<HeartbeatsEvents> {
     this.#logger = logger;
     this.#log = logIn(options);
     this.#report = reporter(options, 'heartbeats have too many peers');
-    const run = new OwnRun(options.gpid, JSON.stringify([transport.id, channelName]), this.#clock);
+    const run = new LocalIncarnation(options.gpid, JSON.stringify([transport.id, channelName]), this.#clock);
     const withRun = Object.create(options, { gpid: { value: run.gpid } }) as HeartbeatOptions; // preserves inherited options
     this.#machine = new HeartbeatMachine(withRun, initialState(options));
     this.#progressEveryMs = (progressTimeoutMs ?? Infinity) / 8;
@@ -242,10 +242,10 @@ export class Heartbeats extends Emitter<HeartbeatsEvents> {
    * peer is suspected.
    */
   async stop(): Promise<void> {
-    if (this.#over) return;
+    if (this.#isClosed) return;
     this.#isStopping = true;
     this.#command({ type: 'stop' });
-    return whileHeld(this.#clock, this.#left.promise);
+    return holdProcessUntil(this.#clock, this.#stopAnnounced.promise);
   }
 
   /**
@@ -262,16 +262,16 @@ export class Heartbeats extends Emitter<HeartbeatsEvents> {
   }
 
   #command(command: HeartbeatCommand): void {
-    if (this.#over) throw new ClosedError('this Heartbeats object');
+    if (this.#isClosed) throw new ClosedError('this Heartbeats object');
     this.#driver.input({ type: 'command', command });
   }
 
   #end(): void {
-    if (this.#over) return;
-    this.#over = true;
+    if (this.#isClosed) return;
+    this.#isClosed = true;
     this.#stopListening();
     this.#driver.close();
-    this.#left.resolve();
+    this.#stopAnnounced.resolve();
   }
 
   #fail(cause: unknown, onError: ReportOptions['onError']): void {
@@ -293,40 +293,40 @@ export class Heartbeats extends Emitter<HeartbeatsEvents> {
   #deliver(output: HeartbeatOutput): void {
     switch (output.type) {
       case 'trusted':
-        this.#write('info', 'peer trusted', output, `${output.peer} is trusted, run ${output.run}`);
+        this.#logEvent('info', 'peer trusted', output, `${output.peer} is trusted, run ${output.run}`);
         return tell(() => this.emit('trusted', output));
       case 'suspected': {
         if (this.#isStopping) return;
-        const sentence = `${output.peer} is suspected (${output.reason}), run ${output.run ?? 'unknown'}`;
-        this.#write('warn', 'peer suspected', output, sentence);
+        const line = `${output.peer} is suspected (${output.reason}), run ${output.run ?? 'unknown'}`;
+        this.#logEvent('warn', 'peer suspected', output, line);
         return tell(() => this.emit('suspected', output));
       }
       case 'restarted': {
-        const sentence = `${output.peer} was restarted as run ${output.run}; its previous run was ${output.previous}`;
-        this.#write('info', 'peer restarted', output, sentence);
+        const line = `${output.peer} was restarted as run ${output.run}; its previous run was ${output.previous}`;
+        this.#logEvent('info', 'peer restarted', output, line);
         return tell(() => this.emit('restarted', output));
       }
       case 'stopped':
-        this.#write('info', 'peer stopped', output, `${output.peer} has stopped, run ${output.run}`);
+        this.#logEvent('info', 'peer stopped', output, `${output.peer} has stopped, run ${output.run}`);
         return tell(() => this.emit('stopped', output));
       case 'paused':
-        this.#write('warn', 'process paused', output, `this process was paused for ${Math.round(output.ms)} ms`);
+        this.#logEvent('warn', 'process paused', output, `this process was paused for ${Math.round(output.ms)} ms`);
         return tell(() => this.emit('paused', output));
       case 'refused':
-        return this.#error(
+        return this.#emitError(
           new OverloadedError(`cannot add ${output.peer}: the number of heartbeat peers`, output.limit),
         );
       case 'left':
-        return this.#left.resolve();
+        return this.#stopAnnounced.resolve();
     }
   }
 
-  #write(level: 'info' | 'warn', event: string, { type: _, ...fields }: HeartbeatOutput, sentence: string): void {
-    this.#logger?.[level](sentence);
+  #logEvent(level: 'info' | 'warn', event: string, { type: _, ...fields }: HeartbeatOutput, line: string): void {
+    this.#logger?.[level](line);
     tell(() => this.#log?.(level, event, fields));
   }
 
-  #error(error: QuorateError): void {
+  #emitError(error: QuorateError): void {
     this.#logger?.warn(error.message);
     if (this.listenerCount('error') === 0 && this.#logger === undefined) this.#report(error);
     tell(() => this.emit('error', error));

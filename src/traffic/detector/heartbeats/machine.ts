@@ -42,10 +42,10 @@ export class HeartbeatMachine implements Machine<
   constructor(options: WithGpidOrText<HeartbeatOptions>, state: HeartbeatState) {
     this.#options = resolveOptions(options);
     state = withInfinities(state);
-    const tell = (output: HeartbeatOutput): void => void this.#outputs.push({ output, after: 0 });
+    const emit = (output: HeartbeatOutput): void => void this.#outputs.push({ output, after: 0 });
     const counters = (this.#counters = { ...state.counters });
-    this.#sender = new Sender(this.#options, { ...state, counters }, tell);
-    this.#monitor = new Monitor(this.#options, { ...state, counters }, tell);
+    this.#sender = new Sender(this.#options, { ...state, counters }, emit);
+    this.#monitor = new Monitor(this.#options, { ...state, counters }, emit);
     this.#startedAt = state.startedAt;
     this.#tickAt = state.tickAt;
   }
@@ -56,13 +56,13 @@ export class HeartbeatMachine implements Machine<
 
   step(input: Input<HeartbeatMessage, HeartbeatCommand>, now: number): void {
     now = readTime('now', now);
-    this.#begin(now);
+    this.#advanceTo(now);
     if (input.type === 'message') this.#monitor.receive(input.from, input.message, now);
     else if (input.type === 'command') this.#command(input.command, now);
     else if (input.type === 'peer' && input.up) this.#monitor.connected(input.id);
     else if (input.type === 'peer') this.#monitor.disconnected(input.id, now);
     const busy = this.#sender.size > 0 || this.#monitor.size > 0;
-    if (busy === (this.#tickAt === Infinity)) this.#tickAt = busy ? this.#due(this.#number(now) + 1) : Infinity;
+    if (busy === (this.#tickAt === Infinity)) this.#tickAt = busy ? this.#dueAt(this.#sequenceAt(now) + 1) : Infinity;
   }
 
   take(): Effects<HeartbeatMessage, HeartbeatOutput, never> {
@@ -103,22 +103,22 @@ export class HeartbeatMachine implements Machine<
   }
 
   /** Advances to `now`: detects a pause of this process, and queues a heartbeat if one is due. */
-  #begin(now: number): void {
+  #advanceTo(now: number): void {
     if (now === this.#now) return;
-    const late = now - this.wakeAt;
+    const lateMs = now - this.wakeAt;
     this.#now = now;
     if (this.#startedAt === -Infinity) {
       this.#startedAt = now;
       this.#sender.progress(now);
-    } else if (late > this.#options.pauseToleranceMs) {
+    } else if (lateMs > this.#options.pauseToleranceMs) {
       this.#counters.pauses++;
-      this.#outputs.push({ output: { type: 'paused', ms: late }, after: 0 });
-      this.#monitor.resume(now, late);
+      this.#outputs.push({ output: { type: 'paused', ms: lateMs }, after: 0 });
+      this.#monitor.resume(now, lateMs);
     }
     if (now < this.#tickAt) return;
-    const number = this.#number(now);
-    this.#sender.due(number, now);
-    this.#tickAt = this.#due(number + 1);
+    const sequence = this.#sequenceAt(now);
+    this.#sender.queueHeartbeat(sequence, now);
+    this.#tickAt = this.#dueAt(sequence + 1);
   }
 
   #command(command: HeartbeatCommand, now: number): void {
@@ -141,14 +141,14 @@ export class HeartbeatMachine implements Machine<
   }
 
   /** The sequence number of the latest heartbeat that is due. */
-  #number(now: number): number {
-    const number = Math.floor((now - this.#startedAt) / this.#options.intervalMs);
-    return this.#due(number + 1) <= now ? number + 1 : number; // the quotient may have been rounded down
+  #sequenceAt(now: number): number {
+    const sequence = Math.floor((now - this.#startedAt) / this.#options.intervalMs);
+    return this.#dueAt(sequence + 1) <= now ? sequence + 1 : sequence; // the quotient may have been rounded down
   }
 
   /** When the heartbeat with this sequence number is due. */
-  #due(number: number): number {
-    return this.#startedAt + number * this.#options.intervalMs;
+  #dueAt(sequence: number): number {
+    return this.#startedAt + sequence * this.#options.intervalMs;
   }
 }
 

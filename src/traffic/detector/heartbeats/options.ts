@@ -77,7 +77,7 @@ export function resolveOptions(options: WithGpidOrText<HeartbeatOptions>): Resol
   const { gpid, intervalMs = 1000, progressTimeoutMs } = checkOptions('options', options, 'an object with a gpid');
   checkNumber('intervalMs', intervalMs, { min: 1, max: MAX_INTERVAL_MS, integer: false });
   const { firstHeartbeatMs = Math.max(10_000, 10 * intervalMs), pauseToleranceMs = intervalMs } = options;
-  const { detector = fiveIntervals(10 * intervalMs) } = options;
+  const { detector = defaultDetector(10 * intervalMs) } = options;
   const duration = { min: 0.001, integer: false };
   checkFunction('detector', detector, 'a function that makes a failure detector');
   return {
@@ -97,12 +97,12 @@ export function resolveOptions(options: WithGpidOrText<HeartbeatOptions>): Resol
 /**
  * Validates the result of the `detector` option. If that function forgot to return, the peer would never be suspected.
  */
-function checkDetector(made: FailureDetector): FailureDetector {
-  const { heartbeat, deadline } = Object(made) as Partial<FailureDetector>;
-  if (typeof heartbeat === 'function' && typeof deadline === 'function') return made;
-  throw new InvalidOptionError('the result of detector()', made, 'a failure detector, such as new NormalPhi()');
+function checkDetector(detector: FailureDetector): FailureDetector {
+  const { heartbeat, deadline } = Object(detector) as Partial<FailureDetector>;
+  if (typeof heartbeat === 'function' && typeof deadline === 'function') return detector;
+  throw new InvalidOptionError('the result of detector()', detector, 'a failure detector, such as new NormalPhi()');
 }
 
-function fiveIntervals(longestMs: number): ResolvedHeartbeatOptions['detector'] {
-  return (_peer, intervalMs) => new FixedTimeout({ timeoutMs: 5 * Math.min(intervalMs, longestMs) });
+function defaultDetector(maxIntervalMs: number): ResolvedHeartbeatOptions['detector'] {
+  return (_peer, intervalMs) => new FixedTimeout({ timeoutMs: 5 * Math.min(intervalMs, maxIntervalMs) });
 }

@@ -11,7 +11,7 @@ const MAX_RETIRED = 4;
 /**
  * How far a sequence number may be off schedule. A minute exceeds usual delays, and limits the harm of a wrong number.
  */
-const STRAY_MS = 60_000;
+const MAX_SKEW_MS = 60_000;
 
 const NO_RUNS: readonly RetiredRun[] = [];
 
@@ -51,11 +51,11 @@ export class Peer {
 
   /** Restores a peer from a saved state. */
   static from(state: PeerState, index: number, detector: FailureDetector | null): Peer {
-    const { id, awaitedUntil, origin, lookAt: _lookAt, detector: numbers, ...rest } = state;
+    const { id, awaitedUntil, origin, lookAt: _lookAt, detector: detectorState, ...rest } = state;
     const peer = Object.assign(new Peer(id, index, awaitedUntil), rest);
     peer.#origin = origin;
     peer.detector = detector;
-    if (numbers !== null) detector?.restore(numbers);
+    if (detectorState !== null) detector?.restore(detectorState);
     return peer;
   }
 
@@ -98,7 +98,7 @@ export class Peer {
    * Allows for a pause of the monitor. The first pause after a heartbeat restarts the timeout. Later ones only extend
    * it by `ms`, so that repeated pauses cannot hide a dead peer for ever.
    */
-  excuse(now: number, ms: number, firstHeartbeatMs: number): void {
+  allowForPause(now: number, ms: number, firstHeartbeatMs: number): void {
     if (!this.trusted && this.condition !== 'awaited') return;
     this.silentFrom = this.silentFrom === -Infinity ? now : this.silentFrom + ms;
     this.lostUntil += ms;
@@ -113,13 +113,13 @@ export class Peer {
   retire(now: number, certain: boolean): void {
     if (this.run === null || this.retired.some(({ run }) => run === this.run)) return;
     // Infinity if the run sent no heartbeat.
-    const lastDue = certain ? this.last + Math.ceil((now - this.heardAt + STRAY_MS) / this.intervalMs) : -1;
+    const lastDue = certain ? this.last + Math.ceil((now - this.heardAt + MAX_SKEW_MS) / this.intervalMs) : -1;
     this.retired = [...this.retired.slice(1 - MAX_RETIRED), { run: this.run, lastDue }];
     this.detector = null;
   }
 
   /** Switches to a new or revived incarnation, and resets the heartbeat history. */
-  begin(run: string): void {
+  startIncarnation(run: string): void {
     if (this.retired.length > 0) this.retired = this.retired.filter((retired) => retired.run !== run);
     this.run = run;
     this.detector = null;
@@ -131,19 +131,19 @@ export class Peer {
   }
 
   /** Classifies a heartbeat, other than the first of its run, by its sequence number. */
-  judge({ sequence }: Heartbeat, now: number): 'next' | 'stale' | 'early' | 'renumbered' {
+  classify({ sequence }: Heartbeat, now: number): 'next' | 'stale' | 'early' | 'renumbered' {
     const { intervalMs, last, trusted } = this;
     if (sequence > last) {
-      if (this.#origin + sequence * intervalMs - now <= STRAY_MS) return 'next';
+      if (this.#origin + sequence * intervalMs - now <= MAX_SKEW_MS) return 'next';
       return trusted ? 'early' : 'renumbered';
     }
     // A bogus high sequence number would block all real ones. So once the peer is suspected, accept much lower numbers
     // again.
-    return trusted || (last - sequence) * intervalMs <= STRAY_MS ? 'stale' : 'renumbered';
+    return trusted || (last - sequence) * intervalMs <= MAX_SKEW_MS ? 'stale' : 'renumbered';
   }
 
   /** Restarts sequence tracking at this heartbeat, with a new detector. */
-  number({ sequence, intervalMs }: Heartbeat, detector: FailureDetector): void {
+  resetSequence({ sequence, intervalMs }: Heartbeat, detector: FailureDetector): void {
     this.detector = detector;
     this.intervalMs = intervalMs;
     this.first = sequence;
@@ -152,7 +152,7 @@ export class Peer {
   }
 
   /** Records a heartbeat. @param timely - false if our own pause may have delayed it */
-  heard({ sequence, sentAt, load, metadata }: Heartbeat, now: number, timely: boolean): void {
+  recordHeartbeat({ sequence, sentAt, load, metadata }: Heartbeat, now: number, timely: boolean): void {
     if (timely) {
       this.detector!.heartbeat(now, sequence);
       this.#origin = now - sequence * this.intervalMs;
@@ -203,7 +203,7 @@ export interface HeartbeatPeer {
 
 export function statusOf(peer: Peer, now: number): HeartbeatPeer {
   const { id, condition, reason, run, detector, load, metadata, heartbeats, first, last } = peer;
-  const heard = heartbeats > 0;
+  const hasHeartbeat = heartbeats > 0;
   return {
     id,
     condition,
@@ -213,11 +213,11 @@ export function statusOf(peer: Peer, now: number): HeartbeatPeer {
     threshold: detector?.threshold ?? null,
     load,
     metadata,
-    intervalMs: heard ? peer.intervalMs : null,
+    intervalMs: hasHeartbeat ? peer.intervalMs : null,
     heartbeats,
-    lost: heard ? last - first + 1 - heartbeats : 0,
-    lastSequence: heard ? last : null,
-    lastSentAt: heard ? peer.sentAt : null,
+    lost: hasHeartbeat ? last - first + 1 - heartbeats : 0,
+    lastSequence: hasHeartbeat ? last : null,
+    lastSentAt: hasHeartbeat ? peer.sentAt : null,
     silentMs: now - peer.heardAt,
   };
 }
@@ -226,29 +226,29 @@ export function statusOf(peer: Peer, now: number): HeartbeatPeer {
  * A message belongs to the `current` incarnation, or `begins` a new one. Any other verdict drops the message, and names
  * the counter in `HeartbeatCounters` to increment.
  */
-type RunVerdict = 'current' | 'begins' | 'badRuns' | 'older' | 'retired' | 'stale';
+type IncarnationVerdict = 'current' | 'begins' | 'badRuns' | 'older' | 'retired' | 'stale';
 
 /** Classifies a message by comparing its incarnation with the known incarnations of its sender. */
-export function judgeRun(
-  known: Pick<Peer, 'condition' | 'run' | 'retired'>,
+export function classifyIncarnation(
+  peer: Pick<Peer, 'condition' | 'run' | 'retired'>,
   message: Pick<HeartbeatMessage, 'type' | 'run'> & { readonly sequence?: number },
-): RunVerdict {
+): IncarnationVerdict {
   const { run } = message;
-  if (run === known.run && known.condition !== 'stopped') return 'current';
-  const startedAt = startOf(run);
+  if (run === peer.run && peer.condition !== 'stopped') return 'current';
+  const startedAt = startTimeOf(run);
   if (startedAt === null) return 'badRuns';
-  if (known.run === null) return 'begins';
-  const isTrusted = known.condition === 'trusted';
-  const retired = known.retired.find((one) => one.run === run);
+  if (peer.run === null) return 'begins';
+  const isTrusted = peer.condition === 'trusted';
+  const retired = peer.retired.find((entry) => entry.run === run);
   // An earlier start time means a late message from an old incarnation, or a restart after the clock was set back.
-  if (retired === undefined) return isTrusted && startedAt <= startOf(known.run)! ? 'older' : 'begins';
+  if (retired === undefined) return isTrusted && startedAt <= startTimeOf(peer.run)! ? 'older' : 'begins';
   // A retired incarnation that still sends new heartbeats is alive.
   if (!isTrusted && message.type === 'beat' && message.sequence! > retired.lastDue) return 'begins';
-  return run === known.run ? 'stale' : 'retired';
+  return run === peer.run ? 'stale' : 'retired';
 }
 
 /** When an incarnation started, by its own clock; `null` if `run` is not a gpid. */
-export function startOf(run: string): number | null {
+export function startTimeOf(run: string): number | null {
   try {
     return parseGpidFields(run).startTimeUs;
   } catch (error) {

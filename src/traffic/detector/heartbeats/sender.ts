@@ -9,26 +9,26 @@ import type { HeartbeatCounters, HeartbeatState } from './state.js';
 export class Sender {
   readonly #options: ResolvedHeartbeatOptions;
   readonly #counters: HeartbeatCounters;
-  readonly #tell: (output: HeartbeatOutput) => void;
+  readonly #emit: (output: HeartbeatOutput) => void;
   readonly #targets: Set<NodeId>;
   #progressAt: number;
   #load: number | null;
   #metadata: HeartbeatMetadata | null;
-  #left: boolean;
+  #hasStopped: boolean;
   /** The heartbeat that the next `take` will send. */
-  #beat: { readonly sequence: number; readonly sentAt: number } | null = null;
+  #pendingBeat: { readonly sequence: number; readonly sentAt: number } | null = null;
   /** The peers that must still get the `stopping` message. */
-  #goodbyes: NodeId[] = [];
+  #stopRecipients: NodeId[] = [];
 
-  constructor(options: ResolvedHeartbeatOptions, state: HeartbeatState, tell: (output: HeartbeatOutput) => void) {
+  constructor(options: ResolvedHeartbeatOptions, state: HeartbeatState, emit: (output: HeartbeatOutput) => void) {
     this.#options = options;
     this.#counters = state.counters;
-    this.#tell = tell;
+    this.#emit = emit;
     this.#targets = new Set(state.targets);
     this.#progressAt = state.progressAt;
     this.#load = state.load;
     this.#metadata = state.metadata;
-    this.#left = state.left;
+    this.#hasStopped = state.left;
   }
 
   /** The number of peers that receive heartbeats. */
@@ -42,17 +42,17 @@ export class Sender {
       progressAt: this.#progressAt,
       load: this.#load,
       metadata: this.#metadata,
-      left: this.#left,
+      left: this.#hasStopped,
     };
   }
 
   beatTo(peer: NodeId): void {
-    if (this.#left || this.#targets.has(peer)) return;
+    if (this.#hasStopped || this.#targets.has(peer)) return;
     if (this.#targets.size < this.#options.maxPeers) {
       this.#targets.add(peer);
     } else {
       this.#counters.refused++;
-      this.#tell({ type: 'refused', peer, limit: this.#options.maxPeers });
+      this.#emit({ type: 'refused', peer, limit: this.#options.maxPeers });
     }
   }
 
@@ -71,35 +71,35 @@ export class Sender {
   }
 
   stop(): void {
-    for (const peer of this.#targets) this.#goodbyes.push(peer);
+    for (const peer of this.#targets) this.#stopRecipients.push(peer);
     this.#targets.clear();
-    this.#left = true;
-    this.#beat = null;
-    this.#tell({ type: 'left' });
+    this.#hasStopped = true;
+    this.#pendingBeat = null;
+    this.#emit({ type: 'left' });
   }
 
   /** Queues a heartbeat. If several became due during a pause, only the last is sent. */
-  due(sequence: number, now: number): void {
+  queueHeartbeat(sequence: number, now: number): void {
     if (this.#targets.size === 0) return;
     if (now - this.#progressAt > this.#options.progressTimeoutMs) this.#counters.withheld++;
-    else this.#beat = { sequence, sentAt: now };
+    else this.#pendingBeat = { sequence, sentAt: now };
   }
 
   /** Returns and clears the pending messages. O(peers) per heartbeat. */
   take(): Outgoing<HeartbeatMessage>[] {
     const { run, intervalMs } = this.#options;
     const messages: Outgoing<HeartbeatMessage>[] = [];
-    if (this.#beat !== null) {
-      const { sequence, sentAt } = this.#beat;
+    if (this.#pendingBeat !== null) {
+      const { sequence, sentAt } = this.#pendingBeat;
       const fields = { run, sequence, sentAt, intervalMs };
       const message = newHeartbeat(fields, this.#load ?? undefined, this.#metadata ?? undefined);
       for (const to of this.#targets) messages.push({ to, message, after: 0 });
       this.#counters.sent += messages.length;
-      this.#beat = null;
+      this.#pendingBeat = null;
     }
-    if (this.#goodbyes.length > 0) {
-      for (const to of this.#goodbyes) messages.push({ to, message: { type: 'stopping', run }, after: 0 });
-      this.#goodbyes = [];
+    if (this.#stopRecipients.length > 0) {
+      for (const to of this.#stopRecipients) messages.push({ to, message: { type: 'stopping', run }, after: 0 });
+      this.#stopRecipients = [];
     }
     return messages;
   }

@@ -3,8 +3,8 @@ import { parseAddress, type HostPort } from '../../../base/core/address.js';
 import { QuorateError } from '../../../base/core/errors.js';
 import { checkFunction, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { reasonOf } from '../../../base/core/reason.js';
-import { checkSync } from '../../../base/core/returned.js';
-import { isOfBackground, onAbort } from '../../../base/waiting/index.js';
+import { checkSync } from '../../../base/core/callback-results.js';
+import { isBackgroundSignal, onAbort } from '../../../base/waiting/index.js';
 import type { HealthCheck } from '../health-checks.js';
 
 /** The host, port and socket options with which a check connects. */
@@ -27,8 +27,8 @@ export function targetOf(address: ((node: string) => HostPort) | undefined): (no
     checkFunction('address', address, 'a function that returns { host, port } for the name of a server');
   return (node) => {
     // Without host and port, Node.js would check port 80 of this machine.
-    const given = checkSync('address', address?.(node)) ?? parseAddress('node', node);
-    const { host, port } = typeof given === 'string' ? parseAddress('the result of address', given) : given;
+    const resolved = checkSync('address', address?.(node)) ?? parseAddress('node', node);
+    const { host, port } = typeof resolved === 'string' ? parseAddress('the result of address', resolved) : resolved;
     return { host, port, autoSelectFamilyAttemptTimeout: ATTEMPT_MS };
   };
 }
@@ -74,7 +74,7 @@ export function connectCheck(target: (node: string) => Target, greeting?: Uint8A
     new Promise<void>((resolve, reject) => {
       signal.throwIfAborted();
       const socket = connect(target(node));
-      if (isOfBackground(signal)) socket.unref();
+      if (isBackgroundSignal(signal)) socket.unref();
       // A socket's own `signal` option would never remove its abort listener.
       const unwatch = onAbort(signal, () => {
         reject(signal.reason);

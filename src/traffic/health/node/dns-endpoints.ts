@@ -5,13 +5,13 @@ import { reasonOf } from '../../../base/core/reason.js';
 import { reporter, type LogOptions, type Report } from '../../../base/core/report.js';
 import { checkClock } from '../../../base/core/system.js';
 import { backOffMs, Feed } from '../../../base/waiting/index.js';
-import { checkRandom } from '../answers.js';
+import { checkRandom } from '../check-results.js';
 import type { Endpoint } from '../endpoint.js';
 import {
-  askRound,
+  runQueryRound,
   checkHostName,
   mergeEndpoints,
-  ownResolver,
+  createResolver,
   type DnsAnswer,
   type DnsOutcome,
   type DnsQuestion,
@@ -152,7 +152,7 @@ export class DnsEndpoints implements AsyncIterable<readonly Endpoint[]>, AsyncDi
    * @throws the reason of the `signal` option, if it aborts
    */
   next(): Promise<IteratorResult<readonly Endpoint[], undefined>> {
-    if (this.#state === 'new') this.#ask();
+    if (this.#state === 'new') this.#query();
     // Concurrent calls share one promise, so that an abandoned call does not swallow a list.
     return (this.#next ??= this.#feed.next().finally(() => (this.#next = undefined)));
   }
@@ -172,9 +172,9 @@ export class DnsEndpoints implements AsyncIterable<readonly Endpoint[]>, AsyncDi
    * servers fail, as often as you like.
    */
   refresh(): void {
-    if (this.#state === 'new') return this.#ask();
+    if (this.#state === 'new') return this.#query();
     const at = Math.max(this.#notBefore, this.#clock.now());
-    if (this.#state === 'waiting' && at < this.#wakeAt) this.#askAt(at);
+    if (this.#state === 'waiting' && at < this.#wakeAt) this.#scheduleQuery(at);
   }
 
   /** Ends all queries and timers. Safe to call twice. */
@@ -188,44 +188,46 @@ export class DnsEndpoints implements AsyncIterable<readonly Endpoint[]>, AsyncDi
     return this.close();
   }
 
-  #askAt(at: number): void {
+  #scheduleQuery(at: number): void {
     this.#cancel();
     this.#state = 'waiting';
     this.#wakeAt = at;
-    this.#cancel = this.#clock.after(at - this.#clock.now(), () => this.#ask());
+    this.#cancel = this.#clock.after(at - this.#clock.now(), () => this.#query());
   }
 
-  #ask(): void {
+  #query(): void {
     this.#state = 'asking';
-    this.#cancel = askRound(
+    this.#cancel = runQueryRound(
       this.#questions,
       this.#round,
-      (outcomes) => this.#keep(outcomes),
-      (outcomes) => this.#answered(outcomes),
+      (outcomes) => this.#publish(outcomes),
+      (outcomes) => this.#onRoundDone(outcomes),
     );
   }
 
   /** One record type with answers is enough. A type whose query failed keeps its last known records. */
-  #answered(outcomes: readonly DnsOutcome[]): void {
+  #onRoundDone(outcomes: readonly DnsOutcome[]): void {
     const now = this.#clock.now();
-    const answers = outcomes.filter((one): one is DnsAnswer => !('error' in one) && one.endpoints.length > 0);
+    const answers = outcomes.filter(
+      (outcome): outcome is DnsAnswer => !('error' in outcome) && outcome.endpoints.length > 0,
+    );
     if (answers.length > 0) {
       this.#failures = 0;
       this.#notBefore = now + this.#waits.minIntervalMs;
       const ttlMs = Math.min(...answers.map((answer) => answer.ttlMs));
-      this.#askAt(now + waitAfterAnswer(ttlMs, this.#waits, this.#random));
-      this.#keep(outcomes);
+      this.#scheduleQuery(now + waitAfterAnswer(ttlMs, this.#waits, this.#random));
+      this.#publish(outcomes);
     } else {
       this.#failures++;
       const hasAnswer = this.#newest !== undefined;
       this.#notBefore = now + waitAfterFailure(this.#failures, hasAnswer, this.#waits, this.#random);
-      this.#askAt(this.#notBefore);
+      this.#scheduleQuery(this.#notBefore);
     }
     const errors = outcomes.map((outcome) => ('error' in outcome ? outcome.error : outcome.fault)).filter(Boolean);
     if (errors.length > 0 || answers.length === 0) this.#report(new DnsError(this.#name, errors));
   }
 
-  #keep(outcomes: readonly DnsOutcome[]): void {
+  #publish(outcomes: readonly DnsOutcome[]): void {
     outcomes.forEach((outcome, i) => {
       if (!('error' in outcome)) this.#answers.set(this.#questions[i]!, outcome.endpoints);
     });
@@ -282,7 +284,7 @@ function questionsOf(options: DnsEndpointsOptions, name: string): readonly DnsQu
   else if (port !== undefined)
     throw new InvalidOptionError('port', port, 'left out for SRV, whose records have the port');
   const maxNodes = checkNumber('maxNodes', options.maxNodes ?? 4096, { min: 1 });
-  return TYPES[type].map((one) => ({ type: one, name, port: port ?? 0, maxNodes }));
+  return TYPES[type].map((recordType) => ({ type: recordType, name, port: port ?? 0, maxNodes }));
 }
 
 function checkServers(options: DnsRoundOptions): void {
@@ -290,7 +292,7 @@ function checkServers(options: DnsRoundOptions): void {
   if (servers === undefined) return;
   if (resolver !== undefined) throw new InvalidOptionError('servers', servers, 'left out when there is a resolver');
   try {
-    ownResolver(options);
+    createResolver(options);
   } catch {
     throw new InvalidOptionError('servers', servers, 'addresses of DNS servers, each with or without a port');
   }
@@ -321,6 +323,6 @@ function waitAfterAnswer(ttlMs: number, waits: DnsWaits, random: () => number): 
 
 /** Exponential backoff with jitter. It starts at `minIntervalMs` if there is an earlier answer, else at `retryMs`. */
 function waitAfterFailure(failures: number, hasAnswer: boolean, waits: DnsWaits, random: () => number): number {
-  const least = hasAnswer ? waits.minIntervalMs : waits.retryMs;
-  return Math.max(least, backOffMs({ backoffMs: 2 * least, maxBackoffMs: waits.maxIntervalMs }, failures, random));
+  const minMs = hasAnswer ? waits.minIntervalMs : waits.retryMs;
+  return Math.max(minMs, backOffMs({ backoffMs: 2 * minMs, maxBackoffMs: waits.maxIntervalMs }, failures, random));
 }

@@ -48,11 +48,12 @@ export interface DnsAnswer {
 const NO_RECORDS: readonly unknown[] = ['ENODATA', 'ENOTFOUND'];
 
 /** Sends one query. @throws MalformedError, or the resolver's error */
-async function askDns(resolver: DnsResolver, question: DnsQuestion): Promise<DnsAnswer> {
+async function queryDns(resolver: DnsResolver, question: DnsQuestion): Promise<DnsAnswer> {
   try {
-    if (question.type === 'SRV') return services(checkLength(await resolver.resolveSrv(question.name), question));
+    if (question.type === 'SRV')
+      return parseSrvRecords(checkLength(await resolver.resolveSrv(question.name), question));
     const records = await resolver[question.type === 'A' ? 'resolve4' : 'resolve6'](question.name, { ttl: true });
-    return addresses(checkLength(records, question), question);
+    return parseAddressRecords(checkLength(records, question), question);
   } catch (error) {
     if (NO_RECORDS.includes((error as { readonly code?: unknown } | null)?.code))
       return { endpoints: [], ttlMs: 0, fault: null };
@@ -103,7 +104,7 @@ function checkLength<T>(records: readonly T[], { name, type, maxNodes }: DnsQues
 /** The unspecified addresses. Connecting to them would reach the local machine. */
 const UNSPECIFIED = new Set(['0.0.0.0', '::']);
 
-function addresses(records: readonly AddressRecord[], { name, type, port }: DnsQuestion): DnsAnswer {
+function parseAddressRecords(records: readonly AddressRecord[], { name, type, port }: DnsQuestion): DnsAnswer {
   const isAddress = type === 'A' ? isIPv4 : isIPv6;
   let fault: MalformedError | null = null;
   const endpoints = records.flatMap((record): Endpoint[] => {
@@ -127,11 +128,11 @@ const WEIGHT_OF_ZERO = 0.01;
  * Reads SRV records (RFC 2782). Weight 0 means a tiny share, or equal shares if all records of that priority have
  * weight 0. The target "." means that there is no such service.
  */
-function services(records: readonly SrvRecord[]): DnsAnswer {
-  const there = records.filter((record) => record.name !== '' && record.name !== '.');
-  const weighted = new Set(there.filter(({ weight }) => weight > 0).map(({ priority }) => priority));
+function parseSrvRecords(records: readonly SrvRecord[]): DnsAnswer {
+  const available = records.filter((record) => record.name !== '' && record.name !== '.');
+  const weighted = new Set(available.filter(({ weight }) => weight > 0).map(({ priority }) => priority));
   let fault: MalformedError | null = null;
-  const endpoints = there.flatMap(({ name, port, priority, weight }): Endpoint[] => {
+  const endpoints = available.flatMap(({ name, port, priority, weight }): Endpoint[] => {
     const host = canonicalHostName(name);
     if (host === undefined || !isUint16(port) || port === 0 || !isUint16(priority) || !isUint16(weight)) {
       fault ??= new MalformedError(`the SRV record of ${name} has an invalid target, port, priority or weight`);
@@ -171,50 +172,50 @@ const RESOLUTION_DELAY_MS = 50;
  * slow, `onPartial` gets the early outcomes, with the open queries as timeouts. Returns a function that cancels the
  * round.
  */
-export function askRound(
+export function runQueryRound(
   questions: readonly DnsQuestion[],
   options: DnsRoundOptions,
-  some: (outcomes: readonly DnsOutcome[]) => void,
+  onPartial: (outcomes: readonly DnsOutcome[]) => void,
   done: (outcomes: readonly DnsOutcome[]) => void,
 ): Cancel {
   const { timeoutMs, clock } = options;
-  const own = options.resolver === undefined ? ownResolver(options) : undefined;
+  const ownedResolver = options.resolver === undefined ? createResolver(options) : undefined;
   const outcomes = new Map<DnsQuestion, DnsOutcome>();
-  const soFar = (): DnsOutcome[] =>
-    questions.map((question) => outcomes.get(question) ?? { error: timedOut(question, timeoutMs) });
-  let over = false;
+  const currentOutcomes = (): DnsOutcome[] =>
+    questions.map((question) => outcomes.get(question) ?? { error: timeoutError(question, timeoutMs) });
+  let isDone = false;
   let stopDelay: Cancel | undefined;
   const cancel = (): void => {
-    over = true;
+    isDone = true;
     stopTimer();
     stopDelay?.();
-    own?.cancel();
+    ownedResolver?.cancel();
   };
   const end = (): void => {
-    if (over) return;
+    if (isDone) return;
     cancel();
-    done(soFar());
+    done(currentOutcomes());
   };
   const stopTimer = onFairTimeout(clock, timeoutMs, end);
   for (const question of questions) {
-    void askDns(options.resolver ?? own!, question)
+    void queryDns(options.resolver ?? ownedResolver!, question)
       .catch((error: unknown) => ({ error }))
       .then((outcome) => {
         outcomes.set(question, outcome);
         if (outcomes.size === questions.length) end();
-        else if (!over && 'endpoints' in outcome && outcome.endpoints.length > 0)
-          stopDelay ??= clock.after(RESOLUTION_DELAY_MS, () => some(soFar()));
+        else if (!isDone && 'endpoints' in outcome && outcome.endpoints.length > 0)
+          stopDelay ??= clock.after(RESOLUTION_DELAY_MS, () => onPartial(currentOutcomes()));
       });
   }
   return cancel;
 }
 
-function timedOut({ name, type }: DnsQuestion, timeoutMs: number): TimeoutError {
+function timeoutError({ name, type }: DnsQuestion, timeoutMs: number): TimeoutError {
   return new TimeoutError(`the query for ${type} records of ${name}`, timeoutMs, { outcome: 'failed' });
 }
 
 /** A resolver that resends a query once within `timeoutMs`. @throws TypeError for invalid servers */
-export function ownResolver({ servers, timeoutMs }: Pick<DnsRoundOptions, 'servers' | 'timeoutMs'>): Resolver {
+export function createResolver({ servers, timeoutMs }: Pick<DnsRoundOptions, 'servers' | 'timeoutMs'>): Resolver {
   const resolver = new Resolver({ timeout: Math.ceil(timeoutMs / 3), tries: 2 });
   if (servers !== undefined) resolver.setServers(servers);
   return resolver;

@@ -12,7 +12,7 @@ import {
 } from '../../../base/core/options.js';
 import { reasonOf } from '../../../base/core/reason.js';
 import { decoder } from '../../../base/core/utf8.js';
-import { isOfBackground } from '../../../base/waiting/index.js';
+import { isBackgroundSignal } from '../../../base/waiting/index.js';
 import type { HealthCheck } from '../health-checks.js';
 import { HealthCheckError, targetOf } from './checks.js';
 
@@ -67,16 +67,16 @@ export function httpCheck(options: HttpCheckOptions = {}): HealthCheck {
       };
       const to = { ...target(node), path, method, headers, agent: false, signal };
       const request = tls === undefined ? requestHttp(to) : requestHttps({ ...to, ...tls });
-      const answered = (response: IncomingMessage): void => {
+      const onResponse = (response: IncomingMessage): void => {
         response.on('error', fail);
         expect(`${node} answered ${method} ${path} with`, response)
           .then(resolve, fail)
           .finally(() => response.destroy());
       };
-      if (isOfBackground(signal)) request.on('socket', (socket) => socket.unref());
+      if (isBackgroundSignal(signal)) request.on('socket', (socket) => socket.unref());
       request.on('error', fail);
-      request.on('response', answered);
-      request.on('upgrade', answered); // status 101 causes no `response` event
+      request.on('response', onResponse);
+      request.on('upgrade', onResponse); // status 101 causes no `response` event
       request.end();
     });
 }
@@ -118,31 +118,33 @@ export interface HttpExpectation {
 }
 
 /** Makes a function that rejects an unexpected response with {@link HealthCheckError}. @throws InvalidOptionError */
-function httpExpectation(options: HttpExpectation): (answered: string, response: IncomingMessage) => Promise<void> {
+function httpExpectation(
+  options: HttpExpectation,
+): (messagePrefix: string, response: IncomingMessage) => Promise<void> {
   const { bodyMatch, maxBodyBytes = 65_536 } = options;
   const ranges = checkStatuses(options.expectedStatus ?? [[200, 299]]);
   checkNumber('maxBodyBytes', maxBodyBytes, { min: 1, max: 0x3fff_ffff });
   checkPattern(bodyMatch);
 
-  return async (answered, response) => {
+  return async (messagePrefix, response) => {
     const { statusCode = 0 } = response;
     if (!ranges.some(([from, to]) => statusCode >= from && statusCode <= to))
-      throw new HealthCheckError(`${answered} status ${statusCode}; expected ${ranges.map(describe).join(', ')}`);
+      throw new HealthCheckError(`${messagePrefix} status ${statusCode}; expected ${ranges.map(describe).join(', ')}`);
     if (bodyMatch === undefined) return;
-    const body = await beginningOf(response, maxBodyBytes);
+    const body = await readBodyPrefix(response, maxBodyBytes);
     const found = typeof bodyMatch === 'string' ? body.includes(bodyMatch) : bodyMatch.test(body);
     if (found) return;
     const expected = typeof bodyMatch === 'string' ? JSON.stringify(bodyMatch) : String(bodyMatch);
-    const came = JSON.stringify(body.length > 80 ? `${body.slice(0, 77)}...` : body);
-    throw new HealthCheckError(`${answered} ${came}; expected ${expected} in its first ${maxBodyBytes} bytes`);
+    const actual = JSON.stringify(body.length > 80 ? `${body.slice(0, 77)}...` : body);
+    throw new HealthCheckError(`${messagePrefix} ${actual}; expected ${expected} in its first ${maxBodyBytes} bytes`);
   };
 }
 
 function checkStatuses(statuses: NonNullable<HttpExpectation['expectedStatus']>): (readonly [number, number])[] {
   const list = checkList('expectedStatus', statuses, 'statuses and ranges');
   const ranges = list.map((status) => (Array.isArray(status) ? status : [status, status]) as readonly [number, number]);
-  const right = ranges.every(([from, to]) => isStatus(from) && isStatus(to) && from <= to);
-  if (!right || ranges.length === 0)
+  const isValid = ranges.every(([from, to]) => isStatus(from) && isStatus(to) && from <= to);
+  if (!isValid || ranges.length === 0)
     throw new InvalidOptionError('expectedStatus', JSON.stringify(list), 'statuses from 100 to 599, or ranges');
   return ranges;
 }
@@ -152,19 +154,19 @@ function isStatus(status: unknown): boolean {
 }
 
 function checkPattern(bodyMatch: unknown): void {
-  const right =
+  const isValid =
     Object.prototype.toString.call(bodyMatch) === '[object RegExp]' // works across realms
       ? !(bodyMatch as RegExp).global && !(bodyMatch as RegExp).sticky // these flags make the search stateful
       : bodyMatch === undefined || (typeof bodyMatch === 'string' && bodyMatch !== '');
   const allowed = 'a non-empty string, or a regular expression without the flags g and y';
-  if (!right) throw new InvalidOptionError('bodyMatch', String(bodyMatch), allowed);
+  if (!isValid) throw new InvalidOptionError('bodyMatch', String(bodyMatch), allowed);
 }
 
 function describe([from, to]: readonly [number, number]): string {
   return from === to ? String(from) : `${from} to ${to}`;
 }
 
-async function beginningOf(response: IncomingMessage, maxBytes: number): Promise<string> {
+async function readBodyPrefix(response: IncomingMessage, maxBytes: number): Promise<string> {
   const chunks: Buffer[] = [];
   let length = 0;
   for await (const chunk of response as AsyncIterable<Buffer>) {

@@ -4,8 +4,8 @@ import { connect as connectSecurely, type ConnectionOptions } from 'node:tls';
 import type { Clock } from '../../../base/core/clock.js';
 import { TimeoutError } from '../../../base/core/errors.js';
 import { Deadlines, onDeadline } from '../../../base/waiting/index.js';
-import type { Server } from '../server.js';
-import { asStream, PatientSocket } from './patient-socket.js';
+import type { PooledServer } from '../server.js';
+import { asStream, ResetTolerantSocket } from './reset-tolerant-socket.js';
 
 /** The maximum number of idle keep-alive connections per server. */
 const MAX_IDLE = 1000;
@@ -28,9 +28,9 @@ export interface AgentSettings {
 /** One HTTP agent per server, with a shared timer for idle connections. */
 export class Agents {
   readonly settings: AgentSettings;
-  readonly #agents = new WeakMap<Server, ServerAgent>();
+  readonly #agents = new WeakMap<PooledServer, ServerAgent>();
   /** The idle deadline of each connection; `Infinity` while it is in use. */
-  readonly #until = new Map<Socket, number>();
+  readonly #idleUntil = new Map<Socket, number>();
   readonly #deadlines: Deadlines<Socket>;
   #isClosed = false;
 
@@ -38,64 +38,64 @@ export class Agents {
     this.settings = settings;
     this.#deadlines = new Deadlines({
       clock: settings.clock,
-      count: () => this.#until.size,
-      isOpen: (socket, deadline) => this.#until.get(socket) === deadline,
+      count: () => this.#idleUntil.size,
+      isOpen: (socket, deadline) => this.#idleUntil.get(socket) === deadline,
       expire: (socket) => socket.destroy(),
     });
   }
 
-  of(server: Server): ServerAgent {
+  of(server: PooledServer): ServerAgent {
     let agent = this.#agents.get(server);
     if (agent === undefined) this.#agents.set(server, (agent = new ServerAgent(server.url, this)));
     return agent;
   }
 
   /** Schedules an idle connection to close after `ms`. Returns `false` if it must not be pooled at all. */
-  keep(socket: Socket, ms: number): boolean {
+  markIdle(socket: Socket, ms: number): boolean {
     if (ms <= 0 || this.#isClosed) return false;
     const deadline = this.settings.clock.now() + ms;
-    this.#until.set(socket, deadline);
+    this.#idleUntil.set(socket, deadline);
     this.#deadlines.add(socket, deadline);
     return true;
   }
 
   isIdle(socket: Socket): boolean {
-    return (this.#until.get(socket) ?? Infinity) !== Infinity;
+    return (this.#idleUntil.get(socket) ?? Infinity) !== Infinity;
   }
 
-  use(socket: Socket): void {
-    this.#until.set(socket, Infinity);
+  markBusy(socket: Socket): void {
+    this.#idleUntil.set(socket, Infinity);
   }
 
   /** Stops tracking a closed connection. */
-  forget(socket: Socket): void {
-    this.#until.delete(socket);
+  untrack(socket: Socket): void {
+    this.#idleUntil.delete(socket);
   }
 
   /** Closes the idle connections and stops pooling. */
   close(): void {
     this.#isClosed = true;
     this.#deadlines.close();
-    for (const socket of this.#until.keys()) if (this.isIdle(socket)) socket.destroy();
+    for (const socket of this.#idleUntil.keys()) if (this.isIdle(socket)) socket.destroy();
   }
 }
 
 /** The connections to one server. */
 export class ServerAgent extends Agent {
-  readonly address: Address;
+  readonly address: ServerAddress;
   readonly settings: AgentSettings;
   /** The socket event that signals that a new connection is ready for a request. */
-  readonly connected: 'connect' | 'secureConnect';
+  readonly readyEvent: 'connect' | 'secureConnect';
   /** The `Keep-Alive` header of the server's last response. */
   keepAliveHint: string | undefined;
-  readonly #all: Agents;
+  readonly #agents: Agents;
 
-  constructor(url: string, all: Agents) {
+  constructor(url: string, agents: Agents) {
     super({ keepAlive: true, maxFreeSockets: MAX_IDLE });
     this.address = addressOf(url);
-    this.settings = all.settings;
-    this.connected = url.startsWith('https:') ? 'secureConnect' : 'connect';
-    this.#all = all;
+    this.settings = agents.settings;
+    this.readyEvent = url.startsWith('https:') ? 'secureConnect' : 'connect';
+    this.#agents = agents;
   }
 
   override getName(): string {
@@ -105,15 +105,15 @@ export class ServerAgent extends Agent {
   override createConnection(): Socket {
     const { clock, connectTimeoutMs } = this.settings;
     const socket = this.#connect();
-    const inTime = onDeadline(clock, connectTimeoutMs, () =>
+    const cancelTimeout = onDeadline(clock, connectTimeoutMs, () =>
       socket.destroy(new TimeoutError('the attempt to connect', connectTimeoutMs, { outcome: 'failed' })),
     );
-    socket.once(this.connected, inTime).once('close', () => {
-      inTime();
-      this.#all.forget(socket);
+    socket.once(this.readyEvent, cancelTimeout).once('close', () => {
+      cancelTimeout();
+      this.#agents.untrack(socket);
     });
     socket.on('data', () => {
-      if (this.#all.isIdle(socket)) socket.destroy(); // stray data would be parsed as the next response
+      if (this.#agents.isIdle(socket)) socket.destroy(); // stray data would be parsed as the next response
     });
     // Node.js writes the headers of a request with `Expect` in the socket's default encoding.
     return socket.setDefaultEncoding('latin1');
@@ -121,8 +121,8 @@ export class ServerAgent extends Agent {
 
   #connect(): Socket {
     const { host, port } = this.address;
-    const socket = new PatientSocket().setNoDelay();
-    if (this.connected === 'connect') return socket.connect({ host, port });
+    const socket = new ResetTolerantSocket().setNoDelay();
+    if (this.readyEvent === 'connect') return socket.connect({ host, port });
     // The certificate must name the server, whatever `Host` a client sends.
     const name = isIP(host) === 0 && { servername: host };
     const options = { host, port, ...name, ALPNProtocols: ['http/1.1'], ...this.settings.tls };
@@ -138,23 +138,23 @@ export class ServerAgent extends Agent {
   override keepSocketAlive(socket: Socket): boolean {
     const seconds = this.keepAliveHint && /\btimeout=(\d+)/i.exec(this.keepAliveHint)?.[1];
     const announcedMs = seconds ? Number(seconds) * 1000 - MARGIN_MS : Infinity;
-    return this.#all.keep(socket, Math.min(this.settings.idleTimeoutMs, announcedMs));
+    return this.#agents.markIdle(socket, Math.min(this.settings.idleTimeoutMs, announcedMs));
   }
 
   override reuseSocket(socket: Socket, request: ClientRequest): void {
-    this.#all.use(socket);
+    this.#agents.markBusy(socket);
     super.reuseSocket(socket, request);
   }
 }
 
 /** A server's host and port. */
-export interface Address {
+export interface ServerAddress {
   readonly host: string;
   readonly port: number;
 }
 
 /** Returns a URL's host and port, using the protocol's default port if there is none. */
-export function addressOf(url: string): Address {
+export function addressOf(url: string): ServerAddress {
   const { protocol, hostname, port } = new URL(url);
   return { host: hostname.replace(/^\[|\]$/g, ''), port: Number(port) || (protocol === 'https:' ? 443 : 80) };
 }

@@ -23,7 +23,7 @@ export interface ErrorPage {
   readonly body: string;
 }
 
-const TEXTS: Readonly<Record<ProxyFailure['status'], string>> = {
+const MESSAGES: Readonly<Record<ProxyFailure['status'], string>> = {
   400: 'The request is malformed.',
   502: 'The server did not answer. Please try again.',
   503: 'No server is available at the moment. Please try again soon.',
@@ -47,7 +47,7 @@ export function checkPage(page: ErrorPage): ErrorPage {
 /** The default error page: HTML if the client accepts it, otherwise JSON. It reveals no server addresses. */
 export function errorPage({ status }: ProxyFailure, request: IncomingMessage): ErrorPage {
   const title = STATUS_CODES[status]!;
-  const text = TEXTS[status];
+  const text = MESSAGES[status];
   if (!/\btext\/html\b/.test(request.headers.accept ?? ''))
     return { type: 'application/json', body: JSON.stringify({ status, error: title, message: text }) };
   const style = 'font:16px/1.5 system-ui,sans-serif;max-width:32em;margin:20vh auto;padding:0 1em';

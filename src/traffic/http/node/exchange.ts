@@ -3,15 +3,15 @@ import type { Cancel } from '../../../base/core/clock.js';
 import { QuorateError } from '../../../base/core/errors.js';
 import type { RequestResult } from '../../balancer/balancer.js';
 import { ABORTED } from '../../balancer/layers/attempts.js';
-import type { Turn } from '../server.js';
-import { awaitsContinue, writeHead, writeInformation, type AnswerHead } from './answer.js';
-import { NO_BYTES, type Call } from './call.js';
+import type { ServerLease } from '../server.js';
+import { awaitsContinue, writeHead, writeInformation, type ResponseHead } from './response-head.js';
+import { NO_BYTES, type UpstreamCall } from './upstream-call.js';
 import type { ProxyFailure } from './error-page.js';
-import { trailersOf, type Fields } from './fields.js';
-import { cutShort, hasLeft, http2StreamOf, onOver } from './outgoing.js';
-import { Proxied } from './proxied.js';
+import { trailersOf, type HeaderFields } from './fields.js';
+import { abortResponse, hasDisconnected, http2StreamOf, onResponseClosed } from './outgoing.js';
+import { ProxiedRequest } from './proxied-request.js';
 import type { ProxyHost } from './proxy-host.js';
-import { forwardsLeft, requestBody } from './request.js';
+import { forwardsLeft, bodyFramingOf } from './request.js';
 
 /** Bodies up to this size are sent as a string in the same write as the headers, which is cheaper than two writes. */
 const SMALL_BYTES = 4096;
@@ -21,11 +21,11 @@ const SMALL_BYTES = 4096;
  */
 const CONTINUE_MS = 1000;
 
-const WAS_READ =
+const BODY_ALREADY_READ =
   'the body of the request was read already; call the proxy before any body parser, such as express.json()';
 
 /** Proxies one ordinary HTTP request and its response. */
-export class Exchange extends Proxied {
+export class Exchange extends ProxiedRequest {
   readonly #response: ServerResponse;
   #awaitsContinue = false;
   #cancelContinue: Cancel | undefined;
@@ -33,7 +33,7 @@ export class Exchange extends Proxied {
   constructor(request: IncomingMessage, response: ServerResponse, host: ProxyHost) {
     super(request, host);
     this.#response = response;
-    onOver(response, () => this.abandon(ABORTED));
+    onResponseClosed(response, () => this.abandon(ABORTED));
   }
 
   protected get isAnswered(): boolean {
@@ -47,42 +47,43 @@ export class Exchange extends Proxied {
   protected prepare(): void {
     const { request } = this;
     const response = this.#response;
-    if (hasLeft(response)) return this.end(ABORTED);
-    this.body = requestBody(request);
+    if (hasDisconnected(response)) return this.end(ABORTED);
+    this.body = bodyFramingOf(request);
     if (forwardsLeft(request) === 0) {
       this.end(ABORTED);
       response.writeHead(this.method === 'OPTIONS' ? 200 : 501, { 'Content-Length': 0 }).end();
     } else if (this.body) {
       if (request.readableDidRead || request.readableEnded || request.readableEncoding !== null)
-        throw new QuorateError('invalid-option', WAS_READ);
+        throw new QuorateError('invalid-option', BODY_ALREADY_READ);
       request.pause(); // until connected, even if the application listens for data
-      request.on('data', (data: Buffer) => this.#bodyRead(data)).on('end', () => this.#bodyEnded());
+      request.on('data', (data: Buffer) => this.#onBodyData(data)).on('end', () => this.#onBodyEnd());
       this.#awaitsContinue = awaitsContinue(response);
-      if (this.#awaitsContinue) this.ownFields = ['expect', '100-continue'];
+      if (this.#awaitsContinue) this.hopFields = ['expect', '100-continue'];
     }
   }
 
-  protected override send(turn: Turn): void {
+  protected override send(lease: ServerLease): void {
     this.#cancelContinue?.();
     if (this.body) this.request.pause();
-    super.send(turn);
+    super.send(lease);
   }
 
   /** Starts reading the body only once connected, so that a failed connection can be retried on another server. */
-  onReady({ outgoing }: Call): void {
+  onReady({ outgoing }: UpstreamCall): void {
     if (!this.body) return void outgoing.end();
-    if (this.request.readableEnded) return this.#bodyEnded(); // the body was empty
+    if (this.request.readableEnded) return this.#onBodyEnd(); // the body was empty
     this.request.resume();
     outgoing.on('drain', () => this.call?.outgoing === outgoing && this.request.resume()).write(NO_BYTES);
-    if (this.#awaitsContinue) this.#cancelContinue = this.host.pool.clock.after(CONTINUE_MS, () => this.#continue());
+    if (this.#awaitsContinue)
+      this.#cancelContinue = this.host.pool.clock.after(CONTINUE_MS, () => this.#sendContinue());
   }
 
-  #continue(): void {
+  #sendContinue(): void {
     if (this.#awaitsContinue && !this.isAnswered) this.#response.writeContinue();
     this.#awaitsContinue = false;
   }
 
-  #bodyRead(data: Buffer): void {
+  #onBodyData(data: Buffer): void {
     if (this.call === undefined) return; // the response finished early, so discard the rest of the request
     this.isBodyBegun = true;
     if (this.isAnswered) this.onProgress();
@@ -90,7 +91,7 @@ export class Exchange extends Proxied {
     if (!this.call.outgoing.write(data)) this.request.pause();
   }
 
-  #bodyEnded(): void {
+  #onBodyEnd(): void {
     const { call, request } = this;
     if (call?.isSent !== true) return;
     if (request.rawTrailers.length > 0) call.outgoing.addTrailers(trailersOf(request.rawTrailers));
@@ -98,23 +99,23 @@ export class Exchange extends Proxied {
   }
 
   onInformation(information: InformationEvent): void {
-    if (information.statusCode === 100) this.#continue();
+    if (information.statusCode === 100) this.#sendContinue();
     else writeInformation(this.#response, information);
   }
 
-  onAnswer(head: AnswerHead, answer: IncomingMessage): void {
+  onAnswer(head: ResponseHead, answer: IncomingMessage): void {
     const response = this.#response;
-    if (this.asksAnother(head)) return;
+    if (this.retryIfNeeded(head)) return;
     if (this.host.isClosing) response.shouldKeepAlive = false;
     try {
       writeHead(response, head, this.changeFields(head, answer));
     } catch (error) {
       return this.fail(ABORTED, error, { status: 502, error });
     }
-    this.call!.passBody(response);
+    this.call!.pipeBody(response);
   }
 
-  onEnd(last: Buffer | null, trailers: Fields): void {
+  onEnd(last: Buffer | null, trailers: HeaderFields): void {
     const response = this.#response;
     this.end(this.result);
     if (trailers.length > 0) response.addTrailers(trailersOf(trailers));
@@ -131,17 +132,17 @@ export class Exchange extends Proxied {
     if (status === 400 || this.host.isClosing) response.shouldKeepAlive = false;
     if (http2StreamOf(response) === undefined) response.statusMessage = STATUS_CODES[status]!;
     response.writeHead(status, headers).end(body);
-    this.host.refused(failure, this.request);
+    this.host.reportRefusal(failure, this.request);
   }
 
-  protected cut(error: unknown): void {
-    cutShort(this.#response, error);
+  protected abortClient(error: unknown): void {
+    abortResponse(this.#response, error);
   }
 
   protected override end(result: RequestResult): void {
-    if (this.isOver) return;
+    if (this.isEnded) return;
     super.end(result);
-    this.host.ended(this);
+    this.host.untrack(this);
     this.#cancelContinue?.();
     this.request.resume(); // discard the rest of the request body
   }

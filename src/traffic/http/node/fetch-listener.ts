@@ -5,7 +5,7 @@ import { reasonOf } from '../../../base/core/reason.js';
 import {
   reporter,
   warner,
-  warningTo,
+  redirectWarnings,
   type Report,
   type ReportOptions,
   type WarnOnce,
@@ -13,7 +13,7 @@ import {
 import { onAbort } from '../../../base/waiting/index.js';
 import { toRequest } from './fetch-request.js';
 import { sendResponse } from './fetch-response.js';
-import { cutShort, hasLeft, onOver } from './outgoing.js';
+import { abortResponse, hasDisconnected, onResponseClosed } from './outgoing.js';
 import { Upload } from './upload.js';
 
 /** A handler in the style of `fetch`, as used by Hono, Bun, Deno and workers. */
@@ -49,8 +49,8 @@ async function serve(
   report: Report,
   warnOnce: WarnOnce,
 ): Promise<void> {
-  if (hasLeft(outgoing)) return;
-  const gone = new AbortController();
+  if (hasDisconnected(outgoing)) return;
+  const disconnected = new AbortController();
   let reported: unknown;
   /**
    * A lost request body is reported immediately, because the handler may swallow the error. If the handler rethrows it,
@@ -60,20 +60,20 @@ async function serve(
     if (error === undefined || error !== reported) report((reported = error));
   };
   const upload = new Upload(incoming, reportOnce);
-  const exchange = { incoming, outgoing, upload, gone: gone.signal, isEnded: false };
-  const leave = (): void => void (exchange.isEnded || gone.abort());
-  incoming.once('aborted', leave);
-  onOver(outgoing, leave);
+  const exchange = { incoming, outgoing, upload, disconnected: disconnected.signal, isEnded: false };
+  const onDisconnect = (): void => void (exchange.isEnded || disconnected.abort());
+  incoming.once('aborted', onDisconnect);
+  onResponseClosed(outgoing, onDisconnect);
   try {
-    await sendResponse(await answer(handler, incoming, upload, gone.signal, warnOnce), exchange);
+    await sendResponse(await callHandler(handler, incoming, upload, disconnected.signal, warnOnce), exchange);
   } catch (error) {
-    if (!gone.signal.aborted) reportOnce(error);
-    if (outgoing.headersSent) cutShort(outgoing);
-    else await sendResponse(new Response(null, { status: 500 }), exchange).catch(() => cutShort(outgoing));
+    if (!disconnected.signal.aborted) reportOnce(error);
+    if (outgoing.headersSent) abortResponse(outgoing);
+    else await sendResponse(new Response(null, { status: 500 }), exchange).catch(() => abortResponse(outgoing));
   }
 }
 
-function answer(
+function callHandler(
   handler: FetchHandler,
   incoming: IncomingMessage,
   upload: Upload,
@@ -84,7 +84,7 @@ function answer(
   if (incoming.method === 'OPTIONS' && incoming.url === '*') return new Response(null, { status: 204 });
   let request: Request;
   try {
-    request = warningTo(warnOnce, () => toRequest(incoming, upload, signal));
+    request = redirectWarnings(warnOnce, () => toRequest(incoming, upload, signal));
   } catch (error) {
     return new Response(`${reasonOf(error)}\n`, { status: 400, headers: { 'x-content-type-options': 'nosniff' } });
   }

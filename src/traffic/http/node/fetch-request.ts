@@ -38,7 +38,7 @@ export function toRequest(incoming: IncomingMessage, upload: Upload, signal: Abo
  * Node.js and a front proxy may pick different ones.
  */
 function hostOf({ headers, rawHeaders }: IncomingMessage): string {
-  const names = rawHeaders.filter((name, at) => at % 2 === 0 && name.toLowerCase() === 'host');
+  const names = rawHeaders.filter((name, index) => index % 2 === 0 && name.toLowerCase() === 'host');
   if (names.length > 1) return '';
   return (headers[':authority'] as string | undefined) ?? (headers.host || 'localhost');
 }

@@ -10,19 +10,19 @@ interface Exchange {
   readonly outgoing: ServerResponse & Flushable;
   readonly upload: Upload;
   /** Aborts when the client disconnects, or when middleware responds first. */
-  readonly gone: AbortSignal;
+  readonly disconnected: AbortSignal;
   /** Whether the handler's answer was ended. */
   isEnded: boolean;
 }
 
 /** Hop-by-hop headers, which the handler does not control. HTTP/2 forbids them. */
-const OF_CONNECTION = new Set(['connection', 'keep-alive', 'proxy-connection', 'transfer-encoding', 'upgrade']);
+const HOP_BY_HOP = new Set(['connection', 'keep-alive', 'proxy-connection', 'transfer-encoding', 'upgrade']);
 
 /** Headers that are appended to the values set by middleware. All other headers replace those values. */
-const ADDED = new Set(['set-cookie', 'vary']);
+const APPENDED_HEADERS = new Set(['set-cookie', 'vary']);
 
 /** Content encodings that `fetch` decodes, without removing the headers that describe them. */
-const DECODED = /^(?:(?:x-)?gzip|deflate|br)$/i;
+const DECODED_ENCODINGS = /^(?:(?:x-)?gzip|deflate|br)$/i;
 
 /**
  * Writes a fetch `Response`. A body that is already complete is sent with its length. Otherwise the headers are flushed
@@ -31,9 +31,9 @@ const DECODED = /^(?:(?:x-)?gzip|deflate|br)$/i;
 export async function sendResponse(response: Response, exchange: Exchange): Promise<void> {
   const reader = response.body?.getReader() as ReadableStreamDefaultReader<Uint8Array> | undefined;
   const cancel = (): void => void reader?.cancel().catch(() => {});
-  const unwatch = onAbort(exchange.gone, cancel);
+  const unwatch = onAbort(exchange.disconnected, cancel);
   try {
-    exchange.gone.throwIfAborted();
+    exchange.disconnected.throwIfAborted();
     if (reader === undefined || exchange.incoming.method === 'HEAD') return await sendWhole(response, '', exchange);
     await sendBody(response, reader, exchange);
   } finally {
@@ -50,7 +50,7 @@ async function sendBody(
 ): Promise<void> {
   const reads = [reader.read(), reader.read()];
   const [first, second] = (await waitAtMost({ clock: systemClock, timeoutMs: 0 }, Promise.all(reads))) ?? [];
-  exchange.gone.throwIfAborted();
+  exchange.disconnected.throwIfAborted();
   if (second?.done === true) return sendWhole(response, first?.value ?? '', exchange);
   return sendStream(response, () => reads.shift() ?? reader.read(), reader.closed, exchange);
 }
@@ -58,12 +58,12 @@ async function sendBody(
 async function sendWhole(response: Response, body: Uint8Array | string, exchange: Exchange): Promise<void> {
   const { incoming, outgoing, upload } = exchange;
   const hasBody = incoming.method !== 'HEAD' && response.status !== 204 && response.status !== 304;
-  const closes = upload.mayBeTooLong && incoming.httpVersionMajor === 1;
+  const mustClose = upload.mayBeTooLong && incoming.httpVersionMajor === 1;
   writeHead(response, exchange, {
     ...(hasBody && { 'content-length': Buffer.byteLength(body) }),
-    ...(closes && { connection: 'close' }),
+    ...(mustClose && { connection: 'close' }),
   });
-  if (!closes) return end(exchange, body);
+  if (!mustClose) return end(exchange, body);
   // `end` closes the connection. If the client is still sending, that resets it, and the client may never read the answer.
   outgoing.flushHeaders();
   if (body.length > 0) outgoing.write(body);
@@ -79,20 +79,20 @@ async function sendStream(
   closed: Promise<unknown>,
   exchange: Exchange,
 ): Promise<void> {
-  const { outgoing, gone } = exchange;
+  const { outgoing, disconnected } = exchange;
   outgoing.strictContentLength = true;
   writeHead(response, exchange);
   outgoing.flushHeaders();
-  let room: Deferred | undefined;
-  outgoing.on('drain', () => room?.resolve());
-  closed.catch((error: unknown) => room?.reject(error)); // otherwise a client that stops reading would keep the buffers alive
+  let drained: Deferred | undefined;
+  outgoing.on('drain', () => drained?.resolve());
+  closed.catch((error: unknown) => drained?.reject(error)); // otherwise a client that stops reading would keep the buffers alive
   /** A separate function, so that an idle stream does not keep its last chunk. Resolves with false at the end. */
   const writeNext = async (): Promise<boolean> => {
     const { value } = await read();
     if (value === undefined) return false;
-    const hasRoom = outgoing.write(value);
+    const canWriteMore = outgoing.write(value);
     outgoing.flush?.();
-    if (!hasRoom) await unlessAborted((room = deferred()).promise, gone);
+    if (!canWriteMore) await unlessAborted((drained = deferred()).promise, disconnected);
     return true;
   };
   while (await writeNext());
@@ -114,17 +114,18 @@ async function end(exchange: Exchange, last: Uint8Array | string): Promise<void>
 }
 
 /** @throws before anything is changed, if Node.js refuses the status or a field */
-function writeHead(response: Response, { incoming, outgoing }: Exchange, more: OutgoingHttpHeaders = {}): void {
+function writeHead(response: Response, { incoming, outgoing }: Exchange, extraHeaders: OutgoingHttpHeaders = {}): void {
   const isHttp1 = incoming.httpVersionMajor === 1;
   const fields: OutgoingHttpHeaders = {};
-  const wasDecoded = Boolean(response.url) && DECODED.test(response.headers.get('content-encoding') ?? '');
+  const wasDecoded = Boolean(response.url) && DECODED_ENCODINGS.test(response.headers.get('content-encoding') ?? '');
   for (const [name, value] of response.headers) {
     if (wasDecoded && (name === 'content-encoding' || name === 'content-length')) continue;
     validateHeaderValue(name, value);
-    if (ADDED.has(name)) fields[name] = [fields[name] ?? outgoing.getHeader(name) ?? [], value].flat().map(String);
-    else if (!OF_CONNECTION.has(name) || (isHttp1 && value === 'close')) fields[name] = value;
+    if (APPENDED_HEADERS.has(name))
+      fields[name] = [fields[name] ?? outgoing.getHeader(name) ?? [], value].flat().map(String);
+    else if (!HOP_BY_HOP.has(name) || (isHttp1 && value === 'close')) fields[name] = value;
   }
-  Object.assign(fields, more);
+  Object.assign(fields, extraHeaders);
   if (isHttp1 && response.statusText !== '') outgoing.writeHead(response.status, response.statusText, fields);
   else outgoing.writeHead(response.status, fields);
 }

@@ -2,7 +2,7 @@ import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
 import { checkToken } from '../../balancer/keys/http-request.js';
 
 /** Headers as a flat array of alternating names and values, as in `rawHeaders`. */
-export type Fields = readonly string[];
+export type HeaderFields = readonly string[];
 
 /**
  * The headers to change in a request or response, by case-insensitive name. A single value replaces the header, a list
@@ -12,14 +12,14 @@ export type Fields = readonly string[];
 export type HeaderChanges = Readonly<Record<string, string | number | readonly string[] | null>>;
 
 /** Validated {@link HeaderChanges}. */
-export interface Changes {
+export interface ParsedHeaderChanges {
   /** The names of the headers to remove, in lower case. */
   readonly removed: ReadonlySet<string>;
-  readonly added: Fields;
+  readonly added: HeaderFields;
 }
 
 /** Hop-by-hop headers (RFC 9110, section 7.6.1) and body framing headers. The proxy sets these itself. */
-export const OF_CONNECTION: ReadonlySet<string> = new Set([
+export const HOP_BY_HOP: ReadonlySet<string> = new Set([
   ...['connection', 'keep-alive', 'proxy-connection', 'te', 'trailer', 'transfer-encoding'],
   ...['upgrade', 'http2-settings', 'content-length'],
 ]);
@@ -37,7 +37,7 @@ export const NOT_SENDABLE = /[^\t\x20-\x7e\x80-\xff]/;
  * @throws QuorateError `invalid-option` when the name or the value cannot be sent
  */
 export function addField(fields: string[], name: string, value: unknown, source: string): void {
-  if (Array.isArray(value)) return value.forEach((one) => addField(fields, name, one, source));
+  if (Array.isArray(value)) return value.forEach((item) => addField(fields, name, item, source));
   const text = Number.isFinite(value) ? String(value) : value;
   if (!NAME.test(name)) checkToken(`a name in ${source}`, name);
   if (typeof text === 'string' && !NOT_SENDABLE.test(text)) return void fields.push(name, text);
@@ -58,25 +58,25 @@ function whyNotSendable(value: unknown): string {
  *
  * @throws InvalidOptionError; so does the function that it returns
  */
-export function changesOption<Context extends readonly unknown[]>(
+export function parseHeaderOption<Context extends readonly unknown[]>(
   option: string,
-  given: HeaderChanges | ((...context: Context) => HeaderChanges) | undefined,
-): ((...context: Context) => Changes) | undefined {
-  if (given === undefined) return undefined;
-  if (typeof given === 'function') return (...context) => checkChanges(`the result of ${option}`, given(...context));
-  const changes = checkChanges(option, given);
+  input: HeaderChanges | ((...context: Context) => HeaderChanges) | undefined,
+): ((...context: Context) => ParsedHeaderChanges) | undefined {
+  if (input === undefined) return undefined;
+  if (typeof input === 'function') return (...context) => checkChanges(`the result of ${option}`, input(...context));
+  const changes = checkChanges(option, input);
   return () => changes;
 }
 
-function checkChanges(source: string, given: unknown): Changes {
-  if (given instanceof Promise) given.catch(() => {}); // promises are refused below; avoid an unhandled rejection
-  if (Object.prototype.toString.call(given) !== '[object Object]')
-    throw new InvalidOptionError(source, given, "a plain object such as { 'x-user': 'ann', cookie: null }");
+function checkChanges(source: string, input: unknown): ParsedHeaderChanges {
+  if (input instanceof Promise) input.catch(() => {}); // promises are refused below; avoid an unhandled rejection
+  if (Object.prototype.toString.call(input) !== '[object Object]')
+    throw new InvalidOptionError(source, input, "a plain object such as { 'x-user': 'ann', cookie: null }");
   const removed = new Set<string>();
   const added: string[] = [];
-  for (const [name, value] of Object.entries(given as HeaderChanges)) {
+  for (const [name, value] of Object.entries(input as HeaderChanges)) {
     const key = checkToken(`a name in ${source}`, name).toLowerCase();
-    if (OF_CONNECTION.has(key) || key === 'expect' || (key === 'host' && typeof value !== 'string'))
+    if (HOP_BY_HOP.has(key) || key === 'expect' || (key === 'host' && typeof value !== 'string'))
       throw new QuorateError('invalid-option', `the header ${name} in ${source} is managed by the proxy; leave it out`);
     removed.add(key);
     if (value !== null) addField(added, name, value, source);
@@ -85,8 +85,8 @@ function checkChanges(source: string, given: unknown): Changes {
 }
 
 /** Returns the headers whose lower-case name satisfies `predicate`. */
-export function filterFields(fields: Fields, keeps: (name: string) => boolean): string[] {
-  return fields.filter((_, i) => keeps(fields[i - (i % 2)]!.toLowerCase()));
+export function filterFields(fields: HeaderFields, predicate: (name: string) => boolean): string[] {
+  return fields.filter((_, i) => predicate(fields[i - (i % 2)]!.toLowerCase()));
 }
 
 /** The additional hop-by-hop headers that a `Connection` header lists, if any. */
@@ -96,7 +96,7 @@ export function namedByConnection(connection: string | undefined): ReadonlySet<s
 }
 
 /** Groups header values by lower-case name. */
-export function byName(fields: Fields): Map<string, string[]> {
+export function byName(fields: HeaderFields): Map<string, string[]> {
   const values = new Map<string, string[]>();
   for (let i = 0; i < fields.length; i += 2) {
     const name = fields[i]!.toLowerCase();
@@ -108,12 +108,13 @@ export function byName(fields: Fields): Map<string, string[]> {
 /**
  * Headers that are forbidden as trailers, because they affect how the message is processed (RFC 9110, section 6.5.1).
  */
-const NOT_BEHIND =
+const FORBIDDEN_TRAILERS =
   /^(?:authorization|cache-control|content-(?:encoding|range|type)|(?:set-)?cookie|expect|host|proxy-.*)$/;
 
 /** The trailers that may be forwarded, in the format of `addTrailers`. */
-export function trailersOf(trailers: Fields): Record<string, string> {
+export function trailersOf(trailers: HeaderFields): Record<string, string> {
   const joined = Array.from(byName(trailers), ([name, values]) => [name, values.join(', ')] as const);
-  const isAllowed = (name: string): boolean => NAME.test(name) && !OF_CONNECTION.has(name) && !NOT_BEHIND.test(name);
+  const isAllowed = (name: string): boolean =>
+    NAME.test(name) && !HOP_BY_HOP.has(name) && !FORBIDDEN_TRAILERS.test(name);
   return Object.fromEntries(joined.filter(([name, value]) => isAllowed(name) && !NOT_SENDABLE.test(value)));
 }

@@ -151,10 +151,10 @@ export class GracefulServer implements AsyncDisposable {
     const server = this.#server;
     const add = ({ socket }: IncomingMessage, response: ServerResponse): void => this.#add(socket, response);
     server.prependListener('request', add);
-    server.on('secureConnection', (socket: Socket) => keepWhileOpen(this.#secureSockets, socket));
+    server.on('secureConnection', (socket: Socket) => trackSocket(this.#secureSockets, socket));
     server.on('connection', (socket) => {
       this.#accepted++;
-      keepWhileOpen(this.#sockets, socket);
+      trackSocket(this.#sockets, socket);
       // These events replace `request` as soon as they have a listener, so listen only if the application does.
       for (const event of ['checkContinue', 'checkExpectation'])
         if (server.off(event, add).listenerCount(event) > 0) server.prependListener(event, add);
@@ -175,14 +175,14 @@ export class GracefulServer implements AsyncDisposable {
     this.#state = 'closing';
     for (const response of this.#responses) response.shouldKeepAlive = false;
     if (this.#delayMs > 0) await pause(this.#clock, this.#delayMs);
-    await this.#acceptWaiting();
+    await this.#drainBacklog();
     const closed = stopListening(this.#server);
     this.#sweepLater();
     this.#stopped.abort(new ClosedError('the HTTP server', { outcome: 'unknown' }));
     const hasClosed = await waitAtMost({ clock: this.#clock, timeoutMs: this.#timeoutMs }, closed);
     this.#stopSweeping?.();
     this.#stopSweeping = undefined;
-    if (hasClosed === undefined) this.#cut();
+    if (hasClosed === undefined) this.#forceClose();
     await closed;
     this.#state = 'closed';
     for (const release of this.#release) release();
@@ -192,7 +192,7 @@ export class GracefulServer implements AsyncDisposable {
    * Accepts the connections in the listen backlog. Their clients have already sent requests, and closing the listener
    * would reset them.
    */
-  async #acceptWaiting(): Promise<void> {
+  async #drainBacklog(): Promise<void> {
     const nextTurn = (): Promise<void> => new Promise((resolve) => soon(this.#clock, resolve));
     await nextTurn(); // the current turn may already have polled for connections
     for (let turn = 0, before = -1; turn < MAX_ACCEPT_TURNS && before < this.#accepted; turn++) {
@@ -212,7 +212,7 @@ export class GracefulServer implements AsyncDisposable {
     });
   }
 
-  #cut(): void {
+  #forceClose(): void {
     const { length } = this.#responses.filter(({ headersSent }) => !headersSent);
     if (length > 0) this.#report(new TimeoutError(`${length} of the open requests`, this.#timeoutMs));
     this.#server.closeAllConnections();
@@ -220,7 +220,7 @@ export class GracefulServer implements AsyncDisposable {
   }
 }
 
-function keepWhileOpen(sockets: Set<Socket>, socket: Socket): void {
+function trackSocket(sockets: Set<Socket>, socket: Socket): void {
   sockets.add(socket.once('close', () => sockets.delete(socket)));
 }
 

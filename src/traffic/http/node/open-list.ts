@@ -1,14 +1,14 @@
 /** An item of an {@link OpenList}. */
-export interface Placed {
+export interface OpenListItem {
   /** The item's index in its list. */
-  place: number;
+  index: number;
 }
 
 /**
  * An unordered collection of short-lived items, with O(1) add and delete. A `Set` would cost 20 MB, because its
  * discarded hash tables retain every request until the next full garbage collection.
  */
-export class OpenList<Item extends Placed> {
+export class OpenList<Item extends OpenListItem> {
   readonly #items: Item[] = [];
 
   get size(): number {
@@ -16,14 +16,14 @@ export class OpenList<Item extends Placed> {
   }
 
   add(item: Item): void {
-    item.place = this.#items.push(item) - 1;
+    item.index = this.#items.push(item) - 1;
   }
 
   /** Removes an item, and returns whether it was in the list. */
   delete(item: Item): boolean {
-    if (this.#items[item.place] !== item) return false;
+    if (this.#items[item.index] !== item) return false;
     const last = this.#items.pop()!;
-    if (last !== item) this.#items[(last.place = item.place)] = last;
+    if (last !== item) this.#items[(last.index = item.index)] = last;
     return true;
   }
 

@@ -1,7 +1,7 @@
 import type { ServerResponse } from 'node:http';
 import type { Http2ServerResponse, ServerHttp2Stream } from 'node:http2';
 import type { Socket } from 'node:net';
-import { unlessThrown } from '../../../base/core/returned.js';
+import { tryOrUndefined } from '../../../base/core/callback-results.js';
 
 /**
  * A response patched by the `compression` middleware. It buffers writes until `flush`, and cannot remove `drain`
@@ -20,7 +20,7 @@ export function http2StreamOf(response: ServerResponse): ServerHttp2Stream | und
 }
 
 /** Whether the client has already disconnected, for example while middleware was running. */
-export function hasLeft(response: ServerResponse): boolean {
+export function hasDisconnected(response: ServerResponse): boolean {
   const stream = http2StreamOf(response);
   if (stream !== undefined) return stream.closed || stream.destroyed;
   return response.destroyed || response.req.socket.destroyed;
@@ -30,9 +30,9 @@ export function hasLeft(response: ServerResponse): boolean {
  * Aborts a response so that the client cannot mistake it for a complete one; HTTP/2 needs an error for that. The reset
  * is deferred, because Node.js 20 loops forever if it happens during the reset of another stream with unsent data.
  */
-export function cutShort(response: ServerResponse, cause?: unknown): void {
+export function abortResponse(response: ServerResponse, cause?: unknown): void {
   // In HTTP/1.0, closing is the normal end of a body. Only plain TCP can be reset: other sockets throw.
-  if (response.req.httpVersion === '1.0') unlessThrown(() => response.socket?.resetAndDestroy());
+  if (response.req.httpVersion === '1.0') tryOrUndefined(() => response.socket?.resetAndDestroy());
   if (http2StreamOf(response) === undefined) response.destroy();
   else setImmediate(() => response.destroy(new Error('the response was cut off', { cause })));
 }
@@ -41,17 +41,17 @@ export function cutShort(response: ServerResponse, cause?: unknown): void {
  * Calls a listener, possibly more than once, when a response has ended or its client has disconnected. The `close`
  * event alone is not enough: it does not fire for HEAD in HTTP/2, or for a queued pipelined response.
  */
-export function onOver(response: ServerResponse, listener: () => void): void {
+export function onResponseClosed(response: ServerResponse, listener: () => void): void {
   response.on('close', listener).on('error', listener);
   const stream = http2StreamOf(response);
   if (stream !== undefined) stream.on('aborted', listener).on('close', listener);
   else if (response.socket === null) {
-    const listeners = waitingOn(response.req.socket).add(listener);
+    const listeners = pipelinedListenersOf(response.req.socket).add(listener);
     response.on('close', () => listeners.delete(listener));
   }
 }
 
-function waitingOn(socket: Socket): Set<() => void> {
+function pipelinedListenersOf(socket: Socket): Set<() => void> {
   if (!pipelined.has(socket)) {
     pipelined.set(socket, new Set());
     socket.once('close', () => pipelined.get(socket)!.forEach((listener) => listener()));

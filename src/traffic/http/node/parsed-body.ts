@@ -24,10 +24,10 @@ const FORM_TYPE = /^application\/x-www-form-urlencoded\s*(;|$)/i;
  */
 export function restoreBody(incoming: ParsedRequest, headers: Headers): Uint8Array {
   const type = headers.get('content-type') ?? '';
-  const sent = Number(headers.get('content-length') ?? NaN);
-  const plainLength = (headers.get('content-encoding') ?? 'identity') === 'identity' ? sent : NaN;
+  const sentLength = Number(headers.get('content-length') ?? NaN);
+  const plainLength = (headers.get('content-encoding') ?? 'identity') === 'identity' ? sentLength : NaN;
   let bytes = [incoming.rawBody, incoming.body].find(isBytes);
-  if (bytes?.length === sent) return bytes;
+  if (bytes?.length === sentLength) return bytes;
   if (bytes === undefined) {
     const text = textOf(incoming, type, plainLength);
     if (text === undefined) {
@@ -54,8 +54,8 @@ function textOf({ body, _body: wasParsed }: ParsedRequest, type: string, length:
   }
   const text = JSON_TYPE.test(type) ? jsonOf(body) : FORM_TYPE.test(type) ? formOf(body) : undefined;
   // Express 4 sets {} without parsing, and something else may have read the body.
-  const isStandIn = wasParsed !== true && (text === '' || (text === '{}' && length > '{}\r\n'.length));
-  return isStandIn ? undefined : text;
+  const isPlaceholder = wasParsed !== true && (text === '' || (text === '{}' && length > '{}\r\n'.length));
+  return isPlaceholder ? undefined : text;
 }
 
 function isJson(text: string): boolean {

@@ -30,11 +30,11 @@ import { pathChecks, ServerPool } from '../server-pool.js';
 import { addressOf, Agents, type AgentSettings } from './agents.js';
 import { checkPage, errorPage, type ErrorPage, type ProxyFailure } from './error-page.js';
 import { Exchange } from './exchange.js';
-import { changesOption, type Changes } from './fields.js';
+import { parseHeaderOption, type ParsedHeaderChanges } from './fields.js';
 import { OpenList } from './open-list.js';
-import type { Proxied } from './proxied.js';
+import type { ProxiedRequest } from './proxied-request.js';
 import type { ReverseProxyOptions, StickyCookie } from './proxy-options.js';
-import type { Client } from './request.js';
+import type { ProxyClient } from './request.js';
 import { Upgrade } from './upgrade.js';
 
 const NAME = 'this reverse proxy';
@@ -49,51 +49,51 @@ export class ProxyHost {
   /** Picks the servers of retries if sessions must not move. */
   readonly retryBalancer: Balancer<HttpRequest> | undefined;
   readonly agents: Agents;
-  readonly deadlines: Deadlines<Proxied>;
+  readonly deadlines: Deadlines<ProxiedRequest>;
   readonly silenceTimeoutMs: number;
   readonly report: (error: unknown, request: IncomingMessage) => void;
   readonly preserveHost: boolean;
   readonly forwarded: boolean;
-  readonly requestHeaders: ((request: IncomingMessage) => Changes) | undefined;
-  readonly responseHeaders: ((answer: IncomingMessage, request: IncomingMessage) => Changes) | undefined;
+  readonly requestHeaders: ((request: IncomingMessage) => ParsedHeaderChanges) | undefined;
+  readonly responseHeaders: ((answer: IncomingMessage, request: IncomingMessage) => ParsedHeaderChanges) | undefined;
   isClosing = false;
   /** Client information, cached per connection. */
-  readonly #clients = new WeakMap<Socket, Client>();
+  readonly #clients = new WeakMap<Socket, ProxyClient>();
   readonly #trusted: (address: string) => boolean;
   readonly #page: NonNullable<ReverseProxyOptions['errorPage']>;
   /** Whether `onError` is set, which also gets errors that any client can cause. */
-  readonly #hearsAll: boolean;
+  readonly #hasOnError: boolean;
   readonly #unwatch: Cancel | undefined;
-  readonly #exchanges = new OpenList<Proxied>();
-  readonly #upgrades = new OpenList<Proxied>();
+  readonly #exchanges = new OpenList<ProxiedRequest>();
+  readonly #upgrades = new OpenList<ProxiedRequest>();
   #whenIdle = (): void => {};
   #closed: Promise<void> | undefined;
 
   constructor(options: ReverseProxyOptions) {
     checkOptions('options', options, 'an object with servers');
     checkOptionKeys('reverseProxy', options, KEYS);
-    const { sticky, tls, signal, ...others } = options;
+    const { sticky, tls, signal, ...poolOptions } = options;
     checkTlsKeys(tls, options);
     const { trustedProxies: trusted = [], errorPage: page = errorPage, silenceTimeoutMs = 300_000 } = options;
     this.silenceTimeoutMs = checkNumber('silenceTimeoutMs', silenceTimeoutMs, { min: 1 });
     this.preserveHost = checkBoolean('preserveHost', options.preserveHost ?? true);
     this.forwarded = checkBoolean('forwarded', options.forwarded ?? false);
-    this.requestHeaders = changesOption('requestHeaders', options.requestHeaders);
-    this.responseHeaders = changesOption('responseHeaders', options.responseHeaders);
+    this.requestHeaders = parseHeaderOption('requestHeaders', options.requestHeaders);
+    this.responseHeaders = parseHeaderOption('responseHeaders', options.responseHeaders);
     this.#trusted = trustedProxies(trusted);
     this.#page = checkFunction('errorPage', page);
     this.report = reporter(options, 'the reverse proxy could not answer a request');
-    this.#hearsAll = Boolean(onErrorIn(options));
-    this.pool = new ServerPool(others, {
+    this.#hasOnError = Boolean(onErrorIn(options));
+    this.pool = new ServerPool(poolOptions, {
       name: NAME,
-      checks: pathChecks(options.checks, (path) => checkServers(path, tls)),
+      checks: pathChecks(options.checks, (path) => createHealthCheck(path, tls)),
       stickyKey: stickyHeader(sticky),
     });
     const { clock } = this.pool;
     try {
       this.agents = new Agents(agentSettings(options, this.pool));
       if (sticky !== undefined && 'cookie' in sticky) {
-        this.sessions = sessionsOf(this.pool, sticky);
+        this.sessions = createSessions(this.pool, sticky);
         // The cast is safe: a retry uses only `pick` and the inner balancers.
         if (sticky.whenUnavailable === 'refuse') this.retryBalancer = this.sessions as unknown as Balancer<HttpRequest>;
       }
@@ -104,8 +104,8 @@ export class ProxyHost {
     this.deadlines = new Deadlines({
       clock,
       count: () => this.#exchanges.size + this.#upgrades.size,
-      isOpen: ({ due }, deadline) => due === deadline,
-      expire: (one) => one.expire(),
+      isOpen: ({ deadline: due }, deadline) => due === deadline,
+      expire: (proxied) => proxied.expire(),
     });
     this.#unwatch = signal && onAbort(signal, () => void this.close());
     if (signal?.aborted) void this.close();
@@ -119,20 +119,20 @@ export class ProxyHost {
     this.#begin(new Upgrade(request, socket, first, this), this.#upgrades);
   }
 
-  #begin(one: Proxied, open: OpenList<Proxied>): void {
-    open.add(one);
+  #begin(proxied: ProxiedRequest, open: OpenList<ProxiedRequest>): void {
+    open.add(proxied);
     const { firstList } = this.pool;
-    if (firstList === undefined) return one.begin();
-    one.request.pause(); // otherwise an application's `data` listener would consume the body
-    void firstList.then(() => one.begin());
+    if (firstList === undefined) return proxied.begin();
+    proxied.request.pause(); // otherwise an application's `data` listener would consume the body
+    void firstList.then(() => proxied.begin());
   }
 
-  ended(one: Proxied): void {
-    if (!this.#exchanges.delete(one)) this.#upgrades.delete(one);
+  untrack(proxied: ProxiedRequest): void {
+    if (!this.#exchanges.delete(proxied)) this.#upgrades.delete(proxied);
     else if (this.#exchanges.size === 0) this.#whenIdle();
   }
 
-  clientOf({ socket }: IncomingMessage): Client {
+  clientOf({ socket }: IncomingMessage): ProxyClient {
     let client = this.#clients.get(socket);
     if (client === undefined) {
       const remote = socket.remoteAddress ?? '';
@@ -145,25 +145,25 @@ export class ProxyHost {
   }
 
   /** Reports a routine error, such as a malformed request, but only if `onError` is set. */
-  mention(error: unknown, request: IncomingMessage): void {
-    if (this.#hearsAll) this.report(error, request);
+  reportRoutine(error: unknown, request: IncomingMessage): void {
+    if (this.#hasOnError) this.report(error, request);
   }
 
   /** Reports why a client got the error page. */
-  refused({ status, error }: ProxyFailure, request: IncomingMessage): void {
-    if (status === 400) this.mention(error, request);
+  reportRefusal({ status, error }: ProxyFailure, request: IncomingMessage): void {
+    if (status === 400) this.reportRoutine(error, request);
     else this.report(error, request);
   }
 
   /** Builds the error response for a request that no server answered. */
   pageFor(failure: ProxyFailure, request: IncomingMessage): { headers: Record<string, string>; body: string } {
-    const { type, body } = this.#ownPage(failure, request) ?? errorPage(failure, request);
+    const { type, body } = this.#customPage(failure, request) ?? errorPage(failure, request);
     const length = String(Buffer.byteLength(body));
     return { headers: { 'Content-Type': type, 'Content-Length': length, 'Cache-Control': 'no-store' }, body };
   }
 
   /** Renders the page of the `errorPage` option. Returns `undefined` if it throws or is invalid. */
-  #ownPage(failure: ProxyFailure, request: IncomingMessage): ErrorPage | undefined {
+  #customPage(failure: ProxyFailure, request: IncomingMessage): ErrorPage | undefined {
     try {
       return checkPage(this.#page(failure, request));
     } catch (error) {
@@ -205,7 +205,7 @@ function agentSettings(options: ReverseProxyOptions, { clock, timeoutMs }: Serve
   };
 }
 
-function sessionsOf(
+function createSessions(
   pool: ServerPool,
   { cookie, secret = randomBytes(32), ...options }: StickyCookie,
 ): CookieSessions<HttpRequest> {
@@ -219,9 +219,9 @@ function sessionsOf(
   });
 }
 
-function checkServers(path: string, tls: ConnectionOptions | undefined): HealthCheck {
-  const by = { path, address: addressOf };
-  const [plain, secure] = [httpCheck(by), httpCheck({ ...by, tls: tls ?? {} })];
+function createHealthCheck(path: string, tls: ConnectionOptions | undefined): HealthCheck {
+  const checkSettings = { path, address: addressOf };
+  const [plain, secure] = [httpCheck(checkSettings), httpCheck({ ...checkSettings, tls: tls ?? {} })];
   return (url, options) => (url.startsWith('https:') ? secure : plain)(url, options);
 }
 

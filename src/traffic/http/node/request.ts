@@ -6,13 +6,13 @@ import {
   filterFields,
   namedByConnection,
   NOT_SENDABLE,
-  OF_CONNECTION,
-  type Changes,
-  type Fields,
+  HOP_BY_HOP,
+  type ParsedHeaderChanges,
+  type HeaderFields,
 } from './fields.js';
 
 /** The peer of an incoming connection. */
-export interface Client {
+export interface ProxyClient {
   readonly address: string;
   readonly proto: 'http' | 'https';
   /** Whether the peer is a trusted proxy, whose forwarding headers are accepted. */
@@ -21,7 +21,7 @@ export interface Client {
 
 /** The settings for forwarding one request. */
 export interface RequestHeadOptions {
-  readonly client: Client;
+  readonly client: ProxyClient;
   /** The server's host, in the format of the `Host` header. */
   readonly host: string;
   /** Whether to send the client's `Host` header, if any, instead of `host`. */
@@ -31,41 +31,41 @@ export interface RequestHeadOptions {
   /** The `Cookie` header to send; `undefined` forwards the client's. */
   readonly cookie: string | undefined;
   /** The changes from the `requestHeaders` option. */
-  readonly changes: Changes | undefined;
+  readonly changes: ParsedHeaderChanges | undefined;
   /** The hop-by-hop headers that the proxy adds, such as `Upgrade`. */
-  readonly own: Fields;
+  readonly hopFields: HeaderFields;
 }
 
 /** The method, path and headers of a forwarded request. */
 export interface RequestHead {
   readonly method: string;
   readonly path: string;
-  readonly fields: Fields;
+  readonly fields: HeaderFields;
   /** The hop-by-hop headers that the proxy added to `fields`. */
-  readonly own: Fields;
+  readonly hopFields: HeaderFields;
 }
 
 /** The framing of the body, which the proxy writes itself. */
-export type RequestBody = number | 'chunked' | undefined;
+export type BodyFraming = number | 'chunked' | undefined;
 
 /** Headers that the proxy sets or consumes itself. */
-const OWN = [
-  ...OF_CONNECTION,
+const MANAGED_HEADERS = [
+  ...HOP_BY_HOP,
   ...['proxy-authorization', 'expect', 'host', 'via', 'forwarded'],
   ...['x-forwarded-for', 'x-forwarded-host', 'x-forwarded-proto'],
   ...[':authority', ':method', ':path', ':scheme'],
 ];
 
 /** Headers that name a request's origin. They are dropped unless a trusted proxy sent them. */
-const OF_PROXIES = [
+const FORWARDING_HEADERS = [
   ...['x-forwarded-port', 'x-forwarded-prefix', 'x-forwarded-server', 'x-forwarded-ssl', 'x-forwarded-scheme'],
   ...['x-real-ip', 'x-client-ip', 'x-original-url', 'x-rewrite-url'],
 ];
 
 /** Headers that are not forwarded. The value is `true` if the header is dropped even from trusted proxies. */
 const DROPPED: ReadonlyMap<string, boolean> = new Map([
-  ...OWN.map((name) => [name, true] as const),
-  ...OF_PROXIES.map((name) => [name, false] as const),
+  ...MANAGED_HEADERS.map((name) => [name, true] as const),
+  ...FORWARDING_HEADERS.map((name) => [name, false] as const),
 ]);
 
 /** The characters that are unambiguous in a request target. */
@@ -80,7 +80,7 @@ const WITHOUT_BODY: ReadonlySet<string> = new Set(['GET', 'HEAD', 'DELETE', 'OPT
  *
  * @throws MalformedError
  */
-export function requestBody(request: IncomingMessage): RequestBody {
+export function bodyFramingOf(request: IncomingMessage): BodyFraming {
   const coding = request.headers['transfer-encoding'];
   const length = request.headers['content-length'];
   if (coding === undefined && length === undefined) {
@@ -100,8 +100,8 @@ export function requestBody(request: IncomingMessage): RequestBody {
 /** The request's `Max-Forwards` (RFC 9110, section 7.6.2); `undefined` if there is no limit. */
 export function forwardsLeft({ method, headers }: IncomingMessage): number | undefined {
   if (method !== 'OPTIONS' && method !== 'TRACE') return undefined;
-  const left = String(headers['max-forwards']);
-  return /^\d{1,15}$/.test(left) ? Number(left) : undefined;
+  const maxForwards = String(headers['max-forwards']);
+  return /^\d{1,15}$/.test(maxForwards) ? Number(maxForwards) : undefined;
 }
 
 /** Splits the request target into a path and an optional host, which overrides `Host` (RFC 9112, section 3.2.2). */
@@ -118,20 +118,20 @@ function targetOf({ url = '', method }: IncomingMessage): { path: string; host: 
  *
  * @throws MalformedError if the client is at fault; QuorateError `invalid-option` if the application is
  */
-export function requestHead(request: IncomingMessage, body: RequestBody, options: RequestHeadOptions): RequestHead {
+export function requestHead(request: IncomingMessage, body: BodyFraming, options: RequestHeadOptions): RequestHead {
   const { headers, method = 'GET' } = request;
-  const { client, cookie, changes, own } = options;
+  const { client, cookie, changes, hopFields } = options;
   const target = targetOf(request);
   const host = (target.host ?? (headers[':authority'] as string | undefined) ?? headers.host) || options.host;
-  const named = namedByConnection(headers.connection);
-  const left = forwardsLeft(request);
+  const hopByHop = namedByConnection(headers.connection);
+  const maxForwards = forwardsLeft(request);
   let fields: string[] = [];
   add(fields, request, 'host', options.preserveHost ? host : options.host);
   for (const name in headers) {
     const key = name.toLowerCase(); // the application may have added names in any case
-    if (isDropped(key, client) || named?.has(key) === true) continue;
+    if (isDropped(key, client) || hopByHop?.has(key) === true) continue;
     if (key.includes('_') && isDropped(key.replaceAll('_', '-'), client)) continue; // some servers treat _ as -
-    if (key === 'max-forwards' && left !== undefined) fields.push(name, String(left - 1));
+    if (key === 'max-forwards' && maxForwards !== undefined) fields.push(name, String(maxForwards - 1));
     else if (key !== 'cookie' || cookie === undefined) add(fields, request, name, headers[name]);
     else if (cookie !== '') add(fields, request, name, cookie);
   }
@@ -141,13 +141,13 @@ export function requestHead(request: IncomingMessage, body: RequestBody, options
     fields = filterFields(fields, (name) => !removed.has(name) && !removed.has(name.replaceAll('_', '-')));
     fields.push(...added);
   }
-  fields.push(...own);
+  fields.push(...hopFields);
   if (headers.te !== undefined && /\btrailers\b/i.test(String(headers.te)))
     fields.push('connection', 'te', 'te', 'trailers');
   // Add the length last, because `node:http` re-encodes a Content-Disposition header that follows it.
   if (body === 'chunked') fields.push('transfer-encoding', 'chunked');
   else if (body !== undefined || !WITHOUT_BODY.has(method)) fields.push('content-length', String(body ?? 0));
-  return { method, path: target.path, fields, own };
+  return { method, path: target.path, fields, hopFields };
 }
 
 /**
@@ -163,28 +163,33 @@ function add(fields: string[], { rawHeaders }: IncomingMessage, name: string, va
   }
 }
 
-function isDropped(name: string, { isTrusted }: Client): boolean {
-  const ofAll = DROPPED.get(name);
-  return ofAll !== undefined && (ofAll || !isTrusted);
+function isDropped(name: string, { isTrusted }: ProxyClient): boolean {
+  const isAlwaysDropped = DROPPED.get(name);
+  return isAlwaysDropped !== undefined && (isAlwaysDropped || !isTrusted);
 }
 
 /** Replaces the forwarding headers of an untrusted client. */
-const NOTHING: IncomingMessage['headers'] = {};
+const NO_HEADERS: IncomingMessage['headers'] = {};
 
 /** Adds the forwarding headers: any values from a trusted proxy, followed by this hop. */
 function addForwarded(fields: string[], request: IncomingMessage, host: string, options: RequestHeadOptions): void {
   const { headers, httpVersion } = request;
   const { address, proto, isTrusted } = options.client;
-  const told = isTrusted ? headers : NOTHING;
-  add(fields, request, 'x-forwarded-for', behind(told['x-forwarded-for'], address));
-  add(fields, request, 'x-forwarded-host', told['x-forwarded-host'] ?? host);
-  add(fields, request, 'x-forwarded-proto', told['x-forwarded-proto'] ?? proto);
-  add(fields, request, 'via', behind(headers.via, `${httpVersion} quorate`));
-  if (!options.forwarded && told.forwarded === undefined) return;
+  const trustedHeaders = isTrusted ? headers : NO_HEADERS;
+  add(fields, request, 'x-forwarded-for', appendToList(trustedHeaders['x-forwarded-for'], address));
+  add(fields, request, 'x-forwarded-host', trustedHeaders['x-forwarded-host'] ?? host);
+  add(fields, request, 'x-forwarded-proto', trustedHeaders['x-forwarded-proto'] ?? proto);
+  add(fields, request, 'via', appendToList(headers.via, `${httpVersion} quorate`));
+  if (!options.forwarded && trustedHeaders.forwarded === undefined) return;
   const node = address.includes(':') ? `"[${address}]"` : address;
-  add(fields, request, 'forwarded', behind(told.forwarded, `for=${node};host=${JSON.stringify(host)};proto=${proto}`));
+  add(
+    fields,
+    request,
+    'forwarded',
+    appendToList(trustedHeaders.forwarded, `for=${node};host=${JSON.stringify(host)};proto=${proto}`),
+  );
 }
 
-function behind(list: string | string[] | undefined, item: string): string {
+function appendToList(list: string | string[] | undefined, item: string): string {
   return list === undefined ? item : `${String(list)}, ${item}`;
 }

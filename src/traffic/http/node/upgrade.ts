@@ -3,13 +3,13 @@ import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { MalformedError } from '../../../base/core/errors.js';
 import { ABORTED } from '../../balancer/layers/attempts.js';
-import { headText, type AnswerHead } from './answer.js';
-import type { Call } from './call.js';
+import { formatHead, type ResponseHead } from './response-head.js';
+import type { UpstreamCall } from './upstream-call.js';
 import type { ProxyFailure } from './error-page.js';
-import { addField, type Fields } from './fields.js';
-import { Proxied } from './proxied.js';
+import { addField, type HeaderFields } from './fields.js';
+import { ProxiedRequest } from './proxied-request.js';
 import type { ProxyHost } from './proxy-host.js';
-import { requestBody } from './request.js';
+import { bodyFramingOf } from './request.js';
 
 /** The maximum bytes buffered from a client before the server accepts the upgrade. Few clients send any. */
 const MAX_EARLY_BYTES = 65_536;
@@ -21,60 +21,60 @@ const ONLY_GET =
  * Proxies a protocol upgrade, such as a WebSocket. Once the server accepts, bytes are piped both ways, and the server
  * counts as busy until one side disconnects.
  */
-export class Upgrade extends Proxied {
+export class Upgrade extends ProxiedRequest {
   protected isAnswered = false;
   readonly #socket: Duplex;
   /** Bytes received before the upgrade. They must be read, or the proxy would not notice a client disconnect. */
   readonly #early: Buffer[];
   #earlyBytes = 0;
   /** Whether one side has finished sending, so that the proxy is only waiting for the connection to close. */
-  #isAllSaid = false;
+  #isHalfClosed = false;
 
   constructor(request: IncomingMessage, socket: Duplex, first: Buffer, host: ProxyHost) {
     super(request, host);
     this.#socket = socket;
     this.#early = [first];
-    socket.on('data', this.#keep).on('end', this.#clientLeft);
-    socket.on('error', this.#clientLeft).on('close', () => this.#closed());
+    socket.on('data', this.#bufferEarlyData).on('end', this.#destroyClient);
+    socket.on('error', this.#destroyClient).on('close', () => this.#onClose());
   }
 
-  readonly #keep = (data: Buffer): void => {
+  readonly #bufferEarlyData = (data: Buffer): void => {
     this.#early.push(data);
     this.#earlyBytes += data.length;
     if (this.#earlyBytes >= MAX_EARLY_BYTES) this.#socket.pause();
   };
 
-  readonly #clientLeft = (): void => {
+  readonly #destroyClient = (): void => {
     this.#socket.destroy();
   };
 
-  #closed(): void {
+  #onClose(): void {
     this.abandon(this.isAnswered ? this.result : ABORTED);
-    this.host.ended(this);
+    this.host.untrack(this);
   }
 
   protected get isClientSlow(): boolean {
-    return this.#isAllSaid || this.call!.isPaused;
+    return this.#isHalfClosed || this.call!.isPaused;
   }
 
   protected prepare(): void {
-    if (this.#socket.destroyed) return this.#closed();
-    if (this.method !== 'GET' || (requestBody(this.request) ?? 0) !== 0) throw new MalformedError(ONLY_GET);
+    if (this.#socket.destroyed) return this.#onClose();
+    if (this.method !== 'GET' || (bodyFramingOf(this.request) ?? 0) !== 0) throw new MalformedError(ONLY_GET);
     const { upgrade = '' } = this.headers;
     if (/\bh2c\b/i.test(upgrade)) return; // requests in an HTTP/2 tunnel would bypass the proxy's checks
     const fields = ['connection', 'upgrade'];
     addField(fields, 'upgrade', upgrade, 'request.headers');
-    this.ownFields = fields;
+    this.hopFields = fields;
   }
 
-  onReady({ outgoing }: Call): void {
+  onReady({ outgoing }: UpstreamCall): void {
     outgoing.end();
   }
 
-  onUpgrade(head: AnswerHead, answer: IncomingMessage, server: Socket, first: Buffer): void {
-    server.on('error', (error) => this.isOver || this.drop(error));
+  onUpgrade(head: ResponseHead, answer: IncomingMessage, server: Socket, first: Buffer): void {
+    server.on('error', (error) => this.isEnded || this.drop(error));
     if (!this.#writeHead(head, answer, ['Connection', 'Upgrade', 'Upgrade', answer.headers.upgrade ?? ''])) return;
-    const client = this.#socket.off('data', this.#keep).off('end', this.#clientLeft);
+    const client = this.#socket.off('data', this.#bufferEarlyData).off('end', this.#destroyClient);
     client.write(first);
     for (const data of this.#early.splice(0)) server.write(data);
     client.pipe(server).pipe(client);
@@ -83,28 +83,28 @@ export class Upgrade extends Proxied {
       this.#awaitClient();
       server.on('data', () => this.onProgress());
     });
-    server.on('close', () => (server.readableEnded ? this.#serverLeft() : client.destroy()));
+    server.on('close', () => (server.readableEnded ? this.#onServerClose() : client.destroy()));
   }
 
-  #serverLeft(): void {
+  #onServerClose(): void {
     const client = this.#socket;
     if (client.destroyed || client.writableFinished) return void client.destroy();
     this.#awaitClient();
-    client.on('finish', this.#clientLeft).resume();
+    client.on('finish', this.#destroyClient).resume();
   }
 
   #awaitClient(): void {
-    this.#isAllSaid = true;
+    this.#isHalfClosed = true;
     this.onProgress();
   }
 
   /** The server declined the upgrade. Forwards its response, and then closes both connections. */
-  onAnswer(head: AnswerHead, answer: IncomingMessage): void {
-    if (this.asksAnother(head)) return;
+  onAnswer(head: ResponseHead, answer: IncomingMessage): void {
+    if (this.retryIfNeeded(head)) return;
     const length = head.length === undefined ? [] : ['Content-Length', head.length];
     if (!this.#writeHead(head, answer, [...length, 'Connection', 'close'])) return;
-    this.#dropRest();
-    this.call!.passBody(this.#socket);
+    this.#discardClientData();
+    this.call!.pipeBody(this.#socket);
   }
 
   onEnd(last: Buffer | null): void {
@@ -114,7 +114,7 @@ export class Upgrade extends Proxied {
   }
 
   /** Writes the response head to the client. Returns `false` if the request failed instead. */
-  #writeHead(head: AnswerHead, answer: IncomingMessage, own: Fields): boolean {
+  #writeHead(head: ResponseHead, answer: IncomingMessage, hopFields: HeaderFields): boolean {
     try {
       this.changeFields(head, answer);
     } catch (error) {
@@ -122,28 +122,31 @@ export class Upgrade extends Proxied {
       return false;
     }
     const { status, message, fields } = head;
-    this.due = Infinity;
+    this.deadline = Infinity;
     this.isAnswered = true;
-    this.#socket.write(headText(status, message || (STATUS_CODES[status] ?? ''), [...fields, ...own]), 'latin1');
+    this.#socket.write(
+      formatHead(status, message || (STATUS_CODES[status] ?? ''), [...fields, ...hopFields]),
+      'latin1',
+    );
     return true;
   }
 
   protected refuse(failure: ProxyFailure): void {
     const { headers, body } = this.host.pageFor(failure, this.request);
     const fields = [...Object.entries(headers).flat(), 'Connection', 'close'];
-    this.#dropRest();
-    this.#socket.end(headText(failure.status, STATUS_CODES[failure.status]!, fields) + body);
+    this.#discardClientData();
+    this.#socket.end(formatHead(failure.status, STATUS_CODES[failure.status]!, fields) + body);
     this.isAnswered = true;
     this.#awaitClient();
-    this.host.refused(failure, this.request);
+    this.host.reportRefusal(failure, this.request);
   }
 
   /** Discards further bytes from the client. */
-  #dropRest(): void {
-    this.#socket.off('data', this.#keep).resume();
+  #discardClientData(): void {
+    this.#socket.off('data', this.#bufferEarlyData).resume();
   }
 
-  protected cut(): void {
+  protected abortClient(): void {
     this.#socket.destroy();
   }
 }

@@ -15,7 +15,7 @@ export const MAX_DRAINED_BYTES = 8 << 20;
 const LINGER_MS = 2000;
 
 /** How much of the body is buffered before the handler reads it. */
-const READ_AHEAD = { highWaterMark: 64 << 10, size: (piece: Uint8Array) => piece.length };
+const READ_AHEAD = { highWaterMark: 64 << 10, size: (chunk: Uint8Array) => chunk.length };
 
 /** Streams a Node.js request body to the handler, and drains any part that the handler does not read. */
 export class Upload {
@@ -67,8 +67,8 @@ export class Upload {
     const tooLong = deferred();
     const end = (): void => (ended.resolve(true), tooLong.resolve());
     let bytes = 0;
-    incoming.on('data', (piece: Uint8Array) => {
-      if ((bytes += piece.length) <= MAX_DRAINED_BYTES) return;
+    incoming.on('data', (chunk: Uint8Array) => {
+      if ((bytes += chunk.length) <= MAX_DRAINED_BYTES) return;
       incoming.pause();
       tooLong.resolve();
     });
@@ -86,16 +86,16 @@ export class Upload {
     let controller!: ReadableStreamDefaultController;
     const stream = new ReadableStream<Uint8Array>(
       {
-        start: (given) => void (controller = given),
+        start: (streamController) => void (controller = streamController),
         pull: () => void incoming.resume(),
         cancel: () => void (this.#target = null),
       },
       READ_AHEAD,
     );
     this.#target = { stream, controller };
-    const cut = (): void => this.#fail('the client left before it had sent the whole body');
-    incoming.on('data', (piece: Buffer | string) => this.#take(piece));
-    incoming.once('aborted', cut).once('close', cut); // HTTP/2 emits `end` even for an aborted body
+    const onAborted = (): void => this.#fail('the client left before it had sent the whole body');
+    incoming.on('data', (chunk: Buffer | string) => this.#onChunk(chunk));
+    incoming.once('aborted', onAborted).once('close', onAborted); // HTTP/2 emits `end` even for an aborted body
     incoming.once('end', () => {
       this.#target?.controller.close();
       this.#target = null;
@@ -103,10 +103,10 @@ export class Upload {
     return stream;
   }
 
-  #take(piece: Buffer | string): void {
+  #onChunk(chunk: Buffer | string): void {
     const target = this.#target;
     target?.controller.enqueue(
-      typeof piece === 'string' ? Buffer.from(piece, this.#incoming.readableEncoding!) : piece,
+      typeof chunk === 'string' ? Buffer.from(chunk, this.#incoming.readableEncoding!) : chunk,
     );
     if (target !== null && target.controller.desiredSize! > 0) return;
     if (!this.#isDraining) this.#incoming.pause();

@@ -6,7 +6,7 @@ import { reporter, type ReportOptions } from '../../../base/core/report.js';
 import { checkClock } from '../../../base/core/system.js';
 import { checkLabel } from '../calls.js';
 import { KubernetesClient, type ApiConnection } from '../client.js';
-import { AccountFiles, checkAuthority, checkToken, givenToken } from './credentials.js';
+import { ServiceAccountFiles, checkCaCertificate, checkToken, tokenSource } from './credentials.js';
 import { createHttpsSender } from './https.js';
 
 /** Options of {@link connectKubernetes}. In a pod none is needed. */
@@ -71,7 +71,7 @@ export async function connectKubernetes(options: KubernetesOptions = {}): Promis
   const clock = checkClock(options.clock);
   const timeoutMs = checkNumber('timeoutMs', options.timeoutMs ?? 10_000, { min: 1, integer: false });
   const maxAnswerBytes = checkNumber('maxAnswerBytes', options.maxAnswerBytes ?? 16 * 1024 * 1024, { min: 1 });
-  const url = options.url === undefined ? urlOfPod() : checkUrl('url', options.url);
+  const url = options.url === undefined ? inClusterUrl() : checkUrl('url', options.url);
   const files = filesOf(options, clock);
   const namespace = checkLabel(
     'namespace',
@@ -82,28 +82,28 @@ export async function connectKubernetes(options: KubernetesOptions = {}): Promis
 }
 
 /** With a custom `url`, the pod's files are not used by default, so that its token is never sent to another cluster. */
-function filesOf(options: KubernetesOptions, clock: Clock): AccountFiles | undefined {
+function filesOf(options: KubernetesOptions, clock: Clock): ServiceAccountFiles | undefined {
   const report = reporter(options, 'the credentials for Kubernetes were not renewed');
   const { serviceAccountFolder: folder = options.url === undefined ? POD_FOLDER : undefined } = options;
   if (folder === undefined) return undefined;
-  if (typeof folder === 'string' && folder !== '') return new AccountFiles(folder, clock, report);
+  if (typeof folder === 'string' && folder !== '') return new ServiceAccountFiles(folder, clock, report);
   throw new InvalidOptionError('serviceAccountFolder', folder, 'the path of a folder');
 }
 
 async function credentialsOf(
   url: string,
   options: KubernetesOptions,
-  files: AccountFiles | undefined,
+  files: ServiceAccountFiles | undefined,
 ): Promise<ApiConnection['credentials']> {
   if (url.startsWith('http:') && options.token === undefined) return async () => ({ token: '', ca: undefined });
-  const givenCa = options.ca === undefined ? undefined : checkAuthority('ca', options.ca);
+  const customCa = options.ca === undefined ? undefined : checkCaCertificate('ca', options.ca);
   const token =
-    options.token === undefined && files ? await files.follow('token', checkToken) : givenToken(options.token!);
-  const ca = givenCa === undefined && files ? await files.follow('ca.crt', checkAuthority) : () => givenCa;
+    options.token === undefined && files ? await files.cachedSource('token', checkToken) : tokenSource(options.token!);
+  const ca = customCa === undefined && files ? await files.cachedSource('ca.crt', checkCaCertificate) : () => customCa;
   return async (wereRefused) => ({ token: await token(wereRefused), ca: await ca(wereRefused) });
 }
 
-function urlOfPod(): string {
+function inClusterUrl(): string {
   const { KUBERNETES_SERVICE_HOST: host, KUBERNETES_SERVICE_PORT: port } = process.env;
   if (host && port)
     return checkUrl(
@@ -118,12 +118,11 @@ function urlOfPod(): string {
 /** Validates the API server's URL. A path is allowed, for proxies that serve several clusters. */
 function checkUrl(option: string, value: string): string {
   const url = URL.canParse(value) ? new URL(value) : undefined;
-  if (url !== undefined && isPrivate(url) && url.href === url.origin + url.pathname)
-    return url.href.replace(/\/+$/, '');
+  if (url !== undefined && isSecure(url) && url.href === url.origin + url.pathname) return url.href.replace(/\/+$/, '');
   const shown = /[@?#]/.test(String(value)) ? 'a URL with a user or a query' : value;
   throw new InvalidOptionError(option, shown, 'a URL such as https://10.0.0.1:6443, or http:// on loopback');
 }
 
-function isPrivate({ protocol, hostname }: URL): boolean {
+function isSecure({ protocol, hostname }: URL): boolean {
   return protocol === 'https:' || (protocol === 'http:' && isLoopback(hostname.replace(/[[\]]/g, '')));
 }

@@ -3,12 +3,12 @@ import { join } from 'node:path';
 import { readTextFile } from '../../../base/config/node/text-file.js';
 import type { Clock } from '../../../base/core/clock.js';
 import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
-import { pemText } from '../../../base/core/pem.js';
+import { normalizePem } from '../../../base/core/pem.js';
 import { reasonOf } from '../../../base/core/reason.js';
 import type { Report } from '../../../base/core/report.js';
 
 /** Returns a token or a certificate. @param isStale - whether to bypass the cached value */
-export type Source<Value> = (isStale: boolean) => Value | Promise<Value>;
+export type CredentialSource<Value> = (isStale: boolean) => Value | Promise<Value>;
 
 /** How long a file's contents are cached. The kubelet replaces a token at least two minutes before it expires. */
 const REREAD_MS = 60_000;
@@ -16,7 +16,7 @@ const REREAD_MS = 60_000;
 const MAX_FILE_BYTES = 1024 * 1024;
 
 /** The files of a service account, which the kubelet replaces while the pod runs. */
-export class AccountFiles {
+export class ServiceAccountFiles {
   readonly #folder: string;
   readonly #clock: Clock;
   readonly #report: Report;
@@ -41,20 +41,20 @@ export class AccountFiles {
    * Reads a file now, and returns a source that rereads it when the cached value is old. A failed reread is reported,
    * and the cached value is kept.
    */
-  async follow(name: string, check: (option: string, text: string) => string): Promise<Source<string>> {
+  async cachedSource(name: string, check: (option: string, text: string) => string): Promise<CredentialSource<string>> {
     let readAt = this.#clock.now();
     let newest = Promise.resolve(await this.read(name, check));
     return (isStale) => {
       if (!isStale && this.#clock.now() - readAt < REREAD_MS) return newest;
       readAt = this.#clock.now();
-      const before = newest;
-      return (newest = this.read(name, check).catch((error: unknown) => (this.#report(error), before)));
+      const previous = newest;
+      return (newest = this.read(name, check).catch((error: unknown) => (this.#report(error), previous)));
     };
   }
 }
 
 /** The source for the option `token`. @throws InvalidOptionError */
-export function givenToken(token: string | (() => string | Promise<string>)): Source<string> {
+export function tokenSource(token: string | (() => string | Promise<string>)): CredentialSource<string> {
   if (typeof token !== 'function') {
     const checked = checkToken('token', token);
     return () => checked;
@@ -87,9 +87,9 @@ export function checkToken(option: string, value: unknown): string {
  *
  * @throws InvalidOptionError, which omits the value
  */
-export function checkAuthority(option: string, value: string | Uint8Array): string {
+export function checkCaCertificate(option: string, value: string | Uint8Array): string {
   try {
-    const pem = pemText(value);
+    const pem = normalizePem(value);
     new X509Certificate(pem);
     return pem;
   } catch {

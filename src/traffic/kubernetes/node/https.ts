@@ -1,12 +1,12 @@
 import http from 'node:http';
 import https from 'node:https';
 import { HttpsClient } from '../../../io/client/https.js';
-import type { ApiAnswer, ApiConnection, ApiRequest } from '../client.js';
+import type { ApiResponse, ApiConnection, ApiRequest } from '../client.js';
 
 /** Sends requests to an API server. Connections are pooled per `ca`, so a rotated CA applies from the next request. */
 export function createHttpsSender(url: string): Pick<ApiConnection, 'send' | 'close'> {
   const client = new HttpsClient(url.startsWith('http:') ? http : https);
-  const send = async ({ method, path, body, token, ca, signal }: ApiRequest): Promise<ApiAnswer> => {
+  const send = async ({ method, path, body, token, ca, signal }: ApiRequest): Promise<ApiResponse> => {
     const headers = {
       accept: 'application/json',
       ...(token !== '' && { authorization: `Bearer ${token}` }),

@@ -9,7 +9,7 @@ import {
   checkOptions,
   checkRecord,
 } from '../../../base/core/options.js';
-import { readFlag } from '../../../base/core/returned.js';
+import { readFlag } from '../../../base/core/callback-results.js';
 import { checkClock } from '../../../base/core/system.js';
 import { RefusedError, signalOf, type CallOptions, type Policy, type Task } from '../policy.js';
 

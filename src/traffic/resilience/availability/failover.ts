@@ -1,7 +1,7 @@
 import { tell } from '../../../base/core/call-listener.js';
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkFunction, checkList, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { readFlag } from '../../../base/core/returned.js';
+import { readFlag } from '../../../base/core/callback-results.js';
 import { checkSignal } from '../../../base/waiting/index.js';
 import { CircuitBreaker, type BreakerState, type CircuitBreakerOptions } from '../breaker/circuit-breaker.js';
 import { canRepeat, isWorthRepeating, type RepeatRules } from '../calls/repeating.js';
@@ -84,29 +84,29 @@ export class Failover {
     task: (target: string, signal: AbortSignal | undefined) => T | Promise<T>,
     options: CallOptions = {},
   ): Promise<T> {
-    let earlier: { readonly error: unknown } | undefined;
+    let lastFailure: { readonly error: unknown } | undefined;
     let response: T | undefined;
     try {
-      for (const place of this.#order()) {
-        const pass = { isUsed: false };
+      for (const index of this.#order()) {
+        const attempt = { isUsed: false };
         try {
-          const result = await this.#breakers[place]!.run((signal) => {
-            pass.isUsed = true;
-            return task(this.#targets[place]!, signal);
+          const result = await this.#breakers[index]!.run((signal) => {
+            attempt.isUsed = true;
+            return task(this.#targets[index]!, signal);
           }, options);
           const failure = failureIn(result);
-          if (failure === undefined || tryToJudge(() => this.#mayGoOn(failure)) !== true) return result;
+          if (failure === undefined || tryToJudge(() => this.#shouldFailOver(failure)) !== true) return result;
           discard(response);
           response = result;
         } catch (error) {
           checkSignal(options.signal);
-          if (pass.isUsed && !this.#mayGoOn(error)) throw error;
-          if (pass.isUsed || earlier === undefined) earlier = { error }; // a target's own error is more informative than `circuit-open`
+          if (attempt.isUsed && !this.#shouldFailOver(error)) throw error;
+          if (attempt.isUsed || lastFailure === undefined) lastFailure = { error }; // a target's own error is more informative than `circuit-open`
         } finally {
-          if (this.#isStandby) this.#choose();
+          if (this.#isStandby) this.#selectTarget();
         }
       }
-      if (response === undefined) throw earlier!.error;
+      if (response === undefined) throw lastFailure!.error;
       const last = response;
       response = undefined;
       return last;
@@ -117,15 +117,15 @@ export class Failover {
 
   /** Sends calls to this target from now on, as long as it works. Only for `standby` with `failback: 'manual'`. */
   switchTo(target: string): void {
-    const place = this.#placeOf(target);
+    const index = this.#indexOf(target);
     if (!this.#isStandby || this.#options.failback !== 'manual')
       throw new InvalidOptionError(
         'target',
         target,
         "chosen automatically; switchTo needs mode: 'standby' and failback: 'manual'",
       );
-    this.#breakers[place]!.force(null);
-    this.#switch(place);
+    this.#breakers[index]!.force(null);
+    this.#switch(index);
   }
 
   /**
@@ -133,8 +133,8 @@ export class Failover {
    * gets no calls until you pass `true`.
    */
   setAvailable(target: string, isAvailable: boolean): void {
-    this.#breakers[this.#placeOf(target)]!.force(readFlag(isAvailable) ? null : 'open');
-    if (this.#isStandby) this.#choose();
+    this.#breakers[this.#indexOf(target)]!.force(readFlag(isAvailable) ? null : 'open');
+    if (this.#isStandby) this.#selectTarget();
   }
 
   /** Which targets get calls, and the state of each. */
@@ -145,7 +145,7 @@ export class Failover {
   }
 
   /** Whether a failed call may be retried on the next target. */
-  #mayGoOn(error: unknown): boolean {
+  #shouldFailOver(error: unknown): boolean {
     return canRepeat(error, this.#options) && isWorthRepeating(error, this.#options);
   }
 
@@ -161,25 +161,25 @@ export class Failover {
    * Switches away from a target that is down. With automatic failback, also returns to a preferred target that has
    * recovered.
    */
-  #choose(): void {
+  #selectTarget(): void {
     const { length } = this.#targets;
     const first = this.#options.failback === 'manual' ? this.#current : 0;
     for (let i = 0; i < length; i++) {
-      const place = (first + i) % length;
-      if (this.#breakers[place]!.status().state === 'closed') return this.#switch(place);
+      const index = (first + i) % length;
+      if (this.#breakers[index]!.status().state === 'closed') return this.#switch(index);
     }
   }
 
-  #switch(place: number): void {
+  #switch(index: number): void {
     const before = this.#current;
-    if (place === before) return;
-    this.#current = place;
-    tell(() => this.#options.onSwitch?.(this.#targets[place]!, this.#targets[before]!));
+    if (index === before) return;
+    this.#current = index;
+    tell(() => this.#options.onSwitch?.(this.#targets[index]!, this.#targets[before]!));
   }
 
-  #placeOf(target: string): number {
-    const place = this.#targets.indexOf(target);
-    if (place >= 0) return place;
+  #indexOf(target: string): number {
+    const index = this.#targets.indexOf(target);
+    if (index >= 0) return index;
     throw new InvalidOptionError('target', target, `one of: ${this.#targets.join(', ')}`);
   }
 }

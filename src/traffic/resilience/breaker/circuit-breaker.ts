@@ -2,9 +2,9 @@ import { tell } from '../../../base/core/call-listener.js';
 import type { Clock } from '../../../base/core/clock.js';
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkFunction, checkNumber, checkFewKeys, checkOptions, defaultUpTo } from '../../../base/core/options.js';
-import { ignoreRejection, numberSource } from '../../../base/core/returned.js';
+import { ignoreRejection, numberSource } from '../../../base/core/callback-results.js';
 import { checkClock, systemRandom } from '../../../base/core/system.js';
-import { doubled } from '../../../base/waiting/index.js';
+import { exponentialMs } from '../../../base/waiting/index.js';
 import { failureIn, tryToJudge } from '../http-answers.js';
 import { RefusedError, signalOf, type CallOptions, type Policy, type Task } from '../policy.js';
 import { breakerVerdictOf, type Verdict } from '../verdict.js';
@@ -89,7 +89,7 @@ function checkBreaker(options: CircuitBreakerOptions): BreakerSettings {
   if (windowMs !== undefined && windowCalls !== undefined)
     throw new InvalidOptionError('windowCalls', windowCalls, 'left out if windowMs is set');
   const positive = { min: 1, integer: false };
-  const most = checkNumber('windowCalls', windowCalls ?? 1_000_000, { min: 1, max: 1_000_000 });
+  const maxCalls = checkNumber('windowCalls', windowCalls ?? 1_000_000, { min: 1, max: 1_000_000 });
   const openMs = checkNumber('openMs', options.openMs ?? defaultUpTo(5000, options.maxOpenMs), positive);
   const failureRate = checkNumber('failureRate', options.failureRate ?? 0.5, { min: 0, max: 1, integer: false });
   if (failureRate === 0) throw new InvalidOptionError('failureRate', failureRate, 'more than 0');
@@ -101,7 +101,7 @@ function checkBreaker(options: CircuitBreakerOptions): BreakerSettings {
       windowCalls === undefined
         ? new TimeWindow(checkNumber('windowMs', windowMs ?? 10_000, positive))
         : new CountWindow(windowCalls),
-    minCalls: checkNumber('minCalls', options.minCalls ?? Math.min(20, most), { min: 1, max: most }),
+    minCalls: checkNumber('minCalls', options.minCalls ?? Math.min(20, maxCalls), { min: 1, max: maxCalls }),
     openMs,
     maxOpenMs: checkNumber('maxOpenMs', options.maxOpenMs ?? Math.max(openMs, 60_000), { min: openMs, integer: false }),
     probes: checkNumber('probes', options.probes ?? 1, { min: 1 }),
@@ -118,7 +118,7 @@ function checkBreaker(options: CircuitBreakerOptions): BreakerSettings {
 }
 
 /** The jitter fraction subtracted from the open time, so that breakers that opened together do not probe together. */
-const SPREAD = 0.2;
+const JITTER = 0.2;
 
 /** What {@link CircuitBreaker.status} returns. */
 export interface CircuitBreakerStatus {
@@ -135,7 +135,7 @@ export interface CircuitBreakerStatus {
 }
 
 /** The handlers that record a task's result. */
-interface CallEnd {
+interface ResultHandlers {
   readonly succeeded: <T>(value: T) => T;
   readonly failed: (error: unknown) => never;
 }
@@ -161,14 +161,14 @@ export class CircuitBreaker implements Policy {
   #refused = 0;
   /** How many times the circuit has opened since it was last closed. */
   #openings = 0;
-  #opensUntil = 0;
+  #openUntil = 0;
   /** Probe counters for the current half-open state. Ignored probes do not count. */
-  #begun = 0;
-  #ended = 0;
-  #failed = 0;
+  #probesStarted = 0;
+  #probesEnded = 0;
+  #probesFailed = 0;
   #probesEndAt = 0;
   /** Shared by calls without a signal or `slowCallMs`, until the state changes. */
-  #plainEnd: CallEnd | undefined;
+  #sharedHandlers: ResultHandlers | undefined;
 
   /** @throws InvalidOptionError */
   constructor(options: CircuitBreakerOptions = {}) {
@@ -198,7 +198,7 @@ export class CircuitBreaker implements Policy {
     const { window, minCalls } = this.#settings;
     window.add(result === 'failed', now);
     if (window.failures === 0 || window.calls < minCalls || this.#forced) return;
-    if (this.#isTooMany(window.failures, window.calls)) this.#open(now);
+    if (this.#reachesFailureRate(window.failures, window.calls)) this.#open(now);
   }
 
   /**
@@ -221,7 +221,9 @@ export class CircuitBreaker implements Policy {
     if (pass === 0)
       throw new RefusedError('circuit-open', 'the circuit breaker is open', this.#untilProbe(this.#clock.now()));
     const isPlain = signal === undefined && this.#settings.slowCallMs === Infinity;
-    const { succeeded, failed } = isPlain ? (this.#plainEnd ??= this.#endOf(pass)) : this.#endOf(pass, signal);
+    const { succeeded, failed } = isPlain
+      ? (this.#sharedHandlers ??= this.#createHandlers(pass))
+      : this.#createHandlers(pass, signal);
     try {
       return Promise.resolve(task(signal)).then(succeeded, failed);
     } catch (error) {
@@ -229,10 +231,10 @@ export class CircuitBreaker implements Policy {
     }
   }
 
-  #endOf(pass: number, signal?: AbortSignal): CallEnd {
+  #createHandlers(pass: number, signal?: AbortSignal): ResultHandlers {
     const { slowCallMs, judge } = this.#settings;
     const slowAt = slowCallMs === Infinity ? Infinity : this.#clock.now() + slowCallMs; // reading the clock is the main cost of a call
-    const learn = (error: unknown): void => {
+    const recordError = (error: unknown): void => {
       let verdict: Verdict = 'ignored';
       try {
         verdict = judge(error, signal);
@@ -249,7 +251,7 @@ export class CircuitBreaker implements Policy {
         return value;
       },
       failed: (error) => {
-        learn(error);
+        recordError(error);
         throw error;
       },
     };
@@ -264,7 +266,7 @@ export class CircuitBreaker implements Policy {
       throw new InvalidOptionError('state', state, "'open', 'closed' or null");
     this.#forced = state !== null;
     this.#openings = 0;
-    this.#opensUntil = Infinity;
+    this.#openUntil = Infinity;
     this.#enterState(state ?? 'closed');
   }
 
@@ -279,54 +281,54 @@ export class CircuitBreaker implements Policy {
   }
 
   #untilProbe(now: number): number {
-    if (this.#state === 'open') return Math.max(0, this.#opensUntil - now);
-    const isFull = this.#state === 'half-open' && this.#begun >= this.#settings.probes;
+    if (this.#state === 'open') return Math.max(0, this.#openUntil - now);
+    const isFull = this.#state === 'half-open' && this.#probesStarted >= this.#settings.probes;
     return isFull ? Math.max(0, this.#probesEndAt - now) : 0;
   }
 
   #mayProbe(now: number): boolean {
     const { probes, probeTimeoutMs } = this.#settings;
     if (this.#state === 'open') {
-      if (now < this.#opensUntil) return false;
+      if (now < this.#openUntil) return false;
       this.#enterState('half-open');
     }
-    if (this.#begun >= probes) {
+    if (this.#probesStarted >= probes) {
       if (now >= this.#probesEndAt) this.#open(now); // the unfinished probes have timed out
       return false;
     }
-    this.#begun++;
+    this.#probesStarted++;
     this.#probesEndAt = now + probeTimeoutMs;
     return true;
   }
 
   #judgeProbe(result: 'succeeded' | Verdict, now: number): void {
     const { probes } = this.#settings;
-    if (result === 'ignored') return void this.#begun--;
-    this.#ended++;
-    if (result === 'failed') this.#failed++;
-    if (this.#failed > 0 && this.#isTooMany(this.#failed, probes)) return this.#open(now);
-    if (this.#ended < probes) return;
+    if (result === 'ignored') return void this.#probesStarted--;
+    this.#probesEnded++;
+    if (result === 'failed') this.#probesFailed++;
+    if (this.#probesFailed > 0 && this.#reachesFailureRate(this.#probesFailed, probes)) return this.#open(now);
+    if (this.#probesEnded < probes) return;
     this.#openings = 0;
     this.#enterState('closed');
   }
 
   /** The epsilon absorbs rounding: 7 of 100 is 7%, although 0.07 * 100 is slightly more than 7. */
-  #isTooMany(failures: number, calls: number): boolean {
+  #reachesFailureRate(failures: number, calls: number): boolean {
     return failures >= this.#settings.failureRate * calls - 1e-9;
   }
 
   #open(now: number): void {
     const { openMs, maxOpenMs, random } = this.#settings;
-    const ms = doubled(openMs, this.#openings++, maxOpenMs);
-    this.#opensUntil = now + ms * (1 - SPREAD * random());
+    const ms = exponentialMs(openMs, this.#openings++, maxOpenMs);
+    this.#openUntil = now + ms * (1 - JITTER * random());
     this.#enterState('open');
   }
 
   #enterState(state: BreakerState): void {
     this.#state = state;
     this.#generation++;
-    this.#plainEnd = undefined;
-    this.#begun = this.#ended = this.#failed = 0;
+    this.#sharedHandlers = undefined;
+    this.#probesStarted = this.#probesEnded = this.#probesFailed = 0;
     if (state === 'closed') this.#settings.window.clear();
     tell(() => this.#settings.onStateChange?.(state));
   }

@@ -1,9 +1,9 @@
 /** The number of buckets in a time window. Each bucket expires as a whole. */
-const PARTS = 10;
+const BUCKETS = 10;
 
 /** The ring index of a bucket number. Bucket numbers are negative if the clock's time is negative. */
-function placeOf(part: number): number {
-  return part - PARTS * Math.floor(part / PARTS);
+function ringIndexOf(bucket: number): number {
+  return bucket - BUCKETS * Math.floor(bucket / BUCKETS);
 }
 
 /** A sliding window of recent call results. */
@@ -41,39 +41,39 @@ export class CountWindow {
 
 /** The results of the calls in the last `windowMs` milliseconds. */
 export class TimeWindow {
-  readonly #partMs: number;
-  readonly #calls = new Float64Array(PARTS);
-  readonly #failures = new Float64Array(PARTS);
+  readonly #bucketMs: number;
+  readonly #calls = new Float64Array(BUCKETS);
+  readonly #failures = new Float64Array(BUCKETS);
   /** The number of the current bucket. The clock's origin is arbitrary. */
-  #part = -Infinity;
+  #bucket = -Infinity;
   #endsAt = -Infinity;
   calls = 0;
   failures = 0;
 
   constructor(windowMs: number) {
-    this.#partMs = windowMs / PARTS;
+    this.#bucketMs = windowMs / BUCKETS;
   }
 
   add(failed: boolean, now: number): void {
     if (now >= this.#endsAt) this.forget(now);
-    const place = placeOf(this.#part);
-    this.#calls[place]!++;
+    const index = ringIndexOf(this.#bucket);
+    this.#calls[index]!++;
     this.calls++;
     if (!failed) return;
-    this.#failures[place]!++;
+    this.#failures[index]!++;
     this.failures++;
   }
 
   forget(now: number): void {
-    const part = Math.max(this.#part, Math.floor(now / this.#partMs));
-    for (let gone = Math.min(part - this.#part, PARTS); gone > 0; gone--) {
-      const place = placeOf(part - gone + 1);
-      this.calls -= this.#calls[place]!;
-      this.failures -= this.#failures[place]!;
-      this.#calls[place] = this.#failures[place] = 0;
+    const bucket = Math.max(this.#bucket, Math.floor(now / this.#bucketMs));
+    for (let expired = Math.min(bucket - this.#bucket, BUCKETS); expired > 0; expired--) {
+      const index = ringIndexOf(bucket - expired + 1);
+      this.calls -= this.#calls[index]!;
+      this.failures -= this.#failures[index]!;
+      this.#calls[index] = this.#failures[index] = 0;
     }
-    this.#part = part;
-    this.#endsAt = (part + 1) * this.#partMs;
+    this.#bucket = bucket;
+    this.#endsAt = (bucket + 1) * this.#bucketMs;
   }
 
   clear(): void {

@@ -1,6 +1,6 @@
 import { meaningOf } from '../../../base/core/error-meaning.js';
 import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { ignoreRejection, isPromise } from '../../../base/core/returned.js';
+import { ignoreRejection, isPromise } from '../../../base/core/callback-results.js';
 import { signalOf, type CallOptions, type Policy, type Task } from '../policy.js';
 import { isSameEverywhere } from '../verdict.js';
 
@@ -80,8 +80,8 @@ export class Fallback<Result> implements Policy {
       this.#inFlight++;
       try {
         // The cast is unchecked: a policy runs tasks of any type, so only the user knows that the types match.
-        const given = (isRefused ? this.#useWhenRefused : this.#use)(error, signal) as unknown as T | Promise<T>;
-        const result = isPromise(given) ? await given : given; // a synchronous result frees its slot at once
+        const returned = (isRefused ? this.#useWhenRefused : this.#use)(error, signal) as unknown as T | Promise<T>;
+        const result = isPromise(returned) ? await returned : returned; // a synchronous result frees its slot at once
         this.#used++;
         return result;
       } finally {

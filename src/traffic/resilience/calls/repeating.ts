@@ -1,9 +1,9 @@
 import type { Clock } from '../../../base/core/clock.js';
 import { isQuorateError } from '../../../base/core/errors.js';
-import { ignoreRejection, readFlag } from '../../../base/core/returned.js';
+import { ignoreRejection, readFlag } from '../../../base/core/callback-results.js';
 import { checkClock, systemRandom } from '../../../base/core/system.js';
 import { checkSignal, pause } from '../../../base/waiting/index.js';
-import { isBadArgument, isCallersMistake, isFinalError, isSameEverywhere, ownCauseOf } from '../verdict.js';
+import { isBadArgument, isCallersMistake, isFinalError, isSameEverywhere, quorateCauseOf } from '../verdict.js';
 
 /** The options that decide whether a request may be sent again. */
 export interface RepeatRules {
@@ -25,25 +25,25 @@ export interface RepeatRules {
 
 /** Whether a request that failed with this error may be sent again. */
 export function isSafeToRepeat(error: unknown, rules: RepeatRules): boolean {
-  return canRepeat(error, rules) && (!isSameEverywhere(error) || saysNotDone(rules, error));
+  return canRepeat(error, rules) && (!isSameEverywhere(error) || hadNoEffect(rules, error));
 }
 
 /** Whether a retry is possible and safe. If so, the user's `isRetryable` makes the final decision. */
 export function canRepeat(error: unknown, rules: RepeatRules): boolean {
   if (isBadArgument(error)) return false;
   // A refused connection alone is not enough: the task may have sent other requests before.
-  return readFlag(rules.idempotent) || ownCauseOf(error)?.outcome === 'failed' || saysNotDone(rules, error);
+  return readFlag(rules.idempotent) || quorateCauseOf(error)?.outcome === 'failed' || hadNoEffect(rules, error);
 }
 
 /** Whether a retry might succeed. This is the default rule of `Retry` and `Failover`. */
 export function isWorthRepeating(error: unknown, rules: RepeatRules): boolean {
   const wrapsFinalError = !isQuorateError(error) && isFinalError(error); // the task caught it and gave up
-  const isLastWord = isCallersMistake(error) || (wrapsFinalError && !readFlag(rules.idempotent));
-  return !isLastWord || saysNotDone(rules, error);
+  const isFinal = isCallersMistake(error) || (wrapsFinalError && !readFlag(rules.idempotent));
+  return !isFinal || hadNoEffect(rules, error);
 }
 
 /** Calls `wasNotDone`. A value that is not a function counts as false, so the caller gets the request's own error. */
-function saysNotDone(rules: RepeatRules, error: unknown): boolean {
+function hadNoEffect(rules: RepeatRules, error: unknown): boolean {
   return typeof rules.wasNotDone === 'function' && ignoreRejection(rules.wasNotDone(error)) === true;
 }
 

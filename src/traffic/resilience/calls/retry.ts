@@ -3,10 +3,10 @@ import type { Clock } from '../../../base/core/clock.js';
 import { checkFunction, checkNumber, checkFewKeys, checkOptions } from '../../../base/core/options.js';
 import { causesOf } from '../../../base/core/reason.js';
 import { warnOnce } from '../../../base/core/report.js';
-import { ignoreRejection, numberSource } from '../../../base/core/returned.js';
+import { ignoreRejection, numberSource } from '../../../base/core/callback-results.js';
 import { checkClock, systemRandom } from '../../../base/core/system.js';
-import { backOffMs, noteError, pause, type BackOff } from '../../../base/waiting/index.js';
-import { askedWaitOf, discard, failureIn, ReturnedFailure, tryToJudge } from '../http-answers.js';
+import { backOffMs, recordLastError, pause, type BackOff } from '../../../base/waiting/index.js';
+import { requestedWaitOf, discard, failureIn, ReturnedFailure, tryToJudge } from '../http-answers.js';
 import { RefusedError, signalOf, type CallOptions, type Policy, type Task } from '../policy.js';
 import { RetryBudget } from '../retry-budget.js';
 import { canRepeat, isWorthRepeating, type RepeatRules } from './repeating.js';
@@ -56,7 +56,7 @@ export interface RetryOptions extends RepeatRules {
 }
 
 const KEYS = 'idempotent wasNotDone maxAttempts budget isRetryable backoffMs maxBackoffMs onRetry random clock';
-const TOO_EARLY = 'Retry tries again earlier than the server asks; raise maxBackoffMs, or set isRetryable';
+const EARLY_RETRY_WARNING = 'Retry tries again earlier than the server asks; raise maxBackoffMs, or set isRetryable';
 
 /** What {@link Retry.status} returns. */
 export interface RetryStatus {
@@ -123,15 +123,15 @@ export class Retry implements Policy {
       try {
         const result = await task(signal);
         const failure = failureIn(result);
-        ms = failure && tryToJudge(() => this.#pauseAfter(failure, attempt, signal));
+        ms = failure && tryToJudge(() => this.#nextDelay(failure, attempt, signal));
         if (ms === undefined) {
-          noteError(signal);
+          recordLastError(signal);
           return result;
         }
         discard(result);
       } catch (error) {
         signal?.throwIfAborted();
-        ms = this.#pauseAfter(error, attempt, signal);
+        ms = this.#nextDelay(error, attempt, signal);
         if (ms === undefined) throw error;
       }
       if (ms > 0) await pause(this.#clock, ms, signal);
@@ -144,9 +144,9 @@ export class Retry implements Policy {
   }
 
   /** Counts a retry and returns its backoff. Returns undefined if the call should not be retried. */
-  #pauseAfter(error: unknown, attempt: number, signal: AbortSignal | undefined): number | undefined {
-    const leastMs = askedWaitOf(error, this.#clock);
-    const isTooLong = leastMs > this.#backOff.maxBackoffMs;
+  #nextDelay(error: unknown, attempt: number, signal: AbortSignal | undefined): number | undefined {
+    const requestedMs = requestedWaitOf(error, this.#clock);
+    const isTooLong = requestedMs > this.#backOff.maxBackoffMs;
     if (signal?.aborted === true || attempt >= this.#maxAttempts || (isTooLong && isWaitBinding(error)))
       return undefined;
     if (!canRepeat(error, this.#rules) || !ignoreRejection(this.#isRetryable(error))) return undefined;
@@ -154,10 +154,12 @@ export class Retry implements Policy {
       this.#refused++;
       return undefined;
     }
-    noteError(signal, error);
+    recordLastError(signal, error);
     this.#retries++;
-    if (isTooLong) warnOnce(TOO_EARLY, 'invalid-option', () => TOO_EARLY);
-    const delayMs = isTooLong ? this.#backOff.maxBackoffMs : leastMs + backOffMs(this.#backOff, attempt, this.#random);
+    if (isTooLong) warnOnce(EARLY_RETRY_WARNING, 'invalid-option', () => EARLY_RETRY_WARNING);
+    const delayMs = isTooLong
+      ? this.#backOff.maxBackoffMs
+      : requestedMs + backOffMs(this.#backOff, attempt, this.#random);
     tell(() => this.#onRetry?.(error, attempt, delayMs));
     return delayMs;
   }

@@ -3,7 +3,7 @@ import { InvalidOptionError, TimeoutError } from '../../../base/core/errors.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { checkClock } from '../../../base/core/system.js';
 import { Deadlines, deferred, keepLinked, watchLimit } from '../../../base/waiting/index.js';
-import { keepLastError } from '../../../base/waiting/signals.js';
+import { trackLastError } from '../../../base/waiting/signals.js';
 import { signalOf, type CallOptions, type Policy } from '../policy.js';
 
 /** Options of {@link TimeLimit}. */
@@ -73,7 +73,7 @@ export class TimeLimit implements Policy {
   ): Promise<T> {
     const signal = signalOf(options);
     const controller = new AbortController();
-    const last = keepLastError(controller.signal, signal);
+    const last = trackLastError(controller.signal, signal);
     const { promise, resolve, reject } = deferred<T>();
     const giveUp = (reason: unknown): void => {
       reject(reason); // reject before aborting, since the abort may make the task reject too

@@ -1,5 +1,5 @@
 import { checkNumber, checkOptionKeys, checkOptions, defaultUpTo } from '../../../base/core/options.js';
-import { numberSource } from '../../../base/core/returned.js';
+import { numberSource } from '../../../base/core/callback-results.js';
 import { systemRandom } from '../../../base/core/system.js';
 
 /** Measurements of the calls in one window. */
@@ -35,15 +35,15 @@ export interface LimitRange {
 }
 
 /** @throws InvalidOptionError */
-function checkRange(options: LimitRange, most = 200): Required<LimitRange> {
-  const usual = Math.max(defaultUpTo(20, options.max), checkNumber('min', options.min ?? 1, { min: 1 }));
-  const initial = checkNumber('initial', options.initial ?? usual, { min: 1 });
+function checkRange(options: LimitRange, defaultMax = 200): Required<LimitRange> {
+  const defaultInitial = Math.max(defaultUpTo(20, options.max), checkNumber('min', options.min ?? 1, { min: 1 }));
+  const initial = checkNumber('initial', options.initial ?? defaultInitial, { min: 1 });
   const min = checkNumber('min', options.min ?? Math.min(20, initial), { min: 1, max: initial });
-  return { initial, min, max: checkNumber('max', options.max ?? Math.max(most, initial), { min: initial }) };
+  return { initial, min, max: checkNumber('max', options.max ?? Math.max(defaultMax, initial), { min: initial }) };
 }
 
 /** Whether less than half of the limit is in use, so that the sample gives no evidence for raising it. */
-function isIdle(limit: number, { inFlight }: ConcurrencySample): boolean {
+function isUnderused(limit: number, { inFlight }: ConcurrencySample): boolean {
   return 2 * inFlight < limit;
 }
 
@@ -74,7 +74,7 @@ export function aimd(options: AimdOptions = {}): ConcurrencyAlgorithm {
     },
     update(sample) {
       if (sample.dropped || sample.rttMs > timeoutMs) limit = Math.max(min, Math.floor(0.9 * limit));
-      else if (!isIdle(limit, sample)) limit = Math.min(max, limit + 1);
+      else if (!isUnderused(limit, sample)) limit = Math.min(max, limit + 1);
     },
   };
 }
@@ -83,7 +83,7 @@ export function aimd(options: AimdOptions = {}): ConcurrencyAlgorithm {
 export type Gradient2Options = LimitRange;
 
 /** The number of windows in the long-term average. */
-const LONG = 600;
+const LONG_TERM_WINDOWS = 600;
 
 /**
  * Compares recent latency with its long-term average, and lowers the concurrency limit while latency grows. It also
@@ -101,11 +101,11 @@ export function gradient2(options: Gradient2Options = {}): ConcurrencyAlgorithm 
     },
     update(sample) {
       const shortMs = sample.rttMs;
-      windows = Math.min(LONG, windows + 1);
+      windows = Math.min(LONG_TERM_WINDOWS, windows + 1);
       longMs += (shortMs - longMs) / windows;
       if (longMs > 2 * shortMs) longMs *= 0.95; // decay faster after an overload has inflated the average
       if (sample.dropped) limit = Math.max(min, 0.9 * limit);
-      else if (!isIdle(limit, sample)) limit = Math.min(max, Math.max(min, nextLimit(limit, longMs, shortMs)));
+      else if (!isUnderused(limit, sample)) limit = Math.min(max, Math.max(min, nextLimit(limit, longMs, shortMs)));
     },
   };
 }
@@ -157,15 +157,15 @@ export function vegas(options: VegasOptions = {}): ConcurrencyAlgorithm {
         [windows, measureAt, measuring] = [0, whenToMeasure(), 2];
         return;
       }
-      limit = Math.min(max, Math.max(min, limit + change(limit, shortestMs, sample)));
+      limit = Math.min(max, Math.max(min, limit + vegasDelta(limit, shortestMs, sample)));
     },
   };
 }
 
-function change(limit: number, shortestMs: number, sample: ConcurrencySample): number {
+function vegasDelta(limit: number, shortestMs: number, sample: ConcurrencySample): number {
   const step = Math.max(1, Math.floor(Math.log10(limit)));
   if (sample.dropped) return -step;
-  if (isIdle(limit, sample)) return 0;
+  if (isUnderused(limit, sample)) return 0;
   const queue = Math.ceil(limit * (1 - shortestMs / sample.rttMs));
   if (queue <= step) return 6 * step;
   if (queue < 3 * step) return step;

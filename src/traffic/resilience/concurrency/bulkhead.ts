@@ -47,13 +47,13 @@ export class Bulkhead implements Policy {
    * {@link Bulkhead.leave}.
    */
   enter(key = ''): boolean {
-    const ofKey = this.#perKey.get(key) ?? 0;
-    if (this.#inFlight >= this.#maxConcurrent || ofKey >= this.#maxPerKey) {
+    const keyInFlight = this.#perKey.get(key) ?? 0;
+    if (this.#inFlight >= this.#maxConcurrent || keyInFlight >= this.#maxPerKey) {
       this.#refused++;
       return false;
     }
     this.#inFlight++;
-    this.#perKey.set(key, ofKey + 1);
+    this.#perKey.set(key, keyInFlight + 1);
     return true;
   }
 

@@ -3,7 +3,7 @@ import { meaningOf } from '../../../base/core/error-meaning.js';
 import { InvalidOptionError, OverloadedError } from '../../../base/core/errors.js';
 import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { isShortage } from '../../../base/core/reason.js';
-import { ignoreRejection } from '../../../base/core/returned.js';
+import { ignoreRejection } from '../../../base/core/callback-results.js';
 import { checkClock } from '../../../base/core/system.js';
 import { failureIn, statusOf, tryToJudge } from '../http-answers.js';
 import { signalOf, type CallOptions, type Policy, type Task } from '../policy.js';
@@ -61,7 +61,7 @@ export class ConcurrencyLimiter implements Policy {
   #windowEndsAt = -Infinity;
   #calls = 0;
   #sumMs = 0;
-  #mostInFlight = 0;
+  #peakInFlight = 0;
   #dropped = false;
 
   /** @throws InvalidOptionError */
@@ -87,7 +87,7 @@ export class ConcurrencyLimiter implements Policy {
       return false;
     }
     this.#inFlight++;
-    if (this.#inFlight > this.#mostInFlight) this.#mostInFlight = this.#inFlight;
+    if (this.#inFlight > this.#peakInFlight) this.#peakInFlight = this.#inFlight;
     return true;
   }
 
@@ -140,9 +140,9 @@ export class ConcurrencyLimiter implements Policy {
 
   #endWindow(now: number): void {
     const rttMs = Math.max(this.#sumMs / this.#calls, Number.MIN_VALUE);
-    this.#algorithm.update({ rttMs, inFlight: this.#mostInFlight, dropped: this.#dropped });
+    this.#algorithm.update({ rttMs, inFlight: this.#peakInFlight, dropped: this.#dropped });
     [this.#calls, this.#sumMs, this.#dropped] = [0, 0, false];
-    this.#mostInFlight = this.#inFlight;
+    this.#peakInFlight = this.#inFlight;
     this.#windowEndsAt = now + this.#windowMs;
   }
 }

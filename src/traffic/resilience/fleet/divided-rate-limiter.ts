@@ -47,8 +47,8 @@ export class DividedRateLimiter implements Policy {
     const { members = 1, maxMembers = 1000 } = options;
     this.#maxMembers = checkNumber('maxMembers', maxMembers, { min: 1 });
     this.#report = reporter(options, 'the rate limiter keeps its previous member count');
-    const own = pickOptions(options, 'limit windowMs burst maxKeys clock');
-    this.#limiter = new RateLimiter({ ...own, algorithm: (rule) => this.#shared(rule) });
+    const limiterOptions = pickOptions(options, 'limit windowMs burst maxKeys clock');
+    this.#limiter = new RateLimiter({ ...limiterOptions, algorithm: (rule) => this.#delegatingAlgorithm(rule) });
     this.#limiter.log = options.log;
     this.#clock = checkClock(options.clock);
     this.#share = this.#shareOf(members);
@@ -111,7 +111,7 @@ export class DividedRateLimiter implements Policy {
   }
 
   /** Returns an algorithm that delegates to the current share, which `setMembers` can replace. */
-  #shared(rule: RateRule): LimitAlgorithm {
+  #delegatingAlgorithm(rule: RateRule): LimitAlgorithm {
     this.#rule = rule;
     return {
       width: 1,

@@ -48,27 +48,27 @@ export function expressRateLimitStore(limiter: SharedRateLimiter): ExpressRateLi
   // let extra requests through.
   const refusals = new KeyedNumbers(2, rule.windowMs, MAX_KEYS);
   const refusalsOf = (key: string): Float64Array => {
-    const at = refusals.placeOf(key, systemClock.now());
-    const numbers = refusals.numbers.subarray(at, at + 2);
+    const offset = refusals.offsetOf(key, systemClock.now());
+    const numbers = refusals.numbers.subarray(offset, offset + 2);
     return systemClock.wall() <= numbers[UNTIL]! ? numbers : numbers.fill(0);
   };
   /** The middleware refuses a request whose `totalHits` are more than this. */
-  let most = rule.limit;
+  let maxHits = rule.limit;
   return {
     prefix,
     init({ limit, windowMs }) {
-      if (typeof limit === 'number') most = limit;
+      if (typeof limit === 'number') maxHits = limit;
       if (limit !== rule.limit) throw new InvalidOptionError('limit', limit, `${rule.limit}, as in the limiter`);
       if (windowMs !== rule.windowMs)
         throw new InvalidOptionError('windowMs', windowMs, `${rule.windowMs}, as in the limiter`);
     },
     async increment(key) {
       const { allowed, remaining, resetMs, retryAfterMs } = await limiter.consume(key);
-      if (allowed) return { totalHits: Math.max(1, most - remaining), resetTime: dateAfter(resetMs) };
+      if (allowed) return { totalHits: Math.max(1, maxHits - remaining), resetTime: dateAfter(resetMs) };
       const [numbers, resetTime] = [refusalsOf(key), dateAfter(retryAfterMs)];
       numbers[COUNT]!++;
       numbers[UNTIL] = Math.max(numbers[UNTIL]!, resetTime.getTime());
-      return { totalHits: most + 1, resetTime };
+      return { totalHits: maxHits + 1, resetTime };
     },
     async decrement(key) {
       const numbers = refusalsOf(key);
@@ -77,7 +77,7 @@ export function expressRateLimitStore(limiter: SharedRateLimiter): ExpressRateLi
     },
     async get(key) {
       const { remaining, resetMs } = await limiter.look(key);
-      return { totalHits: Math.max(0, most - remaining), resetTime: dateAfter(resetMs) };
+      return { totalHits: Math.max(0, maxHits - remaining), resetTime: dateAfter(resetMs) };
     },
     resetKey(key) {
       refusalsOf(key).fill(0);

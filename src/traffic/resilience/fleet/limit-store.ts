@@ -36,13 +36,13 @@ export interface LimitStore {
 }
 
 /** How many of a charge's calls are allowed. */
-export function passing(debt: number, { cost, times }: Charge, capacity: number): number {
+export function allowedCalls(debt: number, { cost, times }: Charge, capacity: number): number {
   return cost > 0 ? Math.min(times, Math.floor((capacity - debt) / cost)) : times;
 }
 
 /** The debt after adding a charge's allowed calls. */
 export function debtAfter(debt: number, charge: Charge, capacity: number): number {
-  return Math.max(0, debt + charge.cost * passing(debt, charge, capacity));
+  return Math.max(0, debt + charge.cost * allowedCalls(debt, charge, capacity));
 }
 
 export const VALID_NAME = '1 to 64 letters, digits and the characters _ . / -';
@@ -61,6 +61,6 @@ export function prefixOf({ limit, windowMs, burst }: RateRule, name = 'default')
  * Escapes a key to printable ASCII, which every store preserves regardless of its encoding. Distinct keys stay
  * distinct.
  */
-export function escaped(key: string): string {
+export function escapeKey(key: string): string {
   return key.replace(/[^!-$&-~]/g, (unit) => `%${unit.charCodeAt(0).toString(16).padStart(4, '0')}`);
 }

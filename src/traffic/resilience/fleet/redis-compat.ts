@@ -4,7 +4,7 @@ import { reasonOf } from '../../../base/core/reason.js';
 import { warn } from '../../../base/core/report.js';
 import { encoder } from '../../../base/core/utf8.js';
 import type { RateRule } from '../limits/algorithm.js';
-import { escaped, isValidName, prefixOf, VALID_NAME, type Charge } from './limit-store.js';
+import { escapeKey, isValidName, prefixOf, VALID_NAME, type Charge } from './limit-store.js';
 import type { RedisRateLimiterOptions } from './redis-rate-limiter.js';
 import { debtOf, DEFAULT_PREFIX, RedisStore } from './redis-store.js';
 
@@ -112,7 +112,7 @@ export class UnnamedRedisStore extends RedisStore {
 
   #keysOf({ key, cost, times }: Charge, layout: Layout): readonly KeyCharge[] {
     const role = this.prefix === DEFAULT_PREFIX ? COUNT : UNMARKED;
-    const count: KeyCharge = { key: this.prefix + (this.#isVerbatim ? key : escaped(key)), cost, times, role };
+    const count: KeyCharge = { key: this.prefix + (this.#isVerbatim ? key : escapeKey(key)), cost, times, role };
     if (layout === 'own' || LIKE_LONG_KEY.test(key)) return [count];
     const short = { key: DEFAULT_PREFIX + key, cost, times };
     return layout === 'short' ? [{ ...short, role: COUNT }] : [{ ...short, role: COPY }, count];
@@ -121,29 +121,30 @@ export class UnnamedRedisStore extends RedisStore {
   async #runAll(groups: readonly (readonly KeyCharge[])[], capacity: number): Promise<readonly number[]> {
     const answers = await this.unlessSplit(() => this.#run(groups.flat(), capacity, 0));
     if (answers !== undefined) return groups.map((_, at) => debtOf(answers[at]));
-    if (!this.#mayWriteBoth && groups.some((keys) => keys.length > 1)) await this.#checkRights(groups.flat(), capacity);
-    return Promise.all(groups.map((keys) => this.#runInTurn(keys, capacity)));
+    if (!this.#mayWriteBoth && groups.some((keys) => keys.length > 1))
+      await this.#checkPermissions(groups.flat(), capacity);
+    return Promise.all(groups.map((keys) => this.#runSequentially(keys, capacity)));
   }
 
   /**
    * Checks access to the keys without charging them. If one were denied after another was charged, the next layout
    * would charge twice.
    */
-  async #checkRights(keys: readonly KeyCharge[], capacity: number): Promise<void> {
+  async #checkPermissions(keys: readonly KeyCharge[], capacity: number): Promise<void> {
     await Promise.all(keys.map((key) => this.#run([{ ...key, times: 0 }], capacity, 0)));
     this.#mayWriteBoth = true;
   }
 
-  async #runInTurn(keys: readonly KeyCharge[], capacity: number): Promise<number> {
+  async #runSequentially(keys: readonly KeyCharge[], capacity: number): Promise<number> {
     let debt = 0;
     for (const key of keys) debt = debtOf((await this.#run([key], capacity, debt))[0]);
     return debt;
   }
 
-  #run(charges: readonly KeyCharge[], capacity: number, leastDebt: number): Promise<readonly unknown[]> {
+  #run(charges: readonly KeyCharge[], capacity: number, minDebt: number): Promise<readonly unknown[]> {
     const keys = charges.map(({ key }) => key);
     const values = charges.flatMap(({ cost, times, role }) => [cost, times, role]);
-    return this.eval(keys, [capacity, this.#checksum, leastDebt, ...values]);
+    return this.eval(keys, [capacity, this.#checksum, minDebt, ...values]);
   }
 }
 

@@ -17,7 +17,7 @@ export class RedisScript {
   constructor(redis: ScriptClient | NodeRedisClient, text: string) {
     this.#redis = redis;
     this.#text = text;
-    if (takesHashes(redis))
+    if (supportsEvalSha(redis))
       sha1(text).then(
         (hash) => (this.#hash = hash),
         () => {}, // the platform has no SHA-1
@@ -27,7 +27,7 @@ export class RedisScript {
   run(keys: string[], values: string[]): Promise<unknown> {
     const redis = this.#redis;
     if ('evalSha' in redis) return redis.eval(this.#text, { keys, arguments: values });
-    if (this.#hash !== undefined && takesHashes(redis)) return this.#runByHash(redis, this.#hash, keys, values);
+    if (this.#hash !== undefined && supportsEvalSha(redis)) return this.#runByHash(redis, this.#hash, keys, values);
     return redis.eval(this.#text, keys.length, ...keys, ...values);
   }
 
@@ -49,7 +49,7 @@ export class RedisScript {
 }
 
 /** Whether a client has `eval` and `evalsha` from one class. An `eval` that the user has replaced must get every call. */
-function takesHashes(redis: object): redis is HashClient {
+function supportsEvalSha(redis: object): redis is HashClient {
   let owner: object | null = redis;
   while (owner !== null && !Object.hasOwn(owner, 'eval')) owner = Object.getPrototypeOf(owner) as object | null;
   if (owner === null || owner === redis) return false;

@@ -1,7 +1,7 @@
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkNumber } from '../../../base/core/options.js';
 import { reasonOf } from '../../../base/core/reason.js';
-import { escaped, type Charge, type LimitStore } from './limit-store.js';
+import { escapeKey, type Charge, type LimitStore } from './limit-store.js';
 import type { RedisRateLimiterOptions } from './redis-rate-limiter.js';
 import { RedisScript } from './redis-script.js';
 
@@ -49,7 +49,7 @@ export class RedisStore implements LimitStore {
 
   async charge(charges: readonly Charge[], capacity: number): Promise<readonly number[]> {
     const run = (batch: readonly Charge[]): Promise<readonly unknown[]> => {
-      const keys = batch.map(({ key }) => this.prefix + escaped(key));
+      const keys = batch.map(({ key }) => this.prefix + escapeKey(key));
       const args = [capacity];
       for (const { cost, times } of batch) args.push(cost, times);
       return this.eval(keys, args);

@@ -9,7 +9,7 @@ import { ruleOf } from '../limits/rate-limiter.js';
 import { resultOf, type RateLimitResult, type RateLimitState } from '../limits/result.js';
 import { RefusedError, signalOf, type CallOptions, type Policy, type Task } from '../policy.js';
 import { DIVIDED_KEYS, DividedRateLimiter, type DividedRateLimiterOptions } from './divided-rate-limiter.js';
-import { JoinedRequests, type Answer } from './joined-requests.js';
+import { ChargeBatcher, type LimitDecision } from './charge-batcher.js';
 import type { LimitStore } from './limit-store.js';
 
 /** The options that `RedisRateLimiter` and `SqlRateLimiter` share. */
@@ -50,7 +50,7 @@ export interface SharedRateLimiterStatus {
 }
 
 /** How long a refusal is cached locally. It is capped, because another member may refund calls. */
-const REMEMBER_MS = 1000;
+const REFUSAL_CACHE_MS = 1000;
 
 /** Offsets in a refused key's state: when the cached refusal expires, and when the bucket will be full. */
 const [UNTIL, FULL_AT] = [0, 1];
@@ -75,13 +75,13 @@ export abstract class SharedRateLimiter implements Policy {
   readonly prefix: string;
   readonly #storeName: string;
   /** The cost of one call and the maximum debt, in microseconds. */
-  readonly #pace: number;
+  readonly #callCost: number;
   readonly #capacity: number;
   readonly #retryMs: number;
   readonly #whenAway: 'share' | 'allow' | 'refuse';
-  readonly #standIn: DividedRateLimiter;
+  readonly #fallback: DividedRateLimiter;
   readonly #refusals: KeyedNumbers;
-  readonly #requests: JoinedRequests;
+  readonly #batcher: ChargeBatcher;
   readonly #clock: Clock;
   #allowed = 0;
   #refused = 0;
@@ -95,14 +95,14 @@ export abstract class SharedRateLimiter implements Policy {
       throw new InvalidOptionError('whenAway', whenAway, "'share', 'allow' or 'refuse'");
     this.prefix = store.prefix;
     this.#storeName = store.name;
-    this.#pace = (this.rule.windowMs * 1000) / this.rule.limit;
-    this.#capacity = (this.rule.burst + 0.001) * this.#pace; // with the tolerance of `gcra`
+    this.#callCost = (this.rule.windowMs * 1000) / this.rule.limit;
+    this.#capacity = (this.rule.burst + 0.001) * this.#callCost; // with the tolerance of `gcra`
     this.#retryMs = checkNumber('retryMs', retryMs, { min: 0, integer: false });
     this.#whenAway = whenAway;
-    this.#standIn = new DividedRateLimiter(pickOptions(options, DIVIDED_KEYS));
-    this.#refusals = new KeyedNumbers(2, REMEMBER_MS, options.maxKeys ?? 1_000_000);
+    this.#fallback = new DividedRateLimiter(pickOptions(options, DIVIDED_KEYS));
+    this.#refusals = new KeyedNumbers(2, REFUSAL_CACHE_MS, options.maxKeys ?? 1_000_000);
     this.#clock = checkClock(options.clock);
-    this.#requests = new JoinedRequests({
+    this.#batcher = new ChargeBatcher({
       store,
       capacity: this.#capacity,
       timeoutMs: checkNumber('timeoutMs', timeoutMs, { min: 1, integer: false }),
@@ -114,7 +114,7 @@ export abstract class SharedRateLimiter implements Policy {
 
   /** Sets how many members share the limit while the store is unavailable. */
   setMembers(count: number): void {
-    this.#standIn.setMembers(count);
+    this.#fallback.setMembers(count);
   }
 
   /**
@@ -137,9 +137,9 @@ export abstract class SharedRateLimiter implements Policy {
    * Returns the remaining quota of a key without counting a call. Rejects as {@link SharedRateLimiter.consume} does.
    */
   async look(key = ''): Promise<RateLimitState> {
-    const answer = await this.#ask(key, 0);
+    const answer = await this.#charge(key, 0);
     if (answer !== undefined) return this.#stateOf(answer.debt, 1);
-    return this.#sharesWhileAway() ? this.#standIn.look(key) : this.#stateOf(0, 1);
+    return this.#usesLocalShare() ? this.#fallback.look(key) : this.#stateOf(0, 1);
   }
 
   /**
@@ -151,9 +151,9 @@ export abstract class SharedRateLimiter implements Policy {
    */
   async refund(key = '', calls = 1): Promise<void> {
     checkNumber('calls', calls, { min: 0 });
-    this.#forget(key);
-    if ((await this.#ask(key, -calls)) === undefined) this.#standIn.refund(key, calls);
-    this.#forget(key); // a refusal may have been in flight
+    this.#clearRefusal(key);
+    if ((await this.#charge(key, -calls)) === undefined) this.#fallback.refund(key, calls);
+    this.#clearRefusal(key); // a refusal may have been in flight
   }
 
   /** Restores the full limit of a key, like a {@link SharedRateLimiter.refund} of all its calls. */
@@ -177,68 +177,70 @@ export abstract class SharedRateLimiter implements Policy {
 
   /** Returns the counters, and whether the store is unavailable. */
   status(): SharedRateLimiterStatus {
-    const { isAway, lastError } = this.#requests;
+    const { isAway, lastError } = this.#batcher;
     return { allowed: this.#allowed, refused: this.#refused, isAway, lastError };
   }
 
   async #consume(key: string, calls: number, signal?: AbortSignal): Promise<RateLimitResult> {
     checkNumber('calls', calls, { min: 0, max: this.rule.burst });
-    let answer = calls > 0 ? this.#recall(key) : undefined;
+    let answer = calls > 0 ? this.#cachedRefusal(key) : undefined;
     if (answer === undefined) {
-      answer = await this.#ask(key, calls, signal);
-      if (answer?.allowed === false) this.#remember(key, answer.debt);
+      answer = await this.#charge(key, calls, signal);
+      if (answer?.allowed === false) this.#cacheRefusal(key, answer.debt);
     }
     const result =
-      answer === undefined && this.#sharesWhileAway()
-        ? this.#standIn.consume(key, calls)
-        : resultOf(answer?.allowed ?? true, this.#stateOf(answer?.debt ?? 0, calls), this.#pace / 1000);
+      answer === undefined && this.#usesLocalShare()
+        ? this.#fallback.consume(key, calls)
+        : resultOf(answer?.allowed ?? true, this.#stateOf(answer?.debt ?? 0, calls), this.#callCost / 1000);
     if (result.allowed) this.#allowed++;
     else this.#refused++;
     return result;
   }
 
   /** JavaScript callers may pass numeric keys, and 7 and '7' must be the same key within a request. */
-  #ask(key: unknown, calls: number, signal?: AbortSignal): Promise<Answer | undefined> {
-    return this.#requests.ask(String(key), calls * this.#pace, signal);
+  #charge(key: unknown, calls: number, signal?: AbortSignal): Promise<LimitDecision | undefined> {
+    return this.#batcher.charge(String(key), calls * this.#callCost, signal);
   }
 
   #stateOf(debt: number, calls: number): RateLimitState {
-    const room = this.#capacity - debt;
+    const available = this.#capacity - debt;
     return {
       limit: this.rule.burst,
-      remaining: Math.max(0, Math.floor(room / this.#pace)),
+      remaining: Math.max(0, Math.floor(available / this.#callCost)),
       resetMs: debt / 1000,
-      retryAfterMs: Math.max(0, calls * this.#pace - room) / 1000,
+      retryAfterMs: Math.max(0, calls * this.#callCost - available) / 1000,
     };
   }
 
   /** Caches a refusal for as long as a single call would be refused. */
-  #remember(key: string, debt: number): void {
+  #cacheRefusal(key: string, debt: number): void {
     const now = this.#clock.now();
     const { retryAfterMs, resetMs } = this.#stateOf(debt, 1);
-    const at = this.#placeOf(key, now);
-    this.#refusals.numbers[at + UNTIL] = now + Math.min(retryAfterMs, REMEMBER_MS);
-    this.#refusals.numbers[at + FULL_AT] = now + resetMs;
+    const offset = this.#offsetOf(key, now);
+    this.#refusals.numbers[offset + UNTIL] = now + Math.min(retryAfterMs, REFUSAL_CACHE_MS);
+    this.#refusals.numbers[offset + FULL_AT] = now + resetMs;
   }
 
-  #forget(key: string): void {
-    const at = this.#placeOf(key, this.#clock.now());
-    this.#refusals.numbers[at + UNTIL] = -Infinity;
+  #clearRefusal(key: string): void {
+    const offset = this.#offsetOf(key, this.#clock.now());
+    this.#refusals.numbers[offset + UNTIL] = -Infinity;
   }
 
-  #placeOf(key: unknown, now: number): number {
-    return this.#refusals.placeOf(String(key), now);
+  #offsetOf(key: unknown, now: number): number {
+    return this.#refusals.offsetOf(String(key), now);
   }
 
-  #recall(key: string): Answer | undefined {
+  #cachedRefusal(key: string): LimitDecision | undefined {
     const now = this.#clock.now();
-    const at = this.#placeOf(key, now);
+    const offset = this.#offsetOf(key, now);
     const { numbers } = this.#refusals;
-    return now < numbers[at + UNTIL]! ? { allowed: false, debt: (numbers[at + FULL_AT]! - now) * 1000 } : undefined;
+    return now < numbers[offset + UNTIL]!
+      ? { allowed: false, debt: (numbers[offset + FULL_AT]! - now) * 1000 }
+      : undefined;
   }
 
   /** Whether to use the local share while the store is unavailable. @throws RefusedError if `whenAway` is `'refuse'` */
-  #sharesWhileAway(): boolean {
+  #usesLocalShare(): boolean {
     if (this.#whenAway !== 'refuse') return this.#whenAway === 'share';
     throw new RefusedError(
       'limit-unavailable',

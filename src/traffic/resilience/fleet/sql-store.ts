@@ -2,16 +2,16 @@ import type { Clock } from '../../../base/core/clock.js';
 import { isQuorateError } from '../../../base/core/errors.js';
 import { reporter, type Report, type ReportOptions } from '../../../base/core/report.js';
 import { checkClock, sha256 } from '../../../base/core/system.js';
-import { writeAlone } from '../../../io/sql/autocommit.js';
+import { autocommitWrite } from '../../../io/sql/autocommit.js';
 import type { Database, SqlDialect } from '../../../io/sql/database.js';
 import { faultOf } from '../../../io/sql/errors.js';
 import { prepared } from '../../../io/sql/prepared.js';
 import type { Query, Row } from '../../../io/sql/query.js';
-import { forCall } from '../../../io/sql/share.js';
+import { forCall } from '../../../io/sql/pool-share.js';
 import { statement, type Statement } from '../../../io/sql/statement.js';
 import { MAX_NAME_LENGTH, SqlTable } from '../../../io/sql/table.js';
 import { MICROS } from '../../../io/sql/time.js';
-import { debtAfter, escaped, type Charge, type LimitStore } from './limit-store.js';
+import { debtAfter, escapeKey, type Charge, type LimitStore } from './limit-store.js';
 
 /** Microseconds since the Unix epoch. On PostgreSQL it advances while a statement waits for a lock. */
 const NOW: Readonly<Record<SqlDialect, string>> = {
@@ -78,8 +78,8 @@ export class SqlStore implements LimitStore {
     const ids: string[] = [];
     const byId = new Map<string, Charge[]>();
     for (const charge of charges) {
-      const whole = this.prefix + escaped(charge.key);
-      const id = whole.length <= MAX_NAME_LENGTH ? whole : `#${await sha256(whole)}`; // no prefix begins with #
+      const fullKey = this.prefix + escapeKey(charge.key);
+      const id = fullKey.length <= MAX_NAME_LENGTH ? fullKey : `#${await sha256(fullKey)}`; // no prefix begins with #
       ids.push(id);
       if (byId.get(id)?.push(charge) === undefined) byId.set(id, [charge]);
     }
@@ -122,7 +122,7 @@ export class SqlStore implements LimitStore {
    */
   async #readCommitted(database: Database, upsert: Upsert, values: readonly unknown[]): Promise<readonly Row[]> {
     try {
-      if (!this.#isStrict) return await database.connection((query) => upsert.alone(query, ...values));
+      if (!this.#isStrict) return await database.connection((query) => upsert.autocommit(query, ...values));
     } catch (error) {
       if (faultOf(error) !== 'conflict') throw error;
       this.#isStrict = true;
@@ -138,7 +138,7 @@ export class SqlStore implements LimitStore {
     const { name, database } = this.#table;
     const { dialect } = database;
     const run = (text: string, values: readonly unknown[]): Promise<readonly Row[]> =>
-      statement(dialect, text)((written) => query(written, values));
+      statement(dialect, text)((dialectText) => query(dialectText, values));
     const insert = (rows: readonly unknown[][], onConflict: string): Promise<unknown> =>
       run(`INSERT INTO ${name} (id, full_at) VALUES ${rows.map(() => '(?, ?)').join()} ${onConflict}`, rows.flat());
     const ids = [...charges.keys()].sort();
@@ -147,11 +147,11 @@ export class SqlStore implements LimitStore {
       ids.map((id) => [id, 0]),
       keep,
     );
-    const found = await run(
+    const storedRows = await run(
       `SELECT id, full_at, ${NOW[dialect]} AS moment FROM ${name} WHERE id IN (${ids.map(() => '?').join()})`,
       ids,
     );
-    const rows = found.map((row) => {
+    const rows = storedRows.map((row) => {
       const [id, now] = [String(row['id']), Number(row['moment'])];
       const debt = Math.min(Math.max(0, Number(row['full_at']) - now), Math.floor(capacity));
       const after = charges.get(id)!.reduce((owed, charge) => Math.floor(debtAfter(owed, charge, capacity)), debt);
@@ -171,17 +171,17 @@ export class SqlStore implements LimitStore {
     const { name } = this.#table;
     const { dialect } = database;
     const page = `SELECT id, full_at FROM ${name} WHERE id > $1 ORDER BY id LIMIT ${SWEEP.rows}`;
-    const look = `SELECT count(*) AS size, max(id) AS last, min(full_at) - ${NOW[dialect]} AS least FROM (${page}) page`;
-    const old = `FROM ${name} WHERE id > $1 AND id <= $2 AND full_at <= (SELECT ${NOW[dialect]})`;
+    const pageStats = `SELECT count(*) AS size, max(id) AS last, min(full_at) - ${NOW[dialect]} AS least FROM (${page}) page`;
+    const expiredRows = `FROM ${name} WHERE id > $1 AND id <= $2 AND full_at <= (SELECT ${NOW[dialect]})`;
     // PostgreSQL may find rows in any order, so it must not wait for their locks.
     const remove =
       dialect === 'postgres'
-        ? `DELETE FROM ${name} WHERE id = ANY(ARRAY(SELECT id ${old} FOR UPDATE SKIP LOCKED))`
-        : `DELETE ${old}`;
+        ? `DELETE FROM ${name} WHERE id = ANY(ARRAY(SELECT id ${expiredRows} FOR UPDATE SKIP LOCKED))`
+        : `DELETE ${expiredRows}`;
     [this.#chargesToSweep, this.#sweepAt] = [SWEEP.afterCharges, this.#clock.now() + SWEEP.afterMs];
     try {
-      this.#sweptUpTo = await writeAlone(database, async (query) => {
-        const { size, last, least } = (await statement(dialect, look)(query, this.#sweptUpTo))[0]!;
+      this.#sweptUpTo = await autocommitWrite(database, async (query) => {
+        const { size, last, least } = (await statement(dialect, pageStats)(query, this.#sweptUpTo))[0]!;
         if (Number(least ?? 1) <= 0) await statement(dialect, remove)(query, this.#sweptUpTo, last);
         return Number(size) < SWEEP.rows ? '' : String(last);
       });
@@ -220,7 +220,7 @@ function afterMany(debt: string, list: string): string {
 /** {@link LimitStore.charge} as a single PostgreSQL statement. */
 interface Upsert {
   /** Prepared, since planning it takes several times as long as running it. */
-  readonly alone: Statement;
+  readonly autocommit: Statement;
   readonly inTransaction: Statement;
 }
 
@@ -232,7 +232,7 @@ function upsertOf(table: string, newRows: string, newDebt: string): Upsert {
       FROM (SELECT ${NOW.postgres} AS moment) clock,
         LATERAL (SELECT least(greatest(0, stored.full_at - moment), floor($2::float8)::bigint) AS owed) debts)
     RETURNING id, debt`;
-  return { alone: statement('postgres', prepared(text)), inTransaction: statement('postgres', text) };
+  return { autocommit: statement('postgres', prepared(text)), inTransaction: statement('postgres', text) };
 }
 
 /** The upsert for a single charge. The parameters are id, capacity, cost, times, and the debt of a new row. */

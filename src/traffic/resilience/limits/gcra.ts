@@ -10,10 +10,10 @@ export function gcra(rule: RateRule): LimitAlgorithm {
 }
 
 /** Like {@link gcra}, but a full bucket admits up to `maxCalls` calls at once. Calls beyond `burst` become debt. */
-export function gcraWithDebt({ limit, windowMs, burst }: RateRule, most: number): LimitAlgorithm {
+export function gcraWithDebt({ limit, windowMs, burst }: RateRule, maxCalls: number): LimitAlgorithm {
   const paceMs = windowMs / limit;
   const burstMs = burst * paceMs;
-  const mostMs = Math.max(burst, most) * paceMs;
+  const maxDebtMs = Math.max(burst, maxCalls) * paceMs;
   // Absorbs floating-point error, which would make many limits allow one call too few.
   const toleranceMs = paceMs / 1000;
   /**
@@ -21,7 +21,7 @@ export function gcraWithDebt({ limit, windowMs, burst }: RateRule, most: number)
    * set back cannot lock callers out for longer.
    */
   const fullAt = (numbers: Float64Array, at: number, now: number): number => {
-    if (numbers[at]! > now + mostMs) numbers[at] = now + mostMs;
+    if (numbers[at]! > now + maxDebtMs) numbers[at] = now + maxDebtMs;
     return Math.max(numbers[at]!, now);
   };
   return {

@@ -1,10 +1,10 @@
 /** One generation of the table: a flat array of numbers, and each key's offset into it. */
 interface Generation {
-  readonly places: Map<string, number>;
+  readonly offsets: Map<string, number>;
   numbers: Float64Array;
 }
 
-const FIRST_KEYS = 4;
+const INITIAL_KEYS = 4;
 
 /**
  * Stores a fixed count of numbers per key, and resets them to zero once the key has been idle for a while. There are
@@ -17,7 +17,7 @@ export class KeyedNumbers {
   #keepMs: number;
   #newer: Generation;
   #older: Generation;
-  #since = -Infinity;
+  #rotatedAt = -Infinity;
   /** How many keys were evicted early. */
   forgotten = 0;
 
@@ -36,7 +36,7 @@ export class KeyedNumbers {
 
   /** An upper bound on the number of keys: a key in both generations counts twice. */
   get size(): number {
-    return this.#newer.places.size + this.#older.places.size;
+    return this.#newer.offsets.size + this.#older.offsets.size;
   }
 
   /** The array that {@link offsetOf} indexes into. Each call of `offsetOf` may replace it, so read it afterwards. */
@@ -50,59 +50,59 @@ export class KeyedNumbers {
   }
 
   /** Returns the offset of a key's numbers, adding the key if necessary. O(1). */
-  placeOf(key: string, now: number): number {
-    if (now - this.#since >= this.#keepMs) this.#turn(now);
-    return this.#newer.places.get(key) ?? this.#add(key, now);
+  offsetOf(key: string, now: number): number {
+    if (now - this.#rotatedAt >= this.#keepMs) this.#rotate(now);
+    return this.#newer.offsets.get(key) ?? this.#add(key, now);
   }
 
   /** The first number of a key. */
   get(key: string, now: number): number {
-    const at = this.placeOf(key, now);
+    const at = this.offsetOf(key, now);
     return this.numbers[at]!;
   }
 
   /** A copy of the numbers of a key. Changes nothing. */
   copyOf(key: string): Float64Array {
-    for (const { places, numbers } of [this.#newer, this.#older]) {
-      const place = places.get(key);
-      if (place !== undefined) return numbers.slice(place, place + this.#width);
+    for (const { offsets, numbers } of [this.#newer, this.#older]) {
+      const offset = offsets.get(key);
+      if (offset !== undefined) return numbers.slice(offset, offset + this.#width);
     }
     return new Float64Array(this.#width);
   }
 
   /** Visits each key once with its numbers, older generation first. O(keys). */
   forEach(visit: (key: string, numbers: Float64Array, at: number) => void): void {
-    const { places, numbers } = this.#newer;
-    for (const [key, at] of this.#older.places) if (!places.has(key)) visit(key, this.#older.numbers, at);
-    for (const [key, at] of places) visit(key, numbers, at);
+    const { offsets, numbers } = this.#newer;
+    for (const [key, at] of this.#older.offsets) if (!offsets.has(key)) visit(key, this.#older.numbers, at);
+    for (const [key, at] of offsets) visit(key, numbers, at);
   }
 
   #add(key: string, now: number): number {
-    if (this.#newer.places.size >= this.#maxPerGeneration) {
-      this.forgotten += this.#older.places.size;
-      this.#turn(now);
+    if (this.#newer.offsets.size >= this.#maxPerGeneration) {
+      this.forgotten += this.#older.offsets.size;
+      this.#rotate(now);
     }
     const generation = this.#newer;
-    const place = generation.places.size * this.#width;
-    if (place === generation.numbers.length) {
-      const larger = new Float64Array(2 * place);
+    const offset = generation.offsets.size * this.#width;
+    if (offset === generation.numbers.length) {
+      const larger = new Float64Array(2 * offset);
       larger.set(generation.numbers);
       generation.numbers = larger;
     }
-    const before = this.#older.places.get(key);
-    if (before !== undefined)
-      for (let i = 0; i < this.#width; i++) generation.numbers[place + i] = this.#older.numbers[before + i]!;
-    generation.places.set(key, place);
-    return place;
+    const oldOffset = this.#older.offsets.get(key);
+    if (oldOffset !== undefined)
+      for (let i = 0; i < this.#width; i++) generation.numbers[offset + i] = this.#older.numbers[oldOffset + i]!;
+    generation.offsets.set(key, offset);
+    return offset;
   }
 
-  #turn(now: number): void {
+  #rotate(now: number): void {
     this.#older = this.#newer;
     this.#newer = this.#empty();
-    this.#since = now;
+    this.#rotatedAt = now;
   }
 
   #empty(): Generation {
-    return { places: new Map(), numbers: new Float64Array(FIRST_KEYS * this.#width) };
+    return { offsets: new Map(), numbers: new Float64Array(INITIAL_KEYS * this.#width) };
   }
 }

@@ -41,7 +41,7 @@ export interface LeakyQueueStatus {
 }
 
 /** The usual upper bound on timer lateness. Timer resolution is 1 ms in Node.js, and 16 ms on Windows. */
-const LATE_MS = 20;
+const TIMER_SLACK_MS = 20;
 
 /**
  * A leaky bucket that queues calls and releases those of each key at an even pace. Use it for a service that must not
@@ -57,14 +57,14 @@ export class LeakyQueue implements Policy, AsyncDisposable {
   readonly #maxQueued: number;
   readonly #clock: Clock;
   /** When the next call may pass, for each key with waiting calls. */
-  readonly #turns: Deadlines<string>;
+  readonly #deadlines: Deadlines<string>;
   /**
    * Two times per key: when its next call may pass, and until when new calls may use slots that a late timer left
    * unused.
    */
   readonly #nextAt: KeyedNumbers;
   /** The FIFO queue of waiting calls for each key. */
-  readonly #lines = new Map<string, LinkedMap<Deferred, Deferred>>();
+  readonly #queues = new Map<string, LinkedMap<Deferred, Deferred>>();
   #queued = 0;
   #passed = 0;
   #refused = 0;
@@ -77,16 +77,16 @@ export class LeakyQueue implements Policy, AsyncDisposable {
     const limit = checkNumber('limit', options.limit, { min: 1 });
     this.#paceMs = checkNumber('windowMs', options.windowMs, { min: 1, integer: false }) / limit;
     this.#maxWaitMs = checkNumber('maxWaitMs', options.maxWaitMs, { min: 0, integer: false });
-    const enough = Math.min(Math.max(1000, Math.ceil(this.#maxWaitMs / this.#paceMs)), 100_000);
-    this.#maxQueued = checkNumber('maxQueued', options.maxQueued ?? enough, { min: 0 });
+    const defaultMaxQueued = Math.min(Math.max(1000, Math.ceil(this.#maxWaitMs / this.#paceMs)), 100_000);
+    this.#maxQueued = checkNumber('maxQueued', options.maxQueued ?? defaultMaxQueued, { min: 0 });
     const maxKeys = checkNumber('maxKeys', options.maxKeys ?? 1_000_000, { min: 1 });
-    this.#nextAt = new KeyedNumbers(2, Math.max(this.#paceMs, LATE_MS), maxKeys);
+    this.#nextAt = new KeyedNumbers(2, Math.max(this.#paceMs, TIMER_SLACK_MS), maxKeys);
     this.#clock = checkClock(options.clock);
-    this.#turns = new Deadlines({
+    this.#deadlines = new Deadlines({
       clock: this.#clock,
-      count: () => this.#lines.size,
+      count: () => this.#queues.size,
       isOpen: () => true,
-      expire: (key) => this.#letPass(key),
+      expire: (key) => this.#releaseDue(key),
     });
   }
 
@@ -116,9 +116,9 @@ export class LeakyQueue implements Policy, AsyncDisposable {
   /** Rejects waiting and later calls with the code `closed`. Safe to call twice. */
   close(): Promise<void> {
     this.#closed = true;
-    this.#turns.close();
-    for (const line of this.#lines.values())
-      for (const { reject } of line.values()) reject(new ClosedError('the leaky queue'));
+    this.#deadlines.close();
+    for (const queue of this.#queues.values())
+      for (const { reject } of queue.values()) reject(new ClosedError('the leaky queue'));
     return Promise.resolve();
   }
 
@@ -129,16 +129,16 @@ export class LeakyQueue implements Policy, AsyncDisposable {
 
   #passAtOnce(key: string): boolean {
     const now = this.#clock.now();
-    const at = this.#nextAt.placeOf(key, now);
+    const offset = this.#nextAt.offsetOf(key, now);
     const { numbers } = this.#nextAt;
-    if (this.#lines.has(key) || numbers[at]! > now) return false;
-    numbers[at] = (now < numbers[at + 1]! ? numbers[at]! : now) + this.#paceMs;
+    if (this.#queues.has(key) || numbers[offset]! > now) return false;
+    numbers[offset] = (now < numbers[offset + 1]! ? numbers[offset]! : now) + this.#paceMs;
     return true;
   }
 
   async #wait(key: string, signal: AbortSignal | undefined): Promise<void> {
-    const line = this.#lines.get(key) ?? new LinkedMap<Deferred, Deferred>();
-    const waitMs = this.#untilNext(key) + line.size * this.#paceMs;
+    const queue = this.#queues.get(key) ?? new LinkedMap<Deferred, Deferred>();
+    const waitMs = this.#untilNext(key) + queue.size * this.#paceMs;
     if (waitMs > this.#maxWaitMs || this.#queued >= this.#maxQueued) {
       this.#refused++;
       if (waitMs <= this.#maxWaitMs) throw new OverloadedError('the leaky queue', this.#maxQueued);
@@ -147,14 +147,14 @@ export class LeakyQueue implements Policy, AsyncDisposable {
     const waiter = deferred();
     const unwatch = watchLimit({ clock: this.#clock, signal }, () => {}, waiter.reject);
     this.#queued++;
-    line.set(waiter, waiter);
-    if (!this.#lines.has(key)) this.#turns.add(key, this.#clock.now() + this.#untilNext(key));
-    this.#lines.set(key, line);
+    queue.set(waiter, waiter);
+    if (!this.#queues.has(key)) this.#deadlines.add(key, this.#clock.now() + this.#untilNext(key));
+    this.#queues.set(key, queue);
     try {
       await waiter.promise;
     } finally {
       this.#queued--;
-      line.delete(waiter); // an aborted call frees its slot
+      queue.delete(waiter); // an aborted call frees its slot
       unwatch();
     }
   }
@@ -165,24 +165,24 @@ export class LeakyQueue implements Policy, AsyncDisposable {
   }
 
   /** Releases the key's calls that are due, and deletes its queue if none is left. */
-  #letPass(key: string): void {
-    const line = this.#lines.get(key)!;
+  #releaseDue(key: string): void {
+    const queue = this.#queues.get(key)!;
     const now = this.#clock.now();
-    const at = this.#nextAt.placeOf(key, now);
+    const offset = this.#nextAt.offsetOf(key, now);
     const { numbers } = this.#nextAt;
     // Catch up after a late timer, but not so far that a long stall releases a burst.
-    numbers[at] = Math.max(numbers[at]!, now - Math.max(this.#paceMs / 2, LATE_MS));
-    const hadCalls = line.size > 0;
+    numbers[offset] = Math.max(numbers[offset]!, now - Math.max(this.#paceMs / 2, TIMER_SLACK_MS));
+    const hadCalls = queue.size > 0;
     do {
-      const waiter = line.first;
+      const waiter = queue.first;
       if (waiter === undefined) {
-        if (hadCalls) numbers[at + 1] = now + 1; // a caller that awaits each call will call again immediately
-        return void this.#lines.delete(key);
+        if (hadCalls) numbers[offset + 1] = now + 1; // a caller that awaits each call will call again immediately
+        return void this.#queues.delete(key);
       }
-      numbers[at] += this.#paceMs;
-      line.delete(waiter);
+      numbers[offset] += this.#paceMs;
+      queue.delete(waiter);
       waiter.resolve();
-    } while (numbers[at] <= now);
-    this.#turns.add(key, numbers[at]);
+    } while (numbers[offset] <= now);
+    this.#deadlines.add(key, numbers[offset]);
   }
 }

@@ -100,8 +100,8 @@ export class RateLimiter implements Policy {
       ];
       for (const [calls, time] of history) {
         if (calls <= 0) continue;
-        const place = keys.placeOf(key, now);
-        algorithm.count(keys.numbers, place, calls, time);
+        const offset = keys.offsetOf(key, now);
+        algorithm.count(keys.numbers, offset, calls, time);
       }
     });
     this.#forgotten += this.#keys.forgotten;
@@ -122,9 +122,9 @@ export class RateLimiter implements Policy {
     if (typeof calls === 'string') calls = Number(calls);
     if (Number.isNaN(now)) throw new InvalidOptionError('now', now, 'a time in milliseconds');
     if (!(calls >= 0 && calls <= burst)) checkNumber('calls', calls, { min: 0, max: burst });
-    const at = this.#keys.placeOf(key, now);
+    const at = this.#keys.offsetOf(key, now);
     const { numbers, forgotten } = this.#keys;
-    if (forgotten > 0 && !this.#hasWarned) this.#warnOfForgetting();
+    if (forgotten > 0 && !this.#hasWarned) this.#warnOfEviction();
     if (this.#algorithm.waitMs(numbers, at, calls, now) > 0) {
       this.#refused++;
       return false;
@@ -173,7 +173,7 @@ export class RateLimiter implements Policy {
   /** Refunds calls by counting a negative number, which only `gcra` supports. @internal */
   refund(key: string, calls: number): void {
     const now = this.#clock.now();
-    const at = this.#keys.placeOf(key, now);
+    const at = this.#keys.offsetOf(key, now);
     this.#algorithm.count(this.#keys.numbers, at, -calls, now);
   }
 
@@ -188,10 +188,10 @@ export class RateLimiter implements Policy {
     return { allowed: this.#allowed, refused: this.#refused, keys, forgotten: this.#forgotten + forgotten };
   }
 
-  #warnOfForgetting(): void {
+  #warnOfEviction(): void {
     this.#hasWarned = true;
-    const found = `a rate limiter has too many keys for maxKeys (${this.#maxKeys}), so limits may be reset early`;
-    warn({ log: this.log }, 'store-full', `${found}; raise maxKeys to twice the number of keys in a window`);
+    const problem = `a rate limiter has too many keys for maxKeys (${this.#maxKeys}), so limits may be reset early`;
+    warn({ log: this.log }, 'store-full', `${problem}; raise maxKeys to twice the number of keys in a window`);
   }
 }
 

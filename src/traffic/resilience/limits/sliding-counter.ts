@@ -13,7 +13,7 @@ export function slidingCounter(rule: RateRule): LimitAlgorithm {
   refuseBurst(rule);
   const { limit, windowMs } = rule;
   /** Advances a key to the current window, and returns the milliseconds elapsed in it. */
-  const enter = (numbers: Float64Array, at: number, now: number): number => {
+  const advance = (numbers: Float64Array, at: number, now: number): number => {
     const window = Math.floor(now / windowMs);
     const last = numbers[at + WINDOW]!;
     if (window === last - 1) return 0; // this caller read the clock slightly before the previous caller
@@ -25,32 +25,32 @@ export function slidingCounter(rule: RateRule): LimitAlgorithm {
     return now - window * windowMs;
   };
   const remaining = (numbers: Float64Array, at: number, now: number): number => {
-    const over = enter(numbers, at, now) / windowMs;
-    return limit - numbers[at + CURRENT]! - numbers[at + PREVIOUS]! * (1 - over);
+    const elapsed = advance(numbers, at, now) / windowMs;
+    return limit - numbers[at + CURRENT]! - numbers[at + PREVIOUS]! * (1 - elapsed);
   };
   return {
     width: 3,
     keepMs: 2 * windowMs,
     waitMs(numbers, at, calls, now) {
       if (calls <= remaining(numbers, at, now) + 1e-9 * limit) return 0;
-      const over = enter(numbers, at, now);
+      const elapsed = advance(numbers, at, now);
       const current = numbers[at + CURRENT]!;
       const free = limit - calls - current;
-      if (free >= 0) return windowMs * (1 - free / numbers[at + PREVIOUS]!) - over;
-      return windowMs - over + Math.max(0, windowMs * (1 - (limit - calls) / current));
+      if (free >= 0) return windowMs * (1 - free / numbers[at + PREVIOUS]!) - elapsed;
+      return windowMs - elapsed + Math.max(0, windowMs * (1 - (limit - calls) / current));
     },
     count(numbers, at, calls, now) {
-      enter(numbers, at, now);
+      advance(numbers, at, now);
       numbers[at + CURRENT]! += calls;
     },
     remaining,
     resetMs(numbers, at, now) {
-      const over = enter(numbers, at, now);
-      if (numbers[at + CURRENT]! > 0) return 2 * windowMs - over;
-      return numbers[at + PREVIOUS]! > 0 ? windowMs - over : 0;
+      const elapsed = advance(numbers, at, now);
+      if (numbers[at + CURRENT]! > 0) return 2 * windowMs - elapsed;
+      return numbers[at + PREVIOUS]! > 0 ? windowMs - elapsed : 0;
     },
     history(numbers, at, now) {
-      const endOfPrevious = now - enter(numbers, at, now) - 0.5;
+      const endOfPrevious = now - advance(numbers, at, now) - 0.5;
       return [
         [numbers[at + PREVIOUS]!, endOfPrevious],
         [numbers[at + CURRENT]!, now],

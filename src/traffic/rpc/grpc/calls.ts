@@ -3,8 +3,8 @@ import type { Clock } from '../../../base/core/clock.js';
 import type { QuorateError } from '../../../base/core/errors.js';
 import type { Report } from '../../../base/core/report.js';
 import { BUDGET_BYTES } from '../budget.js';
-import { toldOf, tooMany } from '../errors.js';
-import { Memory } from '../memory.js';
+import { toPublicError, tooManyCallsError } from '../errors.js';
+import { MessageMemory } from '../memory.js';
 import { OpenCalls } from '../open-calls.js';
 import type { RpcServer } from '../server.js';
 import { parseTimeout } from './fields.js';
@@ -16,7 +16,7 @@ interface CallLimits extends Pick<CallSettings, 'maxMessageBytes' | 'compresses'
 }
 
 /** The open calls of a gRPC server, with their deadlines and buffered bytes. */
-export class Calls {
+export class GrpcServerCalls {
   readonly #open: OpenCalls<GrpcCall>;
   readonly #settings: CallSettings;
   readonly #maxCalls: number;
@@ -30,7 +30,7 @@ export class Calls {
     const maxBytes = Math.max(budgetBytes, 4 * settings.maxMessageBytes);
     this.#open = new OpenCalls(clock);
     this.#maxCalls = maxCalls;
-    this.#settings = { ...settings, report, memory: new Memory(clock, maxBytes) };
+    this.#settings = { ...settings, report, memory: new MessageMemory(clock, maxBytes) };
   }
 
   get size(): number {
@@ -38,19 +38,19 @@ export class Calls {
   }
 
   /** Handles the call that arrives on an HTTP/2 stream. */
-  take(stream: ServerHttp2Stream, fields: IncomingHttpHeaders, from: string, server: RpcServer): void {
+  accept(stream: ServerHttp2Stream, fields: IncomingHttpHeaders, from: string, server: RpcServer): void {
     const call = new GrpcCall(stream, fields, from, server, this.#settings);
     stream.on('close', () => {
       this.#open.delete(call);
-      call.callerLeft();
+      call.onDisconnect();
       this.#settings.memory.sending.release(call); // its write may never end
     });
     try {
-      if (this.#open.size >= this.#maxCalls || this.#running >= this.#maxCalls) throw tooMany(this.#maxCalls);
+      if (this.#open.size >= this.#maxCalls || this.#running >= this.#maxCalls) throw tooManyCallsError(this.#maxCalls);
       call.timeoutMs = parseTimeout(fields['grpc-timeout']);
       call.deadline = this.#open.clock.now() + call.timeoutMs;
     } catch (error) {
-      return call.end(toldOf(error));
+      return call.end(toPublicError(error));
     } finally {
       this.#open.add(call);
     }

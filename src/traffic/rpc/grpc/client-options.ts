@@ -5,7 +5,7 @@ import { checkNumber } from '../../../base/core/options.js';
 import type { Endpoint } from '../../health/endpoint.js';
 import type { RpcClientOptions } from '../client.js';
 import type { CallCodec } from '../codecs.js';
-import { checkSharedOptions, TIME, type SharedSettings } from './server-options.js';
+import { checkSharedOptions, TIMEOUT_RANGE, type SharedSettings } from './server-options.js';
 import { checkGrpcTls, type GrpcTlsOptions } from './tls.js';
 
 /** Options of {@link grpcClient}. Options shared with `rpcClient` have the same meaning. */
@@ -97,8 +97,8 @@ export function checkGrpcOptions(options: GrpcClientOptions): GrpcSettings {
     secureContext: tls === undefined ? undefined : secureContextOf(tls),
     authority: authority === undefined ? undefined : checkAuthority(authority),
     ...checkSharedOptions(options),
-    connectTimeoutMs: checkNumber('connectTimeoutMs', options.connectTimeoutMs ?? 3000, TIME),
-    keepAliveMs: checkNumber('keepAliveMs', options.keepAliveMs ?? 300_000, TIME),
+    connectTimeoutMs: checkNumber('connectTimeoutMs', options.connectTimeoutMs ?? 3000, TIMEOUT_RANGE),
+    keepAliveMs: checkNumber('keepAliveMs', options.keepAliveMs ?? 300_000, TIMEOUT_RANGE),
   };
 }
 

@@ -6,21 +6,21 @@ import { QuorateError, TimeoutError } from '../../../base/core/errors.js';
 import { systemClock } from '../../../base/core/system.js';
 import { deferred, holdProcess, onAbort } from '../../../base/waiting/index.js';
 import { RequestError } from '../../../io/requests/request.js';
-import { LEAST_MS, type Attempt } from '../attempts.js';
+import { MIN_TIMEOUT_MS, type Attempt } from '../attempts.js';
 import { decodeOutput, type MethodCodecs } from '../codecs.js';
-import { afterEffect } from '../errors.js';
+import { withUnknownOutcome } from '../errors.js';
 import { metadataOf } from '../header-metadata.js';
 import type { OpenCalls } from '../open-calls.js';
-import { errorOfStatus, type Status } from '../status.js';
+import { errorOfStatus, type GrpcStatus } from '../status.js';
 import type { GrpcSettings } from './client-options.js';
 import type { Connection } from './connection.js';
 import { formatTimeout, parseStatus } from './fields.js';
-import { framed, IncomingMessages, writeMessage } from './messages.js';
-import { errorOfEnd, errorOfHead, refusalOf } from './no-status.js';
+import { frameMessage, IncomingMessages, writeMessage } from './messages.js';
+import { errorOfEnd, errorOfHead, refusalOf } from './stream-errors.js';
 import { OutgoingItems } from './outgoing-items.js';
 
 /** The path, content type and codecs used to call a method. */
-export interface Target {
+export interface GrpcTarget {
   /** `service/method`, as the server knows it. */
   readonly path: string;
   readonly contentType: string;
@@ -28,9 +28,9 @@ export interface Target {
 }
 
 /** The request that a {@link ClientStream} sends. */
-export interface Request {
+export interface GrpcRequest {
   readonly attempt: Attempt;
-  readonly target: Target;
+  readonly target: GrpcTarget;
   /** All request headers except `grpc-timeout`. */
   readonly fields: Record<string, string>;
   readonly body: Uint8Array | OutgoingItems;
@@ -42,7 +42,7 @@ const REMEDY = 'request less data, or raise maxMessageBytes of the client';
 /** One attempt of a call on an HTTP/2 stream, from waiting for a connection to receiving the status. */
 export class ClientStream {
   readonly deadline: number;
-  readonly #request: Request;
+  readonly #request: GrpcRequest;
   readonly #settings: GrpcSettings;
   readonly #open: OpenCalls<ClientStream>;
   readonly #letProcessEnd = holdProcess(systemClock); // real sockets need the system clock, even with a custom clock
@@ -61,12 +61,12 @@ export class ClientStream {
   #reset: AbortController | undefined;
   #head: IncomingHttpHeaders | undefined;
   #answer: IncomingMessages | undefined;
-  #isOver = false;
+  #isEnded = false;
   #failure: { readonly reason: unknown } | undefined;
   /** The error with which Node.js destroyed the stream. */
   #cause: unknown;
 
-  constructor(request: Request, settings: GrpcSettings, open: OpenCalls<ClientStream>) {
+  constructor(request: GrpcRequest, settings: GrpcSettings, open: OpenCalls<ClientStream>) {
     const { leftMs, signal, call } = request.attempt;
     this.#request = request;
     this.#settings = settings;
@@ -86,10 +86,10 @@ export class ClientStream {
   start(session: ClientHttp2Session): number | undefined {
     const { fields, body } = this.#request;
     const { clock } = this.#open;
-    const timeout = formatTimeout(Math.max(LEAST_MS, this.deadline - clock.now()));
+    const timeout = formatTimeout(Math.max(MIN_TIMEOUT_MS, this.deadline - clock.now()));
     if (timeout !== undefined) fields['grpc-timeout'] = timeout;
-    const whole = body instanceof OutgoingItems ? body : framed(body, this.#settings.compresses);
-    if (!(whole instanceof Uint8Array)) this.#reset = new AbortController();
+    const payload = body instanceof OutgoingItems ? body : frameMessage(body, this.#settings.compresses);
+    if (!(payload instanceof Uint8Array)) this.#reset = new AbortController();
     try {
       this.#stream = session.request(fields, this.#reset && { signal: this.#reset.signal });
     } catch (cause) {
@@ -98,101 +98,105 @@ export class ClientStream {
     }
     const ended = (): void => this.#endedWithoutTrailers();
     const stream = this.#stream
-      .on('response', (head, flags) => this.#takeHead(head, (flags & constants.NGHTTP2_FLAG_END_STREAM) !== 0))
-      .on('trailers', (trailers: IncomingHttpHeaders) => this.#takeTrailers(trailers))
+      .on('response', (head, flags) => this.#onHeaders(head, (flags & constants.NGHTTP2_FLAG_END_STREAM) !== 0))
+      .on('trailers', (trailers: IncomingHttpHeaders) => this.#onTrailers(trailers))
       .on('error', (cause: unknown) => (this.#cause = cause))
       .on('end', ended)
       .on('close', ended);
-    if (whole instanceof Uint8Array) stream.end(whole);
-    else this.#send(stream, whole).catch((error: unknown) => this.#isOver || this.#cancel(afterEffect(error)));
+    if (payload instanceof Uint8Array) stream.end(payload);
+    else
+      this.#send(stream, payload).catch((error: unknown) => this.#isEnded || this.#cancel(withUnknownOutcome(error)));
     return stream.id;
   }
 
   /** Cancels the attempt. @param reason - has the outcome `failed`, which becomes `unknown` if the stream was opened */
   stop(reason: QuorateError): void {
-    this.#cancel(this.#stream === undefined ? reason : afterEffect(reason));
+    this.#cancel(this.#stream === undefined ? reason : withUnknownOutcome(reason));
   }
 
   /** The deadline has passed. */
   expire(): void {
     if (this.#stream !== undefined && this.#head === undefined) this.#request.connection.probe();
-    this.#cancel(this.#timeout());
+    this.#cancel(this.#timeoutError());
   }
 
-  #timeout(): QuorateError {
+  #timeoutError(): QuorateError {
     const { attempt, target, connection } = this.#request;
     const [what, ms] = [`${target.path} on ${attempt.to}`, attempt.call.timeoutMs];
     if (this.#stream !== undefined) return new TimeoutError(what, ms);
-    const why = connection.isReady
+    const reason = connection.isReady
       ? 'the server was at its limit of concurrent streams'
       : 'there was no connection yet';
-    return new TimeoutError(what, ms, { outcome: 'failed', cause: new Error(why) });
+    return new TimeoutError(what, ms, { outcome: 'failed', cause: new Error(reason) });
   }
 
   async #send(stream: ClientHttp2Stream, body: OutgoingItems | Promise<Uint8Array>): Promise<void> {
     if (body instanceof Promise) {
       const frame = await body;
-      if (!this.#isOver) stream.end(frame);
+      if (!this.#isEnded) stream.end(frame);
       return;
     }
-    for (let index = 0; !this.#isOver; index++) {
+    for (let index = 0; !this.#isEnded; index++) {
       const bytes = await this.#context!.runInAsyncScope(() => body.at(index));
-      if (this.#isOver) return;
+      if (this.#isEnded) return;
       if (bytes === undefined) return void stream.end();
       await writeMessage(stream, bytes, this.#settings.compresses);
     }
   }
 
-  #takeHead(head: IncomingHttpHeaders, isLast: boolean): void {
-    if (this.#isOver) return;
+  #onHeaders(head: IncomingHttpHeaders, isLast: boolean): void {
+    if (this.#isEnded) return;
     const { attempt, target, connection } = this.#request;
-    const [status, wrong] = [parseStatus(head), errorOfHead(head, target.contentType, attempt.to)];
+    const [status, headerError] = [parseStatus(head), errorOfHead(head, target.contentType, attempt.to)];
     this.#head = head;
-    connection.answered();
-    if (status !== undefined && status.code !== 0 && (isLast || wrong !== undefined))
-      return this.#takeStatus(status, head);
-    if (wrong !== undefined) return this.#end(wrong);
+    connection.markAnswered();
+    if (status !== undefined && status.code !== 0 && (isLast || headerError !== undefined))
+      return this.#onStatus(status, head);
+    if (headerError !== undefined) return this.#end(headerError);
     const limits = { maxBytes: this.#settings.maxMessageBytes, remedy: REMEDY };
     const answer = (this.#answer = new IncomingMessages(this.#stream!, head['grpc-encoding'], limits));
     const { call } = attempt;
     if (call.reader !== undefined) call.reader.onItems(this.#items(answer));
-    else this.#onlyOutput(answer).then(this.#output.resolve, (error: unknown) => this.#cancel(afterEffect(error)));
+    else
+      this.#readSingleOutput(answer).then(this.#output.resolve, (error: unknown) =>
+        this.#cancel(withUnknownOutcome(error)),
+      );
     if (call.stream !== 'none') call.isTaken = true;
-    if (isLast && status !== undefined) this.#takeStatus(status, head);
-    else if (call.stream !== 'none') this.#tell(head, 'headers');
+    if (isLast && status !== undefined) this.#onStatus(status, head);
+    else if (call.stream !== 'none') this.#emitMetadata(head, 'headers');
   }
 
-  #takeTrailers(trailers: IncomingHttpHeaders): void {
-    if (this.#isOver) return;
+  #onTrailers(trailers: IncomingHttpHeaders): void {
+    if (this.#isEnded) return;
     const status = parseStatus(trailers);
     if (status === undefined) this.#end(errorOfEnd(this.#stream!, this.#request.connection, undefined));
-    else this.#takeStatus(status, trailers);
+    else this.#onStatus(status, trailers);
   }
 
   /** A status in the response headers is valid only if no data follows them. */
   #endedWithoutTrailers(): void {
-    if (this.#isOver) return;
+    if (this.#isEnded) return;
     const [stream, head, { connection }] = [this.#stream!, this.#head, this.#request];
     const isEmpty = head !== undefined && stream.readableEnded && !stream.readableDidRead && !stream.rstCode;
     const status = isEmpty && !connection.isLost ? parseStatus(head) : undefined;
-    if (status !== undefined) return this.#takeStatus(status, head!);
+    if (status !== undefined) return this.#onStatus(status, head!);
     const refusal = head === undefined ? refusalOf(stream, connection) : undefined;
     const isLate = this.#open.clock.now() >= this.deadline; // servers reset the stream at the deadline
-    this.#end(refusal ?? (isLate ? this.#timeout() : errorOfEnd(stream, connection, this.#cause)));
+    this.#end(refusal ?? (isLate ? this.#timeoutError() : errorOfEnd(stream, connection, this.#cause)));
   }
 
   /**
    * Handles the final status. A unary call's headers are emitted only now, so that hedged attempts do not interleave
    * their metadata.
    */
-  #takeStatus(status: Status, fields: IncomingHttpHeaders): void {
+  #onStatus(status: GrpcStatus, fields: IncomingHttpHeaders): void {
     const { attempt, target } = this.#request;
-    if (attempt.call.stream === 'none' && fields !== this.#head) this.#tell(this.#head!, 'headers');
-    this.#tell(fields, 'trailers');
+    if (attempt.call.stream === 'none' && fields !== this.#head) this.#emitMetadata(this.#head!, 'headers');
+    this.#emitMetadata(fields, 'trailers');
     this.#end(status.code === 0 ? undefined : errorOfStatus(status, target.path), true);
   }
 
-  #tell(fields: IncomingHttpHeaders, part: 'headers' | 'trailers'): void {
+  #emitMetadata(fields: IncomingHttpHeaders, part: 'headers' | 'trailers'): void {
     const { onMetadata } = this.#request.attempt.call;
     if (onMetadata !== undefined)
       this.#context!.runInAsyncScope(() => tell(() => onMetadata(metadataOf(fields), part)));
@@ -202,13 +206,13 @@ export class ClientStream {
    * Reads the single response message. The messages end only after `#end`, which has already rejected the output unless
    * the status is OK.
    */
-  async #onlyOutput(answer: IncomingMessages): Promise<unknown> {
+  async #readSingleOutput(answer: IncomingMessages): Promise<unknown> {
     const { target, attempt } = this.#request;
     const bytes = await answer.next();
     if (bytes !== undefined && (await answer.next()) === undefined) return decodeOutput(target.codecs.output, bytes);
     if (this.#failure !== undefined) throw this.#failure.reason;
-    const found = `${attempt.to} answered ${target.path} with ${bytes === undefined ? 'no message' : 'several messages'}`;
-    throw new RequestError('not-supported', `${found} instead of one; compare the contracts of both sides`);
+    const problem = `${attempt.to} answered ${target.path} with ${bytes === undefined ? 'no message' : 'several messages'}`;
+    throw new RequestError('not-supported', `${problem} instead of one; compare the contracts of both sides`);
   }
 
   /** Yields the response items. Items received before a server error are yielded before that error is thrown. */
@@ -217,7 +221,7 @@ export class ClientStream {
     try {
       for (let bytes; (bytes = await answer.next()) !== undefined;) yield decodeOutput(output, bytes);
     } catch (error) {
-      this.#cancel(afterEffect(error));
+      this.#cancel(withUnknownOutcome(error));
     }
     if (this.#failure !== undefined) throw this.#failure.reason;
   }
@@ -244,8 +248,8 @@ export class ClientStream {
 
   /** Resets the stream unless both sides have ended it: servers close connections with many resets. */
   #release(hasStatus: boolean): void {
-    if (this.#isOver) return;
-    this.#isOver = true;
+    if (this.#isEnded) return;
+    this.#isEnded = true;
     this.#unwatch?.();
     const stream = this.#stream;
     if (hasStatus && stream!.writableFinished) stream!.resume();

@@ -1,20 +1,20 @@
 import { parseAddress } from '../../../base/core/address.js';
 import { ClosedError, InvalidOptionError, OverloadedError } from '../../../base/core/errors.js';
 import { checkFunction, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { reporter, warningTo, type Report, type WarnOnce } from '../../../base/core/report.js';
+import { reporter, redirectWarnings, type Report, type WarnOnce } from '../../../base/core/report.js';
 import { skipsInvalid } from '../../balancer/endpoints/follow-endpoints.js';
 import { Attempts, type Attempt, type AttemptsOptions } from '../attempts.js';
-import { checkClientOptions, type ClientRules } from '../client-options.js';
-import { encodeMessage, ownedBy, preferredCodecs, type CallCodec } from '../codecs.js';
+import { checkClientOptions, type ResolvedClientOptions } from '../client-options.js';
+import { encodeMessage, withWarnings, preferredCodecs, type CallCodec } from '../codecs.js';
 import { streamsInput, type Methods, type ServiceDefinition } from '../contract.js';
 import { withMetadata } from '../header-metadata.js';
 import { OpenCalls } from '../open-calls.js';
 import type { OutgoingCall } from '../outgoing-call.js';
-import { Servers, type Addresses } from '../servers.js';
+import { RpcServerList, type ServerAddresses } from '../servers.js';
 import { serviceClient, type ServiceClient } from '../service-client.js';
 import { isSource } from '../streams/send-each.js';
 import { checkGrpcOptions, secureContextOf, type GrpcClientOptions, type GrpcSettings } from './client-options.js';
-import { ClientStream, type Target } from './client-stream.js';
+import { ClientStream, type GrpcTarget } from './client-stream.js';
 import { Connections, type GrpcConnectionStatus } from './connections.js';
 import { grpcTypeOf } from './fields.js';
 import { ENCODINGS } from './messages.js';
@@ -38,24 +38,24 @@ const KEYS =
 
 /** Calls services over gRPC: see {@link grpcClient}. */
 export class GrpcClient implements AsyncDisposable {
-  readonly #rules: ClientRules;
+  readonly #options: ResolvedClientOptions;
   readonly #settings: GrpcSettings;
   readonly #report: Report;
   readonly #connections: Connections;
   readonly #streams: OpenCalls<ClientStream>;
-  readonly #servers: Servers;
+  readonly #servers: RpcServerList;
   #closing: Promise<void> | undefined;
 
   /** @throws InvalidOptionError */
   constructor(options: GrpcClientOptions) {
     const { servers } = checkOptions('options', options, 'an object with servers');
     checkOptionKeys('grpcClient', options, KEYS);
-    const { clock, random, balancer } = (this.#rules = checkClientOptions(options, this));
+    const { clock, random, balancer } = (this.#options = checkClientOptions(options, this));
     const settings = (this.#settings = checkGrpcOptions(options));
     const report = (this.#report = reporter(options, 'the gRPC client has a problem'));
     this.#connections = new Connections({ settings, clock, report }, random);
     this.#streams = new OpenCalls(clock);
-    this.#servers = new Servers(options, addressesOf(servers, this.#connections), balancer, clock);
+    this.#servers = new RpcServerList(options, addressesOf(servers, this.#connections), balancer, clock);
   }
 
   /**
@@ -64,22 +64,24 @@ export class GrpcClient implements AsyncDisposable {
    */
   service<M extends Methods>(definition: ServiceDefinition<M>): ServiceClient<M> {
     const { name, methods, codec } = checkOptions('service', definition, 'a result of defineService()');
-    const { middleware, timeoutMs, codecs: given, ...rules } = this.#rules;
-    const codecs = preferredCodecs(codec, given);
+    const { middleware, timeoutMs, codecs: clientCodecs, ...common } = this.#options;
+    const codecs = preferredCodecs(codec, clientCodecs);
     const targets = new Map(
-      Object.keys(methods).map((method) => [method, targetOf(codecs, name, method, rules.warnOnce)]),
+      Object.keys(methods).map((method) => [method, targetOf(codecs, name, method, common.warnOnce)]),
     );
     const options: AttemptsOptions = {
-      ...rules,
+      ...common,
       sender: { request: (attempt) => this.#request(attempt, targets.get(attempt.call.method)!) },
       health: this.#servers,
       onNoServer: () => {
         this.#checkOpen(); // throwing here ends a call that is waiting for a server
-        this.#servers.takeAll();
+        this.#servers.restoreAll();
       },
     };
-    const send = this.#servers.explaining((input, call) => this.#send(options, targets.get(call.method)!, input, call));
-    return serviceClient(definition, { middleware, timeoutMs, codecs, send, warnOnce: rules.warnOnce });
+    const send = this.#servers.withDiagnostics((input, call) =>
+      this.#send(options, targets.get(call.method)!, input, call),
+    );
+    return serviceClient(definition, { middleware, timeoutMs, codecs, send, warnOnce: common.warnOnce });
   }
 
   /** Returns the current state and counts. */
@@ -88,7 +90,7 @@ export class GrpcClient implements AsyncDisposable {
       state: this.#closing === undefined ? 'open' : 'closed',
       calls: this.#streams.size,
       connections: this.#connections.size,
-      servers: this.#rules.balancer.nodes.map((address) => this.#connections.statusOf(address)),
+      servers: this.#options.balancer.nodes.map((address) => this.#connections.statusOf(address)),
     };
   }
 
@@ -110,13 +112,13 @@ export class GrpcClient implements AsyncDisposable {
   }
 
   /** Sends an attempt, and resolves with its output. @throws synchronously if the attempt cannot be sent */
-  #request(attempt: Attempt, target: Target): Promise<unknown> {
+  #request(attempt: Attempt, target: GrpcTarget): Promise<unknown> {
     const { to, input, call, signal } = attempt;
     const { maxCalls, authority, compresses } = this.#settings;
     signal?.throwIfAborted();
     if (this.#streams.size >= maxCalls)
       throw new OverloadedError('the gRPC client', `${maxCalls} open calls (maxCalls)`);
-    const fields = warningTo(this.#rules.warnOnce, () =>
+    const fields = redirectWarnings(this.#options.warnOnce, () =>
       withMetadata(headOf(target, authority?.text ?? to), call.metadata),
     );
     if (compresses) fields['grpc-encoding'] = 'gzip';
@@ -132,7 +134,7 @@ export class GrpcClient implements AsyncDisposable {
     if (this.#closing !== undefined) throw new ClosedError('the gRPC client');
   }
 
-  async #send(options: AttemptsOptions, target: Target, input: unknown, call: OutgoingCall): Promise<unknown> {
+  async #send(options: AttemptsOptions, target: GrpcTarget, input: unknown, call: OutgoingCall): Promise<unknown> {
     this.#checkOpen();
     if (call.onMetadata !== undefined) checkFunction('onMetadata', call.onMetadata);
     const items = streamsInput(call.stream)
@@ -147,7 +149,7 @@ export class GrpcClient implements AsyncDisposable {
 }
 
 /** @throws InvalidOptionError */
-function addressesOf(servers: unknown, connections: Connections): Addresses {
+function addressesOf(servers: unknown, connections: Connections): ServerAddresses {
   const allowed = "a list of addresses, such as ['stock:50051'], or a source of them";
   if (!isSource(servers)) throw new InvalidOptionError('servers', servers, allowed);
   const check = (option: string, address: unknown): string => (parseAddress(option, address), address as string);
@@ -155,12 +157,12 @@ function addressesOf(servers: unknown, connections: Connections): Addresses {
     check,
     replace(addresses) {
       if (!skipsInvalid(servers)) for (const address of addresses) check('a server of the source', address);
-      connections.keep(addresses);
+      connections.retainOnly(addresses);
     },
   };
 }
 
-function headOf({ path, contentType }: Target, authority: string): Record<string, string> {
+function headOf({ path, contentType }: GrpcTarget, authority: string): Record<string, string> {
   return {
     ':method': 'POST',
     ':path': `/${path}`,
@@ -172,14 +174,14 @@ function headOf({ path, contentType }: Target, authority: string): Record<string
   };
 }
 
-function targetOf(all: readonly CallCodec[], service: string, method: string, owner: WarnOnce): Target {
+function targetOf(candidates: readonly CallCodec[], service: string, method: string, owner: WarnOnce): GrpcTarget {
   const path = `${service}/${method}`;
-  for (const codec of all) {
-    const codecs = warningTo(owner, () => codec.of(service, method));
+  for (const codec of candidates) {
+    const codecs = redirectWarnings(owner, () => codec.of(service, method));
     if (codecs !== undefined)
-      return { path: codecs.path ?? path, contentType: grpcTypeOf(codec.type), codecs: ownedBy(owner, codecs) };
+      return { path: codecs.path ?? path, contentType: grpcTypeOf(codec.type), codecs: withWarnings(owner, codecs) };
   }
-  return { path, contentType: 'application/grpc+msgpack', codecs: ownedBy(owner) };
+  return { path, contentType: 'application/grpc+msgpack', codecs: withWarnings(owner) };
 }
 
 /**

@@ -20,7 +20,7 @@ export interface ConnectionOptions {
 }
 
 /** A call on a {@link Connection}. It must call `remove` when it ends. */
-type Carried = Pick<ClientStream, 'start' | 'stop'>;
+type ConnectionCall = Pick<ClientStream, 'start' | 'stop'>;
 
 /** The highest id of a stream. */
 const MAX_STREAM_ID = 2 ** 31 - 1;
@@ -50,9 +50,9 @@ export class Connection {
   readonly #socket: Socket;
   readonly #session: ClientHttp2Session;
   readonly #keepAliveMs: number;
-  readonly #cancelConnectLimit: Cancel;
-  readonly #waiting = new Set<Carried>();
-  readonly #running = new Set<Carried>();
+  readonly #cancelConnectTimeout: Cancel;
+  readonly #waiting = new Set<ConnectionCall>();
+  readonly #running = new Set<ConnectionCall>();
   #maxStreams = 0;
   #isRetired = false;
   #isStarting = false;
@@ -68,17 +68,17 @@ export class Connection {
     this.#onRetired = onRetired;
     this.#keepAliveMs = settings.keepAliveMs;
     const socket = (this.#socket = dial(address, settings).setKeepAlive(true, TCP_KEEP_ALIVE_MS).unref());
-    const lost = (cause?: unknown): void => this.#lost(cause);
-    socket.on('error', lost).on('close', () => lost());
+    const onLost = (cause?: unknown): void => this.#onLost(cause);
+    socket.on('error', onLost).on('close', () => onLost());
     this.closed = new Promise((resolve) => socket.once('close', () => resolve()));
     const origin = settings.secureContext === undefined ? 'http://server' : 'https://server'; // each call names the authority
     this.#session = connect(origin, { ...sessionOptions({ enablePush: false }), createConnection: () => socket })
-      .on('error', lost)
-      .on('remoteSettings', (given: Settings) => this.#takeSettings(given))
-      .on('goaway', (code: number, lastStreamId: number, data?: Buffer) => this.#goAway(code, lastStreamId, data));
+      .on('error', onLost)
+      .on('remoteSettings', (remote: Settings) => this.#onSettings(remote))
+      .on('goaway', (code: number, lastStreamId: number, data?: Buffer) => this.#onGoAway(code, lastStreamId, data));
     const { connectTimeoutMs: ms } = settings;
-    this.#cancelConnectLimit = onDeadline(clock, ms, () =>
-      lost(new TimeoutError('the handshake', ms, { outcome: 'failed' })),
+    this.#cancelConnectTimeout = onDeadline(clock, ms, () =>
+      onLost(new TimeoutError('the handshake', ms, { outcome: 'failed' })),
     );
   }
 
@@ -96,17 +96,17 @@ export class Connection {
    * stuck.
    */
   check(): void {
-    if (this.#session.closed || this.#session.destroyed) this.#lost();
+    if (this.#session.closed || this.#session.destroyed) this.#onLost();
   }
 
   /** Starts a call, or queues it until a stream is free. */
-  add(call: Carried): void {
+  add(call: ConnectionCall): void {
     this.#waiting.add(call);
     this.#startWaiting();
   }
 
   /** Removes a finished call. */
-  remove(call: Carried): void {
+  remove(call: ConnectionCall): void {
     if (!this.#running.delete(call)) return void this.#waiting.delete(call);
     this.check();
     if (this.#isRetired) this.#closeIfIdle();
@@ -114,7 +114,7 @@ export class Connection {
   }
 
   /** Records that the server has sent response headers. */
-  answered(): void {
+  markAnswered(): void {
     this.hasAnswered = this.#mayProbe = true;
   }
 
@@ -141,8 +141,8 @@ export class Connection {
   }
 
   /** Stops accepting calls, and closes once the running calls finish. Queued calls are retried elsewhere. */
-  drain(why: string): void {
-    this.#retire(new QuorateError('draining', `${this.address} ${why}`));
+  drain(reason: string): void {
+    this.#retire(new QuorateError('draining', `${this.address} ${reason}`));
   }
 
   /** Ends all calls, and closes. */
@@ -152,12 +152,12 @@ export class Connection {
     for (const call of this.#running) call.stop(reason);
   }
 
-  #takeSettings({ maxConcurrentStreams = Infinity }: Settings): void {
+  #onSettings({ maxConcurrentStreams = Infinity }: Settings): void {
     const { clock, settings } = this.#options;
     this.#maxStreams = maxConcurrentStreams;
     if (!this.isReady) {
       this.readyAt = clock.now();
-      this.#cancelConnectLimit();
+      this.#cancelConnectTimeout();
       this.#session.setLocalWindowSize(CONNECTION_WINDOW);
       const [intervalMs, timeoutMs] = [this.#keepAliveMs, settings.keepAliveTimeoutMs];
       this.#ping = keepAlive(this.#session, { clock, intervalMs, timeoutMs, isNeeded: () => this.#running.size > 0 });
@@ -178,7 +178,7 @@ export class Connection {
     this.#isStarting = false;
   }
 
-  #goAway(code: number, lastStreamId: number, data: Buffer | undefined): void {
+  #onGoAway(code: number, lastStreamId: number, data: Buffer | undefined): void {
     const { settings, report } = this.#options;
     this.goAway = { code, lastStreamId };
     if (data?.toString('latin1') === 'too_many_pings') {
@@ -191,21 +191,21 @@ export class Connection {
     this.drain('accepts no more calls on this connection');
   }
 
-  #lost(cause?: unknown): void {
+  #onLost(cause?: unknown): void {
     if (this.#isRetired) return;
     if (this.isReady)
       return this.#retire(new QuorateError('unreachable', `the connection to ${this.address} was lost`, { cause }));
-    const found = cause === undefined ? 'it closed the connection' : reasonOf(cause).trim();
+    const detail = cause === undefined ? 'it closed the connection' : reasonOf(cause).trim();
     const { code = 'ECONNRESET' } = Object(cause) as { readonly code?: unknown };
     const isOtherProtocol = /^(ERR_HTTP2_|ERR_SSL_|ECONNRESET|EPIPE)/.test(String(code));
     const remedy = isOtherProtocol ? '; check that the server speaks gRPC, and that both sides agree on tls' : '';
-    this.#retire(new QuorateError('dial-failed', `cannot connect to ${this.address}: ${found}${remedy}`, { cause }));
+    this.#retire(new QuorateError('dial-failed', `cannot connect to ${this.address}: ${detail}${remedy}`, { cause }));
   }
 
   #retire(reason: QuorateError): void {
     if (this.#isRetired) return;
     this.#isRetired = true;
-    this.#cancelConnectLimit();
+    this.#cancelConnectTimeout();
     this.#onRetired(reason);
     for (const call of this.#waiting) call.stop(reason);
     this.#closeIfIdle();

@@ -14,7 +14,7 @@ export interface GrpcConnectionStatus {
   readonly error?: QuorateError;
 }
 
-interface Server {
+interface ServerState {
   /** The connection that accepts new calls. */
   connection?: Connection | undefined;
   /** The last error, the number of consecutive failed connections, and the earliest time to reconnect. */
@@ -22,19 +22,19 @@ interface Server {
 }
 
 /** The reconnect backoff. It is short, because only calls trigger a reconnect. */
-const PAUSES = { backoffMs: 100, maxBackoffMs: 2000 };
+const BACKOFF = { backoffMs: 100, maxBackoffMs: 2000 };
 
 /**
  * The number of consecutive failures at which an error is reported. Reaching it takes several seconds, longer than a
  * normal restart.
  */
-const REPORTED_FAILURE = 7;
+const REPORT_AT_FAILURES = 7;
 
 /** A client's connections: one per server, opened on demand, plus any that are draining. */
 export class Connections {
   readonly #options: ConnectionOptions;
   readonly #random: () => number;
-  readonly #servers = new Map<string, Server>();
+  readonly #servers = new Map<string, ServerState>();
   readonly #open = new Set<Connection>();
   #isClosed = false;
 
@@ -73,7 +73,7 @@ export class Connections {
   }
 
   /** Drains and removes all servers except `addresses`. */
-  keep(addresses: readonly string[]): void {
+  retainOnly(addresses: readonly string[]): void {
     const kept = new Set(addresses);
     for (const [address, { connection }] of this.#servers) {
       if (kept.has(address)) continue;
@@ -90,9 +90,9 @@ export class Connections {
     await Promise.all([...this.#open].map(({ closed }) => closed));
   }
 
-  #dial(address: string, server: Server): Connection {
+  #dial(address: string, server: ServerState): Connection {
     const connection: Connection = new Connection(address, this.#options, (reason) => {
-      if (this.#servers.get(address) === server) this.#retired(server, connection, reason);
+      if (this.#servers.get(address) === server) this.#onRetired(server, connection, reason);
     });
     this.#open.add(connection);
     void connection.closed.then(() => this.#open.delete(connection));
@@ -103,11 +103,11 @@ export class Connections {
    * Updates a server's backoff. A connection that closes soon after opening counts as a failure, to prevent a reconnect
    * storm.
    */
-  #retired(server: Server, { hasAnswered, readyAt }: Connection, error: QuorateError): void {
+  #onRetired(server: ServerState, { hasAnswered, readyAt }: Connection, error: QuorateError): void {
     const now = this.#options.clock.now();
-    const count = hasAnswered || now - readyAt > PAUSES.maxBackoffMs ? 0 : (server.failure?.count ?? 0) + 1;
+    const count = hasAnswered || now - readyAt > BACKOFF.maxBackoffMs ? 0 : (server.failure?.count ?? 0) + 1;
     server.connection = undefined;
-    server.failure = count === 0 ? undefined : { error, count, retryAt: now + backOffMs(PAUSES, count, this.#random) };
-    if (count === REPORTED_FAILURE) this.#options.report(error);
+    server.failure = count === 0 ? undefined : { error, count, retryAt: now + backOffMs(BACKOFF, count, this.#random) };
+    if (count === REPORT_AT_FAILURES) this.#options.report(error);
   }
 }

@@ -1,9 +1,9 @@
 import type { IncomingHttpHeaders } from 'node:http2';
 import { MalformedError } from '../../../base/core/errors.js';
-import { unlessThrown } from '../../../base/core/returned.js';
+import { tryOrUndefined } from '../../../base/core/callback-results.js';
 import { PROTOBUF_TYPE } from '../codecs.js';
 import { messageCodec } from '../protobuf/messages.js';
-import { type Status, type StatusDetail } from '../status.js';
+import { type GrpcStatus, type StatusDetail } from '../status.js';
 
 /** Converts a codec's content type to gRPC's: `application/json` becomes `application/grpc+json`. */
 export function grpcTypeOf(codecType: string): string {
@@ -13,9 +13,9 @@ export function grpcTypeOf(codecType: string): string {
 /** The inverse of {@link grpcTypeOf}. Returns `undefined` for a non-gRPC content type. */
 export function codecTypeOf(contentType: string | undefined): string | undefined {
   if (contentType === 'application/grpc') return PROTOBUF_TYPE;
-  const found = /^application\/grpc(?:\+([\w.+-]+))?\s*(?:;|$)/.exec(contentType?.toLowerCase() ?? '');
-  if (found === null) return undefined;
-  return found[1] === undefined || found[1] === 'proto' ? PROTOBUF_TYPE : `application/${found[1]}`;
+  const match = /^application\/grpc(?:\+([\w.+-]+))?\s*(?:;|$)/.exec(contentType?.toLowerCase() ?? '');
+  if (match === null) return undefined;
+  return match[1] === undefined || match[1] === 'proto' ? PROTOBUF_TYPE : `application/${match[1]}`;
 }
 
 /** The units of `grpc-timeout`, in milliseconds. */
@@ -34,7 +34,7 @@ export function parseTimeout(text: string | string[] | undefined): number {
  * represent.
  */
 export function formatTimeout(ms: number): string | undefined {
-  const unit = ['m', 'S', 'M', 'H'].find((one) => Math.ceil(ms / UNITS[one]!) < 1e8);
+  const unit = ['m', 'S', 'M', 'H'].find((candidate) => Math.ceil(ms / UNITS[candidate]!) < 1e8);
   return unit && `${Math.ceil(ms / UNITS[unit]!)}${unit}`;
 }
 
@@ -61,20 +61,20 @@ const MAX_MESSAGE_LENGTH = 1500;
 const MAX_STATUS_LENGTH = 3700;
 
 /** Builds the trailers that end a call with an error. */
-export function statusFields({ code, message: whole, details }: Status): Record<string, string> {
+export function statusFields({ code, message: fullMessage, details }: GrpcStatus): Record<string, string> {
   const packed = details.map(({ type, value }) => ({ url: `type.googleapis.com/${type}`, value }));
   // The details are base64-encoded, and contain a second copy of the message.
-  const room = MAX_STATUS_LENGTH - (4 / 3) * statusMessage.encode({ details: packed }).length;
-  const message = shortened(whole, Math.min(MAX_MESSAGE_LENGTH, room / (1 + 4 / 3)));
+  const available = MAX_STATUS_LENGTH - (4 / 3) * statusMessage.encode({ details: packed }).length;
+  const message = truncate(fullMessage, Math.min(MAX_MESSAGE_LENGTH, available / (1 + 4 / 3)));
   const encoded = Buffer.from(statusMessage.encode({ code, message, details: packed }));
   return {
     'grpc-status': String(code),
-    'grpc-message': percentEncoded(message),
+    'grpc-message': percentEncode(message),
     'grpc-status-details-bin': encoded.toString('base64').replace(/=+$/, ''),
   };
 }
 
-function shortened(message: string, maxLength: number): string {
+function truncate(message: string, maxLength: number): string {
   let [text, length] = ['', 0];
   for (const character of message) {
     length += /^[ -$&-~]$/.test(character) ? 1 : encodeURIComponent(character).length;
@@ -84,30 +84,30 @@ function shortened(message: string, maxLength: number): string {
   return text;
 }
 
-function percentEncoded(text: string): string {
+function percentEncode(text: string): string {
   return text.replace(/^ | $|[^ -$&-~]+/gu, encodeURIComponent);
 }
 
 /** The status in trailers, or in the header fields of an answer without a body; `undefined` when there is none. */
-export function parseStatus(fields: IncomingHttpHeaders): Status | undefined {
+export function parseStatus(fields: IncomingHttpHeaders): GrpcStatus | undefined {
   const { 'grpc-status': number, 'grpc-message': text = '', 'grpc-status-details-bin': packed } = fields;
   if (number === undefined) return undefined;
   if (!/^\d{1,9}$/.test(String(number))) {
     return { code: 2, message: 'the server sent a grpc-status that is not a number', details: [] };
   }
   const code = Number(number);
-  return { code, message: percentDecoded(String(text)), details: packed === undefined ? [] : detailsOf(packed, code) };
+  return { code, message: percentDecode(String(text)), details: packed === undefined ? [] : detailsOf(packed, code) };
 }
 
 /** Decodes leniently: invalid escapes are kept, and invalid UTF-8 becomes U+FFFD. */
-function percentDecoded(text: string): string {
+function percentDecode(text: string): string {
   const bytes = text.replace(/%([\da-f]{2})/gi, (_, hex: string) => String.fromCharCode(parseInt(hex, 16)));
   return Buffer.from(bytes, 'latin1').toString();
 }
 
 /** Decodes the status details. Ignores them if their code differs, which means that a proxy replaced the status. */
 function detailsOf(packed: string | string[], code: number): StatusDetail[] {
-  const status = unlessThrown(() => statusMessage.decode(new Uint8Array(Buffer.from(String(packed), 'base64'))));
+  const status = tryOrUndefined(() => statusMessage.decode(new Uint8Array(Buffer.from(String(packed), 'base64'))));
   if (status?.code !== code) return [];
   const details = status.details ?? [];
   return details.map(({ url = '', value = new Uint8Array(0) }) => ({ type: url.replace(/^.*\//, ''), value }));

@@ -5,34 +5,34 @@ import { defineService, method, type } from '../contract.js';
 import { messageCodec } from '../protobuf/messages.js';
 import { implement, type Implementation } from '../routes.js';
 
-interface Question {
+interface HealthRequest {
   readonly service?: string;
 }
 
-interface Answer {
+interface HealthResponse {
   readonly status: number;
 }
 
-interface List {
-  readonly statuses: readonly { readonly key: string; readonly value: Answer }[];
+interface HealthListResponse {
+  readonly statuses: readonly { readonly key: string; readonly value: HealthResponse }[];
 }
 
 const [SERVING, NOT_SERVING, SERVICE_UNKNOWN] = [1, 2, 3];
 
-const [question, answer] = [{ service: [1, 'string'] }, { status: [1, 'int32'] }] as const;
-const list = { statuses: [1, { key: [1, 'string'], value: [2, answer] }, 'repeated'] } as const;
+const [requestFields, responseFields] = [{ service: [1, 'string'] }, { status: [1, 'int32'] }] as const;
+const listFields = { statuses: [1, { key: [1, 'string'], value: [2, responseFields] }, 'repeated'] } as const;
 
 const health = {
   ...defineService('grpc.health.v1.Health', {
-    Check: method({ input: type<Question>(), output: type<Answer>() }),
-    List: method({ output: type<List>() }),
-    Watch: method({ input: type<Question>(), output: type<Answer>(), stream: 'server' }),
+    Check: method({ input: type<HealthRequest>(), output: type<HealthResponse>() }),
+    List: method({ output: type<HealthListResponse>() }),
+    Watch: method({ input: type<HealthRequest>(), output: type<HealthResponse>(), stream: 'server' }),
   }),
   codec: {
     type: PROTOBUF_TYPE,
     of: (_: string, name: string) => ({
-      input: messageCodec(question),
-      output: messageCodec(name === 'List' ? list : answer),
+      input: messageCodec(requestFields),
+      output: messageCodec(name === 'List' ? listFields : responseFields),
     }),
   },
 };
@@ -41,7 +41,7 @@ const health = {
 export class Health {
   readonly implementation: Implementation;
   readonly #serving: Map<string, boolean>;
-  readonly #feeds = new Set<Feed<Answer>>();
+  readonly #feeds = new Set<Feed<HealthResponse>>();
   readonly #isOpen: () => boolean;
   #isClosed = false;
 
@@ -51,21 +51,21 @@ export class Health {
     this.#isOpen = isOpen;
     this.implementation = implement(health, {
       Check: ({ service = '' }) => {
-        if (this.#serving.has(service)) return this.#answer(service);
+        if (this.#serving.has(service)) return this.#statusOf(service);
         throw new RequestError('not-found', `the server has no service ${service.slice(0, 128)}`);
       },
-      List: () => ({ statuses: [...this.#serving.keys()].map((key) => ({ key, value: this.#answer(key) })) }),
+      List: () => ({ statuses: [...this.#serving.keys()].map((key) => ({ key, value: this.#statusOf(key) })) }),
       Watch: ({ service = '' }) => this.#watch(service),
     });
   }
 
   set(service: string, isServing: boolean): void {
     this.#serving.set(service, isServing);
-    this.changed();
+    this.notify();
   }
 
   /** Notifies the open watches. */
-  changed(): void {
+  notify(): void {
     for (const feed of this.#feeds) feed.changed();
   }
 
@@ -75,15 +75,15 @@ export class Health {
     for (const feed of this.#feeds) feed.end();
   }
 
-  #answer(service: string): Answer {
+  #statusOf(service: string): HealthResponse {
     const isServing = this.#serving.get(service);
     if (isServing === undefined) return { status: SERVICE_UNKNOWN };
     return { status: isServing && this.#serving.get('') === true && this.#isOpen() ? SERVING : NOT_SERVING };
   }
 
-  #watch(service: string): AsyncIterable<Answer> | Answer[] {
-    if (this.#isClosed) return [this.#answer(service)];
-    const feed = new Feed({ newest: () => this.#answer(service), stop: () => void this.#feeds.delete(feed) });
+  #watch(service: string): AsyncIterable<HealthResponse> | HealthResponse[] {
+    if (this.#isClosed) return [this.#statusOf(service)];
+    const feed = new Feed({ newest: () => this.#statusOf(service), stop: () => void this.#feeds.delete(feed) });
     this.#feeds.add(feed);
     return feed;
   }

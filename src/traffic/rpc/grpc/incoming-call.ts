@@ -1,20 +1,20 @@
 import { constants, type IncomingHttpHeaders, type OutgoingHttpHeaders, type ServerHttp2Stream } from 'node:http2';
 import { SMALL_BYTES } from '../budget.js';
-import { PROTOBUF_TYPE, unsupported, type MethodCodecs } from '../codecs.js';
+import { PROTOBUF_TYPE, unsupportedTypeError, type MethodCodecs } from '../codecs.js';
 import { streamsInput } from '../contract.js';
-import { cancelled, toldOf } from '../errors.js';
-import { checkedFields, metadataOf, unlessInvalid, withMetadata } from '../header-metadata.js';
-import { ENDED, IncomingCall, type Serving } from '../incoming-call.js';
-import { checkEncoding, onlyMessage } from '../messages.js';
+import { cancelled, toPublicError } from '../errors.js';
+import { checkedFields, metadataOf, validOrEmpty, withMetadata } from '../header-metadata.js';
+import { ENDED, IncomingCall, type ServerResources } from '../incoming-call.js';
+import { checkEncoding, readSingleMessage } from '../message-reader.js';
 import type { Metadata } from '../metadata.js';
 import { standardCodecsOf, type Route } from '../routes.js';
 import type { RpcServer } from '../server.js';
 import { statusOf } from '../status.js';
 import { codecTypeOf, grpcTypeOf, MAX_DETAIL_BYTES, statusFields } from './fields.js';
-import { ENCODINGS, framed, IncomingMessages, writeMessage } from './messages.js';
+import { ENCODINGS, frameMessage, IncomingMessages, writeMessage } from './messages.js';
 
 /** The settings and functions that all calls of a gRPC server share. */
-export interface CallSettings extends Serving {
+export interface CallSettings extends ServerResources {
   readonly maxMessageBytes: number;
   readonly compresses: boolean;
 }
@@ -27,7 +27,7 @@ export class GrpcCall extends IncomingCall {
   readonly #stream: ServerHttp2Stream;
   readonly #fields: IncomingHttpHeaders;
   readonly #compresses: boolean;
-  #hasLeft = false;
+  #isDisconnected = false;
 
   constructor(
     stream: ServerHttp2Stream,
@@ -43,9 +43,9 @@ export class GrpcCall extends IncomingCall {
     this.#stream = stream;
     this.#fields = fields;
     this.#compresses = settings.compresses && /\bgzip\b/.test(String(fields['grpc-accept-encoding']));
-    const limits = { maxBytes: settings.maxMessageBytes, remedy: REMEDY, room: this.room };
+    const limits = { maxBytes: settings.maxMessageBytes, remedy: REMEDY, room: this.quota };
     this.input = new IncomingMessages(stream, fields['grpc-encoding'], limits);
-    stream.on('aborted', () => this.callerLeft()); // fires before the input's `end` event
+    stream.on('aborted', () => this.onDisconnect()); // fires before the input's `end` event
   }
 
   /** Built lazily, because many handlers never read it. */
@@ -58,7 +58,7 @@ export class GrpcCall extends IncomingCall {
     this.kind = route.stream;
     this.codecs = codecsOf(route, this.type);
     checkEncoding(this.#fields['grpc-encoding']?.toString());
-    return streamsInput(this.kind) ? null : onlyMessage(this.input!);
+    return streamsInput(this.kind) ? null : readSingleMessage(this.input!);
   }
 
   /**
@@ -72,9 +72,9 @@ export class GrpcCall extends IncomingCall {
   }
 
   /** The stream was reset, or has closed. */
-  callerLeft(): void {
-    if (this.isOver && this.writing === undefined) return;
-    this.#hasLeft = true;
+  onDisconnect(): void {
+    if (this.isEnded && this.writing === undefined) return;
+    this.#isDisconnected = true;
     this.end(cancelled());
   }
 
@@ -85,20 +85,20 @@ export class GrpcCall extends IncomingCall {
   }
 
   sendHeaders(): void {
-    if (!this.isOver) this.#respond();
+    if (!this.isEnded) this.#respond();
     this.sentHeaders ??= { ...this.answerMetadata.headers };
   }
 
   protected frame(bytes: Uint8Array): Uint8Array | Promise<Uint8Array> {
-    return framed(bytes, this.#compresses);
+    return frameMessage(bytes, this.#compresses);
   }
 
   protected writeSmall(bytes: Uint8Array): Promise<void> {
     return writeMessage(this.#stream, bytes, this.#compresses);
   }
 
-  protected writePiece(piece: Uint8Array): Promise<unknown> {
-    return new Promise((resolve) => this.#stream.write(piece, resolve));
+  protected writeChunk(chunk: Uint8Array): Promise<unknown> {
+    return new Promise((resolve) => this.#stream.write(chunk, resolve));
   }
 
   protected reset(reason: Error): void {
@@ -124,9 +124,12 @@ export class GrpcCall extends IncomingCall {
   }
 
   protected sendError(error: unknown): void {
-    if (this.#hasLeft) return;
-    const [headers, own] = [this.answerMetadata.headers, this.answerMetadata.trailers].map(unlessInvalid);
-    const trailers = withMetadata(statusFields(statusOf(toldOf(error), this.path, MAX_DETAIL_BYTES)), own!);
+    if (this.#isDisconnected) return;
+    const [headers, customTrailers] = [this.answerMetadata.headers, this.answerMetadata.trailers].map(validOrEmpty);
+    const trailers = withMetadata(
+      statusFields(statusOf(toPublicError(error), this.path, MAX_DETAIL_BYTES)),
+      customTrailers!,
+    );
     if (Object.keys(headers!).length > 0) this.#respond(headers);
     if (this.#stream.headersSent) return this.#finish(trailers, this.writing);
     if (this.isOpen) this.#stream.respond({ ...this.#head(), ...trailers }, { endStream: true });
@@ -168,7 +171,7 @@ function codecsOf(route: Route, contentType: string): MethodCodecs {
   const type = codecTypeOf(contentType)!;
   const codecs = standardCodecsOf(route, type);
   if (codecs !== undefined) return codecs;
-  const error = unsupported(contentType, [...route.codecs.keys()].map(grpcTypeOf));
+  const error = unsupportedTypeError(contentType, [...route.codecs.keys()].map(grpcTypeOf));
   if (type === PROTOBUF_TYPE) error.message += ', or give the server a .proto file for this method';
   throw error;
 }

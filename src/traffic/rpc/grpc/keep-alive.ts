@@ -9,7 +9,7 @@ import { onDeadline } from '../../../base/waiting/index.js';
 export const TCP_KEEP_ALIVE_MS = 60_000;
 
 /** Options of {@link keepAlive}. */
-export interface KeepAlive {
+export interface KeepAliveOptions {
   readonly clock: Clock;
   /** The interval between pings; `Infinity` disables them. */
   readonly intervalMs: number;
@@ -24,23 +24,26 @@ export interface KeepAlive {
  *
  * @returns a function that sends a ping immediately, unless one is in flight
  */
-export function keepAlive(session: Http2Session, { clock, intervalMs, timeoutMs, isNeeded }: KeepAlive): () => void {
+export function keepAlive(
+  session: Http2Session,
+  { clock, intervalMs, timeoutMs, isNeeded }: KeepAliveOptions,
+): () => void {
   let cancel: Cancel;
-  let isUnderWay = false;
-  const wait = (): void =>
-    void (cancel = onDeadline(clock, intervalMs, () => (isNeeded?.() === false ? wait() : ping())));
+  let isInFlight = false;
+  const schedulePing = (): void =>
+    void (cancel = onDeadline(clock, intervalMs, () => (isNeeded?.() === false ? schedulePing() : ping())));
   const ping = (): void => {
-    if (isUnderWay || session.destroyed || session.closed) return; // Node.js sends no ping after a GOAWAY
-    isUnderWay = true;
+    if (isInFlight || session.destroyed || session.closed) return; // Node.js sends no ping after a GOAWAY
+    isInFlight = true;
     cancel();
     cancel = onDeadline(clock, timeoutMs, () => session.destroy(new TimeoutError('the ping', timeoutMs)));
     session.ping(() => {
-      isUnderWay = false;
+      isInFlight = false;
       cancel();
-      if (!session.destroyed) wait();
+      if (!session.destroyed) schedulePing();
     });
   };
-  wait();
+  schedulePing();
   session.once('close', () => cancel());
   return ping;
 }

@@ -2,7 +2,7 @@ import type { Http2Stream } from 'node:http2';
 import { promisify } from 'node:util';
 import { gunzip, gzip } from 'node:zlib';
 import { COMPRESSED, envelope, EnvelopeReader } from '../envelopes.js';
-import { Messages, type MessageLimits } from '../messages.js';
+import { MessageReader, type MessageLimits } from '../message-reader.js';
 
 /** The value of `grpc-accept-encoding`. */
 export const ENCODINGS = 'identity,gzip';
@@ -11,28 +11,28 @@ export const ENCODINGS = 'identity,gzip';
 const MIN_COMPRESSED_BYTES = 256;
 
 /** Frames a message for sending. Returns a promise only if the message is compressed. */
-export function framed(bytes: Uint8Array, compresses: boolean): Uint8Array | Promise<Uint8Array> {
+export function frameMessage(bytes: Uint8Array, compresses: boolean): Uint8Array | Promise<Uint8Array> {
   const allocate = (length: number): Uint8Array => Buffer.allocUnsafe(length);
   if (!compresses || bytes.length < MIN_COMPRESSED_BYTES) return envelope(0, bytes, allocate);
-  return promisify(gzip)(bytes).then((small) => envelope(COMPRESSED, small, allocate));
+  return promisify(gzip)(bytes).then((compressed) => envelope(COMPRESSED, compressed, allocate));
 }
 
 /** Writes a message, and waits for `drain` under backpressure. Never settles if the stream closes meanwhile. */
 export async function writeMessage(stream: Http2Stream, bytes: Uint8Array, compresses: boolean): Promise<void> {
-  const frame = await framed(bytes, compresses);
+  const frame = await frameMessage(bytes, compresses);
   if (stream.writable && stream.write(frame)) return;
   await new Promise((resolve) => stream.once('drain', resolve));
 }
 
 /** The messages that arrive on an HTTP/2 stream. */
-export class IncomingMessages extends Messages {
+export class IncomingMessages extends MessageReader {
   readonly #stream: Http2Stream;
 
   /** @param encoding - the field `grpc-encoding` */
   constructor(stream: Http2Stream, encoding: string | string[] | undefined, limits: MessageLimits) {
     super(new EnvelopeReader(limits.maxBytes, limits.remedy), limits, encoding?.toString());
     this.#stream = stream;
-    stream.on('data', (piece: Buffer) => this.push(piece) || stream.pause());
+    stream.on('data', (chunk: Buffer) => this.push(chunk) || stream.pause());
     stream.on('end', () => this.end());
   }
 

@@ -2,7 +2,7 @@ import type { Report } from '../../../base/core/report.js';
 import type { OutgoingCall } from '../outgoing-call.js';
 
 /** The size of the retry buffer, and the overhead charged per item. */
-const [MAX_KEPT_BYTES, ITEM_BYTES] = [256 << 10, 64];
+const [MAX_BUFFERED_BYTES, ITEM_BYTES] = [256 << 10, 64];
 
 /**
  * The input stream of a call, shared by all its attempts. gRPC sends items before the server has accepted the call, so
@@ -13,8 +13,8 @@ export class OutgoingItems {
   readonly #encode: (item: unknown) => Uint8Array;
   readonly #call: OutgoingCall;
   /** The buffered items. They are promises, because an attempt may end while it waits for an item. */
-  readonly #kept: Promise<Uint8Array | undefined>[] = [];
-  #keptBytes = 0;
+  readonly #buffer: Promise<Uint8Array | undefined>[] = [];
+  #bufferedBytes = 0;
   /** `undefined` before the first item is asked for, and after the last. */
   #iterator: AsyncIterator<unknown> | Iterator<unknown> | undefined;
 
@@ -30,11 +30,11 @@ export class OutgoingItems {
    * @throws any error from the source or the codec
    */
   at(index: number): Promise<Uint8Array | undefined> {
-    const kept = this.#kept[index];
-    if (kept !== undefined) return kept;
+    const buffered = this.#buffer[index];
+    if (buffered !== undefined) return buffered;
     const next = this.#next();
-    if (this.#call.isTaken) this.#kept.length = 0;
-    else this.#kept.push(next);
+    if (this.#call.isTaken) this.#buffer.length = 0;
+    else this.#buffer.push(next);
     return next;
   }
 
@@ -50,7 +50,7 @@ export class OutgoingItems {
       const next = await this.#iterator.next();
       if (next.done === true) return (this.#iterator = undefined);
       const bytes = this.#encode(next.value);
-      if ((this.#keptBytes += ITEM_BYTES + bytes.length) > MAX_KEPT_BYTES) this.#call.isTaken = true;
+      if ((this.#bufferedBytes += ITEM_BYTES + bytes.length) > MAX_BUFFERED_BYTES) this.#call.isTaken = true;
       return bytes;
     } catch (error) {
       this.#call.isTaken = true; // retrying on another server would not help

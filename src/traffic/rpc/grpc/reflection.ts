@@ -11,7 +11,7 @@ const PACKAGES = ['grpc.reflection.v1', 'grpc.reflection.v1alpha'];
 /** The gRPC status codes for a failed reflection request. The stream stays open afterwards. */
 const [INVALID_ARGUMENT, NOT_FOUND] = [3, 5];
 
-interface Question {
+interface ReflectionRequest {
   readonly host?: string;
   readonly fileByFilename?: string;
   readonly fileContainingSymbol?: string;
@@ -27,13 +27,15 @@ export function reflectionServices(routes: ReadonlyMap<string, Route>): Implemen
     output: messageCodec(reflectionFields('ServerReflectionResponse')),
   };
   const codec = { type: PROTOBUF_TYPE, of: () => codecs };
-  const methods = { ServerReflectionInfo: method({ input: type<Question>(), output: type<object>(), stream: 'both' }) };
+  const methods = {
+    ServerReflectionInfo: method({ input: type<ReflectionRequest>(), output: type<object>(), stream: 'both' }),
+  };
   let catalog: Catalog | undefined; // built lazily: most servers get no reflection requests
-  async function* ServerReflectionInfo(questions: AsyncIterable<Question>): AsyncGenerator<object> {
+  async function* ServerReflectionInfo(requests: AsyncIterable<ReflectionRequest>): AsyncGenerator<object> {
     const sent = new Set<Descriptor>();
-    for await (const question of questions) {
+    for await (const request of requests) {
       catalog ??= new Catalog(routes);
-      yield { validHost: question.host, originalRequest: question, ...catalog.answer(question, sent) };
+      yield { validHost: request.host, originalRequest: request, ...catalog.answer(request, sent) };
     }
   }
   return PACKAGES.map((scope) =>
@@ -54,9 +56,9 @@ class Catalog {
   }
 
   /** @param sent - the files already sent on this stream */
-  answer(question: Question, sent: Set<Descriptor>): object {
-    const { fileByFilename: name, fileContainingSymbol: symbol, fileContainingExtension: extension } = question;
-    const { allExtensionNumbersOfType: extended } = question;
+  answer(request: ReflectionRequest, sent: Set<Descriptor>): object {
+    const { fileByFilename: name, fileContainingSymbol: symbol, fileContainingExtension: extension } = request;
+    const { allExtensionNumbersOfType: extended } = request;
     if (name !== undefined) return this.#withImports(this.#files.get(name), sent) ?? notFound('file', name);
     if (symbol !== undefined)
       return this.#withImports(this.#symbols.get(symbol)?.file, sent) ?? notFound('symbol', symbol);
@@ -70,7 +72,7 @@ class Catalog {
       const extensionNumber = [...this.#extensionsOf(extended).keys()];
       return { allExtensionNumbersResponse: { baseTypeName: extended, extensionNumber } };
     }
-    if (question.listServices !== undefined) return { listServicesResponse: { service: this.#services() } };
+    if (request.listServices !== undefined) return { listServicesResponse: { service: this.#services() } };
     return {
       errorResponse: { errorCode: INVALID_ARGUMENT, errorMessage: 'the reflection request is empty or not supported' },
     };
@@ -82,8 +84,8 @@ class Catalog {
 
   /** Maps each extension number of a type to the file that declares it. */
   #extensionsOf(name: string): Map<number, Descriptor> {
-    const found = [...this.#symbols.values()].filter(({ part }) => part['extendee'] === `.${name}`);
-    return new Map(found.map(({ part, file }) => [part['number'] as number, file]));
+    const extensions = [...this.#symbols.values()].filter(({ part }) => part['extendee'] === `.${name}`);
+    return new Map(extensions.map(({ part, file }) => [part['number'] as number, file]));
   }
 
   /**
@@ -93,16 +95,20 @@ class Catalog {
   #withImports(file: Descriptor | undefined, sent: Set<Descriptor>): object | undefined {
     if (file === undefined) return undefined;
     const needed = new Set([file]);
-    for (const one of needed) {
-      sent.add(one);
-      for (const name of one.dependency ?? [])
+    for (const descriptor of needed) {
+      sent.add(descriptor);
+      for (const name of descriptor.dependency ?? [])
         if (!sent.has(this.#files.get(name)!)) needed.add(this.#files.get(name)!);
     }
-    const ordered = [...this.#files.values()].filter((one) => needed.has(one)).reverse();
-    return { fileDescriptorResponse: { fileDescriptorProto: ordered.map((one) => fileDescriptorCodec.encode(one)) } };
+    const ordered = [...this.#files.values()].filter((descriptor) => needed.has(descriptor)).reverse();
+    return {
+      fileDescriptorResponse: {
+        fileDescriptorProto: ordered.map((descriptor) => fileDescriptorCodec.encode(descriptor)),
+      },
+    };
   }
 }
 
-function notFound(what: string, name: string): object {
-  return { errorResponse: { errorCode: NOT_FOUND, errorMessage: `the server has no ${what} ${name.slice(0, 128)}` } };
+function notFound(kind: string, name: string): object {
+  return { errorResponse: { errorCode: NOT_FOUND, errorMessage: `the server has no ${kind} ${name.slice(0, 128)}` } };
 }

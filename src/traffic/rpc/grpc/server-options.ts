@@ -93,7 +93,7 @@ export interface ServerSettings extends Required<Omit<GrpcServerOptions, 'tls' |
 export type SharedSettings = Pick<ServerSettings, 'maxMessageBytes' | 'maxCalls' | 'compresses' | 'keepAliveTimeoutMs'>;
 
 /** The valid range of a duration option, in milliseconds. */
-export const TIME = { min: 1, max: Infinity, integer: false };
+export const TIMEOUT_RANGE = { min: 1, max: Infinity, integer: false };
 
 const KEYS =
   'listen tls http maxMessageBytes maxCalls compression reflection keepAliveMs keepAliveTimeoutMs maxConnectionAgeMs delayMs timeoutMs onError log';
@@ -108,10 +108,10 @@ export function checkServerOptions(options: GrpcServerOptions): ServerSettings {
     http: http === undefined ? undefined : checkFunction('http', http),
     ...checkSharedOptions(options),
     reflection: checkBoolean('reflection', options.reflection ?? true),
-    keepAliveMs: checkNumber('keepAliveMs', options.keepAliveMs ?? 60_000, TIME),
-    maxConnectionAgeMs: checkNumber('maxConnectionAgeMs', options.maxConnectionAgeMs ?? Infinity, TIME),
+    keepAliveMs: checkNumber('keepAliveMs', options.keepAliveMs ?? 60_000, TIMEOUT_RANGE),
+    maxConnectionAgeMs: checkNumber('maxConnectionAgeMs', options.maxConnectionAgeMs ?? Infinity, TIMEOUT_RANGE),
     delayMs: checkNumber('delayMs', options.delayMs ?? 0, { min: 0, integer: false }),
-    timeoutMs: checkNumber('timeoutMs', options.timeoutMs ?? 10_000, { ...TIME, min: 0 }),
+    timeoutMs: checkNumber('timeoutMs', options.timeoutMs ?? 10_000, { ...TIMEOUT_RANGE, min: 0 }),
   };
 }
 
@@ -124,7 +124,7 @@ export function checkSharedOptions(
     maxMessageBytes: checkNumber('maxMessageBytes', maxMessageBytes, { min: 1, max: 2 ** 31 - 1 }),
     maxCalls: checkNumber('maxCalls', options.maxCalls ?? 10_000, { min: 1 }),
     compresses: checkCompression(options.compression),
-    keepAliveTimeoutMs: checkNumber('keepAliveTimeoutMs', options.keepAliveTimeoutMs ?? 20_000, TIME),
+    keepAliveTimeoutMs: checkNumber('keepAliveTimeoutMs', options.keepAliveTimeoutMs ?? 20_000, TIMEOUT_RANGE),
   };
 }
 

@@ -11,12 +11,12 @@ import { fetchListener } from '../../http/node/fetch-listener.js';
 import { GracefulServer } from '../../http/node/graceful-server.js';
 import { PROTOBUF_TYPE } from '../codecs.js';
 import { RpcServer } from '../server.js';
-import { Calls } from './calls.js';
+import { GrpcServerCalls } from './calls.js';
 import { Health } from './health.js';
-import { shareWithHttp2 } from './one-port.js';
+import { shareWithHttp2 } from './shared-port.js';
 import { reflectionServices } from './reflection.js';
 import { checkServerOptions, type GrpcServerOptions, type ServerSettings } from './server-options.js';
-import { Sessions } from './sessions.js';
+import { Http2Sessions } from './sessions.js';
 import { checkGrpcTls, type GrpcTlsOptions } from './tls.js';
 
 /** The state and counts of a {@link GrpcServer}. */
@@ -33,7 +33,7 @@ export interface GrpcServerStatus {
 const MAX_CONNECTIONS = 50_000;
 
 /** Extra time at shutdown for the status of aborted calls to reach their clients. */
-const LAST_WORDS_MS = 250;
+const STATUS_FLUSH_MS = 250;
 
 /** A listening gRPC server. Create one with {@link openGrpcServer}. */
 export class GrpcServer implements AsyncDisposable {
@@ -48,7 +48,7 @@ export class GrpcServer implements AsyncDisposable {
   readonly #report: Report;
   readonly #listener: Server;
   readonly #graceful: GracefulServer;
-  readonly #calls: Calls;
+  readonly #calls: GrpcServerCalls;
   readonly #health: Health;
   /** The RPC servers for the built-in health and reflection services. */
   readonly #builtIn: readonly RpcServer[];
@@ -62,7 +62,7 @@ export class GrpcServer implements AsyncDisposable {
     const reporting: ReportOptions = pickOptions(options, 'onError log');
     const onRequest = fetchListener(http, reporting);
     this.#report = reporter(options, 'the gRPC server has a problem');
-    this.#calls = new Calls(this.#settings, clock, this.#report);
+    this.#calls = new GrpcServerCalls(this.#settings, clock, this.#report);
     this.#health = new Health(servicesOf(server), () => !this.#closing && server.status().state === 'open');
     const shared = { clock, onError: this.#report };
     const reflection = settings.reflection ? reflectionServices(server.routes) : [];
@@ -70,17 +70,17 @@ export class GrpcServer implements AsyncDisposable {
       new RpcServer({ ...shared, services: [this.#health.implementation] }), // no middleware: probes have no credentials
       new RpcServer({ ...shared, services: reflection, middleware: server.middleware }),
     ];
-    const sessions = new Sessions({
+    const sessions = new Http2Sessions({
       keepAlive: { clock, intervalMs: settings.keepAliveMs, timeoutMs: settings.keepAliveTimeoutMs },
       maxAgeMs: settings.maxConnectionAgeMs,
-      onCall: (stream, fields, from) => this.#calls.take(stream, fields, from, this.#serverOf(fields[':path'])),
+      onCall: (stream, fields, from) => this.#calls.accept(stream, fields, from, this.#serverOf(fields[':path'])),
       onRequest,
     });
     const secure = { ...tls, requestCert: tls?.ca !== undefined, ALPNProtocols: ['h2', 'http/1.1'] };
     this.#listener = tls === undefined ? createServer(onRequest) : createSecureServer(secure, onRequest);
     this.#listener.maxConnections = MAX_CONNECTIONS;
     shareWithHttp2(this.#listener, clock, (socket) => sessions.serve(socket));
-    const closing = { delayMs, timeoutMs: timeoutMs + LAST_WORDS_MS };
+    const closing = { delayMs, timeoutMs: timeoutMs + STATUS_FLUSH_MS };
     this.#graceful = new GracefulServer(this.#listener, { ...closing, ...reporting, clock });
     this.checks = this.#graceful.checks;
     onAbort(this.#graceful.signal, () => {
@@ -159,7 +159,7 @@ export class GrpcServer implements AsyncDisposable {
 
   async #close(): Promise<void> {
     const { delayMs, timeoutMs } = this.#settings;
-    this.#health.changed();
+    this.#health.notify();
     const closed = this.#graceful.close();
     await waitAtMost({ clock: this.#server.clock, timeoutMs: delayMs + timeoutMs }, closed);
     const { size } = this.#calls;

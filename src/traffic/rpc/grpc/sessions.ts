@@ -6,11 +6,11 @@ import { systemRandom } from '../../../base/core/system.js';
 import { after } from '../../../base/waiting/index.js';
 import { namesIn } from '../../../io/transport/tcp/certificate.js';
 import { codecTypeOf } from './fields.js';
-import { keepAlive, TCP_KEEP_ALIVE_MS, type KeepAlive } from './keep-alive.js';
+import { keepAlive, TCP_KEEP_ALIVE_MS, type KeepAliveOptions } from './keep-alive.js';
 
 /** Options of {@link Http2Sessions}. */
-export interface SessionsOptions {
-  readonly keepAlive: KeepAlive;
+export interface Http2SessionsOptions {
+  readonly keepAlive: KeepAliveOptions;
   readonly maxAgeMs: number;
   /** @param from - the caller's identity */
   readonly onCall: (stream: ServerHttp2Stream, fields: IncomingHttpHeaders, from: string) => void;
@@ -37,16 +37,16 @@ const MAX_STREAMS = 10_000;
  * The burst and per-second rate of cancellations above which a client is disconnected. Node.js 20 always uses 1000
  * and 33.
  */
-const RESETS = { streamResetBurst: 10 * MAX_STREAMS, streamResetRate: MAX_STREAMS };
+const RESET_LIMITS = { streamResetBurst: 10 * MAX_STREAMS, streamResetRate: MAX_STREAMS };
 
 /** A server's HTTP/2 connections. */
-export class Sessions {
-  readonly #options: SessionsOptions;
+export class Http2Sessions {
+  readonly #options: Http2SessionsOptions;
   readonly #open = new Set<ServerHttp2Session>();
-  readonly #server = createServer({ ...sessionOptions({ maxConcurrentStreams: MAX_STREAMS }), ...RESETS });
+  readonly #server = createServer({ ...sessionOptions({ maxConcurrentStreams: MAX_STREAMS }), ...RESET_LIMITS });
   #isDraining = false;
 
-  constructor(options: SessionsOptions) {
+  constructor(options: Http2SessionsOptions) {
     this.#options = options;
     this.#server.on('session', (session) => this.#add(session));
   }
@@ -69,7 +69,7 @@ export class Sessions {
 
   #add(session: ServerHttp2Session): void {
     const { onCall, onRequest } = this.#options;
-    const from = nameOf(session.socket);
+    const from = peerNameOf(session.socket);
     this.#open.add(session.once('close', () => this.#open.delete(session)));
     session.on('error', () => {}); // the session's calls are cancelled anyway
     session.on('stream', (stream, fields, _flags, raw?: string[]) => {
@@ -87,7 +87,7 @@ export class Sessions {
   }
 }
 
-function nameOf(socket: Socket): string {
+function peerNameOf(socket: Socket): string {
   const certificate = socket instanceof TLSSocket ? socket.getPeerX509Certificate() : undefined;
   const { ids = [], hosts = [] } = certificate === undefined ? {} : namesIn(certificate);
   return ids[0] ?? hosts[0] ?? 'grpc';

@@ -13,26 +13,26 @@ type Declaration = readonly [number: number, type: string, kind?: string];
 
 type Messages = Readonly<Record<string, Readonly<Record<string, Declaration>>>>;
 
-const [ASKED, ANSWERED] = ['message_request', 'message_response'];
+const [REQUEST_ONEOF, RESPONSE_ONEOF] = ['message_request', 'message_response'];
 
 /** The reflection messages, which are identical in v1 and v1alpha. */
 const REFLECTION: Messages = {
   ServerReflectionRequest: {
     host: [1, 'string'],
-    file_by_filename: [3, 'string', ASKED],
-    file_containing_symbol: [4, 'string', ASKED],
-    file_containing_extension: [5, 'ExtensionRequest', ASKED],
-    all_extension_numbers_of_type: [6, 'string', ASKED],
-    list_services: [7, 'string', ASKED],
+    file_by_filename: [3, 'string', REQUEST_ONEOF],
+    file_containing_symbol: [4, 'string', REQUEST_ONEOF],
+    file_containing_extension: [5, 'ExtensionRequest', REQUEST_ONEOF],
+    all_extension_numbers_of_type: [6, 'string', REQUEST_ONEOF],
+    list_services: [7, 'string', REQUEST_ONEOF],
   },
   ExtensionRequest: { containing_type: [1, 'string'], extension_number: [2, 'int32'] },
   ServerReflectionResponse: {
     valid_host: [1, 'string'],
     original_request: [2, 'ServerReflectionRequest'],
-    file_descriptor_response: [4, 'FileDescriptorResponse', ANSWERED],
-    all_extension_numbers_response: [5, 'ExtensionNumberResponse', ANSWERED],
-    list_services_response: [6, 'ListServiceResponse', ANSWERED],
-    error_response: [7, 'ErrorResponse', ANSWERED],
+    file_descriptor_response: [4, 'FileDescriptorResponse', RESPONSE_ONEOF],
+    all_extension_numbers_response: [5, 'ExtensionNumberResponse', RESPONSE_ONEOF],
+    list_services_response: [6, 'ListServiceResponse', RESPONSE_ONEOF],
+    error_response: [7, 'ErrorResponse', RESPONSE_ONEOF],
   },
   FileDescriptorResponse: { file_descriptor_proto: [1, 'bytes', 'repeated'] },
   ExtensionNumberResponse: { base_type_name: [1, 'string'], extension_number: [2, 'int32', 'repeated'] },

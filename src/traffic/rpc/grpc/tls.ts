@@ -1,5 +1,10 @@
 import { checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { checkAuthorities, checkIdentity, usable, type Pem } from '../../../io/transport/tcp/tls-options.js';
+import {
+  checkAuthorities,
+  checkIdentity,
+  checkSecureContext,
+  type Pem,
+} from '../../../io/transport/tcp/tls-options.js';
 
 /** The certificates of a gRPC server or client. TLS 1.2 and 1.3 are supported. */
 export interface GrpcTlsOptions {
@@ -26,10 +31,11 @@ export interface TlsContext {
 /** @throws InvalidOptionError, whose message never includes a key */
 export function checkGrpcTls(tls: GrpcTlsOptions, side: 'server' | 'client'): TlsContext {
   checkOptionKeys('tls', checkOptions('tls', tls, 'an object { cert, key, ca }'), 'cert key ca');
-  const own = side === 'server' || tls.cert !== undefined || tls.key !== undefined ? checkIdentity(tls) : undefined;
-  return usable({
+  const identity =
+    side === 'server' || tls.cert !== undefined || tls.key !== undefined ? checkIdentity(tls) : undefined;
+  return checkSecureContext({
     minVersion: 'TLSv1.2',
-    ...(own && { cert: own.cert.text, key: own.key.text }),
+    ...(identity && { cert: identity.cert.text, key: identity.key.text }),
     ...(tls.ca !== undefined && { ca: checkAuthorities(tls.ca) }),
   });
 }

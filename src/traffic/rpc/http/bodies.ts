@@ -1,9 +1,9 @@
-import { Gathered, readBody } from '../../../base/core/body.js';
+import { ByteCollector, readBody } from '../../../base/core/body.js';
 import type { Clock } from '../../../base/core/clock.js';
 import { QuorateError } from '../../../base/core/errors.js';
 import { soon } from '../../../base/waiting/index.js';
 import type { Envelope, Framing } from '../envelopes.js';
-import { Messages, type MessageLimits } from '../messages.js';
+import { MessageReader, type MessageLimits } from '../message-reader.js';
 
 /** The buffer size of a streamed body, in bytes. A single item may exceed it. */
 const BUFFERED_BYTES = 1 << 16;
@@ -12,23 +12,23 @@ const BUFFERED_BYTES = 1 << 16;
 export class BodyWriter {
   readonly body: ReadableStream<Uint8Array<ArrayBuffer>>;
   /** Whether the body has ended or been cancelled. */
-  isOver = false;
+  isEnded = false;
   readonly #clock: Clock;
-  readonly #waiting = new Gathered();
+  readonly #buffer = new ByteCollector();
   #controller!: ReadableStreamDefaultController<Uint8Array>;
   #isFlushing = false;
   #wake: () => void = () => {};
 
-  /** @param onLeft - called when the reader cancels the body */
-  constructor(clock: Clock, onLeft: () => void) {
+  /** @param onCancel - called when the reader cancels the body */
+  constructor(clock: Clock, onCancel: () => void) {
     this.#clock = clock;
     const source: UnderlyingDefaultSource<Uint8Array<ArrayBuffer>> = {
       start: (controller) => void (this.#controller = controller),
       pull: () => this.#flushSoon(),
       cancel: () => {
-        this.isOver = true;
+        this.isEnded = true;
         this.#wake();
-        onLeft();
+        onCancel();
       },
     };
     this.body = new ReadableStream(source, { highWaterMark: BUFFERED_BYTES, size: ({ length }) => length });
@@ -37,53 +37,53 @@ export class BodyWriter {
   /** Writes bytes, and waits while the buffer is full. */
   async write(bytes: Uint8Array): Promise<void> {
     this.#add(bytes);
-    while (this.#waiting.length >= BUFFERED_BYTES && !this.isOver)
+    while (this.#buffer.length >= BUFFERED_BYTES && !this.isEnded)
       await new Promise<void>((resolve) => (this.#wake = resolve));
   }
 
   /** Writes keep-alive bytes, unless data is already buffered. */
-  touch(filler: Uint8Array): void {
-    if (this.#waiting.length === 0 && this.#controller.desiredSize === BUFFERED_BYTES) this.#add(filler);
+  keepAlive(filler: Uint8Array): void {
+    if (this.#buffer.length === 0 && this.#controller.desiredSize === BUFFERED_BYTES) this.#add(filler);
   }
 
   /** Ends the body, after the last bytes if there are any. */
   end(last?: Uint8Array): void {
-    if (this.isOver) return;
-    if (last !== undefined) this.#waiting.add(last);
-    if (this.#waiting.length > 0) this.#controller.enqueue(this.#waiting.take());
-    this.isOver = true;
+    if (this.isEnded) return;
+    if (last !== undefined) this.#buffer.add(last);
+    if (this.#buffer.length > 0) this.#controller.enqueue(this.#buffer.take());
+    this.isEnded = true;
     this.#controller.close();
   }
 
   /** Discards unread data, and fails the reader with `reason`. */
   reset(reason: Error): void {
-    this.isOver = true;
+    this.isEnded = true;
     this.#controller.error(reason);
     this.#wake();
   }
 
   #add(bytes: Uint8Array): void {
-    if (this.isOver) return;
-    this.#waiting.add(bytes);
+    if (this.isEnded) return;
+    this.#buffer.add(bytes);
     this.#flushSoon();
   }
 
   #flushSoon(): void {
-    if (this.#isFlushing || this.#waiting.length === 0) return;
+    if (this.#isFlushing || this.#buffer.length === 0) return;
     this.#isFlushing = true;
     soon(this.#clock, this.#flush);
   }
 
   readonly #flush = (): void => {
     this.#isFlushing = false;
-    if (this.isOver || this.#waiting.length === 0 || this.#controller.desiredSize! <= 0) return;
-    this.#controller.enqueue(this.#waiting.take());
+    if (this.isEnded || this.#buffer.length === 0 || this.#controller.desiredSize! <= 0) return;
+    this.#controller.enqueue(this.#buffer.take());
     this.#wake();
   };
 }
 
 /** Reads messages from a body on demand. */
-export class BodyMessages extends Messages {
+export class BodyMessages extends MessageReader {
   readonly #reader: ReadableStreamDefaultReader<Uint8Array> | undefined;
 
   constructor(body: ReadableStream<Uint8Array> | null, framing: Framing, limits: MessageLimits, encoding?: string) {
@@ -115,18 +115,18 @@ export function streamOf(bytes: Uint8Array): ReadableStream<Uint8Array<ArrayBuff
 
 /** A framing that treats a request's whole body as one message. */
 export function wholeBody(request: Request, { maxBytes, remedy }: MessageLimits, flags = 0): Framing {
-  const gathered = new Gathered();
+  const buffer = new ByteCollector();
   const framing = {
-    heldBytes: 0,
-    push(piece: Uint8Array): void {
-      const length = gathered.length + piece.length;
+    bufferedBytes: 0,
+    push(chunk: Uint8Array): void {
+      const length = buffer.length + chunk.length;
       if (length > maxBytes) throw new QuorateError('too-large', `the body has more than ${maxBytes} bytes; ${remedy}`);
-      gathered.add(piece);
-      framing.heldBytes = length;
+      buffer.add(chunk);
+      framing.bufferedBytes = length;
     },
-    end(found: (envelope: Envelope) => void): void {
-      if (gathered.length === 0 && lengthOf(request) > 0) throw bodyIsGone();
-      found({ flags, bytes: gathered.take() });
+    end(onMessage: (envelope: Envelope) => void): void {
+      if (buffer.length === 0 && lengthOf(request) > 0) throw bodyConsumedError();
+      onMessage({ flags, bytes: buffer.take() });
     },
   };
   return framing;
@@ -134,7 +134,7 @@ export function wholeBody(request: Request, { maxBytes, remedy }: MessageLimits,
 
 /** The body of a request. @throws TypeError when something else has read it */
 export function bodyOf(request: Request): Request['body'] {
-  if (request.bodyUsed || (request.body === null && lengthOf(request) > 0)) throw bodyIsGone();
+  if (request.bodyUsed || (request.body === null && lengthOf(request) > 0)) throw bodyConsumedError();
   return request.body;
 }
 
@@ -143,6 +143,6 @@ function lengthOf({ headers }: Request): number {
 }
 
 /** The error for an already consumed body. It is a `TypeError`, so that it goes to `onError` as an application bug. */
-export function bodyIsGone(): TypeError {
+export function bodyConsumedError(): TypeError {
   return new TypeError('the body of the request was read already; call httpHandler before any body parser');
 }

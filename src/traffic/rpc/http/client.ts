@@ -22,7 +22,7 @@ import {
   type MethodCodecs,
 } from '../codecs.js';
 import { streamsInput, type Methods, type ServiceDefinition } from '../contract.js';
-import { afterEffect, noteCallError } from '../errors.js';
+import { withUnknownOutcome, markCallError } from '../errors.js';
 import { json, mappingOf, type JsonMapping } from '../json.js';
 import { formatMetadata } from '../metadata.js';
 import type { Middleware } from '../middleware.js';
@@ -35,7 +35,7 @@ import { LIMITED_LINES, lineOf, LINES_TYPE, linesIn, MAX_ITEM_BYTES, parseLine }
 import {
   callError,
   errorOf,
-  foreign,
+  notRpcError,
   hasNoValue,
   MAX_TIMEOUT,
   readError,
@@ -102,11 +102,15 @@ export function httpClient(options: HttpClientOptions): HttpClient {
   return {
     service(definition) {
       const { codec } = Object(definition) as ServiceDefinition;
-      const own =
+      const serviceSender =
         codec === undefined
           ? sender
           : { ...sender, codec, negotiation: new Negotiation(preferredCodecs(codec, codecs), clock) };
-      return serviceClient(definition, { ...settings, codecs, send: (input, call) => send(input, call, own) });
+      return serviceClient(definition, {
+        ...settings,
+        codecs,
+        send: (input, call) => send(input, call, serviceSender),
+      });
     },
   };
 }
@@ -131,29 +135,29 @@ interface Exchange {
    * Aborts the request. A streaming call is also aborted after its response, which may arrive before all items are
    * sent.
    */
-  readonly over: AbortController;
+  readonly controller: AbortController;
 }
 
 async function send(input: unknown, call: OutgoingCall, sender: Sender): Promise<unknown> {
   const { service, method, metadata, timeoutMs, signal } = call;
   formatMetadata(metadata); // called only to validate
-  const over = new AbortController();
-  callTimeouts.set(over.signal, Math.min(timeoutMs, MAX_TIMEOUT));
+  const controller = new AbortController();
+  callTimeouts.set(controller.signal, Math.min(timeoutMs, MAX_TIMEOUT));
   const unwatch = watchLimit(
     { clock: sender.clock, timeoutMs, signal },
-    () => over.abort(new TimeoutError(`${service}/${method}`, timeoutMs)),
-    (reason) => over.abort(reason),
+    () => controller.abort(new TimeoutError(`${service}/${method}`, timeoutMs)),
+    (reason) => controller.abort(reason),
   );
   try {
-    if (call.stream !== 'none') return await callWithStreams(input, { call, sender, over });
-    return await unlessAborted(request(input, { call, sender, over }), over.signal);
+    if (call.stream !== 'none') return await callWithStreams(input, { call, sender, controller });
+    return await unlessAborted(request(input, { call, sender, controller }), controller.signal);
   } catch (cause) {
-    const error = callError(cause, over.signal);
-    noteCallError(error);
+    const error = callError(cause, controller.signal);
+    markCallError(error);
     throw error;
   } finally {
     unwatch();
-    if (call.stream !== 'none') over.abort(new ClosedError('the stream'));
+    if (call.stream !== 'none') controller.abort(new ClosedError('the stream'));
   }
 }
 
@@ -164,8 +168,8 @@ async function request(input: unknown, exchange: Exchange): Promise<unknown> {
   const agreed = negotiation.choose('', call);
   const { type, input: inputCodec, output: outputCodec } = agreed ?? common;
   try {
-    const { type: sent, bytes } = writeValue(input, type, inputCodec);
-    const response = await post(exchange, input === undefined ? undefined : bytes, sent, type);
+    const { type: sentType, bytes } = writeValue(input, type, inputCodec);
+    const response = await post(exchange, input === undefined ? undefined : bytes, sentType, type);
     const output = await bytesOf(response);
     return hasNoValue(response) ? null : decodeOutput(outputCodec, output);
   } catch (error) {
@@ -178,34 +182,40 @@ async function request(input: unknown, exchange: Exchange): Promise<unknown> {
  * Protocol and hop-by-hop headers, which are not sent as metadata. They can appear when a handler forwards all its
  * incoming metadata.
  */
-const OWN_FIELDS = /^(connection|content-(encoding|length)|expect|keep-alive|timeout-ms|transfer-encoding|upgrade)$/;
+const RESERVED_HEADERS =
+  /^(connection|content-(encoding|length)|expect|keep-alive|timeout-ms|transfer-encoding|upgrade)$/;
 
 /**
  * Sends a call's HTTP request with the given request and response content types.
  *
  * @throws the server's error, if it sent one
  */
-async function post({ call, sender, over }: Exchange, body: unknown, type: string, accept: string): Promise<Response> {
+async function post(
+  { call, sender, controller }: Exchange,
+  body: unknown,
+  type: string,
+  accept: string,
+): Promise<Response> {
   const { service, method, metadata, timeoutMs, idempotent } = call;
   const { fetch, prefix, clock } = sender;
-  const asked = accept === LINES_TYPE ? LIMITED_LINES : accept;
+  const acceptedType = accept === LINES_TYPE ? LIMITED_LINES : accept;
   const init: RequestInit & { readonly duplex?: 'half' } = {
     method: idempotent ? 'PUT' : 'POST',
     headers: {
-      ...Object.fromEntries(Object.entries(metadata).filter(([name]) => !OWN_FIELDS.test(name))),
-      accept: COMMON_CODECS.has(accept) ? accept : `${asked}, ${JSON_TYPE}`, // JSON is needed for errors
+      ...Object.fromEntries(Object.entries(metadata).filter(([name]) => !RESERVED_HEADERS.test(name))),
+      accept: COMMON_CODECS.has(accept) ? accept : `${acceptedType}, ${JSON_TYPE}`, // JSON is needed for errors
       'content-type': type,
       ...(timeoutMs <= MAX_TIMEOUT && { [TIMEOUT]: String(Math.ceil(timeoutMs)) }),
     },
-    signal: over.signal,
+    signal: controller.signal,
     ...(body !== undefined && { body: body as BodyInit }),
     ...(body instanceof ReadableStream && { duplex: 'half' }),
   };
   const path = `/${service}/${method}`;
   const response = await fetch(prefix + path, init);
   if (!response.ok) throw await errorOf(response, clock);
-  const isElsewhere = response.redirected && !new URL(response.url).pathname.endsWith(path); // such as a login page
-  if (isElsewhere || typeOf(response) !== accept) throw foreign(response, clock);
+  const isForeignRedirect = response.redirected && !new URL(response.url).pathname.endsWith(path); // such as a login page
+  if (isForeignRedirect || typeOf(response) !== accept) throw notRpcError(response, clock);
   return response;
 }
 
@@ -215,7 +225,7 @@ async function bytesOf(response: Response): Promise<Uint8Array> {
 
 /** Makes a streaming call. Resolves when the call ends, with its output unless that is streamed. */
 async function callWithStreams(input: unknown, exchange: Exchange): Promise<unknown> {
-  const { call, sender, over } = exchange;
+  const { call, sender, controller } = exchange;
   const sendsItems = streamsInput(call.stream);
   const codecs = sender.codec?.of(call.service, call.method)?.json ?? { input: json, output: json };
   const body = sendsItems
@@ -230,13 +240,17 @@ async function callWithStreams(input: unknown, exchange: Exchange): Promise<unkn
     call.reader ? LINES_TYPE : JSON_TYPE,
   );
   if (call.reader === undefined) return decodeOutput(codecs.output, await bytesOf(response));
-  const read = deferred();
-  call.reader.onItems(itemsOf(response, mappingOf(codecs.output), exchange, read));
-  return unlessAborted(read.promise, over.signal);
+  const finished = deferred();
+  call.reader.onItems(itemsOf(response, mappingOf(codecs.output), exchange, finished));
+  return unlessAborted(finished.promise, controller.signal);
 }
 
 /** Encodes the client's items as an NDJSON request body. */
-function linesOf(items: AsyncIterable<unknown>, mapping: JsonMapping, { sender, over }: Exchange): ReadableStream {
+function linesOf(
+  items: AsyncIterable<unknown>,
+  mapping: JsonMapping,
+  { sender, controller }: Exchange,
+): ReadableStream {
   if (!canStreamBodies()) {
     const remedy = 'use rpcClient with WebSockets, or a method that takes a list';
     throw new QuorateError('not-supported', `this platform's fetch cannot send a stream; ${remedy}`);
@@ -245,10 +259,10 @@ function linesOf(items: AsyncIterable<unknown>, mapping: JsonMapping, { sender, 
   const stopped = new ClosedError('the stream');
   const stop = (): void => sending.end(stopped);
   const lines = new BodyWriter(sender.clock, stop);
-  onAbort(over.signal, stop);
+  onAbort(controller.signal, stop);
   sendEach(items, sending, (item) => sending.wait(() => lines.write(lineOf(mapping.toJson(item))))).then(
     () => lines.end(),
-    (error: unknown) => error !== stopped && over.abort(afterEffect(error)), // a server that stops reading may still respond
+    (error: unknown) => error !== stopped && controller.abort(withUnknownOutcome(error)), // a server that stops reading may still respond
   );
   return lines.body;
 }
@@ -272,7 +286,7 @@ function decodeItem(mapping: JsonMapping, item: unknown): unknown {
   try {
     return mapping.fromJson(item);
   } catch (error) {
-    throw afterEffect(error);
+    throw withUnknownOutcome(error);
   }
 }
 
@@ -280,24 +294,24 @@ function decodeItem(mapping: JsonMapping, item: unknown): unknown {
 async function* itemsOf(
   response: Response,
   mapping: JsonMapping,
-  { sender, over }: Exchange,
-  read: Deferred,
+  { sender, controller }: Exchange,
+  finished: Deferred,
 ): AsyncGenerator<unknown, void, undefined> {
   const lines = linesIn(response.body, MAX_ITEM_BYTES);
   let count = 0;
   try {
     for (let line; (line = await lines.next()) !== undefined;) {
       const { result, error, end } = Object(parseLine(line)) as Readonly<Record<string, unknown>>;
-      if (end === count) return read.resolve();
+      if (end === count) return finished.resolve();
       if (end !== undefined) break;
-      if (result === undefined) throw readError(error) ?? foreign(response, sender.clock);
+      if (result === undefined) throw readError(error) ?? notRpcError(response, sender.clock);
       count++;
       yield decodeItem(mapping, result);
     }
     throw new QuorateError('connection-lost', 'the stream was cut off before its end', { outcome: 'unknown' });
   } catch (cause) {
-    const error = callError(cause, over.signal);
-    read.reject(error);
+    const error = callError(cause, controller.signal);
+    finished.reject(error);
     throw error;
   } finally {
     lines.fail(undefined); // frees the connection

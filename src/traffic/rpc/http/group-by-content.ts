@@ -3,7 +3,7 @@ import {
   escapeBytes,
   fieldValue,
   headerKey,
-  isLookup,
+  hasGetMethod,
   splitTarget,
   type HttpRequest,
 } from '../../balancer/keys/http-request.js';
@@ -44,8 +44,8 @@ export function groupByContent<Group>(
   const languages = all.flatMap(({ language }) => (language === undefined ? [] : [language.toLowerCase()]));
   const tests = all.map((rule) => testsOf(rule, languages));
   return (request) => {
-    const found = tests.findIndex((each) => each.every((test) => test(request)));
-    return found === -1 ? fallback : all[found]!.group;
+    const index = tests.findIndex((ruleTests) => ruleTests.every((test) => test(request)));
+    return index === -1 ? fallback : all[index]!.group;
   };
 }
 
@@ -55,12 +55,12 @@ function testsOf({ host, path, headers = {}, language }: ContentRule<unknown>, l
     return (request) => field(request) === value;
   });
   if (path !== undefined) {
-    const start = normalPath(`${path}x`).slice(0, -1); // the x keeps a prefix such as `/.` from being removed as a dot segment
+    const start = normalizePath(`${path}x`).slice(0, -1); // the x keeps a prefix such as `/.` from being removed as a dot segment
     tests.push((request) => pathOf(request).startsWith(start));
   }
   if (host !== undefined) {
-    const wanted = normalHost(host);
-    tests.push((request) => fitsHost(wanted, hostOf(request)));
+    const pattern = normalizeHost(host);
+    tests.push((request) => matchesHost(pattern, hostOf(request)));
   }
   if (language !== undefined) {
     const accepted = headerKey('accept-language');
@@ -70,14 +70,14 @@ function testsOf({ host, path, headers = {}, language }: ContentRule<unknown>, l
 }
 
 function pathOf({ url = '/' }: HttpRequest): string {
-  return normalPath(escapeBytes(splitTarget(url).path));
+  return normalizePath(escapeBytes(splitTarget(url).path));
 }
 
 /**
  * Normalises a path: resolves dot segments, and decodes each escape to one character. `%2F` is not a slash, so it stays
  * encoded.
  */
-function normalPath(path: string): string {
+function normalizePath(path: string): string {
   if (!path.startsWith('/')) return path;
   const { pathname, search } = new URL(`http://host${path}`); // with a host in front, `//a` parses as a path
   return (pathname + search).replace(/%([\da-f]{2})/gi, (escape, hex: string) =>
@@ -92,16 +92,16 @@ function normalPath(path: string): string {
 function hostOf({ url = '/', headers }: HttpRequest): string {
   const { authority } = splitTarget(url);
   const field = fieldValue(headers, 'host');
-  const host = isLookup(headers) ? field || authority : (authority ?? fieldValue(headers, ':authority') ?? field);
-  return normalHost(host?.replace(/:\d*$/, '') ?? '');
+  const host = hasGetMethod(headers) ? field || authority : (authority ?? fieldValue(headers, ':authority') ?? field);
+  return normalizeHost(host?.replace(/:\d*$/, '') ?? '');
 }
 
-function normalHost(host: string): string {
+function normalizeHost(host: string): string {
   return host.toLowerCase().replace(/\.$/, '');
 }
 
-function fitsHost(wanted: string, host: string): boolean {
-  return wanted.startsWith('*.') ? host.endsWith(wanted.slice(1)) : host === wanted;
+function matchesHost(pattern: string, host: string): boolean {
+  return pattern.startsWith('*.') ? host.endsWith(pattern.slice(1)) : host === pattern;
 }
 
 /**
@@ -109,10 +109,10 @@ function fitsHost(wanted: string, host: string): boolean {
  */
 function bestLanguage(field: string, languages: readonly string[]): string | undefined {
   const ranges = field.toLowerCase().split(',').map(rangeOf);
-  const liked = ranges.filter(({ quality }) => quality > 0).sort((a, b) => b.quality - a.quality);
-  for (const { name } of liked) {
-    const found = languages.find((language) => name === language || name.startsWith(`${language}-`));
-    if (found !== undefined) return found;
+  const ranked = ranges.filter(({ quality }) => quality > 0).sort((a, b) => b.quality - a.quality);
+  for (const { name } of ranked) {
+    const match = languages.find((language) => name === language || name.startsWith(`${language}-`));
+    if (match !== undefined) return match;
   }
   return undefined;
 }

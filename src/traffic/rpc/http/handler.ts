@@ -3,7 +3,7 @@ import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/o
 import { reporter, type LogOptions } from '../../../base/core/report.js';
 import { RequestError } from '../../../io/requests/request.js';
 import { JSON_TYPE } from '../codecs.js';
-import { Memory } from '../memory.js';
+import { MessageMemory } from '../memory.js';
 import type { RpcServer } from '../server.js';
 import { ConnectCall } from './connect/call.js';
 import { STREAM_TYPES, VERSION } from './connect/wire.js';
@@ -65,7 +65,7 @@ export function httpHandler(
   const maxBodyBytes = checkNumber('maxBodyBytes', options.maxBodyBytes ?? 8 << 20, { min: 1 });
   const report = reporter(options, 'httpHandler could not serve a request');
   const calls = new CallLimit(options);
-  const settings = { server, prefix, maxBodyBytes, challenge, report, calls, memory: new Memory(server.clock) };
+  const settings = { server, prefix, maxBodyBytes, challenge, report, calls, memory: new MessageMemory(server.clock) };
   const ownTypes = new Set([...server.routes.values()].flatMap(({ codecs }) => [...codecs.keys()]));
   return async (request) => {
     const protocol = protocolOf(request, ownTypes);

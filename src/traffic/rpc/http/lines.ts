@@ -1,9 +1,9 @@
-import { Gathered } from '../../../base/core/body.js';
+import { ByteCollector } from '../../../base/core/body.js';
 import { MalformedError, QuorateError } from '../../../base/core/errors.js';
 import type { Framing } from '../envelopes.js';
 import { json } from '../json.js';
-import type { InputRoom } from '../memory.js';
-import type { Messages } from '../messages.js';
+import type { InputQuota } from '../memory.js';
+import type { MessageReader } from '../message-reader.js';
 import { BodyMessages } from './bodies.js';
 
 /** The content type of streams: a line of JSON for each item. */
@@ -40,29 +40,29 @@ export function lineOf(value: unknown, maxBytes = Infinity): Uint8Array {
 }
 
 /** Reads a body's non-blank lines. @param maxBytes - the maximum length of a line */
-export function linesIn(body: ReadableStream<Uint8Array> | null, maxBytes: number, room?: InputRoom): Messages {
-  const line = new Gathered();
-  const gather = (piece: Uint8Array): Gathered => {
-    if (line.length + piece.length > maxBytes) throw tooLarge(maxBytes);
-    line.add(piece);
+export function linesIn(body: ReadableStream<Uint8Array> | null, maxBytes: number, quota?: InputQuota): MessageReader {
+  const line = new ByteCollector();
+  const append = (chunk: Uint8Array): ByteCollector => {
+    if (line.length + chunk.length > maxBytes) throw tooLarge(maxBytes);
+    line.add(chunk);
     return line;
   };
   const framing: Framing = {
-    get heldBytes() {
+    get bufferedBytes() {
       return line.length;
     },
-    push(piece, found) {
+    push(chunk, onMessage) {
       let start = 0;
-      for (let end; (end = piece.indexOf(NEWLINE, start)) !== -1; start = end + 1) {
-        const last = piece.subarray(start, end);
-        const bytes = line.length === 0 && last.length <= maxBytes ? last : gather(last).take(); // most lines need no copy
-        if (!isBlank(bytes)) found({ flags: 0, bytes });
+      for (let end; (end = chunk.indexOf(NEWLINE, start)) !== -1; start = end + 1) {
+        const last = chunk.subarray(start, end);
+        const bytes = line.length === 0 && last.length <= maxBytes ? last : append(last).take(); // most lines need no copy
+        if (!isBlank(bytes)) onMessage({ flags: 0, bytes });
       }
-      gather(piece.subarray(start));
+      append(chunk.subarray(start));
     },
-    end: (found) => framing.push(EMPTY_LINE, found),
+    end: (onMessage) => framing.push(EMPTY_LINE, onMessage),
   };
-  return new BodyMessages(body, framing, { maxBytes, remedy: REMEDY, room });
+  return new BodyMessages(body, framing, { maxBytes, remedy: REMEDY, room: quota });
 }
 
 function tooLarge(maxBytes: number): QuorateError {

@@ -2,26 +2,26 @@ import type { Cancel } from '../../../base/core/clock.js';
 import { httpStatusOf } from '../../../base/core/error-meaning.js';
 import type { Report } from '../../../base/core/report.js';
 import { RequestError } from '../../../io/requests/request.js';
-import { COMMON_CODECS, JSON_TYPE, unsupported } from '../codecs.js';
+import { COMMON_CODECS, JSON_TYPE, unsupportedTypeError } from '../codecs.js';
 import { streamsInput, streamsOutput } from '../contract.js';
-import { cancelled, notEncodable, toldOf } from '../errors.js';
+import { cancelled, notEncodable, toPublicError } from '../errors.js';
 import { ENDED } from '../incoming-call.js';
 import { mappingOf } from '../json.js';
 import type { Metadata } from '../metadata.js';
-import { bodyIsGone, BodyMessages, bodyOf, wholeBody } from './bodies.js';
+import { bodyConsumedError, BodyMessages, bodyOf, wholeBody } from './bodies.js';
 import { EMPTY_LINE, lineOf, LINES_TYPE, linesIn, maxItemBytesOf, parseLine } from './lines.js';
 import { FetchCall, pathOf } from './serving.js';
 import { answerType, hasNoValue, parseTimeout, TIMEOUT, typeOf, writeError, writeValue } from './wire.js';
 
 /** The interval between keep-alive lines in a stream. Proxies often time out after a minute of silence. */
-const TOUCH_MS = 15_000;
+const KEEP_ALIVE_MS = 15_000;
 
 /** A call in the native HTTP protocol. Streams are sent as JSON lines. */
 export class PlainCall extends FetchCall {
   readonly metadata: Metadata = Object.fromEntries(this.request.headers);
   protected allowed = ['POST', 'PUT'];
   #maxItemBytes = Infinity;
-  #stopTouching: Cancel | undefined;
+  #stopKeepAlive: Cancel | undefined;
 
   protected async read(): Promise<Uint8Array | null> {
     const { request } = this;
@@ -31,17 +31,17 @@ export class PlainCall extends FetchCall {
     const { stream, codecs, takesInput } = this.server.route(this.path);
     const timeoutMs = parseTimeout(request.headers.get(TIMEOUT));
     const type = typeOf(request);
-    const known = streamsInput(stream) ? new Map([[LINES_TYPE, codecs.get(JSON_TYPE)!]]) : codecs;
-    const input = known.get(type ?? JSON_TYPE)?.input;
-    if (input === undefined) throw unsupported(type ?? 'none', known.keys());
+    const supported = streamsInput(stream) ? new Map([[LINES_TYPE, codecs.get(JSON_TYPE)!]]) : codecs;
+    const input = supported.get(type ?? JSON_TYPE)?.input;
+    if (input === undefined) throw unsupportedTypeError(type ?? 'none', supported.keys());
     this.kind = stream;
     this.type = streamsOutput(stream) ? JSON_TYPE : answerType(request, codecs);
     this.codecs = { input, output: codecs.get(this.type)!.output };
     this.admit();
-    if (streamsInput(stream)) this.input = linesIn(bodyOf(request), this.limits.maxBytes, this.room);
+    if (streamsInput(stream)) this.input = linesIn(bodyOf(request), this.limits.maxBytes, this.quota);
     const bytes = streamsInput(stream) ? null : await this.#readBody(type ?? JSON_TYPE, takesInput);
     // Require a content type to prevent CSRF: a cross-site page can send a body without one, with this site's cookies.
-    if (bytes !== null && type === undefined) throw unsupported('none', codecs.keys());
+    if (bytes !== null && type === undefined) throw unsupportedTypeError('none', codecs.keys());
     if (request.signal.aborted) this.abort(cancelled(), request.signal.reason);
     else this.watch(timeoutMs, (reason) => this.end(cancelled(), reason));
     return bytes;
@@ -54,7 +54,7 @@ export class PlainCall extends FetchCall {
     if (bytes.length > 0) return bytes;
     if (hasNoValue(request)) return null;
     if (!COMMON_CODECS.has(type)) return bytes; // an empty Protobuf message is valid
-    if (takesInput && request.headers.has('transfer-encoding')) throw bodyIsGone();
+    if (takesInput && request.headers.has('transfer-encoding')) throw bodyConsumedError();
     return null;
   }
 
@@ -90,14 +90,14 @@ export class PlainCall extends FetchCall {
   override sendAll(items: AsyncIterable<unknown> | Iterable<unknown>, report?: Report): Promise<void> {
     this.#maxItemBytes = maxItemBytesOf(this.request);
     if (this.output === undefined) this.respondStream(LINES_TYPE);
-    this.#touchLater();
-    return super.sendAll(items, report).finally(() => this.#stopTouching!());
+    this.#scheduleKeepAlive();
+    return super.sendAll(items, report).finally(() => this.#stopKeepAlive!());
   }
 
-  #touchLater(): void {
-    this.#stopTouching = this.server.clock.after(TOUCH_MS, () => {
-      if (this.writing === undefined) this.output!.touch(EMPTY_LINE);
-      this.#touchLater();
+  #scheduleKeepAlive(): void {
+    this.#stopKeepAlive = this.server.clock.after(KEEP_ALIVE_MS, () => {
+      if (this.writing === undefined) this.output!.keepAlive(EMPTY_LINE);
+      this.#scheduleKeepAlive();
     });
   }
 
@@ -108,10 +108,10 @@ export class PlainCall extends FetchCall {
   }
 
   protected sendError(error: unknown): void {
-    const told = toldOf(error);
-    if (this.output !== undefined) return this.finish(writeError(told, (body) => lineOf({ error: body })));
+    const publicError = toPublicError(error);
+    if (this.output !== undefined) return this.finish(writeError(publicError, (body) => lineOf({ error: body })));
     const type = answerType(this.request, COMMON_CODECS);
-    const bytes = writeError(told, (body) => COMMON_CODECS.get(type)!.encode(body));
-    this.respondError(told, httpStatusOf(told), bytes, type);
+    const bytes = writeError(publicError, (body) => COMMON_CODECS.get(type)!.encode(body));
+    this.respondError(publicError, httpStatusOf(publicError), bytes, type);
   }
 }

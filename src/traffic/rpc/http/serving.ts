@@ -7,10 +7,10 @@ import { warn, type LogOptions } from '../../../base/core/report.js';
 import { deferred, onAbort, watchLimit } from '../../../base/waiting/index.js';
 import { RequestError } from '../../../io/requests/request.js';
 import { ERROR_FIELD, formatErrorField } from '../../http/failed-calls.js';
-import { cancelled, tooMany } from '../errors.js';
+import { cancelled, tooManyCallsError } from '../errors.js';
 import type { HeaderList } from '../header-metadata.js';
-import { IncomingCall, type Serving } from '../incoming-call.js';
-import type { MessageLimits } from '../messages.js';
+import { IncomingCall, type ServerResources } from '../incoming-call.js';
+import type { MessageLimits } from '../message-reader.js';
 import type { RpcServer } from '../server.js';
 import { BodyWriter } from './bodies.js';
 
@@ -44,7 +44,7 @@ const UNBUFFERED = { 'x-accel-buffering': 'no', 'cache-control': 'no-transform' 
 const MAX_WHOLE_BYTES = 256 << 10;
 
 /** Without `maxCalls`, more open calls than this cause a warning. It equals the gRPC server's default limit. */
-const MANY_CALLS = 10_000;
+const WARN_AT_CALLS = 10_000;
 
 /** Counts the open calls of an `httpHandler`. */
 export class CallLimit {
@@ -63,10 +63,10 @@ export class CallLimit {
 
   /** Counts a call until the returned function is called. @throws RequestError with code `overloaded` */
   enter(): Cancel {
-    if (this.#open >= this.#maxCalls) throw tooMany(this.#maxCalls);
-    if (this.#warns && this.#open >= MANY_CALLS) {
+    if (this.#open >= this.#maxCalls) throw tooManyCallsError(this.#maxCalls);
+    if (this.#warns && this.#open >= WARN_AT_CALLS) {
       this.#warns = false;
-      warn(this.#options, 'overloaded', `httpHandler has over ${MANY_CALLS} open calls and no limit; set maxCalls`);
+      warn(this.#options, 'overloaded', `httpHandler has over ${WARN_AT_CALLS} open calls and no limit; set maxCalls`);
     }
     this.#open++;
     return () => void this.#open--;
@@ -74,7 +74,7 @@ export class CallLimit {
 }
 
 /** The settings that all calls of an `httpHandler` share. */
-export interface HttpSettings extends Serving {
+export interface HttpSettings extends ServerResources {
   readonly server: RpcServer;
   readonly prefix: string;
   readonly maxBodyBytes: number;
@@ -94,42 +94,42 @@ export abstract class FetchCall extends IncomingCall {
   protected abstract allowed: readonly string[];
   readonly #response = deferred<Response>();
   #unwatch: Cancel | undefined;
-  #leave: Cancel | undefined;
+  #releaseSlot: Cancel | undefined;
 
   constructor(request: Request, settings: HttpSettings) {
     super(settings.server, settings); // a Request does not expose its connection
     this.request = request;
     this.settings = settings;
-    this.limits = { maxBytes: settings.maxBodyBytes, remedy: SEND_LESS, room: this.room };
+    this.limits = { maxBytes: settings.maxBodyBytes, remedy: SEND_LESS, room: this.quota };
   }
 
   /** Runs the call, and resolves as soon as its response begins. */
   run(): Promise<Response> {
-    if (!this.isOver)
+    if (!this.isEnded)
       void this.answer()
         .catch(this.#response.reject)
-        .then(() => this.#leave?.());
+        .then(() => this.#releaseSlot?.());
     return this.#response.promise;
   }
 
   /** Counts the call until its handler ends. Call it once a refusal can be encoded, before the body is read. */
   protected admit(): void {
-    this.#leave = this.settings.calls.enter();
+    this.#releaseSlot = this.settings.calls.enter();
   }
 
   /** Expires the call after `timeoutMs`, or calls `onDisconnect` if the client disconnects. */
-  protected watch(timeoutMs: number, onLeft: (reason: unknown) => void): void {
+  protected watch(timeoutMs: number, onDisconnect: (reason: unknown) => void): void {
     const { clock } = this.server;
     const limit = { clock, timeoutMs, signal: this.request.signal, letsProcessEnd: timeoutMs === Infinity };
     this.deadline = clock.now() + timeoutMs;
-    this.#unwatch = watchLimit(limit, () => this.expire(timeoutMs), onLeft);
+    this.#unwatch = watchLimit(limit, () => this.expire(timeoutMs), onDisconnect);
   }
 
   /** Also reports the error if the application, not the client, is at fault. */
   protected override refuse(error: unknown): void {
-    const hasLeft = this.request.signal.aborted;
-    if (!isQuorateError(error) && !hasLeft && meaningOf(error).kind === 'other') this.settings.report(error);
-    super.refuse(hasLeft ? cancelled() : error);
+    const isDisconnected = this.request.signal.aborted;
+    if (!isQuorateError(error) && !isDisconnected && meaningOf(error).kind === 'other') this.settings.report(error);
+    super.refuse(isDisconnected ? cancelled() : error);
   }
 
   /**
@@ -145,8 +145,14 @@ export abstract class FetchCall extends IncomingCall {
   }
 
   /** Sends an error response. The headers that describe the error override the handler's headers of the same name. */
-  protected respondError(error: QuorateError, status: number, bytes: Uint8Array, type: string, own?: HeaderList): void {
-    const headers = new Headers(own);
+  protected respondError(
+    error: QuorateError,
+    status: number,
+    bytes: Uint8Array,
+    type: string,
+    handlerHeaders?: HeaderList,
+  ): void {
+    const headers = new Headers(handlerHeaders);
     const retryAfterMs = retryAfterOf(error);
     headers.set(ERROR_FIELD, formatErrorField(error));
     if (retryAfterMs !== undefined) headers.set('retry-after', String(Math.ceil(retryAfterMs / 1000)));
@@ -175,7 +181,7 @@ export abstract class FetchCall extends IncomingCall {
   }
 
   protected get isOpen(): boolean {
-    return !this.output!.isOver;
+    return !this.output!.isEnded;
   }
 
   protected frame(bytes: Uint8Array): Uint8Array {
@@ -186,8 +192,8 @@ export abstract class FetchCall extends IncomingCall {
     return this.output!.write(this.frame(bytes));
   }
 
-  protected writePiece(piece: Uint8Array): Promise<void> {
-    return this.output!.write(piece);
+  protected writeChunk(chunk: Uint8Array): Promise<void> {
+    return this.output!.write(chunk);
   }
 
   protected reset(reason: Error): void {

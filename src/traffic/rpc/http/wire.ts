@@ -10,7 +10,7 @@ import { parseRetryAfter } from '../../../base/core/system.js';
 import { RequestError } from '../../../io/requests/request.js';
 import { ERROR_FIELD, parseErrorField } from '../../http/failed-calls.js';
 import { COMMON_CODECS, JSON_TYPE } from '../codecs.js';
-import { afterEffect } from '../errors.js';
+import { withUnknownOutcome } from '../errors.js';
 
 /** The body of an error response. */
 export interface ErrorBody {
@@ -50,11 +50,12 @@ export function readError(value: unknown): RequestError | undefined {
 export async function errorOf(response: Response, clock: Clock): Promise<unknown> {
   const { status, headers, redirected } = response;
   const error = await bodyOf(response).then(readError, () => undefined);
-  if (error === undefined) return foreign(response, clock);
-  const named = parseErrorField(headers.get(ERROR_FIELD));
-  if (named === undefined && status >= 500 && status !== httpStatusOf(error)) return foreign(response, clock);
-  const isSure = named === undefined ? status !== 502 && status !== 504 : named.outcome === 'failed';
-  return isSure && !redirected ? error : afterEffect(error);
+  if (error === undefined) return notRpcError(response, clock);
+  const headerError = parseErrorField(headers.get(ERROR_FIELD));
+  if (headerError === undefined && status >= 500 && status !== httpStatusOf(error)) return notRpcError(response, clock);
+  const isOutcomeReliable =
+    headerError === undefined ? status !== 502 && status !== 504 : headerError.outcome === 'failed';
+  return isOutcomeReliable && !redirected ? error : withUnknownOutcome(error);
 }
 
 /** The size limit for an error body, the same as over TCP. */
@@ -70,7 +71,7 @@ async function bodyOf(response: Response): Promise<unknown> {
  * The error codes for gateway statuses. None proves that the call never ran: some gateways send 413 for a large
  * response.
  */
-const FOREIGN_CODES: Readonly<Record<number, string>> = {
+const GATEWAY_CODES: Readonly<Record<number, string>> = {
   413: 'too-large',
   429: 'rate-limited',
   502: 'unavailable',
@@ -79,11 +80,11 @@ const FOREIGN_CODES: Readonly<Record<number, string>> = {
 };
 
 /** The error for a response from a proxy or a non-RPC server. Also cancels the body, to free the connection. */
-export function foreign({ status, headers, body }: Response, clock: Clock): RequestError {
+export function notRpcError({ status, headers, body }: Response, clock: Clock): RequestError {
   body?.cancel().catch(() => {}); // it rejects if the body is being read
   const message = `the answer with status ${status} did not come from an RPC server`;
   const retryAfterMs = parseRetryAfter(headers.get('retry-after') ?? '', clock);
-  return new RequestError(FOREIGN_CODES[status] ?? 'not-rpc', message, { outcome: 'unknown', retryAfterMs });
+  return new RequestError(GATEWAY_CODES[status] ?? 'not-rpc', message, { outcome: 'unknown', retryAfterMs });
 }
 
 /** Maps a failed request to the caller's error: the abort reason, the server's error, or else `connection-lost`. */
@@ -98,7 +99,7 @@ export function callError(error: unknown, signal: AbortSignal): unknown {
 
 /** The content type of a request or an answer, without parameters: frameworks and proxies add `; charset=utf-8`. */
 export function typeOf({ headers }: Request | Response): string | undefined {
-  return bare(headers.get('content-type') ?? undefined);
+  return withoutParameters(headers.get('content-type') ?? undefined);
 }
 
 /**
@@ -119,15 +120,17 @@ export function hasNoValue({ headers }: Request | Response): boolean {
 }
 
 /** Chooses the response's content type: the request's, unless `Accept` excludes it. */
-export function answerType(request: Request, known: ReadonlyMap<string, unknown>): string {
-  const own = typeOf(request) ?? JSON_TYPE;
-  const accepted = (request.headers.get('accept') ?? '*/*').split(',').map((range) => bare(range)!);
-  const isOwn = accepted.some((range) => range === own || range === '*/*' || range === 'application/*');
-  const found = (isOwn ? [own, ...accepted] : accepted).find((type) => known.has(type));
-  return found ?? (known.has(own) ? own : JSON_TYPE);
+export function answerType(request: Request, supported: ReadonlyMap<string, unknown>): string {
+  const requestType = typeOf(request) ?? JSON_TYPE;
+  const accepted = (request.headers.get('accept') ?? '*/*').split(',').map((range) => withoutParameters(range)!);
+  const acceptsRequestType = accepted.some(
+    (range) => range === requestType || range === '*/*' || range === 'application/*',
+  );
+  const match = (acceptsRequestType ? [requestType, ...accepted] : accepted).find((type) => supported.has(type));
+  return match ?? (supported.has(requestType) ? requestType : JSON_TYPE);
 }
 
-function bare(type: string | undefined): string | undefined {
+function withoutParameters(type: string | undefined): string | undefined {
   return type?.split(';', 1)[0]!.trim().toLowerCase();
 }
 

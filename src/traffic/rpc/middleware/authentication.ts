@@ -1,7 +1,7 @@
 import { describeValue, isQuorateError } from '../../../base/core/errors.js';
 import { isError } from '../../../base/core/reason.js';
 import type { WarnOnce } from '../../../base/core/report.js';
-import { isGenerator, isPromise } from '../../../base/core/returned.js';
+import { isGenerator, isPromise } from '../../../base/core/callback-results.js';
 import { RequestError } from '../../../io/requests/request.js';
 import { ServedCall, warnerOf, type CallContext } from '../call-context.js';
 import type { Handler } from '../middleware.js';
@@ -31,7 +31,7 @@ export function authentication<Identity extends NonNullable<unknown>>(
   const identities = new WeakMap<CallContext, Identity>();
   const middleware = (next: Handler<CallContext>): Handler<CallContext> => {
     const begin = (identity: unknown, input: unknown, context: CallContext): unknown => {
-      if (!isKnown(identity, warnerOf(context))) throw unauthenticated();
+      if (!isIdentity(identity, warnerOf(context))) throw unauthenticated();
       callers.set(context, identity);
       identities.set(context, identity as Identity);
       return next(input, context);
@@ -41,12 +41,12 @@ export function authentication<Identity extends NonNullable<unknown>>(
       try {
         identity = identify(context);
       } catch (error) {
-        throw refusal(error, context);
+        throw toAuthError(error, context);
       }
       if (!isPromise(identity)) return begin(identity, input, context);
       return identity.then(
-        (later) => begin(later, input, context),
-        (error: unknown) => Promise.reject(refusal(error, context)),
+        (resolved) => begin(resolved, input, context),
+        (error: unknown) => Promise.reject(toAuthError(error, context)),
       );
     };
   };
@@ -62,8 +62,8 @@ export function authentication<Identity extends NonNullable<unknown>>(
  * Whether a result of `identify` is an identity. `''` and `false`, as from `token && isValid(token)`, are not. 0 and
  * `[]` are accepted: they may be an id or roles, though also an empty query result.
  */
-function isKnown(identity: unknown, warnOnce: WarnOnce): boolean {
-  const isUnclear = identity === 0 || identity === 0n || (Array.isArray(identity) && identity.length === 0);
+function isIdentity(identity: unknown, warnOnce: WarnOnce): boolean {
+  const isAmbiguous = identity === 0 || identity === 0n || (Array.isArray(identity) && identity.length === 0);
   if (identity === '' || identity === false) {
     const remedy = "null to refuse a caller, or a value such as 'guest' to let it in";
     warnOnce(
@@ -72,14 +72,14 @@ function isKnown(identity: unknown, warnOnce: WarnOnce): boolean {
       () => `a refused identity is ${describeValue(identity)}; it must be ${remedy}`,
     );
   }
-  return isUnclear || (Boolean(identity) && !isError(identity) && !isGenerator(identity));
+  return isAmbiguous || (Boolean(identity) && !isError(identity) && !isGenerator(identity));
 }
 
 /**
  * Reports an error from `identify`, and rejects the caller. It may mean a bad JWT or a database outage, which only the
  * operator can distinguish.
  */
-function refusal(error: unknown, context: CallContext): unknown {
+function toAuthError(error: unknown, context: CallContext): unknown {
   if (isQuorateError(error)) return error;
   if (context instanceof ServedCall) context.report(error);
   return unauthenticated(error);

@@ -4,7 +4,7 @@ import { crc32 } from '../../../base/core/crc32.js';
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { isPlain } from '../../../base/core/is-plain.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { isPromise } from '../../../base/core/returned.js';
+import { isPromise } from '../../../base/core/callback-results.js';
 import { checkClock } from '../../../base/core/system.js';
 import { hashKey128 } from '../../../base/hashing/key.js';
 import { warnerOf, type CallContext, type ServedCall } from '../call-context.js';
@@ -49,7 +49,7 @@ function userOf(context: CallContext): string {
   const caller = callers.get(context) ?? '';
   const { id, sub } = caller as { readonly id?: unknown; readonly sub?: unknown };
   const user = [caller, id, sub].find(
-    (one) => typeof one === 'string' || typeof one === 'number' || typeof one === 'bigint',
+    (candidate) => typeof candidate === 'string' || typeof candidate === 'number' || typeof candidate === 'bigint',
   );
   const warnOnce = warnerOf(context);
   if (user === undefined && context.metadata.authorization === undefined)
@@ -70,12 +70,12 @@ function ownerInMemory(context: CallContext): string {
  * Canonicalises a value for hashing. Sorts fields, because clients in other languages may reorder them. Converts
  * bigints and non-finite numbers, which MessagePack rejects, to strings.
  */
-function ordered(value: unknown): unknown {
+function canonicalize(value: unknown): unknown {
   if (typeof value === 'bigint' || (typeof value === 'number' && !Number.isFinite(value))) return String(value);
-  if (Array.isArray(value)) return value.map(ordered);
+  if (Array.isArray(value)) return value.map(canonicalize);
   if (typeof value !== 'object' || value === null || !isPlain(value)) return value;
   const fields = Object.entries(value).sort(([a], [b]) => (a < b ? -1 : 1));
-  return Object.fromEntries(fields.map(([name, field]) => [name, ordered(field)]));
+  return Object.fromEntries(fields.map(([name, field]) => [name, canonicalize(field)]));
 }
 
 /**
@@ -104,22 +104,22 @@ export function idempotencyKeys(options: IdempotencyKeysOptions = {}): Middlewar
   const keys = store ? new StoredKeys(store, clock, ttlMs) : new MemoryKeys(clock, ttlMs, maxKeys);
   const codec = messagePackCodec();
 
-  return (next) => (input, given) => {
-    const context = given as ServedCall;
+  return (next) => (input, callContext) => {
+    const context = callContext as ServedCall;
     const { 'idempotency-key': key, authorization = '' } = context.metadata;
     if (key === undefined || key === '') return next(input, context);
     const run = (): unknown => {
       if (context.stream === 'none') context.outlastCaller(GRACE_MS, store ? 'always' : 'after-timeout');
       return next(input, context);
     };
-    const once = (who: unknown): Promise<unknown> => {
-      const name = JSON.stringify([context.service, context.method, who, key]);
-      const inputSum = crc32(codec.encode(ordered((store ? context.withoutDefaults(input) : input) ?? null)));
-      return keys.once({ name, inputSum, context, run });
+    const once = (ownerId: unknown): Promise<unknown> => {
+      const name = JSON.stringify([context.service, context.method, ownerId, key]);
+      const inputChecksum = crc32(codec.encode(canonicalize((store ? context.withoutDefaults(input) : input) ?? null)));
+      return keys.once({ name, inputSum: inputChecksum, context, run });
     };
     if (owner === undefined)
       return once(store ? userOf(context) || [hashKey128(authorization)] : ownerInMemory(context));
-    const found: unknown = owner(context);
-    return isPromise(found) ? found.then(once) : once(found);
+    const result: unknown = owner(context);
+    return isPromise(result) ? result.then(once) : once(result);
   };
 }

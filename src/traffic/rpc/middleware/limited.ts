@@ -1,6 +1,6 @@
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { isPromise } from '../../../base/core/returned.js';
+import { isPromise } from '../../../base/core/callback-results.js';
 import type { Policy } from '../../resilience/policy.js';
 import type { CallContext } from '../call-context.js';
 import type { Middleware } from '../middleware.js';
@@ -29,7 +29,7 @@ export function limited(policy: Policy, options: LimitedOptions = {}): Middlewar
     const { signal } = context;
     const run = (key: string | undefined): unknown =>
       policy.run(() => next(input, context), { signal, key, priority: priority?.(context) });
-    const found = key?.(context);
-    return isPromise(found) ? found.then(run) : run(found);
+    const result = key?.(context);
+    return isPromise(result) ? result.then(run) : run(result);
   };
 }

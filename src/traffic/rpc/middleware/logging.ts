@@ -2,7 +2,7 @@ import type { Clock } from '../../../base/core/clock.js';
 import { checkFunction, checkOptionKeys } from '../../../base/core/options.js';
 import { isError, reasonOf } from '../../../base/core/reason.js';
 import { checkClock } from '../../../base/core/system.js';
-import { recorder, rejectionWatch, whenEnded, type CommonMiddleware } from '../middleware.js';
+import { recorder, rejectionReporter, whenEnded, type CommonMiddleware } from '../middleware.js';
 
 /** The log record of a call. All fields except `error` are plain data. */
 export interface CallRecord {
@@ -37,7 +37,7 @@ export interface LoggingOptions {
 export function logging(write: (record: CallRecord) => void, options: LoggingOptions = {}): CommonMiddleware {
   checkFunction('write', write);
   const clock = checkClock(checkOptionKeys('logging', options, 'clock').clock);
-  const watch = rejectionWatch('logging');
+  const reportRejection = rejectionReporter('logging');
   return recorder((next) => (input, call) => {
     const start = clock.now();
     return whenEnded(
@@ -56,7 +56,7 @@ export function logging(write: (record: CallRecord) => void, options: LoggingOpt
           ...(error === undefined ? {} : { error, message: reasonOf(error) }),
           ...(stack === undefined ? {} : { stack }),
         });
-        watch(returned);
+        reportRejection(returned);
       },
       true,
     );

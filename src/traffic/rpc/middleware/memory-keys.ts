@@ -5,14 +5,14 @@ import type { WarnOnce } from '../../../base/core/report.js';
 import { warnerOf, type ServedCall } from '../call-context.js';
 import { streamsOutput } from '../contract.js';
 import { errorForCaller } from '../errors.js';
-import { FOR_STREAM, freesKey, keyReused, notKept, type KeyedCall } from './stored-keys.js';
+import { FOR_STREAM, freesKey, keyReused, resultNotKept, type KeyedCall } from './stored-keys.js';
 
-interface Kept {
+interface KeyEntry {
   readonly name: string;
   readonly inputSum: number;
-  readonly until: number;
+  readonly expiresAt: number;
   readonly answer: Promise<unknown>;
-  isOver: boolean;
+  isSettled: boolean;
   /** Whether the handler was called. Accurate only once the call has ended. */
   hasBegun: boolean;
   /** The error to replay to retries: the handler's error, or the reason if it was aborted. */
@@ -24,7 +24,7 @@ export class MemoryKeys {
   readonly #clock: Clock;
   readonly #ttlMs: number;
   readonly #maxKeys: number;
-  readonly #calls = new LinkedMap<string, Kept>();
+  readonly #calls = new LinkedMap<string, KeyEntry>();
 
   constructor(clock: Clock, ttlMs: number, maxKeys: number) {
     this.#clock = clock;
@@ -34,45 +34,45 @@ export class MemoryKeys {
 
   once({ name, inputSum, context, run }: KeyedCall): Promise<unknown> {
     const now = this.#clock.now();
-    const known = this.#calls.get(name);
-    if (known !== undefined && known.until > now) {
-      if (known.inputSum !== inputSum) throw keyReused();
-      if (streamsOutput(context.stream)) throw notKept(FOR_STREAM);
-      return known.answer
-        .catch(() => Promise.reject(known.error as Error))
-        .finally(() => (context.hasBegun = known.hasBegun));
+    const existing = this.#calls.get(name);
+    if (existing !== undefined && existing.expiresAt > now) {
+      if (existing.inputSum !== inputSum) throw keyReused();
+      if (streamsOutput(context.stream)) throw resultNotKept(FOR_STREAM);
+      return existing.answer
+        .catch(() => Promise.reject(existing.error as Error))
+        .finally(() => (context.hasBegun = existing.hasBegun));
     }
-    this.#makeRoom(now, warnerOf(context));
+    this.#evict(now, warnerOf(context));
     const answer = Promise.resolve().then(run);
-    const kept: Kept = { name, inputSum, until: now + this.#ttlMs, answer, isOver: false, hasBegun: true };
-    this.#calls.set(name, kept);
+    const entry: KeyEntry = { name, inputSum, expiresAt: now + this.#ttlMs, answer, isSettled: false, hasBegun: true };
+    this.#calls.set(name, entry);
     answer.then(
-      () => (kept.isOver = true),
+      () => (entry.isSettled = true),
       (error: unknown) => {
         // A context that is not from a server lacks `hasBegun`, so assume that a plain error came from the handler.
         const call: Partial<ServedCall> = context;
-        kept.isOver = true;
-        kept.hasBegun = call.hasBegun ?? !isQuorateError(error);
-        kept.error = call.causeOf?.(error) ?? error;
-        if (freesKey(errorForCaller(error, kept.hasBegun), kept.hasBegun)) this.#forget(kept);
+        entry.isSettled = true;
+        entry.hasBegun = call.hasBegun ?? !isQuorateError(error);
+        entry.error = call.causeOf?.(error) ?? error;
+        if (freesKey(errorForCaller(error, entry.hasBegun), entry.hasBegun)) this.#remove(entry);
       },
     );
     return answer;
   }
 
-  #makeRoom(now: number, warnOnce: WarnOnce): void {
+  #evict(now: number, warnOnce: WarnOnce): void {
     const [calls, maxKeys] = [this.#calls, this.#maxKeys];
-    const whenFull = `idempotencyKeys reached maxKeys (${maxKeys}) and drops keys before ttlMs, so a retry can run twice; raise maxKeys, or lower ttlMs`;
-    for (const kept of calls.values()) {
-      const { until, isOver } = kept;
-      if (until > now && calls.size < maxKeys) break;
-      if (until > now && isOver) warnOnce(whenFull, 'store-full', () => whenFull);
-      if (until <= now || isOver) this.#forget(kept);
+    const fullWarning = `idempotencyKeys reached maxKeys (${maxKeys}) and drops keys before ttlMs, so a retry can run twice; raise maxKeys, or lower ttlMs`;
+    for (const entry of calls.values()) {
+      const { expiresAt, isSettled } = entry;
+      if (expiresAt > now && calls.size < maxKeys) break;
+      if (expiresAt > now && isSettled) warnOnce(fullWarning, 'store-full', () => fullWarning);
+      if (expiresAt <= now || isSettled) this.#remove(entry);
     }
     if (calls.size >= maxKeys) throw new OverloadedError('the store of idempotency keys', maxKeys);
   }
 
-  #forget(kept: Kept): void {
-    if (this.#calls.get(kept.name) === kept) this.#calls.delete(kept.name);
+  #remove(entry: KeyEntry): void {
+    if (this.#calls.get(entry.name) === entry) this.#calls.delete(entry.name);
   }
 }

@@ -41,18 +41,18 @@ class Counts {
     this.running--;
     this.calls++;
     this.totalMs += ms;
-    let place = 0;
-    while (ms > DURATIONS_MS[place]!) place++;
-    this.durations[place]!++;
+    let bucket = 0;
+    while (ms > DURATIONS_MS[bucket]!) bucket++;
+    this.durations[bucket]!++;
     if (error === undefined) return;
-    const known = this.errors.has(code) || this.errors.size < MAX_CODES ? code : 'other';
-    this.errors.set(known, (this.errors.get(known) ?? 0) + 1);
+    const label = this.errors.has(code) || this.errors.size < MAX_CODES ? code : 'other';
+    this.errors.set(label, (this.errors.get(label) ?? 0) + 1);
   }
 
   snapshot(): MethodMetrics {
     const { running, calls, totalMs } = this;
     let sum = 0;
-    const within = DURATIONS_MS.map((_, place) => (sum += this.durations[place]!));
+    const within = DURATIONS_MS.map((_, bucket) => (sum += this.durations[bucket]!));
     return { running, calls, totalMs, errors: Object.fromEntries(this.errors), within };
   }
 }
@@ -73,13 +73,13 @@ export function callMetrics(options: { readonly clock?: Clock } = {}): CallMetri
   const middleware: CommonMiddleware = (next) => {
     let counts: Counts | undefined; // each method has its own chain of handlers
     return (input, call) => {
-      const own = (counts ??= countsOf(call));
+      const methodCounts = (counts ??= countsOf(call));
       const start = clock.now();
-      own.running++;
+      methodCounts.running++;
       return whenEnded(
         call,
         () => next(input, call),
-        (code, error) => own.add(clock.now() - start, code, error),
+        (code, error) => methodCounts.add(clock.now() - start, code, error),
       );
     };
   };

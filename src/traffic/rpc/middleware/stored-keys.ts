@@ -6,7 +6,7 @@
 import { messagePackCodec } from '../../../base/codec/messagepack.js';
 import type { Clock } from '../../../base/core/clock.js';
 import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
-import { systemLabel } from '../../../base/core/system.js';
+import { systemRandomId } from '../../../base/core/system.js';
 import { hashKey128 } from '../../../base/hashing/key.js';
 import { backOffMs, pause, pauseInBackground, waitAtMost } from '../../../base/waiting/index.js';
 import { RequestError, UNSTATED_OUTCOME } from '../../../io/requests/request.js';
@@ -58,9 +58,9 @@ interface KeyRecord extends Pick<KeyedCall, 'name' | 'inputSum'> {
   readonly response?: StoredResponse;
 }
 
-const KEYS = 'idempotency/keys/';
+const KEY_PREFIX = 'idempotency/keys/';
 /** An index of the keys by the time at which they expire. */
-const EXPIRY = 'idempotency/expiry/';
+const EXPIRY_PREFIX = 'idempotency/expiry/';
 
 const ALIVE_MS = 15_000;
 const BACK_OFF = { backoffMs: 20, maxBackoffMs: 1000 };
@@ -69,23 +69,23 @@ const BACK_OFF = { backoffMs: 20, maxBackoffMs: 1000 };
 const SAVE_MS = 5000;
 const MAX_SAVE_MS = 600_000;
 
-const SWEPT_AT_ONCE = 100;
+const SWEEP_BATCH_SIZE = 100;
 const SWEEP_MS = 10_000;
 
 export const keyReused = (): RequestError =>
   new RequestError('key-reused', 'this idempotency key was already used with another input; use a new key');
 
-export const notKept = (why: string): RequestError =>
-  new RequestError('result-not-kept', `this idempotency key was already used ${why}`, { outcome: 'unknown' });
+export const resultNotKept = (detail: string): RequestError =>
+  new RequestError('result-not-kept', `this idempotency key was already used ${detail}`, { outcome: 'unknown' });
 
 /** Compatibility: a handler may throw a subclass of `RequestError` after an effect, unless it states the outcome. */
-export const freesKey = (told: QuorateError, hasBegun: boolean): boolean =>
-  told.outcome === 'failed' && !(hasBegun && UNSTATED_OUTCOME in told);
+export const freesKey = (callerError: QuorateError, hasBegun: boolean): boolean =>
+  callerError.outcome === 'failed' && !(hasBegun && UNSTATED_OUTCOME in callerError);
 
 export const FOR_STREAM = 'for a stream, which cannot be replayed; use a new key';
 const CHECK_EFFECT = 'check its effect before you use a new key';
 
-const unlessConflict = (error: unknown): null => {
+const ignoreConflict = (error: unknown): null => {
   if (isQuorateError(error, 'conflict')) return null;
   throw error;
 };
@@ -106,7 +106,7 @@ export class StoredKeys {
   /** Runs a call if it is the first with its key. Otherwise it waits for the response of the first. */
   async once(call: KeyedCall): Promise<unknown> {
     const { name, inputSum, context } = call;
-    const [hash, claim] = [hashKey128(name), systemLabel()];
+    const [hash, claim] = [hashKey128(name), systemRandomId()];
     for (let polls = 1; ; polls++) {
       const record = await this.#claim(hash, claim, call).catch((cause: unknown) => {
         context.report(cause);
@@ -121,7 +121,8 @@ export class StoredKeys {
         context.hasBegun = true;
         return replay(record.response);
       }
-      if (!this.#isRunning(record)) throw notKept(`by a call whose server stopped before it ended; ${CHECK_EFFECT}`);
+      if (!this.#isRunning(record))
+        throw resultNotKept(`by a call whose server stopped before it ended; ${CHECK_EFFECT}`);
       await pause(this.#clock, backOffMs(BACK_OFF, polls), context.signal).catch(() => {
         throw isQuorateError(context.signal.reason) ? context.signal.reason : context.givenUp();
       });
@@ -131,14 +132,14 @@ export class StoredKeys {
   /** Returns a key's record. If there is none or it has expired, writes a new claim first. */
   async #claim(hash: string, claim: string, { name, inputSum, context }: KeyedCall): Promise<KeyRecord> {
     for (;;) {
-      const found = await this.#read(hash);
-      if (found !== null && !this.#hasExpired(found.record)) return found.record;
+      const stored = await this.#read(hash);
+      if (stored !== null && !this.#hasExpired(stored.record)) return stored.record;
       const now = this.#clock.wall();
       const times = { expiresAt: Math.ceil(now + this.#ttlMs), aliveUntil: now + ALIVE_MS };
       const record: KeyRecord = { format: 1, name, inputSum, claim, ...times };
-      await this.#store.put(`${EXPIRY}${String(record.expiresAt).padStart(16, '0')}-${hash}`, '');
+      await this.#store.put(`${EXPIRY_PREFIX}${String(record.expiresAt).padStart(16, '0')}-${hash}`, '');
       try {
-        await this.#store.put(KEYS + hash, this.#codec.encode(record), { ifRevision: found?.revision ?? 0n });
+        await this.#store.put(KEY_PREFIX + hash, this.#codec.encode(record), { ifRevision: stored?.revision ?? 0n });
         return record;
       } catch (error) {
         if (isQuorateError(error, 'conflict')) continue;
@@ -155,12 +156,13 @@ export class StoredKeys {
     try {
       const output = await run();
       bytes = this.#encode(record, () =>
-        streamsOutput(context.stream) ? storedError(notKept(FOR_STREAM)) : storedOutput(context.asSent(output)),
+        streamsOutput(context.stream) ? storedError(resultNotKept(FOR_STREAM)) : storedOutput(context.asSent(output)),
       );
       return output;
     } catch (error) {
-      const told = errorForCaller(context.causeOf(error), context.hasBegun);
-      if (context.hasBegun && !freesKey(told, true)) bytes = this.#encode(record, () => storedError(told));
+      const callerError = errorForCaller(context.causeOf(error), context.hasBegun);
+      if (context.hasBegun && !freesKey(callerError, true))
+        bytes = this.#encode(record, () => storedError(callerError));
       throw error;
     } finally {
       ended.abort();
@@ -175,7 +177,9 @@ export class StoredKeys {
     } catch {
       // Store a `result-not-kept` error instead.
     }
-    const response = storedError(notKept(`by a call whose response does not fit into the store; ${CHECK_EFFECT}`));
+    const response = storedError(
+      resultNotKept(`by a call whose response does not fit into the store; ${CHECK_EFFECT}`),
+    );
     return this.#codec.encode({ ...record, response });
   }
 
@@ -203,12 +207,12 @@ export class StoredKeys {
 
   /** Updates or deletes a record, but only if it still belongs to this claim and has no response. */
   async #replace(hash: string, claim: string, bytes: Uint8Array | null): Promise<void> {
-    const found = await this.#read(hash);
-    if (found?.record.claim !== claim || found.record.response !== undefined) return;
-    const condition = { ifRevision: found.revision };
+    const stored = await this.#read(hash);
+    if (stored?.record.claim !== claim || stored.record.response !== undefined) return;
+    const condition = { ifRevision: stored.revision };
     await (bytes === null
-      ? this.#store.delete(KEYS + hash, condition)
-      : this.#store.put(KEYS + hash, bytes, condition));
+      ? this.#store.delete(KEY_PREFIX + hash, condition)
+      : this.#store.put(KEY_PREFIX + hash, bytes, condition));
   }
 
   /** Deletes expired keys until none is left. After a failure, the next call starts it again. */
@@ -216,12 +220,12 @@ export class StoredKeys {
     this.#isSweeping = true;
     try {
       for (;;) {
-        const { entries } = await this.#store.list(EXPIRY, { limit: SWEPT_AT_ONCE });
+        const { entries } = await this.#store.list(EXPIRY_PREFIX, { limit: SWEEP_BATCH_SIZE });
         if (entries.length === 0) return;
         const deleted = await Promise.all(entries.map(({ key }) => this.#deleteIfExpired(key)));
         const next = entries[deleted.lastIndexOf(true) + 1];
         if (next === undefined) continue;
-        const dueInMs = parseInt(next.key.slice(EXPIRY.length)) - this.#clock.wall();
+        const dueInMs = parseInt(next.key.slice(EXPIRY_PREFIX.length)) - this.#clock.wall();
         await pauseInBackground(this.#clock, Math.min(Math.max(dueInMs, SWEEP_MS), this.#ttlMs));
       }
     } catch (error) {
@@ -232,13 +236,13 @@ export class StoredKeys {
   }
 
   async #deleteIfExpired(index: string): Promise<boolean> {
-    const [time, hash = ''] = index.slice(EXPIRY.length).split('-');
+    const [time, hash = ''] = index.slice(EXPIRY_PREFIX.length).split('-');
     if (Number(time) > this.#clock.wall()) return false;
-    const found = await this.#read(hash);
+    const stored = await this.#read(hash);
     // A later claim of the same key has its own entry in the index.
-    if (found?.record.expiresAt === Number(time)) {
-      if (this.#isRunning(found.record)) return false;
-      if ((await this.#store.delete(KEYS + hash, { ifRevision: found.revision }).catch(unlessConflict)) === null)
+    if (stored?.record.expiresAt === Number(time)) {
+      if (this.#isRunning(stored.record)) return false;
+      if ((await this.#store.delete(KEY_PREFIX + hash, { ifRevision: stored.revision }).catch(ignoreConflict)) === null)
         return false;
     }
     await this.#store.delete(index);
@@ -246,11 +250,11 @@ export class StoredKeys {
   }
 
   async #read(hash: string): Promise<{ readonly record: KeyRecord; readonly revision: bigint } | null> {
-    const entry = await this.#store.get(KEYS + hash);
+    const entry = await this.#store.get(KEY_PREFIX + hash);
     if (entry === null) return null;
     const record = Object(this.#codec.decode(entry.bytes)) as Partial<KeyRecord>;
     if (record.format === 1) return { record: record as KeyRecord, revision: entry.revision };
-    throw new QuorateError('unknown-format', `${KEYS}${hash} has an unknown format; upgrade this server`);
+    throw new QuorateError('unknown-format', `${KEY_PREFIX}${hash} has an unknown format; upgrade this server`);
   }
 
   #isRunning({ response, aliveUntil }: KeyRecord): boolean {

@@ -2,8 +2,8 @@ import type { Clock } from '../../../base/core/clock.js';
 import { checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { reasonOf } from '../../../base/core/reason.js';
 import { checkClock, systemRandom } from '../../../base/core/system.js';
-import { recorder, rejectionWatch, whenEnded, type Call, type CommonMiddleware } from '../middleware.js';
-import { formatTraceparent, randomId, takeParent, type TraceContext } from '../trace-context.js';
+import { recorder, rejectionReporter, whenEnded, type Call, type CommonMiddleware } from '../middleware.js';
+import { formatTraceparent, randomId, extractParent, type TraceContext } from '../trace-context.js';
 
 /** One call as part of a trace. */
 export interface Span extends TraceContext {
@@ -46,10 +46,10 @@ export function tracing(options: TracingOptions = {}): CommonMiddleware {
   const { onSpan, isSampled = () => true, random = systemRandom } = checkOptions('options', options);
   checkOptionKeys('tracing', options, 'onSpan isSampled random clock');
   const clock = checkClock(options.clock);
-  const watch = rejectionWatch('tracing');
+  const reportRejection = rejectionReporter('tracing');
   return recorder((next) => (input, call) => {
     const { metadata } = call;
-    const parent = takeParent(metadata);
+    const parent = extractParent(metadata);
     const trace: TraceContext = {
       traceId: parent?.traceId ?? randomId(32, random),
       spanId: randomId(16, random),
@@ -59,14 +59,14 @@ export function tracing(options: TracingOptions = {}): CommonMiddleware {
     metadata.traceparent = formatTraceparent(trace);
     if (onSpan === undefined || !trace.sampled) return next(input, call);
     const [start, startMs] = [clock.now(), clock.wall()];
-    const about = { ...trace, name: `${call.service}/${call.method}`, parentId: parent?.spanId ?? null, startMs };
+    const span = { ...trace, name: `${call.service}/${call.method}`, parentId: parent?.spanId ?? null, startMs };
     return whenEnded(
       call,
       () => next(input, call),
       (code, error) =>
-        watch(
+        reportRejection(
           onSpan({
-            ...about,
+            ...span,
             durationMs: clock.now() - start,
             error,
             ...(error !== undefined && { code, message: reasonOf(error) }),

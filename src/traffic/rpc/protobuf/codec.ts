@@ -5,12 +5,12 @@ import { reasonOf } from '../../../base/core/reason.js';
 import { warn } from '../../../base/core/report.js';
 import { PROTOBUF_TYPE, type CallCodec, type MethodCodecs } from '../codecs.js';
 import { protoJsonCodec } from './json/codec.js';
-import { readMessage, withoutDefaults, type ValueForm, type Values } from './read.js';
+import { readMessage, withoutDefaults, type ValueForm, type MessageValues } from './read.js';
 import {
   declaredIn,
   isService,
   nameOf,
-  type Declared,
+  type ProtoDeclaration,
   type MessageType,
   type Service,
   type ServiceMethod,
@@ -64,24 +64,24 @@ export function protobufCodec(root: ProtobufRoot, options: ProtobufOptions = {})
     type: PROTOBUF_TYPE,
     of(service, name) {
       const services = servicesNamed(root, service);
-      const methods = (services.length > 1 ? guess(root, service, services) : services[0])?.methods ?? {};
-      const method = own(methods, name) ?? own(methods, capital(name));
+      const methods = (services.length > 1 ? resolveAmbiguous(root, service, services) : services[0])?.methods ?? {};
+      const method = getOwn(methods, name) ?? getOwn(methods, capitalize(name));
       return method && methodCodecs(method, form);
     },
   };
 }
 
 /** Resolves an ambiguous service name to the first match of `protobufjs`, which applications may rely on, and warns. */
-function guess(root: ProtobufRoot, name: string, services: readonly Service[]): Service {
-  const first = root.lookup(name) ?? root.lookup(capital(name));
-  const taken = services.find((service) => service === first) ?? services[0]!;
+function resolveAmbiguous(root: ProtobufRoot, name: string, services: readonly Service[]): Service {
+  const first = root.lookup(name) ?? root.lookup(capitalize(name));
+  const chosen = services.find((service) => service === first) ?? services[0]!;
   const all = services.map(nameOf).join(' or ');
   warn(
     {},
     'invalid-option',
-    `the service name ${name} can mean ${all}, and ${nameOf(taken)} is used; give the full name`,
+    `the service name ${name} can mean ${all}, and ${nameOf(chosen)} is used; give the full name`,
   );
-  return taken;
+  return chosen;
 }
 
 /** @throws InvalidOptionError */
@@ -97,30 +97,34 @@ export function formOf({ int64 = 'number', keepUnknownFields = false }: Protobuf
 }
 
 export function servicesIn(root: ProtobufRoot): Service[] {
-  return declaredIn(root as Partial<Declared>).filter(isService);
+  return declaredIn(root as Partial<ProtoDeclaration>).filter(isService);
 }
 
 /** Returns the service with this full name, or else all services whose names end with it. */
 export function servicesNamed(root: ProtobufRoot, name: string): Service[] {
-  const [all, names] = [servicesIn(root), [name, capital(name)]];
-  const exact = names.flatMap((one) => all.filter((service) => nameOf(service) === one));
+  const [all, names] = [servicesIn(root), [name, capitalize(name)]];
+  const exact = names.flatMap((candidate) => all.filter((service) => nameOf(service) === candidate));
   if (exact.length > 0) return exact.slice(0, 1);
-  const alike = all.filter(({ fullName }) => names.some((one) => fullName.endsWith(`.${one}`)));
-  if (alike.length > 0) return alike;
-  return [Object(root.lookup(name) ?? root.lookup(capital(name))) as Declared].filter(isService);
+  const suffixMatches = all.filter(({ fullName }) => names.some((candidate) => fullName.endsWith(`.${candidate}`)));
+  if (suffixMatches.length > 0) return suffixMatches;
+  return [Object(root.lookup(name) ?? root.lookup(capitalize(name))) as ProtoDeclaration].filter(isService);
 }
 
-function own(methods: Service['methods'], name: string): ServiceMethod | undefined {
+function getOwn(methods: Service['methods'], name: string): ServiceMethod | undefined {
   return Object.hasOwn(methods, name) ? methods[name] : undefined;
 }
 
 /** Capitalises the last segment: `stock` becomes `Stock`, and `shop.stock` becomes `shop.Stock`. */
-function capital(name: string): string {
+function capitalize(name: string): string {
   return name.replace(/[^.]*$/, (last) => last.slice(0, 1).toUpperCase() + last.slice(1));
 }
 
 /** @param onRead - called with each decoded message */
-export function methodCodecs(method: ServiceMethod, form: ValueForm, onRead?: (values: Values) => void): MethodCodecs {
+export function methodCodecs(
+  method: ServiceMethod,
+  form: ValueForm,
+  onRead?: (values: MessageValues) => void,
+): MethodCodecs {
   const { resolvedRequestType: input, resolvedResponseType: output } = method.resolve();
   const binary = (type: MessageType): Codec => ({
     encode: (value) => writeMessage(type, value, 'program'),

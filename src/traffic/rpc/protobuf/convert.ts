@@ -3,7 +3,7 @@ import { isPlain } from '../../../base/core/is-plain.js';
 import { wellFormed } from '../../../base/core/key.js';
 import { typeOf } from '../json.js';
 import type { Slot } from './layout.js';
-import type { Values } from './read.js';
+import type { MessageValues } from './read.js';
 import { wellKnownName, type MessageType } from './reflected.js';
 
 export function isEmptyCollection(value: unknown): boolean {
@@ -14,7 +14,7 @@ export function isEmptyCollection(value: unknown): boolean {
  * Whether a non-plain value can be encoded as this message. An `Error` may have matching fields; a `Date` has no field
  * of `Timestamp`.
  */
-export function standsForMessage({ fieldsArray }: MessageType, value: unknown): boolean {
+export function isMessageLike({ fieldsArray }: MessageType, value: unknown): boolean {
   if (/^(Array|Map|Set)$/.test(typeOf(value))) return isEmptyCollection(value);
   return typeof value === 'object' && value !== null && fieldsArray.some(({ name }) => name in value);
 }
@@ -31,13 +31,13 @@ export function isBlank({ field: { type, resolvedType } }: Slot, value: unknown)
 }
 
 /** Reads a field, ignoring methods inherited from `Object.prototype`, such as `toString`. */
-export function fieldOf(message: Values, name: string): unknown {
+export function fieldOf(message: MessageValues, name: string): unknown {
   const value = message[name];
   return typeof value === 'function' && name in {} && !Object.hasOwn(message, name) ? undefined : value;
 }
 
 /** Whether a later field of the same `oneof` is set, which would override this field when decoded. */
-export function isOverridden({ field, rivals }: Slot, message: Values): boolean {
+export function isOverridden({ field, oneofSiblings: rivals }: Slot, message: MessageValues): boolean {
   const { fields } = field.parent as MessageType;
   return rivals.some((other) => fields[other]!.id > field.id && (fieldOf(message, other) ?? null) !== null);
 }
@@ -61,7 +61,8 @@ export function convertScalar(type: string, value: unknown): unknown {
 
 /** Converts a primitive, or an object with a custom `toString` such as a `Date`, a `URL`, an id or a decimal. */
 function toText(value: unknown): string | undefined {
-  if (value === undefined || value === null || typeof (value as Values)['toString'] !== 'function') return undefined;
+  if (value === undefined || value === null || typeof (value as MessageValues)['toString'] !== 'function')
+    return undefined;
   if (isBytes(value) && !('toJSON' in value)) return undefined; // only a Buffer's toString decodes its bytes
   const text = (value as { toString(): string }).toString();
   return typeof value === 'object' && /\[object |\uFFFD/.test(text) ? undefined : wellFormed(text);
@@ -69,8 +70,8 @@ function toText(value: unknown): string | undefined {
 
 /** Returns `undefined` for a truthy value that means false, such as `'off'`. */
 function toBoolean(value: unknown): boolean | undefined {
-  const saysNo = isBytes(value) ? !value.some(Boolean) : /^\s*(0|f|false|n|no|off)\s*$/i.test(toText(value) ?? '');
-  return value && saysNo ? undefined : Boolean(value);
+  const meansFalse = isBytes(value) ? !value.some(Boolean) : /^\s*(0|f|false|n|no|off)\s*$/i.test(toText(value) ?? '');
+  return value && meansFalse ? undefined : Boolean(value);
 }
 
 /** Normalises URL-safe or unpadded base64, and typed arrays other than `Uint8Array`. */
@@ -111,6 +112,6 @@ function toInteger(value: unknown): string | undefined {
 
 /** Whether a value is a `Long` that has lost its prototype, as after JSON serialisation. */
 function isCopiedLong(value: unknown): value is { low: number; high: number; unsigned?: boolean } {
-  const copy = Object(value) as Values;
+  const copy = Object(value) as MessageValues;
   return isPlain(copy) && Number.isInteger(copy['low']) && Number.isInteger(copy['high']);
 }

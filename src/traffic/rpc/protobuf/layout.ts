@@ -27,7 +27,7 @@ export interface Slot extends Pick<Field, 'name' | 'repeated' | 'required'> {
   /** Whether a reader can tell "not set" from the default. */
   readonly hasPresence: boolean;
   /** The names of the other fields in its `oneof`. */
-  readonly rivals: readonly string[];
+  readonly oneofSiblings: readonly string[];
 }
 
 /** The fields of a message type, indexed once. */
@@ -53,13 +53,13 @@ export function layoutOf(type: MessageType): Layout {
 
 function createLayout(type: MessageType): Layout {
   const slots = Object.entries(type.fields).map(slotOf); // keys are interned strings, which are faster to look up
-  const by = <Key>(keyOf: (field: Field) => Key) => slots.map((slot) => [keyOf(slot.field), slot] as const);
+  const entriesBy = <Key>(keyOf: (field: Field) => Key) => slots.map((slot) => [keyOf(slot.field), slot] as const);
   const name = wellKnownName(type);
   return {
     slots,
     required: slots.filter(({ required }) => required),
-    byId: Object.fromEntries(by(({ id }) => id)),
-    byJsonKey: new Map([...by(protoNameOf), ...by(jsonNameOf)]),
+    byId: Object.fromEntries(entriesBy(({ id }) => id)),
+    byJsonKey: new Map([...entriesBy(protoNameOf), ...entriesBy(jsonNameOf)]),
     names: new Set(Object.keys(type.fields)),
     special: isWrapper(name)
       ? 'Wrapper'
@@ -67,7 +67,7 @@ function createLayout(type: MessageType): Layout {
   };
 }
 
-function initialOf({ type, resolvedType, typeDefault }: Field): unknown {
+function defaultValueOf({ type, resolvedType, typeDefault }: Field): unknown {
   if (type === 'bytes') return new Uint8Array(typeDefault as ArrayLike<number>);
   if (resolvedType === null) return type.endsWith('64') ? BigInt(String(typeDefault)) : typeDefault;
   return isMessage(resolvedType) ? undefined : (resolvedType.valuesById[typeDefault as number] ?? typeDefault);
@@ -85,10 +85,10 @@ function slotOf([name, field]: [string, Field]): Slot {
     jsonName: jsonNameOf(field),
     message,
     scalar: resolvedType === null ? scalarOf(type) : isMessage(resolvedType) ? undefined : enumScalar(resolvedType),
-    initial: initialOf(field),
+    initial: defaultValueOf(field),
     key: keyType === undefined ? undefined : scalarOf(keyType),
     roundsKeys: keyType?.endsWith('64') === true && !hasLong(field),
     hasPresence: !repeated && keyType === undefined && Boolean(message ?? field.hasPresence),
-    rivals: partOf?.oneof.filter((other) => other !== name) ?? [],
+    oneofSiblings: partOf?.oneof.filter((other) => other !== name) ?? [],
   };
 }

@@ -94,7 +94,7 @@ class Writer {
     this.#varint(bytes.length, 10 + bytes.length);
     const [target, start] = [this.#bytes, this.#length];
     if (typeof bytes !== 'string') target.set(bytes, start);
-    else for (let at = 0; at < bytes.length; at++) target[start + at] = bytes.charCodeAt(at);
+    else for (let index = 0; index < bytes.length; index++) target[start + index] = bytes.charCodeAt(index);
     this.#length += bytes.length;
   }
 
@@ -106,8 +106,8 @@ class Writer {
     this.#bytes[this.#length++] = Number(rest);
   }
 
-  #varint(value: number, room = 10): void {
-    this.#reserve(room);
+  #varint(value: number, reserveBytes = 10): void {
+    this.#reserve(reserveBytes);
     this.#length = writeCount(this.#bytes, this.#length, value);
   }
 
@@ -119,29 +119,30 @@ class Writer {
   }
 }
 
-type Numbered = ReadonlyMap<number, readonly [name: string, field: Field]>;
+type FieldsByNumber = ReadonlyMap<number, readonly [name: string, field: Field]>;
 
-const numbered = /* @__PURE__ */ new WeakMap<Fields, Numbered>();
+const indexCache = /* @__PURE__ */ new WeakMap<Fields, FieldsByNumber>();
 
-function byNumber(fields: Fields): Numbered {
-  if (!numbered.has(fields)) numbered.set(fields, new Map(Object.entries(fields).map((entry) => [entry[1][0], entry])));
-  return numbered.get(fields)!;
+function byNumber(fields: Fields): FieldsByNumber {
+  if (!indexCache.has(fields))
+    indexCache.set(fields, new Map(Object.entries(fields).map((entry) => [entry[1][0], entry])));
+  return indexCache.get(fields)!;
 }
 
 function read(fields: Fields, wire: WireReader): Values {
-  const [known, values]: [Numbered, Values] = [byNumber(fields), {}];
+  const [fieldIndex, values]: [FieldsByNumber, Values] = [byNumber(fields), {}];
   while (wire.hasMore) {
     const tag = wire.tag();
-    const [form, entry] = [tag & 7, known.get(tag >>> 3)];
+    const [wireType, entry] = [tag & 7, fieldIndex.get(tag >>> 3)];
     if (entry === undefined) {
       wire.skip(tag);
       continue;
     }
     const [name, [, type, repeated]] = entry;
     const list = repeated && ((values[name] ??= []) as unknown[]);
-    if (list !== undefined && form === DELIMITED && isVarint(type))
+    if (list !== undefined && wireType === DELIMITED && isVarint(type))
       for (const items = wire.items(); items.hasMore;) list.push(readValue(type, items));
-    else if (form !== (isVarint(type) ? VARINT : DELIMITED)) throw malformed(`has the wrong wire type for ${name}`);
+    else if (wireType !== (isVarint(type) ? VARINT : DELIMITED)) throw malformed(`has the wrong wire type for ${name}`);
     else if (list === undefined) values[name] = readValue(type, wire);
     else list.push(readValue(type, wire));
   }

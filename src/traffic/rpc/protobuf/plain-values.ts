@@ -2,7 +2,7 @@ import { isBytes } from '../../../base/core/bytes.js';
 import { isPlain } from '../../../base/core/is-plain.js';
 import { typeOf } from '../json.js';
 import { layoutOf } from './layout.js';
-import type { Values } from './read.js';
+import type { MessageValues } from './read.js';
 import { nameOf, type MessageType } from './reflected.js';
 import { isWide } from './scalars.js';
 
@@ -34,7 +34,7 @@ function hasKind(type: MessageType, value: unknown): boolean {
  * Whether an object has keys that are not fields. Ignores the markers that other libraries add: the type name, and
  * `kind` on a `Value`.
  */
-function hasOtherKeys(type: MessageType, value: Values): boolean {
+function hasOtherKeys(type: MessageType, value: MessageValues): boolean {
   const { names, special } = layoutOf(type);
   return Object.keys(value).some((key) => {
     if (names.has(key) || !isExtra(value, key)) return false;
@@ -45,12 +45,12 @@ function hasOtherKeys(type: MessageType, value: Values): boolean {
 }
 
 /** Whether a key that is not a field holds data. */
-export function isExtra(message: Values, key: string): boolean {
+export function isExtra(message: MessageValues, key: string): boolean {
   return Object.hasOwn(message, key) && message[key] !== undefined && typeof message[key] !== 'function';
 }
 
 /** True for plain objects and class instances, but not for built-ins such as `Date` or `Map`. */
-export function isObject(value: unknown): value is Values {
+export function isObject(value: unknown): value is MessageValues {
   if (typeof value !== 'object' || value === null) return false;
   return value.constructor === Object || isPlain(value) || typeOf(value) === 'Object';
 }

@@ -8,7 +8,7 @@ import { DELIMITED, GROUP, malformed, WireReader } from './wire-reader.js';
 export const UNKNOWN_FIELDS = /* @__PURE__ */ Symbol.for('quorate.unknownFields');
 
 /** A decoded message. */
-export type Values = Record<string, unknown> & { [UNKNOWN_FIELDS]?: Uint8Array[] };
+export type MessageValues = Record<string, unknown> & { [UNKNOWN_FIELDS]?: Uint8Array[] };
 
 /** Options for the representation of decoded values. */
 export interface ValueForm {
@@ -26,15 +26,21 @@ export const EXACT: ValueForm = { int64: 'bigint' };
  *
  * @throws MalformedError
  */
-export function readMessage(type: MessageType, bytes: Uint8Array, form: ValueForm): Values {
+export function readMessage(type: MessageType, bytes: Uint8Array, form: ValueForm): MessageValues {
   const wire = new WireReader(new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length)); // so that decoded bytes are not Buffers
   return readFields(type, wire, form);
 }
 
-/** @param before - an earlier occurrence of the same field, to merge into */
-function readFields(type: MessageType, wire: WireReader, form: ValueForm, before?: unknown, groupTag?: number): Values {
+/** @param existing - an earlier occurrence of the same field, to merge into */
+function readFields(
+  type: MessageType,
+  wire: WireReader,
+  form: ValueForm,
+  existing?: unknown,
+  groupTag?: number,
+): MessageValues {
   const layout = layoutOf(type);
-  const values = (before as Values | undefined) ?? defaultsOf(layout, form);
+  const values = (existing as MessageValues | undefined) ?? defaultsOf(layout, form);
   if (groupTag !== undefined) readGroup(layout, wire, groupTag, values, form);
   else while (wire.hasMore) readField(layout, wire, wire.tag(), values, form);
   for (const { name } of layout.required)
@@ -43,13 +49,13 @@ function readFields(type: MessageType, wire: WireReader, form: ValueForm, before
 }
 
 /** A separate function, since a closure in `readFields` would cost every message an allocation. */
-function readGroup(layout: Layout, wire: WireReader, opening: number, values: Values, form: ValueForm): void {
+function readGroup(layout: Layout, wire: WireReader, opening: number, values: MessageValues, form: ValueForm): void {
   wire.group(opening, (tag) => readField(layout, wire, tag, values, form));
 }
 
 /** Creates a message with default values, because Protobuf omits zeros and empty strings on the wire. */
-function defaultsOf({ slots }: Layout, form: ValueForm): Values {
-  const values: Values = {};
+function defaultsOf({ slots }: Layout, form: ValueForm): MessageValues {
+  const values: MessageValues = {};
   for (const slot of slots) {
     if (slot.repeated) values[slot.name] = [];
     else if (slot.key !== undefined) values[slot.name] = {};
@@ -69,10 +75,11 @@ export function withoutDefaults(type: MessageType | undefined, value: unknown, f
   const fields = new Map<string, unknown>(Object.entries(value));
   for (const { name, key, message } of layout.slots) {
     const field = fields.get(name);
-    const inner = (one: unknown): unknown => withoutDefaults(message, one, form);
+    const inner = (item: unknown): unknown => withoutDefaults(message, item, form);
     if (field === undefined || isDefault(field, defaults[name])) fields.delete(name);
     else if (key === undefined) fields.set(name, inner(field));
-    else fields.set(name, Object.fromEntries(Object.entries(field ?? {}).map(([at, one]) => [at, inner(one)])));
+    else
+      fields.set(name, Object.fromEntries(Object.entries(field ?? {}).map(([mapKey, item]) => [mapKey, inner(item)])));
   }
   return Object.fromEntries(fields);
 }
@@ -80,7 +87,7 @@ export function withoutDefaults(type: MessageType | undefined, value: unknown, f
 function isDefault(value: unknown, initial: unknown): boolean {
   if (typeof initial !== 'object' || typeof value !== 'object') return Object.is(value, initial);
   if (!isBytes(initial)) return Object.keys(value ?? {}).length === 0;
-  return isBytes(value) && value.length === initial.length && value.every((byte, at) => byte === initial[at]);
+  return isBytes(value) && value.length === initial.length && value.every((byte, index) => byte === initial[index]);
 }
 
 function canBeFilled({ field, required, message }: Slot): boolean {
@@ -95,26 +102,29 @@ function defaultOf(slot: Slot, form: ValueForm): unknown {
 }
 
 /** A field with the wrong wire type is an unknown field, as the specification says. */
-function readField(layout: Layout, wire: WireReader, tag: number, values: Values, form: ValueForm): void {
+function readField(layout: Layout, wire: WireReader, tag: number, values: MessageValues, form: ValueForm): void {
   const slot = layout.byId[tag >>> 3];
   if (slot === undefined) return readUnknown(wire, tag, values, form);
   const { name } = slot;
-  const sent = tag & 7;
+  const wireType = tag & 7;
   // A delimited field may also come with a length: grpcurl writes no groups in editions.
-  const isOneValue = slot.key === undefined && (sent === GROUP ? slot.field.delimited : sent === wireTypeOf(slot));
+  const isOneValue =
+    slot.key === undefined && (wireType === GROUP ? slot.field.delimited : wireType === wireTypeOf(slot));
   if (isOneValue && slot.repeated) (values[name] as unknown[]).push(readValue(slot, wire, tag, form));
   else if (isOneValue) {
-    for (const rival of slot.rivals) if (values[rival] !== undefined) Reflect.deleteProperty(values, rival);
-    const before = slot.message !== undefined && Object.hasOwn(values, name) ? values[name] : undefined;
-    values[name] = readValue(slot, wire, tag, form, before);
-  } else if (sent === DELIMITED && slot.repeated) {
+    for (const sibling of slot.oneofSiblings)
+      if (values[sibling] !== undefined) Reflect.deleteProperty(values, sibling);
+    const existing = slot.message !== undefined && Object.hasOwn(values, name) ? values[name] : undefined;
+    values[name] = readValue(slot, wire, tag, form, existing);
+  } else if (wireType === DELIMITED && slot.repeated) {
     const list = values[name] as unknown[];
     for (const items = wire.items(); items.hasMore;) list.push(readValue(slot, items, 0, form));
-  } else if (sent === DELIMITED && slot.key !== undefined) readEntry(slot, wire.items(), values[name] as Values, form);
+  } else if (wireType === DELIMITED && slot.key !== undefined)
+    readEntry(slot, wire.items(), values[name] as MessageValues, form);
   else readUnknown(wire, tag, values, form);
 }
 
-function readUnknown(wire: WireReader, tag: number, values: Values, form: ValueForm): void {
+function readUnknown(wire: WireReader, tag: number, values: MessageValues, form: ValueForm): void {
   if (form.keepUnknownFields === true) (values[UNKNOWN_FIELDS] ??= []).push(wire.field(tag));
   else wire.skip(tag);
 }
@@ -123,7 +133,7 @@ function wireTypeOf({ scalar }: Slot): number {
   return scalar?.wireType ?? DELIMITED;
 }
 
-function readEntry(slot: Slot, wire: WireReader, map: Values, form: ValueForm): void {
+function readEntry(slot: Slot, wire: WireReader, map: MessageValues, form: ValueForm): void {
   const { keyType } = slot.field;
   let key: unknown = keyType === 'string' ? '' : keyType === 'bool' ? false : 0;
   let value: unknown;
@@ -137,15 +147,15 @@ function readEntry(slot: Slot, wire: WireReader, map: Values, form: ValueForm): 
 }
 
 /** Sets an own property, even for `__proto__`, where plain assignment would set the prototype. */
-export function setOwn(object: Values, key: string, value: unknown): void {
+export function setOwn(object: MessageValues, key: string, value: unknown): void {
   if (key !== '__proto__') object[key] = value;
   else Object.defineProperty(object, key, { value, enumerable: true, writable: true, configurable: true });
 }
 
-function readValue(slot: Slot, wire: WireReader, tag: number, form: ValueForm, before?: unknown): unknown {
+function readValue(slot: Slot, wire: WireReader, tag: number, form: ValueForm, existing?: unknown): unknown {
   const { scalar, message } = slot;
-  if ((tag & 7) === GROUP) return readFields(message!, wire, form, before, tag);
-  if (scalar === undefined) return readFields(message!, wire.nested(), form, before);
+  if ((tag & 7) === GROUP) return readFields(message!, wire, form, existing, tag);
+  if (scalar === undefined) return readFields(message!, wire.nested(), form, existing);
   const value = scalar.read(wire);
   return scalar.isLong === true ? integerOf(slot, value as number | bigint, form) : value;
 }

@@ -1,17 +1,17 @@
 /** The parts of a `protobufjs` reflection object that this library uses. */
-export interface Declared {
+export interface ProtoDeclaration {
   readonly name: string;
   /** The full name with a leading dot, such as `.shop.Stock`. */
   readonly fullName: string;
-  readonly parent: Declared | null;
-  readonly nestedArray?: readonly Declared[];
+  readonly parent: ProtoDeclaration | null;
+  readonly nestedArray?: readonly ProtoDeclaration[];
   readonly comment: string | null;
   readonly options?: Readonly<Record<string, unknown>>;
   /** For a top-level declaration, `edition` is `proto2` or a year. It is missing for proto3. */
   toJSON(): { readonly edition?: string };
 }
 
-export interface MessageType extends Declared {
+export interface MessageType extends ProtoDeclaration {
   readonly fields: Readonly<Record<string, Field>>;
   readonly fieldsArray: readonly Field[];
   readonly fieldsById: Readonly<Record<number, Field | undefined>>;
@@ -20,13 +20,13 @@ export interface MessageType extends Declared {
   readonly extensions?: readonly (readonly [number, number])[];
   /** Whether the type is declared by a proto2 group. */
   readonly group?: boolean;
-  lookup(name: string): Declared | null;
+  lookup(name: string): ProtoDeclaration | null;
   /** Resolves the fields' features, which are unavailable until this is called. */
   setup(): MessageType;
   encode(message: object): { finish(): Uint8Array };
 }
 
-export interface Field extends Declared {
+export interface Field extends ProtoDeclaration {
   readonly id: number;
   /** The name as written in the `.proto` file. `name` is in camel case, unless the file was read with `keepCase`. */
   readonly protoName?: string;
@@ -56,57 +56,57 @@ export interface Field extends Declared {
   resolve(): unknown;
 }
 
-export interface OneOf extends Declared {
+export interface OneOf extends ProtoDeclaration {
   readonly oneof: readonly string[];
   readonly isProto3Optional: boolean;
 }
 
-export interface Enum extends Declared {
+export interface Enum extends ProtoDeclaration {
   readonly values: Readonly<Record<string, number>>;
   readonly valuesById: Readonly<Record<number, string>>;
 }
 
-export interface Service extends Declared {
+export interface Service extends ProtoDeclaration {
   readonly methods: Readonly<Record<string, ServiceMethod>>;
 }
 
-export interface ServiceMethod extends Declared {
+export interface ServiceMethod extends ProtoDeclaration {
   readonly requestStream?: boolean;
   readonly responseStream?: boolean;
   resolve(): { readonly resolvedRequestType: MessageType; readonly resolvedResponseType: MessageType };
 }
 
-export function isMessage(declared: Declared | null): declared is MessageType {
+export function isMessage(declared: ProtoDeclaration | null): declared is MessageType {
   return declared !== null && 'fieldsArray' in declared;
 }
 
-export function isService(declared: Declared | null): declared is Service {
+export function isService(declared: ProtoDeclaration | null): declared is Service {
   return declared !== null && 'methods' in declared;
 }
 
 /** The full name, without the leading dot that `protobufjs` adds. */
-export function nameOf({ fullName }: Declared): string {
+export function nameOf({ fullName }: ProtoDeclaration): string {
   return fullName.slice(1);
 }
 
 /** All nested declarations, at any depth. */
-export function declaredIn({ nestedArray = [] }: Pick<Declared, 'nestedArray'>): Declared[] {
+export function declaredIn({ nestedArray = [] }: Pick<ProtoDeclaration, 'nestedArray'>): ProtoDeclaration[] {
   return nestedArray.flatMap((declared) => [declared, ...declaredIn(declared)]);
 }
 
 /** The top-level declaration that contains this one. */
-export function topOf(declared: Declared): Declared {
+export function topOf(declared: ProtoDeclaration): ProtoDeclaration {
   return isMessage(declared.parent) ? topOf(declared.parent) : declared;
 }
 
-export function editionOf(declared: Declared): string {
+export function editionOf(declared: ProtoDeclaration): string {
   return topOf(declared).toJSON().edition ?? 'proto3';
 }
 
 /** The value of an editions feature, if it is set on the declaration, an enclosing message or the file. */
-export function featureOf({ options, parent }: Declared, name: string): unknown {
-  const own = (options?.['features'] as Declared['options'])?.[name];
-  return own ?? (isMessage(parent) ? featureOf(parent, name) : undefined);
+export function featureOf({ options, parent }: ProtoDeclaration, name: string): unknown {
+  const value = (options?.['features'] as ProtoDeclaration['options'])?.[name];
+  return value ?? (isMessage(parent) ? featureOf(parent, name) : undefined);
 }
 
 /** Whether an enum allows only the numbers that it names. */
@@ -129,25 +129,25 @@ const prepared = /* @__PURE__ */ new WeakSet<MessageType>();
  */
 export function prepare(type: MessageType): MessageType {
   if (prepared.has(type)) return type;
-  const found = new Set([type.setup()]);
-  for (const { fieldsArray } of found) {
+  const reachable = new Set([type.setup()]);
+  for (const { fieldsArray } of reachable) {
     for (const field of fieldsArray) {
       field.resolve();
-      if (isMessage(field.resolvedType)) found.add(field.resolvedType);
+      if (isMessage(field.resolvedType)) reachable.add(field.resolvedType);
     }
   }
-  for (const one of found) prepared.add(one);
+  for (const resolved of reachable) prepared.add(resolved);
   return type;
 }
 
 /** The type that the URL in a `google.protobuf.Any` names. */
 export function packedType(any: MessageType, url: string): MessageType | undefined {
-  let found: Declared | undefined = any;
-  while (found.parent !== null) found = found.parent;
+  let current: ProtoDeclaration | undefined = any;
+  while (current.parent !== null) current = current.parent;
   // Avoid `lookup`, which caches every name that it is given.
   for (const part of url.slice(url.lastIndexOf('/') + 1).split('.'))
-    found = found?.nestedArray?.find(({ name }) => name === part);
-  return found !== undefined && isMessage(found) ? prepare(found) : undefined;
+    current = current?.nestedArray?.find(({ name }) => name === part);
+  return current !== undefined && isMessage(current) ? prepare(current) : undefined;
 }
 
 /** A field's name in the `.proto` file. For a group, this is the type's name in lower case. */
@@ -168,7 +168,7 @@ function extensionNameOf(field: Field): string {
 }
 
 /** The name of a type in `google.protobuf`, such as `Timestamp`; an empty string for any other type. */
-export function wellKnownName({ name, parent }: Declared): string {
+export function wellKnownName({ name, parent }: ProtoDeclaration): string {
   return parent?.name === 'protobuf' && parent.fullName === '.google.protobuf' ? name : '';
 }
 

@@ -1,6 +1,6 @@
 import { isWellFormed } from '../../../base/codec/utf8.js';
 import { isBytes } from '../../../base/core/bytes.js';
-import { LONE_SURROGATE } from '../whole-texts.js';
+import { LONE_SURROGATE } from '../lone-surrogates.js';
 import { isClosed, type Enum } from './reflected.js';
 import { DELIMITED, FIXED_32, FIXED_64, VARINT, type WireReader } from './wire-reader.js';
 
@@ -32,7 +32,7 @@ const NON_INTEGERS: Readonly<Record<string, Scalar>> = {
   bytes: {
     wireType: DELIMITED,
     read: (wire) => wire.bytes(),
-    fit: (value) => (isBytes(value) || standsForBytes(value) ? value : undefined),
+    fit: (value) => (isBytes(value) || isBytesLike(value) ? value : undefined),
     problem: () => 'must be a Uint8Array',
   },
   float: {
@@ -70,10 +70,10 @@ export function scalarOf(type: string): Scalar {
 function integerScalar(type: string): Scalar {
   const isLong = type.endsWith('64');
   const count = 2n ** (isLong ? 64n : 32n);
-  const least = /^(uint|fixed)/.test(type) ? 0n : -count / 2n;
-  const most = least + count - 1n;
-  const min = Math.max(Number(least), Number.MIN_SAFE_INTEGER);
-  const max = Math.min(Number(most), Number.MAX_SAFE_INTEGER);
+  const minBig = /^(uint|fixed)/.test(type) ? 0n : -count / 2n;
+  const maxBig = minBig + count - 1n;
+  const min = Math.max(Number(minBig), Number.MIN_SAFE_INTEGER);
+  const max = Math.min(Number(maxBig), Number.MAX_SAFE_INTEGER);
   return {
     wireType: type.includes('fixed') ? (isLong ? FIXED_64 : FIXED_32) : VARINT,
     isLong,
@@ -82,11 +82,11 @@ function integerScalar(type: string): Scalar {
       if (typeof value === 'number') return Number.isInteger(value) && value >= min && value <= max ? value : undefined;
       if (!isLong || !isWide(value)) return undefined;
       const integer = typeof value === 'bigint' ? value : parseDigits(String(value));
-      if (integer === undefined || integer < least || integer > most) return undefined;
+      if (integer === undefined || integer < minBig || integer > maxBig) return undefined;
       return { low: Number(BigInt.asIntN(32, integer)), high: Number(BigInt.asIntN(32, integer >> 32n)) };
     },
     problem: (value) =>
-      `must be a whole number from ${isWide(value) ? `${least} to ${most}` : `${min} to ${max}`} (${type})`,
+      `must be a whole number from ${isWide(value) ? `${minBig} to ${maxBig}` : `${min} to ${max}`} (${type})`,
   };
 }
 
@@ -135,7 +135,7 @@ export function isWide(value: unknown): value is { toString(): string } {
 }
 
 /** Whether a value is padded base64 or an array of bytes. */
-function standsForBytes(value: unknown): boolean {
+function isBytesLike(value: unknown): boolean {
   if (typeof value === 'string') return value.length % 4 === 0 && /^[a-z\d+/]*={0,2}$/i.test(value);
   return Array.isArray(value) && value.findIndex((byte) => typeof byte !== 'number' || byte !== (byte & 255)) === -1;
 }

@@ -63,31 +63,31 @@ export function protobufService<M extends Methods = Readonly<Record<string, Meth
       ? [...declared.keys()].map((key) => [key, undefined])
       : checkRecord('methods', options.methods, 'an object such as { get: method() }');
   const [methods, codecs] = [{} as Record<string, Method>, new Map<string, MethodCodecs>()];
-  const read = new WeakSet<object>();
-  for (const [key, given] of chosen) {
-    const found = declared.get(key);
-    if (found === undefined) throw new InvalidOptionError('a name in methods', key, oneOf([...declared.keys()]));
-    const types = typesOf(found);
-    const own = methodCodecs(found, form, (values) => read.add(values));
-    const stream = streamOf(found);
-    if (options.methods !== undefined) checkMethod(`methods.${key}`, given, stream);
+  const decoded = new WeakSet<object>();
+  for (const [key, userMethod] of chosen) {
+    const declaration = declared.get(key);
+    if (declaration === undefined) throw new InvalidOptionError('a name in methods', key, oneOf([...declared.keys()]));
+    const types = typesOf(declaration);
+    const protoCodecs = methodCodecs(declaration, form, (values) => decoded.add(values));
+    const stream = streamOf(declaration);
+    if (options.methods !== undefined) checkMethod(`methods.${key}`, userMethod, stream);
     // Input from a remote caller is validated strictly, without type conversion.
-    const exactInput = { ...own.input, encode: (value: unknown) => writeMessage(types.input, value, 'peer') };
-    const input = schemaOf(types.input, exactInput, read, given?.input);
-    const output = schemaOf(types.output, own.output, read, given?.output);
-    const level = found.options?.['idempotency_level'];
-    const idempotent = given?.idempotent === true || level === 'IDEMPOTENT' || level === 'NO_SIDE_EFFECTS';
-    methods[key] = method({ ...(given as object), input, output, stream, idempotent });
-    codecs.set(key, own);
+    const exactInput = { ...protoCodecs.input, encode: (value: unknown) => writeMessage(types.input, value, 'peer') };
+    const input = schemaOf(types.input, exactInput, decoded, userMethod?.input);
+    const output = schemaOf(types.output, protoCodecs.output, decoded, userMethod?.output);
+    const level = declaration.options?.['idempotency_level'];
+    const idempotent = userMethod?.idempotent === true || level === 'IDEMPOTENT' || level === 'NO_SIDE_EFFECTS';
+    methods[key] = method({ ...(userMethod as object), input, output, stream, idempotent });
+    codecs.set(key, protoCodecs);
   }
   const codec = { type: PROTOBUF_TYPE, of: (_: string, key: string) => codecs.get(key) };
   return Object.freeze({ name: nameOf(service), methods: methods as M, codec });
 }
 
 function findService(root: ProtobufRoot, name: string): Service {
-  const found = typeof name === 'string' ? servicesNamed(root, name) : [];
-  if (found.length === 1) return found[0]!;
-  const names = (found.length > 1 ? found : servicesIn(root)).map(nameOf);
+  const matches = typeof name === 'string' ? servicesNamed(root, name) : [];
+  if (matches.length === 1) return matches[0]!;
+  const names = (matches.length > 1 ? matches : servicesIn(root)).map(nameOf);
   throw new InvalidOptionError('name', name, oneOf(names));
 }
 
@@ -100,14 +100,14 @@ function oneOf(names: readonly string[]): string {
  * taken.
  */
 function methodsOf({ methods }: Service): Map<string, ServiceMethod> {
-  const found = new Map<string, ServiceMethod>();
+  const byName = new Map<string, ServiceMethod>();
   for (const [name, declared] of Object.entries(methods)) {
     const camel = name.replace(/^.|_+([a-z])/gi, (first, next?: string) => next?.toUpperCase() ?? first.toLowerCase());
-    const isTaken = found.has(camel) || (camel !== name && Object.hasOwn(methods, camel));
+    const isTaken = byName.has(camel) || (camel !== name && Object.hasOwn(methods, camel));
     const key = isTaken || isReserved(camel) ? name : camel;
-    found.set(isReserved(key) ? `${key}_` : key, declared);
+    byName.set(isReserved(key) ? `${key}_` : key, declared);
   }
-  return found;
+  return byName;
 }
 
 function typesOf(declared: ServiceMethod): Record<'input' | 'output', MessageType> {
@@ -125,27 +125,32 @@ function streamOf({ requestStream, responseStream }: ServiceMethod): StreamKind 
   return responseStream === true ? 'server' : 'none';
 }
 
-function checkMethod(name: string, given: Method | undefined, stream: StreamKind): void {
-  checkSchema(`${name}.input`, (Object(given) as Method).input);
-  if (given!.stream !== stream)
-    throw new InvalidOptionError(`${name}.stream`, given!.stream, `'${stream}', as in the .proto file`);
+function checkMethod(name: string, userMethod: Method | undefined, stream: StreamKind): void {
+  checkSchema(`${name}.input`, (Object(userMethod) as Method).input);
+  if (userMethod!.stream !== stream)
+    throw new InvalidOptionError(`${name}.stream`, userMethod!.stream, `'${stream}', as in the .proto file`);
 }
 
 /**
  * A schema that normalises a value from another codec, such as MessagePack, to the form of a decoded Protobuf message,
  * and then applies the user's schema. It also implements Standard JSON Schema, describing the message's ProtoJSON.
  *
- * @param read - the values that are already normalised
+ * @param decoded - the values that are already normalised
  */
-function schemaOf(type: MessageType, codec: Codec, read: WeakSet<object>, given: AnySchema | undefined): AnySchema {
-  const validate: AnySchema['~standard']['validate'] = (arrived) => {
-    let value = arrived;
+function schemaOf(
+  type: MessageType,
+  codec: Codec,
+  decoded: WeakSet<object>,
+  userSchema: AnySchema | undefined,
+): AnySchema {
+  const validate: AnySchema['~standard']['validate'] = (received) => {
+    let value = received;
     try {
-      if (!read.has(value as object)) value = codec.decode(codec.encode(value ?? {}));
+      if (!decoded.has(value as object)) value = codec.decode(codec.encode(value ?? {}));
     } catch (error) {
       return { issues: [{ message: reasonOf(error) }] };
     }
-    return given === undefined ? { value } : given['~standard'].validate(value);
+    return userSchema === undefined ? { value } : userSchema['~standard'].validate(value);
   };
   const describe = ({ target }: { readonly target: string }): object => jsonSchemaOf(type, target);
   const standard = {

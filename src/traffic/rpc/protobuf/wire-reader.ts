@@ -1,5 +1,5 @@
 import { numberView } from '../../../base/codec/number-view.js';
-import { decodeAscii, PLATFORM_BYTES } from '../../../base/codec/utf8.js';
+import { decodeAscii, MIN_NATIVE_BYTES } from '../../../base/codec/utf8.js';
 import { MalformedError } from '../../../base/core/errors.js';
 import { createDecoder } from '../../../base/core/utf8.js';
 
@@ -17,24 +17,24 @@ export class WireReader {
   readonly #bytes: Uint8Array;
   /** The nesting depth of this message. */
   #depth: number;
-  #at: number;
+  #offset: number;
   #lastTagAt = 0;
   readonly #end: number;
 
   constructor(bytes: Uint8Array, depth = 0, start = 0, end = bytes.length) {
     this.#bytes = bytes;
     this.#depth = checkDepth(depth);
-    this.#at = start;
+    this.#offset = start;
     this.#end = end;
   }
 
   get hasMore(): boolean {
-    return this.#at < this.#end;
+    return this.#offset < this.#end;
   }
 
   /** Reads a tag: the field number times 8, plus the wire type. */
   tag(): number {
-    this.#lastTagAt = this.#at;
+    this.#lastTagAt = this.#offset;
     const tag = this.varint();
     if (tag < 8 || tag >= 2 ** 32) throw malformed('has a field whose number is out of range');
     return tag;
@@ -42,12 +42,12 @@ export class WireReader {
 
   /** Returns a reader for a nested message. */
   nested(): WireReader {
-    return new WireReader(this.#bytes, this.#depth + 1, this.#pass(this.varint()), this.#at);
+    return new WireReader(this.#bytes, this.#depth + 1, this.#advance(this.varint()), this.#offset);
   }
 
   /** Returns a reader for a packed list or a map entry. */
   items(): WireReader {
-    return new WireReader(this.#bytes, this.#depth, this.#pass(this.varint()), this.#at);
+    return new WireReader(this.#bytes, this.#depth, this.#advance(this.varint()), this.#offset);
   }
 
   /** Calls `read` with the tag of each field in the group that the tag `opening` started. */
@@ -58,31 +58,31 @@ export class WireReader {
   }
 
   skip(tag: number): void {
-    const form = tag % 8;
-    if (form === VARINT) this.varint();
-    else if (form === DELIMITED) this.#pass(this.varint());
-    else if (form === FIXED_64 || form === FIXED_32) this.#pass(form === FIXED_64 ? 8 : 4);
-    else if (form === GROUP) this.group(tag, (inner) => this.skip(inner));
-    else throw malformed(`has a field with the invalid wire type ${form}`);
+    const wireType = tag % 8;
+    if (wireType === VARINT) this.varint();
+    else if (wireType === DELIMITED) this.#advance(this.varint());
+    else if (wireType === FIXED_64 || wireType === FIXED_32) this.#advance(wireType === FIXED_64 ? 8 : 4);
+    else if (wireType === GROUP) this.group(tag, (inner) => this.skip(inner));
+    else throw malformed(`has a field with the invalid wire type ${wireType}`);
   }
 
   /** Returns the raw bytes of the field whose tag was just read, including the tag. */
   field(tag: number): Uint8Array {
     const start = this.#lastTagAt;
     this.skip(tag);
-    return this.#since(start);
+    return this.#sliceFrom(start);
   }
 
   /** Reads a bytes field. The result shares memory with the input. */
   bytes(): Uint8Array {
-    return this.#since(this.#pass(this.varint()));
+    return this.#sliceFrom(this.#advance(this.varint()));
   }
 
   text(): string {
-    const start = this.#pass(this.varint());
-    const ascii = this.#at - start < PLATFORM_BYTES ? decodeAscii(this.#bytes, start, this.#at) : undefined;
+    const start = this.#advance(this.varint());
+    const ascii = this.#offset - start < MIN_NATIVE_BYTES ? decodeAscii(this.#bytes, start, this.#offset) : undefined;
     try {
-      return ascii ?? decoder.decode(this.#since(start));
+      return ascii ?? decoder.decode(this.#sliceFrom(start));
     } catch {
       throw malformed('has a string that is not UTF-8');
     }
@@ -90,7 +90,7 @@ export class WireReader {
 
   /** Reads a fixed-width value. The view is valid only until the next call. */
   fixed(count: 4 | 8): DataView {
-    return numberView(this.#bytes, this.#pass(count), count);
+    return numberView(this.#bytes, this.#advance(count), count);
   }
 
   int32(): number {
@@ -105,33 +105,33 @@ export class WireReader {
 
   /** Returns a number, or a bigint if the value is beyond the safe range. */
   uint64(): number | bigint {
-    const start = this.#at;
+    const start = this.#offset;
     const rounded = this.varint();
     if (rounded <= Number.MAX_SAFE_INTEGER) return rounded;
-    return this.#since(start).reduceRight((sum, byte) => (sum << 7n) | BigInt(byte & 127), 0n);
+    return this.#sliceFrom(start).reduceRight((sum, byte) => (sum << 7n) | BigInt(byte & 127), 0n);
   }
 
   /** Reads a varint as a number, which is exact up to 2^53. */
   varint(): number {
-    const first = this.#bytes[this.#pass(1)]!;
+    const first = this.#bytes[this.#advance(1)]!;
     if (first < 128) return first;
     for (let sum = first & 127, weight = 128; ; weight *= 128) {
-      const byte = this.#bytes[this.#pass(1)]!;
+      const byte = this.#bytes[this.#advance(1)]!;
       if (weight === 2 ** 63 && byte > 1) throw malformed('has an integer of more than 64 bits');
       sum += (byte & 127) * weight;
       if (byte < 128) return sum;
     }
   }
 
-  #since(start: number): Uint8Array {
-    return this.#bytes.subarray(start, this.#at);
+  #sliceFrom(start: number): Uint8Array {
+    return this.#bytes.subarray(start, this.#offset);
   }
 
   /** Moves past some bytes, and returns where they start. */
-  #pass(count: number): number {
-    const start = this.#at;
+  #advance(count: number): number {
+    const start = this.#offset;
     if (count > this.#end - start) throw malformed('is cut short');
-    this.#at += count;
+    this.#offset += count;
     return start;
   }
 }

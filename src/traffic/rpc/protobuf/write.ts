@@ -10,13 +10,13 @@ import {
   isBlank,
   isEmptyCollection,
   isOverridden,
-  standsForMessage,
+  isMessageLike,
 } from './convert.js';
 import { anyFromJson, fieldsFromJson, isNewEnumValue, scalarFromJson } from './json/from-json.js';
 import { layoutOf, type Slot } from './layout.js';
-import { Misfit, refuse } from './misfit.js';
+import { FieldTypeError, refuse } from './field-type-error.js';
 import { isExtra, isObject, isPlainValue } from './plain-values.js';
-import { setOwn, UNKNOWN_FIELDS, type Values } from './read.js';
+import { setOwn, UNKNOWN_FIELDS, type MessageValues } from './read.js';
 import { isMessage, type MessageType } from './reflected.js';
 import { isKey } from './scalars.js';
 import { MAX_DEPTH } from './wire-reader.js';
@@ -28,18 +28,18 @@ import { MAX_DEPTH } from './wire-reader.js';
 type Source = 'program' | 'peer' | 'json';
 
 /** Validates a message, and encodes it with `protobufjs`. @throws QuorateError with code `not-encodable` */
-export function writeMessage(type: MessageType, given: unknown, source: Source): Uint8Array {
-  const fitter = new Fitter();
+export function writeMessage(type: MessageType, value: unknown, source: Source): Uint8Array {
+  const normalizer = new MessageNormalizer();
   try {
     const needsNoValue = type.fieldsArray.length === 0 && source !== 'json';
-    const bytes = fitter.encode(type, needsNoValue ? (given ?? {}) : given, source);
-    if (fitter.converted === undefined) return bytes;
-    const { path, problem } = fitter.converted;
+    const bytes = normalizer.encode(type, needsNoValue ? (value ?? {}) : value, source);
+    if (normalizer.converted === undefined) return bytes;
+    const { path, problem } = normalizer.converted;
     const describe = () => `a value was converted to fit the message ${type.name}: ${path || 'the value'} ${problem}`;
     warnOnce(type.fullName + problem, 'not-encodable', describe);
     return bytes;
   } catch (cause) {
-    if (cause instanceof Misfit) throw new NotEncodableError(fitter.path, cause.message);
+    if (cause instanceof FieldTypeError) throw new NotEncodableError(normalizer.path, cause.message);
     const message = `the value does not match its Protobuf type: ${reasonOf(cause)}`;
     throw new QuorateError('not-encodable', message, { cause });
   }
@@ -49,7 +49,7 @@ export function writeMessage(type: MessageType, given: unknown, source: Source):
  * Validates a message and copies it into the exact form that the `protobufjs` encoder needs, since that encoder
  * validates nothing.
  */
-class Fitter {
+class MessageNormalizer {
   /** The first value that had to be converted. */
   converted: { readonly path: string; readonly problem: string } | undefined;
   readonly #keys: (string | number)[] = [];
@@ -71,7 +71,7 @@ class Fitter {
     this.converted ??= { path: this.path, problem };
   }
 
-  #message(type: MessageType, value: unknown, source: Source): Values {
+  #message(type: MessageType, value: unknown, source: Source): MessageValues {
     const layout = layoutOf(type);
     const { special, slots } = layout;
     if (source === 'json') return this.#json(type, value);
@@ -79,27 +79,28 @@ class Fitter {
       const isOnlyField = special === 'Wrapper' || (special === 'FieldMask' && Array.isArray(value));
       return isOnlyField ? this.#fields(slots, { [slots[0]!.name]: value }, source) : this.#json(type, jsonOf(value));
     }
-    if (!isObject(value)) this.#convert('must be a plain object', source, standsForMessage(type, value));
-    const given = isObject(value) || !isEmptyCollection(value) ? (value as Values) : {};
-    if (special === 'Any' && '@type' in given) return this.#any(type, given, source);
-    const isInstance = given['$type'] === type; // a protobufjs instance inherits defaults for its unset fields
-    const fields = isInstance ? { ...given } : given;
+    if (!isObject(value)) this.#convert('must be a plain object', source, isMessageLike(type, value));
+    const input = isObject(value) || !isEmptyCollection(value) ? (value as MessageValues) : {};
+    if (special === 'Any' && '@type' in input) return this.#any(type, input, source);
+    const isInstance = input['$type'] === type; // a protobufjs instance inherits defaults for its unset fields
+    const fields = isInstance ? { ...input } : input;
     for (const name in fields)
-      if (!layout.names.has(name) && isExtra(fields, name)) this.#extra(type, fields, name, source);
+      if (!layout.names.has(name) && isExtra(fields, name)) this.#checkExtraKey(type, fields, name, source);
     const message = this.#fields(slots, fields, source);
-    const unknown = isInstance ? given['$unknowns'] : given[UNKNOWN_FIELDS];
+    const unknown = isInstance ? input['$unknowns'] : input[UNKNOWN_FIELDS];
     if (unknown !== undefined) message['$unknowns'] = unknown;
-    else if (special === 'Value' && Object.values(message).every((kind) => kind === undefined)) this.#noValue(source);
+    else if (special === 'Value' && Object.values(message).every((kind) => kind === undefined))
+      this.#warnUnsetValue(source);
     return message;
   }
 
   /** Warns about an unset `Value`, because the application may have meant to send the JSON value `null` or `{}`. */
-  #noValue(source: Source): void {
+  #warnUnsetValue(source: Source): void {
     if (source === 'program')
       this.#convert('is sent as not set; write { nullValue: 0 } or { structValue: {} }', source);
   }
 
-  #json(type: MessageType, json: unknown): Values {
+  #json(type: MessageType, json: unknown): MessageValues {
     if (this.#depth++ > MAX_DEPTH) throw new RangeError(`it is nested more than ${MAX_DEPTH} levels deep`);
     const layout = layoutOf(type);
     const message =
@@ -110,10 +111,10 @@ class Fitter {
     return message;
   }
 
-  #any(any: MessageType, { '@type': given, ...fields }: Values, source: Source): Values {
-    const type = any.lookup(String(given).replace(/.*\//, ''));
+  #any(any: MessageType, { '@type': typeUrl, ...fields }: MessageValues, source: Source): MessageValues {
+    const type = any.lookup(String(typeUrl).replace(/.*\//, ''));
     if (!isMessage(type)) refuse('has a @type that is not in the .proto file');
-    const url = String(given).replace(/^\./, '');
+    const url = String(typeUrl).replace(/^\./, '');
     return { [any.fieldsById[1]!.name]: url.includes('/') ? url : `/${url}`, value: this.encode(type, fields, source) };
   }
 
@@ -121,23 +122,23 @@ class Fitter {
    * Warns about a key that is not a field, which is common for database rows. Throws if that would leave a well-known
    * type empty.
    */
-  #extra(type: MessageType, fields: Values, name: string, source: Source): void {
+  #checkExtraKey(type: MessageType, fields: MessageValues, name: string, source: Source): void {
     const { special, slots } = layoutOf(type);
     const missing = slots.filter((slot) => fields[slot.name] === undefined);
-    const meant = missing.find((slot) => lettersOf(slot.name) === lettersOf(name));
+    const intended = missing.find((slot) => normalizeName(slot.name) === normalizeName(name));
     const problem = `is not a field of ${type.name}`;
     const isEmpty = special === 'Any' ? missing[0] === slots[0] : missing.length === slots.length;
     this.#keys.push(name);
     if (special !== undefined && special !== 'Value' && isEmpty && !name.startsWith('$'))
       refuse(`${problem}; write { ${Object.keys(type.fields).join(', ')} }`);
-    if (meant !== undefined) this.#convert(`${problem}; write ${meant.name}`, source);
+    if (intended !== undefined) this.#convert(`${problem}; write ${intended.name}`, source);
     const describe = () => `${this.path} ${problem}, so it is not sent; add it to the .proto file, or leave it out`;
     warnOnce(type.fullName, 'not-encodable', describe);
     this.#keys.pop();
   }
 
-  #fields(slots: readonly Slot[], fields: Values, source: Source): Values {
-    const message: Values = {};
+  #fields(slots: readonly Slot[], fields: MessageValues, source: Source): MessageValues {
+    const message: MessageValues = {};
     let choices = 0;
     for (const slot of slots) {
       const value = fieldOf(fields, slot.name);
@@ -147,23 +148,24 @@ class Fitter {
       else if (slot.key !== undefined) message[slot.name] = this.#map(slot, value, source);
       else message[slot.name] = this.#single(slot, value, fields, source) ?? this.#unset(slot, source);
       this.#keys.pop();
-      if (slot.rivals.length > 0 && choices++ > 0) this.#checkOneof(slot, message);
+      if (slot.oneofSiblings.length > 0 && choices++ > 0) this.#checkOneof(slot, message);
     }
     return message;
   }
 
-  #checkOneof({ name, rivals }: Slot, message: Values): void {
-    const rival = rivals.find((other) => Object.hasOwn(message, other) && message[other] !== undefined);
-    if (rival === undefined || message[name] === undefined) return;
-    this.#keys.push(rival);
+  #checkOneof({ name, oneofSiblings: rivals }: Slot, message: MessageValues): void {
+    const sibling = rivals.find((other) => Object.hasOwn(message, other) && message[other] !== undefined);
+    if (sibling === undefined || message[name] === undefined) return;
+    this.#keys.push(sibling);
     refuse(`is in the same oneof as ${name}; set only one of them`);
   }
 
-  #single(slot: Slot, value: unknown, fields: Values, source: Source): unknown {
+  #single(slot: Slot, value: unknown, fields: MessageValues, source: Source): unknown {
     const { field, scalar } = slot;
     if (value === undefined) return undefined;
     if (value || source === 'json') return this.#value(slot, value, source);
-    if (value === null && scalar === undefined && layoutOf(slot.message!).special === 'Value') this.#noValue(source);
+    if (value === null && scalar === undefined && layoutOf(slot.message!).special === 'Value')
+      this.#warnUnsetValue(source);
     if (value === null && (scalar === undefined || field.partOf !== null)) return undefined;
     if (isBlank(slot, value)) this.#convert(scalar?.problem(value) ?? 'must be a plain object', source);
     else if (isOverridden(slot, fields))
@@ -193,12 +195,12 @@ class Fitter {
     return list;
   }
 
-  #map(slot: Slot, value: unknown, source: Source): Values {
+  #map(slot: Slot, value: unknown, source: Source): MessageValues {
     if (!isObject(value))
       this.#convert('must be a plain object', source, !value || Array.isArray(value) || isEmptyCollection(value));
-    const map: Values = {};
-    for (const [given, content] of Object.entries(value ?? {})) {
-      const key = this.#key(slot, given, source);
+    const map: MessageValues = {};
+    for (const [rawKey, content] of Object.entries(value ?? {})) {
+      const key = this.#key(slot, rawKey, source);
       this.#keys.push(key);
       const item = this.#value(slot, content, source);
       if (item !== undefined) setOwn(map, key, item);
@@ -207,8 +209,8 @@ class Fitter {
     return map;
   }
 
-  #key({ key: scalar, field, roundsKeys }: Slot, given: string, source: Source): string {
-    let key = given;
+  #key({ key: scalar, field, roundsKeys }: Slot, rawKey: string, source: Source): string {
+    let key = rawKey;
     if (!isKey(scalar!, key)) {
       key = convertKey(field.keyType!, key);
       this.#convert(`has a key that is not of type ${field.keyType}`, source, isKey(scalar!, key));
@@ -221,8 +223,8 @@ class Fitter {
   /** Returns `undefined` for a value that is skipped. */
   #value({ message, scalar, field }: Slot, value: unknown, source: Source): unknown {
     if (scalar === undefined) return this.#message(message!, value, source);
-    const fitted = scalar.fit(source === 'json' ? scalarFromJson(field, value) : value);
-    if (fitted !== undefined || (source === 'json' && isNewEnumValue(field, value))) return fitted;
+    const normalized = scalar.fit(source === 'json' ? scalarFromJson(field, value) : value);
+    if (normalized !== undefined || (source === 'json' && isNewEnumValue(field, value))) return normalized;
     this.#convert(scalar.problem(value), source, field.resolvedType === null);
     const converted = convertScalar(field.type, value);
     return scalar.fit(converted) ?? refuse(scalar.problem(converted));
@@ -230,7 +232,7 @@ class Fitter {
 }
 
 /** Normalises a name, so that `user_id` and `userId` compare equal. */
-function lettersOf(name: string): string {
+function normalizeName(name: string): string {
   return name.replaceAll('_', '').toLowerCase();
 }
 

@@ -7,7 +7,7 @@ import { isCount } from '../../../base/core/parsing.js';
 import { trySend, type Channel } from '../../../base/core/transport.js';
 import { Interruptible, pauseInBackground } from '../../../base/waiting/index.js';
 import type { ServedStreams } from '../call-context.js';
-import { afterEffect } from '../errors.js';
+import { withUnknownOutcome } from '../errors.js';
 import { sendEach } from './send-each.js';
 
 /**
@@ -20,7 +20,7 @@ export const WINDOW = 3 << 18;
 const ITEM_BYTES = 64;
 
 /** The retry delay when the transport's send queue is full. */
-export const FULL_MS = 2;
+export const QUEUE_FULL_RETRY_MS = 2;
 
 /** The messages that the two ends of a stream exchange. */
 export type LinkMessage =
@@ -56,9 +56,9 @@ export class Link implements ServedStreams {
   #failure: { readonly reason: unknown } | null = null;
   /** How many more bytes this end may send. `#peerCredit` is the same for the other end. One item may overshoot. */
   #credit: number;
-  #allowed: number;
+  #peerCredit: number;
   /** Bytes that were consumed but not yet returned to the sender as credit. */
-  #read = 0;
+  #consumedBytes = 0;
   readonly #sending = new Interruptible();
   #wakeSender: () => void = () => {};
   #wakeReader: () => void = () => {};
@@ -77,7 +77,7 @@ export class Link implements ServedStreams {
     this.peer = peer;
     this.#options = options;
     this.#credit = credit;
-    this.#allowed = allowed;
+    this.#peerCredit = allowed;
   }
 
   /**
@@ -99,8 +99,8 @@ export class Link implements ServedStreams {
         admits?.(this.peer, ITEM_BYTES + item.length) === false ? 'queue-full' : trySend(channel, this.peer, message);
       if (reason === null) break;
       if (reason === 'too-large') throw tooLarge(item.length, channel, this.peer);
-      if (reason !== 'queue-full') throw lost(this.peer);
-      await pauseInBackground(clock, FULL_MS);
+      if (reason !== 'queue-full') throw lostError(this.peer);
+      await pauseInBackground(clock, QUEUE_FULL_RETRY_MS);
     }
     this.sent++;
     this.#credit -= ITEM_BYTES + item.length;
@@ -112,7 +112,7 @@ export class Link implements ServedStreams {
 
   /** Tells the other end that no more items come. */
   end(): void {
-    this.#tell({ id: this.id, end: this.sent });
+    this.#sendControl({ id: this.id, end: this.sent });
   }
 
   accept(): void {
@@ -121,17 +121,17 @@ export class Link implements ServedStreams {
 
   /** Grants the other end credit to send more bytes. */
   #grant(bytes: number): void {
-    this.#allowed += bytes;
-    this.#tell({ id: this.id, credit: bytes });
+    this.#peerCredit += bytes;
+    this.#sendControl({ id: this.id, credit: bytes });
   }
 
   /** Sends a control message, and retries while the send queue is full. */
-  #tell(message: LinkMessage): void {
+  #sendControl(message: LinkMessage): void {
     if (this.#failure !== null) return;
     const { channel, clock } = this.#options;
     const reason = trySend(channel, this.peer, message);
-    if (reason === 'queue-full') clock.after(FULL_MS, () => this.#tell(message));
-    else if (reason !== null) this.fail(lost(this.peer));
+    if (reason === 'queue-full') clock.after(QUEUE_FULL_RETRY_MS, () => this.#sendControl(message));
+    else if (reason !== null) this.fail(lostError(this.peer));
   }
 
   /** Handles an untrusted message from the other end. */
@@ -144,25 +144,25 @@ export class Link implements ServedStreams {
     } else if (isCount(end)) {
       this.endAfter(end);
     } else if (isBytes(item) && isCount(n) && n >= this.#received) {
-      this.#take(item, raw === true, n);
+      this.#receiveItem(item, raw === true, n);
     }
   }
 
-  #take(item: Uint8Array, raw: boolean, n: number): void {
-    if (n > this.#received) return this.fail(lost(this.peer));
-    if (this.#allowed <= 0)
+  #receiveItem(item: Uint8Array, raw: boolean, n: number): void {
+    if (n > this.#received) return this.fail(lostError(this.peer));
+    if (this.#peerCredit <= 0)
       return this.fail(
         new QuorateError('overloaded', `${this.peer} sent more stream data than flow control allows`, {
           outcome: 'unknown',
         }),
       );
     const bytes = ITEM_BYTES + item.length;
-    this.#allowed -= bytes;
+    this.#peerCredit -= bytes;
     this.#received++;
     try {
       this.#queue.push({ item: raw ? item : this.#options.codec.decode(item), bytes });
     } catch (error) {
-      this.fail(afterEffect(error));
+      this.fail(withUnknownOutcome(error));
     }
     this.#wakeReader();
   }
@@ -170,7 +170,7 @@ export class Link implements ServedStreams {
   /** Ends the incoming stream, which had `total` items. Fails the link if a different number arrived. */
   endAfter(total: number): void {
     if (total === this.#received) this.#total = total;
-    else this.fail(lost(this.peer)); // delivery is ordered, so the missing items were lost
+    else this.fail(lostError(this.peer)); // delivery is ordered, so the missing items were lost
     this.#wakeReader();
   }
 
@@ -185,14 +185,14 @@ export class Link implements ServedStreams {
 
   /** Yields the incoming items. Can be iterated only once. */
   async *[Symbol.asyncIterator](): AsyncGenerator<unknown, void, undefined> {
-    for (let given = 0; given < this.#total;) {
+    for (let yielded = 0; yielded < this.#total;) {
       const next = this.#queue.shift();
       if (next !== undefined) {
-        given++;
-        this.#read += next.bytes;
-        if (this.#read >= WINDOW / 2) {
-          this.#grant(this.#read);
-          this.#read = 0;
+        yielded++;
+        this.#consumedBytes += next.bytes;
+        if (this.#consumedBytes >= WINDOW / 2) {
+          this.#grant(this.#consumedBytes);
+          this.#consumedBytes = 0;
         }
         yield next.item;
       } else if (this.#failure !== null) {
@@ -204,14 +204,14 @@ export class Link implements ServedStreams {
   }
 }
 
-function lost(peer: NodeId): QuorateError {
+function lostError(peer: NodeId): QuorateError {
   return new QuorateError('connection-lost', `a part of a stream with ${peer} was lost`, { outcome: 'unknown' });
 }
 
 /** The outcome is unknown, since the handler has begun. */
 function tooLarge(bytes: number, channel: Channel, peer: NodeId): QuorateError {
   const maxBytes = channel.maxBytesTo?.(peer) ?? channel.supports.maxBytes;
-  const found = `an item of the stream has ${bytes} bytes, but the limit for ${peer} is ${maxBytes}, including the header`;
+  const problem = `an item of the stream has ${bytes} bytes, but the limit for ${peer} is ${maxBytes}, including the header`;
   const remedy = 'send smaller items, or raise maxFrameBytes (TCP, WebSocket) or maxMessageBytes of both transports';
-  return new QuorateError('too-large', `${found}; ${remedy}`, { outcome: 'unknown' });
+  return new QuorateError('too-large', `${problem}; ${remedy}`, { outcome: 'unknown' });
 }

@@ -9,10 +9,10 @@ import { onAbort } from '../../../base/waiting/index.js';
 import type { Requests } from '../../../io/requests/request.js';
 import type { Attempt } from '../attempts.js';
 import type { MethodCodecs } from '../codecs.js';
-import { afterEffect } from '../errors.js';
-import { messagePack } from '../whole-texts.js';
+import { withUnknownOutcome } from '../errors.js';
+import { messagePack } from '../lone-surrogates.js';
 import type { CallBody } from '../wire.js';
-import { FULL_MS, Link, WINDOW, type LinkOptions } from './link.js';
+import { QUEUE_FULL_RETRY_MS, Link, WINDOW, type LinkOptions } from './link.js';
 
 /** The channel for stream items. The streaming calls themselves are ordinary requests. */
 const CHANNEL = 'rpc/streams';
@@ -35,7 +35,7 @@ function itemLimit(
   const isFull = (peer: NodeId): boolean => full.some(({ id }) => id === peer);
   return (peer, bytes) => {
     if (links.size * (WINDOW + bytes) <= QUEUED_BYTES) return true; // with this few streams, flow control is enough
-    if (isFull(peer) ? clock.now() >= readAt + FULL_MS : (addedBytes += bytes) > QUEUED_BYTES / 4) {
+    if (isFull(peer) ? clock.now() >= readAt + QUEUE_FULL_RETRY_MS : (addedBytes += bytes) > QUEUED_BYTES / 4) {
       full = transport.status().peers.filter(({ queuedBytes }) => queuedBytes >= QUEUED_BYTES);
       [readAt, addedBytes] = [clock.now(), 0];
     }
@@ -73,8 +73,8 @@ export class Streams {
     const [kind, onItems] = [call.stream, call.reader?.onItems];
     const linkOptions = this.#optionsWith(codecs?.input, codecs?.output);
     const link = this.#add(new Link(this.#nextId++, to, linkOptions, { allowed: onItems === undefined ? 0 : WINDOW }));
-    const over = new AbortController();
-    const unwatch = call.signal && onAbort(call.signal, () => over.abort(call.signal!.reason));
+    const controller = new AbortController();
+    const unwatch = call.signal && onAbort(call.signal, () => controller.abort(call.signal!.reason));
     link.onTaken = () => {
       if (call.isTaken) return;
       call.isTaken = true;
@@ -82,12 +82,12 @@ export class Streams {
       if (kind === 'server') return;
       link.sendAll(input as AsyncIterable<unknown>).then(
         () => link.end(),
-        (error: unknown) => over.abort(afterEffect(error)),
+        (error: unknown) => controller.abort(withUnknownOutcome(error)),
       );
     };
     try {
-      const whole: CallBody = [body[0], body[1], body[2], { id: link.id, window: WINDOW }];
-      const answer = await requests.request(to, whole, { timeoutMs: body[2], signal: over.signal });
+      const streamBody: CallBody = [body[0], body[1], body[2], { id: link.id, window: WINDOW }];
+      const answer = await requests.request(to, streamBody, { timeoutMs: body[2], signal: controller.signal });
       if (onItems === undefined) return answer;
       link.onTaken(); // there may have been no items
       link.endAfter(answer as number);

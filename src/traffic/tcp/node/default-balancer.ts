@@ -1,5 +1,5 @@
 import type { Clock } from '../../../base/core/clock.js';
-import { heardLease, type Lease, type RequestResult } from '../../balancer/balancer.js';
+import { observeLease, type Lease, type RequestResult } from '../../balancer/balancer.js';
 import type { Member } from '../../balancer/members.js';
 import { NginxLeastConnections, type SmoothMember } from '../../balancer/nginx-least-connections.js';
 import { replaceNodes } from '../../balancer/replace-nodes.js';
@@ -37,7 +37,7 @@ export class DefaultTcpBalancer extends NginxLeastConnections {
     const member = this.memberOf(lease.node)!;
     const hangUp = this.#hangUps.get(member);
     if (hangUp !== undefined) hangUp.pickedAt ??= now;
-    return heardLease(lease, (result) => {
+    return observeLease(lease, (result) => {
       const at = this.#clock.now();
       if (result === CLOSED_BY_SERVER && at - now < HANG_UP_MS) this.#hangUps.set(member, { at });
     });

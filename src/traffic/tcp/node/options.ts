@@ -12,7 +12,7 @@ import type { Endpoint } from '../../health/endpoint.js';
 import type { HealthChecksOptions, IsHealthyOptions } from '../../health/health-checks.js';
 import { connectCheck, targetOf } from '../../health/node/checks.js';
 import type { ServersOptions } from '../../http/server-options.js';
-import { ANY_TIME, ServerPool } from '../../http/server-pool.js';
+import { DURATION_RANGE, ServerPool } from '../../http/server-pool.js';
 import { DefaultTcpBalancer } from './default-balancer.js';
 import { plainIp } from './sockets.js';
 
@@ -96,13 +96,13 @@ export interface TcpProxyOptions extends Pick<
 }
 
 export const NAME = 'this TCP proxy';
-const SOME_TIME = { min: 1, max: Infinity, integer: false };
+const TIMEOUT_RANGE = { min: 1, max: Infinity, integer: false };
 const POOL_KEYS = 'servers ejection autoDrainMs maxAttempts timeoutMs connectTimeoutMs onError log random clock';
 const KEYS = `${POOL_KEYS} signal checks balancer sticky proxyProtocol maxConnections idleTimeoutMs
   silenceTimeoutMs closeTimeoutMs` as const;
 
 /** The options that the pool does not handle, with their defaults. */
-export type Settings = Required<
+export type TcpProxySettings = Required<
   Pick<
     TcpProxyOptions,
     'proxyProtocol' | 'maxConnections' | 'connectTimeoutMs' | 'idleTimeoutMs' | 'silenceTimeoutMs' | 'closeTimeoutMs'
@@ -110,25 +110,29 @@ export type Settings = Required<
 >;
 
 /** @throws InvalidOptionError */
-export function settingsOf(options: TcpProxyOptions): Settings {
+export function settingsOf(options: TcpProxyOptions): TcpProxySettings {
   checkOptions('options', options, 'an object with servers');
   checkOptionKeys('tcpProxy', options, KEYS);
   const proxyProtocol = options.proxyProtocol ?? false;
   if (![1, 2, false].includes(proxyProtocol))
     throw new InvalidOptionError('proxyProtocol', proxyProtocol, 'the version that the servers expect: 1 or 2');
-  const halfMs = Math.ceil(checkNumber('timeoutMs', options.timeoutMs ?? Infinity, SOME_TIME) / 2);
+  const halfMs = Math.ceil(checkNumber('timeoutMs', options.timeoutMs ?? Infinity, TIMEOUT_RANGE) / 2);
   return {
     proxyProtocol,
     maxConnections: checkNumber('maxConnections', options.maxConnections ?? 10_000, { min: 1 }),
-    connectTimeoutMs: checkNumber('connectTimeoutMs', options.connectTimeoutMs ?? Math.min(5000, halfMs), SOME_TIME),
-    idleTimeoutMs: checkNumber('idleTimeoutMs', options.idleTimeoutMs ?? Infinity, SOME_TIME),
-    silenceTimeoutMs: checkNumber('silenceTimeoutMs', options.silenceTimeoutMs ?? 300_000, SOME_TIME),
-    closeTimeoutMs: checkNumber('closeTimeoutMs', options.closeTimeoutMs ?? 5000, ANY_TIME),
+    connectTimeoutMs: checkNumber(
+      'connectTimeoutMs',
+      options.connectTimeoutMs ?? Math.min(5000, halfMs),
+      TIMEOUT_RANGE,
+    ),
+    idleTimeoutMs: checkNumber('idleTimeoutMs', options.idleTimeoutMs ?? Infinity, TIMEOUT_RANGE),
+    silenceTimeoutMs: checkNumber('silenceTimeoutMs', options.silenceTimeoutMs ?? 300_000, TIMEOUT_RANGE),
+    closeTimeoutMs: checkNumber('closeTimeoutMs', options.closeTimeoutMs ?? 5000, DURATION_RANGE),
   };
 }
 
 /** Creates the server pool, which starts health checks and discovery. @throws InvalidOptionError */
-export function poolOf(options: TcpProxyOptions): ServerPool<Socket> {
+export function createPool(options: TcpProxyOptions): ServerPool<Socket> {
   const strategy = options.sticky ? byClientAddress : (clock: Clock) => new DefaultTcpBalancer(clock);
   return new ServerPool<Socket>(
     { ...pickOptions(options, POOL_KEYS), balancer: balancerOf(options) },
@@ -158,9 +162,9 @@ function checksOf({
   proxyProtocol,
 }: TcpProxyOptions): HealthChecksOptions | IsHealthyOptions | undefined {
   if (checks === false) return undefined;
-  const given =
+  const checkSettings =
     checks === true ? {} : checkOptions('checks', checks, 'true, or an object with options of HealthChecks');
   const header = proxyProtocol ? formatProxyHeader(proxyProtocol) : undefined;
-  if (given.isHealthy !== undefined) return { ...given, isHealthy: given.isHealthy };
-  return { ...given, check: given.check ?? connectCheck(targetOf(undefined), header) };
+  if (checkSettings.isHealthy !== undefined) return { ...checkSettings, isHealthy: checkSettings.isHealthy };
+  return { ...checkSettings, check: checkSettings.check ?? connectCheck(targetOf(undefined), header) };
 }

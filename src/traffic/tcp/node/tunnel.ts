@@ -5,20 +5,20 @@ import { isShortage, reasonOf } from '../../../base/core/reason.js';
 import type { Report } from '../../../base/core/report.js';
 import { onDeadline } from '../../../base/waiting/index.js';
 import type { Lease } from '../../balancer/balancer.js';
-import { ABORTED, ANSWERED, AttemptNodes, FAILED } from '../../balancer/layers/attempts.js';
+import { ABORTED, ANSWERED, AttemptTracker, FAILED } from '../../balancer/layers/attempts.js';
 import { targetOf } from '../../health/node/checks.js';
 import { NoAnswerError, type FailedAttempt } from '../../http/errors.js';
 import type { ServerPool } from '../../http/server-pool.js';
-import type { Server, Turn } from '../../http/server.js';
+import type { PooledServer, ServerLease } from '../../http/server.js';
 import { CLOSED_BY_SERVER } from './default-balancer.js';
-import type { Settings } from './options.js';
+import type { TcpProxySettings } from './options.js';
 import { headerFor, prepare, reset } from './sockets.js';
 
 const target = /* @__PURE__ */ targetOf(undefined);
-const targets = /* @__PURE__ */ new WeakMap<Server, ReturnType<typeof target>>();
+const targets = /* @__PURE__ */ new WeakMap<PooledServer, ReturnType<typeof target>>();
 
 /** Connects to a server, caching its parsed address. */
-function connectTo(server: Server): Socket {
+function connectTo(server: PooledServer): Socket {
   if (!targets.has(server)) targets.set(server, target(server.url));
   return connect(targets.get(server)!);
 }
@@ -26,19 +26,19 @@ function connectTo(server: Server): Socket {
 /** The state that all tunnels of a proxy share. */
 interface TunnelHost {
   readonly pool: ServerPool<Socket>;
-  readonly settings: Settings;
+  readonly settings: TcpProxySettings;
   readonly report: Report<[client: Socket]>;
-  ended(tunnel: Tunnel): void;
+  untrack(tunnel: Tunnel): void;
 }
 
 /** One client's connection: finds a server that accepts it, then copies bytes both ways until both sides have ended. */
 export class Tunnel {
   readonly #host: TunnelHost;
   readonly #client: Socket;
-  readonly #attempts: AttemptNodes<Socket>;
+  readonly #attempts: AttemptTracker<Socket>;
   readonly #failed: FailedAttempt[] = [];
   #state: 'connecting' | 'open' | 'over' = 'connecting';
-  #turn: Turn | undefined;
+  #serverLease: ServerLease | undefined;
   #upstream: Socket | undefined;
   /** Cancels the connect timeout, or later the idle timeout. */
   #cancelTimer: Cancel | undefined;
@@ -53,10 +53,10 @@ export class Tunnel {
     const deadline = clock.now() + timeoutMs;
     this.#host = host;
     this.#client = client;
-    this.#attempts = new AttemptNodes(balancer, client, { budget, maxAttempts, defaults, clock, deadline });
+    this.#attempts = new AttemptTracker(balancer, client, { budget, maxAttempts, defaults, clock, deadline });
     prepare(client);
     client.pause(); // early data waits in the socket's buffer
-    client.on('close', () => this.#closed(client, this.#upstream));
+    client.on('close', () => this.#onClose(client, this.#upstream));
   }
 
   /** Connects to the first server. */
@@ -65,7 +65,7 @@ export class Tunnel {
     const { pool } = this.#host;
     const pick = (): Lease => {
       const lease = pool.balancer.pick(this.#client);
-      this.#attempts.note(lease.node);
+      this.#attempts.recordAttempt(lease.node);
       return lease;
     };
     try {
@@ -85,8 +85,8 @@ export class Tunnel {
     this.#leaveQueue?.abort();
     reset(this.#client);
     if (this.#upstream !== undefined) reset(this.#upstream);
-    this.#host.ended(this);
-    this.#turn?.done(result);
+    this.#host.untrack(this);
+    this.#serverLease?.done(result);
   }
 
   #fail(error: unknown): void {
@@ -97,41 +97,41 @@ export class Tunnel {
 
   /** Waits in the queue of a `ConnectionLimits`. */
   async #connectWhenFree(pick: () => Lease): Promise<void> {
-    this.#turn = undefined;
+    this.#serverLease = undefined;
     this.#leaveQueue = new AbortController();
-    const leftMs = Math.max(1, Math.ceil(this.#attempts.leftMs));
-    const turn = await this.#host.pool.acquire(this.#client, leftMs, this.#leaveQueue.signal, { pick });
-    if (this.#state === 'over') turn.done(ABORTED);
-    else this.#connect(turn);
+    const leftMs = Math.max(1, Math.ceil(this.#attempts.remainingMs));
+    const serverLease = await this.#host.pool.acquire(this.#client, leftMs, this.#leaveQueue.signal, { pick });
+    if (this.#state === 'over') serverLease.done(ABORTED);
+    else this.#connect(serverLease);
   }
 
-  #connect(turn: Turn): void {
+  #connect(serverLease: ServerLease): void {
     const { pool, settings } = this.#host;
-    this.#turn = turn;
-    const upstream = (this.#upstream = connectTo(turn.server));
-    turn.abort = (error) => (this.#state === 'open' ? this.destroy() : void upstream.destroy(error));
-    const limitMs = Math.min(settings.connectTimeoutMs, Math.ceil(this.#attempts.leftMs));
+    this.#serverLease = serverLease;
+    const upstream = (this.#upstream = connectTo(serverLease.server));
+    serverLease.abort = (error) => (this.#state === 'open' ? this.destroy() : void upstream.destroy(error));
+    const limitMs = Math.min(settings.connectTimeoutMs, Math.ceil(this.#attempts.remainingMs));
     this.#cancelTimer = onDeadline(pool.clock, limitMs, () => {
       upstream.destroy(new TimeoutError('the connect', limitMs, { outcome: 'failed' }));
     });
     upstream.on('connect', () => this.#open(upstream));
     upstream.on('error', (error) => {
-      if (this.#state === 'connecting') this.#tryNext(turn, error);
-      else if (this.#state === 'open' && !upstream.readableEnded) this.#lost(turn.server, error);
+      if (this.#state === 'connecting') this.#tryNext(serverLease, error);
+      else if (this.#state === 'open' && !upstream.readableEnded) this.#onServerError(serverLease.server, error);
     });
   }
 
-  #tryNext(turn: Turn, error: Error): void {
+  #tryNext(serverLease: ServerLease, error: Error): void {
     this.#cancelTimer?.();
-    this.#failed.push({ server: turn.server.url, error });
-    turn.server.lastError = error;
-    turn.done(isShortage(error) ? ABORTED : FAILED);
+    this.#failed.push({ server: serverLease.server.url, error });
+    serverLease.server.lastError = error;
+    serverLease.done(isShortage(error) ? ABORTED : FAILED);
     const attempts = this.#attempts;
-    attempts.unreachable.add(turn.server.url);
+    attempts.unreachable.add(serverLease.server.url);
     const giveUp = (): void => this.#fail(new NoAnswerError('a TCP connect', this.#failed, 'failed'));
-    const lease = attempts.another(() => attempts.tryOther());
-    if (lease !== undefined) this.#connect(this.#host.pool.turnOf(lease));
-    else if (attempts.payToWait()) this.#connectWhenFree(() => attempts.pickReachable()).catch(giveUp);
+    const lease = attempts.tryExtraAttempt(() => attempts.tryOther());
+    if (lease !== undefined) this.#connect(this.#host.pool.wrapLease(lease));
+    else if (attempts.reserveQueuedRetry()) this.#connectWhenFree(() => attempts.pickReachable()).catch(giveUp);
     else giveUp();
   }
 
@@ -149,7 +149,7 @@ export class Tunnel {
     upstream.on('end', () => {
       if (!client.readableEnded) this.#result = CLOSED_BY_SERVER;
     });
-    upstream.on('end', halfClosed).on('close', () => this.#closed(upstream, client));
+    upstream.on('end', halfClosed).on('close', () => this.#onClose(upstream, client));
     this.#limitIdleTime(idleTimeoutMs);
     if (client.readableEnded) halfClosed();
   }
@@ -158,14 +158,14 @@ export class Tunnel {
    * Handles a broken server connection. It does not count towards ejection, since any client can make a healthy server
    * hang up.
    */
-  #lost(server: Server, cause: Error): void {
+  #onServerError(server: PooledServer, cause: Error): void {
     server.lastError = cause;
     this.#result = CLOSED_BY_SERVER;
     const message = `the connection to ${server.url} broke: ${reasonOf(cause)}`;
     this.#fail(new QuorateError('connection-lost', message, { outcome: 'unknown', cause }));
   }
 
-  #closed(socket: Socket, other: Socket | undefined): void {
+  #onClose(socket: Socket, other: Socket | undefined): void {
     if (this.#state !== 'open' || !socket.readableEnded || other!.destroyed) return this.destroy();
     // The socket sent a complete stream, so the other side still gets the rest of it.
     if (!other!.readableEnded) other!.unpipe().resume();
@@ -178,14 +178,14 @@ export class Tunnel {
    */
   #limitIdleTime(limitMs: number): void {
     if (this.#state === 'over' || limitMs >= this.#idleLimitMs) return;
-    const noteActivity = (): void => void (this.#activeAt = this.#host.pool.clock.now());
+    const recordActivity = (): void => void (this.#activeAt = this.#host.pool.clock.now());
     if (this.#idleLimitMs === Infinity) {
-      this.#client.on('data', noteActivity);
-      this.#upstream!.on('data', noteActivity);
+      this.#client.on('data', recordActivity);
+      this.#upstream!.on('data', recordActivity);
     }
     this.#idleLimitMs = limitMs;
     this.#cancelTimer?.();
-    noteActivity();
+    recordActivity();
     this.#checkIdleTime(this.#activeAt);
   }
 
@@ -197,7 +197,7 @@ export class Tunnel {
       return;
     }
     const option = this.#idleLimitMs === settings.idleTimeoutMs ? 'idleTimeoutMs' : 'silenceTimeoutMs';
-    const message = `the connection to ${this.#turn!.server.url} carried no data for ${this.#idleLimitMs} ms (${option})`;
+    const message = `the connection to ${this.#serverLease!.server.url} carried no data for ${this.#idleLimitMs} ms (${option})`;
     this.#fail(new QuorateError('timeout', message, { outcome: 'unknown' }));
   }
 }

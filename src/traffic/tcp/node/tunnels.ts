@@ -5,13 +5,13 @@ import { checkOptions } from '../../../base/core/options.js';
 import { reporter, type Report } from '../../../base/core/report.js';
 import { deferred, onAbort, waitAtMost, type Deferred } from '../../../base/waiting/index.js';
 import type { ServerPool } from '../../http/server-pool.js';
-import { NAME, poolOf, settingsOf, type Settings, type TcpProxyOptions } from './options.js';
+import { NAME, createPool, settingsOf, type TcpProxySettings, type TcpProxyOptions } from './options.js';
 import { isGone, reset } from './sockets.js';
 import { Tunnel } from './tunnel.js';
 
 /** All connections of a TCP proxy: admits, drains and closes them. */
 export class Tunnels {
-  readonly settings: Settings;
+  readonly settings: TcpProxySettings;
   readonly report: Report<[client: Socket]>;
   readonly pool: ServerPool<Socket>;
   readonly #open = new Set<Tunnel>();
@@ -24,7 +24,7 @@ export class Tunnels {
     this.report = reporter(options, 'the TCP proxy dropped a connection', (client: Socket) => ({
       client: client.remoteAddress,
     }));
-    this.pool = poolOf(options);
+    this.pool = createPool(options);
     const { signal } = options;
     this.#unwatch = signal && onAbort(signal, () => void this.close());
     if (signal?.aborted) void this.close();
@@ -50,7 +50,7 @@ export class Tunnels {
     reset(client);
   }
 
-  ended(tunnel: Tunnel): void {
+  untrack(tunnel: Tunnel): void {
     this.#open.delete(tunnel);
     if (this.#open.size === 0) this.#allEnded?.resolve();
   }

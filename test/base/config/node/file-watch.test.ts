@@ -12,7 +12,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { z } from 'zod';
-import { FileWatch } from '../../../../src/base/config/node/file.js';
+import { FileWatcher } from '../../../../src/base/config/node/file.js';
 import { openConfig, type Config } from '../../../../src/entries/config.js';
 import { file } from '../../../../src/entries/config/node.js';
 
@@ -141,14 +141,14 @@ describe('watching a config file', () => {
 describe('a config file watcher', () => {
   it('emits no changes after it is closed', async () => {
     const heard: string[] = [];
-    const watches: FileWatch[] = [];
+    const watches: FileWatcher[] = [];
     const told = new Promise<void>((resolve) => {
       for (const name of ['first', 'second']) {
         const changed = (): void => {
           heard.push(name);
           if (name === 'second') resolve();
         };
-        watches.push(new FileWatch(at('a.json'), { changed, failed: () => {} }));
+        watches.push(new FileWatcher(at('a.json'), { changed, failed: () => {} }));
       }
     });
     for (const watch of watches) await watch.renew();

@@ -64,7 +64,7 @@ describe('a flow network', () => {
     fc.assert(
       fc.property(networks, (edges) => {
         const network = new FlowNetwork(VERTICES, edges.length);
-        for (const { from, to, capacity, cost } of edges) network.edge(from, to, capacity, cost);
+        for (const { from, to, capacity, cost } of edges) network.addEdge(from, to, capacity, cost);
         const sent = network.run(0, 1);
         const flows = edges.map((_, i) => network.flow(i));
         const cost = edges.reduce((sum, edge, i) => sum + edge.cost * flows[i]!, 0);

@@ -4,7 +4,7 @@ import {
   type StreamTransport,
   type WebSocketTransportOptions,
 } from 'quorate/transport/websocket';
-import { Watch } from '../../../../src/tools/testing/conformance/watch.js';
+import { ChannelRecorder } from '../../../../src/tools/testing/conformance/channel-recorder.js';
 import { Control, PATIENCE_MS } from './control.js';
 import { CLUSTER, NODE, SECRET, type Dialer, type WebSocketSettings } from './settings.js';
 
@@ -59,8 +59,8 @@ export class WebSocketBench {
   }
 
   /** Listens to a channel. */
-  watch(client: Transport, channel: string, onMessage?: (from: NodeId, message: unknown) => void): Watch {
-    return new Watch(client.channel(channel), { clock: systemClock, timeoutMs: PATIENCE_MS }, onMessage);
+  watch(client: Transport, channel: string, onMessage?: (from: NodeId, message: unknown) => void): ChannelRecorder {
+    return new ChannelRecorder(client.channel(channel), { clock: systemClock, timeoutMs: PATIENCE_MS }, onMessage);
   }
 
   /** Closes everything. */

@@ -1,5 +1,5 @@
-import { holds, same } from '../../../../src/tools/testing/conformance/case.js';
-import type { Watch } from '../../../../src/tools/testing/conformance/watch.js';
+import { assert, same } from '../../../../src/tools/testing/conformance/case.js';
+import type { ChannelRecorder } from '../../../../src/tools/testing/conformance/channel-recorder.js';
 import type { WebSocketBench } from './bench.js';
 import type { WebSocketCases } from './cases.js';
 import { PATIENCE_MS } from './control.js';
@@ -24,7 +24,7 @@ export const connectionCases: WebSocketCases = {
 async function connects(bench: WebSocketBench): Promise<void> {
   const client = await bench.connect();
   const watch = bench.watch(client, 'echo');
-  await watch.noticed(`${NODE} up`);
+  await watch.untilNotice(`${NODE} up`);
   same('the address of a client', client.address, null);
   same('whether the node is connected', client.status().peers[0]?.connected, true);
   await bench.control.until('the client to be connected', ({ connected }) => connected.includes(client.id));
@@ -49,8 +49,8 @@ async function returns(bench: WebSocketBench, disturb: () => Promise<void>): Pro
   same('the notices', watch.notices, [`${NODE} up`, `${NODE} down`, `${NODE} up`]);
 }
 
-async function exchange(watch: Watch, send: () => boolean, messages: number): Promise<void> {
-  holds(send(), 'send to a connected node to return true');
+async function exchange(watch: ChannelRecorder, send: () => boolean, messages: number): Promise<void> {
+  assert(send(), 'send to a connected node to return true');
   await watch.count(messages);
 }
 
@@ -58,12 +58,12 @@ async function closes(bench: WebSocketBench): Promise<void> {
   const sockets: PlatformWebSocket[] = [];
   const client = await bench.connect({ WebSocket: remembered(bench, sockets), closeGraceMs: PATIENCE_MS });
   const watch = bench.watch(client, 'echo');
-  await watch.noticed(`${NODE} up`);
-  for (let i = 0; i < MANY; i++) holds(client.channel('echo').send(NODE, i), 'send to return true');
+  await watch.untilNotice(`${NODE} up`);
+  for (let i = 0; i < MANY; i++) assert(client.channel('echo').send(NODE, i), 'send to return true');
   await client.close();
   same('the states of its WebSockets', sockets.map(stateOf), [CLOSED]);
   same('the last notice', watch.notices.at(-1), `${NODE} down`);
-  holds(!client.channel('echo').send(NODE, 'late'), 'send after close to return false');
+  assert(!client.channel('echo').send(NODE, 'late'), 'send after close to return false');
   await bench.control.until('all messages to be there', ({ echoed }) => echoed[client.id] === MANY);
   await bench.control.until('the client to be gone', ({ connected }) => !connected.includes(client.id));
   await bench.control.until('no socket to be open', (status) => status.sockets === 0);

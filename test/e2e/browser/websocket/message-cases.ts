@@ -1,6 +1,6 @@
 import { messagePackCodec } from 'quorate/codec';
 import type { Transport } from 'quorate/core';
-import { holds, same } from '../../../../src/tools/testing/conformance/case.js';
+import { assert, same } from '../../../../src/tools/testing/conformance/case.js';
 import { messageValues } from '../../../../src/tools/testing/conformance/values.js';
 import type { WebSocketBench } from './bench.js';
 import type { WebSocketCases } from './cases.js';
@@ -20,7 +20,7 @@ async function bothWays(bench: WebSocketBench): Promise<void> {
   const client = await bench.connect();
   const watch = bench.watch(client, 'echo');
   const numbers = Array.from({ length: MANY }, (_, i) => i);
-  for (const number of numbers) holds(client.channel('echo').send(NODE, number), 'send to return true');
+  for (const number of numbers) assert(client.channel('echo').send(NODE, number), 'send to return true');
   await watch.count(MANY);
   same('what came back', watch.contents, numbers);
   same('who sent it', new Set(watch.messages.map(({ from }) => from)).size, 1);
@@ -44,10 +44,10 @@ async function largest(bench: WebSocketBench): Promise<void> {
   const { maxBytes } = channel.supports;
   const bytes = Uint8Array.from({ length: maxBytes - 5 }, (_, i) => i & 0xff);
   same('the length of the message', messagePackCodec().encode(bytes).length, maxBytes);
-  holds(channel.send(NODE, bytes), 'send of as much as supports.maxBytes to return true');
+  assert(channel.send(NODE, bytes), 'send of as much as supports.maxBytes to return true');
   await watch.count(1);
-  holds(equalBytes(watch.contents[0], bytes), 'the same bytes to come back');
-  holds(!channel.send(NODE, new Uint8Array(maxBytes - 4)), 'send of one byte more to return false');
+  assert(equalBytes(watch.contents[0], bytes), 'the same bytes to come back');
+  assert(!channel.send(NODE, new Uint8Array(maxBytes - 4)), 'send of one byte more to return false');
   same('the number of dropped messages', droppedBy(client), 1);
   channel.send(NODE, 'small');
   await watch.count(2);
@@ -63,7 +63,7 @@ async function bounded(bench: WebSocketBench): Promise<void> {
   for (let number = 0; number < most; number++) {
     if (client.channel('numbers').send(NODE, { number, bytes })) taken.push(number);
   }
-  holds(taken.length > 0 && taken.length < most, 'some of the messages to be taken, and not all', taken.length);
+  assert(taken.length > 0 && taken.length < most, 'some of the messages to be taken, and not all', taken.length);
   same('the number of dropped messages', droppedBy(client), most - taken.length);
   await watch.count(taken.length);
   same('the messages that came', watch.contents, taken);

@@ -1,6 +1,6 @@
 import type { QuorateError } from 'quorate/core';
 import { ConnectionRefusedError } from 'quorate/transport/websocket';
-import { holds, same } from '../../../../src/tools/testing/conformance/case.js';
+import { assert, same } from '../../../../src/tools/testing/conformance/case.js';
 import type { WebSocketBench } from './bench.js';
 import type { WebSocketCases } from './cases.js';
 import type { NodeStatus } from './settings.js';
@@ -43,9 +43,9 @@ async function otherOrigin(bench: WebSocketBench): Promise<void> {
 }
 
 function expectRefusal(error: QuorateError, reason: string, detail: string): void {
-  holds(error instanceof ConnectionRefusedError, 'a ConnectionRefusedError', error);
+  assert(error instanceof ConnectionRefusedError, 'a ConnectionRefusedError', error);
   same('the reason', error.reason, reason);
-  holds(error.message.includes(detail), `a message with "${detail}"`, error.message);
+  assert(error.message.includes(detail), `a message with "${detail}"`, error.message);
 }
 
 /** Waits until the node has counted a refusal. */

@@ -1,6 +1,6 @@
 import { isQuorateError, systemClock } from 'quorate/core';
 import { openRequests, RequestError, type Requests } from 'quorate/host';
-import { holds, same } from '../../../../src/tools/testing/conformance/case.js';
+import { assert, same } from '../../../../src/tools/testing/conformance/case.js';
 import type { WebSocketBench } from './bench.js';
 import type { WebSocketCases } from './cases.js';
 import { NODE } from './settings.js';
@@ -39,7 +39,7 @@ async function answersBack(bench: WebSocketBench): Promise<void> {
 async function refused(bench: WebSocketBench): Promise<void> {
   const requests = await connect(bench);
   const error = await failure(requests.request(NODE, { type: 'refuse', value: [1, 'two'] }));
-  holds(error instanceof RequestError, 'a RequestError', error);
+  assert(error instanceof RequestError, 'a RequestError', error);
   same('code, outcome and details', [error.code, error.outcome, error.details], ['not-now', 'failed', [1, 'two']]);
 }
 
@@ -49,7 +49,7 @@ async function lost(bench: WebSocketBench): Promise<void> {
   await requests.request(NODE, { type: 'double', value: 1 }); // now the first one has arrived, too
   await bench.control.cut();
   const error = await pending;
-  holds(isQuorateError(error, 'connection-lost'), 'an error with code connection-lost', error);
+  assert(isQuorateError(error, 'connection-lost'), 'an error with code connection-lost', error);
   same('the outcome', error.outcome, 'unknown');
 }
 

@@ -2,7 +2,7 @@ import type { WebSocketConstructor } from 'quorate/transport/websocket';
 
 /** Where the other side of the WebSocket cases is, as plain data that can be handed to a page. */
 export interface WebSocketSettings {
-  /** Serves the page, and what {@link Control} asks for. */
+  /** Serves the page, and what {@link GroupControl} asks for. */
   readonly origin: string;
   /** Node {@link NODE}, which accepts WebSockets of pages from `origin`. */
   readonly address: string;

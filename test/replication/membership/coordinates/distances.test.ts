@@ -13,9 +13,9 @@ it("estimates distances from each member's latest coordinate, and publishes the 
   const other = new NetworkPosition(random);
   expect(locate).toHaveBeenLastCalledWith(own.coordinate);
   const answer = (peer: string, roundTripMs: number) => {
-    other.measured('a', 3 * roundTripMs, own.coordinate);
+    other.observe('a', 3 * roundTripMs, own.coordinate);
     const coordinate = structuredClone(other.coordinate);
-    own.measured(peer, roundTripMs, coordinate);
+    own.observe(peer, roundTripMs, coordinate);
     answered({ peer, roundTripMs, coordinate });
     return coordinate;
   };

@@ -27,7 +27,7 @@ export function settle(size: number, rounds: number, seed: number, positions?: N
   for (let round = 0; round < rounds; round++) {
     for (let a = 0; a < size; a++) {
       const b = (a + 1 + Math.floor(random() * (size - 1))) % size;
-      all[a]!.measured(`${b}`, measure(a, b), all[b]!.coordinate);
+      all[a]!.observe(`${b}`, measure(a, b), all[b]!.coordinate);
     }
   }
   const errors = all.flatMap((from, a) =>

@@ -32,7 +32,7 @@ describe('NetworkPosition', () => {
   ])('ignores %s', (_what, coordinate, roundTripMs) => {
     const position = new NetworkPosition(seededRandom(1));
     const before = position.coordinate;
-    expect(position.measured('liar', roundTripMs, coordinate)).toBe(false);
+    expect(position.observe('liar', roundTripMs, coordinate)).toBe(false);
     expect(position.coordinate).toEqual(before);
   });
 
@@ -43,7 +43,7 @@ describe('NetworkPosition', () => {
     for (let i = 0; i < budget(500, 20_000); i++) {
       const place = Array.from({ length: 8 }, () => any(20_000));
       const lie = [...place, Math.max(0.01, any(20_000)), any(20_000), random() * 1.5];
-      position.measured(`${i % 9}`, random() < 0.1 ? 0 : random() * 10_000, lie);
+      position.observe(`${i % 9}`, random() < 0.1 ? 0 : random() * 10_000, lie);
       expect(isCoordinate(position.coordinate), `seed ${FIRST_SEED}`).toBe(true);
     }
   });
@@ -51,8 +51,8 @@ describe('NetworkPosition', () => {
   it('uses the median of three round trips, so one slow reply has no effect', () => {
     const [steady, disturbed] = [1, 1].map((seed) => new NetworkPosition(seededRandom(seed)));
     for (let i = 0; i < 30; i++) {
-      steady!.measured('b', 10, far());
-      disturbed!.measured('b', i === 20 ? 9000 : 10, far());
+      steady!.observe('b', 10, far());
+      disturbed!.observe('b', i === 20 ? 9000 : 10, far());
     }
     expect(disturbed!.coordinate).toEqual(steady!.coordinate);
   });

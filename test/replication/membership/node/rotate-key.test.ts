@@ -1,6 +1,6 @@
 import { expect, it, vi } from 'vitest';
 import { QuorateError } from '../../../../src/entries/core.js';
-import { followKeys, rotateKey } from '../../../../src/replication/membership/node/rotate-key.js';
+import { handleKeyQueries, rotateKey } from '../../../../src/replication/membership/node/rotate-key.js';
 
 /** Fakes a group whose keyring has two old keys. Member b misses query number `missed`. */
 function group(missed = 0) {
@@ -18,7 +18,7 @@ function group(missed = 0) {
     missing: given.push(options) === missed ? ['b'] : [],
   });
   const membership = { answer: handlers.set.bind(handlers), query } as never;
-  followKeys(membership, keyring as never);
+  handleKeyQueries(membership, keyring as never);
   return { calls, keyring, given, rotate: (options = {}) => rotateKey(membership, keyring as never, 's', options) };
 }
 const STEPS = ['add s', 'add s', 'use new', 'remove old', 'remove older'];

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { choose } from '../../../../src/entries/quorum.js';
 import { canReach } from '../../../../src/replication/paxos/multi-paxos/membership.js';
-import { machineStatus, standing } from '../../../../src/replication/paxos/multi-paxos/node-status.js';
+import { machineStatus, diagnosticsOf } from '../../../../src/replication/paxos/multi-paxos/node-status.js';
 import { resolveOptions } from '../../../../src/replication/paxos/multi-paxos/options.js';
 import { leaderOf, Member, told } from './script.js';
 
@@ -23,7 +23,7 @@ it.each([
     id: 'a',
     quorums: (ids) => ({ phase1: choose(first, ...ids), phase2: choose(second, ...ids) }),
   });
-  const cluster = standing(options, new Member().state, 0, () => 0);
+  const cluster = diagnosticsOf(options, new Member().state, 0, () => 0);
   expect([cluster.isQuorum([...'ab']), cluster.isQuorum([...'abc'])]).toEqual([false, true]);
 });
 

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { evidenceOf, Samples } from '../../../../src/replication/paxos/multi-paxos/node-evidence.js';
+import { divergenceChecksOf, LogSampler } from '../../../../src/replication/paxos/multi-paxos/divergence-checks.js';
 
 const ballot = (round: number) => ({ round, proposer: 'a' });
 const entry = (index: number, round = 3) => ({ index, ballot: ballot(round) });
@@ -25,12 +25,12 @@ function leader() {
   };
   const sent: string[] = [];
   const reads: (() => void)[] = [];
-  const samples = new Samples({
+  const samples = new LogSampler({
     state: state as never,
     send: (to, { chosenIndex }) => sent.push(`${to}${chosenIndex}`),
     read: (number, take) => reads.push(() => take(entry(number - 10) as never)),
   });
-  return { state, sent, reads, samples, evidence: evidenceOf(state as never) };
+  return { state, sent, reads, samples, evidence: divergenceChecksOf(state as never) };
 }
 
 it('`confirms` counts only current-ballot replies for entries that this leader appended', () => {

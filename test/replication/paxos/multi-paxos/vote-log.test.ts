@@ -8,10 +8,10 @@ import {
   entryAt,
   firstNumberFrom,
   lastIndex,
-  releaseMemory,
+  evictIfOverLimit,
   storedBallotAt,
-  vote,
-  votesFrom,
+  addVote,
+  locateVotes,
 } from '../../../../src/replication/paxos/multi-paxos/vote-log.js';
 
 const ballot = { round: 1, proposer: 'a' };
@@ -26,10 +26,10 @@ describe('vote log', () => {
         const naive = new Map<number, number>();
         const rounds = new Map<number, number>();
         for (const { index, round } of votes) {
-          naive.set(index, vote(log, { round, proposer: 'a' }, entry(index)));
+          naive.set(index, addVote(log, { round, proposer: 'a' }, entry(index)));
           rounds.set(index, round);
         }
-        for (const [index, number] of naive) expect(votesFrom(log, index).number).toBe(number);
+        for (const [index, number] of naive) expect(locateVotes(log, index).number).toBe(number);
         for (let index = 1; index <= 12; index++) expect(ballotAt(log, index)?.round).toBe(rounds.get(index));
         const voted = [...naive].filter(([index]) => index >= 5).map(([, number]) => number);
         if (voted.length > 0) expect(firstNumberFrom(log, 5)).toBeLessThanOrEqual(Math.min(...voted));
@@ -39,29 +39,29 @@ describe('vote log', () => {
 
   it("stores consecutive votes as one run, and starts another for a new leader's re-proposals", () => {
     const log = emptyVotes(50 * 65);
-    for (let index = 1; index <= 100; index++) vote(log, ballot, entry(index));
+    for (let index = 1; index <= 100; index++) addVote(log, ballot, entry(index));
     expect(log.runs).toEqual([{ index: 1, number: 1, ballot }]);
     const higher = { round: 2, proposer: 'b' };
-    for (let index = 96; index <= 110; index++) vote(log, higher, entry(index));
+    for (let index = 96; index <= 110; index++) addVote(log, higher, entry(index));
     expect(log.runs).toEqual([
       { index: 1, number: 1, ballot },
       { index: 96, number: 101, ballot: higher },
     ]);
     expect([ballotAt(log, 95), ballotAt(log, 96)]).toEqual([ballot, higher]);
-    expect(votesFrom(log, 90)).toEqual({ number: 90, count: 6 });
+    expect(locateVotes(log, 90)).toEqual({ number: 90, count: 6 });
   });
 
   it('returns null for slots with no vote', () => {
     const log = emptyVotes(50 * 65);
-    vote(log, ballot, entry(3));
+    addVote(log, ballot, entry(3));
     expect(lastIndex(log)).toBe(3);
     expect([entryAt(log, 1), ballotAt(log, 2), entryAt(log, 4)]).toEqual([null, null, null]);
   });
 
   it('evicts the oldest entries from memory, and drops the votes covered by a snapshot', () => {
     const log = emptyVotes(50 * 65);
-    for (let index = 1; index <= 100; index++) vote(log, ballot, entry(index));
-    releaseMemory(log, 90);
+    for (let index = 1; index <= 100; index++) addVote(log, ballot, entry(index));
+    evictIfOverLimit(log, 90);
     expect([log.memoryFrom, log.bytes]).toEqual([76, 25 * 65]);
     compact(log, 80, 61);
     expect([log.snapshotIndex, log.firstIndex, log.memoryFrom, firstNumberFrom(log, 61)]).toEqual([80, 61, 76, 61]);
@@ -74,7 +74,7 @@ it('a replayed vote that the snapshot covers is counted, and not kept', () => {
   const log = emptyVotes(1000);
   const cast = { round: 1, proposer: 'a' };
   compact(log, 5, 6);
-  vote(log, cast, { type: 'noop', index: 5, ballot: cast, data: null }, 9);
+  addVote(log, cast, { type: 'noop', index: 5, ballot: cast, data: null }, 9);
   expect(log).toMatchObject({ voteCount: 9, bytes: 0, runs: [], entries: [] });
   expect(storedBallotAt(log, 5)).toBeNull();
 });

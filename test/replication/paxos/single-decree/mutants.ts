@@ -145,8 +145,8 @@ export const paxosMutants: readonly Mutant[] = [
     name: 'Competing Paxos proposers back off for the same delay',
     suite: machine,
     file: 'replication/paxos/single-decree/rules.ts',
-    find: 'nextRandom(state.random) * longestAttempt(paxos)',
-    replace: '0.5 * longestAttempt(paxos)',
+    find: 'nextRandom(state.random) * attemptTimeoutMs(paxos)',
+    replace: '0.5 * attemptTimeoutMs(paxos)',
   },
   {
     name: 'Fast Paxos uses classic quorums in the fast round',

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { majority } from '../../../../src/entries/quorum.js';
 import { accept, promise, type Acceptor } from '../../../../src/replication/paxos/single-decree/acceptor.js';
-import { isChosen, noteAccepted, type Acceptances } from '../../../../src/replication/paxos/single-decree/learner.js';
+import { isChosen, recordAccepted, type Acceptances } from '../../../../src/replication/paxos/single-decree/learner.js';
 import { valueToKeep } from '../../../../src/replication/paxos/single-decree/proposer.js';
 import { ballot, value } from './script.js';
 
@@ -55,22 +55,22 @@ describe('a learner', () => {
 
   it('treats a value as chosen once a quorum accepts it in the same ballot', () => {
     const acceptances: Acceptances = {};
-    noteAccepted(acceptances, 'a', first);
+    recordAccepted(acceptances, 'a', first);
     expect(isChosen(acceptances, first, phase2)).toBe(false);
-    noteAccepted(acceptances, 'b', first);
+    recordAccepted(acceptances, 'b', first);
     expect(isChosen(acceptances, first, phase2)).toBe(true);
   });
 
   it('does not combine acceptances from different ballots', () => {
     const acceptances: Acceptances = {};
-    noteAccepted(acceptances, 'a', first);
-    noteAccepted(acceptances, 'b', third);
+    recordAccepted(acceptances, 'a', first);
+    recordAccepted(acceptances, 'b', third);
     expect([first, second, third].some((one) => isChosen(acceptances, one, phase2))).toBe(false);
   });
 
   it('ignores a late acceptance of a lower ballot', () => {
     const acceptances: Acceptances = { a: third };
-    noteAccepted(acceptances, 'a', first);
+    recordAccepted(acceptances, 'a', first);
     expect(acceptances).toEqual({ a: third });
   });
 });

@@ -1,49 +1,49 @@
 import { describe, expect, it } from 'vitest';
 import {
   CAUGHT_UP_LAG,
-  newFounding,
+  planBootstrap,
   nextSteps,
-  ownFounding,
+  findOwnBootstrap,
   type Follower,
-  type HeardPod,
+  type PeerPod,
   type PodView,
 } from '../../../../src/replication/state/stateful-set/decisions.js';
 import { parsePodMessage } from '../../../../src/replication/state/stateful-set/messages.js';
 import { hasRole, podProblems } from '../../../../src/replication/state/stateful-set/problems.js';
 import { ordinalOf } from '../../../../src/replication/state/stateful-set/set.js';
-import { resumed, type Founding } from '../../../../src/replication/state/stateful-set/volume.js';
+import { reconcileVolume, type InitialVolumes } from '../../../../src/replication/state/stateful-set/volume.js';
 
 const set = { name: 'app', domain: 'app.shop.svc', port: 4100, founders: 3, removeAfterMs: 5000 };
 const FOUNDING = ['v0', 'v1', 'v2'];
 
-const pod = (ordinal: number, founding: Founding | null, more: Partial<HeardPod> = {}): HeardPod => {
+const pod = (ordinal: number, founding: InitialVolumes | null, more: Partial<PeerPod> = {}): PeerPod => {
   return { id: `app-${ordinal}`, volume: { id: `v${ordinal}`, founding }, leader: null, isUp: true, ...more };
 };
-const wiped = (ordinal: number): HeardPod => pod(ordinal, null, { volume: { id: 'new', founding: null } });
-const viewOf = ({ id, volume }: HeardPod, ...others: HeardPod[]): PodView => ({ set, id, volume, others });
+const wiped = (ordinal: number): PeerPod => pod(ordinal, null, { volume: { id: 'new', founding: null } });
+const viewOf = ({ id, volume }: PeerPod, ...others: PeerPod[]): PodView => ({ set, id, volume, others });
 const follower = (ordinal: number, more: Partial<Follower> = {}): Follower => {
   return { id: `app-${ordinal}`, voter: true, flow: 'replicate', lag: 0, silentMs: 0, ...more };
 };
-const steps = (others: HeardPod[], followers: Follower[]): string[] =>
+const steps = (others: PeerPod[], followers: Follower[]): string[] =>
   nextSteps(viewOf(pod(0, FOUNDING), ...others), followers).map(({ type, id }) => `${type} ${id}`);
 
 describe('founding', () => {
   it('is for the first pod, with the volumes of all founders', () => {
-    expect(newFounding(viewOf(pod(0, null), pod(2, null), pod(3, null), pod(1, null)))).toEqual(FOUNDING);
-    expect(newFounding(viewOf(pod(1, null), pod(0, null), pod(2, null)))).toBeNull();
+    expect(planBootstrap(viewOf(pod(0, null), pod(2, null), pod(3, null), pod(1, null)))).toEqual(FOUNDING);
+    expect(planBootstrap(viewOf(pod(1, null), pod(0, null), pod(2, null)))).toBeNull();
   });
 
   it('waits for a founder that has fallen silent', () => {
-    expect(newFounding(viewOf(pod(0, null), pod(1, null), pod(2, null, { isUp: false })))).toBeNull();
+    expect(planBootstrap(viewOf(pod(0, null), pod(1, null), pod(2, null, { isUp: false })))).toBeNull();
   });
 
   it('is off once any pod has told of a cluster, even one that is gone again', () => {
-    expect(newFounding(viewOf(pod(0, null), pod(1, null), pod(2, null), pod(5, [], { isUp: false })))).toBeNull();
+    expect(planBootstrap(viewOf(pod(0, null), pod(1, null), pod(2, null), pod(5, [], { isUp: false })))).toBeNull();
   });
 
   it('takes in only the volumes that it names', () => {
-    expect(ownFounding(viewOf(pod(1, null), pod(0, FOUNDING)))).toEqual(FOUNDING);
-    expect(ownFounding(viewOf(wiped(1), pod(0, FOUNDING)))).toBeNull();
+    expect(findOwnBootstrap(viewOf(pod(1, null), pod(0, FOUNDING)))).toEqual(FOUNDING);
+    expect(findOwnBootstrap(viewOf(wiped(1), pod(0, FOUNDING)))).toBeNull();
   });
 });
 
@@ -135,7 +135,7 @@ describe('a pod', () => {
     ['its own log', { id: 'v0', founding: FOUNDING }, 1, { id: 'v0', founding: FOUNDING }],
     ['a note without its log', { id: 'v0', founding: FOUNDING }, 0, { id: 'new', founding: null }],
   ])('knows %s at its start', (_, noted, lastIndex, volume) => {
-    expect(resumed(noted, lastIndex, 'new')).toEqual(volume);
+    expect(reconcileVolume(noted, lastIndex, 'new')).toEqual(volume);
   });
 
   it('takes only the first 64 names of its own set for pods', () => {

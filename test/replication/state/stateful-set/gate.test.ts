@@ -1,5 +1,5 @@
 import { expect, it, vi } from 'vitest';
-import { Gate } from '../../../../src/replication/state/stateful-set/gate.js';
+import { GatedTransport } from '../../../../src/replication/state/stateful-set/gated-transport.js';
 
 function gated() {
   const calls: string[] = [];
@@ -12,7 +12,7 @@ function gated() {
     },
   }));
   const transport = { id: 'a', channel, setAddress: vi.fn(), close: vi.fn() };
-  return { calls, transport, gate: new Gate(transport as never) };
+  return { calls, transport, gate: new GatedTransport(transport as never) };
 }
 
 it.each([

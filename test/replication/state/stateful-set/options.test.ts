@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
 import {
-  checkBesideStatefulSet,
+  checkStatefulSetConflicts,
   findPod,
   type StatefulSetOptions,
 } from '../../../../src/replication/state/node/stateful-set.js';
@@ -117,10 +117,10 @@ describe('beside statefulSet', () => {
       checkQuorum: false,
     }),
   )('%s must not be %j', (option, value) => {
-    expect(() => checkBesideStatefulSet({ [option]: value })).toThrow(expect.objectContaining({ option }));
+    expect(() => checkStatefulSetConflicts({ [option]: value })).toThrow(expect.objectContaining({ option }));
   });
 
   it('options may have their default values', () => {
-    expect(() => checkBesideStatefulSet({ id: undefined, join: false, checkQuorum: true })).not.toThrow();
+    expect(() => checkStatefulSetConflicts({ id: undefined, join: false, checkQuorum: true })).not.toThrow();
   });
 });

@@ -1,6 +1,6 @@
 import { expect, it, vi } from 'vitest';
 import { QuorateError } from '../../../../src/entries/core.js';
-import { changeFor, isRoutine } from '../../../../src/replication/state/stateful-set/steps.js';
+import { applyMembershipStep, isRoutine } from '../../../../src/replication/state/stateful-set/steps.js';
 
 const member = { id: 'db-1', address: 'db-1.db:7' };
 
@@ -12,7 +12,7 @@ it.each([
 ])('the step %s makes its change with the signal, and only a welcome confirms the leader', async (type, change) => {
   const node = { changeMembers: vi.fn(), read: vi.fn() };
   const { signal } = new AbortController();
-  await changeFor({ type, id: 'db-1' } as never, node as never, { domain: 'db', port: 7 } as never, signal);
+  await applyMembershipStep({ type, id: 'db-1' } as never, node as never, { domain: 'db', port: 7 } as never, signal);
   expect(node.changeMembers.mock.calls).toEqual([[change, { signal }]]);
   expect(node.read.mock.calls).toEqual(type === 'welcome' ? [[{ signal }]] : []);
 });

@@ -3,7 +3,7 @@ import { Mutex } from '../../../../src/entries/coordination.js';
 import { counter, defineState, map } from '../../../../src/entries/state.js';
 import { openCoordinator, saga } from '../../../../src/entries/transaction.js';
 import { MemoryNetwork } from '../../../../src/entries/transport/memory.js';
-import { Gate } from '../../../../src/replication/state/stateful-set/gate.js';
+import { GatedTransport } from '../../../../src/replication/state/stateful-set/gated-transport.js';
 import { Store } from '../../../../src/replication/state/store.js';
 import '../../../../src/services/app/embedded/add-job-type.js';
 import { openAppClient } from '../../../../src/services/app/embedded/client.js';
@@ -169,7 +169,7 @@ describe('a member of an application', () => {
   it(
     'serves the store outside the gate of a pod',
     inCluster('a', async (cluster) => {
-      await cluster.start('a', { transport: new Gate(cluster.network.transport('a')) });
+      await cluster.start('a', { transport: new GatedTransport(cluster.network.transport('a')) });
       expect(await cluster.client().store.get('k')).toBeNull();
     }),
   );

@@ -2,27 +2,27 @@ import { describe, expect, it, vi } from 'vitest';
 import { deferred } from '../../../../src/base/waiting/index.js';
 import { connectConsul, type Fetch } from '../../../../src/entries/coordination/consul.js';
 import { QuorateError, TimeoutError } from '../../../../src/entries/core.js';
-import { Lane, MOST_QUEUED } from '../../../../src/services/coordination/consul/lane.js';
-import { MOST_BLOCKING } from '../../../../src/services/coordination/consul/waits.js';
+import { RequestLimiter, MAX_QUEUED } from '../../../../src/services/coordination/consul/request-limiter.js';
+import { MAX_BLOCKING } from '../../../../src/services/coordination/consul/waits.js';
 import { VirtualTime } from '../../../support/virtual-time.js';
 
 const never = (): Promise<never> => new Promise(() => {});
 
 describe('a lane', () => {
   it('refuses a request when its queue is full', async () => {
-    const lane = new Lane(1);
-    for (let count = 0; count <= MOST_QUEUED; count++) void lane.run(undefined, never);
+    const lane = new RequestLimiter(1);
+    for (let count = 0; count <= MAX_QUEUED; count++) void lane.run(undefined, never);
     await expect(lane.run(undefined, never)).rejects.toMatchObject({ code: 'overloaded' });
   });
 
   it('fails the requests that wait when one before them has no answer', async () => {
-    const lane = new Lane(1);
+    const lane = new RequestLimiter(1);
     lane.run(undefined, () => Promise.reject(new TimeoutError('Consul', 1))).catch(() => {});
     await expect(lane.run(undefined, never)).rejects.toMatchObject({ code: 'unavailable', outcome: 'failed' });
   });
 
   it('passes over a request that was given up', async () => {
-    const [lane, first, stop] = [new Lane(1), deferred(), new AbortController()];
+    const [lane, first, stop] = [new RequestLimiter(1), deferred(), new AbortController()];
     void lane.run(undefined, () => first.promise);
     lane.run(stop.signal, never).catch(() => {});
     const last = lane.run(undefined, async () => 'done');
@@ -50,22 +50,22 @@ describe('a store on Consul', () => {
 
   it('polls for the waits beyond its blocking queries', async () => {
     const { seen, time, store } = await open();
-    for (let count = 0; count < MOST_BLOCKING; count++) store.untilGone(`${count}`).catch(() => {});
-    await expect.poll(() => seen.blocking).toBe(MOST_BLOCKING);
+    for (let count = 0; count < MAX_BLOCKING; count++) store.untilGone(`${count}`).catch(() => {});
+    await expect.poll(() => seen.blocking).toBe(MAX_BLOCKING);
     await time.settled(store.untilGone('further'));
-    expect(seen).toEqual({ blocking: MOST_BLOCKING, polls: 1 });
+    expect(seen).toEqual({ blocking: MAX_BLOCKING, polls: 1 });
     await store.close();
   });
 
   it('counts a blocking query that was given up, since the agent holds its connection', async () => {
     const { seen, time, store } = await open();
     const stop = new AbortController();
-    const waits = Array.from({ length: MOST_BLOCKING }, () => store.untilGone('a', { signal: stop.signal }));
-    await expect.poll(() => seen.blocking).toBe(MOST_BLOCKING);
+    const waits = Array.from({ length: MAX_BLOCKING }, () => store.untilGone('a', { signal: stop.signal }));
+    await expect.poll(() => seen.blocking).toBe(MAX_BLOCKING);
     stop.abort();
     await Promise.allSettled(waits);
     await time.settled(store.untilGone('further'));
-    expect(seen.blocking).toBe(MOST_BLOCKING);
+    expect(seen.blocking).toBe(MAX_BLOCKING);
     await store.close();
   });
 
@@ -92,7 +92,7 @@ describe('a store on Consul', () => {
 });
 
 it('a request that leaves the queue of a lane frees no place', async () => {
-  const lane = new Lane(1);
+  const lane = new RequestLimiter(1);
   const stop = new AbortController();
   const request = vi.fn(never);
   const [, second] = [undefined, stop.signal, undefined].map((signal) => lane.run(signal, request));

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { connectConsul, type Fetch } from '../../../../src/entries/coordination/consul.js';
-import { Follower } from '../../../../src/tools/testing/conformance/store-bench.js';
+import { WatchRecorder } from '../../../../src/tools/testing/conformance/store-fixture.js';
 import { FakeConsul } from '../../../support/servers/fake-consul.js';
 
 describe('Consul, which is played,', () => {
@@ -39,7 +39,7 @@ describe('Consul, which is played,', () => {
       return new Promise((_, reject) => init.signal!.addEventListener('abort', () => reject(init.signal!.reason)));
     };
     const store = await connectConsul({ endpoints: [`${endpoints}/first`, endpoints], fetch, callTimeoutMs: 1000 });
-    const follower = new Follower(store.watch('frozen'));
+    const follower = new WatchRecorder(store.watch('frozen'));
     await expect.poll(() => waits).toBe(1);
     isFrozen = true;
     await expect(store.get('frozen')).rejects.toMatchObject({ code: 'timeout' });
@@ -51,7 +51,7 @@ describe('Consul, which is played,', () => {
   it('may lose all data, and watches tell it though the index begins again', async () => {
     const store = await connectConsul({ endpoints });
     for (let count = 0; count < 5; count++) await store.put('a', `${count}`);
-    const follower = new Follower(store.watch(''));
+    const follower = new WatchRecorder(store.watch(''));
     await follower.until(() => follower.state.has('a'), 'the first listing');
     consul.restart();
     await follower.until(() => !follower.state.has('a'), 'the loss');

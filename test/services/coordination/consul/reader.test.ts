@@ -5,7 +5,7 @@ import { VirtualClock } from '../../../../src/entries/testing.js';
 import { chooseKeys } from '../../../../src/services/coordination/consul/choose-keys.js';
 import { Keys } from '../../../../src/services/coordination/consul/keys.js';
 import { Reader } from '../../../../src/services/coordination/consul/reader.js';
-import { MOST_BLOCKING, Waits } from '../../../../src/services/coordination/consul/waits.js';
+import { MAX_BLOCKING, Waits } from '../../../../src/services/coordination/consul/waits.js';
 
 const { signal } = new AbortController();
 
@@ -51,7 +51,7 @@ it('waits that poll end each by its own keys, and get the error of a read', asyn
   );
   const changed = (key: string, revision: bigint) =>
     waits.changed(key, { entries: [{ key, revision }] } as never, signal);
-  for (let n = 0; n < MOST_BLOCKING; n++) void changed('other', 1n);
+  for (let n = 0; n < MAX_BLOCKING; n++) void changed('other', 1n);
   const all = Promise.allSettled([
     waits.untilGone('a', signal),
     waits.untilGone('b', signal),
@@ -95,10 +95,10 @@ it.each([
   const waits = new Waits({ tree } as never, clock);
   const known = { entries: [], revision: 1n };
   const stop = new AbortController();
-  const abandoned = Array.from({ length: MOST_BLOCKING }, () => waits.changed('b', known, stop.signal));
+  const abandoned = Array.from({ length: MAX_BLOCKING }, () => waits.changed('b', known, stop.signal));
   stop.abort();
   await Promise.all(abandoned);
   clock.advance(ms);
   void waits.changed(prefix, known, signal);
-  expect(tree).toHaveBeenCalledTimes(MOST_BLOCKING + queries);
+  expect(tree).toHaveBeenCalledTimes(MAX_BLOCKING + queries);
 });

@@ -18,7 +18,7 @@ it.each([
   let known;
   for (const answer of answers) {
     ask.mockImplementation(async () => (answer instanceof Error ? Promise.reject(answer) : answer));
-    known = await urls.ofOthers();
+    known = await urls.fetchPeerUrls();
   }
   expect(known!.get('b')).toEqual(expected);
 });
@@ -26,6 +26,6 @@ it.each([
 it('concurrent callers share one question to each member', async () => {
   const ask = vi.fn(async () => []);
   const urls = new ClientUrls({ others: ['b', 'c'], ask });
-  await Promise.all([urls.ofOthers(), urls.ofOthers(), urls.ofOthers()]);
+  await Promise.all([urls.fetchPeerUrls(), urls.fetchPeerUrls(), urls.fetchPeerUrls()]);
   expect(ask).toHaveBeenCalledTimes(2);
 });

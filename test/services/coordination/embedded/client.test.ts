@@ -1,7 +1,7 @@
 import { expect, it, vi } from 'vitest';
 import { QuorateError, TimeoutError } from '../../../../src/base/core/errors.js';
 import { accessOf, storeStatus } from '../../../../src/services/coordination/embedded/access.js';
-import { storeOf } from '../../../../src/services/coordination/embedded/client.js';
+import { toStoreClient } from '../../../../src/services/coordination/embedded/client.js';
 import { EmbeddedEngine } from '../../../../src/services/coordination/embedded/engine.js';
 import { VirtualTime } from '../../../support/virtual-time.js';
 
@@ -22,7 +22,7 @@ function open() {
     },
   };
   const whole = new Proxy(client, { get: (known, name): unknown => Reflect.get(known, name) ?? (() => signal) });
-  const store = storeOf(whole as never, { clock: time.clock, random: () => 0.5 });
+  const store = toStoreClient(whole as never, { clock: time.clock, random: () => 0.5 });
   return { time, store, signals, ask: client.ask, engine: new EmbeddedEngine(accessOf(store)) };
 }
 

@@ -13,7 +13,13 @@ async function open() {
   const local = { head: () => head, leasesAfter: () => [[1, 'x', 1000]], ttls: () => [1000] };
   const expire = vi.fn(async () => 1);
   const upkeep = { keep: async () => ++head.keeper, expire };
-  const keeper = new LeaseKeeper({ replica: { node, local } as never, upkeep, clock, random: () => 0.5, report() {} });
+  const keeper = new LeaseKeeper({
+    replica: { node, local } as never,
+    maintenance: upkeep,
+    clock,
+    random: () => 0.5,
+    report() {},
+  });
   onTestFinished(() => keeper.close());
   await clock.run(0);
   const depose = (): void => {
@@ -26,7 +32,7 @@ async function open() {
 it('takes over again after a late takeover by a former leader', async () => {
   const { clock, head, expire, keeper } = await open();
   head.keeper = 7;
-  keeper.applied();
+  keeper.onApplied();
   await clock.run(1100);
   expect(expire.mock.calls).toEqual([[8, ['x']]]);
 });
@@ -53,7 +59,7 @@ it('does not shorten a lease by a renewal that a later one has overtaken', async
   await keeper.renew(['x']);
   read.resolve();
   await slow;
-  expect(await keeper.left(['x'])).toEqual([1000]);
+  expect(await keeper.remainingMs(['x'])).toEqual([1000]);
 });
 
 it('stops retrying an expiry when another member leads', async () => {

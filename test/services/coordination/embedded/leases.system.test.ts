@@ -185,7 +185,7 @@ describe('the leases of an embedded store', () => {
     await time.clock.run(1100);
     expect(expire).toHaveBeenCalledOnce();
     expect(await keeper.renew([id])).toEqual([0]);
-    expect(await keeper.left([id])).toEqual([-1]);
+    expect(await keeper.remainingMs([id])).toEqual([-1]);
   });
 
   it('are ended though the first commands fail, and a failure that lasts is reported', async () => {

@@ -3,10 +3,10 @@ import { transact } from '../../../../src/entries/coordination/embedded.js';
 import { QuorateError } from '../../../../src/entries/core.js';
 import { accessOf } from '../../../../src/services/coordination/embedded/access.js';
 import {
-  changesInPages,
+  readChangesPaged,
   PAGE_BYTES,
   pageOfChanges,
-  rowsInPages,
+  readRowsPaged,
   type Page,
   type PageRequest,
 } from '../../../../src/services/coordination/embedded/pages.js';
@@ -44,7 +44,7 @@ test('all pages show the revision of the first, whatever is written between them
     ['remove', 'g'],
   ] as const;
   const before = log.query('range', { from: '' }) as Page;
-  const listing = await rowsInPages({ from: '' }, async (request) => {
+  const listing = await readRowsPaged({ from: '' }, async (request) => {
     const page = read(request);
     for (const [name, ...args] of writes) log.call(name, ...args);
     return page;
@@ -56,7 +56,7 @@ test.each([0, 1, 2, 3, 5, 6])('a limit of %d holds across pages, and with former
   const { read } = storeWith('abcde');
   const former = async ({ paged: _, ...request }: PageRequest): Promise<Page> => read(request as PageRequest);
   for (const ask of [async (request: PageRequest) => read(request), former])
-    expect(keysOf(await rowsInPages({ from: '', limit }, ask))).toBe('abcde'.slice(0, limit));
+    expect(keysOf(await readRowsPaged({ from: '', limit }, ask))).toBe('abcde'.slice(0, limit));
 });
 
 test('a listing begins again when its revision is forgotten, five times at most', async () => {
@@ -65,9 +65,9 @@ test('a listing begins again when its revision is forgotten, five times at most'
     if (request.revision !== undefined && times-- > 0) throw new QuorateError('compacted', 'it is forgotten');
     return read(request);
   };
-  expect(keysOf(await rowsInPages({ from: '' }, failing(4)))).toBe('abc');
-  await expect(rowsInPages({ from: '' }, failing(5))).rejects.toMatchObject({ code: 'unavailable' });
-  await expect(rowsInPages({ from: '', revision: 2 }, failing(1))).rejects.toMatchObject({ code: 'compacted' });
+  expect(keysOf(await readRowsPaged({ from: '' }, failing(4)))).toBe('abc');
+  await expect(readRowsPaged({ from: '' }, failing(5))).rejects.toMatchObject({ code: 'unavailable' });
+  await expect(readRowsPaged({ from: '', revision: 2 }, failing(1))).rejects.toMatchObject({ code: 'compacted' });
 });
 
 const change = (key: string, revision: number): Change => [key, revision, [HALF, revision, revision, 1, '']];
@@ -82,8 +82,8 @@ test('a client of a former version gets whole revisions', () => {
 test('a revision that is larger than a page comes in parts, or whole from a former member', async () => {
   const whole: WatchAnswer = { changes: backlog.changes.slice(1), revision: 9 };
   expect(pageOfChanges(whole, 0).changes).toHaveLength(2);
-  expect(await changesInPages(async (skip) => pageOfChanges(whole, skip))).toEqual(whole);
-  expect(await changesInPages(async (skip) => (skip === 0 ? pageOfChanges(whole, skip) : whole))).toEqual(whole);
+  expect(await readChangesPaged(async (skip) => pageOfChanges(whole, skip))).toEqual(whole);
+  expect(await readChangesPaged(async (skip) => (skip === 0 ? pageOfChanges(whole, skip) : whole))).toEqual(whole);
 });
 
 test('a client gets a revision whole that is larger than a page', async () => {

@@ -6,7 +6,7 @@ describe('the changes that an index of ranges shares out', () => {
   function share(ranges: readonly KeyRange[]) {
     const index = new RangeIndex<KeyRange>();
     for (const range of ranges) index.add(range);
-    const shares = index.share([['ab'], ['c'], ['a'], ['b']] as const);
+    const shares = index.matchChanges([['ab'], ['c'], ['a'], ['b']] as const);
     return ranges.map((range) => shares.get(range));
   }
 

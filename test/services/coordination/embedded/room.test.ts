@@ -7,7 +7,7 @@ import { accessOf } from '../../../../src/services/coordination/embedded/access.
 import { defaultMaxBytes } from '../../../../src/services/coordination/node/heap.js';
 import { ids, StoreCluster } from './store-cluster.js';
 import { FULL } from './room-fixtures.js';
-import { Room } from '../../../../src/services/coordination/embedded/room.js';
+import { StoreQuota } from '../../../../src/services/coordination/embedded/quota.js';
 import { SizeLimit } from '../../../../src/services/coordination/embedded/size-limit.js';
 
 const MIB = 1024 ** 2;
@@ -98,7 +98,12 @@ test.each([
 function openRoom({ maxBytes = 1000, leases = 0, leads = true } = {}) {
   const local = { size: () => ({ bytes: 600, leases }), get: (key: string) => (key === 'a' ? [taking(600)] : null) };
   const callsIn = vi.fn().mockReturnValue([]);
-  const room = new Room({ local: local as never, limit: new SizeLimit(maxBytes, {}), leads: () => leads, callsIn });
+  const room = new StoreQuota({
+    local: local as never,
+    limit: new SizeLimit(maxBytes, {}),
+    isLeader: () => leads,
+    callsIn,
+  });
   const verdictOn = (...calls: [name: string, ...args: unknown[]][]) => {
     callsIn.mockReturnValue(calls.map(([name, ...args]) => ({ name, args })));
     return room
@@ -165,7 +170,7 @@ test('both branches of a transaction may replace the same value in a full store'
 test('small writes pass while large ones wait, up to a share of their own', async () => {
   const local = { size: () => ({ bytes: 0, leases: 0 }), get: () => null };
   const limit = { share: 10_000, allowsLease: () => true, maxBytes: () => MIB };
-  const room = new Room({
+  const room = new StoreQuota({
     local,
     limit,
     leads: () => true,
@@ -184,10 +189,10 @@ test('small writes pass while large ones wait, up to a share of their own', asyn
 
 /** The room of an empty store, in which each command puts as many bytes as it has. */
 function emptyRoom(maxBytes: number) {
-  const room = new Room({
+  const room = new StoreQuota({
     local: { size: () => ({ bytes: 0, leases: 0 }), get: () => null } as never,
     limit: new SizeLimit(maxBytes, {}),
-    leads: () => true,
+    isLeader: () => true,
     callsIn: ({ length }) => [{ name: 'put', args: ['k', taking(length)] }],
   });
   const proposed: { bytes: number; answer: () => void }[] = [];

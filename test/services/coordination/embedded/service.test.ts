@@ -2,7 +2,7 @@ import { EventEmitter } from 'node:events';
 import { describe, expect, it, vi } from 'vitest';
 import { VirtualClock } from '../../../../src/entries/testing.js';
 import { StoreService } from '../../../../src/services/coordination/embedded/service.js';
-import { tellNodeFailure } from '../../../../src/replication/log/node-failure.js';
+import { notifyNodeFailure } from '../../../../src/replication/log/node-failure.js';
 
 /** The service of the follower `a`, on a mock of its replica at revision 5. */
 function open() {
@@ -58,7 +58,7 @@ it('a failed member answers the watch that waits, and refuses the next', async (
   const { node, service } = open();
   const waiting = service.watch({ from: '', after: 5 });
   node.read.mockRejectedValue(new Error('disk'));
-  tellNodeFailure(node);
+  notifyNodeFailure(node);
   expect(await waiting).toEqual({ changes: [], revision: 5 });
   await expect(service.watch({ from: '', after: 5 })).rejects.toThrow('disk');
 });

@@ -7,7 +7,7 @@ it('a watch misses no change on a member that is stopping, when another watch as
   const local = { head: () => ({ revision: changes.length }), changesAfter: (after: number) => changes.slice(after) };
   const hub = new WatchHub(local as never, new VirtualClock());
   const first = hub.changes({ from: 'a', after: 0 });
-  changes.push(['a', 1, null]); // a member that is stopping does not call `applied`
+  changes.push(['a', 1, null]); // a member that is stopping does not call `onApplied`
   const second = hub.changes({ from: 'a', after: 1 });
   hub.close();
   expect([await first, await second]).toEqual([
@@ -22,7 +22,7 @@ it('all waiting watches are told to list again when a snapshot has replaced thei
   const hub = new WatchHub(local as never, new VirtualClock());
   const waiting = ['a', 'b', 'c'].map((from) => hub.changes({ from, after: 3 }));
   revision = 9;
-  hub.applied();
+  hub.onApplied();
   hub.close();
   expect(await Promise.all(waiting)).toEqual(Array(3).fill({ changes: null, revision: 9 }));
 });

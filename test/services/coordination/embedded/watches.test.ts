@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { storeStatus } from '../../../../src/entries/coordination/embedded.js';
 import { isTemporary } from '../../../../src/entries/core.js';
 import { accessOf } from '../../../../src/services/coordination/embedded/access.js';
-import { Follower } from '../../../../src/tools/testing/conformance/store-bench.js';
+import { WatchRecorder } from '../../../../src/tools/testing/conformance/store-fixture.js';
 import { ids, StoreCluster } from './store-cluster.js';
 
 describe('a watch on an embedded store', () => {
@@ -23,7 +23,7 @@ describe('a watch on an embedded store', () => {
   it('lists again when the store has lost its data', async () => {
     const cluster = await StoreCluster.start();
     const { store } = cluster.client();
-    const follower = new Follower(store.watch(''));
+    const follower = new WatchRecorder(store.watch(''));
     for (const key of ['a', 'b', 'c']) await cluster.settled(store.put(key, 'old'));
     await cluster.until(() => follower.state.size === 3);
     await cluster.replace();
@@ -53,7 +53,7 @@ describe('a watch on an embedded store', () => {
   it('goes on within a second of the end of an outage, however long that was', async () => {
     const cluster = await StoreCluster.start();
     const { id, store } = cluster.client();
-    const follower = new Follower(store.watch(''));
+    const follower = new WatchRecorder(store.watch(''));
     await cluster.settled(store.put('k', 'before'));
     await cluster.until(() => follower.state.has('k'));
     cluster.cut(id);

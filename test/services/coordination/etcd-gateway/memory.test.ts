@@ -2,10 +2,10 @@ import { describe, expect, it, vi } from 'vitest';
 import { deferred } from '../../../../src/base/waiting/index.js';
 import { EtcdCalls } from '../../../../src/services/coordination/etcd-gateway/calls.js';
 import { jsonGateway } from '../../../../src/services/coordination/etcd-gateway/gateway.js';
-import { Guard } from '../../../../src/services/coordination/etcd-gateway/guard.js';
+import { RequestGuard } from '../../../../src/services/coordination/etcd-gateway/request-guard.js';
 import { JsonFields, jsonParts, toJson } from '../../../../src/services/coordination/etcd-gateway/json.js';
 import { etcdMethods } from '../../../../src/services/coordination/etcd-gateway/methods.js';
-import { Memory } from '../../../../src/traffic/rpc/memory.js';
+import { MessageMemory } from '../../../../src/traffic/rpc/memory.js';
 import { StoreCluster } from '../embedded/store-cluster.js';
 import { base64 } from './requests.js';
 
@@ -20,8 +20,11 @@ async function openGateway() {
   const store = cluster.members.get(cluster.leader === 'a' ? 'b' : 'a')!;
   for (const name of 'abc') await cluster.settled(store.put(`k/${name}`, LARGE));
   const calls = new EtcdCalls(store);
-  const guard = new Guard({});
-  const gateway = jsonGateway({ calls, guard, methods: etcdMethods(calls, guard) }, new Memory(cluster.clock, 200_000));
+  const guard = new RequestGuard({});
+  const gateway = jsonGateway(
+    { calls, guard, methods: etcdMethods(calls, guard) },
+    new MessageMemory(cluster.clock, 200_000),
+  );
   const send = (path: string, fields: object, signal?: AbortSignal) => {
     const body = fields instanceof ReadableStream ? fields : JSON.stringify(fields);
     return gateway(
@@ -103,7 +106,7 @@ describe('large requests of etcd clients', () => {
     const { cluster, calls } = await openGateway();
     const begun: number[] = [];
     const { promise, resolve } = deferred();
-    const run = (bytes: number) => calls.inLane(bytes, caller, () => (begun.push(bytes), promise));
+    const run = (bytes: number) => calls.runInLane(bytes, caller, () => (begun.push(bytes), promise));
     const all = [MIB, MIB, MIB, 65_538, 65_537, 65_536, 1].map(run);
     resolve();
     await cluster.settled(Promise.all(all));
@@ -112,7 +115,7 @@ describe('large requests of etcd clients', () => {
 
   it('are refused beyond 512 MiB, until one that waits has timed out', async () => {
     const { cluster, calls, waits } = await openGateway();
-    const run = (bytes: number) => calls.inLane(bytes, caller, () => deferred().promise);
+    const run = (bytes: number) => calls.runInLane(bytes, caller, () => deferred().promise);
     void run(511 * MIB);
     const waiting = run(MIB);
     await expect(run(MIB)).rejects.toMatchObject(OVERLOADED);

@@ -3,7 +3,7 @@ import type { CoordinationStore } from '../../../../src/entries/coordination.js'
 import { accessOf } from '../../../../src/services/coordination/embedded/access.js';
 import { PAGE_BYTES } from '../../../../src/services/coordination/embedded/pages.js';
 import type { Operation } from '../../../../src/services/coordination/embedded/transaction.js';
-import type { WantedWatch, WatchStreamRequest } from '../../../../src/services/coordination/etcd-gateway/requests.js';
+import type { WatchSpec, WatchStreamRequest } from '../../../../src/services/coordination/etcd-gateway/requests.js';
 import { WatchFeed } from '../../../../src/services/coordination/etcd-gateway/watch-feed.js';
 import { WatchStream } from '../../../../src/services/coordination/etcd-gateway/watch-stream.js';
 import { ids, StoreCluster } from '../embedded/store-cluster.js';
@@ -19,10 +19,10 @@ export interface Heard {
   readonly events?: readonly { kv: { key: string; mod_revision: number }; prev_kv?: { value: string } }[];
 }
 
-const plain = { id: 0n, start: 0, withPrevious: false, notesProgress: false, takesFragments: false };
+const plain = { id: 0n, start: 0, withPrevious: false, progressNotify: false, allowsFragments: false };
 
-export function create(key: string, more: Partial<WantedWatch> = {}): WatchStreamRequest {
-  return { create: { ...plain, range: { from: key, to: `${key}\0` }, leftOut: new Set(), ...more } };
+export function create(key: string, more: Partial<WatchSpec> = {}): WatchStreamRequest {
+  return { create: { ...plain, range: { from: key, to: `${key}\0` }, filters: new Set(), ...more } };
 }
 
 /** Three of these fit a page, and four do not. */

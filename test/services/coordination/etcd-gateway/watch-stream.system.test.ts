@@ -1,7 +1,7 @@
 import { describe, expect, it, vi } from 'vitest';
-import { takingTurns } from '../../../../src/services/coordination/embedded/turns.js';
+import { createTurnQueue } from '../../../../src/services/coordination/embedded/turns.js';
 import { seededRandom, systemClock } from '../../../../src/entries/core.js';
-import { NOTICE_MS } from '../../../../src/services/coordination/etcd-gateway/watch-stream.js';
+import { PROGRESS_NOTIFY_MS } from '../../../../src/services/coordination/etcd-gateway/watch-stream.js';
 import { seedsFor } from '../../../support/budget.js';
 import { ALL, create, LARGE, putOf, revisionsIn, scene, shown, type Heard } from './watch-stream-fixtures.js';
 
@@ -53,10 +53,10 @@ describe('progress', () => {
   it('is noted for quiet watches that ask for it', async () => {
     const { put, open, cluster } = await scene();
     const client = open();
-    await client.send(create('a', { notesProgress: true }), create('b', { notesProgress: true }), create('c'));
+    await client.send(create('a', { progressNotify: true }), create('b', { progressNotify: true }), create('c'));
     await put('b', '');
     await client.read();
-    await cluster.clock.run(NOTICE_MS);
+    await cluster.clock.run(PROGRESS_NOTIFY_MS);
     expect(await client.lines()).toEqual(['0 @2']);
   });
 
@@ -64,9 +64,9 @@ describe('progress', () => {
     const { together, open, cluster } = await scene();
     await together(['a', 'b', 'c', 'd'].map((key) => putOf(key, LARGE)));
     const client = open();
-    await client.send(create('', { ...ALL, start: 1 }), create('a', { start: 1, notesProgress: true }));
+    await client.send(create('', { ...ALL, start: 1 }), create('a', { start: 1, progressNotify: true }));
     await client.read(1);
-    await cluster.clock.run(NOTICE_MS);
+    await cluster.clock.run(PROGRESS_NOTIFY_MS);
     expect(await client.lines()).toEqual(['1 created @2', '0 a2 b2 c2 d2 @2', '1 a2 @2']);
   });
 });
@@ -85,7 +85,7 @@ describe('large answers', () => {
   it('come in fragments for a watch that takes them', async () => {
     const { open, together } = await scene();
     const client = open();
-    await client.send(create('', { ...ALL, takesFragments: true }));
+    await client.send(create('', { ...ALL, allowsFragments: true }));
     await together(five);
     expect((await client.lines()).slice(1)).toEqual(['0 a2 b2 c2 ... @2', '0 d2 e2 @2']);
   });
@@ -108,7 +108,7 @@ describe('large answers', () => {
     const turns: (() => void)[] = [];
     const clients = [open(), open(), open()];
     const clock = { ...systemClock, soon: (callback: () => void) => void turns.push(callback) };
-    Object.assign(feed, { turn: takingTurns(clock) });
+    Object.assign(feed, { turn: createTurnQueue(clock) });
     if (start > 0) await together(five);
     for (const client of clients) await client.send(create('', { ...ALL, start }));
     if (start === 0) await together(five);

@@ -26,7 +26,7 @@ describe('a stream of watches', () => {
   it('leaves out what the filters name, and what comes before the start', async () => {
     const { put, open, leader, cluster } = await scene();
     const client = open();
-    const without = (filter: 'NOPUT' | 'NODELETE') => create('a', { leftOut: new Set([filter]) });
+    const without = (filter: 'NOPUT' | 'NODELETE') => create('a', { filters: new Set([filter]) });
     await client.send(without('NOPUT'), without('NODELETE'), create('a', { start: 3 }));
     await client.read();
     await put('a', '1');

@@ -2,8 +2,8 @@ import { expect, it, vi } from 'vitest';
 import { QuorateError } from '../../../../src/base/core/errors.js';
 import { VirtualClock } from '../../../../src/entries/testing.js';
 import { ClientUrls } from '../../../../src/services/coordination/embedded/client-urls.js';
-import { inEtcdsWords } from '../../../../src/services/coordination/etcd-server/errors.js';
-import { guarded } from '../../../../src/services/coordination/etcd-server/guard.js';
+import { toEtcdError } from '../../../../src/services/coordination/etcd-server/errors.js';
+import { guardMiddleware } from '../../../../src/services/coordination/etcd-server/guard.js';
 import { EtcdMember } from '../../../../src/services/coordination/etcd-server/member.js';
 
 it('a member notices each time that it loses or finds a leader', async () => {
@@ -25,7 +25,7 @@ it.each([
   ['closed', 'failed', 'server stopped'],
   ['closed', 'unknown', 'request timed out'],
 ] as const)('a member tells %s with outcome %s as "%s"', (code, outcome, words) => {
-  expect(inEtcdsWords(new QuorateError(code, '', { outcome }))).toMatchObject({
+  expect(toEtcdError(new QuorateError(code, '', { outcome }))).toMatchObject({
     message: `etcdserver: ${words}`,
     outcome,
   });
@@ -38,7 +38,7 @@ it.each([
   [{ authorization: 'wrong' }, 'invalid auth token'],
 ])('a member with a token and no leader refuses %j', async (metadata, words) => {
   const guard = { needsToken: true, checkHost: () => {}, accepts: async (token: string) => token === 'right' };
-  const call = guarded(guard as never, () => false)(async () => null);
+  const call = guardMiddleware(guard as never, () => false)(async () => null);
   await expect(async () => call(null, { method: 'Put', metadata } as never)).rejects.toThrow(words);
 });
 
@@ -53,7 +53,7 @@ function memberAt(address: string | null, advertised?: string) {
   };
   const ask = async (id: string) => (id === 'b' ? ['http://b:2'] : Promise.reject(new Error('away')));
   const ofMembers = new ClientUrls({ others: ['b', 'c'], ask });
-  const member = new EtcdMember(store as never, 'shop', { scheme: 'http', advertised, ofMembers });
+  const member = new EtcdMember(store as never, 'shop', { scheme: 'http', advertised, clientUrls: ofMembers });
   return { member, published: () => Array.from(ofMembers.own, (urlOf) => urlOf()) };
 }
 

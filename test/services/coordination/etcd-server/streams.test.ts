@@ -3,13 +3,13 @@ import { QuorateError } from '../../../../src/entries/core.js';
 import { VirtualClock } from '../../../../src/entries/testing.js';
 import { unlessAborted } from '../../../../src/base/waiting/index.js';
 import type { Fields } from '../../../../src/services/coordination/etcd-gateway/fields.js';
-import { inEtcdsWords, stopped } from '../../../../src/services/coordination/etcd-server/errors.js';
+import { toEtcdError, stoppedError } from '../../../../src/services/coordination/etcd-server/errors.js';
 import { ProtobufFields } from '../../../../src/services/coordination/etcd-server/protobuf.js';
-import { inBatches, MAX_BATCH, StreamEnds } from '../../../../src/services/coordination/etcd-server/streams.js';
+import { inBatches, MAX_BATCH, StreamTerminator } from '../../../../src/services/coordination/etcd-server/streams.js';
 import { statusOf } from '../../../../src/traffic/rpc/status.js';
 
 function told(error: unknown): string {
-  const { code, message } = statusOf(inEtcdsWords(error) as QuorateError, '');
+  const { code, message } = statusOf(toEtcdError(error) as QuorateError, '');
   return `${code} ${message}`;
 }
 
@@ -37,7 +37,7 @@ describe('errors in the words of etcd', () => {
 describe('the end of streams', () => {
   function scene() {
     const [clock, stopping, member] = [new VirtualClock(), new AbortController(), { hasLeader: true }];
-    const ends = new StreamEnds(clock, () => member.hasLeader, stopping.signal);
+    const ends = new StreamTerminator(clock, () => member.hasLeader, stopping.signal);
     const open = (needsLeader: boolean): { end?: string } => {
       const state: { end?: string } = {};
       const silent = (signal: AbortSignal) => ({
@@ -71,7 +71,7 @@ describe('the end of streams', () => {
   it('comes for all when the server stops', async () => {
     const { clock, stopping, open } = scene();
     const stream = open(false);
-    stopping.abort(stopped());
+    stopping.abort(stoppedError());
     await clock.run(0);
     expect(stream).toEqual({ end: '14 etcdserver: server stopped' });
   });

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { connectEtcd, type EtcdOptions, type Fetch } from '../../../../src/entries/coordination/etcd.js';
-import { refusedWatchError } from '../../../../src/services/coordination/etcd/answers.js';
+import { refusedWatchError } from '../../../../src/services/coordination/etcd/responses.js';
 
 /** What a program gets when the server answers so. */
 async function errorOf(status: number, body: string, options: EtcdOptions = {}): Promise<unknown> {

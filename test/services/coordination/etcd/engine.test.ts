@@ -1,6 +1,6 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { connectEtcd, type Fetch } from '../../../../src/entries/coordination/etcd.js';
-import { Follower } from '../../../../src/tools/testing/conformance/store-bench.js';
+import { WatchRecorder } from '../../../../src/tools/testing/conformance/store-fixture.js';
 import { VirtualTime } from '../../../support/virtual-time.js';
 
 type Answer = (path: string) => readonly object[];
@@ -65,7 +65,7 @@ describe('a watch whose stream ends', () => {
       next = (lines.at(-1) as Partial<ReturnType<typeof events>>).events?.slice(-1).map(({ kv }) => kv) ?? [];
       return lines;
     });
-    const follower = new Follower(store.watch(''));
+    const follower = new WatchRecorder(store.watch(''));
     await time.until(() => {
       if (follower.events.length > 0 && !forgets) kvs = next;
       return follower.events.length >= count;

@@ -3,7 +3,7 @@ import { onAbort } from '../../../../src/base/waiting/index.js';
 import { Mutex, type CoordinationStore } from '../../../../src/entries/coordination.js';
 import { connectEtcd, type EtcdOptions, type Fetch } from '../../../../src/entries/coordination/etcd.js';
 import { systemClock, type Clock } from '../../../../src/entries/core.js';
-import { Follower } from '../../../../src/tools/testing/conformance/store-bench.js';
+import { WatchRecorder } from '../../../../src/tools/testing/conformance/store-fixture.js';
 import { startEtcd } from '../../../support/servers/etcd.js';
 import { isInstalled } from '../../../support/servers/installed.js';
 import { Network, refused } from '../network.js';
@@ -33,13 +33,13 @@ describe.runIf(isInstalled('etcd'))('a store on etcd', () => {
     return { network, store, other };
   }
 
-  async function follow(store: CoordinationStore): Promise<Follower> {
-    const follower = new Follower(store.watch(''));
+  async function follow(store: CoordinationStore): Promise<WatchRecorder> {
+    const follower = new WatchRecorder(store.watch(''));
     await follower.until(() => follower.events.length > 0, 'the first listing');
     return follower;
   }
 
-  const typesOf = ({ events }: Follower): string[] => events.map(({ type }) => type);
+  const typesOf = ({ events }: WatchRecorder): string[] => events.map(({ type }) => type);
 
   async function compact(revision: bigint): Promise<void> {
     const body = JSON.stringify({ revision: String(revision) });

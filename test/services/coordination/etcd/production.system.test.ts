@@ -1,6 +1,6 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { connectEtcd, type EtcdOptions, type Fetch } from '../../../../src/entries/coordination/etcd.js';
-import { Follower } from '../../../../src/tools/testing/conformance/store-bench.js';
+import { WatchRecorder } from '../../../../src/tools/testing/conformance/store-fixture.js';
 import { enableUsers, ETCD_USER, startEtcd, startEtcdCluster, type EtcdServer } from '../../../support/servers/etcd.js';
 import { isInstalled } from '../../../support/servers/installed.js';
 import { runCases } from '../../../tools/testing/conformance/run-cases.js';
@@ -88,7 +88,7 @@ describe.runIf(isInstalled('etcd'))('a store on etcd', { timeout: hasClusters ? 
         fetch: (url, init) => (isAway ? Promise.reject(new TypeError('no route')) : fetch(url, init)),
       });
       if (when === 'before') await store.put('old', '');
-      const follower = new Follower(store.watch(''));
+      const follower = new WatchRecorder(store.watch(''));
       await follower.until(() => follower.events.length > 0, 'the watch to begin');
       if (when === 'after') await store.put('old', '');
       await follower.until(() => follower.state.has('old'), 'the old key');

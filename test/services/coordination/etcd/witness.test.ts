@@ -1,7 +1,11 @@
 import { expect, it, vi } from 'vitest';
-import { readAnswer } from '../../../../src/services/coordination/etcd/answers.js';
+import { readAnswer } from '../../../../src/services/coordination/etcd/responses.js';
 import { Keys } from '../../../../src/services/coordination/etcd/keys.js';
-import { confirm, findWitness, witnessOf } from '../../../../src/services/coordination/etcd/witness.js';
+import {
+  verifyCheckpoint,
+  readCheckpoint,
+  checkpointOf,
+} from '../../../../src/services/coordination/etcd/history-checkpoint.js';
 
 const { signal } = new AbortController();
 const header = { revision: '9' };
@@ -14,19 +18,19 @@ function open() {
 }
 
 it('the first witness notices another count, and another newest entry', async () => {
-  const { isSame } = await findWitness(open().watched, signal);
+  const { isSame } = await readCheckpoint(open().watched, signal);
   const others = ['key', 'value', 'mod_revision'].map((field) => ({ ...first, kvs: [{ ...newest, [field]: '8' }] }));
   expect([first, { ...first, count: '2' }, ...others].filter(isSame)).toEqual([first]);
 });
 
 it('the witness of a put notices another value at its revision', () => {
   const { watched } = open();
-  const { isSame } = witnessOf(watched, { type: 'put', entry: watched.keys.entry(newest) });
+  const { isSame } = checkpointOf(watched, { type: 'put', entry: watched.keys.entry(newest) });
   expect([first, { header, kvs: [{ ...newest, value: btoa('w') }] }].map(isSame)).toEqual([true, false]);
 });
 
 it('the witness of a deletion is the key just before it', () => {
-  const { range, isSame } = witnessOf(open().watched, { type: 'delete', key: 'a', revision: 8n });
+  const { range, isSame } = checkpointOf(open().watched, { type: 'delete', key: 'a', revision: 8n });
   expect(range).toEqual({ key: newest.key, revision: '7' });
   expect([first, { header }].map(isSame)).toEqual([true, false]);
 });
@@ -40,6 +44,6 @@ it.each([
   read.mockImplementationOnce(async () =>
     readAnswer(JSON.stringify({ code: 11, message }), 400, '', () => expect.unreachable()),
   );
-  const confirming = confirm(watched, { range: {}, isSame: () => true }, signal);
+  const confirming = verifyCheckpoint(watched, { range: {}, isSame: () => true }, signal);
   expect(await confirming.catch((error: unknown) => error)).toMatchObject(result);
 });

@@ -1,7 +1,7 @@
 import { describe, expect, it, vi } from 'vitest';
 import { Bucket } from '../../../../src/services/coordination/nats/bucket.js';
-import { Heads } from '../../../../src/services/coordination/nats/head.js';
-import { Origin } from '../../../../src/services/coordination/nats/origin.js';
+import { FirstKeysCache } from '../../../../src/services/coordination/nats/first-keys.js';
+import { BucketIdentity } from '../../../../src/services/coordination/nats/bucket-identity.js';
 import { QuorateError } from '../../../../src/entries/core.js';
 
 const { signal } = new AbortController();
@@ -45,17 +45,17 @@ it('a purge spares later values of its key, and is not tried where it is denied'
 it('the known first keys take in no key from beyond their end', async () => {
   const news = ['a', 'z', 'c'];
   const next = async (_signal: unknown, _filter: string, sequence: number) => ({ key: news[sequence - 1], sequence });
-  const heads = new Heads({ next } as never, async () => ({ last: 3, keys: ['new'] }) as never);
+  const heads = new FirstKeysCache({ next } as never, async () => ({ last: 3, keys: ['new'] }) as never);
   heads.remember('', { keys: ['b', 'd'], isAll: false, last: 0 }, new Set(['b']));
   expect(await heads.first(signal, '', false)).toEqual({ keys: ['a', 'c', 'd'], isAll: false, last: 3 });
-  heads.forget();
+  heads.clear();
   expect((await heads.first(signal, '', false)).keys).toEqual(['new']);
 });
 
 it('answers out of order are no loss of data, and do not hide one', async () => {
   const onLoss = vi.fn();
   const bucket = { state: () => Promise.reject(new Error('away')) };
-  const origin = new Origin({ bucket, onLoss, report: () => {} } as never);
+  const origin = new BucketIdentity({ bucket, onLoss, report: () => {} } as never);
   await Promise.all([9, 8, 7].map((sequence) => origin.write(signal, async () => sequence)));
   expect(onLoss).not.toHaveBeenCalled();
   await expect(origin.write(signal, async () => 9)).rejects.toMatchObject({ outcome: 'unknown' });
@@ -67,13 +67,13 @@ it.each([
   [101, ['qc']],
 ])('the first keys after %i writes outside their prefix are %j', async (last, keys) => {
   const next = async (_signal: unknown, _filter: string, sequence: number) => ({ key: 'a', sequence });
-  const heads = new Heads({ next } as never, async () => ({ last, keys: ['qc'] }) as never);
+  const heads = new FirstKeysCache({ next } as never, async () => ({ last, keys: ['qc'] }) as never);
   heads.remember('q', { keys: ['qb'], isAll: false, last: 0 }, new Set());
   expect((await heads.first(signal, 'q', false)).keys).toEqual(keys);
 });
 
 it('the first keys are remembered for the last 64 prefixes', async () => {
-  const heads = new Heads({} as never, async () => ({ last: 0, keys: [] }) as never);
+  const heads = new FirstKeysCache({} as never, async () => ({ last: 0, keys: [] }) as never);
   for (let n = 0; n <= 64; n++) heads.remember(`${n}/`, { keys: [`${n}/a`], isAll: false, last: 0 }, new Set());
   expect((await heads.first(signal, '0/', false)).keys).toEqual([]);
   expect((await heads.first(signal, '1/', false)).keys).toEqual(['1/a']);
@@ -94,7 +94,7 @@ describe('a bucket whose consumers cannot be read', () => {
   function open(code: string) {
     const onLoss = vi.fn();
     const link = { run: () => Promise.reject(new QuorateError(code, 'refused')) };
-    const origin = new Origin({ link, bucket: {}, onLoss, report: () => {} } as never);
+    const origin = new BucketIdentity({ link, bucket: {}, onLoss, report: () => {} } as never);
     const read = (created: string, last: number) =>
       origin.read(signal, async () => ({ created, last, config: { num_replicas: 3 } }) as never);
     return { origin, onLoss, read };

@@ -100,10 +100,10 @@ describe('a link', () => {
     const { link, emit, connection, report } = open();
     for (const subject of ['other', 'hints']) {
       await emit('error', { operation: 'publish', subject });
-      link.tell(subject);
+      link.publishHint(subject);
     }
     await emit('reconnect');
-    link.tell('again');
+    link.publishHint('again');
     expect(connection.publish.mock.calls).toEqual([
       ['hints', 'other'],
       ['hints', 'again'],
@@ -116,7 +116,7 @@ describe('a link', () => {
     const counts = [];
     for (const type of ['ping', 'reconnect', 'error', 'reconnect']) {
       await emit(type, { operation: 'subscription', subject: 'hints' });
-      link.hear(() => {});
+      link.subscribeToHints(() => {});
       counts.push(connection.subscribe.mock.calls.length);
     }
     expect(counts).toEqual([1, 1, 1, 2]);
@@ -193,7 +193,7 @@ it('a link leaves a server on which no stream responds', async () => {
 it('a link queues no hints while it is cut', async () => {
   const { link, emit, connection } = open();
   await emit('disconnect');
-  link.tell('1 a');
+  link.publishHint('1 a');
   expect(connection.publish).not.toHaveBeenCalled();
 });
 

@@ -4,7 +4,7 @@ import { deferred } from '../../../../src/base/waiting/index.js';
 import { VirtualClock } from '../../../../src/entries/testing.js';
 import { createPool, type PoolOptions } from '../../../../src/services/coordination/postgres/connections.js';
 import { postgresError, isCollision, isUnprepared } from '../../../../src/io/sql/postgres-errors.js';
-import { queryOf } from '../../../../src/services/coordination/postgres/own-pool.js';
+import { queryOf } from '../../../../src/services/coordination/postgres/user-pool.js';
 import { Statements } from '../../../../src/services/coordination/postgres/statements.js';
 
 const { signal } = new AbortController();

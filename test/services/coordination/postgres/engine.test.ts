@@ -1,6 +1,6 @@
 import { expect, it, vi } from 'vitest';
 import { connectPostgres, type PostgresRow } from '../../../../src/entries/coordination/postgres.js';
-import { Follower } from '../../../../src/tools/testing/conformance/store-bench.js';
+import { WatchRecorder } from '../../../../src/tools/testing/conformance/store-fixture.js';
 import { VirtualTime } from '../../../support/virtual-time.js';
 
 /** A store whose statements all get `row`. `calls` has the name and the values of each function that a server would run. */
@@ -123,7 +123,7 @@ it('writes pass on the refusals of the server', async () => {
 
 it('a watch polls the revision, and lists only after a change', async () => {
   const { time, store, row, calls } = await open();
-  const { events } = new Follower(store.watch(''));
+  const { events } = new WatchRecorder(store.watch(''));
   await time.until(() => calls.length === 2);
   Object.assign(row, { key: 'a', value: new Uint8Array(), revision: '6' });
   await time.until(() => events.length === 2);

@@ -1,6 +1,6 @@
 import { expect, it, vi } from 'vitest';
 import { VirtualClock } from '../../../../src/entries/testing.js';
-import { ownPool } from '../../../../src/services/coordination/postgres/own-pool.js';
+import { wrapUserQuery } from '../../../../src/services/coordination/postgres/user-pool.js';
 import { Tables } from '../../../../src/services/coordination/postgres/tables.js';
 
 const ROW = { is_there: true, format: 1, incarnation: '1', revision: '5' };
@@ -12,7 +12,7 @@ async function open(fieldsFor: (text: string) => object = () => ({})) {
   const log = vi.fn();
   const report = vi.fn();
   const settings = { clock: new VirtualClock(), callTimeoutMs: 1000, tls: null, report, pollMs: 1 };
-  const tables = new Tables({ ...settings, pool: ownPool(query), schema: 'shop', log });
+  const tables = new Tables({ ...settings, pool: wrapUserQuery(query), schema: 'shop', log });
   await tables.prepare();
   return { tables, query, log, report, write: () => tables.select('write', 'SELECT 1', []) };
 }
@@ -75,7 +75,7 @@ it.each([
   async (comment, later, losses) => {
     let fields: object = { comment };
     const { tables, report } = await open(() => fields);
-    tables.noteRevision(5);
+    tables.recordRevision(5);
     fields = { comment, revision: '9', ...later };
     await tables.prepare();
     expect(report).toHaveBeenCalledTimes(losses);

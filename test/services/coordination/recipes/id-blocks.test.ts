@@ -2,7 +2,7 @@ import { describe, expect, it, vi } from 'vitest';
 import { IdBlocks, NodeNumbers } from '../../../../src/entries/coordination.js';
 import { QuorateError } from '../../../../src/entries/core.js';
 import { deferred } from '../../../../src/base/waiting/index.js';
-import { RESTORED_FROM } from '../../../../src/replication/log/restored-index.js';
+import { MIN_RESTORED_INDEX } from '../../../../src/replication/log/restored-index.js';
 import { Owners } from '../owners.js';
 
 const unavailable = (): Promise<never> => Promise.reject(new QuorateError('unavailable', 'the network is down'));
@@ -179,7 +179,7 @@ it('ids notice a lost block after answers came out of order', async () => {
 it('ids with a given first number do not jump after a restore, and warn', async () => {
   const store = new Owners().open({
     name: 'quorate',
-    list: async () => ({ entries: [], revision: BigInt(RESTORED_FROM) }),
+    list: async () => ({ entries: [], revision: BigInt(MIN_RESTORED_INDEX) }),
   });
   const log = { debug: vi.fn(), info: vi.fn(), warn: vi.fn(), error: vi.fn() };
   expect(await new IdBlocks(store, 'orders', { first: 7, log }).next()).toBe(7);

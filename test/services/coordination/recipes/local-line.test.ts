@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { Mutex, ReadWriteLock } from '../../../../src/entries/coordination.js';
 import { deferred } from '../../../../src/base/waiting/index.js';
-import { LocalLine } from '../../../../src/services/coordination/recipes/local-line.js';
+import { LocalLockQueue } from '../../../../src/services/coordination/recipes/local-queue.js';
 import { Owners } from '../owners.js';
 
 describe('the waiters of one process', () => {
@@ -78,7 +78,7 @@ describe('the waiters of one process', () => {
 });
 
 it('a line goes on when a waiter gives up in the moment of its turn', async () => {
-  const line = LocalLine.of({}, 'job');
+  const line = LocalLockQueue.of({}, 'job');
   const { signal } = new AbortController();
   const impatient = new AbortController();
   const first = deferred();

@@ -14,7 +14,7 @@ function open() {
   const owners = new Owners();
   const store = owners.open();
   const table = new TaskTable(store, 'jobs', () => {});
-  const times = { maxAttempts: 3, retryMs: 10, keepMs: 500, keepFailedMs: 900, lookMs: 100 };
+  const times = { maxAttempts: 3, retryMs: 10, keepMs: 500, keepFailedMs: 900, checkMs: 100 };
   const rules = new TaskRules(table, { ...times, random: () => 0, report() {} });
   const write = async (id: string, fields: Partial<TaskRecord> = {}) => {
     const record: TaskRecord = { id, input: null, state: 'waiting', attempts: 0, due: 0, ...fields };
@@ -45,7 +45,7 @@ describe.each([
 
   it(`is kept for its task: ${belongs}`, async () => {
     const { table, rules, part } = await split();
-    await rules.look(table.reminderOf(part.record), signal);
+    await rules.handleReminder(table.reminderOf(part.record), signal);
     expect(await table.has('a/8', signal)).toBe(belongs);
     expect((await table.reminders(9)).map(({ due }) => due)).toEqual(belongs ? [500, 7000] : [7000]);
   });
@@ -76,9 +76,9 @@ it.each(['running', 'done'] as const)('a late part does not restart a task that 
 it('a running task keeps its note for another worker that gives it up, but is not listed as failed', async () => {
   const { store, table, write } = open();
   const { record } = await write('a', { state: 'running' });
-  await table.givingUp(record, signal, async () => false);
-  await table.reviving(record, signal, async () => false);
-  expect(await table.markedFailed({})).toEqual(['a']);
+  await table.markFailed(record, signal, async () => false);
+  await table.unmarkFailed(record, signal, async () => false);
+  expect(await table.listFailedIds({})).toEqual(['a']);
   expect(await new Tasks(store, 'jobs').failed()).toEqual([]);
 });
 

@@ -24,7 +24,7 @@ describe.each([true, false])('on a store with guards: %s', (guards) => {
 
   it('a new task has its reminder, though workers remove that before the task is written', async () => {
     const { table, beforeRecord } = open();
-    const remove = (): Promise<void> => table.forget(table.reminderOf(record), null, signal);
+    const remove = (): Promise<void> => table.deleteReminder(table.reminderOf(record), null, signal);
     beforeRecord.push(remove, remove);
     await table.schedule(record, 0n, signal);
     expect(await table.reminders(9)).toMatchObject([{ name: 'a', due: 70, isStart: true }]);
@@ -34,7 +34,7 @@ describe.each([true, false])('on a store with guards: %s', (guards) => {
     const { table } = open();
     const earlier = (await table.schedule(record, 0n, signal))!;
     await table.schedule({ ...record, attempts: 1 }, earlier.revision, signal);
-    await table.forget(table.reminderOf(record), saw === 'no task' ? null : earlier, signal);
+    await table.deleteReminder(table.reminderOf(record), saw === 'no task' ? null : earlier, signal);
     expect(await table.reminders(9)).toMatchObject([{ name: 'a', due: 70 }]);
   });
 
@@ -53,7 +53,7 @@ describe.each([true, false])('on a store with guards: %s', (guards) => {
   ] as const)('a task that another worker has left %s is listed as failed: %j', async (state, listed) => {
     const { table } = open();
     await table.schedule({ ...record, state }, 0n, signal);
-    await table.givingUp(record, signal, async () => false);
-    expect(await table.markedFailed({})).toEqual(listed);
+    await table.markFailed(record, signal, async () => false);
+    expect(await table.listFailedIds({})).toEqual(listed);
   });
 });

@@ -1,6 +1,6 @@
 import { EventEmitter } from 'node:events';
 import { describe, expect, it, vi } from 'vitest';
-import { readAddress } from '../../../../src/io/redis/address.js';
+import { parseRedisAddress } from '../../../../src/io/redis/address.js';
 import type { RedisClient } from '../../../../src/io/redis/connection.js';
 import { RedisEngine } from '../../../../src/services/coordination/redis/engine.js';
 import { redisError } from '../../../../src/io/redis/errors.js';
@@ -60,7 +60,7 @@ function open(url = 'redis://a:1', ...replies: Reply[]) {
     }
   }
   const engine = new RedisEngine(Client as unknown as RedisClient, {
-    address: readAddress(url, {}),
+    address: parseRedisAddress(url, {}),
     clock: time.clock,
     callTimeoutMs: 1000,
     tls: null,
@@ -282,7 +282,7 @@ describe('the search for the primary', () => {
     ['Connection is closed.', ['redis://s:1']],
   ])('tries a sentinel that says "%s" at %j', async (message, urls) => {
     const dial = vi.fn((_url: string) => Promise.reject(redisError(new Error(message), 'failed')));
-    const address = readAddress('redis+sentinel://me:pw@s:1/main', {});
+    const address = parseRedisAddress('redis+sentinel://me:pw@s:1/main', {});
     const sentinels = new Sentinels({ address, dial, clock: new VirtualTime().clock, report() {}, onFailover() {} });
     await expect(sentinels.locate(new AbortController().signal)).rejects.toThrow(message);
     expect(dial.mock.calls.map(([url]) => url)).toEqual(urls);

@@ -3,9 +3,9 @@ import { expect, it, onTestFinished, vi } from 'vitest';
 import { deferred } from '../../../../src/base/waiting/index.js';
 import { sqliteDatabase } from '../../../../src/entries/sql.js';
 import { VirtualClock } from '../../../../src/entries/testing.js';
-import { asUpkeep, isUpkeep } from '../../../../src/io/client/engine-calls.js';
+import { markAsMaintenance, isMaintenance } from '../../../../src/io/client/engine-calls.js';
 import { SqlStoreEngine } from '../../../../src/services/coordination/sql/engine.js';
-import { sendTogether } from '../../../../src/services/coordination/sql/together.js';
+import { sendBatch } from '../../../../src/services/coordination/sql/send-batch.js';
 
 function open() {
   const handle = new Sqlite(':memory:');
@@ -112,7 +112,7 @@ it('a read without an answer delays no later read', async () => {
 
 it.each([true, false])('a shared request is a renewal exactly if one of its calls is: %s', async (hasRenewal) => {
   const calls = [0, 1, 2].map(() => ({ signal: new AbortController().signal, result: deferred<boolean>() }));
-  if (hasRenewal) asUpkeep(calls[1]!.signal);
-  await sendTogether(calls, async (sent, signal) => sent.map(() => isUpkeep(signal)));
+  if (hasRenewal) markAsMaintenance(calls[1]!.signal);
+  await sendBatch(calls, async (sent, signal) => sent.map(() => isMaintenance(signal)));
   expect(await calls[0]!.result.promise).toBe(hasRenewal);
 });

@@ -78,7 +78,7 @@ describe('a connection', () => {
   it('is abandoned only if it has a session and no server', () => {
     const connections = [open(), open({}, 0), open({})].map(({ connection }) => connection);
     for (const connection of connections) connection.abandon();
-    expect(connections.map(({ over }) => over.aborted)).toEqual([false, false, true]);
+    expect(connections.map(({ ended: over }) => over.aborted)).toEqual([false, false, true]);
   });
 
   it('keeps its socket until the server has ended the session', async () => {

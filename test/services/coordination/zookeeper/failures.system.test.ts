@@ -7,7 +7,7 @@ import { createStore } from '../../../../src/services/coordination/create-store.
 import { ZooKeeperEngine } from '../../../../src/services/coordination/zookeeper/engine.js';
 import { loadZooKeeper, type ZooKeeperPackage } from '../../../../src/services/coordination/zookeeper/load.js';
 import { Paths } from '../../../../src/services/coordination/zookeeper/paths.js';
-import { Follower } from '../../../../src/tools/testing/conformance/store-bench.js';
+import { WatchRecorder } from '../../../../src/tools/testing/conformance/store-fixture.js';
 import { Relay } from '../../../support/relay.js';
 import { isInstalled } from '../../../support/servers/installed.js';
 import { startZooKeeper } from '../../../support/servers/zookeeper.js';
@@ -40,8 +40,8 @@ describe.runIf(isInstalled('zookeeper'))('a store on ZooKeeper', () => {
     return { store, other, root };
   }
 
-  async function follow(store: CoordinationStore): Promise<Follower> {
-    const follower = new Follower(store.watch(''));
+  async function follow(store: CoordinationStore): Promise<WatchRecorder> {
+    const follower = new WatchRecorder(store.watch(''));
     await follower.until(() => follower.events.length > 0, 'the first listing');
     return follower;
   }

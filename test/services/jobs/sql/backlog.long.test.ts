@@ -38,7 +38,7 @@ onEachServer('a backlog', (here) => {
     const bench = await benchOn(database, database, `${shape}_jobs`);
     const analyze = () =>
       database.connection((query) => query(`ANALYZE ${here.dialect === 'mysql' ? 'TABLE' : ''} ${shape}_jobs_jobs`));
-    await bench.beside('-other').add('a');
+    await bench.withQueue('-other').add('a');
     await analyze();
     for (let from = 0; from < BACKLOGS[here.dialect === 'postgres' ? 0 : 1]!; from += 1000)
       await bench.add(...Array.from({ length: 1000 }, (_, at) => ({ id: `${from + at}`, ...SHAPES[shape]!(at) })));

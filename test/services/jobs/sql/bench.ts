@@ -5,16 +5,16 @@ import { sqlJobs } from '../../../../src/entries/jobs/sql.js';
 import { Database, sqliteDatabase, type Query } from '../../../../src/entries/sql.js';
 import { deferred } from '../../../../src/base/waiting/index.js';
 import type { ConformanceCase } from '../../../../src/entries/testing.js';
-import { JobBench } from '../../../../src/tools/testing/conformance/job-bench.js';
+import { JobFixture } from '../../../../src/tools/testing/conformance/job-fixture.js';
 
 let benches = 0;
 
 /** Two engines and a new queue, until the test ends. */
-export async function benchOn(database: Database, other = database, prefix = 'quorate_jobs'): Promise<JobBench> {
+export async function benchOn(database: Database, other = database, prefix = 'quorate_jobs'): Promise<JobFixture> {
   const [first, second] = [sqlJobs({ database, prefix }), sqlJobs({ database: other, prefix })];
   onTestFinished(async () => void (await Promise.all([first.close(), second.close()])));
   await first.createTables();
-  return new JobBench(first.engine, second.engine, `queue${benches++}`, { clock: systemClock, patienceMs: 20_000 });
+  return new JobFixture(first.engine, second.engine, `queue${benches++}`, { clock: systemClock, timeoutMs: 20_000 });
 }
 
 /** A transaction that stays open until it is ended. */

@@ -1,7 +1,7 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { VirtualClock } from '../../../../src/entries/testing.js';
 import { add } from '../../../../src/services/jobs/sql/add.js';
-import { tidy } from '../../../../src/services/jobs/sql/upkeep.js';
+import { compactQueue } from '../../../../src/services/jobs/sql/maintenance.js';
 import { reclaim, start } from '../../../../src/services/jobs/sql/claim.js';
 import { Session } from '../../../../src/services/jobs/sql/session.js';
 import { SqlEngine } from '../../../../src/services/jobs/sql/sql-engine.js';
@@ -21,7 +21,7 @@ const HEAD = {
   lease: null,
   running: 0,
 };
-const ADDING = { isForeign: false, lastSizes: new Map<string, number>(), onUntidy: () => {} };
+const ADDING = { inUserTransaction: false, lastSizes: new Map<string, number>(), onNeedsCompaction: () => {} };
 const FAMILY = newJob('p', { children: { group: 'g', jobs: [newJob('c')] } });
 
 const rowOf = (id: string, seq: number, more: object = {}) => ({
@@ -51,7 +51,7 @@ function open(dialect: 'postgres' | 'mysql', ...answers: Answer[]) {
   const database = { dialect, clock: new VirtualClock(), connection: async () => [] };
   const engine = new SqlEngine({ database: database as never, listen: undefined }, 't');
   onTestFinished(() => engine.close());
-  const mock = (way: 'read' | 'alone' | 'transaction') =>
+  const mock = (way: 'read' | 'autocommit' | 'transaction') =>
     vi
       .spyOn(engine.access, way)
       .mockImplementation((_: unknown, work: (session: Session) => Promise<unknown>) => work(session));
@@ -62,7 +62,7 @@ function open(dialect: 'postgres' | 'mysql', ...answers: Answer[]) {
     session,
     sent,
     read: mock('read'),
-    alone: mock('alone'),
+    alone: mock('autocommit'),
     transaction: mock('transaction'),
   };
 }
@@ -91,16 +91,16 @@ describe('adding in PostgreSQL', () => {
 
   it.each([true, false])("treats settings by whether the transaction is the user's: %s", async (isForeign) => {
     const { session, sent } = open('postgres');
-    await add(session, newJobs(1), { ...ADDING, isForeign });
+    await add(session, newJobs(1), { ...ADDING, inUserTransaction: isForeign });
     expect(sent(/lock_timeout/)).toHaveLength(isForeign ? 0 : 1);
     expect(sent(/serializable/)).toHaveLength(isForeign ? 1 : 0);
   });
 
   it('goes by the last known size in a serializable transaction, and has it refreshed', async () => {
     const { session } = open('postgres', [/AS size/, [{ ...HEAD, parts: null }]]);
-    const adding = { isForeign: true, lastSizes: new Map([['q', 3]]), onUntidy: vi.fn() };
+    const adding = { inUserTransaction: true, lastSizes: new Map([['q', 3]]), onNeedsCompaction: vi.fn() };
     await expect(add(session, [newJob('a', { maxJobs: 3 })], adding)).rejects.toMatchObject({ code: 'queue-full' });
-    expect(adding.onUntidy).toHaveBeenCalledWith('q');
+    expect(adding.onNeedsCompaction).toHaveBeenCalledWith('q');
   });
 
   it.each([
@@ -242,7 +242,7 @@ it('the notes and sizes of a queue are left to the transaction that has its lock
     [/AS found/, [{ found: 1 }]],
     [/AS paused/, [{ ...HEAD, notes: 1 }]],
   );
-  expect(await tidy(session, 'q', 'skip')).toBeUndefined();
+  expect(await compactQueue(session, 'q', 'skip')).toBeUndefined();
   await start(session, 'q', claimOf('c'));
   expect(sent(/^SELECT \* FROM \(SELECT seq, line|t_sizes|INSERT/)).toEqual([]);
 });

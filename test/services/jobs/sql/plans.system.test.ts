@@ -7,7 +7,7 @@ import { postgresDatabase } from '../../../../src/entries/sql.js';
 import { connectionOf } from '../../../../src/io/sql/orm-connection.js';
 import { prepared } from '../../../../src/io/sql/prepared.js';
 import type { SqlEngine } from '../../../../src/services/jobs/sql/sql-engine.js';
-import { JobBench } from '../../../../src/tools/testing/conformance/job-bench.js';
+import { JobFixture } from '../../../../src/tools/testing/conformance/job-fixture.js';
 import { isInstalled } from '../../../support/servers/installed.js';
 import { postgresUrl, startPgbouncer, startPostgres, type PostgresServer } from '../../../support/servers/postgres.js';
 import { claimOf } from '../embedded/drafts.js';
@@ -39,7 +39,7 @@ describe.runIf(isInstalled('postgres'))('prepared statements of jobs', () => {
     onTestFinished(() => jobs.close());
     const engine = jobs.engine as SqlEngine;
     const { database } = engine.access;
-    const bench = new JobBench(engine, engine, 'q', { clock: systemClock, patienceMs: 20_000 });
+    const bench = new JobFixture(engine, engine, 'q', { clock: systemClock, timeoutMs: 20_000 });
     const ask = (text: string) => database.connection((query) => query(text));
     await jobs.createTables();
     await ask('CREATE EXTENSION IF NOT EXISTS pg_stat_statements');

@@ -28,14 +28,14 @@ onEachServer('jobs', (here) => {
     expect(added).toEqual([true, false, true]);
     await bench.add(...keyed('b'), { ...family, id: 'other', children: { group: 'h', jobs: bench.jobs('its') } });
     const limits = { concurrency: 9, keyRate: { limit: 9, windowMs: 1 } };
-    for (const job of await bench.only(['a', 'known', 'its'], limits)) await bench.settle(job, { type: 'done' });
-    for (const job of await bench.only(['b', 'other'])) await bench.settle(job, { type: 'dead' });
+    for (const job of await bench.claimOnly(['a', 'known', 'its'], limits)) await bench.settle(job, { type: 'done' });
+    for (const job of await bench.claimOnly(['b', 'other'])) await bench.settle(job, { type: 'dead' });
     expect(await engine.retry(queue, ['b'])).toEqual([true]);
     expect(await engine.remove(queue, ['b', 'other', 'late'])).toEqual([true, true, false]);
     expect(await engine.sweep(queue, { state: 'done', maxAgeMs: 0, maxCount: 0 })).toBe(3);
     expect(await bench.add('known')).toEqual([true]); // next to an id of the transaction
     await open.commit();
-    await bench.only(['late', 'child', 'known']);
+    await bench.claimOnly(['late', 'child', 'known']);
   });
 
   it.each(['before it starts', 'while it runs', 'after it ended'])(
@@ -47,11 +47,11 @@ onEachServer('jobs', (here) => {
       await bench.add(...keyed('c'));
       await bench.engine.counts(bench.queue); // makes it the next of its key
       if (when === 'before it starts') await open.commit();
-      const [job] = await bench.only(['c']);
-      if (when === 'while it runs') await open.commit().then(() => bench.none());
+      const [job] = await bench.claimOnly(['c']);
+      if (when === 'while it runs') await open.commit().then(() => bench.assertNone());
       await bench.settle(job!, { type: 'done' });
-      if (when === 'after it ended') await bench.none().then(open.commit);
-      for (const id of ['a', 'b']) await bench.settle((await bench.only([id]))[0]!, { type: 'done' });
+      if (when === 'after it ended') await bench.assertNone().then(open.commit);
+      for (const id of ['a', 'b']) await bench.settle((await bench.claimOnly([id]))[0]!, { type: 'done' });
     },
   );
 
@@ -82,7 +82,7 @@ onEachServer('jobs', (here) => {
     await until(async () => (await here.database.connection((query) => query(`SELECT 1 FROM ${waits}`))).length > 0);
     await open[end]();
     expect(await adding).toEqual([true, end === 'rollBack']);
-    await bench.only(['before', end === 'commit' ? 'same' : 'child']);
+    await bench.claimOnly(['before', end === 'commit' ? 'same' : 'child']);
   });
 
   it.each([null, 'k'])('gives the racing requests of one claim the same job, with the key %s', async (key) => {
@@ -108,8 +108,8 @@ onEachServer('jobs', (here) => {
     isArmed = true;
     const claiming = bench.claim({ limits, maxJobs: 1 }, bench.other);
     await frozen.promise;
-    await bench.next('b');
-    await bench.next('a', { limits });
+    await bench.claimNext('b');
+    await bench.claimNext('a', { limits });
     thawed.resolve();
     await expect(claiming).rejects.toMatchObject({ code: 'unavailable' });
   });

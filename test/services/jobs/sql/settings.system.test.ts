@@ -22,7 +22,7 @@ onDatabases(['mariadb', 'mysql'], 'the settings of jobs', (here) => {
     const bench = await benchOn(open({ charset }), here.database);
     const ids = ['é😀', 'é😁'];
     expect(await bench.add(...ids.map((id) => ({ id, input: id })))).toEqual([true, true]);
-    for (const job of await bench.only(ids)) await bench.settle(job, { type: 'done', outcome: job.input });
+    for (const job of await bench.claimOnly(ids)) await bench.settle(job, { type: 'done', outcome: job.input });
     for (const engine of [bench.engine, bench.other])
       expect(await engine.get(bench.queue, 'é😁')).toMatchObject({ state: 'done', input: 'é😁', outcome: 'é😁' });
   });
@@ -31,7 +31,7 @@ onDatabases(['mariadb', 'mysql'], 'the settings of jobs', (here) => {
     const database = open({ connectionLimit: 1 }, 'sql_safe_updates = 1');
     const bench = await benchOn(database, database, 'safe');
     await bench.add('a', 'b', 'c');
-    for (const job of await bench.only(['a', 'b', 'c'])) await bench.settle(job, { type: 'done' });
+    for (const job of await bench.claimOnly(['a', 'b', 'c'])) await bench.settle(job, { type: 'done' });
     expect(await bench.engine.sweep(bench.queue, { state: 'done', maxAgeMs: 0, maxCount: 0 })).toBe(3);
     expect(await database.connection((query) => query('SELECT @@sql_safe_updates AS safe'))).toEqual([{ safe: 1 }]);
   });

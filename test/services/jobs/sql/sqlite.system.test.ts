@@ -36,7 +36,7 @@ describe('jobs in SQLite', () => {
       await open[end]();
       expect(wake).toHaveBeenCalledTimes(wakes);
     }
-    await bench.only(['b']);
+    await bench.claimOnly(['b']);
   });
 
   it('does not create tables in a transaction, and takes those of a migration', async () => {
@@ -58,23 +58,23 @@ describe('jobs in SQLite', () => {
   it('keeps the next job of a key behind one that has started, when the limit of the key falls', async () => {
     const bench = await benchOn(inMemory());
     await bench.add(...['a', 'b'].map((id) => ({ id, key: 'k' })));
-    const job = await bench.next('a', { limits: { keyConcurrency: 2 } });
+    const job = await bench.claimNext('a', { limits: { keyConcurrency: 2 } });
     await bench.add({ id: 'first', priority: 1 });
-    await bench.next('first', { limits: { keyConcurrency: 2 } });
-    await bench.none();
-    await bench.none(); // reads the note of the first
+    await bench.claimNext('first', { limits: { keyConcurrency: 2 } });
+    await bench.assertNone();
+    await bench.assertNone(); // reads the note of the first
     await bench.settle(job, { type: 'done' });
-    await bench.only(['b']);
+    await bench.claimOnly(['b']);
   });
 
   it('starts nothing for a first request that arrives after its repeat', async () => {
     const bench = await benchOn(inMemory());
     await bench.add('a', 'b', 'c');
-    await bench.settle(await bench.next('a', { id: 'slow', isRepeat: true }), { type: 'done' });
+    await bench.settle(await bench.claimNext('a', { id: 'slow', isRepeat: true }), { type: 'done' });
     await bench.add({ id: 'later', key: 'k', delayMs: 3_600_000 });
     await bench.engine.counts(bench.queue); // tidies
     expect((await bench.claim({ id: 'slow' })).jobs).toEqual([]);
-    await bench.only(['b', 'c']);
+    await bench.claimOnly(['b', 'c']);
   });
 
   it('lets tokens grow beyond what their column holds', async () => {
@@ -84,7 +84,7 @@ describe('jobs in SQLite', () => {
     let last = 2 ** 32;
     await run(database, `UPDATE sqlite_sequence SET seq = ${last} WHERE name = 'quorate_jobs_notes'`);
     for (const id of ['a', 'b', 'c']) {
-      const job = await bench.next(id, { id });
+      const job = await bench.claimNext(id, { id });
       const [repeated] = (await bench.claim({ id, isRepeat: true })).jobs;
       expect(Math.min(job.token, repeated!.token)).toBeGreaterThan(last);
       last = repeated!.token;
@@ -111,14 +111,14 @@ describe('jobs in SQLite', () => {
       `INSERT INTO quorate_jobs_notes (queue, line, moment) VALUES ${Array(1000).fill(`('${bench.queue}', 'k', 0)`).join()}`,
     );
     await bench.add('plain', { id: 'urgent', key: 'u', priority: 1 });
-    await bench.next('urgent');
+    await bench.claimNext('urgent');
   });
 
   it('sweeps by one statement when there is nothing to remove', async () => {
     let statements = 0;
     const bench = await benchOn(intercepted(inMemory(), (_, send) => (statements++, send())));
     await bench.add('a');
-    await bench.settle(await bench.next('a'), { type: 'done' });
+    await bench.settle(await bench.claimNext('a'), { type: 'done' });
     statements = 0;
     await bench.engine.sweep(bench.queue, { state: 'done', maxAgeMs: 3_600_000, maxCount: 1 });
     expect(statements).toBe(1);
@@ -147,7 +147,7 @@ describe('jobs in SQLite', () => {
     const bench = await benchOn(database);
     const limits = { keyRate: { limit: 1, windowMs: 1 } };
     await bench.add({ id: 'parent', key: 'p', children: { group: 'g', jobs: bench.jobs({ id: 'child', key: 'c' }) } });
-    for (const id of ['child', 'parent']) await bench.settle(await bench.next(id, { limits }), { type: 'done' });
+    for (const id of ['child', 'parent']) await bench.settle(await bench.claimNext(id, { limits }), { type: 'done' });
     await until(async () => {
       await run(
         database,

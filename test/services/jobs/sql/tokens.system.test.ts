@@ -11,7 +11,7 @@ function testTokens(here: { readonly database: Database }): void {
     let last = 0;
     for (let round = 0; round < 4; round++) {
       await bench.add({ id, meta: '{"hasOwnId":true}' });
-      const job = await bench.next(id);
+      const job = await bench.claimNext(id);
       expect(job.token).toBeGreaterThan(last);
       last = job.token;
       await bench.finish([job]);
@@ -25,7 +25,7 @@ function testTokens(here: { readonly database: Database }): void {
     for (const prefix of ['lost', 'restored']) {
       const bench = await benchOn(here.database, here.database, `${prefix}_${key}`);
       await bench.add({ id: 'a', key });
-      tokens.push((await bench.next('a')).token);
+      tokens.push((await bench.claimNext('a')).token);
       if (prefix === 'lost') await bench.pass(1000);
     }
     expect(tokens[1]).toBeGreaterThan(tokens[0]!);

@@ -1,11 +1,11 @@
 import { onTestFinished, vi } from 'vitest';
 import { memoryStore } from '../../../../src/entries/coordination.js';
 import { VirtualClock } from '../../../../src/entries/testing.js';
-import type { Sources } from '../../../../src/services/stream/embedded/catch-up.js';
+import type { FileSources } from '../../../../src/services/stream/embedded/catch-up.js';
 import { EmbeddedEngine } from '../../../../src/services/stream/embedded/engine.js';
 import { memorySegmentFiles } from '../../../../src/services/stream/embedded/files.js';
 import { StreamsMachine } from '../../../../src/services/stream/embedded/machine.js';
-import type { Request } from '../../../../src/services/stream/embedded/protocol.js';
+import type { StreamsRequest } from '../../../../src/services/stream/embedded/protocol.js';
 import { StreamsService } from '../../../../src/services/stream/embedded/service.js';
 import type { StreamDefinition } from '../../../../src/services/stream/engine.js';
 import { nodeCryptography } from '../../../../src/services/stream/node/cryptography.js';
@@ -17,7 +17,7 @@ export async function bareMember(definition: Partial<StreamDefinition> = {}) {
   const clock = new VirtualClock();
   const files = memorySegmentFiles();
   const report = vi.fn();
-  const sources = { clock, report, random: () => 0.5, others: () => ['b', 'c'], ask: vi.fn<Sources['ask']>() };
+  const sources = { clock, report, random: () => 0.5, others: () => ['b', 'c'], ask: vi.fn<FileSources['ask']>() };
   const machine = new StreamsMachine<unknown>(
     { snapshot: () => [], restore: () => {} } as never,
     files,
@@ -34,9 +34,9 @@ export async function bareMember(definition: Partial<StreamDefinition> = {}) {
     propose: vi.fn(async (command: Uint8Array) => (await apply(command))[0]),
   };
   const stamp = { time: 0, maxKeys: 3, segmentBytes: 2 ** 24 };
-  const cluster = { keyWanted: vi.fn<() => string | undefined>(), outdated: vi.fn((): string[] => []) };
+  const cluster = { missingKeyLabel: vi.fn<() => string | undefined>(), outdatedMembers: vi.fn((): string[] => []) };
   const service = new StreamsService({ node: node as never, machine, clock, report, stamp: () => stamp, ...cluster });
-  const ask = vi.fn((request: Request, { signal }: { signal?: AbortSignal | undefined }) =>
+  const ask = vi.fn((request: StreamsRequest, { signal }: { signal?: AbortSignal | undefined }) =>
     service.answer(request, signal),
   );
   const store = memoryStore({ clock });

@@ -1,9 +1,9 @@
 import { describe, expect, it, vi } from 'vitest';
 import {
   findGaps,
-  parsePieceRequest,
-  Round,
-  type PieceRequest,
+  parseChunkRequest,
+  FetchRound,
+  type FileChunkRequest,
 } from '../../../../src/services/stream/embedded/catch-up.js';
 import { Disk } from '../../../../src/services/stream/embedded/disk.js';
 import { memorySegmentFiles } from '../../../../src/services/stream/embedded/files.js';
@@ -41,10 +41,10 @@ describe('a round', () => {
     const { machine, append } = await bareMember();
     for (const size of [100, PIECE + 100, 100]) await append(0, 'k', '1'.repeat(size));
     const file = [...machine.state.segments().values()][0]!;
-    const ask = vi.fn(async (member: string, request: PieceRequest) =>
-      answer(member, (await machine.piece(request)) as Uint8Array, request.position),
+    const ask = vi.fn(async (member: string, request: FileChunkRequest) =>
+      answer(member, (await machine.serveChunk(request)) as Uint8Array, request.position),
     );
-    const round = new Round({ others: () => ['a', 'b'], ask, maxBytesFrom: () => maxBytes } as never, 0);
+    const round = new FetchRound({ others: () => ['a', 'b'], ask, maxBytesFrom: () => maxBytes } as never, 0);
     const fetch = () => round.fetch(new Disk(memorySegmentFiles()), file, file, 1);
     return { left: await fetch(), round, ask, fetch };
   }
@@ -78,13 +78,13 @@ describe('a request for a piece', () => {
   const request = { index: 1, name: '1-0-0.records', position: 0, length: PIECE + 1, relay: 0 };
 
   it('gets one piece at most', () => {
-    expect(parsePieceRequest(request)).toEqual({ ...request, length: PIECE });
+    expect(parseChunkRequest(request)).toEqual({ ...request, length: PIECE });
   });
 
   it.each([{ name: '../1-0-0.records' }, { name: '1-0-0.records.old' }, { position: -1 }, { length: 0.5 }])(
     'is refused with %j',
     (wrong) => {
-      expect(() => parsePieceRequest({ ...request, ...wrong })).toThrow('invalid');
+      expect(() => parseChunkRequest({ ...request, ...wrong })).toThrow('invalid');
     },
   );
 });

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { afterAll, expect, it, onTestFinished } from 'vitest';
 import { backupFileJournal } from '../../../../src/entries/storage/file.js';
 import { openStreams } from '../../../../src/entries/stream/node.js';
-import { DirectoryFiles, MOST_OPEN_FILES } from '../../../../src/services/stream/node/files.js';
+import { DirectoryFiles, MAX_OPEN_FILES } from '../../../../src/services/stream/node/files.js';
 import { runJournalCommand } from '../../../../src/tools/cli/journal.js';
 import { freePorts } from '../../../e2e/process/free-ports.js';
 
@@ -80,7 +80,7 @@ it('fails a sync if any of its files is gone', async () => {
 
 it('closes the least recently used file when too many are open', async () => {
   const { directory, files } = openFiles();
-  for (const name of [...Array(MOST_OPEN_FILES).keys(), 0, 'more']) await files.truncate(`${name}`, 1);
+  for (const name of [...Array(MAX_OPEN_FILES).keys(), 0, 'more']) await files.truncate(`${name}`, 1);
   rmSync(directory, { recursive: true }); // only open files can still be read
   const lengths = [];
   for (const name of '012') lengths.push((await files.read(name, 0, 1)).length);

@@ -5,11 +5,11 @@ import { memorySegmentFiles } from '../../../../src/services/stream/embedded/fil
 it('believes no note of a sync that is missing or damaged', async () => {
   const files = memorySegmentFiles();
   const disk = new Disk(files);
-  expect(await disk.synced()).toBe(0);
+  expect(await disk.readSyncedIndex()).toBe(0);
   await disk.sync(7);
-  expect(await disk.synced()).toBe(7);
+  expect(await disk.readSyncedIndex()).toBe(7);
   await files.write('synced.records', 10, Uint8Array.of(99));
-  expect(await disk.synced()).toBe(0);
+  expect(await disk.readSyncedIndex()).toBe(0);
 });
 
 it('lists only files of records, since what it lists may be removed', async () => {
@@ -22,7 +22,7 @@ it('syncs each changed file once, before the note', async () => {
   const files = memorySegmentFiles();
   const sync = vi.spyOn(files, 'sync');
   const disk = new Disk(files);
-  disk.adopt('adopted');
+  disk.markUnsynced('adopted');
   await disk.truncate('cut', 1);
   for (const name of ['extended', 'removed']) disk.extend(name, 0, 5, false);
   await disk.remove('removed');
@@ -35,5 +35,5 @@ it('notes no sync after one has failed', async () => {
   vi.spyOn(files, 'sync').mockRejectedValueOnce(new Error('a bad disk'));
   const disk = new Disk(files);
   for (const index of [1, 2]) await expect(disk.sync(index)).rejects.toMatchObject({ code: 'journal-failed' });
-  expect(await new Disk(files).synced()).toBe(0);
+  expect(await new Disk(files).readSyncedIndex()).toBe(0);
 });

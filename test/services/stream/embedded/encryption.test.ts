@@ -2,7 +2,7 @@ import { Readable } from 'node:stream';
 import { expect, it } from 'vitest';
 import { Disk } from '../../../../src/services/stream/embedded/disk.js';
 import { encryptedBody, Frame, viewOf } from '../../../../src/services/stream/embedded/frames.js';
-import { decrypting } from '../../../../src/services/stream/embedded/read.js';
+import { createDecrypt } from '../../../../src/services/stream/embedded/read.js';
 import { StreamsState } from '../../../../src/services/stream/embedded/state.js';
 import { toArray } from '../../../support/to-array.js';
 import { bareMember } from './bare-member.js';
@@ -101,7 +101,7 @@ it.each([
   await rekey('a 1');
   await append(0, 'k', '1');
   const frame = (await frames())[0]!;
-  const decrypt = decrypting(machine.state.dataKeys.cipher!, machine.state.streams.get(info.name)!, 0);
+  const decrypt = createDecrypt(machine.state.dataKeys.cipher!, machine.state.streams.get(info.name)!, 0);
   expect(() => decrypt(frame, 0)).not.toThrow();
   viewOf(frame.bytes).setFloat64(at, 77, true);
   expect(() => decrypt(frame, 0)).toThrow(expect.objectContaining({ code: 'journal-corrupt' }));
@@ -119,7 +119,7 @@ it.each([5, 70, 100])('repairs damage at byte %d from the encrypted copy of anot
 });
 
 it('has a leader with a new journal key add one data key before its appends, in format 2', async () => {
-  const { append, keyWanted, node, machine, data } = await open();
+  const { append, missingKeyLabel: keyWanted, node, machine, data } = await open();
   const snapshotFormat = async () => (await toArray(machine.snapshot()))[2]![1];
   await append(0, 'k', '0');
   expect(await snapshotFormat()).toBe(1);
@@ -131,7 +131,7 @@ it('has a leader with a new journal key add one data key before its appends, in 
 });
 
 it('refuses appends that it must encrypt until all members can', async () => {
-  const { append, keyWanted, outdated, data } = await open();
+  const { append, missingKeyLabel: keyWanted, outdatedMembers: outdated, data } = await open();
   keyWanted.mockReturnValue('a 1');
   outdated.mockReturnValueOnce(['b']);
   await expect(append(0)).rejects.toThrow('on b cannot encrypt');

@@ -25,7 +25,7 @@ describe('the watch of a client', () => {
   it('learns what was appended while it had no leader', async () => {
     const { clock, service, ask, append, woken } = await watching();
     ask.mockRejectedValueOnce(new NotLeaderError(null));
-    service.release();
+    service.releaseWatches();
     await clock.run(1);
     for (const partition of [2, 0, 1]) await append(partition);
     await clock.run(100);

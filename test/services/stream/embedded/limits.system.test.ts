@@ -1,14 +1,14 @@
 import { describe, expect, it } from 'vitest';
-import { KNOWN_IDS, KnownIds } from '../../../../src/services/stream/embedded/tables.js';
+import { MAX_RECENT_IDS, RecentRecordIds } from '../../../../src/services/stream/embedded/tables.js';
 import { digest } from './limits-fixtures.js';
 import { append, definition, record, World } from './world.js';
 
 it('knows an id until so many others have come, and not much longer', () => {
-  const known = new KnownIds();
-  const most = 1.25 * KNOWN_IDS;
+  const known = new RecentRecordIds();
+  const most = 1.25 * MAX_RECENT_IDS;
   for (let n = 0; n <= most; n++) known.add(digest(n), 0, 0);
-  expect(known.versionOf(digest(most - KNOWN_IDS))).toBe(0);
-  expect(known.versionOf(digest(most - KNOWN_IDS - 1))).toBeUndefined();
+  expect(known.versionOf(digest(most - MAX_RECENT_IDS))).toBe(0);
+  expect(known.versionOf(digest(most - MAX_RECENT_IDS - 1))).toBeUndefined();
 });
 
 describe('a member', () => {

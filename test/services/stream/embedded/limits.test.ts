@@ -1,24 +1,24 @@
 import { expect, it } from 'vitest';
-import { KNOWN_MS } from '../../../../src/services/stream/engine.js';
+import { DEDUPE_WINDOW_MS } from '../../../../src/services/stream/engine.js';
 import { encodeRecords } from '../../../../src/services/stream/embedded/frames.js';
 import { parseRequest } from '../../../../src/services/stream/embedded/protocol.js';
-import { Keys, KnownIds } from '../../../../src/services/stream/embedded/tables.js';
+import { KeyIndex, RecentRecordIds } from '../../../../src/services/stream/embedded/tables.js';
 import { append, definition, record, World } from './world.js';
 import { digest } from './limits-fixtures.js';
 
 it('knows an id for two minutes', () => {
-  const known = new KnownIds();
+  const known = new RecentRecordIds();
   known.add(digest(1), 7, 0);
-  known.expire(KNOWN_MS);
+  known.expire(DEDUPE_WINDOW_MS);
   expect(known.versionOf(digest(1))).toBe(7);
-  known.expire(KNOWN_MS + 1);
+  known.expire(DEDUPE_WINDOW_MS + 1);
   expect(known.versionOf(digest(1))).toBeUndefined();
 });
 
 it('knows each id of the last two minutes while others keep coming, also from what it has saved', () => {
-  let known = new KnownIds();
+  let known = new RecentRecordIds();
   for (let n = 0; n < 40; n++) {
-    known = new KnownIds(known.save());
+    known = new RecentRecordIds(known.save());
     known.expire(n * 17_003);
     known.add(digest(n), n, n * 17_003);
     if (n >= 7) expect(known.versionOf(digest(n - 7))).toBe(n - 7);
@@ -26,10 +26,10 @@ it('knows each id of the last two minutes while others keep coming, also from wh
 });
 
 it('keeps positions beyond 4 GiB, and saves keys as they were at that moment', () => {
-  const keys = new Keys();
+  const keys = new KeyIndex();
   const positionOf = (version: number) => version * (2 ** 31 + 7);
   for (let version = 1; version <= 515; version++) keys.extend([1, 2, 3], positionOf(version), 3);
-  const saved = new Keys(keys.save());
+  const saved = new KeyIndex(keys.save());
   keys.erase([1, 2, 3], 9);
   expect(saved.get([1, 2, 3])).toEqual({
     version: 515,

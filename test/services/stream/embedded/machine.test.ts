@@ -44,14 +44,14 @@ describe('a request for a piece of a file', () => {
 
   it('is refused until the member has reached its index', async () => {
     const { machine, append } = await bareMember();
-    await expect(machine.piece(request)).rejects.toMatchObject({ code: 'unavailable' });
+    await expect(machine.serveChunk(request)).rejects.toMatchObject({ code: 'unavailable' });
     await append(0);
-    expect(await machine.piece(request)).toHaveLength(10);
+    expect(await machine.serveChunk(request)).toHaveLength(10);
   });
 
   it('is relayed to each other member in turn, and no further', async () => {
     const { machine, sources } = await bareMember();
-    for (const relay of [1, 2, 3]) await machine.piece({ ...request, relay });
+    for (const relay of [1, 2, 3]) await machine.serveChunk({ ...request, relay });
     expect(sources.ask.mock.calls).toEqual(['c', 'b', 'c'].map((member) => [member, request]));
   });
 
@@ -61,9 +61,9 @@ describe('a request for a piece of a file', () => {
     await append(0);
     await engine.read(info, 0, 0);
     await files.remove(FILE);
-    expect(await machine.piece(request)).toHaveLength(0);
+    expect(await machine.serveChunk(request)).toHaveLength(0);
     await engine.delete(info);
-    expect(await machine.piece(request)).toBeNull();
+    expect(await machine.serveChunk(request)).toBeNull();
   });
 });
 
@@ -126,7 +126,7 @@ it('takes its note of the last sync back when it starts from an older snapshot',
   const chunks = await toArray(machine.snapshot());
   await new Disk(files).sync(9);
   await machine.restore(Readable.from(chunks));
-  expect(await new Disk(files).synced()).toBe(2);
+  expect(await new Disk(files).readSyncedIndex()).toBe(2);
 });
 
 it('keeps a file that is dropped during a snapshot until the next one is stored', async () => {
@@ -160,10 +160,10 @@ it('fetches a file again at a start, if it has its size but was not synced', asy
   const bytes = (await files.read(FILE, 0, Infinity)).slice();
   await files.write(FILE, 0, new Uint8Array(bytes.length));
   await new Disk(files).sync(0);
-  sources.ask.mockImplementation((_, request) => other.machine.piece(request));
+  sources.ask.mockImplementation((_, request) => other.machine.serveChunk(request));
   const restarted = new StreamsMachine({ restore() {} } as never, files, sources);
   await restarted.restore(Readable.from(chunks));
   restarted.start();
-  await restarted.settling;
+  await restarted.reconciling;
   expect(await files.read(FILE, 0, Infinity)).toEqual(bytes);
 });

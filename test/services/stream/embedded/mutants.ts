@@ -15,7 +15,7 @@ export const embeddedStreamMutants: readonly Mutant[] = [
     name: 'replaces a data key when a request is repeated',
     suite: 'test/services/stream/embedded/encryption.test.ts',
     file: 'services/stream/embedded/data-keys.ts',
-    find: 'if (!this.has(madeFor)) ',
+    find: 'if (!this.has(label)) ',
     replace: '',
   },
   {
@@ -29,7 +29,7 @@ export const embeddedStreamMutants: readonly Mutant[] = [
     name: 'deletes a file that the last snapshot has',
     suite: 'test/services/stream/embedded/machine.test.ts',
     file: 'services/stream/embedded/machine.ts',
-    find: 'dropped.splice(0, this.#unneeded)',
+    find: 'dropped.splice(0, this.#deletableCount)',
     replace: 'dropped.splice(0)',
   },
   {
@@ -50,14 +50,14 @@ export const embeddedStreamMutants: readonly Mutant[] = [
     name: 'gives a record whose body is damaged',
     suite,
     file: 'services/stream/embedded/read.ts',
-    find: 'frame.offset !== next || !frame.hasBody()',
+    find: 'frame.offset !== next || !frame.hasValidBody()',
     replace: 'frame.offset !== next',
   },
   {
     name: 'leaves erased records that lay behind damage',
     suite: 'test/services/stream/embedded/repairs.test.ts',
     file: 'services/stream/embedded/repairs.ts',
-    find: 'await this.#removeAgain(changed);',
+    find: 'await this.#reapplyRemovals(changed);',
     replace: '',
   },
   {
@@ -71,7 +71,7 @@ export const embeddedStreamMutants: readonly Mutant[] = [
     name: 'verifies only the heads of records',
     suite: 'test/services/stream/embedded/repairs.test.ts',
     file: 'io/driver/record-files.ts',
-    find: 'isSealed(bytes, body, end, BODY_SEED)',
+    find: 'hasValidChecksum(bytes, body, end, BODY_SEED)',
     replace: 'true',
   },
 ];

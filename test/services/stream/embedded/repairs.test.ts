@@ -1,7 +1,7 @@
 import { describe, expect, it, vi } from 'vitest';
 import { manifestsIn } from '../../../../src/io/driver/record-files.js';
 import type { SegmentFiles } from '../../../../src/services/stream/embedded/files.js';
-import { REST_MS } from '../../../../src/services/stream/embedded/repairs.js';
+import { REPAIR_INTERVAL_MS } from '../../../../src/services/stream/embedded/repairs.js';
 import type { StreamDefinition } from '../../../../src/services/stream/engine.js';
 import { toArray } from '../../../support/to-array.js';
 import { away } from '../../jobs/world.js';
@@ -56,11 +56,11 @@ describe('damage of which no member has a copy', () => {
     const { damage, engine, info, machine, clock, report, size } = await filled();
     const { bytes } = (await engine.bounds(info))[0]!;
     await damage(3, HEAD);
-    await clock.run(4 * REST_MS);
+    await clock.run(4 * REPAIR_INTERVAL_MS);
     expect(report.mock.calls).toMatchObject([[{ code: 'journal-corrupt' }], [{ code: 'journal-missing-file' }]]);
     expect(machine.repairs.problems('a')[0]!.message).toContain(`${size} bytes of the stream "s"`);
     await engine.trim(info, 0, 4);
-    await clock.run(2 * REST_MS);
+    await clock.run(2 * REPAIR_INTERVAL_MS);
     expect(machine.repairs.problems('a')).toEqual([]);
     expect((await engine.bounds(info))[0]).toMatchObject({ start: 4, bytes: (bytes! / 9) * 5 });
   });
@@ -91,10 +91,10 @@ describe('damage of which no member has a copy', () => {
     const { damage, sources, clock, report, offer } = await filled();
     await damage(0, BODY);
     sources.ask.mockRejectedValue(away());
-    await clock.run(4 * REST_MS);
+    await clock.run(4 * REPAIR_INTERVAL_MS);
     expect(report.mock.calls).toMatchObject([[{ code: 'journal-corrupt' }]]);
     offer(new Uint8Array(0));
-    await clock.run(2 * REST_MS);
+    await clock.run(2 * REPAIR_INTERVAL_MS);
     expect(report.mock.lastCall).toMatchObject([{ code: 'journal-missing-file' }]);
   });
 
@@ -109,7 +109,7 @@ describe('damage of which no member has a copy', () => {
     const [name] = await world.volume('a').segments();
     for (const id of world.ids) await world.volume(id).files.remove(name!);
     const { member } = await world.start('c');
-    await world.clock.run(REST_MS / 2);
+    await world.clock.run(REPAIR_INTERVAL_MS / 2);
     expect((await world.run(member.clusterStatus())).problems).toMatchObject([{ reason: 'journal-corrupt' }]);
   });
 
@@ -183,7 +183,7 @@ describe('a repair', () => {
     offer(good);
     for (const harm of [() => damage(8, BODY), () => files.remove(FILE), () => flip(files, manifests[0]!, 9)]) {
       await harm();
-      await clock.run(REST_MS + 100);
+      await clock.run(REPAIR_INTERVAL_MS + 100);
       expect(await contents()).toEqual(before);
     }
   });

@@ -30,7 +30,7 @@ it('reads no file while files are being fetched', async () => {
   const { clock, engine, info, machine, files, append } = await bareMember();
   await append(0);
   const fetched = deferred();
-  vi.spyOn(machine, 'settling', 'get').mockReturnValue(fetched.promise);
+  vi.spyOn(machine, 'reconciling', 'get').mockReturnValue(fetched.promise);
   const read = vi.spyOn(files, 'read');
   const page = engine.read(info, 0, 0);
   await clock.run(1);

@@ -8,7 +8,7 @@ import { afterAll, expect, it } from 'vitest';
 import { inspect } from '../../../../src/entries/inspect.js';
 import { backupFileJournal } from '../../../../src/entries/storage/file.js';
 import { connectStreams, openStreams } from '../../../../src/entries/stream/node.js';
-import { DirectoryFiles, MOST_OPEN_FILES } from '../../../../src/services/stream/node/files.js';
+import { DirectoryFiles, MAX_OPEN_FILES } from '../../../../src/services/stream/node/files.js';
 import { runJournalCommand } from '../../../../src/tools/cli/journal.js';
 import { isThorough } from '../../../support/budget.js';
 import { freePorts } from '../../../e2e/process/free-ports.js';
@@ -99,8 +99,8 @@ it.runIf(isThorough)(
 it.skipIf(process.platform !== 'linux')('keeps only so many files open', async () => {
   const files = new DirectoryFiles(mkdtempSync(join(folder, 'many')));
   const before = readdirSync('/proc/self/fd').length;
-  for (let n = 0; n < 2 * MOST_OPEN_FILES; n++) await files.write(`${n}.records`, 0, Uint8Array.of(n));
-  expect(readdirSync('/proc/self/fd').length - before).toBeLessThanOrEqual(MOST_OPEN_FILES);
+  for (let n = 0; n < 2 * MAX_OPEN_FILES; n++) await files.write(`${n}.records`, 0, Uint8Array.of(n));
+  expect(readdirSync('/proc/self/fd').length - before).toBeLessThanOrEqual(MAX_OPEN_FILES);
   expect(await files.read('1.records', 0, 9)).toEqual(Uint8Array.of(1));
   await files.close();
 });

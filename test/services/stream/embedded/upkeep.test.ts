@@ -1,15 +1,30 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { QuorateError } from '../../../../src/entries/core.js';
-import { runUpkeep, UPKEEP_MS, type UpkeepParts } from '../../../../src/services/stream/embedded/upkeep.js';
+import {
+  runMaintenance,
+  MAINTENANCE_INTERVAL_MS,
+  type StreamMaintenanceDeps,
+} from '../../../../src/services/stream/embedded/maintenance.js';
 import { bareMember, LAYOUT } from './bare-member.js';
 import { append, definition, record, World } from './world.js';
 
-function start({ clock, machine, keyWanted }: Awaited<ReturnType<typeof bareMember>>, isLeader = true) {
+function start(
+  { clock, machine, missingKeyLabel: keyWanted }: Awaited<ReturnType<typeof bareMember>>,
+  isLeader = true,
+) {
   const over = new AbortController();
   onTestFinished(() => over.abort());
   const reporting = { onError: vi.fn(), log: vi.fn() };
-  const askLeader = vi.fn<UpkeepParts['askLeader']>(async () => {});
-  void runUpkeep({ clock, machine, keyWanted, signal: over.signal, reporting, askLeader, isLeader: () => isLeader });
+  const askLeader = vi.fn<StreamMaintenanceDeps['askLeader']>(async () => {});
+  void runMaintenance({
+    clock,
+    machine,
+    missingKeyLabel: keyWanted,
+    signal: over.signal,
+    reporting,
+    askLeader,
+    isLeader: () => isLeader,
+  });
   return { ...reporting, askLeader };
 }
 
@@ -18,7 +33,7 @@ it('applies stored limits though no process has opened the stream with them', as
   const { engine } = world.running.get('a')!;
   const stream = await world.run(engine.open(definition('s', { maxBytes: 1 })));
   await world.run(append(engine, stream, [record('1'), record('2'), record('3')]));
-  await world.clock.run(UPKEEP_MS);
+  await world.clock.run(MAINTENANCE_INTERVAL_MS);
   expect(await world.run(engine.bounds(stream))).toMatchObject([{ start: 2, end: 3 }]);
 });
 
@@ -29,24 +44,24 @@ it.each([
   [{ maxBytes: 1 }, false, 0],
   [{ maxBytes: 1, versioned: true }, true, 0],
   [{ maxAgeMs: 1 }, true, 25],
-  [{ maxAgeMs: 16 * 3 * UPKEEP_MS }, true, 9],
+  [{ maxAgeMs: 16 * 3 * MAINTENANCE_INTERVAL_MS }, true, 9],
   [{ maxAgeMs: 1e9 }, true, 3],
 ])('with %o and leading %s, sweeps 68 bytes in %i of 25 rounds', async (limits, isLeader, sweeps) => {
   const member = await bareMember({ versioned: 'versioned' in limits });
   await member.append(1, 'k', '1'.repeat(34));
   await member.engine.open({ ...LAYOUT, ...limits });
   const { askLeader } = start(member, isLeader);
-  await member.clock.run(24.5 * UPKEEP_MS);
+  await member.clock.run(24.5 * MAINTENANCE_INTERVAL_MS);
   expect(askLeader).toHaveBeenCalledTimes(sweeps);
 });
 
 it('asks for a data key in each round, and reports only lasting failures', async () => {
   const member = await bareMember();
   const { askLeader, onError } = start(member, false);
-  member.keyWanted.mockReturnValue('a 2');
+  member.missingKeyLabel.mockReturnValue('a 2');
   for (const code of ['timeout', 'closed', 'stream-deleted', 'not-supported'])
     askLeader.mockRejectedValueOnce(new QuorateError(code, code));
-  await member.clock.run(4.5 * UPKEEP_MS);
+  await member.clock.run(4.5 * MAINTENANCE_INTERVAL_MS);
   expect(askLeader).toHaveBeenLastCalledWith({ $stream: 'rekey', madeFor: 'a 2' });
   expect(onError.mock.calls).toMatchObject([[{ code: 'not-supported' }]]);
 });
@@ -65,6 +80,6 @@ it.each([
     else await member.ask({ $stream: 'rekey', madeFor: 'a 1' }, {});
   }
   const { log } = start(member);
-  await member.clock.run(1.5 * UPKEEP_MS);
+  await member.clock.run(1.5 * MAINTENANCE_INTERVAL_MS);
   expect(log).toHaveBeenCalledTimes(warnings);
 });

@@ -3,7 +3,7 @@ import { crc32 } from '../../../../src/base/core/crc32.js';
 import { forgetWarnings } from '../../../../src/base/core/report.js';
 import { Aggregate, storeSnapshots, type SnapshotStore } from '../../../../src/entries/stream.js';
 import { StateCopy } from '../../../../src/services/stream/events/state-copy.js';
-import { parseState, toStateText } from '../../../../src/services/stream/events/state-text.js';
+import { parseState, serializeState } from '../../../../src/services/stream/events/state-text.js';
 import { never, range } from '../../jobs/world.js';
 import { World } from '../world.js';
 import { accountsIn, bankOf, counting } from './accounts.js';
@@ -182,7 +182,7 @@ describe('snapshots', () => {
 });
 
 describe.each([
-  ['text', (state: unknown) => parseState(toStateText(state))],
+  ['text', (state: unknown) => parseState(serializeState(state))],
   ['copy', (state: unknown) => new StateCopy(state).copy()],
 ])('the %s of a state', (_, copyOf) => {
   it.each([

@@ -1,13 +1,13 @@
 import { expect, it, vi } from 'vitest';
 import { deferred, pause } from '../../../../src/base/waiting/index.js';
 import { VirtualClock } from '../../../../src/entries/testing.js';
-import { connected, Connection } from '../../../../src/services/stream/kafka/connection.js';
+import { connectClient, Connection } from '../../../../src/services/stream/kafka/connection.js';
 import { fromKafka } from '../../../../src/services/stream/kafka/errors.js';
 
 function open() {
   const clock = new VirtualClock();
   const client = { connect: vi.fn(async () => {}), disconnect: vi.fn(async () => {}) };
-  return { clock, client, connection: new Connection(clock, () => connected(client)) };
+  return { clock, client, connection: new Connection(clock, () => connectClient(client)) };
 }
 
 it('disconnects a client that could not connect, and connects again for the next call', async () => {

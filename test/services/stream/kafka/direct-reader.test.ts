@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { committedOf, nextOf } from '../../../../src/services/stream/kafka/cluster.js';
+import { committedMessagesOf, nextOffsetOf } from '../../../../src/services/stream/kafka/cluster.js';
 import { range } from '../../jobs/world.js';
 import { test } from './engine-fixtures.js';
 import { refusal, type FakeKafka } from './fake-kafka.js';
@@ -95,10 +95,10 @@ it('leaves out aborted records, also if a fetch begins inside two transactions',
     { producerId: 'b', firstOffset: '2' },
   ];
   const from = (first: number) =>
-    committedOf({ ...fetched('bacABaAa'), abortedTransactions }, first).map(({ offset }) => +offset);
+    committedMessagesOf({ ...fetched('bacABaAa'), abortedTransactions }, first).map(({ offset }) => +offset);
   expect([from(10), from(13)]).toEqual([[12, 15], [15]]);
 });
 
 it('goes on after a batch whose last records were compacted', () => {
-  expect([nextOf(fetched('ab', 3), 10), nextOf(fetched('ab'), 20)]).toEqual([15, 21]);
+  expect([nextOffsetOf(fetched('ab', 3), 10), nextOffsetOf(fetched('ab'), 20)]).toEqual([15, 21]);
 });

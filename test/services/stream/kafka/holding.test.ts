@@ -1,15 +1,15 @@
 import { expect, it, vi } from 'vitest';
 import { deferred } from '../../../../src/base/waiting/index.js';
 import { VirtualClock } from '../../../../src/entries/testing.js';
-import { Holding } from '../../../../src/services/stream/kafka/holding.js';
-import { readMarks, toMetadata, type Mark } from '../../../../src/services/stream/kafka/marks.js';
+import { OwnedPartition } from '../../../../src/services/stream/kafka/owned-partition.js';
+import { readCommits, toMetadata, type KafkaCommit } from '../../../../src/services/stream/kafka/commits.js';
 import { never } from '../../jobs/world.js';
 import type { Assignment } from '../../../../src/services/stream/engine.js';
 
 const STORED = { offset: 5, token: 41, isCopy: true, seek: { id: 'old', offset: 2 } };
 const staleGeneration = () => Object.assign(new Error('refused'), { type: 'ILLEGAL_GENERATION' });
 
-async function open(marks: readonly Mark[] = [{ offset: 0, token: 0, seek: null }, STORED]) {
+async function open(marks: readonly KafkaCommit[] = [{ offset: 0, token: 0, seek: null }, STORED]) {
   const clock = new VirtualClock();
   const started = deferred<Assignment>();
   const run = (assignment: Assignment) => {
@@ -28,7 +28,7 @@ async function open(marks: readonly Mark[] = [{ offset: 0, token: 0, seek: null 
     marks: async () => marks,
     commit: vi.fn(async () => {}),
   };
-  const holding = new Holding(holder as never, 1);
+  const holding = new OwnedPartition(holder as never, 1);
   return { clock, holder, holding, assignment: await started.promise };
 }
 
@@ -47,20 +47,20 @@ it.each([true, undefined])('commits with isCopy: %s, and keeps token and seek', 
 const NONE = { offset: null, token: 0, seek: null };
 
 /** Stores marks as a broker does, and reads them. */
-function readBack(...marks: Mark[]) {
+function readBack(...marks: KafkaCommit[]) {
   const partitions = marks.map((mark, partition) => ({
     partition,
     offset: mark.offset ?? -1,
     metadata: toMetadata(mark),
   }));
   const topics = { groupIds: { idOf: () => 'g' }, ask: async () => [{ partitions }] };
-  return readMarks(topics as never, { partitions: marks.length } as never, 'g');
+  return readCommits(topics as never, { partitions: marks.length } as never, 'g');
 }
 
 it('gives all partitions of a new group their start with the first commit, but not those added later', async () => {
   const { holder, assignment } = await open([NONE, NONE]);
   await assignment.commit(9);
-  const [, first] = holder.commit.mock.lastCall as unknown as [number, Mark];
+  const [, first] = holder.commit.mock.lastCall as unknown as [number, KafkaCommit];
   expect(await readBack(NONE, first, NONE)).toMatchObject([{ offset: 7, isCopy: true }, { offset: 9 }, NONE]);
   expect((await readBack(STORED, first))[1]!.starts).toBeUndefined();
 });

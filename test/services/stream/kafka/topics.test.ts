@@ -1,6 +1,6 @@
 import { expect, it, vi } from 'vitest';
 import { VirtualClock } from '../../../../src/entries/testing.js';
-import { readMarks, toMetadata } from '../../../../src/services/stream/kafka/marks.js';
+import { readCommits, toMetadata } from '../../../../src/services/stream/kafka/commits.js';
 import { Topics } from '../../../../src/services/stream/kafka/topics.js';
 import { range } from '../../jobs/world.js';
 import { infoOf } from '../samples.js';
@@ -48,7 +48,7 @@ it('trims within the bounds of the partition', async () => {
 
 it('checks the layout again right after a failure', async () => {
   const { admin, topics } = open();
-  await expect(topics.checked(infoOf(), undefined, () => Promise.reject(new Error('failed')))).rejects.toThrow(
+  await expect(topics.withLayoutCheck(infoOf(), undefined, () => Promise.reject(new Error('failed')))).rejects.toThrow(
     'failed',
   );
   admin.fetchTopicMetadata.mockResolvedValue({ topics: [{ partitions: range(2) }] });
@@ -64,7 +64,7 @@ it('reads its own commits whole, and only the offset of foreign ones', async () 
     { partition: 1, offset: '0', metadata: '{"token":9}' },
   ];
   admin.fetchOffsets.mockResolvedValue([{ partitions }]);
-  expect(await readMarks(topics, infoOf(), 'g')).toMatchObject([
+  expect(await readCommits(topics, infoOf(), 'g')).toMatchObject([
     mark,
     { offset: 0, token: 0, seek: null },
     { offset: null, token: 0 },

@@ -6,7 +6,7 @@ import { systemClock } from '../../../../src/entries/core.js';
 import type { Stream } from '../../../../src/entries/stream.js';
 import { connectNatsStreams } from '../../../../src/entries/stream/nats.js';
 import { streamEngineCases } from '../../../../src/entries/testing.js';
-import { numbered } from '../../../../src/tools/testing/conformance/stream/bench.js';
+import { numbered } from '../../../../src/tools/testing/conformance/stream/fixture.js';
 import { isInstalled } from '../../../support/servers/installed.js';
 import { startNatsCluster } from '../../../support/servers/nats.js';
 import { toArray } from '../../../support/to-array.js';

@@ -9,8 +9,8 @@ import {
   idsOf,
   numbered,
   recordsOf,
-  StreamBench,
-} from '../../../../src/tools/testing/conformance/stream/bench.js';
+  StreamFixture,
+} from '../../../../src/tools/testing/conformance/stream/fixture.js';
 import { runCases } from '../../../tools/testing/conformance/run-cases.js';
 import { drive } from '../../jobs/drive.js';
 import { away } from '../../jobs/world.js';
@@ -47,7 +47,7 @@ it('reads the bounds of one partition without asking the others', async () => {
 describe.each([1, 3])('with %i replicas', (replicas) => {
   function setUp() {
     const { fake, open } = place(replicas);
-    const bench = new StreamBench(open(), open(), 's', { clock, patienceMs: 0, partitions: 3 });
+    const bench = new StreamFixture(open(), open(), 's', { clock, timeoutMs: 0, partitions: 3 });
     onTestFinished(() => bench.engine.close());
     return { fake, bench, configs: () => Array.from(fake.streams.values(), ({ config }) => config) };
   }

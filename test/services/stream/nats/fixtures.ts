@@ -2,14 +2,14 @@ import { onTestFinished, vi } from 'vitest';
 import { memoryStore } from '../../../../src/entries/coordination.js';
 import { VirtualClock } from '../../../../src/entries/testing.js';
 import { NatsStreamEngine } from '../../../../src/services/stream/nats/engine.js';
-import { StreamBench } from '../../../../src/tools/testing/conformance/stream/bench.js';
+import { StreamFixture } from '../../../../src/tools/testing/conformance/stream/fixture.js';
 import { FakeJetStream } from './fake-jetstream.js';
 
 /** An error of JetStream, by its number. */
 export const answer = (code: number): Error => Object.assign(new Error(`error ${code}`), { code });
 
 /** An engine on a fake of JetStream, with one stream of three partitions. `first` is partition 0 as the server has it. */
-export async function opened(definition: Parameters<StreamBench['open']>[0] = {}, replicas = 1) {
+export async function opened(definition: Parameters<StreamFixture['open']>[0] = {}, replicas = 1) {
   const clock = new VirtualClock(0, 1.8e12);
   const fake = new FakeJetStream(clock);
   const store = memoryStore({ clock });
@@ -17,7 +17,7 @@ export async function opened(definition: Parameters<StreamBench['open']>[0] = {}
   const warn = vi.fn();
   const engine = new NatsStreamEngine({ server, store, prefix: 'p', replicas, warn });
   onTestFinished(() => engine.close());
-  const bench = new StreamBench(engine, engine, 's', { clock, patienceMs: 0, partitions: 3 });
+  const bench = new StreamFixture(engine, engine, 's', { clock, timeoutMs: 0, partitions: 3 });
   const stream = await bench.open(definition);
   const { client, manager } = await server.run(undefined, 'failed', async (jetStream) => jetStream);
   const first = [...fake.streams.values()][0]!;

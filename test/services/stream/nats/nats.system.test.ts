@@ -7,7 +7,7 @@ import { connectNatsStreams } from '../../../../src/entries/stream/nats.js';
 import { recordBytes } from '../../../../src/services/stream/engine.js';
 import { Partition } from '../../../../src/services/stream/nats/partition.js';
 import { countStreams } from '../../../../src/services/stream/operate.js';
-import { dataOf, idsOf, numbered } from '../../../../src/tools/testing/conformance/stream/bench.js';
+import { dataOf, idsOf, numbered } from '../../../../src/tools/testing/conformance/stream/fixture.js';
 import { isInstalled } from '../../../support/servers/installed.js';
 import { startNats, startNatsWith, type NatsServer } from '../../../support/servers/nats.js';
 import { toArray } from '../../../support/to-array.js';

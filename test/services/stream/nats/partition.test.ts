@@ -62,8 +62,8 @@ it('sends no purge that NATS would take for one of everything', async () => {
 it('counts the bytes of headers and spare bytes against the limit of the server', () => {
   const { partition } = open();
   const draft = { ...DRAFT, headers: [['h', '€'.repeat(1300)] as const] };
-  expect(partition.oversize(draft)).toBeUndefined();
-  expect(partition.oversize(draft, 70)).toMatchObject({ code: 'too-large' });
+  expect(partition.sizeError(draft)).toBeUndefined();
+  expect(partition.sizeError(draft, 70)).toMatchObject({ code: 'too-large' });
 });
 
 it('a late answer does not lower the sequence that later ones must have', async () => {

@@ -4,7 +4,7 @@ import { onTestFinished } from 'vitest';
 import { systemClock } from '../../../../src/entries/core.js';
 import type { StreamInfo } from '../../../../src/entries/stream.js';
 import { connectNatsStreams, type NatsStreamsOptions } from '../../../../src/entries/stream/nats.js';
-import { StreamBench } from '../../../../src/tools/testing/conformance/stream/bench.js';
+import { StreamFixture } from '../../../../src/tools/testing/conformance/stream/fixture.js';
 
 export const urlOf = ({ port }: { readonly port: number }): string => `nats://127.0.0.1:${port}`;
 
@@ -26,11 +26,11 @@ export async function bare(servers: string | string[]) {
 let names = 0;
 
 /** Two engines, and a new name for a stream with one partition. */
-export async function benchOf(options: NatsStreamsOptions): Promise<StreamBench> {
+export async function benchOf(options: NatsStreamsOptions): Promise<StreamFixture> {
   const [one, two] = [await open(options), await open(options)];
-  return new StreamBench(one.engine, two.engine, `s${names++}`, {
+  return new StreamFixture(one.engine, two.engine, `s${names++}`, {
     clock: systemClock,
-    patienceMs: 30_000,
+    timeoutMs: 30_000,
     partitions: 1,
   });
 }

@@ -1,6 +1,6 @@
 import { describe, expect, it, vi } from 'vitest';
-import { KNOWN_MS } from '../../../../src/services/stream/engine.js';
-import { idsOf, numbered } from '../../../../src/tools/testing/conformance/stream/bench.js';
+import { DEDUPE_WINDOW_MS } from '../../../../src/services/stream/engine.js';
+import { idsOf, numbered } from '../../../../src/tools/testing/conformance/stream/fixture.js';
 import { away } from '../../jobs/world.js';
 import { answer, beforeNext, opened } from './fixtures.js';
 
@@ -64,8 +64,8 @@ describe('a versioned append', () => {
   });
 
   it.each([
-    [KNOWN_MS, 0],
-    [KNOWN_MS + 1, 1],
+    [DEDUPE_WINDOW_MS, 0],
+    [DEDUPE_WINDOW_MS + 1, 1],
   ])('of an id from %i ms ago adds %i', async (ms, added) => {
     const { bench, stream, clock } = await withKey('a', 3);
     clock.advance(ms);

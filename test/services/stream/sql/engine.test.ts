@@ -3,7 +3,7 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { memoryStore } from '../../../../src/entries/coordination.js';
 import { sqliteDatabase, type Database } from '../../../../src/entries/sql.js';
 import { Aggregate, Streams } from '../../../../src/entries/stream.js';
-import { borrowed } from '../../../../src/io/sql/access.js';
+import { borrowConnections } from '../../../../src/io/sql/table-access.js';
 import { SqlSession } from '../../../../src/io/sql/session.js';
 import type { Append, StreamInfo } from '../../../../src/services/stream/engine.js';
 import { appendInOneStatement } from '../../../../src/services/stream/sql/append-postgres.js';
@@ -11,7 +11,7 @@ import { appendPending } from '../../../../src/services/stream/sql/append.js';
 import { requireStream, seesLaterCommits } from '../../../../src/services/stream/sql/catalog.js';
 import { SqlStreamEngine } from '../../../../src/services/stream/sql/sql-engine.js';
 import type { Session } from '../../../../src/services/stream/sql/tables.js';
-import { Held, lockVersions } from '../../../../src/services/stream/sql/versions.js';
+import { RowLockedError, lockVersions } from '../../../../src/services/stream/sql/versions.js';
 import { refusal, script, type Answers } from '../../transaction/script.js';
 import { infoOf, recordOf } from '../samples.js';
 
@@ -22,7 +22,7 @@ function appendOf(ids: string, key: string | null = null, partition = 0): Append
 
 function engineOn(database: Database): SqlStreamEngine {
   const store = memoryStore();
-  const engine = new SqlStreamEngine(borrowed(database), 'p', store, false);
+  const engine = new SqlStreamEngine(borrowConnections(database), 'p', store, false);
   onTestFinished(() => engine.close().then(() => store.close()));
   return engine;
 }
@@ -198,7 +198,7 @@ describe('on servers', () => {
     [1205, 'as-set', false],
   ] as const)('error %i with the patience %s means that a key is held: %s', async (errno, patience, isHeld) => {
     const locking = lockVersions(on('mysql', { '': refusal(errno) }).session, ['a'], patience);
-    expect(await locking.catch((error: unknown) => error instanceof Held)).toBe(isHeld);
+    expect(await locking.catch((error: unknown) => error instanceof RowLockedError)).toBe(isHeld);
   });
 
   it('a stream that a snapshot hides is not taken for deleted', async () => {
@@ -275,7 +275,7 @@ describe('on servers', () => {
     ])('is followed after the error %s by %i transactions', async (code, count) => {
       const { database, session } = answering(refusal(code));
       const engine = engineOn(database);
-      vi.spyOn(engine.access, 'alone').mockImplementation((_, work) => work(session));
+      vi.spyOn(engine.access, 'autocommit').mockImplementation((_, work) => work(session));
       const transaction = vi.spyOn(engine.access, 'transaction').mockResolvedValue([]);
       await Promise.allSettled([engine.append(stream, [appendOf('a', 'k')])]);
       expect(transaction).toHaveBeenCalledTimes(count);

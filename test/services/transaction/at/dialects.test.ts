@@ -21,7 +21,7 @@ const column = (name: string, more: Partial<Column> = {}): Column => ({
 });
 const key = [column('a', { isKey: true, isIdentity: true }), column('b', { isKey: true })];
 const columns = [...key, column('c', { type: 'timestamp(6)', had: 'had_c' })];
-const tableIn = ({ name }: Dialect): TrackedTable => ({ ...parseName(name, 'x'), own: 'ONLY x', key, columns });
+const tableIn = ({ name }: Dialect): TrackedTable => ({ ...parseName(name, 'x'), targetName: 'ONLY x', key, columns });
 const names = { transaction: 't', branch: 'b' };
 const recordingTo = (log: string) => [{ name: 'quorate_x', body: `INTO ${log} (seq) quorate_undo_x` }];
 
@@ -85,10 +85,9 @@ describe('AT in PostgreSQL', () => {
   });
 
   it('includes partitions and excludes tables that inherit', async () => {
-    expect([await postgres.own(on({ relkind: [{}] }), table), await postgres.own(on({}), table)]).toEqual([
-      '"x"',
-      'ONLY "x"',
-    ]);
+    expect([await postgres.targetName(on({ relkind: [{}] }), table), await postgres.targetName(on({}), table)]).toEqual(
+      ['"x"', 'ONLY "x"'],
+    );
   });
 
   it.each([
@@ -118,7 +117,7 @@ describe('AT in PostgreSQL', () => {
     const { query, values } = script('postgres', {
       SELECT: [{ table_name: 'x', version: '7' }, { is_off: true }, { is_truncated: true }],
     });
-    const found = await postgres.touched(query, names);
+    const found = await postgres.touchedTables(query, names);
     expect([found[0], values]).toEqual([{ table: 'x', version: '7', isWritten: true }, [['t', 'b']]]);
     expect(found.map(({ doubt }) => doubt)).toEqual([
       undefined,
@@ -261,7 +260,7 @@ describe('AT in MySQL', () => {
   });
 
   it('finds each written table, with a version that ignores its counter', async () => {
-    const found = await mysql.touched(
+    const found = await mysql.touchedTables(
       on({
         'AS names': [{ names: ' x %60y%20z%60 ', elsewhere: ' x ' }],
         '`x`': [{ text: 'T AUTO_INCREMENT=17' }],
@@ -277,7 +276,7 @@ describe('AT in MySQL', () => {
 
   it('does not hide a deadlock while it reads a table that only the log names', async () => {
     await expect(
-      mysql.touched(on({ 'AS names': [{ names: ' ' }], DISTINCT: [{ name: 'x' }], SHOW: refusal(1213) }), names),
+      mysql.touchedTables(on({ 'AS names': [{ names: ' ' }], DISTINCT: [{ name: 'x' }], SHOW: refusal(1213) }), names),
     ).rejects.toThrow('1213');
   });
 
@@ -320,7 +319,10 @@ describe('AT in MySQL', () => {
 
   it('refuses a cascade from or to the table', async () => {
     expect(
-      await mysql.obstacle(on({ 'table_name = ? OR referenced_table_name = ?': [{ name: 'k', child: 'y' }] }), table),
+      await mysql.unmetRequirement(
+        on({ 'table_name = ? OR referenced_table_name = ?': [{ name: 'k', child: 'y' }] }),
+        table,
+      ),
     ).toContain('make k of y');
   });
 
@@ -368,7 +370,7 @@ describe('AT in MySQL', () => {
       'constraint_schema <>': [{ name: 'k', child: 'y' }],
       "transactions <> 'YES'": [{ name: 'MyISAM' }],
     });
-    expect((await mysql.doubts(query, table)).join()).toMatch(/k of y.*MyISAM/);
+    expect((await mysql.warnings(query, table)).join()).toMatch(/k of y.*MyISAM/);
   });
 
   it('deletes exactly the given changes', () => {

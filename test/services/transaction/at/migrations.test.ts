@@ -5,7 +5,7 @@ import { columnOf, type Dialect } from '../../../../src/services/transaction/at/
 import { mysql } from '../../../../src/services/transaction/at/dialects/mysql.js';
 import { alterImages } from '../../../../src/services/transaction/at/images.js';
 import { parseName } from '../../../../src/services/transaction/at/names.js';
-import { describeTable, hasOtherColumns } from '../../../../src/services/transaction/at/tracked-table.js';
+import { describeTable, hasChangedColumns } from '../../../../src/services/transaction/at/tracked-table.js';
 import { script } from '../script.js';
 
 /** Reads "*a b:text" as the key a of type int, and the column b of type text. */
@@ -30,7 +30,7 @@ async function migrate(before: string, after: string) {
   const dialect: Dialect = { ...mysql, columns: async (_, __, of) => catalog[of] };
   const { query, sent } = script('mysql', { 'FROM quorate_lock_x': [{}] });
   const description = await describeTable(dialect, query, parseName('mysql', 'x'));
-  expect(hasOtherColumns(description)).toBe(before !== after);
+  expect(hasChangedColumns(description)).toBe(before !== after);
   const lost = await alterImages(dialect, query, description);
   return {
     lost,

@@ -217,7 +217,7 @@ describe('the installation for an undo', () => {
   it('refuses a table with an obstacle', async () => {
     const installer = new Installer(
       open().database,
-      { ...dialect, obstacle: async () => 'without cascades' },
+      { ...dialect, unmetRequirement: async () => 'without cascades' },
       { strict: false },
     );
     await expect(installer.install(x)).rejects.toThrow('without cascades');

@@ -3,7 +3,7 @@ import { columnOf, type Dialect } from '../../../../src/services/transaction/at/
 import { mysql } from '../../../../src/services/transaction/at/dialects/mysql.js';
 import { postgres } from '../../../../src/services/transaction/at/dialects/postgres.js';
 import { parseName } from '../../../../src/services/transaction/at/names.js';
-import { doubtsOfTriggers, onlyHinders } from '../../../../src/services/transaction/at/user-triggers.js';
+import { triggerWarnings, onlyObstructsUndo } from '../../../../src/services/transaction/at/user-triggers.js';
 
 const query = async () => [];
 const columns: Dialect['columns'] = async (_, { table }, of) =>
@@ -24,8 +24,8 @@ it.each([
 ])('the trigger "%s" with %j can be suspended: %s, or else is doubted', async (text, more, hinders, doubts) => {
   const trigger = { name: 'g', text, isBefore: false, isEnabled: true, ...more };
   const doubtsIn = (dialect: Dialect) =>
-    doubtsOfTriggers({ ...dialect, columns, triggers: async () => [trigger] }, query, parseName('mysql', 'x'));
-  expect(await onlyHinders({ ...postgres, columns }, query, trigger)).toBe(hinders);
+    triggerWarnings({ ...dialect, columns, triggers: async () => [trigger] }, query, parseName('mysql', 'x'));
+  expect(await onlyObstructsUndo({ ...postgres, columns }, query, trigger)).toBe(hinders);
   expect(await doubtsIn(mysql)).toEqual(doubts.map((doubt): unknown => expect.stringContaining(doubt)));
   expect(await doubtsIn(postgres)).toHaveLength(text.includes('plain') ? doubts.length : 0);
 });

@@ -1,7 +1,7 @@
 import { expect, it, vi } from 'vitest';
 import { MemoryJournal, MemoryStore } from '../../../../src/entries/storage/memory.js';
 import { paxosCommit, twoPhaseCommit } from '../../../../src/entries/transaction/commit.js';
-import { committedBefore } from '../../../../src/services/transaction/commit/two-phase/state.js';
+import { committedAttempt } from '../../../../src/services/transaction/commit/two-phase/state.js';
 import { remembers } from '../../../../src/services/transaction/paxos-commit/state.js';
 import { recover } from './journal-fixtures.js';
 
@@ -39,6 +39,6 @@ it('the last 10,000 commits are remembered, also through a checkpoint, and much 
   for (const record of twoPhase.recordsOf(first)) twoPhase.replay(third, record);
   for (const record of paxos.recordsOf(second)) paxos.replay(fourth, record);
   const names = ['t0', 't10005', 't20004'];
-  expect(names.map((name) => committedBefore(third, name))).toEqual([undefined, 1, 1]);
+  expect(names.map((name) => committedAttempt(third, name))).toEqual([undefined, 1, 1]);
   expect(names.map((name) => remembers(fourth, name))).toEqual([false, true, true]);
 });

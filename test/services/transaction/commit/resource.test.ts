@@ -1,12 +1,12 @@
 import { expect, it, vi } from 'vitest';
 import { VirtualClock } from '../../../../src/entries/testing.js';
 import type { Participant } from '../../../../src/services/transaction/commit/participant.js';
-import { RepeatedCalls } from '../../../../src/services/transaction/commit/repeated-calls.js';
+import { BackgroundRetries } from '../../../../src/services/transaction/commit/background-retries.js';
 import { Resource } from '../../../../src/services/transaction/commit/resource.js';
 
 function start(given: Partial<Participant>) {
   const clock = new VirtualClock();
-  const repeated = new RepeatedCalls(clock);
+  const repeated = new BackgroundRetries(clock);
   const answers: unknown[] = [];
   const journal = { settlements: new Map(), addSettlement: () => Promise.reject(new Error('disk full')) };
   const participant: Participant = { prepare: () => 'yes', commit() {}, abort() {}, ...given };

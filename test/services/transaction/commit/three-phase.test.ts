@@ -5,7 +5,7 @@ import {
   threePhaseCommitThatMaySplit,
   type AnyCommitProtocol,
 } from '../../../../src/entries/transaction/commit.js';
-import { remembers } from '../../../../src/services/transaction/commit/three-phase/state.js';
+import { wasCommitted } from '../../../../src/services/transaction/commit/three-phase/state.js';
 import { budget } from '../../../support/budget.js';
 import { commitMachines, type CommitModelOptions } from '../../../stress/models/commit-machines.js';
 import { Cluster } from './cluster.js';
@@ -107,7 +107,7 @@ describe('three-phase commit', () => {
         protocol.replay(state, { type: 'forgotten', transaction: `t${n}` });
       }
       for (const record of protocol.recordsOf(state)) protocol.replay(restored, protocol.parseRecord(record)!);
-      expect(['t9999', 't10000', 't20000'].map((name) => remembers(restored, name))).toEqual([false, true, true]);
+      expect(['t9999', 't10000', 't20000'].map((name) => wasCommitted(restored, name))).toEqual([false, true, true]);
     });
   });
 

@@ -2,7 +2,7 @@ import { beforeEach, expect, it } from 'vitest';
 import { pauseInBackground } from '../../../../src/base/waiting/index.js';
 import { QuorateError } from '../../../../src/entries/core.js';
 import { FinalError, saga, type Step } from '../../../../src/entries/transaction.js';
-import { Beginning } from '../../../../src/services/transaction/coordinator/beginning.js';
+import { DeferredCreation } from '../../../../src/services/transaction/coordinator/deferred-creation.js';
 import { Waiters } from '../../../../src/services/transaction/coordinator/waiters.js';
 import { dyingStore, Scene } from './scene.js';
 
@@ -258,7 +258,10 @@ it.each([
   async (token, isOurs) => {
     const transaction = { id: 't1', name: 'transfer', input: '5', owner: 'a', dueInMs: 1000 };
     const store = { createIn: async () => null, create: async () => ({ ...transaction, token }) };
-    const [beginning, later] = [new Beginning(transaction, store as never), new Beginning(transaction, store as never)];
+    const [beginning, later] = [
+      new DeferredCreation(transaction, store as never),
+      new DeferredCreation(transaction, store as never),
+    ];
     await beginning.createIn(null as never); // the answer to its COMMIT is lost
     expect([await beginning.create(), await later.create()]).toEqual([isOurs, false]);
   },

@@ -7,7 +7,7 @@ import {
   type TransactionStore,
 } from '../../../../src/entries/transaction.js';
 import { preparedBranches } from '../../../../src/services/transaction/branch.js';
-import { MAX_TOGETHER } from '../../../../src/services/transaction/coordinator/finish.js';
+import { MAX_CONCURRENT_CONFIRMS } from '../../../../src/services/transaction/coordinator/finish.js';
 import { dyingStore, Scene } from './scene.js';
 import { beforeEach, expect, it } from 'vitest';
 
@@ -104,8 +104,8 @@ it('confirms prepared branches together, and others in their place', async () =>
 });
 
 it('confirms only so many at the same time', async () => {
-  await run(inTurn(Array.from({ length: MAX_TOGETHER + 1 }, prepared)));
-  expect(confirmations()).toEqual([...Array<number>(MAX_TOGETHER).fill(0), 10]);
+  await run(inTurn(Array.from({ length: MAX_CONCURRENT_CONFIRMS + 1 }, prepared)));
+  expect(confirmations()).toEqual([...Array<number>(MAX_CONCURRENT_CONFIRMS).fill(0), 10]);
 });
 
 it('ends with the result that was decided, when its end was lost', async () => {

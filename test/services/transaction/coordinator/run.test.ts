@@ -3,9 +3,9 @@ import { pauseInBackground } from '../../../../src/base/waiting/index.js';
 import { ClosedError, QuorateError } from '../../../../src/entries/core.js';
 import { BranchFence, FinalError, inDatabase, saga, type Step } from '../../../../src/entries/transaction.js';
 import { firstCalls, jointWorks } from '../../../../src/services/transaction/branch.js';
-import { Beginning } from '../../../../src/services/transaction/coordinator/beginning.js';
+import { DeferredCreation } from '../../../../src/services/transaction/coordinator/deferred-creation.js';
 import { History } from '../../../../src/services/transaction/coordinator/history.js';
-import { ClaimLost, Ledger, NotCommitted } from '../../../../src/services/transaction/coordinator/ledger.js';
+import { ClaimLostError, Ledger, NotCommittedError } from '../../../../src/services/transaction/coordinator/ledger.js';
 import { checkCoordinatorOptions } from '../../../../src/services/transaction/coordinator/options.js';
 import { Run } from '../../../../src/services/transaction/coordinator/run.js';
 import { decisionOf } from '../../../../src/services/transaction/decision.js';
@@ -303,9 +303,9 @@ describe('the writes of a run', () => {
     const { store, settings } = open();
     const ledger = new Ledger(NEW, settings, null);
     store.update.mockResolvedValueOnce(false);
-    await expect(ledger.write({})).rejects.toThrow(ClaimLost);
-    await expect(ledger.flush()).rejects.toThrow(ClaimLost);
-    await expect(ledger.write({ dueInMs: 0 })).rejects.toThrow(ClaimLost);
+    await expect(ledger.write({})).rejects.toThrow(ClaimLostError);
+    await expect(ledger.flush()).rejects.toThrow(ClaimLostError);
+    await expect(ledger.write({ dueInMs: 0 })).rejects.toThrow(ClaimLostError);
   });
 
   it('only give the transaction back after a step did not commit', async () => {
@@ -313,8 +313,8 @@ describe('the writes of a run', () => {
     const ledger = new Ledger(NEW, settings, null);
     void ledger.keepOpen(query, Promise.reject(commitUnknown));
     ledger.add('pay', {});
-    await ledger.release();
-    await expect(ledger.write({ state: 'committed' })).rejects.toThrow(NotCommitted);
+    await ledger.commitOpenStep();
+    await expect(ledger.write({ state: 'committed' })).rejects.toThrow(NotCommittedError);
     await ledger.write({ dueInMs: 5 });
     expect(store.update.mock.calls).toEqual([['t', 1, { dueInMs: 5 }]]);
   });
@@ -325,9 +325,9 @@ describe('the writes of a run', () => {
   ] as const)('roll a step back if %s finds another run', async (call, answer) => {
     const { store, query, settings } = open();
     store[call].mockResolvedValue(answer);
-    await expect(new Ledger(NEW, settings, new Beginning(transaction, store)).writeIn(query, {})).rejects.toThrow(
-      ClaimLost,
-    );
+    await expect(
+      new Ledger(NEW, settings, new DeferredCreation(transaction, store)).writeIn(query, {}),
+    ).rejects.toThrow(ClaimLostError);
   });
 
   it('join only steps in the database of the store', () => {
@@ -360,15 +360,15 @@ describe('the writes of a run', () => {
   ])('after a lost answer, take a transaction with %j for their own: %s', async (more, isOurs) => {
     const { store } = open();
     store.create.mockRejectedValueOnce(commitUnknown).mockResolvedValue({ ...NEW, ...more });
-    const beginning = new Beginning(transaction, store);
-    await beginning.show();
+    const beginning = new DeferredCreation(transaction, store);
+    await beginning.createEarly();
     expect([await beginning.create(), beginning.isOurs]).toEqual([isOurs, isOurs]);
   });
 
   it('keep an unknown outcome when the store then fails', async () => {
     const { store } = open();
     store.create.mockImplementation(refuse);
-    const beginning = new Beginning(transaction, store);
+    const beginning = new DeferredCreation(transaction, store);
     expect(await beginning.create(commitUnknown)).toBe(false);
     await expect(beginning.stored).rejects.toBe(commitUnknown);
   });

@@ -2,11 +2,11 @@ import { expect, it } from 'vitest';
 import { FinalError, saga, type SagaErrorKeys, type Step } from '../../../../src/entries/transaction.js';
 import { RequestError } from '../../../../src/io/requests/request.js';
 import { isFinal, restoredError, storedError } from '../../../../src/services/transaction/coordinator/errors.js';
-import { ErrorClasses } from '../../../../src/services/transaction/coordinator/thrown.js';
+import { StepErrorCodec } from '../../../../src/services/transaction/coordinator/error-codec.js';
 import { dyingStore, Scene } from './scene.js';
 
 const declined = (fields: object) => Object.assign(new FinalError('declined'), fields);
-const classes = ErrorClasses.of(saga('any', () => null));
+const classes = StepErrorCodec.of(saga('any', () => null));
 
 it('the function gets the very error of a step, and the store gets none of its credentials', async () => {
   const scene = new Scene();
@@ -56,7 +56,7 @@ it.each([
 ])('the stored error keeps %j', (fields) => {
   const stored = classes.store(declined(fields));
   expect(classes.restore(stored)).toMatchObject(fields);
-  expect(classes.doubtOf(stored)).toBeUndefined();
+  expect(classes.replayProblemOf(stored)).toBeUndefined();
 });
 
 it.each([
@@ -102,7 +102,7 @@ it.each([
   Object.assign(new Error('all'), { errors: [new TypeError('a'), new RangeError('b')] }),
 ])('%s is restored as it was thrown', (thrown) => {
   const stored = classes.store(thrown);
-  expect([classes.restore(stored), classes.doubtOf(stored)]).toEqual([thrown, undefined]);
+  expect([classes.restore(stored), classes.replayProblemOf(stored)]).toEqual([thrown, undefined]);
 });
 
 const cycle: Record<string, unknown> = {};
@@ -120,7 +120,7 @@ it.each([
 
 it('another process doubts a cause whose class it does not know', () => {
   const stored = classes.store(declined({ cause: new (class Frozen extends Error {})() }));
-  expect(ErrorClasses.of(saga('other', () => null)).doubtOf(stored)).toContain('Frozen');
+  expect(StepErrorCodec.of(saga('other', () => null)).replayProblemOf(stored)).toContain('Frozen');
 });
 
 it('callers get the details of an error, if JSON can hold them', () => {
@@ -131,10 +131,10 @@ it('callers get the details of an error, if JSON can hold them', () => {
 const named = (name: string) => Object.defineProperty(class extends Error {}, 'name', { value: name });
 it('marks an error with a date as partial for older releases, which read a string', () => {
   const stored = listing({ FinalError }).store(Object.assign(new FinalError('no'), { at: new Date(0) }));
-  expect([stored.isPartial, listing({ FinalError }).doubtOf(stored)]).toEqual([true, undefined]);
+  expect([stored.isPartial, listing({ FinalError }).replayProblemOf(stored)]).toEqual([true, undefined]);
 });
 
-const listing = (errors: Required<SagaErrorKeys>['errors']) => ErrorClasses.of(saga('any', () => null, { errors }));
+const listing = (errors: Required<SagaErrorKeys>['errors']) => StepErrorCodec.of(saga('any', () => null, { errors }));
 
 it.each([
   ['keys', 'First Second Third', 'Second First Other'],
@@ -167,7 +167,7 @@ it('a listed error keeps its fields, whatever their names', () => {
   const known = listing({ FinalError });
   const stored = known.store(declined(fields));
   expect(known.restore(stored)).toMatchObject(fields);
-  expect(known.doubtOf(stored)).toBeUndefined();
+  expect(known.replayProblemOf(stored)).toBeUndefined();
 });
 
 it('bigints in inputs, results, events and errors survive a replay', async () => {

@@ -9,9 +9,9 @@ it('a waiter that gives up frees its place, and the others get the result', asyn
   const leaving = new AbortController();
   const { signal } = new AbortController();
   const all = Promise.allSettled([leaving.signal, signal, undefined].map((each) => waiters.wait('a', each)));
-  expect(() => waiters.requireRoom()).toThrow();
+  expect(() => waiters.requireCapacity()).toThrow();
   leaving.abort(reason);
-  waiters.requireRoom();
+  waiters.requireCapacity();
   waiters.settle({ id: 'a', state: 'committed', output: '{"value":7}' });
   expect([waiters.size, waiters.next(9), getEventListeners(signal, 'abort')]).toEqual([0, [], []]);
   expect(await all).toMatchObject([{ reason }, { value: 7 }, { value: 7 }]);

@@ -15,7 +15,7 @@ async function waitingMessage() {
   const half = new HalfMessages({ producer: 'p', outbox, fence, onError });
   await outbox.createTable();
   await half.createTable();
-  await new HalfTable(outbox.database, 'quorate_half_p', 'due').share({ id: 'a', key: 'k', text: '1', due: 1 });
+  await new HalfTable(outbox.database, 'quorate_half_p', 'due').retain({ id: 'a', key: 'k', text: '1', due: 1 });
   return { half, outbox, onError };
 }
 

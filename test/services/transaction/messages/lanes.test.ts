@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
-import { Lanes } from '../../../../src/services/transaction/messages/lanes.js';
+import { SendScheduler } from '../../../../src/services/transaction/messages/send-scheduler.js';
 
 /** Capital letters are the keys of suspect groups. */
 function start(concurrency: number, keys: string) {
-  const lanes = new Lanes(concurrency);
+  const lanes = new SendScheduler(concurrency);
   for (const key of keys) lanes.add({ key, messages: [], read: 0, isSuspect: key < 'a' });
   return { lanes, sending: [...keys].flatMap(() => lanes.next() ?? []) };
 }
@@ -22,14 +22,14 @@ it.each([
 
 it('a group becomes a suspect only while suspects have room', () => {
   const { lanes, sending } = start(4, 'abc');
-  expect([...sending, sending[0]!].map((group) => lanes.suspect(group))).toEqual([true, true, false, true]);
+  expect([...sending, sending[0]!].map((group) => lanes.markSuspect(group))).toEqual([true, true, false, true]);
   lanes.end(sending[0]!);
-  expect(lanes.suspect(sending[2]!)).toBe(true);
+  expect(lanes.markSuspect(sending[2]!)).toBe(true);
 });
 
 it('suspects that are taken out are not sent', () => {
   const { lanes, sending } = start(1, 'ABC');
-  expect(lanes.room).toEqual({ fresh: true, retries: false });
+  expect(lanes.capacity).toEqual({ fresh: true, retries: false });
   lanes.end(sending[0]!);
   expect([lanes.takeSuspects().length, lanes.next()]).toEqual([2, undefined]);
 });

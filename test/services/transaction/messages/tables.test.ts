@@ -45,7 +45,7 @@ it.each([
   ['the check failed', []],
 ])('a call gives up its share of a locked half message with the reason %s', async (reason, writes) => {
   const { database, sent, values } = script('postgres', { 'FOR UPDATE': [{ id: 7, reason }] });
-  await new HalfTable(database, 'm', 'due').unshare('a');
+  await new HalfTable(database, 'm', 'due').release('a');
   expect(values.filter((_, at) => /^(UPDATE|DELETE)/.test(sent[at]!))).toEqual(writes);
 });
 
@@ -68,7 +68,7 @@ it('the next page of half messages begins after the last row of a full one', asy
 it('a half message is added again if another call takes it out before it can be shared', async () => {
   const table = new HalfTable(script('postgres').database, 'm', 'due');
   const add = vi.spyOn(table, 'add').mockResolvedValueOnce(false).mockResolvedValue(true);
-  expect(await table.share({ id: 'a', key: 'k', text: '1' })).toBe(true);
+  expect(await table.retain({ id: 'a', key: 'k', text: '1' })).toBe(true);
   expect(add).toHaveBeenCalledTimes(2);
 });
 

@@ -1,7 +1,7 @@
 import Sqlite from 'libsql';
 import { beforeEach, describe, expect, it, vi } from 'vitest';
 import { Outbox, sqliteDatabase } from '../../../../src/entries/transaction.js';
-import { Rivals } from '../../../../src/services/transaction/messages/target.js';
+import { TargetGuard } from '../../../../src/services/transaction/messages/target.js';
 import { addAll, bill, conflict, forgetSent, keys, mail, mailed } from './target-cases.js';
 
 beforeEach(forgetSent);
@@ -45,6 +45,6 @@ describe('relays of one process', () => {
 });
 
 it('relays without a target are no rivals, also with the checksum of version 0.3', () => {
-  const rivals = new Rivals({ name: 'outbox' } as never, { name: 'mail', adapter: undefined });
+  const rivals = new TargetGuard({ name: 'outbox' } as never, { name: 'mail', adapter: undefined });
   expect(rivals.objection(['relay 7', 'relay 8 by 1f'], false)).toBeUndefined();
 });

@@ -1,6 +1,6 @@
 import { expect, it, vi } from 'vitest';
 import { VirtualClock } from '../../../../src/entries/testing.js';
-import { Line } from '../../../../src/services/transaction/rabbitmq/line.js';
+import { AmqpSession } from '../../../../src/services/transaction/rabbitmq/session.js';
 import { MockAmqp } from './mock-amqp.js';
 
 function start() {
@@ -14,7 +14,7 @@ function start() {
     channel,
     connection,
     destroy,
-    open: () => Line.open(async () => connection, clock, 100, new AbortController().signal),
+    open: () => AmqpSession.open(async () => connection, clock, 100, new AbortController().signal),
   };
 }
 

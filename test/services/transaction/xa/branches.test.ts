@@ -1,7 +1,7 @@
 import Sqlite from 'libsql';
 import { beforeEach, describe, expect, it, vi } from 'vitest';
 import { sqliteDatabase, XaBranches, type TransactionState } from '../../../../src/entries/transaction.js';
-import { KEEP_MS } from '../../../../src/services/transaction/xa/kept-connections.js';
+import { PIN_MS } from '../../../../src/services/transaction/xa/pinned-connections.js';
 import { cut } from '../intercept.js';
 import { MockServer } from '../mock-server.js';
 import { Moment } from '../moment.js';
@@ -234,7 +234,7 @@ it('keeps maxKept connections of MySQL for a quick decision, and none for a whil
   expect([await closedBy('a'), await closedBy('b')]).toEqual([0, 1]);
   await noting('a').confirm(of('a'));
   expect(await closedBy('c')).toBe(0);
-  await server.clock.run(KEEP_MS);
+  await server.clock.run(PIN_MS);
   expect([server.closed, await closedBy('d'), server.notes]).toEqual([2, 1, ['a']]);
 });
 

@@ -1,7 +1,7 @@
 import { beforeAll, expect, it } from 'vitest';
 import { VirtualClock } from '../../../../src/entries/testing.js';
 import { XaBranches, type Database, type Query, type XaOptions } from '../../../../src/entries/transaction.js';
-import { CLOSING_MS, KEEP_MS, REST_MS } from '../../../../src/services/transaction/xa/kept-connections.js';
+import { CLOSING_MS, PIN_MS, COOLDOWN_MS } from '../../../../src/services/transaction/xa/pinned-connections.js';
 import { onDatabases } from '../databases.js';
 import { cut, intercept, withClock } from '../intercept.js';
 import { TestCoordinator } from '../test-coordinator.js';
@@ -47,7 +47,7 @@ onDatabases(['mariadb', 'mysql'], 'the connection of a prepared branch', (here) 
     const clock = new VirtualClock();
     const [branch, context] = [open(withClock(here.database, clock)).branch(idOfConnection), await start()];
     const id = await branch.run(context);
-    await clock.run(KEEP_MS - 1);
+    await clock.run(PIN_MS - 1);
     expect(await isOpen(id)).toBe(true);
     await clock.run(1);
     await expect.poll(() => isOpen(id)).toBe(false);
@@ -70,10 +70,10 @@ onDatabases(['mariadb', 'mysql'], 'the connection of a prepared branch', (here) 
     const branch = open(withClock(here.database, clock)).branch(idOfConnection);
     const [slow, soon, later] = [await start(), await start(), await start()];
     await branch.run(slow);
-    await clock.run(KEEP_MS);
+    await clock.run(PIN_MS);
     const closed = await branch.run(soon);
     await expect.poll(() => isOpen(closed)).toBe(false);
-    await clock.run(REST_MS);
+    await clock.run(COOLDOWN_MS);
     const kept = await branch.run(later);
     await finish(clock, Promise.all([slow, soon, later].map((context) => branch.confirm(context))));
     expect(await isOpen(kept)).toBe(true);

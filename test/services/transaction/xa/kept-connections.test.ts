@@ -2,15 +2,15 @@ import { expect, it } from 'vitest';
 import type { Query } from '../../../../src/entries/transaction.js';
 import {
   CLOSING_MS,
-  KEEP_MS,
-  KeptConnections,
-  REST_MS,
-} from '../../../../src/services/transaction/xa/kept-connections.js';
+  PIN_MS,
+  PinnedConnections,
+  COOLDOWN_MS,
+} from '../../../../src/services/transaction/xa/pinned-connections.js';
 import { script } from '../script.js';
 
 function start() {
   const server = script('mysql');
-  const kept = KeptConnections.of(server.database);
+  const kept = PinnedConnections.of(server.database);
   const send = (text: string) => async (query: Query) => void (await query(text));
   const bounds = { begin: send('begin'), end: send('end'), undo: send('undo'), restore: send('restore') };
   return { ...server, kept, prepare: (key: string, limit = 1) => kept.prepare(key, bounds, limit, async () => key) };
@@ -39,9 +39,9 @@ it.each([
 it('connections are kept again after the rest, and a quick decision starts no rest', async () => {
   const { kept, prepare, clock } = start();
   await prepare('slow');
-  await clock.run(REST_MS);
+  await clock.run(COOLDOWN_MS);
   for (const key of ['a', 'b', 'c']) {
-    await clock.run(KEEP_MS + 1);
+    await clock.run(PIN_MS + 1);
     await prepare(key);
     const ended = kept.end(key, async () => true);
     await clock.run(CLOSING_MS);

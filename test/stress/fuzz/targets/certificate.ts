@@ -1,5 +1,5 @@
 import { X509Certificate } from 'node:crypto';
-import { findStranger } from '../../../../src/io/transport/stream/handshake.js';
+import { findCertificateMismatch } from '../../../../src/io/transport/stream/handshake.js';
 import { namesIn } from '../../../../src/io/transport/tcp/certificate.js';
 import { der, objectId, sequence } from '../der.js';
 import { concatenate } from '../mutate.js';
@@ -39,7 +39,7 @@ export const certificateNames: Target = {
     const found = [...names.hosts, ...names.ids];
     ensureSame('the names', expected(readable(certificate, parts)) ?? found, found);
     for (const id of ['node', 'quorate:node']) {
-      const stranger = findStranger(id, { names, problem: null });
+      const stranger = findCertificateMismatch(id, { names, problem: null });
       ensure((stranger === null) === found.includes(id), `${id} is taken for somebody else`);
       ensure(stranger === null || stranger.detail.length < 500, 'the detail is short');
     }

@@ -39,7 +39,7 @@ function parseInChunks(stream: Uint8Array, cuts: number): Parsed {
     const end = at + 1 + random.below(random.oneIn(2) ? 4 : 40);
     parser.push(stream.slice(at, end));
     at = end;
-    ensure(parser.heldBytes <= LENGTH_BYTES + MAX_FRAME_BYTES, `${parser.heldBytes} bytes are held`);
+    ensure(parser.bufferedBytes <= LENGTH_BYTES + MAX_FRAME_BYTES, `${parser.bufferedBytes} bytes are held`);
   }
   return parsed;
 }

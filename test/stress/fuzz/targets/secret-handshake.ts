@@ -164,7 +164,7 @@ class Side {
         verdict.detail !== '' && verdict.detail.length < 1000,
         `the detail has ${verdict.detail.length} characters`,
       );
-      if (verdict.aloud) this.said.push(encodeRefusal(verdict.reason));
+      if (verdict.notifyPeer) this.said.push(encodeRefusal(verdict.reason));
     }
   }
 }

@@ -1,5 +1,9 @@
 import { messagePackCodec } from '../../../../src/entries/codec.js';
-import type { ByteStream, ByteStreamListener, StreamEdge } from '../../../../src/io/transport/stream/byte-stream.js';
+import type {
+  ByteStream,
+  ByteStreamListener,
+  StreamConnector,
+} from '../../../../src/io/transport/stream/byte-stream.js';
 import { encodeHello } from '../../../../src/io/transport/stream/hello.js';
 import { StreamNode } from '../../../../src/io/transport/stream/node.js';
 import { checkStreamOptions } from '../../../../src/io/transport/stream/options.js';
@@ -85,7 +89,7 @@ function frame(channel: number, body: Uint8Array): Uint8Array {
 }
 
 /** A node that listens, on streams that are fed by hand. */
-class Listening implements StreamEdge {
+class Listening implements StreamConnector {
   readonly address = 'here';
   readonly transport: StreamNode;
   readonly #heard: { readonly from: string; readonly message: unknown }[] = [];

@@ -33,8 +33,8 @@ export const workerPacket: Target = {
 function readAll(bytes: Uint8Array): { taken: number; messages: { channel: string; body: Uint8Array }[] } {
   const reader = new PacketReader(bytes, MAX_MESSAGE_BYTES);
   const messages: { channel: string; body: Uint8Array }[] = [];
-  while (reader.more) messages.push(reader.next());
-  return { taken: reader.taken, messages };
+  while (reader.hasMore) messages.push(reader.next());
+  return { taken: reader.ackCount, messages };
 }
 
 /** What the two ends of a port say of themselves. */

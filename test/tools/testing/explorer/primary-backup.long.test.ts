@@ -143,7 +143,7 @@ const bugs: readonly Bug[] = [
   },
   {
     name: 'makes an update before it has applied those of earlier epochs',
-    file: 'replication/consensus/leader-log/office.ts',
+    file: 'replication/consensus/leader-log/leader.ts',
     find: 'state.termStartIndex = state.log.lastIndex + 1',
     replace: 'state.termStartIndex = 0',
     options: { members: 2, timeouts: 1, requests: ['update', 'update'] },

@@ -24,14 +24,17 @@ it('a link is cut in one direction until the last of its cuts ends', () => {
   ).toEqual([false, false, true]);
 });
 
-it.each(['mend', 'heal'] as const)('%s delivers held messages in order, also after a second clog and a cut', (end) => {
-  const { network, arrived } = clogged();
-  network.clog(LINK);
-  network.cut(LINK);
-  expect(arrived).toEqual([]);
-  network[end](LINK);
-  expect(arrived).toEqual([1, 2, 3]);
-});
+it.each(['restore', 'heal'] as const)(
+  '%s delivers held messages in order, also after a second clog and a cut',
+  (end) => {
+    const { network, arrived } = clogged();
+    network.clog(LINK);
+    network.cut(LINK);
+    expect(arrived).toEqual([]);
+    network[end](LINK);
+    expect(arrived).toEqual([1, 2, 3]);
+  },
+);
 
 it('held messages do not cross a cut', () => {
   const { network, arrived, unclog } = clogged();

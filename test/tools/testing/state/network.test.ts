@@ -4,7 +4,7 @@ import { checkDisturbances, FaultyNetwork } from '../../../../src/tools/testing/
 
 it('partitions and isolation cut both directions, until the network reconnects', () => {
   const network = new FaultyNetwork([...'abcd'], new VirtualClock(), () => 0);
-  const reached = () => network.ids.map((from) => network.ids.filter((to) => network.links(from, to)).join(''));
+  const reached = () => network.ids.map((from) => network.ids.filter((to) => network.canReach(from, to)).join(''));
   network.partition([['a', 'b'], ['c']]);
   expect(reached()).toEqual(['abd', 'abd', 'cd', 'abcd']);
   network.isolate('b');

@@ -23,7 +23,7 @@ it.each([1, 30_000, 60_000, 60_001, DAY_MS])('fires a job that repeats every %i 
   const times: number[] = [];
   const job = (): void => {
     times.push(timeline.clock.now());
-    timeline.noteActivity();
+    timeline.recordActivity();
     timeline.stateClock.after(everyMs, job);
   };
   job();

@@ -3,11 +3,11 @@ import { RoundRobin } from 'quorate/balancer';
 import { hedged, OutlierEjection, RetryBudget, retrying } from 'quorate/balancer/layers';
 import { OverloadedError } from 'quorate/core';
 import { VirtualClock } from 'quorate/testing';
-import { ABORTED, AttemptNodes, withContext } from '../../../../src/traffic/balancer/layers/attempts.js';
+import { ABORTED, AttemptTracker, withContext } from '../../../../src/traffic/balancer/layers/attempts.js';
 import { Hedge } from '../../../../src/traffic/balancer/layers/hedge.js';
 
 const failure = new Error('reset');
-const repeating = { backoffMs: 0, maxBackoffMs: 0, mayRepeat: () => true };
+const repeating = { backoffMs: 0, maxBackoffMs: 0, mayRetry: () => true };
 const newRules = () => ({ budget: new RetryBudget({ now: () => 0 }), maxAttempts: 3, clock: new VirtualClock() });
 
 describe('request attempts', () => {
@@ -20,7 +20,7 @@ describe('request attempts', () => {
     const caller = new AbortController();
     const done = vi.fn();
     const balancer = Object.assign(new RoundRobin(), { pick: () => ({ node: 'a', done }) });
-    const nodes = new AttemptNodes(balancer, undefined, { ...newRules(), signal: caller.signal });
+    const nodes = new AttemptTracker(balancer, undefined, { ...newRules(), signal: caller.signal });
     await nodes.run({ ...repeating, send: () => caller.abort() });
     expect(done.mock.calls).toEqual([[ABORTED]]);
   });
@@ -30,7 +30,7 @@ describe('request attempts', () => {
     [0, 1],
   ])('with %d ms left until the deadline, the queue timeout is %i ms', async (deadline, timeoutMs) => {
     const acquire = vi.fn(async () => ({ node: 'a', done() {} }));
-    await new AttemptNodes(Object.assign(new RoundRobin(), { acquire }), undefined, {
+    await new AttemptTracker(Object.assign(new RoundRobin(), { acquire }), undefined, {
       ...newRules(),
       deadline,
     }).acquireNext();
@@ -41,7 +41,7 @@ describe('request attempts', () => {
     const acquire = vi
       .fn(async () => ({ node: 'a', done() {} }))
       .mockRejectedValueOnce(new OverloadedError('the queue', 1));
-    const nodes = new AttemptNodes(Object.assign(new RoundRobin(), { acquire }), undefined, newRules());
+    const nodes = new AttemptTracker(Object.assign(new RoundRobin(), { acquire }), undefined, newRules());
     await expect(nodes.run({ ...repeating, send() {}, onNoneLeft() {} }, { error: failure })).rejects.toBe(failure);
   });
 
@@ -50,7 +50,7 @@ describe('request attempts', () => {
     for (const node of 'abc') balancer.add(node);
     balancer.setAvailable('b', false);
     balancer.pickNode('c')!.done({ failed: true });
-    expect(new AttemptNodes(balancer, undefined, newRules()).tryOther(new Set('a'))?.node).toBe('c');
+    expect(new AttemptTracker(balancer, undefined, newRules()).tryOther(new Set('a'))?.node).toBe('c');
   });
 });
 
@@ -60,12 +60,12 @@ describe('hedged attempts', () => {
     [false, 'ab'],
   ])('when `mayRepeatThere` returns %s, attempts go to the nodes %s', async (mayReturn, expected) => {
     const send = vi.fn((_node: string) => Promise.reject(failure));
-    const nodes = new AttemptNodes(new RoundRobin(['a', 'b']), undefined, newRules());
+    const nodes = new AttemptTracker(new RoundRobin(['a', 'b']), undefined, newRules());
     const hedge = new Hedge(nodes, {
       send,
       delayMs: 10,
       maxAttempts: 3,
-      mayRepeat: () => true,
+      mayRetry: () => true,
       mayRepeatThere: () => mayReturn,
     });
     await expect(hedge.run()).rejects.toBe(failure);
@@ -78,8 +78,8 @@ describe('hedged attempts', () => {
       const rules = { ...newRules(), isAnswer: () => isAnswer };
       const send = (node: string) =>
         node === 'a' ? new Promise((resolve) => rules.clock.after(50, () => resolve('slow'))) : Promise.reject(failure);
-      const nodes = new AttemptNodes(new RoundRobin(['a', 'b']), undefined, rules);
-      const ended = new Hedge(nodes, { send, delayMs: 10, maxAttempts: 2, mayRepeat: () => false })
+      const nodes = new AttemptTracker(new RoundRobin(['a', 'b']), undefined, rules);
+      const ended = new Hedge(nodes, { send, delayMs: 10, maxAttempts: 2, mayRetry: () => false })
         .run()
         .catch((error: unknown) => error);
       await rules.clock.run(50);

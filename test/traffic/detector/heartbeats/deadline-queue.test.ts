@@ -82,7 +82,7 @@ describe('DeadlineQueue', () => {
     const queue = new DeadlineQueue(16);
     const count = budget(10_000, 100_000);
     for (let index = 0; index < count; index++) queue.set(index, 5000 * nextRandom(random));
-    expect(queue.looks).toBe(0);
+    expect(queue.reads).toBe(0);
     // For one minute, each due entry is rescheduled about five seconds later.
     let [taken, wakes] = [0, 0];
     for (let now = queue.nextAt; now < 60_000; now = queue.nextAt) {
@@ -94,7 +94,7 @@ describe('DeadlineQueue', () => {
     }
     expect(taken).toBeGreaterThan(12 * count);
     expect(wakes).toBeLessThanOrEqual(60_000 / 16);
-    expect(queue.looks).toBeLessThan(1.1 * taken);
+    expect(queue.reads).toBeLessThan(1.1 * taken);
   });
 
   it('finds the next deadline cheaply when few of 100,000 indexes are set', () => {
@@ -106,7 +106,7 @@ describe('DeadlineQueue', () => {
       expect(queue.take(now + 512)).toEqual([5]);
       expect(queue.nextAt).toBe(16_000);
     }
-    expect(queue.looks).toBeLessThan(15 * 70);
+    expect(queue.reads).toBeLessThan(15 * 70);
   });
 
   it('rejects a `tickMs` of 0', () => {

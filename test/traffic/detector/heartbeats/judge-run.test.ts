@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { judgeRun } from '../../../../src/traffic/detector/heartbeats/peer.js';
+import { classifyIncarnation } from '../../../../src/traffic/detector/heartbeats/peer.js';
 import { runOf } from './any-message.js';
 
 const [first, second, third] = [runOf(2, 1), runOf(2, 2), runOf(2, 3)];
@@ -55,5 +55,5 @@ it.each([
     'begins',
   ],
 ] as const)('classifies %s', (_, peer, message, verdict) => {
-  expect(judgeRun(peer, message)).toBe(verdict);
+  expect(classifyIncarnation(peer, message)).toBe(verdict);
 });

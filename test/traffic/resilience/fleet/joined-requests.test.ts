@@ -1,7 +1,7 @@
 import { describe, expect, it, vi } from 'vitest';
 import { VirtualClock } from 'quorate/testing';
 import { deferred, type Deferred } from '../../../../src/base/waiting/index.js';
-import { JoinedRequests } from '../../../../src/traffic/resilience/fleet/joined-requests.js';
+import { ChargeBatcher } from '../../../../src/traffic/resilience/fleet/charge-batcher.js';
 import type { Charge } from '../../../../src/traffic/resilience/fleet/limit-store.js';
 
 function setUp(isPooled: boolean) {
@@ -17,8 +17,8 @@ function setUp(isPooled: boolean) {
     return answer.promise;
   };
   const store = { name: 'the store', prefix: '', timeoutMs: 70, batchSize: 2, isPooled, charge };
-  const requests = new JoinedRequests({ store, capacity: 10, timeoutMs: 70, retryMs: 300, clock, report: () => {} });
-  const ask = (...keys: string[]) => Promise.all(keys.map((key) => requests.ask(key, 3)));
+  const requests = new ChargeBatcher({ store, capacity: 10, timeoutMs: 70, retryMs: 300, clock, report: () => {} });
+  const ask = (...keys: string[]) => Promise.all(keys.map((key) => requests.charge(key, 3)));
   return { clock, batches, answers, signals, requests, ask };
 }
 
@@ -65,7 +65,7 @@ describe('joined requests', () => {
 
   it('go to a pool one at a time, and keys take turns', async () => {
     const { clock, batches, answers, requests } = setUp(true);
-    for (const key of ['a', 'b', 'c']) for (const cost of [1, 2]) void requests.ask(key, cost);
+    for (const key of ['a', 'b', 'c']) for (const cost of [1, 2]) void requests.charge(key, cost);
     for (let i = 0; i < 3; i++) {
       await clock.run(0);
       expect(batches).toHaveLength(i + 1);
@@ -119,7 +119,7 @@ it('the late answer to a probe does not end an outage', async () => {
 it('at most 10,000 charges wait behind the request that a pool has', async () => {
   const { clock, requests, ask } = setUp(true);
   const asked = ask(...Array.from({ length: 10_002 }, (_, i) => String(i)));
-  const oneMore = requests.ask('more', 3).catch((error: unknown) => error);
+  const oneMore = requests.charge('more', 3).catch((error: unknown) => error);
   await Promise.all([asked, clock.run(100)]);
   expect(await oneMore).toMatchObject({ code: 'overloaded' });
 });

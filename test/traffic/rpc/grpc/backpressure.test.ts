@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { ClosedError } from '../../../../src/entries/core.js';
 import { VirtualClock } from '../../../../src/entries/testing.js';
-import { Memory } from '../../../../src/traffic/rpc/memory.js';
+import { MessageMemory } from '../../../../src/traffic/rpc/memory.js';
 import { LARGE, MemoryCalls } from './memory-calls.js';
 
 let clock: VirtualClock;
@@ -146,11 +146,11 @@ describe('stream items', () => {
 });
 
 it('many connections with small reservations leave memory for a new connection', () => {
-  const { sending } = new Memory(clock, 1000);
+  const { sending } = new MessageMemory(clock, 1000);
   const callOn = (connection: object) => ({ connection, stalled() {} });
   const stalled = Array.from({ length: 40 }, () => ({}));
   for (let round = 0; round < 9; round++) for (const one of stalled) void sending.reserve(callOn(one), 7);
-  expect([stalled[0]!, {}].map((one) => sending.hasRoom(callOn(one)))).toEqual([false, true]);
+  expect([stalled[0]!, {}].map((one) => sending.hasCapacity(callOn(one)))).toEqual([false, true]);
 });
 
 describe('unary responses', () => {

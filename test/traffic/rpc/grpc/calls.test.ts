@@ -3,17 +3,17 @@ import { expect, it, vi } from 'vitest';
 import { ClosedError } from 'quorate/core';
 import { rpcServer } from 'quorate/rpc';
 import { VirtualClock } from 'quorate/testing';
-import { Calls } from '../../../../src/traffic/rpc/grpc/calls.js';
+import { GrpcServerCalls } from '../../../../src/traffic/rpc/grpc/calls.js';
 import { services } from '../math-service.js';
 
 it('closing ends each open call with UNAVAILABLE, and each is counted until its stream closes', () => {
   const clock = new VirtualClock();
   const server = rpcServer({ services, clock });
-  const calls = new Calls({ maxCalls: 3, maxMessageBytes: 9, compresses: false }, clock, () => {});
+  const calls = new GrpcServerCalls({ maxCalls: 3, maxMessageBytes: 9, compresses: false }, clock, () => {});
   const respond = vi.fn();
   const streams = [1, 2, 3].map(() => Object.assign(new PassThrough(), { respond, close() {} }));
   const fields = { ':path': '/math/echo', 'content-type': 'application/grpc+json' };
-  for (const stream of streams) calls.take(stream as never, fields, 'ann', server);
+  for (const stream of streams) calls.accept(stream as never, fields, 'ann', server);
   calls.close(new ClosedError('the server'));
   expect(respond.mock.calls.map(([head]) => head['grpc-status'])).toEqual(['14', '14', '14']);
   streams[1]!.emit('close');

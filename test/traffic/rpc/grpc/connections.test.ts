@@ -1,6 +1,6 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { VirtualClock } from 'quorate/testing';
-import { unlessThrown } from '../../../../src/base/core/returned.js';
+import { tryOrUndefined } from '../../../../src/base/core/callback-results.js';
 import { checkGrpcOptions } from '../../../../src/traffic/rpc/grpc/client-options.js';
 import { Connections } from '../../../../src/traffic/rpc/grpc/connections.js';
 import { bare, bareTcp } from './client-scene.js';
@@ -18,7 +18,7 @@ it('stops all calls that wait for servers that were removed, and no others', asy
   const { connections } = setUp();
   const stopped: number[] = [];
   for (let i = 0; i < 9; i++) connections.to(addresses[i % 3]!).add({ start: () => 1, stop: () => stopped.push(i) });
-  connections.keep([addresses[1]!]);
+  connections.retainOnly([addresses[1]!]);
   expect(stopped).toEqual([0, 3, 6, 2, 5, 8]);
 });
 
@@ -26,7 +26,7 @@ it('reports a silent server once, at the seventh failure in a row', async () => 
   const { address } = await bareTcp();
   const { clock, report, connections } = setUp();
   const reports = Array.from({ length: 8 }, () => {
-    unlessThrown(() => connections.to(address));
+    tryOrUndefined(() => connections.to(address));
     clock.advance(10_000);
     return report.mock.calls.length;
   });
@@ -47,7 +47,7 @@ it('retires a connection after 900 resets, of which it forgets one every 35 ms',
     };
     connection.add(call);
   });
-  connection.answered();
+  connection.markAnswered();
   for (let i = 0; i < 900; i++) connection.countReset();
   clock.advance(35);
   connection.countReset();

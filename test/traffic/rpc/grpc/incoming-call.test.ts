@@ -5,7 +5,7 @@ import { messagePackCodec } from 'quorate/codec';
 import { implement, rpcServer } from 'quorate/rpc';
 import { VirtualClock } from 'quorate/testing';
 import { envelope } from '../../../../src/traffic/rpc/envelopes.js';
-import { Memory } from '../../../../src/traffic/rpc/memory.js';
+import { MessageMemory } from '../../../../src/traffic/rpc/memory.js';
 import { GrpcCall } from '../../../../src/traffic/rpc/grpc/incoming-call.js';
 import { handlers, math } from '../math-service.js';
 
@@ -20,7 +20,7 @@ function setUp() {
   const call = new GrpcCall(stream as unknown as ServerHttp2Stream, fields, 'ann', server, {
     maxMessageBytes: 9,
     compresses: true,
-    memory: new Memory(clock),
+    memory: new MessageMemory(clock),
     report() {},
   });
   stream.emit('data', envelope(0, messagePackCodec().encode(1)));

@@ -3,7 +3,7 @@ import type { Clock } from '../../../../src/entries/core.js';
 import * as rpc from '../../../../src/entries/rpc.js';
 import { envelope } from '../../../../src/traffic/rpc/envelopes.js';
 import type { ServedCall } from '../../../../src/traffic/rpc/call-context.js';
-import { Calls } from '../../../../src/traffic/rpc/grpc/calls.js';
+import { GrpcServerCalls } from '../../../../src/traffic/rpc/grpc/calls.js';
 
 /** The server has room for four messages of this size in each direction. */
 export const LARGE = 200_000;
@@ -85,7 +85,7 @@ class MemoryStream extends Duplex {
 export class MemoryCalls {
   readonly codes: string[] = [];
   readonly errors: unknown[] = [];
-  readonly calls: Calls;
+  readonly calls: GrpcServerCalls;
   handled = 0;
   readonly #server: rpc.RpcServer;
   readonly #sessions: Record<string, object> = {};
@@ -106,7 +106,7 @@ export class MemoryCalls {
     const middleware = [rpc.logging(({ code }) => this.codes.push(code))];
     const limits = { maxCalls: 10_000, maxMessageBytes: LARGE, compresses: false };
     this.#server = rpc.rpcServer({ services: [handlers], middleware, clock });
-    this.calls = new Calls(limits, clock, (error) => this.errors.push(error), 0);
+    this.calls = new GrpcServerCalls(limits, clock, (error) => this.errors.push(error), 0);
   }
 
   /** Opens a call on the named connection, or on one of its own. */
@@ -114,7 +114,7 @@ export class MemoryCalls {
     const stream = new MemoryStream().on('error', () => {});
     stream.session = connection === undefined ? {} : (this.#sessions[connection] ??= {});
     const fields = { ':path': `/s/${method}`, 'content-type': 'application/grpc+json', ...more };
-    this.calls.take(stream as never, fields, 'ann', this.#server);
+    this.calls.accept(stream as never, fields, 'ann', this.#server);
     return stream;
   }
 }

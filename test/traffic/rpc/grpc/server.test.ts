@@ -7,7 +7,7 @@ import { deferred } from '../../../../src/base/waiting/index.js';
 import * as rpc from '../../../../src/entries/rpc.js';
 import { openGrpcServer } from '../../../../src/entries/rpc/grpc.js';
 import { envelope } from '../../../../src/traffic/rpc/envelopes.js';
-import { FIRST_BYTES_MS } from '../../../../src/traffic/rpc/grpc/one-port.js';
+import { FIRST_BYTES_MS } from '../../../../src/traffic/rpc/grpc/shared-port.js';
 import { Relay } from '../../../support/relay.js';
 import { answerOf, begin, dial, frame, send, serve } from './scene.js';
 import { any, roundTrip, start } from './server-scene.js';

@@ -6,12 +6,12 @@ import type { WebSocketServer } from 'ws';
 import { formatAddress } from '../../../../base/core/address.js';
 import type { ByteStream, StreamRefusal } from '../../stream/byte-stream.js';
 import { listen } from '../../tcp/address.js';
-import { Arrivals, ArrivingStream } from '../../tcp/arriving-stream.js';
+import { PendingStreams, PendingStream } from '../../tcp/pending-stream.js';
 import { refusalByTls } from '../../tcp/certificate.js';
 import type { CheckedTls } from '../../tcp/tls-options.js';
-import { PLAIN, type Ws } from './load-ws.js';
+import { WS_OPTIONS, type Ws } from './load-ws.js';
 import type { CheckedWebSocketOptions } from './options.js';
-import { pathOf, takeUpgrades } from './shared-server.js';
+import { pathOf, handleUpgrades } from './shared-server.js';
 import { WsStream } from './ws-stream.js';
 
 /** The first byte of a TLS handshake. */
@@ -29,15 +29,19 @@ export class Acceptor {
   readonly #owned: boolean;
   readonly #upgrades: WebSocketServer;
   /** The streams whose upgrade `ws` is handling. Keyed by socket, which is how `ws` reports a bad request. */
-  readonly #upgrading = new WeakMap<Duplex, ArrivingStream>();
+  readonly #upgrading = new WeakMap<Duplex, PendingStream>();
   /** Stops accepting upgrades. */
   #stop: () => void = () => {};
 
-  private constructor(options: CheckedWebSocketOptions, { WebSocketServer }: Ws, given: Server | SecureServer | null) {
+  private constructor(
+    options: CheckedWebSocketOptions,
+    { WebSocketServer }: Ws,
+    userServer: Server | SecureServer | null,
+  ) {
     this.#options = options;
-    this.#owned = given === null;
-    this.#server = given ?? makeServer(options);
-    this.#upgrades = new WebSocketServer({ noServer: true, clientTracking: false, ...PLAIN });
+    this.#owned = userServer === null;
+    this.#server = userServer ?? makeServer(options);
+    this.#upgrades = new WebSocketServer({ noServer: true, clientTracking: false, ...WS_OPTIONS });
     this.#upgrades.on('wsClientError', (error, socket) => this.#badRequest(error, socket));
   }
 
@@ -64,8 +68,8 @@ export class Acceptor {
   }
 
   listen(accept: (stream: ByteStream) => void, failed: (error: Error) => void): void {
-    if (this.#owned) this.#listenAlone(accept, failed);
-    else this.#listenBesides(accept);
+    if (this.#owned) this.#listenOnOwnServer(accept, failed);
+    else this.#listenOnUserServer(accept);
   }
 
   /** Replaces the certificates of the acceptor's own TLS server. */
@@ -79,23 +83,23 @@ export class Acceptor {
   }
 
   /** On the acceptor's own server, every connection counts toward the limits as soon as it is accepted. */
-  #listenAlone(accept: (stream: ByteStream) => void, failed: (error: Error) => void): void {
+  #listenOnOwnServer(accept: (stream: ByteStream) => void, failed: (error: Error) => void): void {
     const server = this.#server;
-    const arrivals = new Arrivals();
+    const pendingStreams = new PendingStreams();
     server.on('error', failed);
-    server.on('connection', (socket: Socket) => accept(arrivals.add(socket)));
+    server.on('connection', (socket: Socket) => accept(pendingStreams.add(socket)));
     server.on('clientError', (error: NodeJS.ErrnoException, socket: Socket) => {
-      const stream = arrivals.take(socket);
+      const stream = pendingStreams.take(socket);
       if (stream === null || error.code === 'ECONNRESET') socket.destroy();
-      else stream.failed(error, refusalOf(error), socket);
+      else stream.fail(error, refusalOf(error), socket);
     });
     server.on('request', (request: IncomingMessage, response: ServerResponse) => {
       response.writeHead(426, { connection: 'close', upgrade: 'websocket' }).end();
       const refusal: StreamRefusal = { reason: 'malformed', detail: 'it asked for something other than a WebSocket' };
-      arrivals.take(request.socket)?.failed(null, refusal, request.socket);
+      pendingStreams.take(request.socket)?.fail(null, refusal, request.socket);
     });
     const upgrade = (request: IncomingMessage, _stream: Duplex, head: Buffer): void => {
-      const stream = arrivals.take(request.socket);
+      const stream = pendingStreams.take(request.socket);
       if (stream === null) request.socket.destroy();
       else this.#upgrade(stream, request, head);
     };
@@ -104,38 +108,38 @@ export class Acceptor {
   }
 
   /** On the user's server, a connection counts toward the limits only once it requests an upgrade on this path. */
-  #listenBesides(accept: (stream: ByteStream) => void): void {
-    this.#stop = takeUpgrades(this.#server, this.#options.path, (request, head) => {
-      const stream = new ArrivingStream(request.socket);
+  #listenOnUserServer(accept: (stream: ByteStream) => void): void {
+    this.#stop = handleUpgrades(this.#server, this.#options.path, (request, head) => {
+      const stream = new PendingStream(request.socket);
       accept(stream);
       if (!request.socket.destroyed) this.#upgrade(stream, request, head);
     });
   }
 
-  #upgrade(stream: ArrivingStream, request: IncomingMessage, head: Buffer): void {
+  #upgrade(stream: PendingStream, request: IncomingMessage, head: Buffer): void {
     const { path, origins, keepAliveMs, tls } = this.#options;
     const { socket } = request;
     const { origin } = request.headers;
     if (hasBody(request)) {
-      stream.failed(null, { reason: 'malformed', detail: 'its request has a body' }, socket, BAD_REQUEST);
+      stream.fail(null, { reason: 'malformed', detail: 'its request has a body' }, socket, BAD_REQUEST);
     } else if (pathOf(request) !== path) {
-      stream.failed(null, { reason: 'malformed', detail: 'it asked for another path' }, socket, NOT_FOUND);
+      stream.fail(null, { reason: 'malformed', detail: 'it asked for another path' }, socket, NOT_FOUND);
     } else if (origin !== undefined && !origins.includes(origin) && !origins.includes('*')) {
       const detail = `it is a page from ${JSON.stringify(origin.slice(0, 200))}, which is not among the option origins`;
-      stream.failed(null, { reason: 'origin', detail }, socket, FORBIDDEN);
+      stream.fail(null, { reason: 'origin', detail }, socket, FORBIDDEN);
     } else {
       const { remote, host } = stream;
       const certified = tls?.clientCertificates === true;
       this.#upgrading.set(socket, stream);
       this.#upgrades.handleUpgrade(request, socket, head, (ws) =>
-        stream.arrived(new WsStream(ws, socket, { remote, host, keepAliveMs, certified })),
+        stream.upgrade(new WsStream(ws, socket, { remote, host, keepAliveMs, certified })),
       );
     }
   }
 
   #badRequest(error: Error, socket: Duplex): void {
     const refusal: StreamRefusal = { reason: 'malformed', detail: `its request is wrong: ${error.message}` };
-    this.#upgrading.get(socket)?.failed(error, refusal, socket as Socket, BAD_REQUEST);
+    this.#upgrading.get(socket)?.fail(error, refusal, socket as Socket, BAD_REQUEST);
   }
 }
 

@@ -1,5 +1,5 @@
 import type { WebSocket, WebSocketServer } from 'ws';
-import { exportsOf, notLoaded, olderThan } from '../../../../base/core/optional-package.js';
+import { exportsOf, missingPackageError, outdatedVersionError } from '../../../../base/core/optional-package.js';
 import { MAX_MESSAGE_BYTES } from '../message.js';
 
 /** The parts of the `ws` package that the transport uses. */
@@ -11,7 +11,7 @@ export interface Ws {
 /**
  * Options for all WebSockets. Compression is off: it costs memory per connection, and can leak encrypted data (CRIME).
  */
-export const PLAIN = { maxPayload: MAX_MESSAGE_BYTES, perMessageDeflate: false };
+export const WS_OPTIONS = { maxPayload: MAX_MESSAGE_BYTES, perMessageDeflate: false };
 
 /**
  * Loads the package `ws`, an optional peer dependency.
@@ -22,10 +22,10 @@ export async function loadWs(): Promise<Ws> {
   try {
     const ws = exportsOf(await import('ws'));
     // Bun has a module of its own under this name.
-    if (!('bun' in process.versions) && !limitsPongs(ws)) throw olderThan('ws', '8.23');
+    if (!('bun' in process.versions) && !limitsPongs(ws)) throw outdatedVersionError('ws', '8.23');
     return ws;
   } catch (cause) {
-    throw notLoaded('ws', 'the WebSocket transport for Node.js', cause);
+    throw missingPackageError('ws', 'the WebSocket transport for Node.js', cause);
   }
 }
 

@@ -4,7 +4,7 @@ import type { HostPort } from '../../../../base/core/address.js';
 import { InvalidOptionError } from '../../../../base/core/errors.js';
 import { checkList, checkOptionKeys, checkOptions } from '../../../../base/core/options.js';
 import { warnOfUnsetSecret } from '../../secrets.js';
-import { checkStreamOptions, milliseconds, STREAM_KEYS, type CheckedStreamOptions } from '../../stream/options.js';
+import { checkStreamOptions, checkMilliseconds, STREAM_KEYS, type CheckedStreamOptions } from '../../stream/options.js';
 import { checkListen } from '../../tcp/address.js';
 import { checkTls, type CheckedTls, type TlsOptions } from '../../tcp/tls-options.js';
 import type { WebSocketTransportOptions } from '../../websocket.js';
@@ -84,10 +84,10 @@ export function checkWebSocketOptions(options: WebSocketNodeTransportOptions): C
   warnOfUnsetSecret(options);
   return {
     stream: checkStreamOptions(options, checkAddress, PING_INTERVAL_MS),
-    ...checkPlace(listen),
+    ...checkListenOption(listen),
     origins: checkOrigins(options.origins ?? []),
     tls: tls === undefined ? null : checkTls(id, tls, listen !== null && !('server' in listen)),
-    keepAliveMs: milliseconds('keepAliveMs', options.keepAliveMs ?? 10_000, 0),
+    keepAliveMs: checkMilliseconds('keepAliveMs', options.keepAliveMs ?? 10_000, 0),
     WebSocket: WebSocket ?? null,
   };
 }
@@ -99,7 +99,7 @@ export function checkSecureUrl(option: string, address: unknown): string {
   throw new InvalidOptionError(option, address, 'a URL wss://..., because the option tls is set');
 }
 
-function checkPlace(listen: WebSocketListen | null): Pick<CheckedWebSocketOptions, 'listen' | 'path'> {
+function checkListenOption(listen: WebSocketListen | null): Pick<CheckedWebSocketOptions, 'listen' | 'path'> {
   if (listen === null) return { listen, path: '/' };
   checkOptionKeys('listen', listen, 'host port server path');
   const path = (listen as Partial<WebSocketListen> | undefined)?.path ?? '/';
@@ -127,6 +127,6 @@ function checkOrigins(origins: readonly string[]): readonly string[] {
 function isOrigin(origin: unknown): boolean {
   if (origin === '*' || origin === 'null') return true;
   if (typeof origin !== 'string' || !URL.canParse(origin)) return false;
-  const { origin: known } = new URL(origin);
-  return known === 'null' ? /^[a-z][a-z0-9+.-]*:\/\/[^\s/?#@]*$/.test(origin) : known === origin;
+  const { origin: parsedOrigin } = new URL(origin);
+  return parsedOrigin === 'null' ? /^[a-z][a-z0-9+.-]*:\/\/[^\s/?#@]*$/.test(origin) : parsedOrigin === origin;
 }

@@ -4,10 +4,10 @@ import type { Duplex } from 'node:stream';
 import { QuorateError } from '../../../../base/core/errors.js';
 
 /** Accepts or refuses a WebSocket upgrade request. */
-export type TakeUpgrade = (request: IncomingMessage, head: Buffer) => void;
+export type UpgradeHandler = (request: IncomingMessage, head: Buffer) => void;
 
 /** The user-supplied servers, shared by all transports in this process. */
-const shared = new WeakMap<Server | SecureServer, SharedServer>();
+const sharedServers = new WeakMap<Server | SecureServer, SharedServer>();
 
 /**
  * Routes the upgrade requests for one path of a user's server to `handler`. Requests for unregistered paths are left to
@@ -16,62 +16,64 @@ const shared = new WeakMap<Server | SecureServer, SharedServer>();
  * @returns a function that unregisters the handler
  * @throws QuorateError with code `address-in-use` if another transport has that path
  */
-export function takeUpgrades(server: Server | SecureServer, path: string, take: TakeUpgrade): () => void {
-  const known = shared.get(server) ?? new SharedServer(server);
-  shared.set(server, known);
-  return known.add(path, take);
+export function handleUpgrades(server: Server | SecureServer, path: string, handler: UpgradeHandler): () => void {
+  const sharedServer = sharedServers.get(server) ?? new SharedServer(server);
+  sharedServers.set(server, sharedServer);
+  return sharedServer.add(path, handler);
 }
 
 /** The hook with which newer Node.js versions decide whether to upgrade a request. */
-interface AskingServer {
+interface UpgradeHook {
   shouldUpgradeCallback?: (request: IncomingMessage) => boolean;
 }
 
 class SharedServer {
-  readonly #server: (Server | SecureServer) & AskingServer;
-  readonly #takers = new Map<string, TakeUpgrade>();
-  #former: AskingServer['shouldUpgradeCallback'];
+  readonly #server: (Server | SecureServer) & UpgradeHook;
+  readonly #handlers = new Map<string, UpgradeHandler>();
+  #previousHook: UpgradeHook['shouldUpgradeCallback'];
 
   constructor(server: Server | SecureServer) {
     this.#server = server;
   }
 
-  add(path: string, take: TakeUpgrade): () => void {
-    if (this.#takers.has(path)) {
+  add(path: string, handler: UpgradeHandler): () => void {
+    if (this.#handlers.has(path)) {
       const remedy = 'close that transport first, or choose another listen.path';
       throw new QuorateError('address-in-use', `a transport listens on ${path} of this server already; ${remedy}`);
     }
-    if (this.#takers.size === 0) this.#listen();
-    this.#takers.set(path, take);
+    if (this.#handlers.size === 0) this.#listen();
+    this.#handlers.set(path, handler);
     return () => {
-      if (this.#takers.get(path) !== take) return;
-      this.#takers.delete(path);
-      if (this.#takers.size === 0) this.#stop();
+      if (this.#handlers.get(path) !== handler) return;
+      this.#handlers.delete(path);
+      if (this.#handlers.size === 0) this.#stop();
     };
   }
 
   #listen(): void {
     this.#server.on('upgrade', this.#upgrade);
-    this.#former = this.#server.shouldUpgradeCallback;
-    if (this.#former !== undefined) this.#server.shouldUpgradeCallback = this.#shouldUpgrade;
+    this.#previousHook = this.#server.shouldUpgradeCallback;
+    if (this.#previousHook !== undefined) this.#server.shouldUpgradeCallback = this.#shouldUpgrade;
   }
 
   #stop(): void {
     this.#server.off('upgrade', this.#upgrade);
-    if (this.#server.shouldUpgradeCallback === this.#shouldUpgrade) this.#server.shouldUpgradeCallback = this.#former!;
+    if (this.#server.shouldUpgradeCallback === this.#shouldUpgrade)
+      this.#server.shouldUpgradeCallback = this.#previousHook!;
   }
 
   readonly #shouldUpgrade = (request: IncomingMessage): boolean =>
-    (isWebSocket(request) || this.#server.listenerCount('upgrade') > 1) && this.#former!.call(this.#server, request);
+    (isWebSocket(request) || this.#server.listenerCount('upgrade') > 1) &&
+    this.#previousHook!.call(this.#server, request);
 
   /**
    * Uses `request.socket`, because newer Node.js versions pass a different stream while the request body is incomplete.
    */
   readonly #upgrade = (request: IncomingMessage, _stream: Duplex, head: Buffer): void => {
-    const taker = this.#takers.get(pathOf(request));
-    if (isWebSocket(request) && taker !== undefined) taker(request, head);
+    const handler = this.#handlers.get(pathOf(request));
+    if (isWebSocket(request) && handler !== undefined) handler(request, head);
     else if (this.#server.listenerCount('upgrade') > 1) return;
-    else if (isWebSocket(request)) [...this.#takers.values()][0]!(request, head);
+    else if (isWebSocket(request)) [...this.#handlers.values()][0]!(request, head);
     else serveWithoutUpgrade(this.#server, request, head);
   };
 }

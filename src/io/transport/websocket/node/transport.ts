@@ -1,5 +1,5 @@
 import { QuorateError } from '../../../../base/core/errors.js';
-import { SecureNode, type SecureEdge, type SecureTransport } from '../../tcp/secure-node.js';
+import { SecureNode, type SecureConnector, type SecureTransport } from '../../tcp/secure-node.js';
 import type { TlsOptions } from '../../tcp/tls-options.js';
 import type { CheckedWebSocketOptions } from './options.js';
 
@@ -27,8 +27,8 @@ export interface WebSocketTransport extends SecureTransport {
 export class WebSocketNode extends SecureNode implements WebSocketTransport {
   readonly #ownsServer: boolean;
 
-  constructor(options: CheckedWebSocketOptions, edge: SecureEdge) {
-    super(options, edge);
+  constructor(options: CheckedWebSocketOptions, connector: SecureConnector) {
+    super(options, connector);
     this.#ownsServer = options.listen === null || !('server' in options.listen);
   }
 

@@ -4,7 +4,7 @@ import type { WebSocket } from 'ws';
 import type { ByteStream, ByteStreamListener, PeerCertificate, StreamRefusal } from '../../stream/byte-stream.js';
 import { peerCertificate, refusalByTls } from '../../tcp/certificate.js';
 import { keepAlive } from '../../tcp/socket-stream.js';
-import { inMessages } from '../message.js';
+import { sendInParts } from '../message.js';
 
 /** Options of {@link WsStream}. */
 export interface WsStreamOptions {
@@ -37,8 +37,8 @@ export class WsStream implements ByteStream {
       this.#error = error;
       ws.terminate(); // skip the close handshake; `close` still follows
     });
-    if (socket === null) ws.once('upgrade', (response) => this.#over(response.socket));
-    else this.#over(socket);
+    if (socket === null) ws.once('upgrade', (response) => this.#attachSocket(response.socket));
+    else this.#attachSocket(socket);
   }
 
   get certificate(): PeerCertificate | null {
@@ -62,7 +62,7 @@ export class WsStream implements ByteStream {
     const sent = (error?: Error | null): void => {
       if (!error) written();
     };
-    inMessages(bytes, (part, last) => (last ? ws.send(part, sent) : ws.send(part)));
+    sendInParts(bytes, (part, last) => (last ? ws.send(part, sent) : ws.send(part)));
   }
 
   end(): void {
@@ -73,7 +73,7 @@ export class WsStream implements ByteStream {
     this.#ws.terminate();
   }
 
-  #over(socket: Socket): void {
+  #attachSocket(socket: Socket): void {
     const { keepAliveMs, certified } = this.#options;
     keepAlive(socket, keepAliveMs);
     if (!certified) return;

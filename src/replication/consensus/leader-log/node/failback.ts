@@ -20,12 +20,12 @@ export interface FailbackOptions {
  * @throws InvalidOptionError
  */
 export function resolveFailback(
-  given: FailbackOptions | undefined,
+  options: FailbackOptions | undefined,
   electionTimeoutMs: number,
 ): Required<FailbackOptions> | null {
-  if (given === undefined) return null;
-  checkOptions('failback', given, "an object with the id of the preferred member, such as { to: 'a' }");
-  const { to, afterMs = 30 * electionTimeoutMs } = checkOptionKeys('failback', given, 'to afterMs');
+  if (options === undefined) return null;
+  checkOptions('failback', options, "an object with the id of the preferred member, such as { to: 'a' }");
+  const { to, afterMs = 30 * electionTimeoutMs } = checkOptionKeys('failback', options, 'to afterMs');
   return {
     to: checkNodeId('failback.to', to),
     afterMs: checkNumber('failback.afterMs', afterMs, { min: 0, integer: false }),
@@ -89,7 +89,7 @@ export async function runFailback(node: Node, host: Host, settings: Settings): P
 /** Tracks a voter's health. A voter is healthy while it responds, and stores each committed entry, within a timeout. */
 class FollowerHealth {
   readonly #id: NodeId;
-  readonly #limitMs: number;
+  readonly #timeoutMs: number;
   #since = Infinity;
   /**
    * A recent commit index that the follower must reach. Under load, even a healthy follower may always trail the latest
@@ -97,9 +97,9 @@ class FollowerHealth {
    */
   #target = { term: 0, index: 0, at: -Infinity };
 
-  constructor(id: NodeId, limitMs: number) {
+  constructor(id: NodeId, timeoutMs: number) {
     this.#id = id;
-    this.#limitMs = limitMs;
+    this.#timeoutMs = timeoutMs;
   }
 
   /**
@@ -108,10 +108,10 @@ class FollowerHealth {
    */
   healthySince({ term, peers, commitIndex }: Status, now: number): number {
     const peer = peers.find(({ id }) => id === this.#id);
-    const answers = peer !== undefined && peer.voter && peer.silentMs < this.#limitMs;
-    const isBroken = !answers || term !== this.#target.term || now - this.#target.at > this.#limitMs;
-    if (!isBroken && peer.matchIndex < this.#target.index) return this.#since;
-    this.#since = isBroken ? Infinity : Math.min(this.#since, now);
+    const isResponsive = peer !== undefined && peer.voter && peer.silentMs < this.#timeoutMs;
+    const mustReset = !isResponsive || term !== this.#target.term || now - this.#target.at > this.#timeoutMs;
+    if (!mustReset && peer.matchIndex < this.#target.index) return this.#since;
+    this.#since = mustReset ? Infinity : Math.min(this.#since, now);
     this.#target = { term, index: Math.max(1, commitIndex), at: now };
     return this.#since;
   }

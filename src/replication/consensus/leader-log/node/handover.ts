@@ -5,7 +5,7 @@ import type { ResolvedLeaderLogOptions } from '../options.js';
 import type { LeaderLogState } from '../state.js';
 
 /** A leader that is being stopped. */
-export interface Stopping<Result> {
+export interface StoppingLeader<Result> {
   readonly node: {
     read(options: CallOptions): Promise<void>;
     transferLeadership(to: null, options: CallOptions): Promise<unknown>;
@@ -17,18 +17,18 @@ export interface Stopping<Result> {
 
 /** Transfers leadership, if there is a successor, and waits until this node's proposals have been applied. */
 export async function handOver<Result>(
-  stopping: Stopping<Result>,
+  leader: StoppingLeader<Result>,
   commitsAlone: () => boolean,
   signal: AbortSignal,
 ): Promise<void> {
-  const { node, host, state } = stopping;
-  const expected = (error: unknown): unknown => {
+  const { node, host, state } = leader;
+  const rethrowUnexpected = (error: unknown): unknown => {
     if (!isQuorateError(error) && error !== signal.reason) throw error;
     return error;
   };
-  await hearOthers(stopping, signal);
+  await awaitHeartbeatRound(leader, signal);
   while (state.role === 'leader' && host.driver.over === null && !signal.aborted) {
-    const error = await node.transferLeadership(null, { signal }).then(() => null, expected);
+    const error = await node.transferLeadership(null, { signal }).then(() => null, rethrowUnexpected);
     if (isQuorateError(error, 'no-successor')) {
       if (!commitsAlone()) return; // no successor answers, so nothing more will be applied
       break;
@@ -37,7 +37,7 @@ export async function handOver<Result>(
   }
   if (host.driver.over !== null) return; // a closed node applies nothing
   // Only now are all earlier proposals sure to be in the log: the machine handled them before the transfer.
-  await host.log.reached(state.log.lastIndex, { signal }).catch(expected);
+  await host.log.reached(state.log.lastIndex, { signal }).catch(rethrowUnexpected);
 }
 
 /**
@@ -45,13 +45,16 @@ export async function handOver<Result>(
  * round at once. A lease read does not, so with `leaseReads` this waits one interval for the next heartbeat, and a
  * second interval for the replies.
  */
-async function hearOthers<Result>({ node, host, tuning }: Stopping<Result>, signal: AbortSignal): Promise<void> {
+async function awaitHeartbeatRound<Result>(
+  { node, host, tuning }: StoppingLeader<Result>,
+  signal: AbortSignal,
+): Promise<void> {
   if (tuning.leaseReads) {
     await host.heartbeat();
     return host.heartbeat();
   }
-  const heard = new AbortController();
-  const end = (): void => heard.abort();
+  const roundDone = new AbortController();
+  const end = (): void => roundDone.abort();
   node.read({ signal }).then(end, end);
-  await host.heartbeat(heard.signal);
+  await host.heartbeat(roundDone.signal);
 }

@@ -4,13 +4,13 @@ import { roundNumber } from '../../../log/round-trips.js';
 import { payloadBytes } from '../../entry-size.js';
 import { hasAlwaysLedAlone } from '../admission.js';
 import type { LeaderLogCommand, LeaderLogOutput } from '../commands.js';
-import { takeCommitNote } from '../commit-note.js';
+import { takeCommitMarker } from '../commit-marker.js';
 import { membersIn } from '../configuration.js';
 import type { Entry, LeaderLogRecord } from '../entry.js';
-import { isNew } from '../log.js';
+import { neverHadCommands } from '../log.js';
 import { canReach } from '../membership.js';
 import { isReplication, type LeaderLogMessage } from '../messages.js';
-import { evidenceOf } from './evidence.js';
+import { divergenceChecksOf } from './divergence-checks.js';
 import type { ResolvedNodeOptions } from './options.js';
 import { sendSample } from './samples.js';
 import { decodeEntry, encodeRecords } from '../record-codec.js';
@@ -58,8 +58,8 @@ export function hostOptionsOf<Result>(
       answered: (message) => (message.type === 'appendEntriesReply' ? roundNumber(message.term, message.round) : 0),
     },
     commitRoleOf: (message) => (message.type === 'appendEntries' ? commitRoleOf(message) : null),
-    takeCommitNote: () => takeCommitNote(state),
-    evidence: evidenceOf(state),
+    takeCommitNote: () => takeCommitMarker(state),
+    evidence: divergenceChecksOf(state),
     received: (from, message) => sendSample(options, state, from, message),
     senders: {
       isLeader: (message) => message.type === 'appendEntries' && state.admitted && message.term >= state.currentTerm,
@@ -70,7 +70,7 @@ export function hostOptionsOf<Result>(
     currentMembers: () => membersIn(currentConfiguration(state)),
     membership: () => currentConfiguration(state),
     canReach: (target, alive) => canReach(currentConfiguration(state), target, alive),
-    isNew: () => isNew(state.log),
+    isNew: () => neverHadCommands(state.log),
     isSending: () => isSendingSnapshot(state, clock.now() - tuning.electionTimeoutMs),
   };
 }

@@ -34,23 +34,23 @@ export interface Leadership<Result = unknown> extends Disposable {
   close(): void;
 }
 
-/** The parts of the node that {@link Leaderships} uses. */
+/** The parts of the node that {@link LeadershipManager} uses. */
 export interface LeadershipHost<Result> {
   readonly state: LeaderLogState;
   readonly clock: Clock;
   /** @throws ClosedError when the node no longer accepts proposals */
-  requireTaking(): void;
+  requireAccepting(): void;
   propose(update: Uint8Array): Promise<Result>;
   /** Resolves when this node has committed an entry of its term, and has applied all earlier proposals. */
   settle(signal: AbortSignal): Promise<void>;
   /** Waits before a retry. */
-  pause(): Promise<void>;
+  backOff(): Promise<void>;
 }
 
 /** One period as the primary: from `lead()` until the handle is closed, an update fails or leadership is lost. */
-interface Turn {
+interface Tenure {
   readonly epoch: number;
-  readonly over: AbortController;
+  readonly controller: AbortController;
   /** The id of the last proposal in this tenure. */
   lastId: number;
 }
@@ -59,12 +59,12 @@ interface Turn {
  * Manages a node's tenures as the primary, each with one {@link Leadership} handle. At most one tenure is open at a
  * time.
  */
-export class Leaderships<Result> {
+export class LeadershipManager<Result> {
   readonly #host: LeadershipHost<Result>;
   readonly #waiting = new Set<OpenCall<void>>();
-  #open: Turn | null = null;
+  #current: Tenure | null = null;
   /** The tenure whose updates are being batched into one proposal. */
-  #gathering: Turn | null = null;
+  #batching: Tenure | null = null;
   #overloads = 0;
 
   constructor(host: LeadershipHost<Result>) {
@@ -72,18 +72,18 @@ export class Leaderships<Result> {
   }
 
   /** Waits until this node leads, no other tenure is open, and the state machine has applied all earlier entries. */
-  async lead({ signal: given }: CallOptions = {}): Promise<Leadership<Result>> {
-    const signal = checkSignal(given);
+  async lead({ signal: rawSignal }: CallOptions = {}): Promise<Leadership<Result>> {
+    const signal = checkSignal(rawSignal);
     const { state } = this.#host;
     for (;;) {
       signal?.throwIfAborted();
-      this.#host.requireTaking();
-      if (state.role !== 'leader' || this.#open !== null) {
+      this.#host.requireAccepting();
+      if (state.role !== 'leader' || this.#current !== null) {
         await this.#nextChange(signal);
         continue;
       }
-      const turn = (this.#open = { epoch: state.currentTerm, over: new AbortController(), lastId: 0 });
-      if (await this.#settle(turn, signal)) return this.#handleOf(turn);
+      const tenure = (this.#current = { epoch: state.currentTerm, controller: new AbortController(), lastId: 0 });
+      if (await this.#settle(tenure, signal)) return this.#handleOf(tenure);
     }
   }
 
@@ -96,49 +96,49 @@ export class Leaderships<Result> {
     }
   }
 
-  async #settle(turn: Turn, signal: AbortSignal | undefined): Promise<boolean> {
+  async #settle(tenure: Tenure, signal: AbortSignal | undefined): Promise<boolean> {
     try {
-      await withAnySignal([signal, turn.over.signal], (either) => this.#host.settle(either));
+      await withAnySignal([signal, tenure.controller.signal], (either) => this.#host.settle(either));
     } catch (error) {
-      this.#end(turn, error);
+      this.#end(tenure, error);
       if (signal?.aborted === true || !isRoutine(error)) throw error;
-      await this.#host.pause();
+      await this.#host.backOff();
     }
     this.roleChanged();
-    return this.#open === turn;
+    return this.#current === tenure;
   }
 
-  #handleOf(turn: Turn): Leadership<Result> {
-    const close = (): void => this.#end(turn, endedError(turn, 'it was closed'));
-    const send = (update: Uint8Array): Promise<Result> => this.#send(turn, update);
-    return { epoch: turn.epoch, signal: turn.over.signal, send, close, [Symbol.dispose]: close };
+  #handleOf(tenure: Tenure): Leadership<Result> {
+    const close = (): void => this.#end(tenure, endedError(tenure, 'it was closed'));
+    const send = (update: Uint8Array): Promise<Result> => this.#send(tenure, update);
+    return { epoch: tenure.epoch, signal: tenure.controller.signal, send, close, [Symbol.dispose]: close };
   }
 
-  async #send(turn: Turn, update: Uint8Array): Promise<Result> {
-    const { signal } = turn.over;
-    if (signal.aborted) throw lateError(turn);
+  async #send(tenure: Tenure, update: Uint8Array): Promise<Result> {
+    const { signal } = tenure.controller;
+    if (signal.aborted) throw alreadyEndedError(tenure);
     try {
-      this.#host.requireTaking();
+      this.#host.requireAccepting();
       const overloads = this.#overloads;
       const answer = this.#host.propose(update);
       // Detect an overload synchronously. The promise rejects too late: the next update may be sent in the same tick.
-      if (this.#overloads > overloads) this.#end(turn, endedError(turn, 'too many updates are pending'));
-      else this.#gathering = turn;
+      if (this.#overloads > overloads) this.#end(tenure, endedError(tenure, 'too many updates are pending'));
+      else this.#batching = tenure;
       return await answer;
     } catch (error) {
-      if (signal.aborted && isQuorateError(error, 'not-leader')) throw lateError(turn);
-      this.#end(turn, error);
+      if (signal.aborted && isQuorateError(error, 'not-leader')) throw alreadyEndedError(tenure);
+      this.#end(tenure, error);
       throw error;
     }
   }
 
   /** Converts a proposal with a tenure's updates to `proposeInOrder`. Returns `undefined` for other commands. */
   prepare(command: LeaderLogCommand): LeaderLogCommand | undefined {
-    const turn = this.#gathering;
-    if (turn === null || command.type !== 'propose') return undefined;
-    const order = { term: turn.epoch, after: turn.lastId };
-    this.#gathering = null;
-    turn.lastId = command.id;
+    const tenure = this.#batching;
+    if (tenure === null || command.type !== 'propose') return undefined;
+    const order = { term: tenure.epoch, after: tenure.lastId };
+    this.#batching = null;
+    tenure.lastId = command.id;
     return { ...command, type: 'proposeInOrder', order };
   }
 
@@ -147,8 +147,8 @@ export class Leaderships<Result> {
    *
    * @throws QuorateError with code `leadership-open`
    */
-  requireNone(): void {
-    if (this.#open === null) return;
+  requireNoTenure(): void {
+    if (this.#current === null) return;
     const remedy = 'send the command through that handle, or close the handle first';
     throw new QuorateError(
       'leadership-open',
@@ -164,22 +164,22 @@ export class Leaderships<Result> {
   /** Called when the node may have gained or lost leadership. */
   roleChanged(): void {
     const { role, currentTerm } = this.#host.state;
-    const turn = this.#open;
-    if (turn !== null && (role !== 'leader' || currentTerm !== turn.epoch))
-      this.#end(turn, endedError(turn, 'the node is no longer the leader'));
+    const tenure = this.#current;
+    if (tenure !== null && (role !== 'leader' || currentTerm !== tenure.epoch))
+      this.#end(tenure, endedError(tenure, 'the node is no longer the leader'));
     else this.#wake();
   }
 
   /** Called when the node has closed or failed. Rejects the waiting calls, and ends the open tenure. */
   close(reason: unknown): void {
     for (const call of this.#waiting) call.reject(reason);
-    if (this.#open !== null) this.#end(this.#open, reason);
+    if (this.#current !== null) this.#end(this.#current, reason);
   }
 
-  #end(turn: Turn, reason: unknown): void {
-    if (this.#open !== turn) return;
-    this.#open = null;
-    turn.over.abort(reason);
+  #end(tenure: Tenure, reason: unknown): void {
+    if (this.#current !== tenure) return;
+    this.#current = null;
+    tenure.controller.abort(reason);
     this.#wake();
   }
 
@@ -188,16 +188,16 @@ export class Leaderships<Result> {
   }
 }
 
-function endedError({ epoch }: Turn, why: string, cause?: unknown): QuorateError {
+function endedError({ epoch }: Tenure, why: string, cause?: unknown): QuorateError {
   const remedy = 'discard any uncommitted state, and call lead() again';
   return new QuorateError('leadership-ended', `the leadership of epoch ${epoch} is over, since ${why}; ${remedy}`, {
     cause,
   });
 }
 
-function lateError(turn: Turn): QuorateError {
-  const reason: unknown = turn.over.signal.reason;
-  if (isQuorateError(reason, 'closed')) return endedError(turn, 'the node was closed', reason);
-  if (isQuorateError(reason, 'node-failed')) return endedError(turn, 'the node has failed', reason);
-  return isQuorateError(reason, 'leadership-ended') ? reason : endedError(turn, 'an earlier update failed', reason);
+function alreadyEndedError(tenure: Tenure): QuorateError {
+  const reason: unknown = tenure.controller.signal.reason;
+  if (isQuorateError(reason, 'closed')) return endedError(tenure, 'the node was closed', reason);
+  if (isQuorateError(reason, 'node-failed')) return endedError(tenure, 'the node has failed', reason);
+  return isQuorateError(reason, 'leadership-ended') ? reason : endedError(tenure, 'an earlier update failed', reason);
 }

@@ -1,16 +1,16 @@
 import { copyBytes } from '../../../../base/core/bytes.js';
 import { ClosedError } from '../../../../base/core/errors.js';
 import type { NodeId } from '../../../../base/core/node-id.js';
-import { checkSignal, watchLimit, whileHeld } from '../../../../base/waiting/index.js';
+import { checkSignal, watchLimit, holdProcessUntil } from '../../../../base/waiting/index.js';
 import { Emitter, type NodeEmitter } from '../../../../io/driver/emitter.js';
 import { tell } from '../../../../io/driver/node-events.js';
 import { checkCallOptions, type CallOptions } from '../../../../io/requests/call-options.js';
-import { precedesJoining, type Position } from '../../joining.js';
+import { existedAtJoin, type Position } from '../../joining.js';
 import { silentSuccessorError } from '../../../log/log-errors.js';
 import { LogHost } from '../../../log/log-host.js';
-import { NewVoters } from '../../../log/new-voters.js';
+import { IdentityAnnouncer } from '../../../log/identity-announcer.js';
 import type { ProtocolMembers } from '../../../log/member-changes.js';
-import type { ProtocolStanding } from '../../../log/problems.js';
+import type { ProtocolDiagnostics } from '../../../log/problems.js';
 import type { ReadyOptions } from '../../../log/ready.js';
 import type {
   ChangeMembersOptions,
@@ -18,22 +18,22 @@ import type {
   MembershipRequest,
   ReplicatedLog,
 } from '../../../log/replicated-log.js';
-import type { Steward } from '../../../log/steward.js';
+import type { MembershipManager } from '../../../log/membership-manager.js';
 import type { LeaderLogCommand, LeaderLogOutput } from '../commands.js';
 import { memberIdsIn, membersIn } from '../configuration.js';
 import type { Configuration, Entry, Member } from '../entry.js';
 import { Forwarding } from '../forwarding.js';
 import { termAt } from '../log.js';
 import type { LeaderLogMachine } from '../machine.js';
-import { DroppedMessages } from './drops.js';
+import { DroppedMessages } from './dropped-messages.js';
 import { runFailback } from './failback.js';
 import { handOver } from './handover.js';
 import { hostOptionsOf, type Host, type HostOptions } from './host.js';
-import { Leaderships, type Leadership } from './leadership.js';
-import { HeldCallers } from './held-callers.js';
+import { LeadershipManager, type Leadership } from './leadership.js';
+import { BlockedCallers } from './blocked-callers.js';
 import type { ResolvedNodeOptions } from './options.js';
 import { SnapshotTransfers } from './snapshots.js';
-import { machineStatus, standing, type LeaderLogStatus } from './status.js';
+import { machineStatus, diagnosticsOf, type LeaderLogStatus } from './status.js';
 import { configurationAt, currentConfiguration, type ConfigurationAt, type LeaderLogState } from '../state.js';
 
 /** The events of a node, with the arguments of their listeners. */
@@ -55,7 +55,7 @@ export interface NodeProtocol {
   readonly machine: Pick<LeaderLogMachine<unknown, unknown, unknown, LeaderLogState>, 'state' | 'take' | 'wakeAt'>;
   readonly parse: (value: unknown) => unknown;
   /** For a protocol without majority quorums: overrides the facts from which the node diagnoses problems. */
-  readonly standing?: () => Partial<ProtocolStanding>;
+  readonly standing?: () => Partial<ProtocolDiagnostics>;
   readonly canReach?: ProtocolMembers['canReach'];
   /** Overrides the divergence checks, for a protocol that can detect more cases of diverged logs. */
   readonly evidence?: HostOptions<unknown>['evidence'];
@@ -76,11 +76,11 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
   readonly #host: Host<Result>;
   readonly #transfers: SnapshotTransfers;
   readonly #forwarding: Forwarding | null;
-  readonly #newVoters: NewVoters;
-  readonly #leaderships: Leaderships<Result>;
-  readonly #standing: ProtocolMembers['standing'];
+  readonly #announcer: IdentityAnnouncer;
+  readonly #leaderships: LeadershipManager<Result>;
+  readonly #diagnostics: ProtocolMembers['standing'];
   /** The callers that were refused as `overloaded`, by this server or by the leader that it forwards to. */
-  readonly #held: HeldCallers;
+  readonly #blocked: BlockedCallers;
   /** Whether this server is in the last applied configuration, which may be the snapshot's configuration. */
   #isMember: boolean;
   /** Whether `removed` was emitted, and this server has not been added again since. */
@@ -94,32 +94,32 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
     const state = protocol.machine.state();
     this.#options = options;
     this.#state = state;
-    this.#standing = (silentMs) => ({
-      ...standing(options.tuning.id, state, options.clock.now() - silentMs),
+    this.#diagnostics = (silentMs) => ({
+      ...diagnosticsOf(options.tuning.id, state, options.clock.now() - silentMs),
       ...protocol.standing?.(),
     });
     this.#leaderships = this.#openLeaderships();
     this.#isMember = memberIdsIn(configurationAt(state, state.lastApplied)).includes(options.tuning.id);
     const { voters } = currentConfiguration(state);
-    this.#newVoters = new NewVoters({ id: options.tuning.id, channel: options.channel, state, voters });
-    const command = (given: LeaderLogCommand): void => this.#host.driver.command(given);
-    this.#held = new HeldCallers({
+    this.#announcer = new IdentityAnnouncer({ id: options.tuning.id, channel: options.channel, state, voters });
+    const command = (input: LeaderLogCommand): void => this.#host.driver.command(input);
+    this.#blocked = new BlockedCallers({
       clock: options.clock,
-      isFull: () => state.refusedBytes > 0 || this.#forwarding?.isFull(state.leader) === true,
+      isFull: () => state.refusedBytes > 0 || this.#forwarding?.isOverloaded(state.leader) === true,
       drained: () => tell(() => this.#events.emit('drained')),
     });
     this.#transfers = new SnapshotTransfers(options, {
       state,
       command,
       fail: (error) => this.#host.driver.fail(error),
-      install: (index, configuration) => this.#host.install(index, () => this.#installed(index, configuration)),
+      install: (index, configuration) => this.#host.install(index, () => this.#handleInstalled(index, configuration)),
       installFailed: (error) => this.#host.installFailed(error),
     });
     const forwarded = {
-      propose: (payload: Uint8Array, given?: CallOptions) => this.#proposeHere(payload, given),
-      drained: (given: CallOptions) => this.drained({ signal: given.signal }),
+      propose: (payload: Uint8Array, input?: CallOptions) => this.#proposeLocally(payload, input),
+      drained: (input: CallOptions) => this.drained({ signal: input.signal }),
     };
-    this.#forwarding = options.forwardProposals ? new Forwarding(options, this.#held, forwarded) : null;
+    this.#forwarding = options.forwardProposals ? new Forwarding(options, this.#blocked, forwarded) : null;
     try {
       this.#host = this.#openHost(protocol);
       this.#forwarding?.bindTo(this);
@@ -141,30 +141,30 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
       ...(canReach && { canReach }),
       ...(evidence && { evidence }),
       ignores,
-      standing: this.#standing,
+      standing: this.#diagnostics,
       events: this.#events,
       prepare: (command) => this.#leaderships.prepare(command),
       deliver: (output) => this.#deliver(output),
-      dropped: (to, message, reason) => drops.note(to, message, reason),
+      dropped: (to, message, reason) => drops.record(to, message, reason),
       overloaded: () => {
-        this.#held.refused();
+        this.#blocked.refused();
         this.#leaderships.overloaded();
       },
-      applied: (entries) => this.#applied(entries),
+      applied: (entries) => this.#handleApplied(entries),
       ended: (reason) => {
-        this.#ended(reason);
+        this.#handleClosed(reason);
         ended?.();
       },
     });
   }
 
-  #openLeaderships(): Leaderships<Result> {
-    return new Leaderships({
+  #openLeaderships(): LeadershipManager<Result> {
+    return new LeadershipManager({
       state: this.#state,
       clock: this.#options.clock,
-      requireTaking: () => this.#requireTaking(),
+      requireAccepting: () => this.#requireAccepting(),
       propose: (update) => this.#host.log.propose(update),
-      pause: () => this.#host.heartbeat(),
+      backOff: () => this.#host.heartbeat(),
       settle: async (signal) => {
         await Promise.resolve(); // lets the proposals of this tick reach the machine before the read
         await this.#host.log.reads.read({ signal });
@@ -179,12 +179,12 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
   }
 
   /** The object that changes the members automatically, if any. @internal */
-  get steward(): Steward | null {
+  get steward(): MembershipManager | null {
     return this.#host.steward;
   }
 
   /** @internal */
-  set steward(steward: Steward | null) {
+  set steward(steward: MembershipManager | null) {
     this.#host.steward = steward;
   }
 
@@ -219,18 +219,18 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
   async propose(command: Uint8Array, options?: CallOptions): Promise<Result> {
     checkCallOptions('propose', options, 'signal', this.#options);
     const { role, leader } = this.#state;
-    const elsewhere = role !== 'leader' && leader !== null && leader !== this.#options.tuning.id;
-    this.#requireTaking();
-    this.#leaderships.requireNone();
+    const hasRemoteLeader = role !== 'leader' && leader !== null && leader !== this.#options.tuning.id;
+    this.#requireAccepting();
+    this.#leaderships.requireNoTenure();
     // Awaited, since an async function that returns a promise takes three more turns of the microtask queue.
-    if (this.#forwarding === null || !elsewhere) return await this.#host.log.propose(command, options);
+    if (this.#forwarding === null || !hasRemoteLeader) return await this.#host.log.propose(command, options);
     this.#host.log.checkCommand(command);
     return (await this.#forwarding.propose(leader, copyBytes(command), options)) as Result;
   }
 
-  async #proposeHere(command: Uint8Array, options?: CallOptions): Promise<Result> {
-    this.#requireTaking();
-    this.#leaderships.requireNone();
+  async #proposeLocally(command: Uint8Array, options?: CallOptions): Promise<Result> {
+    this.#requireAccepting();
+    this.#leaderships.requireNoTenure();
     return this.#host.log.propose(command, options);
   }
 
@@ -258,7 +258,7 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
     return this.#leaderships.lead(options);
   }
 
-  #requireTaking(): void {
+  #requireAccepting(): void {
     this.#host.driver.requireOpen();
     if (this.#stopping !== null) throw new ClosedError('the node');
   }
@@ -271,7 +271,7 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
   async drained(options: CallOptions = {}): Promise<void> {
     checkCallOptions('drained', options, 'signal', this.#options);
     this.#host.driver.requireOpen();
-    await this.#held.hold(options);
+    await this.#blocked.wait(options);
   }
 
   /**
@@ -311,7 +311,7 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
       // First check that the successor answers. Proposals continue during the check, and a frozen member is not sent a
       // TimeoutNow that would start an election whenever the member resumes.
       const call = this.#host.rollCall((alive) => alive.includes(to), checkSignal(options?.signal));
-      const alive = await whileHeld(clock, call);
+      const alive = await holdProcessUntil(clock, call);
       if (!alive.includes(to) && this.#state.role === 'leader') throw silentSuccessorError(to);
     }
     return this.#transfer(to, options);
@@ -319,7 +319,7 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
 
   #transfer(to: NodeId | null, options?: CallOptions): Promise<NodeId> {
     const transfer = this.#host.requireOpen().requests.ask<NodeId>((id) => ({ type: 'transfer', id, to }), options);
-    return whileHeld(this.#options.clock, transfer);
+    return holdProcessUntil(this.#options.clock, transfer);
   }
 
   /**
@@ -366,15 +366,15 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
   async #stop(): Promise<void> {
     if (this.#host.driver.over !== null) return;
     const { clock, tuning } = this.#options;
-    const late = new AbortController();
-    const giveUp = (): void => late.abort();
+    const deadline = new AbortController();
+    const giveUp = (): void => deadline.abort();
     const cancel = watchLimit({ clock, timeoutMs: 2 * tuning.electionTimeoutMs }, giveUp, giveUp);
     try {
       await Promise.resolve(); // lets the proposals of this tick reach the machine first
       const parts = { node: this, host: this.#host, state: this.#state, tuning };
       if (this.#state.role === 'leader')
-        await handOver(parts, () => this.#standing(0).isQuorum([tuning.id]), late.signal);
-      await this.leaving?.(late.signal);
+        await handOver(parts, () => this.#diagnostics(0).isQuorum([tuning.id]), deadline.signal);
+      await this.leaving?.(deadline.signal);
     } finally {
       cancel();
       await this.close();
@@ -395,9 +395,9 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
     await this.close();
   }
 
-  #ended(reason: Error): void {
+  #handleClosed(reason: Error): void {
     this.#transfers.abandon();
-    this.#held.close(reason);
+    this.#blocked.close(reason);
     this.#forwarding?.close();
     this.#leaderships.close(reason);
   }
@@ -409,16 +409,16 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
       case 'configuration':
         this.#host.addresses.add(membersIn(output.configuration));
         this.#host.witness.keep(memberIdsIn(output.configuration));
-        return this.#forgetStrangers(this.#state.configurations); // drops the members of a truncated configuration
+        return this.#pruneAddresses(this.#state.configurations); // drops the members of a truncated configuration
       case 'drained':
-        return this.#held.drained();
+        return this.#blocked.drained();
       case 'transferred':
         return this.#host.log.requests.resolve(output.id, output.leader);
       case 'readable':
         this.#host.deliver(output);
-        return this.#held.drained();
+        return this.#blocked.drained();
       case 'role':
-        return this.#tellRole(output);
+        return this.#emitRole(output);
       case 'checkpoint':
         return this.#storeSnapshot(output);
       case 'readSnapshot':
@@ -428,7 +428,7 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
       case 'abandonSnapshot':
         return this.#transfers.abandon();
       case 'removed':
-        return this.#removed();
+        return this.#emitRemoved();
       default:
         if (this.deliverOwn?.(output) !== true) this.#host.deliver(output);
     }
@@ -441,29 +441,29 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
     this.#host.storeSnapshot({ index, header, keepFrom: firstIndex }, firstIndex, carry);
   }
 
-  #tellRole({ role, term, leader }: LeaderLogOutput & { type: 'role' }): void {
-    this.#held.drained(); // an overload of an earlier term no longer applies
+  #emitRole({ role, term, leader }: LeaderLogOutput & { type: 'role' }): void {
+    this.#blocked.drained(); // an overload of an earlier term no longer applies
     this.#leaderships.roleChanged();
     tell(() => this.#events.emit('role', { role, term, leader }));
     if (this.#host.noteLeader(leader)) tell(() => this.#events.emit('leader', leader, term));
   }
 
-  #applied(entries: readonly Entry[]): void {
+  #handleApplied(entries: readonly Entry[]): void {
     for (const { type, index, data } of entries) if (type === 'configuration') this.#membersApplied(index, data);
     this.advanced?.(entries.at(-1)!);
-    this.#held.drained();
+    this.#blocked.drained();
   }
 
   #membersApplied(index: number, configuration: Configuration): void {
-    const later = this.#state.configurations.filter((known) => known.index > index);
-    this.#forgetStrangers([{ configuration }, ...later]);
+    const later = this.#state.configurations.filter((item) => item.index > index);
+    this.#pruneAddresses([{ configuration }, ...later]);
     const isMember = memberIdsIn(configuration).includes(this.#options.tuning.id);
     const removed = this.#isMember && !isMember;
     this.#isMember = isMember;
     tell(() => this.#events.emit('members', configuration));
     if (isMember) this.#isRemoved = false;
-    if (removed && !this.#isAboutFormerMember(index)) this.#removed();
-    this.#newVoters.changed(configuration.voters);
+    if (removed && !this.#isAboutFormerMember(index)) this.#emitRemoved();
+    this.#announcer.votersChanged(configuration.voters);
   }
 
   /**
@@ -472,22 +472,22 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
    */
   #isAboutFormerMember(index: number): boolean {
     const term = termAt(this.#state.log, index) ?? this.#state.currentTerm;
-    return precedesJoining(this.#state, this.#options.tuning.id, { term, index });
+    return existedAtJoin(this.#state, this.#options.tuning.id, { term, index });
   }
 
   /** Emits `removed` once, although the log and other members may each report the removal several times. */
-  #removed(): void {
+  #emitRemoved(): void {
     if (this.#isRemoved) return;
     this.#isRemoved = true;
     tell(() => this.#events.emit('removed'));
   }
 
   /** Forgets the addresses of servers that are in none of these configurations, and so can no longer be members. */
-  #forgetStrangers(configurations: readonly Pick<ConfigurationAt, 'configuration'>[]): void {
+  #pruneAddresses(configurations: readonly Pick<ConfigurationAt, 'configuration'>[]): void {
     this.#host.addresses.keep(configurations.flatMap(({ configuration }) => memberIdsIn(configuration)));
   }
 
-  #installed(index: number, configuration: Configuration): void {
+  #handleInstalled(index: number, configuration: Configuration): void {
     this.advanced?.({ term: this.#state.install!.term, index });
     this.#host.driver.command({ type: 'installed', index });
     this.#host.addresses.add(membersIn(configuration));

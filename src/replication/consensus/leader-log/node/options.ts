@@ -1,7 +1,7 @@
 import { checkBoolean, defaultUpTo } from '../../../../base/core/options.js';
 import { systemSeed } from '../../../../base/core/system.js';
 import type { Channel } from '../../../../base/core/transport.js';
-import { fittedSize, maxPayloadBytes } from '../../../../io/driver/group.js';
+import { resolveSizeOption, maxPayloadBytes } from '../../../../io/driver/group.js';
 import { resolveLogNodeOptions, type LogNodeOptions, type ResolvedLogNodeOptions } from '../../../log/log-options.js';
 import type { AnyStateMachine, StateMachine } from '../../../log/state-machine.js';
 import { leaderLogCodec } from '../message-codec.js';
@@ -64,7 +64,7 @@ export function resolveLeaderLogNodeOptions<
   resolve: (options: Options) => Tuning,
 ): ResolvedNodeOptions<Result, Tuning> {
   const node = resolveLogNodeOptions(options, protocol.toLowerCase());
-  const usual = resolve({
+  const base = resolve({
     trailingEntries: defaultUpTo(Math.floor(node.snapshotEveryEntries / 10), options.maxTrailingEntries),
     ...options,
     id: options.transport.id,
@@ -76,9 +76,9 @@ export function resolveLeaderLogNodeOptions<
   const name = protocol === 'Raft' ? node.group : `${node.group}/${protocol.toLowerCase()}`;
   const channel = options.transport.channel(name, { codec: leaderLogCodec() });
   const tuning = {
-    ...usual,
-    maxAppendBytes: fittedSize('maxAppendBytes', options, usual, maxPayloadBytes(channel)),
-    snapshotChunkBytes: fittedSize('snapshotChunkBytes', options, usual, maxPayloadBytes(channel)),
+    ...base,
+    maxAppendBytes: resolveSizeOption('maxAppendBytes', options, base, maxPayloadBytes(channel)),
+    snapshotChunkBytes: resolveSizeOption('snapshotChunkBytes', options, base, maxPayloadBytes(channel)),
   };
   const forwardProposals = checkBoolean('forwardProposals', options.forwardProposals ?? false);
   const failback = resolveFailback(options.failback, tuning.electionTimeoutMs);

@@ -2,7 +2,7 @@ import type { NodeId } from '../../../../base/core/node-id.js';
 import { trySend } from '../../../../base/core/transport.js';
 import { advisedPayloadBytes } from '../../../../io/driver/group.js';
 import { entryBytes } from '../entry.js';
-import { entryAt, memoryFrom, termAt } from '../log.js';
+import { entryAt, firstIndexInMemory, termAt } from '../log.js';
 import type { AppendEntries, LeaderLogMessage } from '../messages.js';
 import { decodeEntry } from '../record-codec.js';
 import type { LeaderLogState } from '../state.js';
@@ -38,7 +38,9 @@ async function sendEntry(
   const prevLogTerm = termAt(log, index - 1);
   if (prevLogTerm === undefined) return;
   const [entry] =
-    index < memoryFrom(log) ? (await journal.read(group, index, index)).map(decodeEntry) : [entryAt(log, index)];
+    index < firstIndexInMemory(log)
+      ? (await journal.read(group, index, index)).map(decodeEntry)
+      : [entryAt(log, index)];
   if (entry?.type !== 'command' || state.role !== 'leader' || state.currentTerm !== term) return;
   if (entryBytes(entry) > advisedPayloadBytes(channel, to)) return;
   const sample: AppendEntries = {

@@ -1,8 +1,8 @@
 import { divergedError } from '../../../log/log-errors.js';
-import { coversOther, extendHistory, type History } from '../../history.js';
+import { snapshotConflicts, extendHistory, type TermHistory } from '../../history.js';
 import { CheckpointReader, IncomingSnapshot } from '../checkpoints.js';
 import type { LeaderLogCommand, LeaderLogOutput } from '../commands.js';
-import { knownCommit } from '../commit-note.js';
+import { highestKnownCommit } from '../commit-marker.js';
 import type { Configuration } from '../entry.js';
 import { termAt } from '../log.js';
 import { snapshotHeader } from '../record-codec.js';
@@ -26,7 +26,7 @@ export class SnapshotTransfers {
   readonly #host: SnapshotHost;
   readonly #reader: CheckpointReader;
   #incoming: IncomingSnapshot | null = null;
-  #incomingHistory: History | undefined;
+  #incomingHistory: TermHistory | undefined;
 
   constructor(options: ResolvedNodeOptions<unknown>, host: SnapshotHost) {
     this.#options = options;
@@ -48,8 +48,8 @@ export class SnapshotTransfers {
   /** Reads a chunk of the stored snapshot for a follower. */
   read({ to, index, offset, maxBytes }: LeaderLogOutput & { type: 'readSnapshot' }): void {
     this.#reader.read(index, offset, maxBytes).then(
-      (piece) => {
-        const { data = null, done = false } = piece ?? {};
+      (chunk) => {
+        const { data = null, done = false } = chunk ?? {};
         this.#host.command({ type: 'snapshotRead', to, index, offset, data, done });
       },
       (error: unknown) => this.#host.fail(error),
@@ -74,9 +74,9 @@ export class SnapshotTransfers {
   /** Stops the node if the snapshot would replace a committed entry with another. */
   #check(header: SnapshotHeader): void {
     const { state } = this.#host;
-    const index = knownCommit(state);
+    const index = highestKnownCommit(state);
     this.#incomingHistory = header.history;
-    if (state.install === null || !coversOther(header, index, termAt(state.log, index)?.toString())) return;
+    if (state.install === null || !snapshotConflicts(header, index, termAt(state.log, index)?.toString())) return;
     const error = divergedError(this.#options.tuning.id, state.install.from, index);
     this.#host.fail(error);
     throw error;

@@ -1,12 +1,12 @@
 import type { NodeId } from '../../../../base/core/node-id.js';
 import { isQuorum } from '../../../../base/quorum/decide.js';
 import type { HostStatus } from '../../../log/log-host.js';
-import type { ProtocolStanding } from '../../../log/problems.js';
+import type { ProtocolDiagnostics } from '../../../log/problems.js';
 import type { LogNodeStatus } from '../../../log/replicated-log.js';
 import { introductionsNeeded } from '../admission.js';
 import { isJoint, memberIdsIn, membersIn, quorumIn, voterIdsIn } from '../configuration.js';
 import { currentConfiguration, type PeerState, type LeaderLogState } from '../state.js';
-import { lackedBy } from '../too-large.js';
+import { oversizedIndexOf } from '../too-large.js';
 
 /** The status of a node at the time of the call. Plain data, suitable for a status page or metrics. */
 export interface LeaderLogStatus<Role extends string = string> extends LogNodeStatus {
@@ -103,7 +103,7 @@ export function machineStatus(id: NodeId, state: LeaderLogState, now: number): M
 }
 
 /** The facts from the machine's state that explain why a node makes no progress. */
-export function standing(id: NodeId, state: LeaderLogState, silentSince: number): ProtocolStanding {
+export function diagnosticsOf(id: NodeId, state: LeaderLogState, silentSince: number): ProtocolDiagnostics {
   const configuration = currentConfiguration(state);
   const voters = voterIdsIn(configuration);
   return {
@@ -145,7 +145,7 @@ function peerStatus(peer: PeerState, voter: boolean, lastIndex: number, now: num
     inflightAppends: inflight.length,
     inflightBytes: inflightBytes.reduce((sum, bytes) => sum + bytes, 0),
     snapshotBytes: snapshot?.offset ?? null,
-    tooLargeIndex: lackedBy(peer) || null,
+    tooLargeIndex: oversizedIndexOf(peer) || null,
     silentMs: now - heardAt,
   };
 }

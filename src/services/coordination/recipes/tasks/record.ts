@@ -44,21 +44,21 @@ export interface TaskRecord {
 }
 
 /** Whether the task is done or has failed permanently. */
-export function isOver({ state }: TaskRecord): boolean {
+export function isFinished({ state }: TaskRecord): boolean {
   return state === 'done' || state === 'failed';
 }
 
 /** Whether a task is a part of `parentTask`, and not of an earlier task with the same id. */
-export function isPartOf({ parent }: TaskRecord, whole: TaskRecord): boolean {
-  return parent?.id === whole.id && (parent.run === undefined || parent.run === whole.run);
+export function isPartOf({ parent }: TaskRecord, parentTask: TaskRecord): boolean {
+  return parent?.id === parentTask.id && (parent.run === undefined || parent.run === parentTask.run);
 }
 
 /** The bytes of a task's value that are reserved for `run` and `worker`. */
-const ROOM_BYTES = 128;
+const RESERVED_BYTES = 128;
 
 /** @throws QuorateError with code `too-large` if a new task would exceed the value limit once a worker claims it */
-export function checkRoom({ engine, caps }: CoordinationStore, record: TaskRecord): void {
-  const bytes = byteLength(JSON.stringify(record)) + ROOM_BYTES;
+export function checkTaskSize({ engine, caps }: CoordinationStore, record: TaskRecord): void {
+  const bytes = byteLength(JSON.stringify(record)) + RESERVED_BYTES;
   if (bytes <= caps.maxValueBytes) return;
   const why = `the task ${record.id} needs ${bytes} bytes while it runs, but ${engine} allows ${caps.maxValueBytes}`;
   throw new QuorateError('too-large', `${why}; store its input elsewhere, and pass a reference`);

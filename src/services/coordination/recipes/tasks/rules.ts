@@ -1,10 +1,10 @@
 import { isQuorateError, QuorateError } from '../../../../base/core/errors.js';
 import { reasonOf } from '../../../../base/core/reason.js';
 import type { Report } from '../../../../base/core/report.js';
-import { verdictOf, type Verdict } from '../../../../base/waiting/verdict.js';
+import { decideRetry, type RetryDecision } from '../../../../base/waiting/retry-decision.js';
 import { unlessRefused } from '../../../../io/client/errors.js';
 import { checkValue } from '../../checks.js';
-import { isOver, isPartOf, type TaskRecord } from './record.js';
+import { isFinished, isPartOf, type TaskRecord } from './record.js';
 import type { Reminder, StoredTask, TaskTable } from './table.js';
 
 /** Identifies a failed attempt of a task. */
@@ -17,7 +17,7 @@ export interface TaskFailure {
 }
 
 /** The retry, retention and liveness settings of a task queue. */
-export interface TaskTimes {
+export interface TaskPolicy {
   /** How many attempts a task gets before it fails permanently. */
   readonly maxAttempts: number;
   /** The maximum backoff after the first attempt. It doubles with each retry. */
@@ -27,7 +27,7 @@ export interface TaskTimes {
   /** How long permanently failed tasks are kept. */
   readonly keepFailedMs: number;
   /** How often workers check that the worker of a task is alive. */
-  readonly lookMs: number;
+  readonly checkMs: number;
   readonly random: () => number;
   readonly report: Report<[TaskFailure]>;
 }
@@ -39,7 +39,7 @@ const MAX_RETRY_MS = 3_600_000;
 const MAX_REASON_LENGTH = 1000;
 
 /** How long a reminder may exist without its task, which is written second. */
-const EARLY_MS = 10_000;
+const ORPHAN_GRACE_MS = 10_000;
 
 /** How many parts are read at once. */
 const BATCH = 32;
@@ -50,11 +50,11 @@ export const partId = (id: string, part: number): string => `${id}/${part}`;
 /** The state transitions of a task. Any worker may attempt a transition, and only one succeeds. */
 export class TaskRules {
   readonly #table: TaskTable;
-  readonly #times: TaskTimes;
+  readonly #policy: TaskPolicy;
 
-  constructor(table: TaskTable, times: TaskTimes) {
+  constructor(table: TaskTable, policy: TaskPolicy) {
     this.#table = table;
-    this.#times = times;
+    this.#policy = policy;
   }
 
   /**
@@ -62,43 +62,43 @@ export class TaskRules {
    *
    * @returns the task if it is ready to run; otherwise whether the reminder has been handled
    */
-  async look(reminder: Reminder, signal: AbortSignal): Promise<StoredTask | boolean> {
+  async handleReminder(reminder: Reminder, signal: AbortSignal): Promise<StoredTask | boolean> {
     const table = this.#table;
     const now = table.now();
     const task = await table.readFor(reminder, signal);
     const isEarly = task !== null && task.record.due > reminder.due;
     if (task?.record.state === 'waiting' && !isEarly) return task;
     if (reminder.isStart) return false; // another worker has probably claimed the task, and will delete the reminder
-    if (task === null && reminder.due >= now - EARLY_MS) return false;
-    if (task === null || isEarly) await table.forget(reminder, task, signal);
-    else await this.#tend(task, reminder, now, signal);
+    if (task === null && reminder.due >= now - ORPHAN_GRACE_MS) return false;
+    if (task === null || isEarly) await table.deleteReminder(reminder, task, signal);
+    else await this.#maintain(task, reminder, now, signal);
     return true;
   }
 
   /** Performs maintenance on a running, split or finished task. */
-  async #tend(task: StoredTask, reminder: Reminder, now: number, signal: AbortSignal): Promise<void> {
+  async #maintain(task: StoredTask, reminder: Reminder, now: number, signal: AbortSignal): Promise<void> {
     const table = this.#table;
     const { state } = task.record;
-    if (state === 'running' && (await this.#rescue(task, reminder, signal))) return;
-    if (isOver(task.record) && !(await this.#isAwaited(task.record, signal))) {
+    if (state === 'running' && (await this.#failIfWorkerDead(task, reminder, signal))) return;
+    if (isFinished(task.record) && !(await this.#isAwaited(task.record, signal))) {
       await table.remove(task, signal, reminder);
     } else if (state !== 'split' || !(await this.gather(task.record.id, signal))) {
-      await table.postpone(reminder, this.#nextLook(task.record, now), task, signal);
+      await table.postpone(reminder, this.#nextCheckAt(task.record, now), task, signal);
     }
   }
 
   /** Checks the workers of tasks whose reminders may come too late, and removes the marks of tasks that no longer run. */
-  async tendLate(signal: AbortSignal): Promise<void> {
+  async checkLateTasks(signal: AbortSignal): Promise<void> {
     const table = this.#table;
     for (const mark of await table.lateMarks(signal)) {
       const task = await table.readFor({ name: mark.text }, signal);
-      if (task?.record.state === 'running') await this.#rescue(task, table.reminderOf(task.record), signal);
+      if (task?.record.state === 'running') await this.#failIfWorkerDead(task, table.reminderOf(task.record), signal);
       else await table.unmarkLate(mark, signal);
     }
   }
 
   /** Fails the attempt of a running task if its worker is dead. Returns whether the worker is dead. */
-  async #rescue(task: StoredTask, reminder: Reminder, signal: AbortSignal): Promise<boolean> {
+  async #failIfWorkerDead(task: StoredTask, reminder: Reminder, signal: AbortSignal): Promise<boolean> {
     if (await this.#table.isAlive(task.record.worker ?? '', signal)) return false;
     const error = new QuorateError('task-failed', 'its worker died, or was cut off');
     if (await this.retry(task, reminder, error, signal)) this.reportFailure(task.record, error);
@@ -106,9 +106,9 @@ export class TaskRules {
   }
 
   /** Returns the next check time. Times lie on a fixed grid, so that duplicate reminders of a task merge. */
-  #nextLook(record: TaskRecord, now: number): number {
-    const { keepMs, lookMs } = this.#times;
-    const everyMs = isOver(record) ? Math.max(keepMs, lookMs) : lookMs;
+  #nextCheckAt(record: TaskRecord, now: number): number {
+    const { keepMs, checkMs } = this.#policy;
+    const everyMs = isFinished(record) ? Math.max(keepMs, checkMs) : checkMs;
     return record.due + (Math.floor((now - record.due) / everyMs) + 1) * everyMs;
   }
 
@@ -117,8 +117,8 @@ export class TaskRules {
    * manually.
    */
   async #isAwaited(part: TaskRecord, signal: AbortSignal): Promise<boolean> {
-    const whole = part.parent === undefined ? null : await this.#table.read(part.parent.id, signal);
-    return whole !== null && isPartOf(part, whole.record) && whole.record.state !== 'done';
+    const parentTask = part.parent === undefined ? null : await this.#table.read(part.parent.id, signal);
+    return parentTask !== null && isPartOf(part, parentTask.record) && parentTask.record.state !== 'done';
   }
 
   /**
@@ -138,26 +138,26 @@ export class TaskRules {
     } catch (error) {
       if (!isQuorateError(error, 'too-large')) throw error;
       const isGivenUp = await this.#giveUp({ ...task, record }, reminder, error.message, signal);
-      if (isGivenUp) this.#times.report(error, { id, attempt: attempts + 1, isGivenUp });
+      if (isGivenUp) this.#policy.report(error, { id, attempt: attempts + 1, isGivenUp });
       return null;
     }
   }
 
   /** When other workers first check that the worker of a task is alive. */
-  firstLook({ record }: StoredTask): number {
-    return this.#nextLook(record, this.#table.now());
+  firstCheckAt({ record }: StoredTask): number {
+    return this.#nextCheckAt(record, this.#table.now());
   }
 
   /** Reports that the current attempt of a task has failed. */
   reportFailure({ id, attempts }: TaskRecord, error: unknown): void {
-    this.#times.report(error, { id, attempt: attempts, isGivenUp: this.#verdictOf(error, attempts).isDead });
+    this.#policy.report(error, { id, attempt: attempts, isGivenUp: this.#decideRetry(error, attempts).isDead });
   }
 
-  #verdictOf(error: unknown, attempt: number): Verdict {
-    const { maxAttempts, retryMs, random } = this.#times;
+  #decideRetry(error: unknown, attempt: number): RetryDecision {
+    const { maxAttempts, retryMs, random } = this.#policy;
     const maxBackoffMs = Math.max(MAX_RETRY_MS, retryMs);
     const rules = { maxAttempts, backoffMs: retryMs, maxBackoffMs, retriesFinal: true };
-    return verdictOf(error, attempt, rules, random);
+    return decideRetry(error, attempt, rules, random);
   }
 
   /**
@@ -165,21 +165,21 @@ export class TaskRules {
    * first.
    */
   async retry(task: StoredTask, reminder: Reminder, reason: unknown, signal: AbortSignal): Promise<boolean> {
-    const { isDead, pauseMs } = this.#verdictOf(reason, task.record.attempts);
+    const { isDead, pauseMs } = this.#decideRetry(reason, task.record.attempts);
     const error = reasonOf(reason).slice(0, MAX_REASON_LENGTH);
     if (isDead) return this.#giveUp(task, reminder, error, signal);
-    return this.wait({ ...task.record, error }, task.revision, reminder, { afterMs: pauseMs, signal });
+    return this.requeue({ ...task.record, error }, task.revision, reminder, { afterMs: pauseMs, signal });
   }
 
   async #giveUp(task: StoredTask, reminder: Reminder, error: string, signal: AbortSignal): Promise<boolean> {
-    const due = this.#table.now() + this.#times.keepFailedMs;
+    const due = this.#table.now() + this.#policy.keepFailedMs;
     const failed: TaskRecord = { ...task.record, state: 'failed', worker: undefined, error, due };
-    return this.#table.givingUp(failed, signal, () => this.#end(failed, task, reminder, signal));
+    return this.#table.markFailed(failed, signal, () => this.#end(failed, task, reminder, signal));
   }
 
   /** Stores the result of a task. */
   async finish(task: StoredTask, reminder: Reminder, result: unknown, signal: AbortSignal): Promise<void> {
-    const due = this.#table.now() + this.#times.keepMs;
+    const due = this.#table.now() + this.#policy.keepMs;
     const { checkpoint: _, error: __, worker: ___, ...record } = task.record;
     await this.#end({ ...record, state: 'done', result, due }, task, reminder, signal);
   }
@@ -187,32 +187,36 @@ export class TaskRules {
   async #end(record: TaskRecord, task: StoredTask, reminder: Reminder, signal: AbortSignal): Promise<boolean> {
     const ended = await this.#table.schedule(record, task.revision, signal);
     if (ended === null) return false;
-    await this.#forgetFormer(reminder, ended, signal);
+    await this.#deleteOldReminder(reminder, ended, signal);
     const { parent } = record;
     if (parent === undefined) return true;
-    const whole = await this.#table.read(parent.id, signal);
-    if (whole?.record.partsOver === parent.part) await this.gather(parent.id, signal);
+    const parentTask = await this.#table.read(parent.id, signal);
+    if (parentTask?.record.partsOver === parent.part) await this.gather(parent.id, signal);
     return true;
   }
 
   /** Puts a task back into the `waiting` state. Returns `false` if another process changed it first. */
-  async wait(
+  async requeue(
     record: TaskRecord,
-    over: bigint,
+    ifRevision: bigint,
     reminder: Reminder,
     { afterMs, signal }: { readonly afterMs: number; readonly signal: AbortSignal },
   ): Promise<boolean> {
     const due = this.#table.now() + afterMs;
-    const waiting = await this.#table.schedule({ ...record, state: 'waiting', worker: undefined, due }, over, signal);
+    const waiting = await this.#table.schedule(
+      { ...record, state: 'waiting', worker: undefined, due },
+      ifRevision,
+      signal,
+    );
     if (waiting === null) return false;
-    this.#table.ring(due);
-    await this.#forgetFormer(reminder, waiting, signal);
+    this.#table.wakeWorkers(due);
+    await this.#deleteOldReminder(reminder, waiting, signal);
     return true;
   }
 
   /** Removes the former reminder of a task. Two reminders for the same millisecond share one key, and the task needs that key. */
-  async #forgetFormer(reminder: Reminder, task: StoredTask, signal: AbortSignal): Promise<void> {
-    if (reminder.due !== task.record.due) await this.#table.forget(reminder, task, signal);
+  async #deleteOldReminder(reminder: Reminder, task: StoredTask, signal: AbortSignal): Promise<void> {
+    if (reminder.due !== task.record.due) await this.#table.deleteReminder(reminder, task, signal);
   }
 
   /**
@@ -222,7 +226,7 @@ export class TaskRules {
    */
   async split(task: StoredTask, parts: number, signal: AbortSignal): Promise<void> {
     const record: TaskRecord = { ...task.record, state: 'split', worker: undefined, attempts: 0, parts, partsOver: 0 };
-    const due = this.#table.now() + this.#times.keepFailedMs;
+    const due = this.#table.now() + this.#policy.keepFailedMs;
     const largest = { ...record, state: 'waiting', due, partsOver: parts, error: undefined };
     checkValue(this.#table.store, JSON.stringify(largest));
     const split = await this.#table.update(task, record, signal);
@@ -241,10 +245,10 @@ export class TaskRules {
       const task = await this.#table.read(id, signal);
       if (task?.record.state !== 'split') return true;
       const { parts = 0, partsOver: before = 0 } = task.record;
-      const partsOver = await this.#countOver(task.record, before, parts, signal);
+      const partsOver = await this.#countFinished(task.record, before, parts, signal);
       if (partsOver === parts) {
         const record = { ...task.record, partsOver };
-        await this.wait(record, task.revision, this.#table.reminderOf(record), { afterMs: 0, signal });
+        await this.requeue(record, task.revision, this.#table.reminderOf(record), { afterMs: 0, signal });
         return true;
       }
       if (partsOver === before) return false;
@@ -252,20 +256,25 @@ export class TaskRules {
     }
   }
 
-  async #countOver(whole: TaskRecord, from: number, parts: number, signal: AbortSignal): Promise<number> {
+  async #countFinished(parentTask: TaskRecord, from: number, parts: number, signal: AbortSignal): Promise<number> {
     for (let first = from, size = 1; first < parts; first += size, size = Math.min(2 * size, BATCH)) {
-      const found = await this.readParts(whole, first, Math.min(first + size, parts), signal);
-      const open = found.findIndex((part) => part !== null && !isOver(part.record));
-      if (open >= 0) return first + open;
+      const found = await this.readParts(parentTask, first, Math.min(first + size, parts), signal);
+      const unfinished = found.findIndex((part) => part !== null && !isFinished(part.record));
+      if (unfinished >= 0) return first + unfinished;
     }
     return parts;
   }
 
   /** Reads the parts with indexes in [`from`, `to`). Removed parts are `null`. */
-  async readParts(whole: TaskRecord, from: number, to: number, signal: AbortSignal): Promise<(StoredTask | null)[]> {
-    const ids = Array.from({ length: to - from }, (_, index) => partId(whole.id, from + index));
+  async readParts(
+    parentTask: TaskRecord,
+    from: number,
+    to: number,
+    signal: AbortSignal,
+  ): Promise<(StoredTask | null)[]> {
+    const ids = Array.from({ length: to - from }, (_, index) => partId(parentTask.id, from + index));
     const found = await Promise.all(ids.map((id) => this.#table.read(id, signal)));
-    return found.map((part) => (part !== null && isPartOf(part.record, whole) ? part : null));
+    return found.map((part) => (part !== null && isPartOf(part.record, parentTask) ? part : null));
   }
 
   /**
@@ -273,10 +282,10 @@ export class TaskRules {
    *
    * @param parentTask - if given, the task is removed only if it is a part of this task
    */
-  async remove(id: string, signal: AbortSignal, whole?: TaskRecord): Promise<boolean> {
+  async remove(id: string, signal: AbortSignal, parentTask?: TaskRecord): Promise<boolean> {
     for (;;) {
       const task = await this.#table.read(id, signal);
-      if (task === null || (whole !== undefined && !isPartOf(task.record, whole))) return false;
+      if (task === null || (parentTask !== undefined && !isPartOf(task.record, parentTask))) return false;
       if (!(await this.#table.remove(task, signal))) continue;
       await this.#removeParts(task.record, signal);
       return true;
@@ -284,11 +293,11 @@ export class TaskRules {
   }
 
   /** Continues past `parts` while more are found: an interrupted attempt may have added them. */
-  async #removeParts(whole: TaskRecord, signal: AbortSignal): Promise<void> {
-    const { id, parts = 0 } = whole;
+  async #removeParts(parentTask: TaskRecord, signal: AbortSignal): Promise<void> {
+    const { id, parts = 0 } = parentTask;
     for (let first = 0, size = 1; ; first += size, size = Math.min(2 * size, BATCH)) {
       const ids = Array.from({ length: size }, (_, index) => partId(id, first + index));
-      const removing = ids.map((part) => unlessRefused('invalid-key', this.remove(part, signal, whole))); // the id may be too long to have parts
+      const removing = ids.map((part) => unlessRefused('invalid-key', this.remove(part, signal, parentTask))); // the id may be too long to have parts
       if (!(await Promise.all(removing)).includes(true) && first + size >= parts) return;
     }
   }

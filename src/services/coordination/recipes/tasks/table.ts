@@ -1,17 +1,17 @@
 import { wallForDueTimes } from '../../../../base/clock/due-time.js';
 import { isQuorateError } from '../../../../base/core/errors.js';
 import type { Report } from '../../../../base/core/report.js';
-import { unlessThrown } from '../../../../base/core/returned.js';
+import { tryOrUndefined } from '../../../../base/core/callback-results.js';
 import { unlessRefused } from '../../../../io/client/errors.js';
-import { logOf, unlessAway } from '../../background.js';
+import { logOf, reportUnlessOutage } from '../../background.js';
 import { checkName, checkValue } from '../../checks.js';
 import { countKeys } from '../../create-store.js';
 import type { Entry } from '../../entry.js';
 import type { CoordinationStore, Guard, ListOptions } from '../../store.js';
 import { retryCall } from '../../waits.js';
 import type { JsonOwner } from '../json.js';
-import { checkRoom, parseRecord, type TaskRecord } from './record.js';
-import { Turns } from './turns.js';
+import { checkTaskSize, parseRecord, type TaskRecord } from './record.js';
+import { PositionAllocator } from './positions.js';
 
 /** A task with the revision at which it was read or written. */
 export interface StoredTask {
@@ -43,7 +43,7 @@ const LATE_MS = 30_000;
 const MAX_MARKS = 1000;
 
 /** Writes a task, conditional on its expected revision. */
-type Put = (guard?: Guard) => Promise<bigint>;
+type PutTask = (guard?: Guard) => Promise<bigint>;
 
 /**
  * Stores tasks along with a due-time index of reminders, so that the next tasks are found without a full scan.
@@ -76,13 +76,13 @@ export class TaskTable {
    * The prefix that workers watch for wake-ups. It also covers the key `bell`, which earlier versions write, except on
    * NATS, where that would list the whole queue on each change.
    */
-  get bellPrefix(): string {
+  get wakeUpPrefix(): string {
     return `${this.#prefix}${this.store.engine === 'NATS' ? 'bell/' : 'bell'}`;
   }
 
   /** Notifies workers of a task that is due at the given time. Failure is harmless, since workers also poll. */
-  ring(due: number): void {
-    this.store.put(`${this.#prefix}bell/ring`, `${due}`).catch(unlessAway(this.#report));
+  wakeWorkers(due: number): void {
+    this.store.put(`${this.#prefix}bell/ring`, `${due}`).catch(reportUnlessOutage(this.#report));
   }
 
   /** Returns the key that exists as long as a worker is alive. */
@@ -121,15 +121,15 @@ export class TaskTable {
    * @throws QuorateError with code `too-large`
    */
   async add(task: TaskRecord, signal: AbortSignal, mayAdd?: () => Promise<boolean>): Promise<StoredTask | null> {
-    checkRoom(this.store, task);
-    const turns = Turns.of(this.store);
-    const turn = turns.take(task.due);
+    checkTaskSize(this.store, task);
+    const positions = PositionAllocator.of(this.store);
+    const position = positions.take(task.due);
     let added: StoredTask | null = null;
     try {
-      if (mayAdd === undefined || (await mayAdd())) added = await this.schedule({ ...task, ...turn }, 0n, signal);
+      if (mayAdd === undefined || (await mayAdd())) added = await this.schedule({ ...task, ...position }, 0n, signal);
       return added;
     } finally {
-      if (added === null) turns.giveBack(task.due, turn);
+      if (added === null) positions.release(task.due, position);
     }
   }
 
@@ -139,33 +139,34 @@ export class TaskTable {
    * @param ifRevision - the task's expected revision, or `0n` if it must not exist
    * @returns null when another process was faster
    */
-  async schedule(record: TaskRecord, over: bigint, signal: AbortSignal): Promise<StoredTask | null> {
+  async schedule(record: TaskRecord, ifRevision: bigint, signal: AbortSignal): Promise<StoredTask | null> {
     const { caps } = this.store;
     checkValue(this.store, JSON.stringify({ ...record, error: undefined })); // check before writing the reminder
-    const remind = (): Promise<Guard> => this.#remind(this.reminderOf(record), record.rank, signal);
-    const scheduled = await this.#write(record, over, signal, async (put) => {
+    const putReminder = (): Promise<Guard> => this.#putReminder(this.reminderOf(record), record.rank, signal);
+    const scheduled = await this.#write(record, ifRevision, signal, async (put) => {
       while (caps.guards) {
-        const written = await unlessRefused('not-held', put(await remind())); // a worker may remove the reminder
+        const written = await unlessRefused('not-held', put(await putReminder())); // a worker may remove the reminder
         if (written !== null) return written;
       }
-      await remind();
+      await putReminder();
       const revision = await put();
-      await remind(); // in case a worker removed it in between
+      await putReminder(); // in case a worker removed it in between
       return revision;
     });
-    if (scheduled === null) await this.#withdraw(this.reminderOf(record), signal).catch(this.#unlessGivenUp(signal));
+    if (scheduled === null)
+      await this.#withdraw(this.reminderOf(record), signal).catch(this.#reportUnlessAborted(signal));
     return scheduled;
   }
 
-  #unlessGivenUp(signal: AbortSignal): (error: unknown) => void {
-    return (error) => void (signal.aborted || unlessAway(this.#report)(error));
+  #reportUnlessAborted(signal: AbortSignal): (error: unknown) => void {
+    return (error) => void (signal.aborted || reportUnlessOutage(this.#report)(error));
   }
 
   /** Removes the reminder of a write that did not happen. It stays if the task may have been postponed to that time. */
   async #withdraw(reminder: Reminder, signal: AbortSignal): Promise<void> {
     const task = await this.readFor(reminder, signal);
     const isUseless = task === null || (task.record.state === 'waiting' && task.record.due !== reminder.due);
-    if (isUseless) await this.forget(reminder, task, signal);
+    if (isUseless) await this.deleteReminder(reminder, task, signal);
   }
 
   /**
@@ -181,34 +182,34 @@ export class TaskTable {
 
   /** Writes a task, truncating its error message until the record fits the value limit. */
   async #write(
-    wanted: TaskRecord,
-    over: bigint,
+    initial: TaskRecord,
+    ifRevision: bigint,
     signal: AbortSignal,
-    attempt: (put: Put) => Promise<bigint>,
+    attempt: (put: PutTask) => Promise<bigint>,
   ): Promise<StoredTask | null> {
-    const key = this.#key(wanted.id);
-    let record = wanted;
-    const put: Put = async (guard) => {
+    const key = this.#key(initial.id);
+    let record = initial;
+    const put: PutTask = async (guard) => {
       try {
-        return await this.store.put(key, JSON.stringify(record), { ifRevision: over, signal, ...(guard && { guard }) });
+        return await this.store.put(key, JSON.stringify(record), { ifRevision, signal, ...(guard && { guard }) });
       } catch (error) {
         if (!isQuorateError(error, 'too-large') || record.error === undefined) throw error;
         record = { ...record, error: record.error.slice(0, record.error.length / 2) || undefined };
         return put(guard);
       }
     };
-    let mayBeThere = false;
+    let mayBeWritten = false;
     return retryCall(this.store, signal, async () => {
       try {
         const revision = await attempt(put);
         return { record, revision };
       } catch (error) {
         if (!isQuorateError(error, 'conflict')) {
-          mayBeThere = true;
+          mayBeWritten = true;
           throw error;
         }
       }
-      if (!mayBeThere) return null;
+      if (!mayBeWritten) return null;
       const text = JSON.stringify(record);
       const entry = await this.store.get(key, { signal }); // perhaps an earlier attempt, whose answer was lost
       return entry?.text === text ? { record, revision: entry.revision } : null;
@@ -219,7 +220,7 @@ export class TaskTable {
    * Writes a reminder: `run` to start the task, `look` to check it. Earlier versions read `run RANK` as `look`, but
    * still run the task.
    */
-  async #remind({ key, isStart }: Reminder, rank: number | undefined, signal: AbortSignal): Promise<Guard> {
+  async #putReminder({ key, isStart }: Reminder, rank: number | undefined, signal: AbortSignal): Promise<Guard> {
     const start = rank === undefined || rank === 0 ? 'run' : `run ${rank}`;
     return { key, token: await this.store.put(key, isStart ? start : 'look', { signal }) };
   }
@@ -242,8 +243,8 @@ export class TaskTable {
     const isLate = seen?.record.state === 'running' && this.now() - reminder.due > LATE_MS;
     const key = `${this.#prefix}late/${name}`;
     const mark = isLate && { lateMark: { key, revision: await this.store.put(key, name, { signal }) } };
-    await this.#remind(later, 0, signal);
-    await this.forget(reminder, seen, signal);
+    await this.#putReminder(later, 0, signal);
+    await this.deleteReminder(reminder, seen, signal);
     return { ...later, ...mark };
   }
 
@@ -261,7 +262,7 @@ export class TaskTable {
    * Deletes a reminder that the `seen` version of a task no longer needs. Keeps it if the task has changed since and
    * may need it.
    */
-  async forget({ key, name }: Reminder, seen: StoredTask | null, signal: AbortSignal): Promise<void> {
+  async deleteReminder({ key, name }: Reminder, seen: StoredTask | null, signal: AbortSignal): Promise<void> {
     const taskKey = `${this.#prefix}tasks/${name}`;
     if (seen !== null && this.store.caps.guards) {
       const guard = { key: taskKey, token: seen.revision };
@@ -270,13 +271,13 @@ export class TaskTable {
     }
     await this.store.delete(key, { signal });
     const entry = await this.store.get(taskKey, { signal });
-    const record = entry === null ? null : this.#recordIn(entry);
+    const record = entry === null ? null : this.#tryParse(entry);
     if (record !== null && this.reminderOf(record).key === key)
-      await this.#remind(this.reminderOf(record), record.rank, signal);
+      await this.#putReminder(this.reminderOf(record), record.rank, signal);
   }
 
-  #recordIn(entry: Entry): TaskRecord | null {
-    return unlessThrown(() => parseRecord(entry)) ?? null;
+  #tryParse(entry: Entry): TaskRecord | null {
+    return tryOrUndefined(() => parseRecord(entry)) ?? null;
   }
 
   /** Lists the earliest reminders, sorted by due time, rank and revision. */
@@ -285,9 +286,9 @@ export class TaskTable {
     const { entries } = await this.store.list(prefix, { limit, signal });
     const reminders = entries.map(({ key, text, revision }) => {
       const [due = '', name = ''] = key.slice(prefix.length).split('/');
-      const [what, rank] = text.split(' ');
-      const turn = { due: /^\d+$/.test(due) ? Number(due) : 0, rank: Number(rank) || 0, revision };
-      return { key, name, isStart: what === 'run', ...turn };
+      const [kind, rank] = text.split(' ');
+      const position = { due: /^\d+$/.test(due) ? Number(due) : 0, rank: Number(rank) || 0, revision };
+      return { key, name, isStart: kind === 'run', ...position };
     });
     return reminders.sort((a, b) => a.due - b.due || a.rank - b.rank || Number(a.revision - b.revision));
   }
@@ -304,9 +305,11 @@ export class TaskTable {
   /** Deletes a task and its reminder. Returns `false` if the task has changed since it was read. */
   async remove({ record, revision }: StoredTask, signal: AbortSignal, reminder?: Reminder): Promise<boolean> {
     const remove = (): Promise<boolean> => this.#delete(this.#key(record.id), revision, signal);
-    const isRemoved = await (record.state === 'failed' ? this.reviving(record, signal, remove) : remove());
+    const isRemoved = await (record.state === 'failed' ? this.unmarkFailed(record, signal, remove) : remove());
     if (isRemoved)
-      await this.forget(reminder ?? this.reminderOf(record), null, signal).catch(this.#unlessGivenUp(signal));
+      await this.deleteReminder(reminder ?? this.reminderOf(record), null, signal).catch(
+        this.#reportUnlessAborted(signal),
+      );
     return isRemoved;
   }
 
@@ -322,12 +325,12 @@ export class TaskTable {
    * Writes the marker under `failed/` by which users find a failed task, then runs `action`, which returns whether it
    * failed the task.
    */
-  async givingUp(record: TaskRecord, signal: AbortSignal, action: () => Promise<boolean>): Promise<boolean> {
+  async markFailed(record: TaskRecord, signal: AbortSignal, action: () => Promise<boolean>): Promise<boolean> {
     const key = this.#failedKey(record);
-    const note = await this.store.put(key, record.id, { signal });
+    const marker = await this.store.put(key, record.id, { signal });
     if (await action()) return true;
     const state = (await this.read(record.id, signal))?.record.state;
-    if (state !== 'failed' && state !== 'running') await this.#delete(key, note, signal);
+    if (state !== 'failed' && state !== 'running') await this.#delete(key, marker, signal);
     return false;
   }
 
@@ -335,15 +338,15 @@ export class TaskTable {
    * Runs `action`, which returns whether it changed a failed task. If so, deletes the task's marker, unless the task
    * has failed again.
    */
-  async reviving(record: TaskRecord, signal: AbortSignal, action: () => Promise<boolean>): Promise<boolean> {
-    const note = await this.store.get(this.#failedKey(record), { signal });
+  async unmarkFailed(record: TaskRecord, signal: AbortSignal, action: () => Promise<boolean>): Promise<boolean> {
+    const marker = await this.store.get(this.#failedKey(record), { signal });
     const isChanged = await action();
-    if (isChanged && note !== null) await this.#delete(note.key, note.revision);
+    if (isChanged && marker !== null) await this.#delete(marker.key, marker.revision);
     return isChanged;
   }
 
   /** Lists the ids of tasks that have a failure marker. Some may not be in the `failed` state. */
-  async markedFailed(options: ListOptions): Promise<readonly string[]> {
+  async listFailedIds(options: ListOptions): Promise<readonly string[]> {
     const { entries } = await this.store.list(`${this.#prefix}failed/`, options);
     return entries.map(({ text }) => text);
   }

@@ -60,7 +60,7 @@ export interface WorkerIdentity {
   /** The worker's liveness key. */
   readonly guard: Guard;
   /** Aborts once the worker has stopped and its session has ended, so that further writes are pointless. */
-  readonly over: AbortSignal;
+  readonly ended: AbortSignal;
 }
 
 const MAX_PARTS = 10_000;
@@ -90,9 +90,9 @@ export class RunningTask implements Task {
     this.#stored = claimed;
     this.token = claimed.revision;
     this.lastCheckpoint = claimed.record.checkpoint;
-    const over = new AbortController();
-    this.end = linkAbort(over, [stop, worker.session.signal, this.#lost.signal]);
-    this.signal = over.signal;
+    const controller = new AbortController();
+    this.end = linkAbort(controller, [stop, worker.session.signal, this.#lost.signal]);
+    this.signal = controller.signal;
   }
 
   get id(): string {
@@ -136,11 +136,11 @@ export class RunningTask implements Task {
     session.requireValid();
     const record = { ...this.#stored.record, checkpoint };
     const written = await this.#table.update(this.#stored, record, session.signal, guard);
-    this.#stored = written ?? this.#lose();
+    this.#stored = written ?? this.#throwLost();
     this.#lost.signal.throwIfAborted();
   }
 
-  #lose(): never {
+  #throwLost(): never {
     this.#lost.abort(notHeldError({ key: `task ${this.id}`, token: this.token }));
     throw this.#lost.signal.reason;
   }
@@ -150,7 +150,7 @@ export class RunningTask implements Task {
     const { run, worker, attempts } = this.#stored.record;
     const found = (await this.#read(this.id))?.record;
     if (found === undefined || found.run !== run || found.worker !== worker || found.attempts !== attempts)
-      this.#lose();
+      this.#throwLost();
   }
 
   #read(id: string): Promise<StoredTask | null> {
@@ -158,8 +158,8 @@ export class RunningTask implements Task {
     return retryCall(this.#table.store, signal, () => this.#table.read(id, signal));
   }
 
-  async split(given: Iterable<unknown>): Promise<void> {
-    const inputs = checkList('inputs', given, 'inputs of parts');
+  async split(partInputs: Iterable<unknown>): Promise<void> {
+    const inputs = checkList('inputs', partInputs, 'inputs of parts');
     checkNumber('inputs.length', inputs.length, { min: 0, max: MAX_PARTS });
     if (this.#stored.record.parts !== undefined) {
       throw new QuorateError(
@@ -173,7 +173,7 @@ export class RunningTask implements Task {
       const found = await Promise.all(parts.map(({ id }) => this.#read(id)));
       await this.#requireHeld();
       await Promise.all(parts.map((part, index) => this.#addPart(part, found[index]!)));
-      this.#table.ring(due);
+      this.#table.wakeWorkers(due);
     }
     this.parts = inputs.length;
   }
@@ -201,9 +201,9 @@ export class RunningTask implements Task {
       if (parent.run === part.parent?.run && JSON.stringify(input) === JSON.stringify(part.input)) return;
       await retryCall(this.#table.store, signal, () => this.#table.remove(found, signal));
     }
-    const now = await this.#read(part.id);
+    const current = await this.#read(part.id);
     await this.#requireHeld();
-    return this.#addPart(part, now);
+    return this.#addPart(part, current);
   }
 
   async gather(): Promise<readonly PromiseSettledResult<never>[] | null> {

@@ -1,9 +1,9 @@
 import { InvalidOptionError } from '../../../../base/core/errors.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../../base/core/options.js';
-import { checkHandler } from '../../../../base/core/returned.js';
+import { checkHandler } from '../../../../base/core/callback-results.js';
 import { warner, type LogOptions, type Report, type WarnOnce } from '../../../../base/core/report.js';
 import { systemRandom } from '../../../../base/core/system.js';
-import { checkSignal, deferred, whileHeld } from '../../../../base/waiting/index.js';
+import { checkSignal, deferred, holdProcessUntil } from '../../../../base/waiting/index.js';
 import type { CallOptions } from '../../../../io/requests/call-options.js';
 import { logOf, randomOf, reporterOf } from '../../background.js';
 import { requireFencing } from '../../checks.js';
@@ -11,7 +11,7 @@ import type { CoordinationStore, ListOptions } from '../../store.js';
 import { retryCall, signalOf } from '../../waits.js';
 import { toJson } from '../json.js';
 import type { TaskRecord, TaskState } from './record.js';
-import { Room } from './room.js';
+import { TaskQuota } from './quota.js';
 import { TaskRules, type TaskFailure } from './rules.js';
 import { TaskTable } from './table.js';
 import type { Task } from './task.js';
@@ -114,7 +114,7 @@ export class Tasks<Input = unknown, Result = unknown> {
   readonly #options: Required<Pick<TasksOptions, 'ttlMs' | 'random'>>;
   readonly #report: Report;
   readonly #warnings: { readonly name: string; readonly warnOnce: WarnOnce };
-  readonly #room: Room;
+  readonly #quota: TaskQuota;
 
   /**
    * @throws InvalidOptionError
@@ -143,14 +143,15 @@ export class Tasks<Input = unknown, Result = unknown> {
     this.#table = new TaskTable(store, name, this.#report, options.log);
     const fieldsOf = ({ id, attempt }: TaskFailure): Record<string, unknown> => ({ task: id, attempt });
     // Separate reporters, so that throttling of retry warnings never suppresses the final failure.
-    const [failed, givenUp] = ['failed, and is run again', 'was given up'].map((what) =>
-      reporterOf(store, options, `a task of ${JSON.stringify(name)} ${what}`, fieldsOf),
+    const [reportRetry, reportFinal] = ['failed, and is run again', 'was given up'].map((outcome) =>
+      reporterOf(store, options, `a task of ${JSON.stringify(name)} ${outcome}`, fieldsOf),
     );
-    const report = (error: unknown, task: TaskFailure): void => (task.isGivenUp ? givenUp : failed)!(error, task);
-    const times = { maxAttempts, retryMs, keepMs, keepFailedMs, lookMs: ttlMs, random, report };
-    this.#rules = new TaskRules(this.#table, times);
+    const report = (error: unknown, task: TaskFailure): void =>
+      (task.isGivenUp ? reportFinal : reportRetry)!(error, task);
+    const policy = { maxAttempts, retryMs, keepMs, keepFailedMs, checkMs: ttlMs, random, report };
+    this.#rules = new TaskRules(this.#table, policy);
     this.#options = { ttlMs, random };
-    this.#room = new Room(this.#table, maxTasks);
+    this.#quota = new TaskQuota(this.#table, maxTasks);
   }
 
   /**
@@ -175,11 +176,14 @@ export class Tasks<Input = unknown, Result = unknown> {
     const ended = deferred();
     const mayAdd = async (): Promise<boolean> => {
       if (await retryCall(this.#store, signal, () => this.#table.has(id, signal))) return false;
-      await this.#room.take(signal, ended.promise);
+      await this.#quota.reserve(signal, ended.promise);
       return true;
     };
-    const added = await whileHeld(this.#store.clock, this.#table.add(record, signal, mayAdd).finally(ended.resolve));
-    if (added !== null) this.#table.ring(added.record.due);
+    const added = await holdProcessUntil(
+      this.#store.clock,
+      this.#table.add(record, signal, mayAdd).finally(ended.resolve),
+    );
+    if (added !== null) this.#table.wakeWorkers(added.record.due);
     return added !== null;
   }
 
@@ -204,7 +208,7 @@ export class Tasks<Input = unknown, Result = unknown> {
     const run = handler as (task: Task<never, never>) => unknown;
     const common = { table: this.#table, rules: this.#rules, ttlMs, report: this.#report, random, ...this.#warnings };
     const worker = new TaskWorker({ ...common, handler: (task) => run(task as never), concurrency, timeoutMs, stop });
-    await whileHeld(this.#store.clock, worker.run());
+    await holdProcessUntil(this.#store.clock, worker.run());
   }
 
   /** Returns the status of a task; `null` if it does not exist or is no longer kept. */
@@ -224,7 +228,7 @@ export class Tasks<Input = unknown, Result = unknown> {
       'limit signal',
       this.#table.owner,
     );
-    const ids = await this.#table.markedFailed({ limit, signal });
+    const ids = await this.#table.listFailedIds({ limit, signal });
     const tasks = await Promise.all(ids.map((id) => this.get(id, { signal })));
     return tasks.filter((task) => task?.state === 'failed') as readonly TaskStatus[];
   }
@@ -235,8 +239,8 @@ export class Tasks<Input = unknown, Result = unknown> {
     const task = await this.#table.read(id, signal);
     if (task?.record.state !== 'failed') return false;
     const reminder = this.#table.reminderOf(task.record);
-    return this.#table.reviving(task.record, signal, () => {
-      return this.#rules.wait({ ...task.record, attempts: 0 }, task.revision, reminder, { afterMs: 0, signal });
+    return this.#table.unmarkFailed(task.record, signal, () => {
+      return this.#rules.requeue({ ...task.record, attempts: 0 }, task.revision, reminder, { afterMs: 0, signal });
     });
   }
 

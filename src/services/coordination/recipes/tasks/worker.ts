@@ -11,10 +11,10 @@ import {
 } from '../../../../base/waiting/index.js';
 import { Runner } from '../../../../base/waiting/runner.js';
 import { addWork, DRAIN_MS } from '../../../../base/waiting/work.js';
-import { unlessAway } from '../../background.js';
-import { inBackground, retryCall, retryWhenLost } from '../../waits.js';
+import { reportUnlessOutage } from '../../background.js';
+import { backgroundRetryOptions, retryCall, retryWhenLost } from '../../waits.js';
 import { toJson } from '../json.js';
-import { Agenda } from './agenda.js';
+import { ReminderBuffer } from './reminder-buffer.js';
 import type { TaskRules } from './rules.js';
 import type { Reminder, StoredTask, TaskTable } from './table.js';
 import { RunningTask, type WorkerIdentity } from './task.js';
@@ -43,10 +43,10 @@ export interface TaskWorkerOptions {
 const MAX_SLEEP_MS = 10_000;
 
 /** The backoff when other workers have claimed all due tasks. */
-const IDLE = { backoffMs: 40, maxBackoffMs: 1000 };
+const IDLE_BACKOFF = { backoffMs: 40, maxBackoffMs: 1000 };
 
 /** A task that waits for a worker, and the reminder that led to it. */
-interface Ready {
+interface ReadyTask {
   readonly task: StoredTask;
   readonly reminder: Reminder;
 }
@@ -54,17 +54,17 @@ interface Ready {
 /** Claims due tasks in order, and runs them. */
 export class TaskWorker {
   readonly #options: TaskWorkerOptions;
-  readonly #agenda: Agenda;
+  readonly #buffer: ReminderBuffer;
   readonly #runner: Runner;
-  readonly #bell: WakeablePause;
+  readonly #wakeUp: WakeablePause;
   /** Woken when one of this worker's tasks ends. */
-  readonly #room: WakeablePause;
+  readonly #slotFreed: WakeablePause;
   /** The in-flight claims and tasks. */
   readonly #pending = new Set<Promise<void>>();
   #draining: Promise<unknown> | undefined;
-  #free: number;
+  #freeSlots: number;
   /** The number of consecutive reads that found due reminders but made no progress. */
-  #idleReadings = 0;
+  #idleReads = 0;
   #identity: WorkerIdentity | null = null;
 
   constructor(options: TaskWorkerOptions) {
@@ -73,10 +73,10 @@ export class TaskWorker {
     const tooLong = (): Error => new QuorateError('timeout', why, { outcome: 'unknown' });
     this.#options = options;
     this.#runner = new Runner({ name, warnOnce, clock: table.store.clock, timeoutMs, tooLong, report });
-    this.#free = options.concurrency;
-    this.#agenda = new Agenda(table);
-    this.#bell = new WakeablePause(table.store.clock);
-    this.#room = new WakeablePause(table.store.clock);
+    this.#freeSlots = options.concurrency;
+    this.#buffer = new ReminderBuffer(table);
+    this.#wakeUp = new WakeablePause(table.store.clock);
+    this.#slotFreed = new WakeablePause(table.store.clock);
   }
 
   /** Resolves once the worker is stopped and its tasks have ended. */
@@ -87,12 +87,12 @@ export class TaskWorker {
       const register = (): Promise<unknown> => retryCall(table.store, stop, () => this.#register());
       await retryWhenLost(table.store, stop, register); // a permanent error at startup is thrown to the caller
       void this.#listen();
-      void this.#patrol();
-      for (;;) await retryForever(inBackground(table.store, stop), () => this.#step(), report);
+      void this.#checkLateLoop();
+      for (;;) await retryForever(backgroundRetryOptions(table.store, stop), () => this.#step(), report);
     } catch (error) {
       if (!stop.aborted) throw error;
     } finally {
-      while (this.#free < concurrency) await this.#room.wait(Infinity);
+      while (this.#freeSlots < concurrency) await this.#slotFreed.wait(Infinity);
       release();
       await this.#identity?.session.close();
     }
@@ -115,55 +115,55 @@ export class TaskWorker {
   async #listen(): Promise<void> {
     const { table, stop, report } = this.#options;
     try {
-      for await (const event of table.store.watch(table.bellPrefix, { signal: stop, onError: report })) {
-        this.#agenda.rung(event.type === 'put' ? Number(event.entry.text) || 0 : 0);
-        this.#bell.wake();
+      for await (const event of table.store.watch(table.wakeUpPrefix, { signal: stop, onError: report })) {
+        this.#buffer.onTaskAdded(event.type === 'put' ? Number(event.entry.text) || 0 : 0);
+        this.#wakeUp.wake();
       }
     } catch (error) {
       if (!stop.aborted && !isQuorateError(error, 'closed')) report(error);
-      this.#bell.wake(); // the next step finds that the store is closed
+      this.#wakeUp.wake(); // the next step finds that the store is closed
     }
   }
 
   /** Checks the workers of late tasks once in each `ttlMs`. */
-  async #patrol(): Promise<void> {
+  async #checkLateLoop(): Promise<void> {
     const { table, rules, ttlMs, stop, report } = this.#options;
     for (;;) {
       await pauseInBackground(table.store.clock, ttlMs, stop);
       try {
         stop.throwIfAborted();
-        await rules.tendLate(stop);
+        await rules.checkLateTasks(stop);
       } catch (error) {
         if (stop.aborted || isQuorateError(error, 'closed')) return;
-        unlessAway(report)(error);
+        reportUnlessOutage(report)(error);
       }
     }
   }
 
   async #step(): Promise<void> {
     const { stop, report } = this.#options;
-    while (this.#free === 0 && !stop.aborted) await this.#room.wait(Infinity, stop);
+    while (this.#freeSlots === 0 && !stop.aborted) await this.#slotFreed.wait(Infinity, stop);
     stop.throwIfAborted();
     const identity = await this.#register();
-    if (this.#agenda.isSpent && !(await this.#read())) return;
+    if (this.#buffer.needsRefill && !(await this.#read())) return;
     try {
-      const reminders = this.#agenda.take(this.#free);
-      const looks = await Promise.allSettled(reminders.map((reminder) => this.#look(reminder)));
+      const reminders = this.#buffer.take(this.#freeSlots);
+      const checks = await Promise.allSettled(reminders.map((reminder) => this.#handleReminder(reminder)));
       // Preserve order: start no task that comes after one that could not be read.
-      const gap = looks.findIndex(({ status }, at) => status === 'rejected' && reminders[at]!.isStart);
-      const ready = looks
+      const gap = checks.findIndex(({ status }, index) => status === 'rejected' && reminders[index]!.isStart);
+      const ready = checks
         .slice(0, gap < 0 ? undefined : gap)
-        .flatMap((look) => (look.status === 'fulfilled' && look.value !== null ? [look.value] : []));
+        .flatMap((check) => (check.status === 'fulfilled' && check.value !== null ? [check.value] : []));
       const chosen = ready.filter(
-        (one, at) => at === ready.findIndex(({ reminder }) => reminder.name === one.reminder.name),
+        (candidate, index) => index === ready.findIndex(({ reminder }) => reminder.name === candidate.reminder.name),
       );
-      if (chosen.length > this.#free) this.#agenda.drop(); // the next read returns the remaining tasks first
+      if (chosen.length > this.#freeSlots) this.#buffer.clear(); // the next read returns the remaining tasks first
       if (this.#draining !== undefined) return await this.#sleep(Infinity);
-      await this.#track(this.#begin(chosen.slice(0, this.#free), identity));
-      for (const look of looks) if (look.status === 'rejected') throw look.reason;
+      await this.#track(this.#claimAndStart(chosen.slice(0, this.#freeSlots), identity));
+      for (const check of checks) if (check.status === 'rejected') throw check.reason;
     } catch (error) {
-      this.#agenda.drop();
-      if (this.#idleReadings > 0 || stop.aborted || !isTemporary(error)) throw error;
+      this.#buffer.clear();
+      if (this.#idleReads > 0 || stop.aborted || !isTemporary(error)) throw error;
       report(error); // the worker is making progress, so the store is up and no backoff is needed
     }
   }
@@ -171,16 +171,16 @@ export class TaskWorker {
   /** Reads reminders, and returns whether any are due. If none are, sleeps before returning. */
   async #read(): Promise<boolean> {
     const { stop, random } = this.#options;
-    if (this.#idleReadings > 0) await this.#sleep(backOffMs(IDLE, this.#idleReadings, random));
-    const waitMs = await this.#agenda.read(this.#free, stop);
-    this.#idleReadings = waitMs > 0 ? 0 : this.#idleReadings + 1;
+    if (this.#idleReads > 0) await this.#sleep(backOffMs(IDLE_BACKOFF, this.#idleReads, random));
+    const waitMs = await this.#buffer.read(this.#freeSlots, stop);
+    this.#idleReads = waitMs > 0 ? 0 : this.#idleReads + 1;
     if (waitMs > 0) await this.#sleep(waitMs);
     return waitMs === 0;
   }
 
   /** Waits for a wake-up, for at most `MAX_SLEEP_MS`. */
   #sleep(ms: number): Promise<void> {
-    return this.#bell.wait(Math.min(ms, MAX_SLEEP_MS), this.#options.stop);
+    return this.#wakeUp.wait(Math.min(ms, MAX_SLEEP_MS), this.#options.stop);
   }
 
   /**
@@ -195,12 +195,12 @@ export class TaskWorker {
       const name = encodeURIComponent(session.id);
       const key = table.workerKey(name);
       const token = await table.store.put(key, '', { session, signal: stop });
-      const over = new AbortController();
-      const end = (): void => over.abort(session.signal.reason);
+      const workerEnded = new AbortController();
+      const end = (): void => workerEnded.abort(session.signal.reason);
       const ended = (): unknown => (stop.aborted ? end() : onAbort(stop, end));
       if (session.signal.aborted) ended();
       else onAbort(session.signal, ended);
-      return (this.#identity = { name, session, guard: { key, token }, over: over.signal });
+      return (this.#identity = { name, session, guard: { key, token }, ended: workerEnded.signal });
     } catch (error) {
       await session.close();
       throw error;
@@ -208,12 +208,14 @@ export class TaskWorker {
   }
 
   /** Handles a reminder. Resolves with its task if that is ready to run. */
-  async #look(reminder: Reminder): Promise<Ready | null> {
+  async #handleReminder(reminder: Reminder): Promise<ReadyTask | null> {
     const { rules, stop } = this.#options;
-    const found = await rules.look(reminder, stop).catch((error: unknown) => this.#putOff(reminder, error));
+    const found = await rules
+      .handleReminder(reminder, stop)
+      .catch((error: unknown) => this.#postponeOnError(reminder, error));
     if (found !== null && typeof found === 'object') return { task: found, reminder };
-    if (found === false) this.#miss(reminder);
-    else if (this.#agenda.tend(reminder)) this.#idleReadings = 0;
+    if (found === false) this.#onMissed(reminder);
+    else if (this.#buffer.markHandled(reminder)) this.#idleReads = 0;
     return null;
   }
 
@@ -221,58 +223,58 @@ export class TaskWorker {
    * Another worker claimed the task first. If this worker has done work since its last read, the buffer is probably
    * stale, so clear it.
    */
-  #miss(reminder: Reminder): void {
-    this.#agenda.miss(reminder);
-    if (this.#idleReadings === 0 && reminder.isStart) this.#agenda.drop();
+  #onMissed(reminder: Reminder): void {
+    this.#buffer.markMissed(reminder);
+    if (this.#idleReads === 0 && reminder.isStart) this.#buffer.clear();
   }
 
   /**
    * Postpones a task that causes a non-temporary error. A newer version may have written it, and its workers can handle
    * it.
    */
-  async #putOff(reminder: Reminder, error: unknown): Promise<null> {
+  async #postponeOnError(reminder: Reminder, error: unknown): Promise<null> {
     const { table, stop, report } = this.#options;
-    if (!this.#isOfTask(error)) throw error;
+    if (!this.#isTaskError(error)) throw error;
     await table.postpone(reminder, table.now() + MAX_SLEEP_MS, null, stop);
     report(error);
     return null;
   }
 
   /** Whether an error concerns one task, so that the worker can continue with others. */
-  #isOfTask(error: unknown): boolean {
+  #isTaskError(error: unknown): boolean {
     return !(this.#options.stop.aborted || isTemporary(error) || isQuorateError(error, 'closed'));
   }
 
   /** Claims tasks concurrently, and starts their handlers in order. */
-  async #begin(ready: readonly Ready[], identity: WorkerIdentity): Promise<void> {
+  async #claimAndStart(ready: readonly ReadyTask[], identity: WorkerIdentity): Promise<void> {
     const { rules, stop, report } = this.#options;
-    const claim = ({ task, reminder }: Ready): Promise<StoredTask | null> =>
+    const claim = ({ task, reminder }: ReadyTask): Promise<StoredTask | null> =>
       rules.claim(task, reminder, identity.name, stop).catch((error: unknown) => {
-        if (!this.#isOfTask(error)) throw error;
+        if (!this.#isTaskError(error)) throw error;
         report(error); // do not postpone: a waiting task keeps its reminder, and would gain another each time
         return null;
       });
     const claims = await Promise.allSettled(ready.map(claim));
-    for (const [at, claimed] of claims.entries()) {
+    for (const [index, claimed] of claims.entries()) {
       if (claimed.status === 'rejected' || claimed.value === null) continue;
-      this.#free--;
-      this.#idleReadings = 0;
-      void this.#track(this.#run(claimed.value, ready[at]!.reminder, identity));
+      this.#freeSlots--;
+      this.#idleReads = 0;
+      void this.#track(this.#run(claimed.value, ready[index]!.reminder, identity));
     }
     for (const claimed of claims) if (claimed.status === 'rejected') throw claimed.reason;
   }
 
-  #leave(): void {
-    this.#free++;
-    this.#room.wake();
+  #releaseSlot(): void {
+    this.#freeSlots++;
+    this.#slotFreed.wake();
   }
 
   async #run(claimed: StoredTask, reminder: Reminder, identity: WorkerIdentity): Promise<void> {
     const { table, rules, stop, report } = this.#options;
-    const { over } = identity;
+    const { ended: workerEnded } = identity;
     const postponed = table
-      .postpone(reminder, rules.firstLook(claimed), claimed, over)
-      .catch((error: unknown) => unlessAway(report)(error) ?? reminder);
+      .postpone(reminder, rules.firstCheckAt(claimed), claimed, workerEnded)
+      .catch((error: unknown) => reportUnlessOutage(report)(error) ?? reminder);
     const task = new RunningTask(table, rules, claimed, identity, stop);
     let isHandled = false;
     try {
@@ -280,25 +282,25 @@ export class TaskWorker {
       isHandled = true;
       toJson('the result', result, table.owner);
       const stored = await task.settled();
-      if (task.parts !== null) await rules.split(stored, task.parts, over);
-      else await rules.finish(stored, await postponed, result, over);
+      if (task.parts !== null) await rules.split(stored, task.parts, workerEnded);
+      else await rules.finish(stored, await postponed, result, workerEnded);
     } catch (error) {
-      if (isHandled && (isTemporary(error) || task.signal.aborted)) unlessAway(report)(error);
+      if (isHandled && (isTemporary(error) || task.signal.aborted)) reportUnlessOutage(report)(error);
       else if (!stop.aborted && !isQuorateError(task.signal.reason, 'closed'))
         rules.reportFailure(claimed.record, error);
       // A no-op if the result was stored. Otherwise it must succeed, or the task would be stuck for as long as this
       // worker lives.
-      const fail = async (): Promise<void> => this.#fail(await task.settled(), await postponed, error, over);
-      const failed = (trouble: unknown): void => {
-        report(trouble);
-        if (stop.aborted && !isTemporary(trouble)) throw trouble; // others take the task once the session has ended
+      const fail = async (): Promise<void> => this.#fail(await task.settled(), await postponed, error, workerEnded);
+      const onFailure = (storeError: unknown): void => {
+        report(storeError);
+        if (stop.aborted && !isTemporary(storeError)) throw storeError; // others take the task once the session has ended
       };
-      await retryForever(inBackground(table.store, over), fail, failed).catch(() => {}); // the worker has stopped
+      await retryForever(backgroundRetryOptions(table.store, workerEnded), fail, onFailure).catch(() => {}); // the worker has stopped
     } finally {
       task.end();
       const { lateMark } = await postponed;
-      if (lateMark !== undefined) await table.unmarkLate(lateMark, over).catch(() => {}); // on failure, `checkLateTasks` removes it
-      this.#leave();
+      if (lateMark !== undefined) await table.unmarkLate(lateMark, workerEnded).catch(() => {}); // on failure, `checkLateTasks` removes it
+      this.#releaseSlot();
     }
   }
 
@@ -313,11 +315,11 @@ export class TaskWorker {
     });
   }
 
-  async #fail(stored: StoredTask, reminder: Reminder, error: unknown, over: AbortSignal): Promise<void> {
+  async #fail(stored: StoredTask, reminder: Reminder, error: unknown, workerEnded: AbortSignal): Promise<void> {
     const { rules, stop } = this.#options;
     const { record, revision } = stored;
-    if (!stop.aborted) return void (await rules.retry(stored, reminder, error, over));
+    if (!stop.aborted) return void (await rules.retry(stored, reminder, error, workerEnded));
     const interrupted = { ...record, attempts: record.attempts - 1 }; // the worker stopped, so this attempt does not count
-    await rules.wait(interrupted, revision, reminder, { afterMs: 0, signal: over });
+    await rules.requeue(interrupted, revision, reminder, { afterMs: 0, signal: workerEnded });
   }
 }

@@ -19,14 +19,14 @@ import {
   type Dialect,
   type Restore,
   type Side,
-  type Touched,
+  type TouchedTable,
   type TrackedTable,
 } from '../dialect.js';
 import { all, EVENTS, hasKey, imagesOf, insertable, isLockOf, list, lockColumns } from '../fragments.js';
 import { inChunks } from '../log.js';
-import { digestOf, LOG, parseName, quoted, SHARE_LOG, tableName, UNRECORDED, type TableName } from '../names.js';
+import { digestOf, LOG, parseName, quoted, SHARE_LOG_ADVICE, tableName, UNRECORDED, type TableName } from '../names.js';
 
-const ask = (query: Query, text: string, ...values: unknown[]) =>
+const select = (query: Query, text: string, ...values: unknown[]) =>
   statement('mysql', `${text} ${ALL_ROWS}`)(query, ...values);
 
 /** A string literal that has the same value in every `sql_mode` and character set. */
@@ -100,7 +100,7 @@ const isTimestamp = ({ type }: Column): boolean => type.startsWith('timestamp');
  * Casts a value to bytes for exact comparison. Different strings may compare equal, a `float` loses digits as a string,
  * and a local time may occur twice.
  */
-function exactly(column: Column, value: string): string {
+function asBytes(column: Column, value: string): string {
   if (isTimestamp(column)) return `CAST(IF(${value} + 0 = 0, 0, UNIX_TIMESTAMP(${value})) AS BINARY)`;
   return `CAST(${/^(float|double|bit)/.test(column.type) ? `${value} + 0` : value} AS BINARY)`;
 }
@@ -123,7 +123,7 @@ const guard: Dialect['guard'] = async (query, { undo, columns }, seqs) => {
 };
 
 const isSame = (columns: readonly Column[]): string =>
-  all(columns, (column) => `${exactly(column, `OLD.${column.name}`)} <=> ${exactly(column, `NEW.${column.name}`)}`);
+  all(columns, (column) => `${asBytes(column, `OLD.${column.name}`)} <=> ${asBytes(column, `NEW.${column.name}`)}`);
 
 /** Runs a statement in UTC, because MySQL converts a timestamp to local time and back when copying it. */
 const inUtc = (text: string): string => `
@@ -137,7 +137,7 @@ const inUtc = (text: string): string => `
  * The body of the trigger that locks a row and records its change. Non-key columns are read only within a branch, so
  * dropping such a column does not break other writers.
  */
-function recorder(table: TrackedTable, database: string, sides: readonly Side[]): string {
+function recordTriggerBody(table: TrackedTable, database: string, sides: readonly Side[]): string {
   // In a trigger, the default database is that of its table.
   const [log, home] =
     table.schema === null ? [LOG, 'DATABASE()'] : [`${quoted('mysql', database)}.${LOG}`, literal(database)];
@@ -178,7 +178,7 @@ function recorder(table: TrackedTable, database: string, sides: readonly Side[])
 const idOf = ({ table }: TableName): number => parseInt(digestOf(table), 16);
 
 /** The body of the trigger that resets the restored row to its old image, overriding the user's triggers. */
-function keeper(table: TrackedTable): string {
+function restoreTriggerBody(table: TrackedTable): string {
   const set = insertable(table).map(({ name, old, had }) => {
     const image = (column: string): string => `(SELECT ${column} FROM ${table.undo} WHERE seq = @quorate_undoing)`;
     const assignment = `SET NEW.${name} = ${image(old)};`;
@@ -198,10 +198,12 @@ async function createTriggers(query: Query, table: TrackedTable, stamp: string):
   const create = (letters: string, when: string, body: string): string =>
     `CREATE TRIGGER ${prefix}quorate_${letters}_${suffix} ${when} ON ${sql} FOR EACH ROW BEGIN /* ${stamp} */ ${body} END`;
   return [
-    ...EVENTS.map(({ event, letter, sides }) => create(letter, `AFTER ${event}`, recorder(table, database, sides))),
+    ...EVENTS.map(({ event, letter, sides }) =>
+      create(letter, `AFTER ${event}`, recordTriggerBody(table, database, sides)),
+    ),
     // Triggers run in the order of their creation, so these come last.
-    create('bi', 'BEFORE INSERT', keeper(table)),
-    create('bu', 'BEFORE UPDATE', keeper(table)),
+    create('bi', 'BEFORE INSERT', restoreTriggerBody(table)),
+    create('bu', 'BEFORE UPDATE', restoreTriggerBody(table)),
   ];
 }
 
@@ -213,9 +215,9 @@ function restore({ table, kind, at, seqs: [seq] }: Restore): readonly string[] {
   const { sql, undo, key } = table;
   const columns = kind === 'delete' ? [] : insertable(table);
   const images = [...columns.map((column) => column.old), ...key.map((column) => column[at])];
-  const variables = images.map((_, place) => `@quorate_${place}`);
-  const isRow = all(key, ({ name }, place) => `${name} = ${variables[columns.length + place]!}`);
-  const set = list(columns, ({ name }, place) => `${name} = ${variables[place]!}`);
+  const variables = images.map((_, index) => `@quorate_${index}`);
+  const isRow = all(key, ({ name }, index) => `${name} = ${variables[columns.length + index]!}`);
+  const set = list(columns, ({ name }, index) => `${name} = ${variables[index]!}`);
   const write = {
     insert: `INSERT INTO ${sql} SET ${set}`,
     update: `UPDATE ${sql} SET ${set} WHERE ${isRow}`,
@@ -235,15 +237,15 @@ const migrate: Dialect['migrate'] = (database, name, work) => {
       discard(); // closing the connection drops its settings and locks
       // A trigger keeps the mode in which it was created.
       await query(`SET SESSION lock_wait_timeout = 1, autocommit = 1, ${EXACT_MODE}, ${TRANSACTIONAL_ENGINE}`);
-      const turn = `quorate_${digestOf(name.table)}`;
-      const [row] = await read(query, `SELECT GET_LOCK('${turn}', 60) AS is_taken`);
+      const lockName = `quorate_${digestOf(name.table)}`;
+      const [row] = await read(query, `SELECT GET_LOCK('${lockName}', 60) AS is_taken`);
       if (!isTrue(row!['is_taken'])) {
         throw new QuorateError('table-in-use', `another process is installing ${name.text}; try again`);
       }
       try {
         return await work(query, () => lockTables(query, name));
       } finally {
-        for (const text of ['UNLOCK TABLES', `DO RELEASE_LOCK('${turn}')`]) await query(text).catch(() => {});
+        for (const text of ['UNLOCK TABLES', `DO RELEASE_LOCK('${lockName}')`]) await query(text).catch(() => {});
       }
     });
   const mayRetry = (error: unknown, failures: number): boolean =>
@@ -253,8 +255,8 @@ const migrate: Dialect['migrate'] = (database, name, work) => {
 
 /** Blocks writers, which could otherwise change the table after a trigger is dropped and before it is recreated. */
 async function lockTables(query: Query, name: TableName): Promise<void> {
-  const isThere = (await mysql.columns(query, name, 'table')).length > 0;
-  const tables = [...(isThere ? [name.sql] : []), name.undo, name.lock];
+  const exists = (await mysql.columns(query, name, 'table')).length > 0;
+  const tables = [...(exists ? [name.sql] : []), name.undo, name.lock];
   await query(`LOCK TABLES ${tables.map((table) => `${table} WRITE`).join(', ')}`).catch(async (error: unknown) => {
     // A user without this privilege can still install a table that no branch is using.
     const isDenied = hasCode(error, 1044, 1142);
@@ -269,22 +271,22 @@ async function lockTables(query: Query, name: TableName): Promise<void> {
 async function writtenTables(query: Query, { transaction, branch }: BranchNames, names: string[]): Promise<string[]> {
   if (names.length > 0) return names;
   const logged = `SELECT DISTINCT table_name AS name FROM ${LOG} WHERE transaction_id = $1 AND branch = $2`;
-  return (await ask(query, logged, transaction, branch)).map(({ name }) => String(name));
+  return (await select(query, logged, transaction, branch)).map(({ name }) => String(name));
 }
 
-async function touched(query: Query, names: BranchNames): Promise<Touched[]> {
+async function touchedTables(query: Query, names: BranchNames): Promise<TouchedTable[]> {
   const [row] = await read(query, 'SELECT @quorate_tables AS names, @quorate_elsewhere AS elsewhere');
   const entries = (of: string): string[] => String(row![of]).split(' ').filter(Boolean).map(decodeURIComponent);
-  const elsewhere = `its changes are recorded in another ${LOG}; ${SHARE_LOG}, and call install`;
-  const found: Touched[] = [];
+  const elsewhere = `its changes are recorded in another ${LOG}; ${SHARE_LOG_ADVICE}, and call install`;
+  const found: TouchedTable[] = [];
   for (const name of await writtenTables(query, names, entries('names'))) {
-    const shown = await query(`SHOW CREATE TABLE ${parseName('mysql', name).sql}`).catch((error: unknown) => {
+    const definition = await query(`SHOW CREATE TABLE ${parseName('mysql', name).sql}`).catch((error: unknown) => {
       if (faultOf(error) === 'conflict' || faultOf(error) === 'lost') throw error;
       return []; // only a trigger wrote to the table, and this user may not inspect it
     });
-    const version = JSON.stringify(shown).replace(/ AUTO_INCREMENT=\d+/, '');
-    const doubt = entries('elsewhere').includes(name) ? elsewhere : undefined;
-    found.push({ table: name, version, isWritten: true, doubt });
+    const version = JSON.stringify(definition).replace(/ AUTO_INCREMENT=\d+/, '');
+    const warning = entries('elsewhere').includes(name) ? elsewhere : undefined;
+    found.push({ table: name, version, isWritten: true, doubt: warning });
   }
   return found;
 }
@@ -293,27 +295,27 @@ const namesOf = (rows: readonly Row[], schema: string | null = null): TableName[
   rows.map((row) => tableName('mysql', schema, String(row['name'])));
 
 async function withoutTriggers(query: Query, schema: string | null): Promise<TableName[] | null> {
-  const grants = await ask(query, SEES_TRIGGERS, schema);
+  const grants = await select(query, SEES_TRIGGERS, schema);
   if (!grants.some(({ grantee, me }) => String(grantee).replaceAll("'", '') === String(me))) return null;
-  const tables = namesOf(await ask(query, TABLES, schema), schema);
-  const there = new Set(tables.map(({ table }) => table));
-  const recorded = new Set(namesOf(await ask(query, RECORDED, schema)).map(({ table }) => table));
-  return tables.filter(({ table, suffix }) => there.has(`quorate_lock_${suffix}`) && !recorded.has(table));
+  const tables = namesOf(await select(query, TABLES, schema), schema);
+  const existingTables = new Set(tables.map(({ table }) => table));
+  const recorded = new Set(namesOf(await select(query, RECORDED, schema)).map(({ table }) => table));
+  return tables.filter(({ table, suffix }) => existingTables.has(`quorate_lock_${suffix}`) && !recorded.has(table));
 }
 
 const logOf: Dialect['logOf'] = async (query, name) => {
   const database = await defaultDatabase(query);
-  const texts = (await mysql.triggers(query, name))
+  const bodies = (await mysql.triggers(query, name))
     .filter(isOurs)
     .map(({ text }) => text)
     .join();
-  const isBeside = (name.schema ?? database) === database;
-  if (texts.includes(`.${LOG} (`)) return texts.includes(`${quoted('mysql', database)}.${LOG} (`) ? 'own' : 'other';
-  if (isBeside) return 'own';
-  return texts === '' ? 'unknown' : 'other';
+  const isSameDatabase = (name.schema ?? database) === database;
+  if (bodies.includes(`.${LOG} (`)) return bodies.includes(`${quoted('mysql', database)}.${LOG} (`) ? 'own' : 'other';
+  if (isSameDatabase) return 'own';
+  return bodies === '' ? 'unknown' : 'other';
 };
 
-const restrict = (row: Readonly<Record<string, unknown>>): string =>
+const restrictAdvice = (row: Readonly<Record<string, unknown>>): string =>
   `make ${String(row['name'])} of ${String(row['child'])} ON DELETE RESTRICT ON UPDATE RESTRICT`;
 
 const keyOf = ({ key }: TrackedTable): string => `PRIMARY KEY (${list(key, (column) => column.new)})`;
@@ -339,32 +341,34 @@ export const mysql: Dialect = {
   checkDeferred: [],
 
   columns: async (query, { schema, table, suffix }, of) =>
-    (await ask(query, COLUMNS, schema, of === 'table' ? table : `quorate_${of}_${suffix}`)).map(columnOf),
+    (await select(query, COLUMNS, schema, of === 'table' ? table : `quorate_${of}_${suffix}`)).map(columnOf),
   // A row is limited to 65,535 bytes, not counting TEXT and BLOB columns.
   imageType: ({ type, isKey }) =>
     isKey ? type : type.replace(/^(var)?char\(\d+\)/, 'text').replace(/^varbinary\(\d+\)/, 'blob'),
-  own: (_, { sql }) => Promise.resolve(sql),
+  targetName: (_, { sql }) => Promise.resolve(sql),
   async triggers(query, { schema, table }) {
-    const rows = await ask(query, TRIGGERS, schema, table);
+    const rows = await select(query, TRIGGERS, schema, table);
     // Our BEFORE trigger is ineffective if a user's trigger fires after it.
-    const isFollowed = (at: number): boolean =>
-      rows.slice(at + 1).some((row) => isTrue(row['is_before']) && row['event'] === rows[at]!['event']);
-    return rows.map(triggerOf).map((each, at) => ({ ...each, isEnabled: !(each.isBefore && isFollowed(at)) }));
+    const isFollowed = (index: number): boolean =>
+      rows.slice(index + 1).some((row) => isTrue(row['is_before']) && row['event'] === rows[index]!['event']);
+    return rows
+      .map(triggerOf)
+      .map((trigger, index) => ({ ...trigger, isEnabled: !(trigger.isBefore && isFollowed(index)) }));
   },
   dependents: () => Promise.resolve([]),
-  async obstacle(query, { schema, table }) {
+  async unmetRequirement(query, { schema, table }) {
     const here = `${CASCADES} AND constraint_schema = ${SCHEMA} AND (table_name = $2 OR referenced_table_name = $2)`;
-    const [row] = await ask(query, here, schema, table);
+    const [row] = await select(query, here, schema, table);
     if (row === undefined) return undefined;
-    return `a table without foreign keys that cascade, since MariaDB and MySQL run no triggers for a cascade; ${restrict(row)}`;
+    return `a table without foreign keys that cascade, since MariaDB and MySQL run no triggers for a cascade; ${restrictAdvice(row)}`;
   },
-  async doubts(query, { schema, table }) {
+  async warnings(query, { schema, table }) {
     const elsewhere = `${CASCADES} AND constraint_schema <> ${SCHEMA} AND unique_constraint_schema = ${SCHEMA} AND referenced_table_name = $2`;
     return [
-      ...(await ask(query, elsewhere, schema, table)).map(
-        (row) => `a foreign key in another database cascades, which runs no triggers; ${restrict(row)}`,
+      ...(await select(query, elsewhere, schema, table)).map(
+        (row) => `a foreign key in another database cascades, which runs no triggers; ${restrictAdvice(row)}`,
       ),
-      ...(await ask(query, WITHOUT_TRANSACTIONS, schema, table)).map(
+      ...(await select(query, WITHOUT_TRANSACTIONS, schema, table)).map(
         (row) => `its engine ${String(row['name'])} has no transactions; run ALTER TABLE ... ENGINE = InnoDB`,
       ),
     ];
@@ -372,11 +376,11 @@ export const mysql: Dialect = {
   async dependentTable(query, table, seqs) {
     const name = (text: unknown): string => quoted('mysql', String(text));
     const toTable = `${CASCADES} AND unique_constraint_schema = ${SCHEMA} AND referenced_table_name = $2`;
-    for (const key of await ask(query, toTable, table.schema, table.table)) {
+    for (const key of await select(query, toTable, table.schema, table.table)) {
       const child = `${name(key['child_schema'])}.${name(key['child'])}`;
-      const columns = await ask(query, FOREIGN_KEY, key['child_schema'], key['child'], key['name']);
+      const columns = await select(query, FOREIGN_KEY, key['child_schema'], key['child'], key['name']);
       const refers = columns.map((row) => `c.${name(row['own'])} = t.${name(row['referenced'])}`).join(' AND ');
-      const joined = `${table.undo} u JOIN ${table.own} t ON ${hasKey(mysql, table, 'new')} JOIN ${child} c ON ${refers}`;
+      const joined = `${table.undo} u JOIN ${table.targetName} t ON ${hasKey(mysql, table, 'new')} JOIN ${child} c ON ${refers}`;
       for (const chunk of inChunks(seqs)) {
         const rows = await read(query, `SELECT 1 FROM ${joined} WHERE u.${chunk} LIMIT 1 LOCK IN SHARE MODE`);
         if (rows.length > 0) return child;
@@ -385,12 +389,12 @@ export const mysql: Dialect = {
     return undefined;
   },
   hidesRows: () => Promise.resolve(false),
-  installed: async (query) => namesOf(await ask(query, RECORDED, null)),
-  touched,
+  installedTables: async (query) => namesOf(await select(query, RECORDED, null)),
+  touchedTables,
   withoutTriggers,
   logOf,
   predecessors: async (query, { schema, table, suffix }) =>
-    namesOf(await ask(query, PREDECESSORS, schema, `quorate_i_${suffix}`), schema).filter(
+    namesOf(await select(query, PREDECESSORS, schema, `quorate_i_${suffix}`), schema).filter(
       (other) => other.table.toLowerCase() !== table.toLowerCase(),
     ),
 
@@ -420,7 +424,7 @@ export const mysql: Dialect = {
   dropHelpers: () => [],
 
   fingerprint: (columns, valueOf) =>
-    `SHA2(CONCAT(${list(columns, (column) => `COALESCE(SHA2(${exactly(column, valueOf(column))}, 256), '-')`)}), 256)`,
+    `SHA2(CONCAT(${list(columns, (column) => `COALESCE(SHA2(${asBytes(column, valueOf(column))}, 256), '-')`)}), 256)`,
   guard,
   suspend: () => null,
   restore,

@@ -5,7 +5,7 @@ import { columnOf, isOurs, isTrue, triggerOf, type Dialect, type TrackedTable } 
 import { all, createLock, imagesOf, insertable, isLockOf, list, lockColumns, restoreFromImages } from '../fragments.js';
 import { LOG, MAX_TEXT_LENGTH, parseName, quoted, UNRECORDED, type TableName } from '../names.js';
 
-const ask = (query: Query, text: string, ...values: unknown[]) => statement('postgres', text)(query, ...values);
+const select = (query: Query, text: string, ...values: unknown[]) => statement('postgres', text)(query, ...values);
 
 const literal = (text: string): string => `E'${text.replace(/['\\]/g, '$&$&')}'`;
 
@@ -36,7 +36,7 @@ const DEPENDENTS = `
     UNION SELECT inhrelid FROM pg_inherits JOIN pg_class c ON c.oid = inhrelid
       WHERE inhparent = to_regclass($1) AND NOT c.relispartition)`;
 
-const DOUBTS = `
+const WARNINGS = `
   SELECT 'its rule ' || rulename || ' replaces statements, also those of an undo; use a trigger instead' AS doubt
     FROM pg_rewrite WHERE ev_class = to_regclass($1) AND is_instead AND ev_type <> '1' AND ev_enabled <> 'D'
   UNION ALL SELECT 'row security may hide rows from an undo, which has none of the settings of the work; ' ||
@@ -72,7 +72,7 @@ const TOUCHED = `
   WHERE length(table_name) <= ${MAX_TEXT_LENGTH}`;
 
 /** Warnings, keyed by the column of {@link TOUCHED} that signals them. */
-const TOUCHED_DOUBTS = {
+const TOUCHED_WARNINGS = {
   is_off: 'session_replication_role is replica, so its triggers do not run; set it to origin',
   is_truncated: 'a branch has truncated or altered one of its partitions, which is not undone; use DELETE',
 };
@@ -81,7 +81,8 @@ const LOGS = `
   SELECT (pg_identify_object('pg_class'::regclass, oid, 0)).identity AS name, oid = to_regclass('${LOG}') AS is_own
   FROM pg_class WHERE relname = '${LOG}'`;
 
-const RECORDS = "SELECT 1 FROM pg_trigger WHERE tgrelid = to_regclass($1) AND tgname = $2 AND tgenabled IN ('O', 'A')";
+const ENABLED_TRIGGER =
+  "SELECT 1 FROM pg_trigger WHERE tgrelid = to_regclass($1) AND tgname = $2 AND tgenabled IN ('O', 'A')";
 
 /** `$1` is the function that records changes of the table called `$2`. */
 const PREDECESSORS = `
@@ -95,7 +96,7 @@ const identifyRows = ({ lock }: TableName): string => `ALTER TABLE ${lock} REPLI
  * Fully qualified names, which make the triggers independent of the writer's `search_path`. `$1` is the table, `$2` its
  * undo table and `$3` its lock table.
  */
-const PLACES = `
+const QUALIFIED_NAMES = `
   SELECT (pg_identify_object('pg_class'::regclass, to_regclass($2), 0)).identity AS undo,
     (pg_identify_object('pg_class'::regclass, to_regclass($3), 0)).identity AS lock,
     (pg_identify_object('pg_class'::regclass, to_regclass('${LOG}'), 0)).identity AS log,
@@ -106,7 +107,7 @@ const PLACES = `
 const UNDOING = "current_setting('quorate.undoing', true)";
 
 /** The body of the trigger that locks a row and records its change. */
-function recorder(table: TrackedTable, log: string): string {
+function recordTriggerBody(table: TrackedTable, log: string): string {
   const { undo, lock, key } = table;
   const takeLock = (row: 'OLD' | 'NEW'): string => `
     IF is_recorded THEN
@@ -152,7 +153,7 @@ function recorder(table: TrackedTable, log: string): string {
 }
 
 /** The body of the trigger that resets the restored row to its old image, overriding the user's triggers. */
-function keeper(table: TrackedTable): string {
+function restoreTriggerBody(table: TrackedTable): string {
   const set = insertable(table).map(({ name, old, had }) => {
     const assignment = `NEW.${name} := image.${old};`;
     return had === null ? assignment : `IF image.${had} IS NOT NULL THEN ${assignment} END IF;`;
@@ -171,20 +172,20 @@ function keeper(table: TrackedTable): string {
 
 async function createTriggers(query: Query, table: TrackedTable, stamp: string): Promise<readonly string[]> {
   const { sql, prefix, suffix } = table;
-  const [row] = await ask(query, PLACES, sql, table.undo, table.lock);
-  const place = (name: string): string => String(row![name]);
-  const placed = { ...table, undo: place('undo'), lock: place('lock') };
+  const [row] = await select(query, QUALIFIED_NAMES, sql, table.undo, table.lock);
+  const qualifiedName = (name: string): string => String(row![name]);
+  const qualifiedTable = { ...table, undo: qualifiedName('undo'), lock: qualifiedName('lock') };
   const [record, keep] = [`${table.undo}()`, `${prefix}quorate_keep_${suffix}()`];
-  const create = (name: string, rights: string, body: string): string =>
-    `CREATE OR REPLACE FUNCTION ${name} RETURNS trigger LANGUAGE plpgsql ${rights} AS ${literal(`/* ${stamp} */${body}`)}`;
+  const create = (name: string, attributes: string, body: string): string =>
+    `CREATE OR REPLACE FUNCTION ${name} RETURNS trigger LANGUAGE plpgsql ${attributes} AS ${literal(`/* ${stamp} */${body}`)}`;
   // With SECURITY DEFINER, other writers need no permissions on the helper tables. A sequential scan of the lock table
   // would make serializable writers conflict.
-  const asInstaller = `SECURITY DEFINER SET enable_seqscan = off SET jit = off SET search_path = pg_catalog, ${place('operators')}, pg_temp`;
+  const asInstaller = `SECURITY DEFINER SET enable_seqscan = off SET jit = off SET search_path = pg_catalog, ${qualifiedName('operators')}, pg_temp`;
   return [
-    create(record, asInstaller, recorder(placed, place('log'))),
+    create(record, asInstaller, recordTriggerBody(qualifiedTable, qualifiedName('log'))),
     `REVOKE ALL ON FUNCTION ${record} FROM PUBLIC`,
-    `GRANT EXECUTE ON FUNCTION ${record} TO ${place('owner')}`, // needed to add partitions
-    create(keep, '', keeper(placed)),
+    `GRANT EXECUTE ON FUNCTION ${record} TO ${qualifiedName('owner')}`, // needed to add partitions
+    create(keep, '', restoreTriggerBody(qualifiedTable)),
     `CREATE TRIGGER quorate_${suffix} AFTER INSERT OR UPDATE OR DELETE ON ${sql} FOR EACH ROW EXECUTE FUNCTION ${record}`,
     `CREATE TRIGGER quorate_t_${suffix} BEFORE TRUNCATE ON ${sql} FOR EACH STATEMENT EXECUTE FUNCTION ${record}`,
     // Triggers run in the order of their names, so this one comes last.
@@ -193,7 +194,7 @@ async function createTriggers(query: Query, table: TrackedTable, stamp: string):
 }
 
 async function namesOf(query: Query, text: string, ...values: unknown[]): Promise<TableName[]> {
-  return (await ask(query, text, ...values)).map((row) => parseName('postgres', String(row['name'])));
+  return (await select(query, text, ...values)).map((row) => parseName('postgres', String(row['name'])));
 }
 
 /** PostgreSQL 13 and later. */
@@ -217,34 +218,38 @@ export const postgres: Dialect = {
   checkDeferred: ['SET CONSTRAINTS ALL IMMEDIATE'],
 
   columns: async (query, name, of) =>
-    (await ask(query, COLUMNS, name[of === 'table' ? 'sql' : of], name.undo)).map(columnOf),
+    (await select(query, COLUMNS, name[of === 'table' ? 'sql' : of], name.undo)).map(columnOf),
   imageType: ({ type }) => type,
-  async own(query, { sql }) {
-    const partitioned = await ask(query, "SELECT 1 FROM pg_class WHERE oid = to_regclass($1) AND relkind = 'p'", sql);
+  async targetName(query, { sql }) {
+    const partitioned = await select(
+      query,
+      "SELECT 1 FROM pg_class WHERE oid = to_regclass($1) AND relkind = 'p'",
+      sql,
+    );
     return partitioned.length > 0 ? sql : `ONLY ${sql}`;
   },
-  triggers: async (query, { sql }) => (await ask(query, TRIGGERS, sql)).map(triggerOf),
+  triggers: async (query, { sql }) => (await select(query, TRIGGERS, sql)).map(triggerOf),
   dependents: (query, { sql }) => namesOf(query, DEPENDENTS, sql),
-  obstacle: () => Promise.resolve(undefined),
-  doubts: async (query, { sql }) => (await ask(query, DOUBTS, sql)).map((row) => String(row['doubt'])),
+  unmetRequirement: () => Promise.resolve(undefined),
+  warnings: async (query, { sql }) => (await select(query, WARNINGS, sql)).map((row) => String(row['doubt'])),
   async hidesRows(query, { sql }) {
-    const [row] = await ask(query, 'SELECT row_security_active(to_regclass($1)) AS hides', sql);
+    const [row] = await select(query, 'SELECT row_security_active(to_regclass($1)) AS hides', sql);
     return isTrue(row!['hides']);
   },
-  installed: (query) =>
+  installedTables: (query) =>
     namesOf(query, "SELECT tgrelid::regclass::text AS name FROM pg_trigger WHERE starts_with(tgname, 'quorate_t_')"),
-  touched: async (query, { transaction, branch }) =>
-    (await ask(query, TOUCHED, transaction, branch)).map((row) => ({
+  touchedTables: async (query, { transaction, branch }) =>
+    (await select(query, TOUCHED, transaction, branch)).map((row) => ({
       table: String(row['table_name']),
       version: String(row['version']),
       isWritten: true,
-      doubt: Object.entries(TOUCHED_DOUBTS).find(([column]) => isTrue(row[column]))?.[1],
+      doubt: Object.entries(TOUCHED_WARNINGS).find(([column]) => isTrue(row[column]))?.[1],
     })),
   isUnrecorded: async (query, name) =>
-    (await ask(query, RECORDS, name.sql, `quorate_${name.suffix}`)).length === 0 ||
+    (await select(query, ENABLED_TRIGGER, name.sql, `quorate_${name.suffix}`)).length === 0 ||
     (await postgres.logOf(query, name)) === 'other',
   async logOf(query, name) {
-    const logs = await ask(query, LOGS);
+    const logs = await select(query, LOGS);
     if (logs.every((row) => isTrue(row['is_own']))) return 'own';
     const triggers = (await postgres.triggers(query, name)).filter(isOurs);
     const log = logs.find((row) => triggers.some(({ text }) => text.includes(`INTO ${String(row['name'])} (`)));
@@ -256,10 +261,10 @@ export const postgres: Dialect = {
   migrate: (database, { sql, suffix }, work) =>
     database.transaction(async (query) => {
       await query('SET TRANSACTION ISOLATION LEVEL READ COMMITTED'); // to see the previous installation's changes
-      await ask(query, 'SELECT 1 FROM pg_advisory_xact_lock(hashtext($1))', `quorate_undo_${suffix}`);
+      await select(query, 'SELECT 1 FROM pg_advisory_xact_lock(hashtext($1))', `quorate_undo_${suffix}`);
       await query("SET LOCAL lock_timeout = '1s'");
       return work(query, async () => {
-        const [row] = await ask(query, 'SELECT to_regclass($1) IS NOT NULL AS is_there', sql);
+        const [row] = await select(query, 'SELECT to_regclass($1) IS NOT NULL AS is_there', sql);
         if (isTrue(row!['is_there'])) await query(`LOCK TABLE ${sql} IN SHARE ROW EXCLUSIVE MODE`);
       });
     }),
@@ -289,8 +294,8 @@ export const postgres: Dialect = {
   fingerprint: (columns, valueOf) => `encode(sha256(textsend(ROW(${list(columns, valueOf)})::text)), 'base64')`,
   guard: () => Promise.resolve({ begin: [], end: [] }),
   suspend({ sql }, { name }) {
-    const turn = (how: string): string[] => [`ALTER TABLE ${sql} ${how} TRIGGER ${quoted('postgres', name)}`];
-    return { begin: ["SET LOCAL lock_timeout = '1s'", ...turn('DISABLE')], end: turn('ENABLE') };
+    const toggle = (action: string): string[] => [`ALTER TABLE ${sql} ${action} TRIGGER ${quoted('postgres', name)}`];
+    return { begin: ["SET LOCAL lock_timeout = '1s'", ...toggle('DISABLE')], end: toggle('ENABLE') };
   },
   restore: (restore) => [
     `SET LOCAL quorate.undoing = '${restore.kind === 'delete' ? 0 : restore.seqs.join(',')}'`,

@@ -13,9 +13,9 @@ import {
   type TrackedTable,
 } from '../dialect.js';
 import { all, createLock, EVENTS, imagesOf, isLockOf, list, lockColumns, restoreFromImages } from '../fragments.js';
-import { CURRENT, LOG, MAX_SUFFIX_LENGTH, quoted, tableName, UNRECORDED, type TableName } from '../names.js';
+import { CURRENT_BRANCH, LOG, MAX_SUFFIX_LENGTH, quoted, tableName, UNRECORDED, type TableName } from '../names.js';
 
-const ask = (query: Query, text: string, ...values: unknown[]) => statement('sqlite', text)(query, ...values);
+const select = (query: Query, text: string, ...values: unknown[]) => statement('sqlite', text)(query, ...values);
 
 const literal = (text: string): string => `'${text.replaceAll("'", "''")}'`;
 
@@ -61,11 +61,11 @@ const UNIQUE_KEYS = `
   SELECT i.name AS name, i.origin, m.sql, c.name AS label, c.coll FROM pragma_index_list($1) i
   JOIN pragma_index_xinfo(i.name) c LEFT JOIN sqlite_master m ON m.name = i.name WHERE i."unique" AND c.key ORDER BY i.name, c.seqno`;
 
-const isExactly = (one: string, other: string): string =>
-  `${one} COLLATE BINARY IS ${other} AND typeof(${one}) = typeof(${other})`;
+const isExactly = (left: string, right: string): string =>
+  `${left} COLLATE BINARY IS ${right} AND typeof(${left}) = typeof(${right})`;
 
 /** The table that holds the rows which the running statement may replace. */
-const heldOf = ({ suffix }: TableName): string => `quorate_held_${suffix}`;
+const conflictTableOf = ({ suffix }: TableName): string => `quorate_held_${suffix}`;
 
 /** Extracts the indexed expressions and the WHERE condition from a CREATE INDEX statement. */
 function parseIndex(text: string): { readonly terms: string; readonly where: string } {
@@ -81,9 +81,9 @@ function parseIndex(text: string): { readonly terms: string; readonly where: str
 
 /** For each unique key, the condition that finds the row which has the values of `NEW`. */
 async function conflictsOf(query: Query, { table, key }: TrackedTable): Promise<string[]> {
-  const rows = await ask(query, UNIQUE_KEYS, table);
+  const rows = await select(query, UNIQUE_KEYS, table);
   const name = (row: Readonly<Record<string, unknown>>): string => quoted('sqlite', String(row['label']));
-  const asRow = (await ask(query, COLUMNS, table)).map((row) => `NEW.${name(row)} AS ${name(row)}`).join(', ');
+  const asRow = (await select(query, COLUMNS, table)).map((row) => `NEW.${name(row)} AS ${name(row)}`).join(', ');
   const conflicts = Array.from(new Set(rows.map((row) => row['name'])), (index) => {
     const terms = rows.filter((row) => row['name'] === index);
     const { terms: text, where } = parseIndex(String(terms[0]!['sql']));
@@ -103,60 +103,60 @@ async function conflictsOf(query: Query, { table, key }: TrackedTable): Promise<
 function recordReplaced(table: TrackedTable, isUpdate: boolean): string {
   const { sql, undo, lock, key } = table;
   const hasKeyOf = (row: string): string => all(key, ({ name }) => `${row}.${name} IS h.${name}`);
-  const tookItsPlace = `${hasKeyOf('NEW')}${isUpdate ? ` AND NOT (${hasKeyOf('OLD')})` : ''}`;
-  const isGone = `(${tookItsPlace} OR NOT EXISTS (SELECT 1 FROM ${sql} t WHERE ${hasKeyOf('t')}))`;
-  const gone = `${heldOf(table)} h WHERE ${isGone}`;
+  const isOverwritten = `${hasKeyOf('NEW')}${isUpdate ? ` AND NOT (${hasKeyOf('OLD')})` : ''}`;
+  const isGone = `(${isOverwritten} OR NOT EXISTS (SELECT 1 FROM ${sql} t WHERE ${hasKeyOf('t')}))`;
+  const replacedRows = `${conflictTableOf(table)} h WHERE ${isGone}`;
   const [images, values] = imagesOf(table, ['old'], () => 'h');
   return `
-    SELECT RAISE(ABORT, '${LOCKED_BY_BRANCH}') FROM ${gone} AND EXISTS (SELECT 1 FROM ${lock} k
-      WHERE ${isLockOf(table, 'h')} AND k.transaction_id IS NOT (SELECT transaction_id FROM ${CURRENT}));
+    SELECT RAISE(ABORT, '${LOCKED_BY_BRANCH}') FROM ${replacedRows} AND EXISTS (SELECT 1 FROM ${lock} k
+      WHERE ${isLockOf(table, 'h')} AND k.transaction_id IS NOT (SELECT transaction_id FROM ${CURRENT_BRANCH}));
     INSERT INTO ${lock} (${lockColumns(table)}) SELECT ${list(key, ({ name }) => `h.${name}`)}, b.transaction_id, b.branch
-      FROM ${CURRENT} b, ${gone} AND NOT EXISTS (SELECT 1 FROM ${lock} WHERE ${isLockOf(table, 'h')});
+      FROM ${CURRENT_BRANCH} b, ${replacedRows} AND NOT EXISTS (SELECT 1 FROM ${lock} WHERE ${isLockOf(table, 'h')});
     INSERT INTO ${LOG} (transaction_id, branch, table_name)
-      SELECT b.transaction_id, b.branch, ${literal(table.text)} FROM ${CURRENT} b, ${gone};
+      SELECT b.transaction_id, b.branch, ${literal(table.text)} FROM ${CURRENT_BRANCH} b, ${replacedRows};
     INSERT INTO ${undo} (seq, ${images})
-      SELECT (SELECT max(seq) FROM ${LOG}) + 1 - row_number() OVER (), ${values} FROM ${CURRENT} b, ${gone};
-    DELETE FROM ${heldOf(table)} ${isUpdate ? `WHERE _rowid_ IN (SELECT h._rowid_ FROM ${gone})` : ''};`;
+      SELECT (SELECT max(seq) FROM ${LOG}) + 1 - row_number() OVER (), ${values} FROM ${CURRENT_BRANCH} b, ${replacedRows};
+    DELETE FROM ${conflictTableOf(table)} ${isUpdate ? `WHERE _rowid_ IN (SELECT h._rowid_ FROM ${replacedRows})` : ''};`;
 }
 
 /** The body of the trigger that locks a row and records its change. */
-function recorder(table: TrackedTable, sides: readonly Side[]): string {
+function recordTriggerBody(table: TrackedTable, sides: readonly Side[]): string {
   const { undo, lock, columns, key } = table;
   const isSame = all(columns, ({ name }) => isExactly(`OLD.${name}`, `NEW.${name}`));
   const isChange = sides.length === 2 ? `NOT (${isSame})` : 'TRUE';
   const takeLock = (row: Side): string => `
     SELECT RAISE(ABORT, '${LOCKED_BY_BRANCH}') FROM ${lock}
-      WHERE ${isLockOf(table, row)} AND transaction_id IS NOT (SELECT transaction_id FROM ${CURRENT});
+      WHERE ${isLockOf(table, row)} AND transaction_id IS NOT (SELECT transaction_id FROM ${CURRENT_BRANCH});
     INSERT INTO ${lock} (${lockColumns(table)}) SELECT ${list(key, ({ name }) => `${row}.${name}`)}, transaction_id, branch
-      FROM ${CURRENT} WHERE ${isChange} AND NOT EXISTS (SELECT 1 FROM ${lock} WHERE ${isLockOf(table, row)});`;
-  const release = `DELETE FROM ${heldOf(table)} WHERE ${all(columns, ({ name }) => isExactly(name, `OLD.${name}`))};`;
+      FROM ${CURRENT_BRANCH} WHERE ${isChange} AND NOT EXISTS (SELECT 1 FROM ${lock} WHERE ${isLockOf(table, row)});`;
+  const release = `DELETE FROM ${conflictTableOf(table)} WHERE ${all(columns, ({ name }) => isExactly(name, `OLD.${name}`))};`;
   const [images, values] = imagesOf(table, sides);
   return `
     ${sides.includes('old') ? release : ''}
     ${sides.includes('new') ? recordReplaced(table, sides.length === 2) : ''}
     ${sides.map(takeLock).join('')}
-    INSERT INTO ${LOG} (transaction_id, branch, table_name) SELECT transaction_id, branch, ${literal(table.text)} FROM ${CURRENT}
+    INSERT INTO ${LOG} (transaction_id, branch, table_name) SELECT transaction_id, branch, ${literal(table.text)} FROM ${CURRENT_BRANCH}
       WHERE ${isChange};
-    INSERT INTO ${undo} (seq, ${images}) SELECT last_insert_rowid(), ${values} FROM ${CURRENT} WHERE ${isChange};`;
+    INSERT INTO ${undo} (seq, ${images}) SELECT last_insert_rowid(), ${values} FROM ${CURRENT_BRANCH} WHERE ${isChange};`;
 }
 
 async function createTriggers(query: Query, table: TrackedTable, stamp: string): Promise<readonly string[]> {
   const { sql, suffix, columns, key } = table;
-  const held = heldOf(table);
+  const conflictTable = conflictTableOf(table);
   const conflicts = (await conflictsOf(query, table)).map((conflict) => `(${conflict})`).join(' OR ');
-  const hold = `INSERT INTO ${held} SELECT ${list(columns, ({ name }) => name)} FROM ${sql} WHERE (${conflicts})`;
+  const copyConflicts = `INSERT INTO ${conflictTable} SELECT ${list(columns, ({ name }) => name)} FROM ${sql} WHERE (${conflicts})`;
   const isOther = `NOT (${all(key, ({ name }) => `${name} IS OLD.${name}`)})`;
-  const isHeld = `EXISTS (SELECT 1 FROM ${held} h WHERE ${all(key, ({ name }) => `h.${name} IS ${sql}.${name}`)})`;
+  const isCopied = `EXISTS (SELECT 1 FROM ${conflictTable} h WHERE ${all(key, ({ name }) => `h.${name} IS ${sql}.${name}`)})`;
   const create = (letters: string, when: string, body: string): string =>
     `CREATE TRIGGER quorate_${letters}_${suffix} ${when} ON ${sql}
-     WHEN NOT EXISTS (SELECT 1 FROM ${CURRENT} WHERE transaction_id = '${UNRECORDED}') BEGIN /* ${stamp} */ ${body} END`;
+     WHEN NOT EXISTS (SELECT 1 FROM ${CURRENT_BRANCH} WHERE transaction_id = '${UNRECORDED}') BEGIN /* ${stamp} */ ${body} END`;
   return [
     CREATE_UNDOING,
-    `DROP TABLE IF EXISTS ${held}`,
-    `CREATE TABLE ${held} (${list(columns, ({ name }) => name)})`,
-    create('bi', 'BEFORE INSERT', `DELETE FROM ${held}; ${hold};`),
-    create('bu', 'BEFORE UPDATE', `${hold} AND ${isOther} AND NOT ${isHeld};`),
-    ...EVENTS.map(({ event, letter, sides }) => create(letter, `AFTER ${event}`, recorder(table, sides))),
+    `DROP TABLE IF EXISTS ${conflictTable}`,
+    `CREATE TABLE ${conflictTable} (${list(columns, ({ name }) => name)})`,
+    create('bi', 'BEFORE INSERT', `DELETE FROM ${conflictTable}; ${copyConflicts};`),
+    create('bu', 'BEFORE UPDATE', `${copyConflicts} AND ${isOther} AND NOT ${isCopied};`),
+    ...EVENTS.map(({ event, letter, sides }) => create(letter, `AFTER ${event}`, recordTriggerBody(table, sides))),
   ];
 }
 
@@ -173,8 +173,8 @@ export const sqlite: Dialect = {
   equals: 'IS', // a part of a key may be null
   isUndoing: `EXISTS (SELECT 1 FROM ${UNDOING})`,
   branch: {
-    begin: [`INSERT INTO ${CURRENT} (transaction_id, branch) VALUES ($1, $2)`],
-    end: [`DELETE FROM ${CURRENT}`],
+    begin: [`INSERT INTO ${CURRENT_BRANCH} (transaction_id, branch) VALUES ($1, $2)`],
+    end: [`DELETE FROM ${CURRENT_BRANCH}`],
   },
   undo: {
     begin: ['PRAGMA defer_foreign_keys = ON', CREATE_UNDOING, `INSERT INTO ${UNDOING} VALUES (0)`],
@@ -184,28 +184,31 @@ export const sqlite: Dialect = {
 
   async columns(query, { schema, table, suffix }, of) {
     if (schema !== null) return []; // triggers of an attached database cannot reach the log
-    return (await ask(query, COLUMNS, of === 'table' ? table : `quorate_${of}_${suffix}`)).map(columnOf);
+    return (await select(query, COLUMNS, of === 'table' ? table : `quorate_${of}_${suffix}`)).map(columnOf);
   },
   imageType: ({ type }) => type,
-  own: (_, { sql }) => Promise.resolve(sql),
+  targetName: (_, { sql }) => Promise.resolve(sql),
   async triggers(query, { table }) {
-    const triggers = (await ask(query, TRIGGERS, table)).map(triggerOf);
+    const triggers = (await select(query, TRIGGERS, table)).map(triggerOf);
     // Our triggers must see a change before the user's triggers cause another, and the newest trigger fires first.
-    return triggers.map((each, at) => ({ ...each, isEnabled: !isOurs(each) || triggers.slice(0, at).every(isOurs) }));
+    return triggers.map((trigger, index) => ({
+      ...trigger,
+      isEnabled: !isOurs(trigger) || triggers.slice(0, index).every(isOurs),
+    }));
   },
-  dependents: async (query, { table }) => namesOf(await ask(query, DEPENDENTS, table)),
-  obstacle: () => Promise.resolve(undefined),
-  doubts: () => Promise.resolve([]),
+  dependents: async (query, { table }) => namesOf(await select(query, DEPENDENTS, table)),
+  unmetRequirement: () => Promise.resolve(undefined),
+  warnings: () => Promise.resolve([]),
   hidesRows: () => Promise.resolve(false),
-  installed: async (query) => namesOf(await read(query, INSTALLED)),
-  touched: async (query, { transaction, branch }) =>
-    (await ask(query, TOUCHED, transaction, branch)).map((row) => {
+  installedTables: async (query) => namesOf(await read(query, INSTALLED)),
+  touchedTables: async (query, { transaction, branch }) =>
+    (await select(query, TOUCHED, transaction, branch)).map((row) => {
       const [name, isWritten] = [String(row['name']), isTrue(row['is_written'])];
       return { table: isWritten ? name : quoted('sqlite', name), version: String(row['schema_version']), isWritten };
     }),
   logOf: () => Promise.resolve('own'),
   predecessors: async (query, { table, suffix }) =>
-    namesOf(await ask(query, PREDECESSORS, `quorate_i_${suffix}`, table)),
+    namesOf(await select(query, PREDECESSORS, `quorate_i_${suffix}`, table)),
 
   migrate: (database, _, work) => database.transaction((query) => work(query, () => Promise.resolve())),
   createLock: (table) => createLock('sqlite', table),
@@ -223,7 +226,7 @@ export const sqlite: Dialect = {
   createTriggers,
   triggerCount: 5,
   dropTrigger: (_, trigger) => `DROP TRIGGER ${quoted('sqlite', trigger)}`,
-  dropHelpers: (name) => [`DROP TABLE IF EXISTS ${heldOf(name)}`],
+  dropHelpers: (name) => [`DROP TABLE IF EXISTS ${conflictTableOf(name)}`],
 
   fingerprint(columns, valueOf) {
     // Concatenate as a balanced tree, because SQLite limits the depth of an expression.

@@ -1,18 +1,18 @@
 import type { NodeId } from '../../../../base/core/node-id.js';
 import { checkOptionKeys } from '../../../../base/core/options.js';
-import { count, parseKind, type Kinds } from '../../../../replication/consensus/fields.js';
+import { count, parseKind, type ParsersByType } from '../../../../replication/consensus/fields.js';
 import { LoopingMachine, resolveRoundOptions } from '../looping-machine.js';
 import { decision, oneOf, participants, transaction } from '../names.js';
 import { statusOf, type CommitProtocol, type WaitingTransaction } from '../protocol.js';
-import { Coordination } from './coordination.js';
+import { ThreePhaseCoordinator } from './coordinator.js';
 import { resolveThreePhaseOptions, type ResolvedThreePhaseOptions, type ThreePhaseOptions } from './options.js';
-import { Participation } from './participation.js';
+import { ThreePhaseParticipant } from './participant.js';
 import {
   initialThreePhaseState,
   isDecided,
   recordsOfThreePhase,
   replayThreePhase,
-  type Standing,
+  type ReportedPhase,
   type ThreePhaseMessage,
   type ThreePhaseRecord,
   type ThreePhaseState,
@@ -22,12 +22,12 @@ import {
 export type ThreePhaseCommit = CommitProtocol<ThreePhaseMessage, ThreePhaseRecord, ThreePhaseState>;
 
 const PHASES = ['prepared', 'pre-committed', 'pre-aborted', 'committed', 'aborted'] as const;
-const standing = /* @__PURE__ */ oneOf<Standing>(...PHASES, 'unknown');
+const standing = /* @__PURE__ */ oneOf<ReportedPhase>(...PHASES, 'unknown');
 const ATTEMPT = { transaction, attempt: count };
 
 const KEYS = 'prepareTimeoutMs retryMs maxTransactions';
 
-const MESSAGES: Kinds<ThreePhaseMessage> = {
+const MESSAGES: ParsersByType<ThreePhaseMessage> = {
   prepare: { ...ATTEMPT, participants },
   vote: { ...ATTEMPT, vote: /* @__PURE__ */ oneOf<'yes' | 'no'>('yes', 'no') },
   pre: { ...ATTEMPT, decision },
@@ -36,7 +36,7 @@ const MESSAGES: Kinds<ThreePhaseMessage> = {
   standing: { ...ATTEMPT, standing },
 };
 
-const RECORDS: Kinds<ThreePhaseRecord> = {
+const RECORDS: ParsersByType<ThreePhaseRecord> = {
   phase: { ...ATTEMPT, participants, phase: /* @__PURE__ */ oneOf(...PHASES) },
   forgotten: { transaction },
 };
@@ -69,49 +69,49 @@ function protocolOf(options: ResolvedThreePhaseOptions): ThreePhaseCommit {
     initialState: initialThreePhaseState,
     replay: replayThreePhase,
     create: (_, state) => new ThreePhaseMachine(options, state),
-    parseMessage: (given) => parseKind(given, MESSAGES),
-    parseRecord: (given) => parseKind(given, RECORDS),
+    parseMessage: (value) => parseKind(value, MESSAGES),
+    parseRecord: (value) => parseKind(value, RECORDS),
     recordsOf: recordsOfThreePhase,
-    status: (state) => statusOf(waitingIn(state)),
+    status: (state) => statusOf(waitingTransactions(state)),
   };
 }
 
-function* waitingIn({ id, coordinated, joined }: ThreePhaseState): Generator<WaitingTransaction> {
+function* waitingTransactions({ id, coordinated, joined }: ThreePhaseState): Generator<WaitingTransaction> {
   for (const [transaction, { participants, reached }] of Object.entries(coordinated)) {
-    yield { transaction, role: 'coordinator', waitsFor: participants.filter((one) => !reached.includes(one)) };
+    yield { transaction, role: 'coordinator', waitsFor: participants.filter((node) => !reached.includes(node)) };
   }
   for (const [transaction, { phase, participants }] of Object.entries(joined)) {
     if (phase === 'preparing' || isDecided(phase)) continue;
-    yield { transaction, role: 'participant', waitsFor: participants.filter((one) => one !== id) };
+    yield { transaction, role: 'participant', waitsFor: participants.filter((node) => node !== id) };
   }
 }
 
 /** The three-phase commit state machine: a coordinator, and a participant that can take over from it. */
 class ThreePhaseMachine extends LoopingMachine<ThreePhaseMessage, ThreePhaseRecord, ThreePhaseState> {
-  protected readonly coordination: Coordination;
-  protected readonly participation: Participation;
+  protected readonly coordination: ThreePhaseCoordinator;
+  protected readonly participation: ThreePhaseParticipant;
 
   constructor(options: ResolvedThreePhaseOptions, state: ThreePhaseState) {
     super(state, options.retryMs);
-    this.coordination = new Coordination(state, options, this.effects);
-    this.participation = new Participation(state, options, this.effects);
+    this.coordination = new ThreePhaseCoordinator(state, options, this.effects);
+    this.participation = new ThreePhaseParticipant(state, options, this.effects);
   }
 
   protected override onMessage(from: NodeId, message: ThreePhaseMessage): void {
     switch (message.type) {
       case 'prepare':
-        return this.participation.prepare(from, message);
+        return this.participation.onPrepare(from, message);
       case 'vote':
-        return this.coordination.vote(from, message);
+        return this.coordination.onVote(from, message);
       case 'pre':
-        return this.participation.pre(from, message);
+        return this.participation.onPreDecision(from, message);
       case 'decision':
-        return this.participation.decided(message);
+        return this.participation.onDecision(message);
       case 'poll':
-        return this.participation.poll(from, message);
+        return this.participation.onPoll(from, message);
       case 'standing':
-        this.coordination.hear(from, message);
-        this.participation.hear(from, message);
+        this.coordination.onPhaseReport(from, message);
+        this.participation.onPhaseReport(from, message);
     }
   }
 }

@@ -1,6 +1,6 @@
 import type { NodeId } from '../../../../base/core/node-id.js';
 import type { CommitDecision } from '../participant.js';
-import { nothingRemembered, recall, recallAll, remember, type Remembered } from '../remembered.js';
+import { emptyHistory, findInHistory, historyEntries, addToHistory, type CommitHistory } from '../commit-history.js';
 import type { Attempt } from '../two-phase/messages.js';
 
 /**
@@ -13,7 +13,7 @@ export type Phase = 'preparing' | 'prepared' | 'pre-committed' | 'pre-aborted' |
  * The phase that a participant reports for a transaction. `unknown`: the participant has forgotten the transaction, or
  * never knew it.
  */
-export type Standing = Exclude<Phase, 'preparing'> | 'unknown';
+export type ReportedPhase = Exclude<Phase, 'preparing'> | 'unknown';
 
 /** What the nodes of three-phase commit send each other. */
 export type ThreePhaseMessage =
@@ -23,8 +23,8 @@ export type ThreePhaseMessage =
   | (Attempt & { readonly type: 'pre'; readonly decision: CommitDecision })
   | (Attempt & { readonly type: 'decision'; readonly decision: CommitDecision })
   /** Asks for the receiver's state, and reports the sender's. */
-  | (Attempt & { readonly type: 'poll'; readonly participants: readonly NodeId[]; readonly standing: Standing })
-  | (Attempt & { readonly type: 'standing'; readonly standing: Standing });
+  | (Attempt & { readonly type: 'poll'; readonly participants: readonly NodeId[]; readonly standing: ReportedPhase })
+  | (Attempt & { readonly type: 'standing'; readonly standing: ReportedPhase });
 
 /** A journal record of a participant in three-phase commit. */
 export type ThreePhaseRecord =
@@ -36,7 +36,7 @@ export type ThreePhaseRecord =
   | { readonly type: 'forgotten'; readonly transaction: string };
 
 /** A transaction that a node coordinates. */
-export interface Coordinated {
+export interface ThreePhaseCoordinatorEntry {
   readonly attempt: number;
   readonly participants: readonly NodeId[];
   phase: 'voting' | 'pre-committing';
@@ -46,7 +46,7 @@ export interface Coordinated {
 }
 
 /** A transaction in which a node takes part. */
-export interface Joined {
+export interface ThreePhaseParticipantEntry {
   readonly attempt: number;
   /** The node that requested the vote. */
   readonly coordinator: NodeId;
@@ -56,16 +56,16 @@ export interface Joined {
   isEnding: boolean;
   rounds: number;
   /** The last phase that each other participant reported. */
-  standings: Record<NodeId, Standing>;
+  standings: Record<NodeId, ReportedPhase>;
 }
 
 /** The whole state of a `ThreePhaseMachine`, as plain data. */
 export interface ThreePhaseState {
   readonly id: NodeId;
-  readonly coordinated: Record<string, Coordinated>;
-  readonly joined: Record<string, Joined>;
+  readonly coordinated: Record<string, ThreePhaseCoordinatorEntry>;
+  readonly joined: Record<string, ThreePhaseParticipantEntry>;
   /** The most recent transactions that were committed here and have ended. Absent until the first one. */
-  remembered?: Remembered<true>;
+  remembered?: CommitHistory<true>;
   readonly timers: { round: number };
 }
 
@@ -77,25 +77,25 @@ export function initialThreePhaseState(id: NodeId): ThreePhaseState {
 /** Applies a journal record to a state. */
 export function replayThreePhase(state: ThreePhaseState, record: ThreePhaseRecord): void {
   if (record.type === 'forgotten') forget(state, record.transaction);
-  else state.joined[record.transaction] = joining(record, record.phase);
+  else state.joined[record.transaction] = participantEntry(record, record.phase);
 }
 
 /** Removes a transaction that has finished on all nodes, and adds it to the history if it committed. */
 export function forget(state: ThreePhaseState, transaction: string): void {
   const isCommitted = state.joined[transaction]?.phase === 'committed';
   delete state.joined[transaction];
-  if (!isCommitted || remembers(state, transaction)) return;
-  remember((state.remembered ??= nothingRemembered()), transaction, true);
+  if (!isCommitted || wasCommitted(state, transaction)) return;
+  addToHistory((state.remembered ??= emptyHistory()), transaction, true);
 }
 
 /** Whether the history lists the transaction as committed and finished. */
-export function remembers({ remembered }: ThreePhaseState, transaction: string): boolean {
-  return recall(remembered, transaction) === true;
+export function wasCommitted({ remembered }: ThreePhaseState, transaction: string): boolean {
+  return findInHistory(remembered, transaction) === true;
 }
 
 /** The records that rebuild the durable part of a state. */
 export function* recordsOfThreePhase({ id, joined, remembered }: ThreePhaseState): Generator<ThreePhaseRecord> {
-  for (const [transaction] of recallAll(remembered)) {
+  for (const [transaction] of historyEntries(remembered)) {
     yield { type: 'phase', transaction, attempt: 0, phase: 'committed', participants: [id] };
     yield { type: 'forgotten', transaction };
   }
@@ -105,15 +105,15 @@ export function* recordsOfThreePhase({ id, joined, remembered }: ThreePhaseState
 }
 
 /** Creates a participant's entry for a transaction, in the given phase. */
-export function joining(
-  { attempt, participants }: Pick<Joined, 'attempt' | 'participants'>,
+export function participantEntry(
+  { attempt, participants }: Pick<ThreePhaseParticipantEntry, 'attempt' | 'participants'>,
   phase: Phase,
   coordinator: NodeId = '',
-): Joined {
+): ThreePhaseParticipantEntry {
   return { attempt, coordinator, participants, phase, isEnding: false, rounds: 0, standings: {} };
 }
 
 /** Whether a participant knows how the transaction ends. */
-export function isDecided(phase: Phase | Standing): phase is CommitDecision {
+export function isDecided(phase: Phase | ReportedPhase): phase is CommitDecision {
   return phase === 'committed' || phase === 'aborted';
 }

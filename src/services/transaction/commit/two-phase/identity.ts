@@ -18,7 +18,7 @@ export function identityRecord(journal: number): TwoPhaseRecord {
 export const USED_LOG: TwoPhaseRecord = { type: 'forgotten', transactions: [], usedLog: true };
 
 /** Marks an attempt number with the journal's identity, if there is one. */
-export function marked(attempt: number, journal: number | undefined): number {
+export function markAttempt(attempt: number, journal: number | undefined): number {
   return journal === undefined ? attempt : (1 + (journal % MARKS)) * ATTEMPTS + (attempt % ATTEMPTS);
 }
 
@@ -29,5 +29,5 @@ export function isMarked(attempt: number): boolean {
 
 /** Whether an attempt has the mark of another journal. */
 export function isOfAnotherJournal(attempt: number, journal: number | undefined): boolean {
-  return isMarked(attempt) && attempt !== marked(attempt, journal);
+  return isMarked(attempt) && attempt !== markAttempt(attempt, journal);
 }

@@ -6,24 +6,32 @@ import {
   nodeId,
   parseKind,
   parseList,
-  truth,
-  type Kinds,
+  bool,
+  type ParsersByType,
   type Parse,
 } from '../../../../replication/consensus/fields.js';
 import { LoopingMachine } from '../looping-machine.js';
-import { decision, heuristic, participants, transaction, vote, withOptional, type Plain } from '../names.js';
+import {
+  decision,
+  heuristic,
+  participants,
+  transaction,
+  vote,
+  withOptional,
+  type WithoutOptionalFields,
+} from '../names.js';
 import { statusOf, type CommitCommand, type CommitProtocol, type WaitingTransaction } from '../protocol.js';
-import { Coordination } from './coordination.js';
+import { TwoPhaseCoordinator } from './coordinator.js';
 import { isMarked } from './identity.js';
 import type { TwoPhaseMessage, TwoPhaseRecord } from './messages.js';
 import { resolveTwoPhaseOptions, type ResolvedTwoPhaseOptions, type TwoPhaseOptions } from './options.js';
-import { MAX_SETTLED, Participation } from './participation.js';
+import { MAX_SETTLED, TwoPhaseParticipant } from './participant.js';
 import { initialTwoPhaseState, recordsOfTwoPhase, replayTwoPhase, type TwoPhaseState } from './state.js';
 
-const transactions: Parse<string[]> = (given) => parseList(given, transaction, MAX_SETTLED);
+const transactions: Parse<string[]> = (value) => parseList(value, transaction, MAX_SETTLED);
 const ATTEMPT = { transaction, attempt: count };
 
-const MESSAGES: Kinds<TwoPhaseMessage> = {
+const MESSAGES: ParsersByType<TwoPhaseMessage> = {
   prepare: { ...ATTEMPT, participants },
   vote: { ...ATTEMPT, vote },
   decision: { ...ATTEMPT, decision },
@@ -34,11 +42,11 @@ const MESSAGES: Kinds<TwoPhaseMessage> = {
   settled: { transactions },
 };
 
-const RECORDS: Kinds<Plain<TwoPhaseRecord>> = {
+const RECORDS: ParsersByType<WithoutOptionalFields<TwoPhaseRecord>> = {
   decided: { ...ATTEMPT, participants },
   ended: ATTEMPT,
   prepared: { ...ATTEMPT, coordinator: nodeId, participants },
-  committed: { ...ATTEMPT, coordinator: nodeId, isAlone: truth },
+  committed: { ...ATTEMPT, coordinator: nodeId, isAlone: bool },
   refused: { ...ATTEMPT, coordinator: nodeId },
   forgotten: { transactions },
   'read-only': {},
@@ -63,14 +71,14 @@ export function twoPhaseCommit(options: TwoPhaseOptions = {}): TwoPhaseCommit {
     initialState: initialTwoPhaseState,
     replay: replayTwoPhase,
     create: (_, state, identity) => new TwoPhaseMachine(resolved, state, identity),
-    parseMessage: (given) => parseKind(given, MESSAGES),
-    parseRecord: (given) => withOptional(parseKind(given, RECORDS), given, { journal: count, usedLog: truth }),
+    parseMessage: (value) => parseKind(value, MESSAGES),
+    parseRecord: (value) => withOptional(parseKind(value, RECORDS), value, { journal: count, usedLog: bool }),
     recordsOf: recordsOfTwoPhase,
-    status: (state) => statusOf(waitingIn(state)),
+    status: (state) => statusOf(waitingTransactions(state)),
   };
 }
 
-function* waitingIn({ coordinated, joined }: TwoPhaseState): Generator<WaitingTransaction> {
+function* waitingTransactions({ coordinated, joined }: TwoPhaseState): Generator<WaitingTransaction> {
   for (const [transaction, { waiting }] of Object.entries(coordinated)) {
     yield { transaction, role: 'coordinator', waitsFor: waiting };
   }
@@ -85,17 +93,17 @@ function* waitingIn({ coordinated, joined }: TwoPhaseState): Generator<WaitingTr
  */
 class TwoPhaseMachine extends LoopingMachine<TwoPhaseMessage, TwoPhaseRecord, TwoPhaseState> {
   readonly #options: ResolvedTwoPhaseOptions;
-  protected readonly coordination: Coordination;
-  protected readonly participation: Participation;
+  protected readonly coordination: TwoPhaseCoordinator;
+  protected readonly participation: TwoPhaseParticipant;
 
   constructor(options: ResolvedTwoPhaseOptions, state: TwoPhaseState, identity?: number) {
     super(state, options.retryMs);
     this.#options = options;
-    this.coordination = new Coordination(state, options, this.effects);
-    this.participation = new Participation(state, options, this.effects);
+    this.coordination = new TwoPhaseCoordinator(state, options, this.effects);
+    this.participation = new TwoPhaseParticipant(state, options, this.effects);
     if (identity === undefined) return;
     this.coordination.identify(identity);
-    this.coordination.rememberLog();
+    this.coordination.recordLogUse();
   }
 
   override step(input: Input<TwoPhaseMessage, CommitCommand>, now: number): void {
@@ -106,27 +114,27 @@ class TwoPhaseMachine extends LoopingMachine<TwoPhaseMessage, TwoPhaseRecord, Tw
   protected override onMessage(from: NodeId, message: TwoPhaseMessage): void {
     switch (message.type) {
       case 'prepare':
-        return this.participation.prepare(from, message);
+        return this.participation.onPrepare(from, message);
       case 'vote':
-        return this.coordination.vote(from, message);
+        return this.coordination.onVote(from, message);
       case 'decision':
-        return this.participation.decided(from, message);
+        return this.participation.onDecision(from, message);
       case 'committed':
-        return this.coordination.committedAlone(from, message);
+        return this.coordination.onOnePhaseCommit(from, message);
       case 'ack':
-        return this.coordination.acknowledge(from, message);
+        return this.coordination.onAck(from, message);
       case 'ask':
         if (message.coordinator === this.state().id || (this.#options.decisions !== null && !isMarked(message.attempt)))
-          this.coordination.ask(from, message);
-        else this.participation.ask(from, message);
+          this.coordination.onInquiry(from, message);
+        else this.participation.onInquiry(from, message);
         break;
       case 'settle': {
-        const transactions = this.coordination.settled(message.transactions);
+        const transactions = this.coordination.filterFinished(message.transactions);
         if (transactions.length > 0) this.effects.sendAtOnce(from, { type: 'settled', transactions });
         break;
       }
       case 'settled':
-        this.participation.settled(from, message.transactions);
+        this.participation.onSettled(from, message.transactions);
     }
   }
 }

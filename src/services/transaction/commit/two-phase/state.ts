@@ -1,10 +1,10 @@
 import type { NodeId } from '../../../../base/core/node-id.js';
-import { nothingRemembered, recall, recallAll, remember, type Remembered } from '../remembered.js';
+import { emptyHistory, findInHistory, historyEntries, addToHistory, type CommitHistory } from '../commit-history.js';
 import { identityRecord, isMarked, USED_LOG } from './identity.js';
 import type { Attempt, TwoPhaseRecord } from './messages.js';
 
 /** A transaction that a node coordinates. */
-export interface Coordinated {
+export interface TwoPhaseCoordinatorEntry {
   readonly attempt: number;
   readonly participants: readonly NodeId[];
   /** `recording` means that the node is waiting for the decision log. */
@@ -18,7 +18,7 @@ export interface Coordinated {
 }
 
 /** A transaction in which a node takes part. */
-export interface Joined {
+export interface TwoPhaseParticipantEntry {
   readonly attempt: number;
   readonly coordinator: NodeId;
   readonly participants: readonly NodeId[];
@@ -38,11 +38,11 @@ export interface Joined {
 export interface TwoPhaseState {
   readonly id: NodeId;
   /** The transactions that this node coordinates, by name. */
-  readonly coordinated: Record<string, Coordinated>;
+  readonly coordinated: Record<string, TwoPhaseCoordinatorEntry>;
   /** The transactions in which this node takes part, by name. */
-  readonly joined: Record<string, Joined>;
+  readonly joined: Record<string, TwoPhaseParticipantEntry>;
   /** The attempt numbers of the most recent transactions that were committed and have ended. */
-  remembered: Remembered<number>;
+  remembered: CommitHistory<number>;
   /** Whether the local participant has ever voted read-only. */
   votesReadOnly: boolean;
   /** The identity of this node's journal. */
@@ -54,7 +54,7 @@ export interface TwoPhaseState {
 
 /** The state of a node that has never run. */
 export function initialTwoPhaseState(id: NodeId): TwoPhaseState {
-  const remembered = nothingRemembered<number>();
+  const remembered = emptyHistory<number>();
   return { id, coordinated: {}, joined: {}, remembered, votesReadOnly: false, timers: { round: -Infinity } };
 }
 
@@ -63,18 +63,18 @@ export function replayTwoPhase(state: TwoPhaseState, record: TwoPhaseRecord): vo
   const { coordinated, joined } = state;
   switch (record.type) {
     case 'decided':
-      coordinated[record.transaction] = committing(record.attempt, record.participants);
+      coordinated[record.transaction] = committingEntry(record.attempt, record.participants);
       return;
     case 'ended':
-      return end(state, record);
+      return finishCommit(state, record);
     case 'prepared':
-      joined[record.transaction] = joining(record, 'prepared', record.participants);
+      joined[record.transaction] = participantEntry(record, 'prepared', record.participants);
       return;
     case 'committed':
-      joined[record.transaction] = joining(record, 'committed', record.isAlone ? [state.id] : []);
+      joined[record.transaction] = participantEntry(record, 'committed', record.isAlone ? [state.id] : []);
       return;
     case 'refused':
-      joined[record.transaction] = joining(record, 'refused');
+      joined[record.transaction] = participantEntry(record, 'refused');
       return;
     case 'forgotten':
       if (record.journal !== undefined) state.journal = record.journal;
@@ -92,7 +92,7 @@ export function* recordsOfTwoPhase(state: TwoPhaseState): Generator<TwoPhaseReco
   if (journal !== undefined) yield identityRecord(journal);
   if (state.usedLog === true) yield USED_LOG;
   if (votesReadOnly) yield { type: 'read-only' };
-  for (const [transaction, attempt] of recallAll(remembered)) {
+  for (const [transaction, attempt] of historyEntries(remembered)) {
     yield { type: 'ended', transaction, attempt };
   }
   for (const [transaction, { phase, attempt, prepared }] of Object.entries(coordinated)) {
@@ -113,26 +113,26 @@ export function mayBeInLog(state: TwoPhaseState, attempt: number): boolean {
 }
 
 /** Creates a coordinator's entry for a transaction that it has decided to commit. */
-export function committing(attempt: number, prepared: readonly NodeId[]): Coordinated {
+export function committingEntry(attempt: number, prepared: readonly NodeId[]): TwoPhaseCoordinatorEntry {
   return { attempt, participants: prepared, phase: 'committing', waiting: prepared, prepared, rounds: 0 };
 }
 
 /** Creates a participant's entry for a transaction, in the given phase. */
-export function joining(
-  { attempt, coordinator }: Pick<Joined, 'attempt' | 'coordinator'>,
-  phase: Joined['phase'],
+export function participantEntry(
+  { attempt, coordinator }: Pick<TwoPhaseParticipantEntry, 'attempt' | 'coordinator'>,
+  phase: TwoPhaseParticipantEntry['phase'],
   participants: readonly NodeId[] = [],
-): Joined {
+): TwoPhaseParticipantEntry {
   return { attempt, coordinator, participants, phase, isEnding: false, rounds: 0 };
 }
 
 /** Moves a transaction that all participants have committed to the coordinator's history. */
-export function end(state: TwoPhaseState, { transaction, attempt }: Attempt): void {
+export function finishCommit(state: TwoPhaseState, { transaction, attempt }: Attempt): void {
   delete state.coordinated[transaction];
-  remember(state.remembered, transaction, attempt);
+  addToHistory(state.remembered, transaction, attempt);
 }
 
 /** The attempt in which a finished transaction committed, if it is still in the coordinator's history. */
-export function committedBefore({ remembered }: TwoPhaseState, transaction: string): number | undefined {
-  return recall(remembered, transaction);
+export function committedAttempt({ remembered }: TwoPhaseState, transaction: string): number | undefined {
+  return findInHistory(remembered, transaction);
 }

@@ -1,9 +1,9 @@
 import type { Clock } from '../../../../base/core/clock.js';
 import { checkNumber } from '../../../../base/core/options.js';
-import { checkClock, systemLabel } from '../../../../base/core/system.js';
+import { checkClock, systemRandomId } from '../../../../base/core/system.js';
 import type { StreamEngine } from '../../../../services/stream/engine.js';
 import { skippableCase, skipUnless, type ConformanceCase } from '../case.js';
-import { StreamBench, type StreamTest } from './bench.js';
+import { StreamFixture, type StreamTest } from './fixture.js';
 import { groupCases } from './groups.js';
 import { byteCases, optionalCases, raceCases, recordCases, retentionCases, sizeCases, streamCases } from './log.js';
 import { partitionCases, removalCases } from './partitions.js';
@@ -42,18 +42,18 @@ export interface StreamEngineSetup {
 export function streamEngineCases(setup: StreamEngineSetup): readonly ConformanceCase[] {
   const timeoutMs = checkNumber('timeoutMs', setup.timeoutMs ?? 60_000, { min: 1, integer: false });
   const partitions = checkNumber('partitions', setup.partitions ?? 2, { min: 2 });
-  const waiting = { clock: checkClock(setup.clock), patienceMs: timeoutMs / 2, partitions };
+  const waiting = { clock: checkClock(setup.clock), timeoutMs: timeoutMs / 2, partitions };
   const test: StreamTest = (name, run, needs) =>
     skippableCase(name, timeoutMs, async () => {
-      const place = await setup.place();
+      const storage = await setup.place();
       const engines: StreamEngine[] = [];
       try {
-        while (engines.length < 2) engines.push(await place.open());
+        while (engines.length < 2) engines.push(await storage.open());
         if (needs !== undefined) skipUnless(Boolean(engines[0]!.caps[needs]), `caps.${needs}`);
-        await run(new StreamBench(engines[0]!, engines[1]!, `kit${systemLabel().slice(0, 16)}`, waiting));
+        await run(new StreamFixture(engines[0]!, engines[1]!, `kit${systemRandomId().slice(0, 16)}`, waiting));
       } finally {
         await Promise.allSettled(engines.map((engine) => engine.close()));
-        await place.remove?.();
+        await storage.remove?.();
       }
     });
   const all = [

@@ -1,7 +1,7 @@
 import { pauseInBackground } from '../../../../base/waiting/index.js';
 import type { Assignment, StreamEngine, StreamInfo } from '../../../../services/stream/engine.js';
-import { holds, rejects, same, type ConformanceCase } from '../case.js';
-import type { StreamBench, StreamTest } from './bench.js';
+import { assert, rejects, same, type ConformanceCase } from '../case.js';
+import type { StreamFixture, StreamTest } from './fixture.js';
 
 /** The members of a group, each of which holds its partitions and does nothing else. */
 class Members {
@@ -13,7 +13,7 @@ class Members {
   readonly #tokens = new Map<number, { readonly id: string; readonly token: bigint }>();
 
   constructor(
-    readonly bench: StreamBench,
+    readonly fixture: StreamFixture,
     readonly stream: StreamInfo,
   ) {}
 
@@ -26,8 +26,8 @@ class Members {
         this.faults.push(`the token ${token} is not higher`);
       this.#tokens.set(partition, { id, token });
       this.held.set(partition, Object.assign(Object.create(assignment) as Assignment, { id }));
-      await pauseInBackground(this.bench.clock, Infinity, releasing);
-      await this.bench.pause(30); // release slowly: the next owner must wait
+      await pauseInBackground(this.fixture.clock, Infinity, releasing);
+      await this.fixture.pause(30); // release slowly: the next owner must wait
       this.held.delete(partition);
     };
     const member = { id, run, ttlMs: 10_000, drainMs: 5000, report: () => {} };
@@ -40,7 +40,7 @@ class Members {
 
   /** Waits until exactly these members hold all partitions. */
   async until(...ids: string[]): Promise<void> {
-    await this.bench.until(`all partitions to be held by ${ids.join(' and ')}`, () => {
+    await this.fixture.until(`all partitions to be held by ${ids.join(' and ')}`, () => {
       const held = [...this.held.values()].filter(({ releasing }) => !releasing.aborted);
       return (
         held.length === this.stream.partitions && [...new Set(held.map(({ id }) => id))].sort().join() === ids.join()
@@ -62,48 +62,51 @@ type GroupTest = (
 const inGroup =
   (test: StreamTest): GroupTest =>
   (name, run) =>
-    test(name, async (bench) => {
-      const members = new Members(bench, await bench.open());
-      await bench.append(members.stream, ['a', 'b', 'c']);
-      const offsets = (await bench.all(members.stream)).map(({ offset }) => offset);
+    test(name, async (fixture) => {
+      const members = new Members(fixture, await fixture.open());
+      await fixture.append(members.stream, ['a', 'b', 'c']);
+      const offsets = (await fixture.all(members.stream)).map(({ offset }) => offset);
       await run(members, offsets).finally(() => members.close());
       same('the faults of the group', members.faults, []);
     });
 
-export function groupCases(given: StreamTest): ConformanceCase[] {
-  return [...sharingCases(inGroup(given)), ...operatorCases(inGroup(given))];
+export function groupCases(baseTest: StreamTest): ConformanceCase[] {
+  return [...sharingCases(inGroup(baseTest)), ...operatorCases(inGroup(baseTest))];
 }
 
 function sharingCases(test: GroupTest): ConformanceCase[] {
   return [
     test('members share the partitions, and the next owner goes on at the last commit', async (members, offsets) => {
-      const { bench, stream, held } = members;
-      await members.join('one', bench.engine);
+      const { fixture, stream, held } = members;
+      await members.join('one', fixture.engine);
       await members.until('one');
       const first = held.get(0)!;
       same('the offset of a new group', first.offset, null);
       await first.commit(offsets[1]!, true);
-      await members.join('two', bench.other);
+      await members.join('two', fixture.other);
       await members.until('one', 'two');
       await members.leave('one');
       await members.until('two');
       same('offset and isCopy for the next owner', [held.get(0)!.offset, held.get(0)!.isCopy], [offsets[1], true]);
-      holds(first.signal.aborted, 'the signal of the first owner to have aborted');
-      holds(
+      assert(first.signal.aborted, 'the signal of the first owner to have aborted');
+      assert(
         await first.commit(offsets[2]!).then(
           () => false,
           () => true,
         ),
         'the commit of a former owner to be refused',
       );
-      const { partitions, members: ids } = await bench.other.groups.get(stream, 'g');
+      const { partitions, members: ids } = await fixture.other.groups.get(stream, 'g');
       same(
         'the group',
         [ids, partitions[0], partitions[1]!.offset],
         [['two'], { offset: offsets[1], owner: 'two' }, null],
       );
-      same('the groups', await bench.other.groups.list(stream), ['g']);
-      same('another group', (await bench.other.groups.get(stream, 'g2')).partitions[0], { offset: null, owner: null });
+      same('the groups', await fixture.other.groups.list(stream), ['g']);
+      same('another group', (await fixture.other.groups.get(stream, 'g2')).partitions[0], {
+        offset: null,
+        owner: null,
+      });
     }),
   ];
 }
@@ -111,13 +114,13 @@ function sharingCases(test: GroupTest): ConformanceCase[] {
 function operatorCases(test: GroupTest): ConformanceCase[] {
   return [
     test('a paused group holds no partition, and goes on where a seek says', async (members, offsets) => {
-      const { bench, stream, held } = members;
-      const { groups } = bench.engine;
-      await members.join('one', bench.engine);
+      const { fixture, stream, held } = members;
+      const { groups } = fixture.engine;
+      await members.join('one', fixture.engine);
       await members.until('one');
       await held.get(0)!.commit(offsets[2]!);
       await groups.setPaused(stream, 'g', true);
-      await bench.until('all partitions to be released', () => held.size === 0);
+      await fixture.until('all partitions to be released', () => held.size === 0);
       await groups.seek(stream, 'g', new Map([[0, offsets[1]!]]));
       const { isPaused, partitions } = await groups.get(stream, 'g');
       same('the paused group', [isPaused, partitions[0]!.offset, held.size], [true, offsets[1], 0]);
@@ -126,36 +129,39 @@ function operatorCases(test: GroupTest): ConformanceCase[] {
       same('offset and seek', [held.get(0)!.offset, held.get(0)!.seek?.offset], [offsets[1], offsets[1]]);
     }),
     test('a pause and a canary that are undone leave the position as it was', async (members, offsets) => {
-      const { bench, stream, held } = members;
-      await members.join('one', bench.engine);
+      const { fixture, stream, held } = members;
+      await members.join('one', fixture.engine);
       await members.until('one');
       await held.get(0)!.commit(offsets[1]!);
-      await bench.engine.groups.setPaused(stream, 'g', true);
-      await bench.until('all partitions to be released', () => held.size === 0);
-      await bench.engine.groups.setPaused(stream, 'g', false);
+      await fixture.engine.groups.setPaused(stream, 'g', true);
+      await fixture.until('all partitions to be released', () => held.size === 0);
+      await fixture.engine.groups.setPaused(stream, 'g', false);
       await members.until('one');
       same('the offset after the pause', held.get(0)!.offset, offsets[1]);
-      await members.join('two', bench.other);
+      await members.join('two', fixture.other);
       await members.until('one', 'two');
       await members.leave('two');
       await members.until('one');
       same('the offset after the canary', held.get(0)!.offset, offsets[1]);
     }),
     test('a seek begins a running partition again, and a late commit does not undo it', async (members, offsets) => {
-      const { bench, stream, held } = members;
-      await members.join('one', bench.engine);
+      const { fixture, stream, held } = members;
+      await members.join('one', fixture.engine);
       await members.until('one');
       const before = held.get(0)!;
-      await bench.engine.groups.seek(stream, 'g', new Map([[0, offsets[1]!]]));
+      await fixture.engine.groups.seek(stream, 'g', new Map([[0, offsets[1]!]]));
       await before.commit(offsets[2]!).catch(() => null); // the commit may be refused
-      await bench.until('a new assignment', () => (held.get(0) ?? before) !== before);
+      await fixture.until('a new assignment', () => (held.get(0) ?? before) !== before);
       same('the offset after the seek', held.get(0)!.offset, offsets[1]);
-      if (!bench.engine.caps.administers) return;
-      await rejects('the removal of a group with members', 'conflict', () => bench.other.groups.remove(stream, 'g'));
+      if (!fixture.engine.caps.administers) return;
+      await rejects('the removal of a group with members', 'conflict', () => fixture.other.groups.remove(stream, 'g'));
       await members.leave('one');
-      await bench.other.groups.remove(stream, 'g');
-      same('a removed group', (await bench.other.groups.get(stream, 'g')).partitions[0], { offset: null, owner: null });
-      same('the groups', await bench.other.groups.list(stream), []);
+      await fixture.other.groups.remove(stream, 'g');
+      same('a removed group', (await fixture.other.groups.get(stream, 'g')).partitions[0], {
+        offset: null,
+        owner: null,
+      });
+      same('the groups', await fixture.other.groups.list(stream), []);
     }),
   ];
 }

@@ -1,8 +1,8 @@
 import { MAX_PAGE_BYTES, recordBytes, type StreamInfo } from '../../../../services/stream/engine.js';
-import { holds, rejects, same, skipUnless, type ConformanceCase } from '../case.js';
-import { dataOf, idsOf, numbered, recordsOf, type StreamBench, type StreamTest } from './bench.js';
+import { assert, rejects, same, skipUnless, type ConformanceCase } from '../case.js';
+import { dataOf, idsOf, numbered, recordsOf, type StreamFixture, type StreamTest } from './fixture.js';
 
-const ODD = [
+const ODD_STRINGS = [
   'a',
   'A',
   'a ',
@@ -18,15 +18,15 @@ const ODD = [
 ];
 
 export function byteCases(test: StreamTest): ConformanceCase[] {
-  const run = async (bench: StreamBench): Promise<void> => {
-    const stream = await bench.open();
+  const run = async (fixture: StreamFixture): Promise<void> => {
+    const stream = await fixture.open();
     const texts = ['{ "id": 1234567890123456789 }', '\ufeff not JSON\r\n', 'null'];
     const all = [...texts, 'base64:', 'base64:AP8=', 'base64:bnVsbA=='];
-    await bench.append(
+    await fixture.append(
       stream,
-      all.map((data, at) => ({ id: `r${at}`, data })),
+      all.map((data, i) => ({ id: `r${i}`, data })),
     );
-    const read = (await bench.all(stream)).map(({ data }) => data);
+    const read = (await fixture.all(stream)).map(({ data }) => data);
     same('the data', read, all);
   };
   return [test('data that is not JSON comes back as it was', run, 'bytes')];
@@ -34,41 +34,41 @@ export function byteCases(test: StreamTest): ConformanceCase[] {
 
 export function recordCases(test: StreamTest): ConformanceCase[] {
   return [
-    test('a new stream is empty', async (bench) => {
-      const stream = await bench.open();
-      same('its layout', [stream.name, stream.partitions, stream.versioned], [bench.name, bench.partitions, false]);
-      holds(/^[\w-]{1,64}$/.test(stream.id), 'an id of up to 64 letters, digits and _-', stream.id);
-      const { start, end } = await bench.bounds(stream);
+    test('a new stream is empty', async (fixture) => {
+      const stream = await fixture.open();
+      same('its layout', [stream.name, stream.partitions, stream.versioned], [fixture.name, fixture.partitions, false]);
+      assert(/^[\w-]{1,64}$/.test(stream.id), 'an id of up to 64 letters, digits and _-', stream.id);
+      const { start, end } = await fixture.bounds(stream);
       same('its end', end, start);
-      await bench.has(stream, []);
+      await fixture.has(stream, []);
     }),
-    test('records are read in the order of their appends, each in its partition', async (bench) => {
-      const stream = await bench.open();
-      const append = (partition: number, ...ids: string[]): Parameters<typeof bench.engine.append>[1][number] => ({
+    test('records are read in the order of their appends, each in its partition', async (fixture) => {
+      const stream = await fixture.open();
+      const append = (partition: number, ...ids: string[]): Parameters<typeof fixture.engine.append>[1][number] => ({
         ...{ partition, expected: null },
         records: recordsOf(ids),
       });
-      const answers = await bench.engine.append(stream, [append(0, 'a', 'b'), append(1, 'c'), append(0, 'd')]);
+      const answers = await fixture.engine.append(stream, [append(0, 'a', 'b'), append(1, 'c'), append(0, 'd')]);
       same(
         'how many were added',
         answers.map((answer) => 'added' in answer && answer.added),
         [2, 1, 1],
       );
-      const { next, version } = await bench.append(stream, ['e']);
-      await bench.has(stream, ['a', 'b', 'd', 'e']);
-      await bench.has(stream, ['c'], 1);
-      const last = (await bench.all(stream)).at(-1)!;
-      holds(
-        next !== null && next > last.offset && next <= (await bench.bounds(stream)).end,
+      const { next, version } = await fixture.append(stream, ['e']);
+      await fixture.has(stream, ['a', 'b', 'd', 'e']);
+      await fixture.has(stream, ['c'], 1);
+      const last = (await fixture.all(stream)).at(-1)!;
+      assert(
+        next !== null && next > last.offset && next <= (await fixture.bounds(stream)).end,
         'next above the record',
         next,
       );
       same('the versions of a plain stream', [version, last.version], [null, null]);
     }),
-    test('odd texts come back as they were', async (bench) => {
-      const stream = await bench.open();
+    test('odd texts come back as they were', async (fixture) => {
+      const stream = await fixture.open();
       const records = recordsOf([
-        ...ODD.map((id) => ({
+        ...ODD_STRINGS.map((id) => ({
           id,
           key: id,
           data: JSON.stringify({ [id]: 1e21 }),
@@ -76,8 +76,8 @@ export function recordCases(test: StreamTest): ConformanceCase[] {
         })),
         { id: 'no key', key: null, data: 'null' },
       ]);
-      await bench.append(stream, records);
-      const read = (await bench.all(stream)).map(({ id, key, data, headers }) => ({
+      await fixture.append(stream, records);
+      const read = (await fixture.all(stream)).map(({ id, key, data, headers }) => ({
         key,
         data,
         headers: { ...headers },
@@ -85,16 +85,16 @@ export function recordCases(test: StreamTest): ConformanceCase[] {
       }));
       same('the records', read, records);
     }),
-    test('a read begins at each record, and is empty beyond the end', async (bench) => {
-      const stream = await bench.open();
-      await bench.append(stream, ['a', 'b', 'c']);
-      const records = await bench.all(stream);
-      for (const [at, { offset }] of records.entries()) {
-        same('a read from a record', idsOf(await bench.all(stream, 0, offset)), idsOf(records.slice(at)));
-        same('a read after a record', idsOf(await bench.all(stream, 0, offset + 1)), idsOf(records.slice(at + 1)));
+    test('a read begins at each record, and is empty beyond the end', async (fixture) => {
+      const stream = await fixture.open();
+      await fixture.append(stream, ['a', 'b', 'c']);
+      const records = await fixture.all(stream);
+      for (const [i, { offset }] of records.entries()) {
+        same('a read from a record', idsOf(await fixture.all(stream, 0, offset)), idsOf(records.slice(i)));
+        same('a read after a record', idsOf(await fixture.all(stream, 0, offset + 1)), idsOf(records.slice(i + 1)));
       }
-      const { end } = await bench.bounds(stream);
-      const page = await bench.other.read(stream, 0, end + 10_000);
+      const { end } = await fixture.bounds(stream);
+      const page = await fixture.other.read(stream, 0, end + 10_000);
       same('a page beyond the end', [page.records.length, page.next, page.end], [0, end + 10_000, end]);
     }),
   ];
@@ -102,43 +102,43 @@ export function recordCases(test: StreamTest): ConformanceCase[] {
 
 export function sizeCases(test: StreamTest): ConformanceCase[] {
   return [
-    test('a page has at most 1,000 records', async (bench) => {
-      const stream = await bench.open();
+    test('a page has at most 1,000 records', async (fixture) => {
+      const stream = await fixture.open();
       const ids = numbered(1100);
-      await bench.append(stream, ids.slice(0, 1000));
-      await bench.append(stream, ids.slice(1000));
-      const pages = await bench.pages(stream);
-      holds(
+      await fixture.append(stream, ids.slice(0, 1000));
+      await fixture.append(stream, ids.slice(1000));
+      const pages = await fixture.pages(stream);
+      assert(
         pages.every(({ length }) => length <= 1000),
         'pages of at most 1,000 records',
       );
       same('the records', idsOf(pages.flat()), ids);
     }),
-    test('it holds records of 528 KiB, and a page ends soon after 1 MiB', async (bench) => {
-      const stream = await bench.open();
+    test('it holds records of 528 KiB, and a page ends soon after 1 MiB', async (fixture) => {
+      const stream = await fixture.open();
       const large = { data: dataOf(512 * 1024), headers: { long: 'h'.repeat(15_000) } };
       const appends = numbered(5).map((id) => ({
         partition: 0,
         expected: null,
         records: recordsOf([{ id, ...large }]),
       }));
-      await bench.engine.append(stream, appends);
-      const pages = await bench.pages(stream);
+      await fixture.engine.append(stream, appends);
+      const pages = await fixture.pages(stream);
       same('the records', idsOf(pages.flat()), numbered(5));
-      holds(
+      assert(
         pages.flat().every(({ data, headers }) => data === large.data && headers['long'] === large.headers.long),
         'whole records',
       );
       const before = pages.map((page) => page.slice(0, -1).reduce((sum, record) => sum + recordBytes(record), 0));
-      holds(Math.max(...before) <= MAX_PAGE_BYTES, 'a page to end with the record that passes 1 MiB', before);
+      assert(Math.max(...before) <= MAX_PAGE_BYTES, 'a page to end with the record that passes 1 MiB', before);
     }),
-    test('a time leads to the first record of that time', async (bench) => {
-      const stream = await bench.open();
-      for (const id of ['a', 'b', 'c']) await bench.pause(15).then(() => bench.append(stream, [id]));
-      const [a, b, c] = (await bench.all(stream)).map(({ time }) => time) as [number, number, number];
-      holds(Number.isSafeInteger(a) && a > 1e12 && a < b && b < c, 'times in milliseconds that grow', [a, b, c]);
+    test('a time leads to the first record of that time', async (fixture) => {
+      const stream = await fixture.open();
+      for (const id of ['a', 'b', 'c']) await fixture.pause(15).then(() => fixture.append(stream, [id]));
+      const [a, b, c] = (await fixture.all(stream)).map(({ time }) => time) as [number, number, number];
+      assert(Number.isSafeInteger(a) && a > 1e12 && a < b && b < c, 'times in milliseconds that grow', [a, b, c]);
       const since = async (time: number): Promise<string> =>
-        idsOf(await bench.all(stream, 0, await bench.other.offsetAt(stream, 0, time))).join('');
+        idsOf(await fixture.all(stream, 0, await fixture.other.offsetAt(stream, 0, time))).join('');
       same(
         'the records since',
         [await since(1), await since(b), await since(b + 1), await since(c + 1)],
@@ -147,16 +147,16 @@ export function sizeCases(test: StreamTest): ConformanceCase[] {
     }),
     test(
       'a known id is dropped, also within one call',
-      async (bench) => {
-        const stream = await bench.open();
-        const first = await bench.append(stream, ['a', 'b', 'a']);
-        const again = await bench.append(stream, ['b'], {}, bench.other);
-        const mixed = await bench.append(stream, ['a', 'c']);
+      async (fixture) => {
+        const stream = await fixture.open();
+        const first = await fixture.append(stream, ['a', 'b', 'a']);
+        const again = await fixture.append(stream, ['b'], {}, fixture.other);
+        const mixed = await fixture.append(stream, ['a', 'c']);
         same('how many were added', [first.added, again.added, mixed.added], [2, 0, 1]);
-        await bench.has(stream, ['a', 'b', 'c']);
-        holds(again.next! > (await bench.all(stream))[1]!.offset, 'next above a record that was there', again.next);
-        await bench.append(stream, ['a'], { partition: 1 });
-        await bench.has(stream, ['a'], 1);
+        await fixture.has(stream, ['a', 'b', 'c']);
+        assert(again.next! > (await fixture.all(stream))[1]!.offset, 'next above a record that was there', again.next);
+        await fixture.append(stream, ['a'], { partition: 1 });
+        await fixture.has(stream, ['a'], 1);
       },
       'deduplicates',
     ),
@@ -165,19 +165,19 @@ export function sizeCases(test: StreamTest): ConformanceCase[] {
 
 export function optionalCases(test: StreamTest): ConformanceCase[] {
   return [
-    test('find, if the engine has it, returns a stream and creates none', async (bench) => {
-      skipUnless(bench.other.find !== undefined, 'find');
-      const { name, id } = await bench.open();
-      same('the id', (await bench.other.find(name))?.id, id);
-      holds((await bench.other.find(`${name}-none`)) === undefined, 'no stream with another name');
+    test('find, if the engine has it, returns a stream and creates none', async (fixture) => {
+      skipUnless(fixture.other.find !== undefined, 'find');
+      const { name, id } = await fixture.open();
+      same('the id', (await fixture.other.find(name))?.id, id);
+      assert((await fixture.other.find(`${name}-none`)) === undefined, 'no stream with another name');
     }),
-    test('trimmedTime, if the engine has it, is the time of the last trimmed record', async (bench) => {
-      skipUnless(bench.other.trimmedTime !== undefined, 'trimmedTime');
-      const stream = await bench.open();
-      for (const id of ['a', 'b', 'c']) await bench.pause(15).then(() => bench.append(stream, [id]));
-      for (const { offset, time } of (await bench.all(stream)).slice(1)) {
-        await bench.engine.trim(stream, 0, offset + 1);
-        same('the time', await bench.other.trimmedTime(stream, 0), time);
+    test('trimmedTime, if the engine has it, is the time of the last trimmed record', async (fixture) => {
+      skipUnless(fixture.other.trimmedTime !== undefined, 'trimmedTime');
+      const stream = await fixture.open();
+      for (const id of ['a', 'b', 'c']) await fixture.pause(15).then(() => fixture.append(stream, [id]));
+      for (const { offset, time } of (await fixture.all(stream)).slice(1)) {
+        await fixture.engine.trim(stream, 0, offset + 1);
+        same('the time', await fixture.other.trimmedTime(stream, 0), time);
       }
     }),
   ];
@@ -185,23 +185,23 @@ export function optionalCases(test: StreamTest): ConformanceCase[] {
 
 export function raceCases(test: StreamTest): ConformanceCase[] {
   return [
-    test('a reader that follows two writers skips and repeats nothing', async (bench) => {
-      const stream = await bench.open();
-      const write = async (key: string, at: number): Promise<void> => {
+    test('a reader that follows two writers skips and repeats nothing', async (fixture) => {
+      const stream = await fixture.open();
+      const write = async (key: string, i: number): Promise<void> => {
         for (const id of numbered(15, key))
-          await bench.append(stream, [{ id, key }], {}, at % 2 ? bench.other : bench.engine);
+          await fixture.append(stream, [{ id, key }], {}, i % 2 ? fixture.other : fixture.engine);
       };
       const writers = Promise.all(['a', 'b', 'c', 'd'].map(write));
       writers.catch(() => null); // awaited below
       const seen: string[] = [];
-      let from = (await bench.bounds(stream)).start;
-      await bench.until('all records to be read', async () => {
-        const page = await bench.other.read(stream, 0, from);
+      let from = (await fixture.bounds(stream)).start;
+      await fixture.until('all records to be read', async () => {
+        const page = await fixture.other.read(stream, 0, from);
         from = page.next;
         return seen.push(...idsOf(page.records)) >= 60;
       });
       await writers;
-      await bench.has(stream, seen);
+      await fixture.has(stream, seen);
       for (const key of 'abcd')
         same(
           `the records of ${key}`,
@@ -209,134 +209,142 @@ export function raceCases(test: StreamTest): ConformanceCase[] {
           numbered(15, key),
         );
     }),
-    test('two that create a stream at once get the same one', async (bench) => {
-      const [one, two] = await Promise.all([bench.open(), bench.open({}, bench.other)]);
+    test('two that create a stream at once get the same one', async (fixture) => {
+      const [one, two] = await Promise.all([fixture.open(), fixture.open({}, fixture.other)]);
       same('the second stream', two, one);
     }),
     test(
       'an append wakes the readers of another engine',
-      async (bench) => {
-        const stream = await bench.open();
+      async (fixture) => {
+        const stream = await fixture.open();
         const wakes: (number | null)[] = [];
-        const unwatch = bench.other.watch(stream, (partition) => wakes.push(partition));
+        const unwatch = fixture.other.watch(stream, (partition) => wakes.push(partition));
         try {
-          await bench.until('a first wake', () => wakes.length > 0);
-          await bench.pause(100);
+          await fixture.until('a first wake', () => wakes.length > 0);
+          await fixture.pause(100);
           wakes.length = 0;
-          await bench.append(stream, ['a'], { partition: 1 });
-          await bench.until('a wake', () => wakes.includes(1) || wakes.includes(null));
+          await fixture.append(stream, ['a'], { partition: 1 });
+          await fixture.until('a wake', () => wakes.includes(1) || wakes.includes(null));
         } finally {
           unwatch();
         }
       },
       'wakes',
     ),
-    test('a closed engine refuses calls', async (bench) => {
-      const stream = await bench.open();
-      await bench.engine.close();
-      await bench.engine.close();
-      await rejects('an append', 'closed', () => bench.offer(stream, ['a']));
+    test('a closed engine refuses calls', async (fixture) => {
+      const stream = await fixture.open();
+      await fixture.engine.close();
+      await fixture.engine.close();
+      await rejects('an append', 'closed', () => fixture.offer(stream, ['a']));
     }),
   ];
 }
 
 /** Sweeps until retention has removed the first record. */
-async function untilSwept(bench: StreamBench, stream: StreamInfo, start: number): Promise<void> {
-  await bench.until('retention to remove records', async () => {
-    await bench.engine.sweep(stream);
-    return (await bench.bounds(stream)).start > start;
+async function untilSwept(fixture: StreamFixture, stream: StreamInfo, start: number): Promise<void> {
+  await fixture.until('retention to remove records', async () => {
+    await fixture.engine.sweep(stream);
+    return (await fixture.bounds(stream)).start > start;
   });
-  while (await bench.engine.sweep(stream));
+  while (await fixture.engine.sweep(stream));
 }
 
-export function retentionCases(given: StreamTest): ConformanceCase[] {
-  const test: StreamTest = (name, run) => given(name, run, 'administers');
+export function retentionCases(baseTest: StreamTest): ConformanceCase[] {
+  const test: StreamTest = (name, run) => baseTest(name, run, 'administers');
   return [
-    test('a read behind the trim is an error', async (bench) => {
-      const stream = await bench.open();
-      await bench.append(stream, ['a', 'b', 'c']);
-      await bench.append(stream, ['d'], { partition: 1 });
-      const [, b, c] = await bench.all(stream);
-      await bench.engine.trim(stream, 0, c!.offset);
-      await bench.engine.trim(stream, 0, b!.offset);
-      await rejects('a read of a trimmed record', 'trimmed', () => bench.other.read(stream, 0, b!.offset));
-      same('the records from the trim', idsOf(await bench.all(stream, 0, c!.offset)), ['c']);
-      await bench.has(stream, ['c']);
-      await bench.has(stream, ['d'], 1);
+    test('a read behind the trim is an error', async (fixture) => {
+      const stream = await fixture.open();
+      await fixture.append(stream, ['a', 'b', 'c']);
+      await fixture.append(stream, ['d'], { partition: 1 });
+      const [, b, c] = await fixture.all(stream);
+      await fixture.engine.trim(stream, 0, c!.offset);
+      await fixture.engine.trim(stream, 0, b!.offset);
+      await rejects('a read of a trimmed record', 'trimmed', () => fixture.other.read(stream, 0, b!.offset));
+      same('the records from the trim', idsOf(await fixture.all(stream, 0, c!.offset)), ['c']);
+      await fixture.has(stream, ['c']);
+      await fixture.has(stream, ['d'], 1);
     }),
-    test('offsets go on after all records were trimmed', async (bench) => {
-      const stream = await bench.open();
-      await bench.append(stream, ['a', 'b']);
-      const { start, end } = await bench.bounds(stream);
-      await bench.engine.trim(stream, 0, end + 1e6);
-      await bench.has(stream, []);
-      await rejects('a read from the old start', 'trimmed', () => bench.other.read(stream, 0, start));
-      await bench.append(stream, ['c']);
-      same('the records from the old end', idsOf(await bench.all(stream, 0, end)), ['c']);
+    test('offsets go on after all records were trimmed', async (fixture) => {
+      const stream = await fixture.open();
+      await fixture.append(stream, ['a', 'b']);
+      const { start, end } = await fixture.bounds(stream);
+      await fixture.engine.trim(stream, 0, end + 1e6);
+      await fixture.has(stream, []);
+      await rejects('a read from the old start', 'trimmed', () => fixture.other.read(stream, 0, start));
+      await fixture.append(stream, ['c']);
+      same('the records from the old end', idsOf(await fixture.all(stream, 0, end)), ['c']);
     }),
-    test('maxBytes drops the oldest records, and keeps as much as it says', async (bench) => {
-      const stream = await bench.open({ maxBytes: bench.partitions * 100_000 });
-      const { start } = await bench.bounds(stream);
+    test('maxBytes drops the oldest records, and keeps as much as it says', async (fixture) => {
+      const stream = await fixture.open({ maxBytes: fixture.partitions * 100_000 });
+      const { start } = await fixture.bounds(stream);
       const ids = numbered(240);
-      for (let at = 0; at < ids.length; at += 20)
-        await bench.append(
+      for (let i = 0; i < ids.length; i += 20)
+        await fixture.append(
           stream,
-          ids.slice(at, at + 20).map((id) => ({ id, data: dataOf(10_000) })),
+          ids.slice(i, i + 20).map((id) => ({ id, data: dataOf(10_000) })),
         );
-      await untilSwept(bench, stream, start);
-      const kept = idsOf(await bench.all(stream));
-      holds(kept.length >= 9, 'at least 100,000 bytes, less one record, to be kept', kept.length);
+      await untilSwept(fixture, stream, start);
+      const kept = idsOf(await fixture.all(stream));
+      assert(kept.length >= 9, 'at least 100,000 bytes, less one record, to be kept', kept.length);
       same('the records that are kept', kept, ids.slice(-kept.length));
     }),
-    test('maxAgeMs drops old records, also of a stream that gets no more', async (bench) => {
-      const stream = await bench.open({ maxAgeMs: 200 });
-      const { start } = await bench.bounds(stream);
-      await bench.append(stream, ['a']);
-      await untilSwept(bench, stream, start);
-      await rejects('a read of the old record', 'trimmed', () => bench.other.read(stream, 0, start));
+    test('maxAgeMs drops old records, also of a stream that gets no more', async (fixture) => {
+      const stream = await fixture.open({ maxAgeMs: 200 });
+      const { start } = await fixture.bounds(stream);
+      await fixture.append(stream, ['a']);
+      await untilSwept(fixture, stream, start);
+      await rejects('a read of the old record', 'trimmed', () => fixture.other.read(stream, 0, start));
     }),
-    test('a sweep keeps what is within the limits', async (bench) => {
-      const stream = await bench.open({ maxAgeMs: 3_600_000, maxBytes: 1e9 });
-      await bench.append(stream, ['a', 'b']);
-      while (await bench.engine.sweep(stream));
-      await bench.has(stream, ['a', 'b']);
+    test('a sweep keeps what is within the limits', async (fixture) => {
+      const stream = await fixture.open({ maxAgeMs: 3_600_000, maxBytes: 1e9 });
+      await fixture.append(stream, ['a', 'b']);
+      while (await fixture.engine.sweep(stream));
+      await fixture.has(stream, ['a', 'b']);
     }),
   ];
 }
 
-export function streamCases(given: StreamTest): ConformanceCase[] {
-  const test: StreamTest = (name, run) => given(name, run, 'administers');
+export function streamCases(baseTest: StreamTest): ConformanceCase[] {
+  const test: StreamTest = (name, run) => baseTest(name, run, 'administers');
   return [
-    test('opening again keeps the layout and the limits that are left out', async (bench) => {
-      const stream = await bench.open({ maxBytes: 5e9, maxAgeMs: 86_400_000 });
+    test('opening again keeps the layout and the limits that are left out', async (fixture) => {
+      const stream = await fixture.open({ maxBytes: 5e9, maxAgeMs: 86_400_000 });
       same('the limits', [stream.maxBytes, stream.maxAgeMs], [5e9, 86_400_000]);
-      same('the stream for another layout', await bench.open({ partitions: 1, versioned: true }, bench.other), stream);
-      same('the stream with new limits', await bench.open({ maxBytes: null }), { ...stream, maxBytes: null });
-      const listed = (await bench.other.list()).find(({ name }) => name === bench.name);
+      same(
+        'the stream for another layout',
+        await fixture.open({ partitions: 1, versioned: true }, fixture.other),
+        stream,
+      );
+      same('the stream with new limits', await fixture.open({ maxBytes: null }), { ...stream, maxBytes: null });
+      const listed = (await fixture.other.list()).find(({ name }) => name === fixture.name);
       same('the stream in the list', listed, { ...stream, maxBytes: null });
     }),
-    test('streams with like names are apart', async (bench) => {
-      const names = ['.a', '.A', '_a', '.a.0', '.'.padEnd(128 - bench.name.length, 'n')].map((end) => bench.name + end);
+    test('streams with like names are apart', async (fixture) => {
+      const names = ['.a', '.A', '_a', '.a.0', '.'.padEnd(128 - fixture.name.length, 'n')].map(
+        (end) => fixture.name + end,
+      );
       const streams = [];
-      for (const name of names) streams.push(await bench.open({ name, partitions: 1 }));
-      for (const [at, stream] of streams.entries()) await bench.append(stream, ['same', `own${at}`]);
-      for (const [at, stream] of streams.entries()) await bench.has(stream, ['same', `own${at}`]);
-      const listed = (await bench.other.list()).map(({ name }) => name).filter((name) => name.startsWith(bench.name));
+      for (const name of names) streams.push(await fixture.open({ name, partitions: 1 }));
+      for (const [i, stream] of streams.entries()) await fixture.append(stream, ['same', `own${i}`]);
+      for (const [i, stream] of streams.entries()) await fixture.has(stream, ['same', `own${i}`]);
+      const listed = (await fixture.other.list())
+        .map(({ name }) => name)
+        .filter((name) => name.startsWith(fixture.name));
       same('the list', listed, names.sort());
     }),
-    test('a stream that is made again is another one', async (bench) => {
-      const old = await bench.open();
-      await bench.append(old, ['a', 'b']);
-      await bench.other.delete(old);
-      await rejects('an append to a deleted stream', 'stream-deleted', () => bench.offer(old, ['c']));
-      const stream = await bench.open();
-      holds(stream.id !== old.id, 'another id', stream.id);
-      await bench.other.delete(old);
-      await bench.append(stream, ['b']);
-      await rejects('an append to the old stream', 'stream-deleted', () => bench.offer(old, ['c']));
-      await rejects('a read of the old stream', 'stream-deleted', () => bench.other.read(old, 0, 0));
-      await rejects('the bounds of the old stream', 'stream-deleted', () => bench.other.bounds(old));
-      await bench.has(stream, ['b']);
+    test('a stream that is made again is another one', async (fixture) => {
+      const old = await fixture.open();
+      await fixture.append(old, ['a', 'b']);
+      await fixture.other.delete(old);
+      await rejects('an append to a deleted stream', 'stream-deleted', () => fixture.offer(old, ['c']));
+      const stream = await fixture.open();
+      assert(stream.id !== old.id, 'another id', stream.id);
+      await fixture.other.delete(old);
+      await fixture.append(stream, ['b']);
+      await rejects('an append to the old stream', 'stream-deleted', () => fixture.offer(old, ['c']));
+      await rejects('a read of the old stream', 'stream-deleted', () => fixture.other.read(old, 0, 0));
+      await rejects('the bounds of the old stream', 'stream-deleted', () => fixture.other.bounds(old));
+      await fixture.has(stream, ['b']);
     }),
   ];
 }

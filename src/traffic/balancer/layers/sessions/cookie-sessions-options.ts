@@ -112,11 +112,11 @@ export function checkCookieOptions(options: CookieSessionsOptions): void {
   if (maxIdleMs !== undefined) checkNumber('maxIdleMs', maxIdleMs, { min: 1000, integer: false });
   if (maxLifeMs !== undefined) checkNumber('maxLifeMs', maxLifeMs, { min: 1000, integer: false });
   checkWhenUnavailable(whenUnavailable);
-  const given = INSERT_ONLY.find((option) => options[option] !== undefined);
-  if (mode !== 'insert' && given !== undefined)
+  const insertOption = INSERT_ONLY.find((option) => options[option] !== undefined);
+  if (mode !== 'insert' && insertOption !== undefined)
     throw new InvalidOptionError(
-      given,
-      options[given],
+      insertOption,
+      options[insertOption],
       `left out in mode ${mode}, in which the application sets the cookie`,
     );
 }

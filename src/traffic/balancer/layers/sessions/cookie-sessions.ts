@@ -1,6 +1,6 @@
 import { InvalidOptionError } from '../../../../base/core/errors.js';
 import { checkList } from '../../../../base/core/options.js';
-import { numberSource, readFlag } from '../../../../base/core/returned.js';
+import { numberSource, readFlag } from '../../../../base/core/callback-results.js';
 import { systemClock } from '../../../../base/core/system.js';
 import { checkSignal } from '../../../../base/waiting/index.js';
 import type { WaitOptions } from '../../../resilience/policy.js';
@@ -14,7 +14,7 @@ import {
   type CookieMode,
   type CookieSessionsOptions,
 } from './cookie-sessions-options.js';
-import { CookieTokens, nameAsId, NodeIds, splitPrefix, withPrefix, type CookieToken } from './cookie-token.js';
+import { CookieTokens, nameAsId, ServerIdMap, splitPrefix, withPrefix, type CookieToken } from './cookie-token.js';
 import { SessionUnavailableError } from './when-unavailable.js';
 
 /** The server picked for a request, and the cookies to pass on. */
@@ -51,15 +51,15 @@ export interface CookieSessionsStatus {
 }
 
 /** A valid session token, with the server that it names. */
-interface Found extends CookieToken {
+interface ResolvedSession extends CookieToken {
   readonly node: string;
 }
 
 /** A request's `Cookie` header, its parsed pairs, and the session found in them. */
-interface Visit {
+interface RequestCookies {
   readonly field: string;
   readonly pairs: readonly CookiePair[];
-  readonly found: Found | undefined;
+  readonly found: ResolvedSession | undefined;
 }
 
 /** The maximum number of same-named cookies to check. A browser may send one for each path. */
@@ -87,14 +87,14 @@ export class CookieSessions<Context = void> {
   readonly #balancer: Balancer<Context>;
   readonly #name: string;
   readonly #mode: CookieMode;
-  readonly #refuse: boolean;
+  readonly #throwsIfUnavailable: boolean;
   readonly #indirect: boolean;
   readonly #preserve: boolean;
   readonly #maxIdleMs: number;
   readonly #maxLifeMs: number;
   readonly #attributes: string;
   readonly #wall: () => number;
-  readonly #ids: NodeIds;
+  readonly #ids: ServerIdMap;
   readonly #tokens: CookieTokens;
   readonly #counters = { kept: 0, started: 0, moved: 0, expired: 0, unknown: 0, invalid: 0 };
 
@@ -110,14 +110,14 @@ export class CookieSessions<Context = void> {
     if (queue !== undefined) queues.set(this, queue);
     this.#name = name;
     this.#mode = mode;
-    this.#refuse = options.whenUnavailable === 'refuse';
+    this.#throwsIfUnavailable = options.whenUnavailable === 'refuse';
     this.#indirect = readFlag(options.indirect ?? true);
     this.#preserve = readFlag(options.preserve);
     this.#maxIdleMs = maxIdleMs;
     this.#maxLifeMs = maxLifeMs;
     this.#attributes = mode === 'insert' ? cookieAttributes(options) : '';
     this.#wall = numberSource('wall', options.wall, () => systemClock.wall());
-    this.#ids = new NodeIds(balancer, checkFunction('idOf', options.idOf ?? nameAsId));
+    this.#ids = new ServerIdMap(balancer, checkFunction('idOf', options.idOf ?? nameAsId));
     const dated = maxIdleMs < Infinity || maxLifeMs < Infinity;
     this.#tokens = new CookieTokens(`quorate ${mode} ${name}`, dated, signer);
   }
@@ -139,30 +139,30 @@ export class CookieSessions<Context = void> {
   pick(context: Context, cookies?: string | null): CookiePick;
   pick(request: Pick<HttpRequest, 'headers'>): CookiePick;
   pick(context: Context | Pick<HttpRequest, 'headers'>, cookies?: string | null): CookiePick {
-    const visit = this.#visit(context, cookies);
-    return this.#picked(visit, this.#again(visit.found) ?? this.#balancer.pick(context as Context));
+    const parsed = this.#parseRequest(context, cookies);
+    return this.#toCookiePick(parsed, this.#pickSticky(parsed.found) ?? this.#balancer.pick(context as Context));
   }
 
   /** Like {@link CookieSessions.pick}, but waits while all servers are full, if the inner balancer has a queue. */
   async acquire(context: Context | Pick<HttpRequest, 'headers'>, options?: WaitOptions): Promise<CookiePick> {
     checkSignal(options?.signal);
     queues.get(this)?.checkOpen();
-    const visit = this.#visit(context);
+    const parsed = this.#parseRequest(context);
     const balancer = this.#balancer;
     const next = async (): Promise<Lease> =>
       (await balancer.acquire?.(context as Context, options)) ?? balancer.pick(context as Context);
-    return this.#picked(visit, this.#again(visit.found) ?? (await next()));
+    return this.#toCookiePick(parsed, this.#pickSticky(parsed.found) ?? (await next()));
   }
 
-  #visit(context: unknown, cookies: string | null = cookiesOf(context)): Visit {
+  #parseRequest(context: unknown, cookies: string | null = cookiesOf(context)): RequestCookies {
     if (typeof cookies !== 'string' && cookies !== null)
       throw new InvalidOptionError('cookies', cookies, 'the Cookie header as a string');
     const field = cookies ?? '';
     const pairs = cookiePairs(field);
-    return { field, pairs, found: this.#find(pairs) };
+    return { field, pairs, found: this.#findSession(pairs) };
   }
 
-  #picked({ field, pairs, found }: Visit, lease: Lease): CookiePick {
+  #toCookiePick({ field, pairs, found }: RequestCookies, lease: Lease): CookiePick {
     if (found === undefined) this.#counters.started++;
     else this.#counters[found.node === lease.node ? 'kept' : 'moved']++;
     return {
@@ -182,11 +182,11 @@ export class CookieSessions<Context = void> {
   }
 
   /** The session in the first valid cookie. */
-  #find(pairs: readonly CookiePair[]): Found | undefined {
-    let looked = 0;
+  #findSession(pairs: readonly CookiePair[]): ResolvedSession | undefined {
+    let checked = 0;
     for (const { name, value } of pairs) {
       if (name !== this.#name) continue;
-      if (looked++ === MAX_COOKIES) return undefined;
+      if (checked++ === MAX_COOKIES) return undefined;
       const text = this.#mode === 'prefix' ? splitPrefix(value)?.token : value;
       const found = text === undefined ? undefined : this.#read(text);
       if (found !== undefined) return found;
@@ -194,42 +194,42 @@ export class CookieSessions<Context = void> {
     return undefined;
   }
 
-  #read(text: string): Found | undefined {
+  #read(text: string): ResolvedSession | undefined {
     const token = this.#tokens.parse(text);
-    if (token === undefined) return this.#none('invalid');
-    if (this.#isOver(token)) return this.#none('expired');
+    if (token === undefined) return this.#countRejected('invalid');
+    if (this.#isExpired(token)) return this.#countRejected('expired');
     const node = this.#ids.nodeOf(token.id);
-    return node === undefined ? this.#none('unknown') : { ...token, node };
+    return node === undefined ? this.#countRejected('unknown') : { ...token, node };
   }
 
-  #none(why: 'expired' | 'unknown' | 'invalid'): undefined {
-    this.#counters[why]++;
+  #countRejected(reason: 'expired' | 'unknown' | 'invalid'): undefined {
+    this.#counters[reason]++;
   }
 
   /** Dates too far in the future count as expired too, since the clock may have been set back. */
-  #isOver({ lastUsed, began }: CookieToken): boolean {
+  #isExpired({ lastUsed, began }: CookieToken): boolean {
     const now = this.#wall();
     return Math.abs(now - lastUsed * 1000) > this.#maxIdleMs || Math.abs(now - began * 1000) > this.#maxLifeMs;
   }
 
   /** A lease on the session's server, if that is available. */
-  #again(found: Found | undefined): Lease | undefined {
+  #pickSticky(found: ResolvedSession | undefined): Lease | undefined {
     if (found === undefined) return undefined;
     const lease = this.#balancer.pickNode(found.node);
-    if (lease === undefined && this.#refuse && hasNode(this.#balancer, found.node))
+    if (lease === undefined && this.#throwsIfUnavailable && hasNode(this.#balancer, found.node))
       throw new SessionUnavailableError(found.node);
     return lease;
   }
 
   /** The `Cookie` header without the balancer's cookie or prefix. */
   #forward(cookies: string, pairs: readonly CookiePair[]): string {
-    const taken = this.#mode === 'prefix' || (this.#mode === 'insert' && this.#indirect);
-    if (!taken || !pairs.some(({ name }) => name === this.#name)) return cookies;
-    const left = pairs.flatMap((pair) => {
+    const shouldStrip = this.#mode === 'prefix' || (this.#mode === 'insert' && this.#indirect);
+    if (!shouldStrip || !pairs.some(({ name }) => name === this.#name)) return cookies;
+    const remaining = pairs.flatMap((pair) => {
       if (pair.name !== this.#name) return [pair.text];
       return this.#mode === 'prefix' ? [this.#withoutPrefix(pair)] : [];
     });
-    return left.join(';').trim();
+    return remaining.join(';').trim();
   }
 
   /** Strips the token prefix, even if it is expired or has a bad signature, because the application never set it. */
@@ -239,8 +239,8 @@ export class CookieSessions<Context = void> {
     return text.slice(0, text.indexOf('=') + 1) + split.rest;
   }
 
-  #respond(setCookies: readonly string[], node: string, found: Found | undefined): readonly string[] {
-    if (this.#mode === 'insert') return this.#inserted(setCookies, node, found);
+  #respond(setCookies: readonly string[], node: string, found: ResolvedSession | undefined): readonly string[] {
+    if (this.#mode === 'insert') return this.#insertCookie(setCookies, node, found);
     const token = this.#tokens.format({ id: this.#ids.idOf(node), lastUsed: 0, began: 0 });
     return setCookies.map((field) => {
       const { name, before, value, behind } = parseSetCookie(field);
@@ -249,7 +249,7 @@ export class CookieSessions<Context = void> {
     });
   }
 
-  #inserted(setCookies: readonly string[], node: string, found: Found | undefined): readonly string[] {
+  #insertCookie(setCookies: readonly string[], node: string, found: ResolvedSession | undefined): readonly string[] {
     const others = setCookies.filter((field) => parseSetCookie(field).name !== this.#name);
     if (this.#preserve && others.length < setCookies.length) return setCookies;
     const lastUsed = Math.max(0, Math.floor(this.#wall() / 1000));

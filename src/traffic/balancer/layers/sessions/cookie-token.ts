@@ -1,6 +1,6 @@
 import { InvalidOptionError } from '../../../../base/core/errors.js';
 import { warnOnce } from '../../../../base/core/report.js';
-import { ignoreRejection } from '../../../../base/core/returned.js';
+import { ignoreRejection } from '../../../../base/core/callback-results.js';
 import type { Balancer } from '../../balancer.js';
 import type { Member, Members } from '../../members.js';
 
@@ -29,25 +29,25 @@ export class CookieTokens {
   /** Signed with each token, so that the signature is valid for no other use of the secret. */
   readonly #purpose: string;
   /** Whether tokens include the session's timestamps. */
-  readonly #dated: boolean;
+  readonly #hasTimestamps: boolean;
   readonly #signer: Signer | undefined;
   readonly #pattern: RegExp;
 
-  constructor(purpose: string, dated: boolean, signer: Signer | undefined) {
+  constructor(purpose: string, hasTimestamps: boolean, signer: Signer | undefined) {
     this.#purpose = purpose;
-    this.#dated = dated;
+    this.#hasTimestamps = hasTimestamps;
     this.#signer = signer;
-    const dates = dated ? `\\|${SECONDS}\\|${SECONDS}` : '()()';
+    const dates = hasTimestamps ? `\\|${SECONDS}\\|${SECONDS}` : '()()';
     const signature = signer === undefined ? '()' : `\\|(${OCTETS})`;
     this.#pattern = new RegExp(`^((${OCTETS})${dates})${signature}$`);
   }
 
   /** @throws InvalidOptionError if the signature is not cookie-safe */
   format({ id, lastUsed, began }: CookieToken): string {
-    const text = this.#dated ? `${id}|${lastUsed.toString(36)}|${began.toString(36)}` : id;
+    const text = this.#hasTimestamps ? `${id}|${lastUsed.toString(36)}|${began.toString(36)}` : id;
     if (this.#signer === undefined) return text;
-    const signature = this.#signer.sign(this.#signed(text));
-    if (isPart(signature)) return `${text}|${signature}`;
+    const signature = this.#signer.sign(this.#signingInput(text));
+    if (isTokenPart(signature)) return `${text}|${signature}`;
     const allowed = 'a signer whose signatures use only cookie-safe characters';
     throw new InvalidOptionError('signer', this.#signer, allowed);
   }
@@ -57,7 +57,7 @@ export class CookieTokens {
     const match = this.#match(text);
     if (match === null) return undefined;
     const [, signed = '', id = '', lastUsed, began, signature = ''] = match;
-    if (this.#signer !== undefined && !isVerified(this.#signer.verify(this.#signed(signed), signature)))
+    if (this.#signer !== undefined && !isVerified(this.#signer.verify(this.#signingInput(signed), signature)))
       return undefined;
     return { id, lastUsed: this.#seconds(lastUsed), began: this.#seconds(began) };
   }
@@ -71,12 +71,12 @@ export class CookieTokens {
     return text.length > MAX_TOKEN_LENGTH ? null : this.#pattern.exec(text);
   }
 
-  #signed(text: string): string {
+  #signingInput(text: string): string {
     return `${this.#purpose}=${text}`;
   }
 
   #seconds(text = ''): number {
-    return this.#dated ? parseInt(text, 36) : 0;
+    return this.#hasTimestamps ? parseInt(text, 36) : 0;
   }
 }
 
@@ -95,7 +95,7 @@ function isVerified(result: unknown): boolean {
 }
 
 /** Whether a string is valid as a server id or signature in a token. */
-function isPart(text: unknown): text is string {
+function isTokenPart(text: unknown): text is string {
   return typeof text === 'string' && text.length <= MAX_ID_LENGTH && PART.test(text);
 }
 
@@ -128,23 +128,23 @@ export interface Signer {
 }
 
 /** Maps servers to their ids in cookies, and back. */
-export class NodeIds {
+export class ServerIdMap {
   readonly #balancer: Pick<Balancer<never>, 'nodes'>;
-  readonly #make: (node: string) => string;
+  readonly #createId: (node: string) => string;
   #ids = new Map<string, string>();
   #byId = new Map<string, string>();
   /** The balancer's revision when the maps were built. */
   #revision: number | undefined;
 
-  constructor(balancer: Pick<Balancer<never>, 'nodes'>, make: (node: string) => string) {
+  constructor(balancer: Pick<Balancer<never>, 'nodes'>, createId: (node: string) => string) {
     this.#balancer = balancer;
-    this.#make = make;
+    this.#createId = createId;
   }
 
   /** @throws InvalidOptionError if the id is not cookie-safe, or another server has the same id */
   idOf(node: string): string {
     if (!this.#ids.has(node)) this.#refresh();
-    return this.#ids.get(node) ?? this.#checked(node);
+    return this.#ids.get(node) ?? this.#computeId(node);
   }
 
   /** The server with this id. O(1), or O(servers) after the server list changes. @throws InvalidOptionError */
@@ -161,11 +161,11 @@ export class NodeIds {
     if (revision !== undefined && revision === this.#revision) return;
     const [ids, byId] = [new Map<string, string>(), new Map<string, string>()];
     for (const node of this.#balancer.nodes) {
-      const id = this.#ids.get(node) ?? this.#checked(node);
+      const id = this.#ids.get(node) ?? this.#computeId(node);
       const other = byId.get(id);
       if (other !== undefined) {
         const allowed = `a function that returns different ids for ${other} and ${node}`;
-        throw new InvalidOptionError('idOf', this.#make, allowed);
+        throw new InvalidOptionError('idOf', this.#createId, allowed);
       }
       ids.set(node, id);
       byId.set(id, node);
@@ -175,9 +175,9 @@ export class NodeIds {
     this.#revision = revision;
   }
 
-  #checked(node: string): string {
-    const id = this.#make(node);
-    if (isPart(id)) return id;
+  #computeId(node: string): string {
+    const id = this.#createId(node);
+    if (isTokenPart(id)) return id;
     throw new InvalidOptionError(`id of ${node}`, id, '1 to 1024 cookie-safe characters, without | and ~');
   }
 }

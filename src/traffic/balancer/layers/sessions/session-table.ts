@@ -1,11 +1,11 @@
 import { LinkedMap } from '../../../../base/collections/linked-map.js';
 import { InvalidOptionError } from '../../../../base/core/errors.js';
 import { checkBoolean, checkNumber, checkOptionKeys, checkOptions } from '../../../../base/core/options.js';
-import { checkSync, numberSource } from '../../../../base/core/returned.js';
+import { checkSync, numberSource } from '../../../../base/core/callback-results.js';
 import { systemNow } from '../../../../base/core/system.js';
-import { heardLease, type Balancer, type Lease, type RequestResult } from '../../balancer.js';
+import { observeLease, type Balancer, type Lease, type RequestResult } from '../../balancer.js';
 import { checkFunction } from '../../checks.js';
-import { Layer, refuseInside } from '../layer.js';
+import { Layer, forbidInside } from '../layer.js';
 import { checkWhenUnavailable, SessionUnavailableError, type WhenUnavailable } from './when-unavailable.js';
 
 /** Options of {@link SessionTable}. */
@@ -78,7 +78,7 @@ interface Session {
 const MAX_KEY_LENGTH = 1024;
 
 /** How many expired sessions a pick deletes. It adds at most one, so the table shrinks. */
-const EXPIRED_A_PICK = 2;
+const MAX_EXPIRED_PER_PICK = 2;
 
 /**
  * Remembers the server of each key, like a stick table in HAProxy. The inner balancer picks the server for a new key.
@@ -105,12 +105,12 @@ export class SessionTable<Context> extends Layer<Context> {
   readonly #idleMs: number;
   readonly #keepWhileOpen: boolean;
   readonly #maxSessions: number;
-  readonly #refuse: boolean;
+  readonly #throwsIfUnavailable: boolean;
   readonly #now: () => number;
   /** The sessions that can expire, least recently used first. */
   readonly #sessions = new LinkedMap<string, Session>();
   /** The sessions that an open request keeps alive, least recently used first. */
-  readonly #kept = new LinkedMap<string, Session>();
+  readonly #pinned = new LinkedMap<string, Session>();
   /** The session count of each server. Servers without sessions are omitted. */
   readonly #counts = new Map<string, number>();
   readonly #counters = { started: 0, moved: 0, expired: 0, evicted: 0 };
@@ -119,7 +119,7 @@ export class SessionTable<Context> extends Layer<Context> {
   constructor(inner: Balancer<Context>, options: SessionTableOptions<Context>) {
     super(inner);
     const reason = 'the inner table would never be used; use one table, with a key made of both';
-    refuseInside(SessionTable, inner, SessionTable, reason);
+    forbidInside(SessionTable, inner, SessionTable, reason);
     checkOptionKeys('SessionTable', options, 'key idleMs keepWhileOpen maxSessions whenUnavailable now');
     checkOptions('options', options);
     const { key, idleMs = 1_800_000, maxSessions = 100_000, whenUnavailable = 'another', now } = options;
@@ -128,7 +128,7 @@ export class SessionTable<Context> extends Layer<Context> {
     this.#idleMs = checkNumber('idleMs', idleMs, { min: 1, integer: false });
     this.#maxSessions = checkNumber('maxSessions', maxSessions, { min: 1 });
     this.#keepWhileOpen = checkBoolean('keepWhileOpen', keepWhileOpen);
-    this.#refuse = checkWhenUnavailable(whenUnavailable) === 'refuse';
+    this.#throwsIfUnavailable = checkWhenUnavailable(whenUnavailable) === 'refuse';
     this.#now = numberSource('now', now, systemNow);
   }
 
@@ -139,25 +139,25 @@ export class SessionTable<Context> extends Layer<Context> {
    */
   override pick(context: Context): Lease {
     const now = this.#now();
-    this.#expire(now, EXPIRED_A_PICK);
+    this.#expire(now, MAX_EXPIRED_PER_PICK);
     const key = keyOf(this.#key(context));
     if (key === '' || key.length > MAX_KEY_LENGTH) return super.pick(context);
-    const session = this.#alive(key, now);
-    const lease = (session && this.#again(session)) ?? super.pick(context);
-    if (session === undefined) return this.#keep(this.#start(key, lease.node, now), lease);
-    this.#use(session, now);
-    return this.#keep(session, lease.node === session.node ? lease : this.#elsewhere(session, lease));
+    const session = this.#findLive(key, now);
+    const lease = (session && this.#pickSticky(session)) ?? super.pick(context);
+    if (session === undefined) return this.#pinUntilDone(this.#start(key, lease.node, now), lease);
+    this.#touch(session, now);
+    return this.#pinUntilDone(session, lease.node === session.node ? lease : this.#failOver(session, lease));
   }
 
   /** The server of a session; undefined when there is none. O(1). */
   nodeOf(key: string | number): string | undefined {
     const session = this.#find(String(key));
-    return session === undefined || this.#isOver(session, this.#now()) ? undefined : session.node;
+    return session === undefined || this.#isExpired(session, this.#now()) ? undefined : session.node;
   }
 
   /** Ends a session, for instance when a user logs out. Returns whether there was one. O(1). */
   forget(key: string | number): boolean {
-    const session = this.#alive(String(key), this.#now());
+    const session = this.#findLive(String(key), this.#now());
     if (session !== undefined) this.#delete(session);
     return session !== undefined;
   }
@@ -175,82 +175,82 @@ export class SessionTable<Context> extends Layer<Context> {
   }
 
   get #size(): number {
-    return this.#sessions.size + this.#kept.size;
+    return this.#sessions.size + this.#pinned.size;
   }
 
   #find(key: string): Session | undefined {
-    return this.#sessions.get(key) ?? this.#kept.get(key);
+    return this.#sessions.get(key) ?? this.#pinned.get(key);
   }
 
-  #alive(key: string, now: number): Session | undefined {
+  #findLive(key: string, now: number): Session | undefined {
     const session = this.#find(key);
-    if (session === undefined || !this.#isOver(session, now)) return session;
+    if (session === undefined || !this.#isExpired(session, now)) return session;
     this.#delete(session);
     this.#counters.expired++;
     return undefined;
   }
 
-  #isOver({ usedAt, open }: Session, now: number): boolean {
+  #isExpired({ usedAt, open }: Session, now: number): boolean {
     return open === 0 && now - usedAt >= this.#idleMs;
   }
 
-  #use(session: Session, now: number): void {
+  #touch(session: Session, now: number): void {
     session.usedAt = now;
-    (session.open > 0 ? this.#kept : this.#sessions).set(session.key, session);
+    (session.open > 0 ? this.#pinned : this.#sessions).set(session.key, session);
   }
 
   /** With `keepWhileOpen`, keeps the session until the lease is done. */
-  #keep(session: Session, lease: Lease): Lease {
+  #pinUntilDone(session: Session, lease: Lease): Lease {
     if (!this.#keepWhileOpen) return lease;
     if (session.open++ === 0) {
       this.#sessions.delete(session.key);
-      this.#kept.set(session.key, session);
+      this.#pinned.set(session.key, session);
     }
-    return heardLease(lease, () => {
-      if (--session.open > 0 || this.#kept.get(session.key) !== session) return;
-      this.#kept.delete(session.key);
-      this.#use(session, this.#now());
+    return observeLease(lease, () => {
+      if (--session.open > 0 || this.#pinned.get(session.key) !== session) return;
+      this.#pinned.delete(session.key);
+      this.#touch(session, this.#now());
     });
   }
 
   /** Deletes up to `limit` expired sessions, oldest first. */
-  #expire(now: number, most: number): void {
-    for (let i = 0; i < most; i++) {
+  #expire(now: number, limit: number): void {
+    for (let i = 0; i < limit; i++) {
       const { first } = this.#sessions;
-      if (first === undefined || !this.#isOver(first, now)) return;
+      if (first === undefined || !this.#isExpired(first, now)) return;
       this.#delete(first);
       this.#counters.expired++;
     }
   }
 
   /** A lease on the session's server, if that is available. */
-  #again(session: Session): Lease | undefined {
+  #pickSticky(session: Session): Lease | undefined {
     const { node } = session;
     const lease = super.pickNode(node);
     if (lease !== undefined) session.mover = undefined;
-    else if (this.#refuse && this.has(node)) throw new SessionUnavailableError(node);
+    else if (this.#throwsIfUnavailable && this.has(node)) throw new SessionUnavailableError(node);
     return lease;
   }
 
   /** Moves a session whose request went to a different server. The move is kept only if that request succeeds. */
-  #elsewhere(session: Session, lease: Lease): Lease {
-    const { node: home } = session;
+  #failOver(session: Session, lease: Lease): Lease {
+    const { node: previousNode } = session;
     const mover = {};
-    const waits = this.isFurtherAttempt;
-    if (!waits) this.#move(session, lease.node, mover);
-    return heardLease(lease, (result) => {
+    const defersMove = this.isFurtherAttempt;
+    if (!defersMove) this.#move(session, lease.node, mover);
+    return observeLease(lease, (result) => {
       if (this.#find(session.key) !== session) return; // the session has ended
-      if (waits && isAnswer(result) && session.node === home) this.#move(session, lease.node);
-      if (session.mover === mover && !isAnswer(result) && this.has(home)) this.#move(session, home);
+      if (defersMove && isSuccess(result) && session.node === previousNode) this.#move(session, lease.node);
+      if (session.mover === mover && !isSuccess(result) && this.has(previousNode)) this.#move(session, previousNode);
     });
   }
 
   #start(key: string, node: string, now: number): Session {
     if (this.#size === this.#maxSessions) {
-      this.#delete(this.#sessions.first ?? this.#kept.first!);
+      this.#delete(this.#sessions.first ?? this.#pinned.first!);
       this.#counters.evicted++;
     }
-    const session: Session = { key: copied(key), node, usedAt: now, mover: undefined, open: 0 };
+    const session: Session = { key: copyString(key), node, usedAt: now, mover: undefined, open: 0 };
     this.#sessions.set(session.key, session);
     this.#count(node, 1);
     this.#counters.started++;
@@ -266,12 +266,12 @@ export class SessionTable<Context> extends Layer<Context> {
   }
 
   #delete(session: Session): void {
-    (session.open > 0 ? this.#kept : this.#sessions).delete(session.key);
+    (session.open > 0 ? this.#pinned : this.#sessions).delete(session.key);
     this.#count(session.node, -1);
   }
 
-  #count(node: string, by: 1 | -1): void {
-    const count = (this.#counts.get(node) ?? 0) + by;
+  #count(node: string, delta: 1 | -1): void {
+    const count = (this.#counts.get(node) ?? 0) + delta;
     if (count === 0) this.#counts.delete(node);
     else this.#counts.set(node, count);
   }
@@ -285,11 +285,11 @@ function keyOf(key: unknown): string {
   throw new InvalidOptionError('the result of key', checkSync('key', key), 'a string, a number or undefined');
 }
 
-function isAnswer(result: RequestResult | undefined): boolean {
+function isSuccess(result: RequestResult | undefined): boolean {
   return result?.failed !== true && result?.aborted !== true;
 }
 
 /** Copies a substring, which would otherwise keep its whole header in memory. */
-function copied(key: string): string {
+function copyString(key: string): string {
   return key.split('').join('');
 }

@@ -3,14 +3,14 @@ import { MalformedError, type QuorateError } from '../../../../base/core/errors.
 import { encoder } from '../../../../base/core/utf8.js';
 import { RequestError } from '../../../../io/requests/request.js';
 import { SMALL_BYTES } from '../../budget.js';
-import { JSON_TYPE, PROTOBUF_TYPE, unsupported } from '../../codecs.js';
+import { JSON_TYPE, PROTOBUF_TYPE, unsupportedTypeError } from '../../codecs.js';
 import { streamsInput } from '../../contract.js';
 import { COMPRESSED, envelope, EnvelopeReader } from '../../envelopes.js';
-import { cancelled, toldOf } from '../../errors.js';
-import { checkedFields, metadataOf, unlessInvalid, type HeaderList } from '../../header-metadata.js';
+import { cancelled, toPublicError } from '../../errors.js';
+import { checkedFields, metadataOf, validOrEmpty, type HeaderList } from '../../header-metadata.js';
 import { ENDED } from '../../incoming-call.js';
 import { json } from '../../json.js';
-import { checkEncoding, onlyMessage } from '../../messages.js';
+import { checkEncoding, readSingleMessage } from '../../message-reader.js';
 import type { Metadata } from '../../metadata.js';
 import { standardCodecsOf, type Route } from '../../routes.js';
 import { BodyMessages, bodyOf, streamOf, wholeBody } from '../bodies.js';
@@ -30,7 +30,7 @@ import {
 } from './wire.js';
 
 /** For requests that are not valid calls: the HTTP status, and the Connect code that clients map it to. */
-const NOT_CALLS: Readonly<Record<string, readonly [status: number, code: string]>> = {
+const PROTOCOL_ERRORS: Readonly<Record<string, readonly [status: number, code: string]>> = {
   malformed: [400, 'invalid_argument'],
   'unknown-method': [404, 'unimplemented'],
   'method-not-allowed': [405, 'unknown'],
@@ -59,7 +59,7 @@ export class ConnectCall extends FetchCall {
     const encoding = checkEncoding(request.headers.get('connect-content-encoding'));
     const envelopes = new EnvelopeReader(limits.maxBytes, limits.remedy);
     this.input = new BodyMessages(bodyOf(request), envelopes, limits, encoding);
-    return streamsInput(this.kind) ? null : onlyMessage(this.input);
+    return streamsInput(this.kind) ? null : readSingleMessage(this.input);
   }
 
   /** @throws MalformedError; RequestError with code `unsupported-type` */
@@ -69,11 +69,13 @@ export class ConnectCall extends FetchCall {
     if ((request.headers.get(VERSION) ?? '1') !== '1' || (query?.get('connect') ?? 'v1') !== 'v1') {
       throw new MalformedError(`this server speaks version 1 of Connect; send ${VERSION}: 1`);
     }
-    const start = route.stream === 'none' ? UNARY_TYPES : STREAM_TYPES;
-    const type = query ? start + (query.get('encoding') ?? '') : (typeOf(request) ?? 'none');
-    const codecs = type.startsWith(start) ? standardCodecsOf(route, codecTypeOf(type.slice(start.length))) : undefined;
-    const typeFor = (codecType: string): string => start + codecNameOf(codecType);
-    if (codecs === undefined) throw unsupported(type, [...route.codecs.keys()].map(typeFor));
+    const typePrefix = route.stream === 'none' ? UNARY_TYPES : STREAM_TYPES;
+    const type = query ? typePrefix + (query.get('encoding') ?? '') : (typeOf(request) ?? 'none');
+    const codecs = type.startsWith(typePrefix)
+      ? standardCodecsOf(route, codecTypeOf(type.slice(typePrefix.length)))
+      : undefined;
+    const typeFor = (codecType: string): string => typePrefix + codecNameOf(codecType);
+    if (codecs === undefined) throw unsupportedTypeError(type, [...route.codecs.keys()].map(typeFor));
     this.codecs = codecs;
     this.type = type;
   }
@@ -109,21 +111,29 @@ export class ConnectCall extends FetchCall {
   }
 
   protected sendError(error: unknown): void {
-    const told = toldOf(error);
-    const written = connectErrorOf(told, this.path);
-    const headers = unlessInvalid(this.answerMetadata.headers);
-    const trailers = unlessInvalid(this.answerMetadata.trailers);
+    const publicError = toPublicError(error);
+    const connectError = connectErrorOf(publicError, this.path);
+    const headers = validOrEmpty(this.answerMetadata.headers);
+    const trailers = validOrEmpty(this.answerMetadata.trailers);
     if (this.type === '') {
-      const [status, code] = NOT_CALLS[told.code] ?? [500, 'internal'];
-      this.respondError(told, status, json.encode({ ...written, code }), JSON_TYPE);
+      const [status, code] = PROTOCOL_ERRORS[publicError.code] ?? [500, 'internal'];
+      this.respondError(publicError, status, json.encode({ ...connectError, code }), JSON_TYPE);
     } else if (this.kind === 'none') {
       // gRPC maps `malformed` to `internal`, but proxies would count a 500 against the server, so send 400.
       const body =
-        told.code === 'malformed' && told.outcome === 'failed' ? { ...written, code: 'invalid_argument' } : written;
-      this.respondError(told, httpStatusOfConnect(body), json.encode(body), JSON_TYPE, unaryFields(headers, trailers));
+        publicError.code === 'malformed' && publicError.outcome === 'failed'
+          ? { ...connectError, code: 'invalid_argument' }
+          : connectError;
+      this.respondError(
+        publicError,
+        httpStatusOfConnect(body),
+        json.encode(body),
+        JSON_TYPE,
+        unaryFields(headers, trailers),
+      );
     } else {
       this.sendHeaders(headers);
-      this.#endStreams(endMessage(trailers, written));
+      this.#endStreams(endMessage(trailers, connectError));
     }
   }
 
@@ -134,9 +144,9 @@ export class ConnectCall extends FetchCall {
 }
 
 function notAllowed(method: string, { stream }: Route): QuorateError {
-  const needs =
+  const hint =
     method === 'GET' && stream === 'none' ? '; GET needs idempotency_level = NO_SIDE_EFFECTS in the .proto file' : '';
-  return new RequestError('method-not-allowed', `calls must be POST requests${needs}`);
+  return new RequestError('method-not-allowed', `calls must be POST requests${hint}`);
 }
 
 function messageIn(query: URLSearchParams): Uint8Array {
@@ -155,8 +165,8 @@ function messageIn(query: URLSearchParams): Uint8Array {
 }
 
 function unaryFields(headers: Metadata, trailers: Metadata): HeaderList {
-  const own = fieldsOf(headers).filter(([name]) => name !== 'accept-encoding');
-  return [...own, ...fieldsOf(trailers, 'trailer-'), ['accept-encoding', 'gzip']];
+  const custom = fieldsOf(headers).filter(([name]) => name !== 'accept-encoding');
+  return [...custom, ...fieldsOf(trailers, 'trailer-'), ['accept-encoding', 'gzip']];
 }
 
 /** @throws RequestError with code `internal` for metadata that is not valid */

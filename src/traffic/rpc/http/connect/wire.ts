@@ -41,8 +41,8 @@ const MAX_DETAIL_BYTES = 1 << 20;
 /** @param path - `service/method` as the caller named it */
 export function connectErrorOf(error: QuorateError, path: string): ConnectError {
   const { code, message, details } = statusOf(error, path, MAX_DETAIL_BYTES);
-  const written = details.map(({ type, value }) => ({ type, value: toBase64(value).replace(/=+$/, '') }));
-  return { code: STATUSES[code]![0], message, details: written };
+  const encoded = details.map(({ type, value }) => ({ type, value: toBase64(value).replace(/=+$/, '') }));
+  return { code: STATUSES[code]![0], message, details: encoded };
 }
 
 /** The HTTP status for an error of a unary method. */

@@ -6,8 +6,8 @@ import { toJsonText } from '../../json.js';
 import type { Implementation } from '../../routes.js';
 import { allowsGet } from '../connect/wire.js';
 import { checkPrefix } from '../serving.js';
-import { Components, type Part } from './components.js';
-import { connectOperations, errorSchemas, ownOperations } from './operations.js';
+import { Components, type OpenApiObject } from './components.js';
+import { connectOperations, errorSchemas, nativeOperations } from './operations.js';
 
 /** Options of {@link openApiOf}. */
 export interface OpenApiOptions {
@@ -60,15 +60,15 @@ export function openApiOf(
   const { info, servers, prefix, toJsonSchema } = checkOpenApiOptions(options);
   const components = new Components(errorSchemas());
   const problems = new Map<string, string>();
-  const describe = (schema: AnySchema, name: string): Part => {
+  const describe = (schema: AnySchema, name: string): OpenApiObject => {
     try {
-      return components.add(name, plain(toJsonSchema?.(schema, name) ?? jsonSchemaOf(schema)));
+      return components.add(name, cloneJson(toJsonSchema?.(schema, name) ?? jsonSchemaOf(schema)));
     } catch (error) {
       problems.set(name, reasonOf(error));
       return {};
     }
   };
-  const paths: Part = {};
+  const paths: OpenApiObject = {};
   for (const { name: service, methods, codec } of checkList('services', services, 'services').map(definitionOf)) {
     for (const [name, method] of Object.entries(methods)) {
       const input = method.input === NO_INPUT ? undefined : describe(method.input, `${service}.${name}.input`);
@@ -80,43 +80,45 @@ export function openApiOf(
       if (path in paths) throw new InvalidOptionError('services', path, 'listed only once');
       paths[path] =
         protobuf?.path === undefined
-          ? ownOperations(described)
+          ? nativeOperations(described)
           : connectOperations(described, allowsGet(method.stream, protobuf));
     }
   }
-  if (problems.size > 0) throw notDescribed(problems);
-  return plain({ openapi: '3.1.0', info, servers, paths, components: { schemas: components.all() } }) as never;
+  if (problems.size > 0) throw conversionError(problems);
+  return cloneJson({ openapi: '3.1.0', info, servers, paths, components: { schemas: components.all() } }) as never;
 }
 
-function checkOpenApiOptions(
-  options: OpenApiOptions,
-): Pick<OpenApiOptions, 'toJsonSchema'> & { info: Part; servers: Part[] | undefined; prefix: string } {
+function checkOpenApiOptions(options: OpenApiOptions): Pick<OpenApiOptions, 'toJsonSchema'> & {
+  info: OpenApiObject;
+  servers: OpenApiObject[] | undefined;
+  prefix: string;
+} {
   const { title, version, description, servers, toJsonSchema } = checkOptions(
     'options',
     options,
     'an object with title and version',
   );
   checkOptionKeys('openApiOf', options, 'title version description prefix servers toJsonSchema');
-  const info = { title: checkText('title', title), version: checkText('version', version) };
+  const info = { title: checkString('title', title), version: checkString('version', version) };
   return {
-    info: description === undefined ? info : { ...info, description: checkText('description', description) },
+    info: description === undefined ? info : { ...info, description: checkString('description', description) },
     servers:
-      servers && checkList('servers', servers, 'URLs').map((url) => ({ url: checkText('a URL in servers', url) })),
+      servers && checkList('servers', servers, 'URLs').map((url) => ({ url: checkString('a URL in servers', url) })),
     prefix: checkPrefix(options.prefix),
     ...(toJsonSchema !== undefined && { toJsonSchema: checkFunction('toJsonSchema', toJsonSchema) }),
   };
 }
 
-function checkText(option: string, text: unknown): string {
+function checkString(option: string, text: unknown): string {
   if (typeof text === 'string' && text !== '') return text;
   throw new InvalidOptionError(option, text, 'a non-empty string');
 }
 
-function definitionOf(given: ServiceDefinition | Implementation): ServiceDefinition {
-  const { service = given } = Object(given) as Partial<Implementation>;
+function definitionOf(entry: ServiceDefinition | Implementation): ServiceDefinition {
+  const { service = entry } = Object(entry) as Partial<Implementation>;
   const { name, methods } = Object(service) as Partial<ServiceDefinition>;
   if (typeof name === 'string' && typeof methods === 'object') return service as ServiceDefinition;
-  throw new InvalidOptionError('a service in services', given, 'a result of defineService() or implement()');
+  throw new InvalidOptionError('a service in services', entry, 'a result of defineService() or implement()');
 }
 
 /** The Standard JSON Schema extension of a schema. */
@@ -138,13 +140,13 @@ function jsonSchemaOf(schema: AnySchema): object {
 }
 
 /** Deep-copies a value through JSON. @throws if the value cannot be serialised */
-function plain(value: object): Part {
+function cloneJson(value: object): OpenApiObject {
   const copy: unknown = JSON.parse(toJsonText(value));
-  if (typeof copy === 'object' && copy !== null && !Array.isArray(copy)) return copy as Part;
+  if (typeof copy === 'object' && copy !== null && !Array.isArray(copy)) return copy as OpenApiObject;
   throw new TypeError('its JSON Schema is not an object');
 }
 
-function notDescribed(problems: ReadonlyMap<string, string>): Error {
+function conversionError(problems: ReadonlyMap<string, string>): Error {
   const error = new InvalidOptionError('services', [...problems.keys()], 'described by JSON Schema');
   const list = [...problems].map(([name, reason]) => `\n- ${name}: ${reason}`).join('');
   error.message = `these schemas cannot be converted to JSON Schema; change them, or use the option toJsonSchema:${list}`;

@@ -5,28 +5,28 @@ import { STATUSES } from '../../status.js';
 import { CONNECT_TIMEOUT, STREAM_TYPES, UNARY_TYPES, VERSION } from '../connect/wire.js';
 import { LINES_TYPE } from '../lines.js';
 import { MAX_TIMEOUT, TIMEOUT } from '../wire.js';
-import { schemaNamed, type Part } from './components.js';
+import { schemaRef, type OpenApiObject } from './components.js';
 
 /** A method, with the schemas of its values. */
-interface Described {
+interface MethodDescription {
   readonly service: string;
   readonly name: string;
   readonly method: Method;
   /** `undefined` if the method takes no input. */
-  readonly input: Part | undefined;
-  readonly output: Part;
+  readonly input: OpenApiObject | undefined;
+  readonly output: OpenApiObject;
 }
 
 const TEXT = { type: 'string' };
 
-function objectOf(required: Part, optional: Part = {}): Part {
+function objectOf(required: OpenApiObject, optional: OpenApiObject = {}): OpenApiObject {
   return { type: 'object', required: Object.keys(required), properties: { ...required, ...optional } };
 }
 
 const [ERROR, CONNECT_ERROR] = ['quorate.Error', 'connect.Error'];
 
 /** The error schemas, by component name. */
-export function errorSchemas(): Part {
+export function errorSchemas(): OpenApiObject {
   const outcome = {
     enum: ['failed', 'unknown'],
     description: '`failed`: the call had no effect. `unknown`: it may have had one.',
@@ -48,13 +48,13 @@ export function errorSchemas(): Part {
 }
 
 /** A method's operations in the native protocol, by HTTP method. */
-export function ownOperations(described: Described): Part {
+export function nativeOperations(described: MethodDescription): OpenApiObject {
   const { method, input, output } = described;
   const line = {
     oneOf: [
       objectOf({ result: output }),
       objectOf({ end: { type: 'integer', minimum: 0 } }),
-      objectOf({ error: schemaNamed(ERROR) }),
+      objectOf({ error: schemaRef(ERROR) }),
     ],
   };
   const lines = 'A line of JSON for each item; the schema is that of one line. Empty lines mean nothing.';
@@ -68,62 +68,71 @@ export function ownOperations(described: Described): Part {
       }
     : { description: 'The output.', content: inCommonTypes(output) };
   const operation = {
-    parameters: [timeout(TIMEOUT)],
+    parameters: [timeoutHeader(TIMEOUT)],
     requestBody: request,
-    responses: { 200: answer, default: refusal(inCommonTypes(schemaNamed(ERROR))) },
+    responses: { 200: answer, default: errorResponse(inCommonTypes(schemaRef(ERROR))) },
   };
   return {
-    post: { ...named(described), ...operation },
-    put: { ...named(described, '-put'), description: 'The same as POST, for `curl -T`.', ...operation },
+    post: { ...operationInfo(described), ...operation },
+    put: { ...operationInfo(described, '-put'), description: 'The same as POST, for `curl -T`.', ...operation },
   };
 }
 
 /** A method's operations in the Connect protocol, by HTTP method. */
-export function connectOperations(described: Described, allowsGet: boolean): Part {
+export function connectOperations(described: MethodDescription, allowsGet: boolean): OpenApiObject {
   const { method, input = {}, output } = described;
   const isUnary = method.stream === 'none';
-  const start = isUnary ? UNARY_TYPES : STREAM_TYPES;
-  const inBoth = (schema: Part): Part => ({ [`${start}json`]: { schema }, [`${start}proto`]: {} });
-  const framed =
+  const typePrefix = isUnary ? UNARY_TYPES : STREAM_TYPES;
+  const contentOf = (schema: OpenApiObject): OpenApiObject => ({
+    [`${typePrefix}json`]: { schema },
+    [`${typePrefix}proto`]: {},
+  });
+  const framingDescription =
     'Messages of Connect, each after a byte of flags and four bytes of length; the schema is that of one message.';
-  const ended = `${framed} The last one has the flags 2, and is JSON with the optional fields \`error\` and \`metadata\`.`;
+  const streamDescription = `${framingDescription} The last one has the flags 2, and is JSON with the optional fields \`error\` and \`metadata\`.`;
   const responses = {
-    200: { description: isUnary ? 'The output.' : ended, content: inBoth(output) },
-    default: refusal({ [JSON_TYPE]: { schema: schemaNamed(CONNECT_ERROR) } }),
+    200: { description: isUnary ? 'The output.' : streamDescription, content: contentOf(output) },
+    default: errorResponse({ [JSON_TYPE]: { schema: schemaRef(CONNECT_ERROR) } }),
   };
   const post = {
-    ...named(described),
-    parameters: [{ name: VERSION, in: 'header', required: true, schema: only('1') }, timeout(CONNECT_TIMEOUT)],
-    requestBody: { required: true, description: isUnary ? undefined : framed, content: inBoth(input) },
+    ...operationInfo(described),
+    parameters: [
+      { name: VERSION, in: 'header', required: true, schema: constantSchema('1') },
+      timeoutHeader(CONNECT_TIMEOUT),
+    ],
+    requestBody: { required: true, description: isUnary ? undefined : framingDescription, content: contentOf(input) },
     responses,
   };
   const query = [
-    { name: 'connect', schema: only('v1') },
-    { name: 'encoding', schema: only('json') },
+    { name: 'connect', schema: constantSchema('v1') },
+    { name: 'encoding', schema: constantSchema('json') },
     { name: 'message', content: { [JSON_TYPE]: { schema: input } } },
   ];
-  const parameters = [...query.map((one) => ({ ...one, in: 'query', required: true })), timeout(CONNECT_TIMEOUT)];
-  return { post, get: allowsGet ? { ...named(described, '-get'), parameters, responses } : undefined };
+  const parameters = [
+    ...query.map((parameter) => ({ ...parameter, in: 'query', required: true })),
+    timeoutHeader(CONNECT_TIMEOUT),
+  ];
+  return { post, get: allowsGet ? { ...operationInfo(described, '-get'), parameters, responses } : undefined };
 }
 
-function named({ service, name, method }: Described, suffix = ''): Part {
+function operationInfo({ service, name, method }: MethodDescription, suffix = ''): OpenApiObject {
   return { operationId: `${service}.${name}${suffix}`, tags: [service], 'x-idempotent': method.idempotent };
 }
 
-function only(value: string): Part {
+function constantSchema(value: string): OpenApiObject {
   return { ...TEXT, enum: [value], default: value };
 }
 
-function inCommonTypes(schema: Part): Part {
+function inCommonTypes(schema: OpenApiObject): OpenApiObject {
   return Object.fromEntries([...COMMON_CODECS.keys()].map((type) => [type, { schema }]));
 }
 
-function timeout(name: string): Part {
+function timeoutHeader(name: string): OpenApiObject {
   const description = 'How long the caller waits, in milliseconds. Without it there is no limit.';
   return { name, in: 'header', description, schema: { type: 'integer', minimum: 0, maximum: MAX_TIMEOUT } };
 }
 
-function refusal(content: Part): Part {
+function errorResponse(content: OpenApiObject): OpenApiObject {
   const headers = {
     [ERROR_FIELD]: { description: 'The code and the outcome, such as `overloaded; failed`.', schema: TEXT },
     'retry-after': { description: 'How long to wait, in seconds, if that is known.', schema: { type: 'integer' } },

@@ -5,7 +5,7 @@ import {
   jsonNameOf,
   prepare,
   protoNameOf,
-  type Declared,
+  type ProtoDeclaration,
   type Enum,
   type Field,
   type MessageType,
@@ -18,17 +18,19 @@ export type Syntax = 'proto2' | 'proto3' | 'editions';
 
 /** Builds descriptors for the messages, enums and extensions in a list of declarations. */
 export function describeAll(
-  all: readonly Declared[],
+  declarations: readonly ProtoDeclaration[],
   syntax: Syntax,
 ): { nestedType: Descriptor[]; enumType: Descriptor[]; extension: Descriptor[] } {
   return {
-    nestedType: all.filter(isMessage).map((type) => describeMessage(type, syntax)),
-    enumType: all.filter((one) => 'valuesById' in one).map((one) => describeEnum(one as Enum, syntax)),
-    extension: all.filter(isExtension).map((field) => describeField(field, syntax)),
+    nestedType: declarations.filter(isMessage).map((type) => describeMessage(type, syntax)),
+    enumType: declarations
+      .filter((declared) => 'valuesById' in declared)
+      .map((declared) => describeEnum(declared as Enum, syntax)),
+    extension: declarations.filter(isExtension).map((field) => describeField(field, syntax)),
   };
 }
 
-export function isExtension(declared: Declared): declared is Field {
+export function isExtension(declared: ProtoDeclaration): declared is Field {
   return 'extensionField' in declared && declared.extensionField !== null;
 }
 
@@ -56,7 +58,7 @@ function describeMessage(type: MessageType, syntax: Syntax): Descriptor {
       name: isProto3Optional ? `_${protoNameOf(type.fields[oneof[0]!]!)}` : name,
     })),
     extensionRange: type.extensions?.map(([start, last]) => ({ start, end: last + 1 })),
-    options: ifAny({ deprecated: deprecated(type) }),
+    options: omitIfEmpty({ deprecated: deprecated(type) }),
   };
 }
 
@@ -75,10 +77,10 @@ function describeField(field: Field, syntax: Syntax): Descriptor {
   const common = { name: protoNameOf(field), number: id, jsonName: extensionField ? undefined : jsonNameOf(field) };
   if (keyType !== undefined) {
     const typeName = `${field.parent!.fullName}.${entryOf(field).name}`;
-    const options = ifAny({ deprecated: deprecated(field) });
+    const options = omitIfEmpty({ deprecated: deprecated(field) });
     return { ...common, label: REPEATED, type: typeNumber('message'), typeName, options };
   }
-  const isUnusual = syntax !== 'editions' && canBePacked(field) && packed !== (syntax === 'proto3');
+  const overridesPacking = syntax !== 'editions' && canBePacked(field) && packed !== (syntax === 'proto3');
   return {
     ...common,
     label: repeated ? REPEATED : required && syntax === 'proto2' ? REQUIRED : OPTIONAL,
@@ -87,10 +89,10 @@ function describeField(field: Field, syntax: Syntax): Descriptor {
     extendee: extensionField?.parent!.fullName,
     defaultValue: defaultOf(field),
     proto3Optional: partOf?.isProto3Optional === true || undefined,
-    options: ifAny({
-      packed: isUnusual ? packed : undefined,
+    options: omitIfEmpty({
+      packed: overridesPacking ? packed : undefined,
       deprecated: deprecated(field),
-      features: syntax === 'editions' ? ifAny(featuresOf(field)) : undefined,
+      features: syntax === 'editions' ? omitIfEmpty(featuresOf(field)) : undefined,
     }),
   };
 }
@@ -113,19 +115,19 @@ function featuresOf(field: Field): object {
 }
 
 function defaultOf({ type, options, typeDefault }: Field): string | undefined {
-  const given = options?.['default'] as string | number | boolean | undefined;
-  if (given === undefined) return undefined;
+  const declaredDefault = options?.['default'] as string | number | boolean | undefined;
+  if (declaredDefault === undefined) return undefined;
   if (type === 'bytes')
     return Array.from(typeDefault as Uint8Array, (byte) => `\\${byte.toString(8).padStart(3, '0')}`).join('');
-  if (typeof given !== 'number') return String(given);
+  if (typeof declaredDefault !== 'number') return String(declaredDefault);
   if (type.endsWith('64')) return String(typeDefault);
-  return String(given).replace('Infinity', 'inf').toLowerCase();
+  return String(declaredDefault).replace('Infinity', 'inf').toLowerCase();
 }
 
 function describeEnum(declared: Enum, syntax: Syntax): Descriptor {
   const { name, values, valuesById } = declared;
   const value = Object.entries(values).map(([key, number]) => ({ name: key, number }));
-  const options = ifAny({
+  const options = omitIfEmpty({
     allowAlias: value.length > Object.keys(valuesById).length || undefined,
     deprecated: deprecated(declared),
     features: syntax === 'editions' && isClosed(declared) ? { enumType: CLOSED } : undefined,
@@ -142,7 +144,7 @@ export function describeService(name: string, methods: readonly ServiceMethod[])
     outputType: declared.resolve().resolvedResponseType.fullName,
     clientStreaming: declared.requestStream,
     serverStreaming: declared.responseStream,
-    options: ifAny({
+    options: omitIfEmpty({
       deprecated: deprecated(declared),
       idempotencyLevel: IDEMPOTENCY_LEVELS.indexOf(declared.options?.['idempotency_level']) + 1 || undefined,
     }),
@@ -150,10 +152,10 @@ export function describeService(name: string, methods: readonly ServiceMethod[])
   return { name, method };
 }
 
-function deprecated({ options }: Declared): true | undefined {
+function deprecated({ options }: ProtoDeclaration): true | undefined {
   return options?.['deprecated'] === true || undefined;
 }
 
-function ifAny(options: object): object | undefined {
+function omitIfEmpty(options: object): object | undefined {
   return Object.values(options).some((value) => value !== undefined) ? options : undefined;
 }

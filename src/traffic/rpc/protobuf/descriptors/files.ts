@@ -7,7 +7,7 @@ import {
   nameOf,
   topOf,
   wellKnownName,
-  type Declared,
+  type ProtoDeclaration,
   type ServiceMethod,
 } from '../reflected.js';
 import { describeAll, describeService, isExtension, ownFields, type Syntax } from './declarations.js';
@@ -17,7 +17,7 @@ const EDITION_2023 = 1000;
 
 /** A top-level declaration in the dependency graph. */
 interface Node {
-  readonly declared: Declared;
+  readonly declared: ProtoDeclaration;
   /** The full names of the declarations that this one references. */
   readonly uses: readonly string[];
 }
@@ -30,13 +30,13 @@ type Graph = ReadonlyMap<string, ReadonlySet<string>>;
  * @param fixed - predefined files, which are included in the result and imported for the symbols that they declare
  */
 export function describeFiles(methods: readonly ServiceMethod[], fixed: readonly Descriptor[]): Descriptor[] {
-  const homes = new Map(fixed.flatMap((file) => symbolsOf(file).map(({ symbol }) => [symbol, file.name])));
-  const nodes = nodesOf(methods, homes);
-  for (const [name, home] of homesOf(nodes)) homes.set(name, home);
-  const imports = importsOf(nodes, (name) => homes.get(name));
+  const fileByName = new Map(fixed.flatMap((file) => symbolsOf(file).map(({ symbol }) => [symbol, file.name])));
+  const nodes = nodesOf(methods, fileByName);
+  for (const [name, fileName] of assignFiles(nodes)) fileByName.set(name, fileName);
+  const imports = importsOf(nodes, (name) => fileByName.get(name));
   const order = [...fixed.map(({ name }) => name), ...componentsOf(imports).flat()];
   const described = order.slice(fixed.length).map((name): Descriptor => {
-    const all = [...nodes].flatMap(([key, { declared }]) => (homes.get(key) === name ? declared : []));
+    const all = [...nodes].flatMap(([key, { declared }]) => (fileByName.get(key) === name ? declared : []));
     const syntax = syntaxOf(all[0]!);
     const { nestedType: messageType, ...others } = describeAll(all, syntax);
     return {
@@ -58,37 +58,37 @@ export function describeFiles(methods: readonly ServiceMethod[], fixed: readonly
  * package becomes one file, such as `shop.proto`. Imports must be acyclic, so mutually dependent packages get one file
  * per declaration.
  */
-function homesOf(nodes: ReadonlyMap<string, Node>): Map<string, string> {
-  const homes = new Map(
+function assignFiles(nodes: ReadonlyMap<string, Node>): Map<string, string> {
+  const fileByName = new Map(
     [...nodes].map(([name, { declared }]) => [name, wellKnownFile(declared) ?? packageFile(declared)]),
   );
-  const cycles = componentsOf(importsOf(nodes, (name) => homes.get(name))).filter(({ length }) => length > 1);
+  const cycles = componentsOf(importsOf(nodes, (name) => fileByName.get(name))).filter(({ length }) => length > 1);
   const split = new Set(cycles.flat());
   for (const component of componentsOf(importsOf(nodes, (name) => name))) {
     for (const name of component)
-      if (split.has(homes.get(name)!)) homes.set(name, `${component[0]!.replaceAll('.', '/')}.proto`);
+      if (split.has(fileByName.get(name)!)) fileByName.set(name, `${component[0]!.replaceAll('.', '/')}.proto`);
   }
-  return homes;
+  return fileByName;
 }
 
 /** Maps each file to the files that it imports. */
-function importsOf(nodes: ReadonlyMap<string, Node>, homeOf: (name: string) => string | undefined): Graph {
+function importsOf(nodes: ReadonlyMap<string, Node>, fileOf: (name: string) => string | undefined): Graph {
   const imports = new Map<string, Set<string>>();
   for (const [name, { uses }] of nodes) {
-    const home = homeOf(name)!;
-    const used = imports.get(home) ?? new Set();
-    for (const other of uses.map(homeOf)) if (other !== undefined && other !== home) used.add(other);
-    imports.set(home, used);
+    const fileName = fileOf(name)!;
+    const used = imports.get(fileName) ?? new Set();
+    for (const other of uses.map(fileOf)) if (other !== undefined && other !== fileName) used.add(other);
+    imports.set(fileName, used);
   }
   return imports;
 }
 
 /** Collects the declarations that the methods depend on. If two roots declare the same name, the first wins. */
-function nodesOf(methods: readonly ServiceMethod[], given: ReadonlyMap<string, unknown>): Map<string, Node> {
+function nodesOf(methods: readonly ServiceMethod[], predefined: ReadonlyMap<string, unknown>): Map<string, Node> {
   const nodes = new Map<string, Node>();
-  const found = new Set(methods.map(({ parent }) => parent!));
-  for (const declared of found) {
-    if (nodes.has(nameOf(declared)) || given.has(nameOf(declared))) continue;
+  const reachable = new Set(methods.map(({ parent }) => parent!));
+  for (const declared of reachable) {
+    if (nodes.has(nameOf(declared)) || predefined.has(nameOf(declared))) continue;
     const inside = [declared, ...declaredIn(declared)];
     const used = (isService(declared) ? methodsOf(declared, methods).flatMap(typesOf) : inside.flatMap(usedBy)).map(
       topOf,
@@ -96,23 +96,23 @@ function nodesOf(methods: readonly ServiceMethod[], given: ReadonlyMap<string, u
     const extensions = inside
       .filter(isMessage)
       .flatMap(({ fieldsArray }) => fieldsArray.flatMap((field) => field.declaringField ?? []));
-    for (const other of [...used, ...extensions.map(topOf)]) found.add(other);
+    for (const other of [...used, ...extensions.map(topOf)]) reachable.add(other);
     nodes.set(nameOf(declared), { declared, uses: [...new Set(used.map(nameOf))] });
   }
   return nodes;
 }
 
-function methodsOf({ fullName }: Declared, methods: readonly ServiceMethod[]): ServiceMethod[] {
-  const own = methods.filter(({ parent }) => parent!.fullName === fullName);
-  return own.filter((method, i) => own.findIndex(({ name }) => name === method.name) === i);
+function methodsOf({ fullName }: ProtoDeclaration, methods: readonly ServiceMethod[]): ServiceMethod[] {
+  const serviceMethods = methods.filter(({ parent }) => parent!.fullName === fullName);
+  return serviceMethods.filter((method, i) => serviceMethods.findIndex(({ name }) => name === method.name) === i);
 }
 
-function typesOf(method: ServiceMethod): Declared[] {
+function typesOf(method: ServiceMethod): ProtoDeclaration[] {
   const { resolvedRequestType, resolvedResponseType } = method.resolve();
   return [resolvedRequestType, resolvedResponseType];
 }
 
-function usedBy(declared: Declared): Declared[] {
+function usedBy(declared: ProtoDeclaration): ProtoDeclaration[] {
   if (isMessage(declared)) return ownFields(declared).flatMap(({ resolvedType }) => resolvedType ?? []);
   if (!isExtension(declared)) return [];
   declared.resolve();
@@ -123,30 +123,30 @@ function usedBy(declared: Declared): Declared[] {
 function componentsOf(nodes: Graph): string[][] {
   const [components, stack] = [[] as string[][], [] as string[]];
   /** The lowest stack index that each node can reach; `Infinity` once the node has left the stack. */
-  const lowest = new Map<string, number>();
+  const lowLinks = new Map<string, number>();
   const visit = (name: string): number => {
-    if (lowest.has(name) || !nodes.has(name)) return lowest.get(name) ?? Infinity;
-    const place = stack.push(name) - 1;
-    lowest.set(name, place);
-    lowest.set(name, Math.min(place, ...[...nodes.get(name)!].map(visit)));
-    if (lowest.get(name) === place) {
-      components.push(stack.splice(place).sort());
-      for (const member of components.at(-1)!) lowest.set(member, Infinity);
+    if (lowLinks.has(name) || !nodes.has(name)) return lowLinks.get(name) ?? Infinity;
+    const index = stack.push(name) - 1;
+    lowLinks.set(name, index);
+    lowLinks.set(name, Math.min(index, ...[...nodes.get(name)!].map(visit)));
+    if (lowLinks.get(name) === index) {
+      components.push(stack.splice(index).sort());
+      for (const member of components.at(-1)!) lowLinks.set(member, Infinity);
     }
-    return lowest.get(name)!;
+    return lowLinks.get(name)!;
   };
   for (const name of nodes.keys()) visit(name);
   return components;
 }
 
 /** The file name for a declaration's package. It includes the syntax, because a file can have only one. */
-function packageFile(declared: Declared): string {
+function packageFile(declared: ProtoDeclaration): string {
   const [path, syntax] = [nameOf(declared.parent!).replaceAll('.', '/') || 'no-package', syntaxOf(declared)];
   return syntax === 'proto3' ? `${path}.proto` : `${path}-${syntax}.proto`;
 }
 
 /** The standard file of a well-known type. Clients have these files built in, and identify them by name. */
-function wellKnownFile(declared: Declared): string | undefined {
+function wellKnownFile(declared: ProtoDeclaration): string | undefined {
   const name = wellKnownName(declared);
   if (isWrapper(name)) return 'google/protobuf/wrappers.proto';
   if (/^(Struct|(List|Null)?Value)$/.test(name)) return 'google/protobuf/struct.proto';
@@ -154,7 +154,7 @@ function wellKnownFile(declared: Declared): string | undefined {
   return /^(Any|Duration|Empty|Timestamp)$/.test(name) ? `google/protobuf/${name.toLowerCase()}.proto` : undefined;
 }
 
-function syntaxOf(declared: Declared): Syntax {
+function syntaxOf(declared: ProtoDeclaration): Syntax {
   const edition = editionOf(declared);
   return edition === 'proto2' || edition === 'proto3' ? edition : 'editions';
 }

@@ -1,17 +1,17 @@
 import { isWellFormed } from '../../../../base/codec/utf8.js';
 import { fromBase64 } from '../../../../base/core/binary-text.js';
 import { warnOnce } from '../../../../base/core/report.js';
-import { unlessThrown } from '../../../../base/core/returned.js';
+import { tryOrUndefined } from '../../../../base/core/callback-results.js';
 import { layoutOf, type Layout } from '../layout.js';
-import { refuse } from '../misfit.js';
+import { refuse } from '../field-type-error.js';
 import { isObject } from '../plain-values.js';
-import type { Values } from '../read.js';
+import type { MessageValues } from '../read.js';
 import { nameOf, packedType, wellKnownName, type Field, type MessageType } from '../reflected.js';
 import { isInt32 } from '../scalars.js';
-import { parseDuration, parseInteger, parseMask, parseTimestamp, type Time } from './texts.js';
+import { parseDuration, parseInteger, parseMask, parseTimestamp, type Time } from './string-formats.js';
 
 /** Maps a ProtoJSON message to its fields by name, leaving the values as JSON. Unknown keys are skipped. */
-export function fieldsFromJson(layout: Layout, json: unknown): Values {
+export function fieldsFromJson(layout: Layout, json: unknown): MessageValues {
   const { special, byId, byJsonKey } = layout;
   const text = typeof json === 'string' ? json : '_';
   if (special === 'Timestamp')
@@ -19,12 +19,12 @@ export function fieldsFromJson(layout: Layout, json: unknown): Values {
   if (special === 'Duration') return timeOf(parseDuration(text) ?? refuse('must be a duration such as "1.5s"'));
   if (special === 'FieldMask') return parseMask(text) ?? refuse('must be paths in camel case, such as "userId,name"');
   if (special !== undefined) return { [byId[special === 'Value' ? kindOf(json) : 1]!.name]: json };
-  const values = Object.create(null) as Values;
+  const values = Object.create(null) as MessageValues;
   for (const key of Object.keys(objectOf(json))) {
     const field = byJsonKey.get(key)?.field;
     if (field === undefined) continue;
     if (field.name in values) refuse(`has ${key} twice, under its JSON name and its .proto name`);
-    values[field.name] = (json as Values)[key] ?? (holdsNull(field) ? null : undefined);
+    values[field.name] = (json as MessageValues)[key] ?? (holdsNull(field) ? null : undefined);
   }
   return values;
 }
@@ -35,7 +35,7 @@ function kindOf(json: unknown): number {
   return Array.isArray(json) ? 6 : 2 + ['number', 'string', 'boolean', 'object'].indexOf(typeof json);
 }
 
-function timeOf({ seconds, nanos }: Time): Values {
+function timeOf({ seconds, nanos }: Time): MessageValues {
   return { seconds: Number(seconds), nanos };
 }
 
@@ -59,7 +59,7 @@ export function scalarFromJson({ type, resolvedType }: Field, json: unknown): un
   if (resolvedType !== null) return json === null && wellKnownName(resolvedType) === 'NullValue' ? 0 : json;
   if (type === 'bool' || type === 'string') return json;
   if (type === 'bytes') return bytesOf(json) ?? refuse('must be base64');
-  if (type === 'float' || type === 'double') return fractionOf(type, json) ?? refuse(`must be a ${type}`);
+  if (type === 'float' || type === 'double') return floatOf(type, json) ?? refuse(`must be a ${type}`);
   if (typeof json === 'number') {
     const isRounded = type.endsWith('64') && Math.abs(json) > Number.MAX_SAFE_INTEGER;
     return isRounded ? refuse('is beyond the safe range of numbers; send it as a string') : json;
@@ -71,10 +71,10 @@ export function scalarFromJson({ type, resolvedType }: Field, json: unknown): un
 /** Decodes standard or URL-safe base64, with or without padding. */
 function bytesOf(json: unknown): Uint8Array | undefined {
   if (typeof json !== 'string' || !/^[\w+/-]*={0,2}$/.test(json)) return undefined;
-  return unlessThrown(() => fromBase64(json.replaceAll('-', '+').replaceAll('_', '/')));
+  return tryOrUndefined(() => fromBase64(json.replaceAll('-', '+').replaceAll('_', '/')));
 }
 
-function fractionOf(type: 'float' | 'double', json: unknown): number | undefined {
+function floatOf(type: 'float' | 'double', json: unknown): number | undefined {
   if (json === 'NaN' || json === 'Infinity' || json === '-Infinity') return Number(json);
   const isNumber = typeof json === 'number' || (typeof json === 'string' && /^-?\d+(\.\d+)?(e[+-]?\d+)?$/i.test(json));
   const number = type === 'float' ? Math.fround(Number(isNumber && json)) : Number(isNumber && json);
@@ -85,14 +85,14 @@ export function anyFromJson(
   any: MessageType,
   json: unknown,
   encode: (type: MessageType, json: unknown) => Uint8Array,
-): Values {
+): MessageValues {
   if (Object.keys(objectOf(json)).length === 0) return {};
-  const { '@type': url, value = null } = json as Values;
+  const { '@type': url, value = null } = json as MessageValues;
   const type = typeof url === 'string' && isWellFormed(url) ? packedType(any, url) : undefined;
   if (type === undefined) refuse('must have a @type that is in the .proto file');
   return { [any.fieldsById[1]!.name]: url, value: encode(type, layoutOf(type).special === undefined ? json : value) };
 }
 
-function objectOf(json: unknown): Values {
+function objectOf(json: unknown): MessageValues {
   return isObject(json) ? json : refuse('must be an object');
 }

@@ -5,7 +5,7 @@ import {
   jsonNameOf,
   nameOf,
   wellKnownName,
-  type Declared,
+  type ProtoDeclaration,
   type Field,
   type MessageType,
 } from '../reflected.js';
@@ -36,22 +36,23 @@ const WELL_KNOWN: ReadonlyMap<string, Schema> = /* @__PURE__ */ new Map(
  *
  * @throws InvalidOptionError
  */
-export function jsonSchemaOf(top: MessageType, target: string): Schema {
-  const home = DEFINITIONS.get(target);
-  if (home === undefined) throw new InvalidOptionError('target', target, [...DEFINITIONS.keys()].join(' or '));
+export function jsonSchemaOf(root: MessageType, target: string): Schema {
+  const definitionsKey = DEFINITIONS.get(target);
+  if (definitionsKey === undefined)
+    throw new InvalidOptionError('target', target, [...DEFINITIONS.keys()].join(' or '));
   const used = new Set<MessageType>();
   const refer = (type: MessageType): Schema => {
-    if (type === top) return { $ref: '#' };
+    if (type === root) return { $ref: '#' };
     used.add(type);
-    return { $ref: `#/${home}/${nameOf(type)}` };
+    return { $ref: `#/${definitionsKey}/${nameOf(type)}` };
   };
-  const schema = wellKnownSchema(top) ?? messageSchema(top, refer);
+  const schema = wellKnownSchema(root) ?? messageSchema(root, refer);
   const definitions: Schema = {};
   for (const type of used) definitions[nameOf(type)] = messageSchema(type, refer); // may add to `used` during iteration
-  return used.size === 0 ? schema : { ...schema, [home]: definitions };
+  return used.size === 0 ? schema : { ...schema, [definitionsKey]: definitions };
 }
 
-function wellKnownSchema(type: Declared): Schema | undefined {
+function wellKnownSchema(type: ProtoDeclaration): Schema | undefined {
   const name = wellKnownName(type);
   if (isMessage(type) && isWrapper(name)) return scalarSchema(type.fieldsById[1]!.type);
   return WELL_KNOWN.has(name) ? structuredClone(WELL_KNOWN.get(name)) : undefined;
@@ -61,23 +62,26 @@ type Refer = (type: MessageType) => Schema;
 
 function messageSchema(type: MessageType, refer: Refer): Schema {
   const { fieldsArray, oneofsArray } = type;
-  const properties = fieldsArray.map((field) => [jsonNameOf(field), { ...fieldSchema(field, refer), ...notes(field) }]);
+  const properties = fieldsArray.map((field) => [
+    jsonNameOf(field),
+    { ...fieldSchema(field, refer), ...annotationsOf(field) },
+  ]);
   const required = fieldsArray.filter((field) => field.required).map(jsonNameOf);
   const allOf = oneofsArray
     .filter(({ oneof }) => oneof.length > 1)
     .map(({ oneof }) => oneof.map((name) => ({ required: [jsonNameOf(type.fields[name]!)] })))
-    .map((each) => ({ oneOf: [...each, { not: { anyOf: each } }] }));
+    .map((alternatives) => ({ oneOf: [...alternatives, { not: { anyOf: alternatives } }] }));
   return {
     type: 'object',
     title: type.name,
-    ...notes(type),
+    ...annotationsOf(type),
     properties: Object.fromEntries(properties),
     ...(required.length > 0 && { required }),
     ...(allOf.length > 0 && { allOf }),
   };
 }
 
-function notes({ comment, options }: Declared): Schema {
+function annotationsOf({ comment, options }: ProtoDeclaration): Schema {
   return { ...(comment && { description: comment }), ...(options?.['deprecated'] === true && { deprecated: true }) };
 }
 

@@ -2,12 +2,12 @@ import { NotEncodableError, pathTo } from '../../../../base/codec/encode-error.j
 import { toBase64 } from '../../../../base/core/binary-text.js';
 import { isBytes } from '../../../../base/core/bytes.js';
 import { layoutOf, type Slot } from '../layout.js';
-import { EXACT, readMessage, setOwn, type Values } from '../read.js';
+import { EXACT, readMessage, setOwn, type MessageValues } from '../read.js';
 import { isMessage, packedType, wellKnownName, type Field, type MessageType } from '../reflected.js';
-import { formatDuration, formatMask, formatTimestamp, type Time } from './texts.js';
+import { formatDuration, formatMask, formatTimestamp, type Time } from './string-formats.js';
 
 /** Converts a message that was decoded with {@link EXACT} to ProtoJSON. @throws NotEncodableError */
-export function toJson(type: MessageType, values: Values, path = ''): unknown {
+export function toJson(type: MessageType, values: MessageValues, path = ''): unknown {
   const { special, slots } = layoutOf(type);
   switch (special) {
     case undefined:
@@ -30,19 +30,19 @@ export function toJson(type: MessageType, values: Values, path = ''): unknown {
   }
 }
 
-function fieldsToJson(slots: readonly Slot[], values: Values, path: string): Values {
-  const json: Values = {};
+function fieldsToJson(slots: readonly Slot[], values: MessageValues, path: string): MessageValues {
+  const json: MessageValues = {};
   for (const slot of slots)
     if (isSet(slot, values))
       setOwn(json, slot.jsonName, fieldToJson(slot.field, values[slot.name], pathTo(path, slot.name)));
   return json;
 }
 
-function isSet({ field, hasPresence, initial }: Slot, values: Values): boolean {
+function isSet({ field, hasPresence, initial }: Slot, values: MessageValues): boolean {
   if (hasPresence) return Object.hasOwn(values, field.name);
   const value = values[field.name];
   if (field.repeated || isBytes(value)) return (value as ArrayLike<unknown>).length > 0;
-  if (field.keyType !== undefined) return Object.keys(value as Values).length > 0;
+  if (field.keyType !== undefined) return Object.keys(value as MessageValues).length > 0;
   if (field.resolvedType !== null) return value !== initial;
   return !Object.is(value, 0) && value !== 0n && value !== '' && value !== false;
 }
@@ -50,26 +50,26 @@ function isSet({ field, hasPresence, initial }: Slot, values: Values): boolean {
 function fieldToJson(field: Field, value: unknown, path: string): unknown {
   if (field.repeated) return (value as unknown[]).map((item, i) => valueToJson(field, item, pathTo(path, i)));
   if (field.keyType === undefined) return valueToJson(field, value, path);
-  const entries = Object.entries(value as Values);
+  const entries = Object.entries(value as MessageValues);
   return Object.fromEntries(entries.map(([key, item]) => [key, valueToJson(field, item, pathTo(path, key))]));
 }
 
 function valueToJson({ resolvedType }: Field, value: unknown, path: string): unknown {
-  if (isMessage(resolvedType)) return toJson(resolvedType, value as Values, path);
+  if (isMessage(resolvedType)) return toJson(resolvedType, value as MessageValues, path);
   if (resolvedType !== null) return wellKnownName(resolvedType) === 'NullValue' ? null : value;
   if (Object.is(value, -0)) return '-0'; // JSON.stringify would write -0 as 0
   if (typeof value === 'bigint' || (typeof value === 'number' && !Number.isFinite(value))) return String(value);
   return isBytes(value) ? toBase64(value) : value;
 }
 
-function kindToJson({ fieldsArray }: MessageType, values: Values, path: string): unknown {
+function kindToJson({ fieldsArray }: MessageType, values: MessageValues, path: string): unknown {
   const kind = fieldsArray.find(({ name }) => name in values) ?? refuse(path, 'must have one of its fields set');
   const value = values[kind.name];
   if (kind.type !== 'double') return valueToJson(kind, value, path);
   return Number.isFinite(value) ? value : refuse(path, 'must be a finite number');
 }
 
-function anyToJson(any: MessageType, values: Values, path: string): unknown {
+function anyToJson(any: MessageType, values: MessageValues, path: string): unknown {
   const [url, bytes] = [values[any.fieldsById[1]!.name] as string, values['value'] as Uint8Array];
   if (url === '' && bytes.length === 0) return {};
   const type = packedType(any, url) ?? refuse(path, 'has a type that is not in the .proto file');

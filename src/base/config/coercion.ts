@@ -1,0 +1,196 @@
+import type { SchemaIssue, SchemaResult, StandardSchema } from '../core/standard-schema.js';
+import type { ConfigValues } from './source.js';
+import { isGroup, createReplacer, valueAt, type Path } from './tree.js';
+
+const NUMBER = /^[+-]?(\d+\.?\d*|\.\d+)(e[+-]?\d+)?$/i;
+const BOOLEANS: Readonly<Record<string, boolean>> = {
+  true: true,
+  yes: true,
+  on: true,
+  1: true,
+  false: false,
+  no: false,
+  off: false,
+  0: false,
+};
+
+/** The coercion attempts for one string that the schema rejects. */
+interface Trial {
+  /** The candidate values: the string itself, then its possible coercions. */
+  readonly readings: readonly unknown[];
+  /** The schema's error message for each candidate tried so far. */
+  readonly complaints: string[];
+}
+
+/**
+ * Returns a string followed by its possible coercions: number, boolean, JSON and, always last, a list. Environment
+ * variables are always strings, and users quote numbers.
+ *
+ * Compatibility: programs rely on these coercions and their order, so add none.
+ */
+export function coercionsOf(value: unknown): unknown[] {
+  if (typeof value !== 'string') return [value];
+  const text = value.trim();
+  const number = NUMBER.test(text) ? Number(text) : NaN;
+  const isExact = Number.isFinite(number) && (!Number.isInteger(number) || Number.isSafeInteger(number));
+  const lower = text.toLowerCase();
+  return [
+    value,
+    ...(isExact ? [number] : []),
+    ...(Object.hasOwn(BOOLEANS, lower) ? [BOOLEANS[lower]] : []),
+    ...(/^[[{]/.test(text) ? jsonOf(text) : []),
+    text === '' ? [] : text.split(',').map((item) => item.trim()),
+  ];
+}
+
+/**
+ * Picks the candidate with the most useful error. If the string and the list get similar messages, the schema expects
+ * another type. The error for the coerced value ("too large") then helps more than "expected a number".
+ */
+function bestForError({ readings, complaints }: Trial): unknown {
+  const [first = '', last = ''] = [complaints[0], complaints.at(-1)];
+  const common = Array.from(first).findIndex((letter, i) => letter !== last[i]);
+  const isAboutType = common < 0 || common > first.length / 2;
+  return isAboutType && readings.length > 2 ? readings[1] : readings[0];
+}
+
+/** Matches string and number literals in JSON. */
+const LITERAL = /"(?:[^"\\]|\\.)*"?|[\d.e+-]+/gi;
+
+/**
+ * Parses JSON into a list of zero or one candidates. Unsafe integers, such as long ids, become strings to avoid
+ * rounding.
+ */
+function jsonOf(text: string): unknown[] {
+  const isRounded = (literal: string): boolean => /^-?\d+$/.test(literal) && !Number.isSafeInteger(Number(literal));
+  try {
+    return [JSON.parse(text.replace(LITERAL, (literal) => (isRounded(literal) ? `"${literal}"` : literal)))];
+  } catch {
+    return [];
+  }
+}
+
+/** A schema's result. `read` is its input: the settings after coercion. */
+export interface CoercedResult<Output> {
+  readonly result: SchemaResult<Output>;
+  readonly read: unknown;
+}
+
+/** The path of the setting that an issue refers to. */
+export function pathOf({ path = [] }: SchemaIssue): Path {
+  return path.map((part) => String(typeof part === 'object' ? part.key : part));
+}
+
+/**
+ * Validates settings. A string that the schema rejects is coerced to a number, boolean or list, and validated again. A
+ * string that the schema accepts is never coerced.
+ *
+ * @param rename - converts the names in a coerced value to the schema's spelling
+ */
+export async function validateCoercing<Output>(
+  schema: StandardSchema<unknown, Output>,
+  settings: ConfigValues,
+  rename: (candidate: unknown, path: Path) => unknown,
+): Promise<CoercedResult<Output>> {
+  let read: unknown = settings;
+  const trials = new Map<string, Trial>();
+  const searchedGroups = new Set<string>();
+  for (;;) {
+    // A schema may return any thenable.
+    const result = await schema['~standard'].validate(read);
+    if (result.issues === undefined) return { result, read };
+    const issuesByPath = new Map(result.issues.map((issue) => [JSON.stringify(pathOf(issue)), issue]));
+    const replaceAt = createReplacer(); // copy again in each round: the schema may keep or freeze its input
+    let hasChanged = false;
+    for (const [key, issue] of issuesByPath) {
+      const path = pathOf(issue);
+      const trial = trials.get(key) ?? { readings: coercionsOf(valueAt(read, path)), complaints: [] };
+      trials.set(key, trial);
+      const tried = trial.complaints.push(issue.message);
+      if (trial.readings.length === 1 || tried > trial.readings.length) continue;
+      const candidate = tried < trial.readings.length ? trial.readings[tried] : bestForError(trial);
+      read = replaceAt(read, path, rename(candidate, path));
+      hasChanged = true;
+    }
+    if (hasChanged) continue;
+    const [first = ''] = issuesByPath.keys();
+    const coerced =
+      first === '' || searchedGroups.has(first)
+        ? undefined
+        : await coerceGroup(schema, read, pathOf(issuesByPath.get(first)!));
+    searchedGroups.add(first);
+    if (coerced === undefined) return { result, read };
+    read = coerced;
+  }
+}
+
+/** The maximum number of coercion combinations to try for one group. */
+const MAX_COMBINATIONS = 1024;
+
+/**
+ * Searches for coercions that make a whole group valid. Needed for unions, which reject a group without naming the
+ * invalid string.
+ */
+async function coerceGroup(schema: StandardSchema, read: unknown, group: Path): Promise<unknown> {
+  const value = valueAt(read, group);
+  if (typeof value === 'string') return undefined;
+  const strings = stringsIn(value, group).map(([path, text]) => ({
+    path,
+    readings: likeliestFirst(coercionsOf(text)),
+  }));
+  if (strings.length === 0) return undefined;
+  const isInGroup = (issue: SchemaIssue): boolean => group.every((name, i) => (pathOf(issue)[i] ?? name) === name);
+  let budget = MAX_COMBINATIONS;
+  for (let changes = 0; changes <= strings.length; changes++) {
+    for (const combination of combinations(
+      strings.map(({ readings }) => readings),
+      changes,
+    )) {
+      if (budget-- === 0) return undefined;
+      const replaceAt = createReplacer();
+      const tried = strings.reduce(
+        (all, { path }, i) => replaceAt(all, path, combination.get(i) ?? strings[i]!.readings[0]),
+        read,
+      );
+      const { issues } = await tryValidate(schema, tried);
+      if (issues === undefined || (issues.length > 0 && !issues.some(isInGroup))) return tried;
+    }
+  }
+  return undefined;
+}
+
+/** Puts numbers and booleans before the raw string, unless the number would lose digits, as `007` and `1.10` do. */
+function likeliestFirst([text, ...others]: readonly unknown[]): unknown[] {
+  if (typeof others[0] === 'number' && `${others[0]}` !== text) return [text, ...others];
+  return [...others.slice(0, -1), text, others.at(-1)];
+}
+
+/**
+ * Yields every way to choose a candidate other than the first for exactly `changes` strings, as a map from string index
+ * to candidate.
+ */
+function* combinations(strings: readonly unknown[][], changes: number, from = 0): Generator<Map<number, unknown>> {
+  if (changes === 0) yield new Map();
+  for (let at = from; changes > 0 && at < strings.length; at++)
+    for (const candidate of strings[at]!.slice(1))
+      for (const others of combinations(strings, changes - 1, at + 1)) yield others.set(at, candidate);
+}
+
+/** All strings in a value, with their paths. */
+export function stringsIn(value: unknown, path: Path): [Path, string][] {
+  if (typeof value === 'string') return [[path, value]];
+  if (!Array.isArray(value) && !isGroup(value)) return [];
+  return Object.entries(value).flatMap(([name, part]) => stringsIn(part, [...path, name]));
+}
+
+/** Validates a guess, and treats an exception as a rejection. A transform may throw on an unexpected type. */
+export async function tryValidate<Value>(
+  schema: StandardSchema<unknown, Value>,
+  read: unknown,
+): Promise<SchemaResult<Value>> {
+  try {
+    return await schema['~standard'].validate(read);
+  } catch {
+    return { issues: [] };
+  }
+}

@@ -1,0 +1,49 @@
+/** The parsed text between `${` and `}`. */
+export interface ParsedReference {
+  readonly name: string;
+  /**
+   * `:` is our own syntax for a default. Other operators, such as `:-` and `?`, come from the shell. Empty for a plain
+   * name.
+   */
+  readonly operator: string;
+  /** The text after the operator. */
+  readonly word: string;
+}
+
+/** Whether a name is in upper case, like an environment variable. */
+export function isVariableName(name: string): boolean {
+  return /^[A-Z_][A-Z\d_]*$/.test(name);
+}
+
+/**
+ * Detects the shell's substring syntax, as in `${SHA:0:7}`. Times, port pairs and ratios, such as `12:30`, `80:8080`
+ * and `${ratio:16:9}`, are default values instead.
+ */
+function isSubstring(name: string, word: string): boolean {
+  return /^0:[1-9]\d?$/.test(word) || (isVariableName(name) && /^ ?-?\d\d?: ?-?\d$/.test(word));
+}
+
+/**
+ * Parses a reference. Returns null for shell syntax that transforms a value, such as `${A%x}`.
+ *
+ * @param exists - whether a setting or variable has this name. An existing name may contain operator characters
+ */
+export function parseReference(reference: string, exists: (name: string) => boolean): ParsedReference | null {
+  const [, rawName = '', operator = '', word = ''] = /^([^:]*)(:[-+=?]?)?([^]*)$/.exec(reference) ?? [];
+  const name = rawName.trim();
+  const [start, head = '', symbol = ''] = /^\s*(\w*)([-+=?#%/^,@[!*])/.exec(rawName) ?? [];
+  if (start === undefined || exists(name) || (symbol === '-' && isHyphenated(name, head, word)))
+    return operator === ':' && isSubstring(name, word) ? null : { name, operator, word };
+  return head !== '' && '-+=?'.includes(symbol)
+    ? { name: head, operator: symbol, word: reference.slice(start.length) }
+    : null;
+}
+
+/**
+ * Distinguishes the hyphenated name in `${max-size:5}` from the default values in `${HOST-db}` and `${api-http://api}`.
+ */
+function isHyphenated(name: string, head: string, word: string): boolean {
+  if (!/^[\p{L}\d_.-]+$/u.test(name) || word.startsWith('//')) return false;
+  if (isVariableName(head)) return word !== '' && /^[A-Z_-]+$/.test(name);
+  return true;
+}

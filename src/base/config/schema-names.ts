@@ -1,0 +1,122 @@
+import type { StandardSchema } from '../core/standard-schema.js';
+import { childOf, isGroup, pathKey, matchingNames, type Path } from './tree.js';
+
+/** Reports a problem with the setting at `path`. */
+export type ReportProblem = (path: Path, message: string) => void;
+
+/**
+ * A tree of the setting names that a schema uses. Standard Schema cannot list them, so they are discovered by
+ * validating a Proxy that records property reads.
+ */
+export class SchemaNames {
+  /** A subtree for each property that was read, including list items and record keys. */
+  readonly #children = new Map<string, SchemaNames>();
+  /** The names that the schema declares, indexed by their normalized form. */
+  readonly #declared = new Map<string, Set<string>>();
+
+  /** Records the names that a schema reads from these settings. Returns whether any were new. */
+  async learn(schema: StandardSchema, settings: unknown): Promise<boolean> {
+    const countBefore = this.#count();
+    try {
+      await schema['~standard'].validate(this.#track(settings));
+    } catch {
+      // The real validation will report the error.
+    }
+    return this.#count() > countBefore;
+  }
+
+  #count(): number {
+    let count = this.#declared.size;
+    for (const part of this.#children.values()) count += 1 + part.#count();
+    return count;
+  }
+
+  /**
+   * Wraps a value in a recording Proxy. Lookups also match other spellings, so that the schema goes on to read the
+   * nested names.
+   */
+  #track(value: unknown): unknown {
+    if (!Array.isArray(value) && !isGroup(value)) return value;
+    let wasListed = false;
+    const read = (key: string | symbol): unknown => {
+      if (typeof key === 'symbol' || !isSetting(value, key)) return Reflect.get(value, key);
+      if (isGroup(value) && !(wasListed && Object.hasOwn(value, key)))
+        this.#declared.set(pathKey([key]), (this.#declared.get(pathKey([key])) ?? new Set<string>()).add(key));
+      const part = this.#children.get(key) ?? new SchemaNames();
+      this.#children.set(key, part);
+      return part.#track(childOf(value, key));
+    };
+    return new Proxy(value, {
+      get: (_, key) => read(key),
+      has: (_, key) => read(key) !== undefined,
+      ownKeys: () => {
+        wasListed = true;
+        return Reflect.ownKeys(value);
+      },
+    });
+  }
+
+  #spellingOf(name: string): string {
+    const [only = name, ...others] = this.#declared.get(pathKey([name])) ?? [];
+    return others.length === 0 ? only : name;
+  }
+
+  #subtreeAt(path: Path): SchemaNames | undefined {
+    return path.reduce<SchemaNames | undefined>(
+      (names, name) => names && names.#children.get(names.#spellingOf(name)),
+      this,
+    );
+  }
+
+  /** Converts the names in the value at `path` to the schema's spelling. */
+  rename(value: unknown, refuse: ReportProblem, path: Path = []): unknown {
+    const subtree = this.#subtreeAt(path);
+    if (subtree === undefined) return value;
+    if (Array.isArray(value)) return value.map((item, i) => this.rename(item, refuse, [...path, `${i}`]));
+    if (!isGroup(value)) return value;
+    const group = new Map<string, unknown>();
+    for (const [name, item] of Object.entries(value)) {
+      const spelling = subtree.#spellingOf(name);
+      if (group.has(spelling)) refuse([...path, spelling], 'appears twice with different spellings; remove one');
+      group.set(spelling, this.rename(item, refuse, [...path, spelling]));
+    }
+    return Object.fromEntries(group);
+  }
+
+  /** Whether the schema declares the last name of a path. */
+  declares(path: Path): boolean {
+    const group = this.#subtreeAt(path.slice(0, -1));
+    return group !== undefined && group.#declared.has(pathKey(path.slice(-1)));
+  }
+
+  /** The paths of settings that the schema never reads. Most are typos. */
+  findUnknown(value: unknown, path: Path = []): Path[] {
+    if (!Array.isArray(value) && !isGroup(value)) return [];
+    return Object.entries(value).flatMap(([name, part]) => {
+      const subtree = this.#children.get(name);
+      if (subtree !== undefined) return subtree.findUnknown(part, [...path, name]);
+      return this.#declared.size === 0 ? [] : [[...path, name]];
+    });
+  }
+}
+
+/** Excludes the methods of arrays and objects, and `then`, which `await` reads. */
+function isSetting(value: object, key: string): boolean {
+  if (Array.isArray(value)) return /^\d/.test(key);
+  return Object.hasOwn(value, key) || !(key in Object.prototype || key === 'then');
+}
+
+/**
+ * Converts names from environment variables to the spelling used in the other sources. A variable name cannot
+ * distinguish the record keys `big_corp` and `big-corp`.
+ */
+export function matchSpelling(model: unknown, value: unknown, refuse: ReportProblem, path: Path = []): unknown {
+  if (!(isGroup(model) || Array.isArray(model)) || !isGroup(value)) return value;
+  const parts = Object.entries(value).map(([name, part]) => {
+    const matches = Object.hasOwn(model, name) ? [name] : matchingNames(name, model, () => Object.keys(model));
+    if (matches.length > 1) refuse([...path, name], `matches several names: ${matches.join(', ')}; set it in a file`);
+    const [spelling = name] = matches;
+    return [spelling, matchSpelling(childOf(model, spelling), part, refuse, [...path, spelling])];
+  });
+  return Object.fromEntries(parts);
+}

@@ -1,0 +1,31 @@
+import type { ReportProblem } from './schema-names.js';
+import { stringsIn } from './coercion.js';
+import type { ReferenceResolver, ValueUse } from './references.js';
+import { Secret } from './secret.js';
+import { valueAt } from './tree.js';
+
+/**
+ * Reports non-secret settings that contain a secret through a reference.
+ *
+ * @param settings - the schema's output
+ * @param warn - called if a secret and a non-secret setting share a variable, which may be intended
+ */
+export function checkSecrets(
+  settings: unknown,
+  { followed, uses }: ReferenceResolver,
+  refuse: ReportProblem,
+  warn: ReportProblem,
+): void {
+  for (const { from, to } of followed)
+    for (const [part] of stringsIn(valueAt(settings, from), []))
+      if (valueAt(settings, [...to, ...part]) instanceof Secret)
+        refuse([...from, ...part], `contains the secret ${[...to, ...part].join('.')}: mark it as secret, too`);
+  const isSecret = ({ path, value }: ValueUse): boolean => {
+    const setting = valueAt(settings, path);
+    return value !== '' && setting instanceof Secret && setting.reveal() === value;
+  };
+  const secrets = new Set(uses.filter(isSecret).map(({ name }) => name));
+  for (const { path, name } of uses)
+    if (secrets.has(name) && typeof valueAt(settings, path) === 'string')
+      warn(path, `contains the secret ${name}: mark it as secret, too`);
+}

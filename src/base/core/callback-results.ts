@@ -1,0 +1,67 @@
+import { InvalidOptionError } from './errors.js';
+import { checkFunction } from './options.js';
+
+/** Whether a value is a thenable. Unlike `instanceof`, this recognises promises from other libraries and realms. */
+export function isPromise(value: unknown): value is PromiseLike<unknown> {
+  return typeof value === 'object' && value !== null && 'then' in value && typeof value.then === 'function';
+}
+
+/** Whether a value is the result of a generator function, async or not. Its body runs only when it is read. */
+export function isGenerator(value: unknown): boolean {
+  return Object.prototype.toString.call(value).endsWith('Generator]');
+}
+
+/**
+ * Checks a user's handler, and returns it. A generator function would succeed at once, with none of its work done.
+ *
+ * @throws InvalidOptionError
+ */
+export function checkHandler<F extends (...values: never[]) => unknown>(name: string, handler: F, allowed?: string): F {
+  if (Object.prototype.toString.call(handler).endsWith('GeneratorFunction]'))
+    throw new InvalidOptionError(
+      name,
+      handler,
+      'a plain or async function, since the body of a generator would never run',
+    );
+  return checkFunction(name, handler, allowed);
+}
+
+/**
+ * Returns the result of a user's synchronous callback, and throws if it is a promise. A promise would otherwise be
+ * treated as true, or used as a key.
+ *
+ * @param name - the option or argument that holds the function
+ * @throws InvalidOptionError
+ */
+export function checkSync<Value>(name: string, returned: Value): Value {
+  if (!isPromise(returned)) return returned;
+  void ignoreRejection(returned); // the caller gets the error below
+  throw new InvalidOptionError(`the result of ${name}`, returned, `a plain value, so ${name} must not be async`);
+}
+
+/** Returns a result that will not be awaited. If it is a promise, its rejection is marked as handled. */
+export function ignoreRejection<Value>(returned: Value): Value {
+  if (isPromise(returned)) returned.then(null, () => {});
+  return returned;
+}
+
+/** Reads a boolean option. Compatibility: the strings `'false'` and `'0'`, as from the environment, are false. */
+export function readFlag(value: unknown): boolean {
+  return Boolean(ignoreRejection(value)) && value !== 'false' && value !== '0';
+}
+
+/** Reads an option such as `now` or `random`. Compatibility: a result such as a `Date` is converted to a number. */
+export function numberSource(name: string, source: (() => number) | undefined, fallback: () => number): () => number {
+  if (source === undefined || source === null) return fallback;
+  checkFunction(name, source);
+  return () => Number(ignoreRejection(source()));
+}
+
+/** The result of a call, or `undefined` if it throws. */
+export function tryOrUndefined<Value>(action: () => Value): Value | undefined {
+  try {
+    return action();
+  } catch {
+    return undefined;
+  }
+}

@@ -1,0 +1,99 @@
+import { checkNumber } from '../core/options.js';
+import { checkNode, checkNodes, sortedNames, type ConsistentHash, type NodesLike } from './consistent-hash.js';
+import type { KeyHash, KeyLike } from './key.js';
+import { lookupHash, type LookupHash } from './lookup-hash.js';
+
+/** Maps key hashes to nodes, of which there is at least one. Nodes are indexed in order of name. */
+export interface Layout {
+  /** The index of the node that owns a hash. */
+  first(hash: number): number;
+  /**
+   * The indexes of `wanted` distinct nodes in order of preference, starting with `first`. `wanted` never exceeds the
+   * node count.
+   */
+  preferred(hash: number, wanted: number): Iterable<number>;
+}
+
+const EMPTY: Layout = { first: () => 0, preferred: () => [] };
+
+/**
+ * The base class of algorithms whose placement depends only on names and weights. The layout is computed from the
+ * sorted nodes at the first lookup after a change, so consecutive changes share one rebuild. Nodes of weight 0 are left
+ * out.
+ */
+export abstract class LayoutHash implements ConsistentHash {
+  /** An ordinary property, so that `console.log` shows the nodes. @internal */
+  private readonly weightsByNode = new Map<string, number>();
+  readonly #hash: LookupHash;
+  /** The sorted names of the nodes in the layout. */
+  #names: readonly string[] = [];
+  #layout: Layout | null = null;
+  /** The sum of {@link LayoutHash.room} over all nodes: how much of the size limit is used. */
+  #usedCapacity = 0;
+
+  constructor(hash: KeyHash) {
+    this.#hash = lookupHash(hash);
+  }
+
+  /** Computes the layout. There is at least one node, the names are sorted, and all weights are positive. @internal */
+  protected abstract layOut(names: readonly string[], weights: readonly number[]): Layout;
+
+  /** Throws if this algorithm cannot take the node. Runs after `checkNode`, before any change. @internal */
+  protected admit(_node: string, _weight: number): void {}
+
+  /** Adds the initial nodes. Call it after the options are set, because `admit` may need them. @internal */
+  protected addAll(nodes: NodesLike): void {
+    for (const [node, weight] of checkNodes(nodes)) this.add(node, weight);
+  }
+
+  get nodes(): readonly string[] {
+    return sortedNames(this.weightsByNode.keys());
+  }
+
+  add(node: string, weight = 1): void {
+    if (this.weightsByNode.get(node) === weight) return; // service discovery keeps resending unchanged nodes
+    checkNode([node, weight]);
+    this.admit(node, weight);
+    this.#usedCapacity = this.takenWith(node, weight);
+    this.weightsByNode.set(node, weight);
+    this.#layout = null;
+  }
+
+  remove(node: string): boolean {
+    this.#usedCapacity = this.takenWith(node, 0);
+    if (!this.weightsByNode.delete(node)) return false;
+    this.#layout = null;
+    return true;
+  }
+
+  /** How much a node of this weight counts towards the algorithm's size limit. A whole number. @internal */
+  protected room(weight: number): number {
+    return weight > 0 ? 1 : 0;
+  }
+
+  /** The total `room` of all nodes if this node had this weight. @internal */
+  protected takenWith(node: string, weight: number): number {
+    return this.#usedCapacity - this.room(this.weightsByNode.get(node) ?? 0) + this.room(weight);
+  }
+
+  get(key: KeyLike): string | undefined {
+    const layout = this.#layout ?? this.#rebuild();
+    return this.#names[layout.first(this.#hash(key))];
+  }
+
+  getN(key: KeyLike, count: number): string[] {
+    checkNumber('count', count, { min: 0 });
+    const layout = this.#layout ?? this.#rebuild();
+    const wanted = Math.min(count, this.#names.length);
+    if (wanted === 0) return [];
+    return Array.from(layout.preferred(this.#hash(key), wanted), (node) => this.#names[node]!);
+  }
+
+  #rebuild(): Layout {
+    const names = this.nodes.filter((node) => this.weightsByNode.get(node)! > 0);
+    const weights = names.map((node) => this.weightsByNode.get(node)!);
+    this.#layout = names.length === 0 ? EMPTY : this.layOut(names, weights);
+    this.#names = names;
+    return this.#layout;
+  }
+}

@@ -1,0 +1,95 @@
+import type { NodeId } from '../core/node-id.js';
+import { isSystem, type QuorumSystem } from './system.js';
+
+/** Markers that replace the weight of a decided system, or of one nested in a decided system. */
+const WON = -1;
+const LOST = -2;
+const INSIDE = -3;
+
+/** Weights below this fit into one character of a key. */
+const MAX_SMALL_WEIGHT = 0xff00;
+
+/**
+ * The state of a system after some members were assigned in or out of a set. States with equal keys and the same
+ * unassigned members are equivalent, so a search visits only one of them.
+ */
+export interface PartialState {
+  /** Identifies the state. It is `+` once the set contains a quorum, and `-` once a quorum is impossible. */
+  readonly key: string;
+  /**
+   * The first half holds the included weight of each nested system, in preorder. The second half holds the excluded
+   * weights.
+   */
+  readonly weights: readonly number[];
+}
+
+/** One system in the flattened tree of nested systems. */
+interface SystemNode {
+  readonly threshold: number;
+  readonly total: number;
+  /** The index of the parent system. `weight` is this system's weight in that parent. */
+  readonly parent: number;
+  readonly weight: number;
+  /** The index after this system's last descendant. */
+  end: number;
+}
+
+/** Evaluates a quorum system incrementally, one member at a time. */
+export class PartialEvaluator {
+  /** The initial state, with no member assigned. */
+  readonly start: PartialState;
+  readonly #nodes: SystemNode[] = [];
+  readonly #hasSmallWeights: boolean;
+  /** For each member, the systems in which it appears, and its weight in each. */
+  readonly #occurrences = new Map<NodeId, { readonly at: number; readonly weight: number }[]>();
+
+  constructor(system: QuorumSystem) {
+    this.#append(system, 0, 0);
+    this.#hasSmallWeights = this.#nodes.every(({ total }) => total < MAX_SMALL_WEIGHT);
+    const weights = new Array<number>(2 * this.#nodes.length).fill(0);
+    // Some systems are decided from the start, because every set or no set is a quorum.
+    for (let at = this.#nodes.length; at-- > 0;) for (const isIn of [true, false]) this.#add(weights, at, 0, isIn);
+    this.start = this.#stateOf(weights);
+  }
+
+  /** Returns the state after one more member is included or excluded. O(nested systems). */
+  assign(state: PartialState, member: NodeId, isIn: boolean): PartialState {
+    const occurrences = this.#occurrences.get(member);
+    if (occurrences === undefined) return state;
+    const weights = state.weights.slice();
+    for (const { at, weight } of occurrences) this.#add(weights, at, weight, isIn);
+    return this.#stateOf(weights);
+  }
+
+  #append({ threshold, parts, weights }: QuorumSystem, parent: number, weight: number): void {
+    const at = this.#nodes.length;
+    const total = weights.reduce((sum, item) => sum + item, 0);
+    const item: SystemNode = { threshold, total, parent, weight, end: 0 };
+    this.#nodes.push(item);
+    for (const [i, part] of parts.entries()) {
+      if (isSystem(part)) this.#append(part, at, weights[i]!);
+      else this.#occurrences.set(part, [...(this.#occurrences.get(part) ?? []), { at, weight: weights[i]! }]);
+    }
+    item.end = this.#nodes.length;
+  }
+
+  /** Adds included or excluded weight to a system. If that decides the system, propagates the result to its parent. */
+  #add(weights: number[], at: number, weight: number, isIn: boolean): void {
+    if (weights[at]! < 0) return;
+    const { length } = this.#nodes;
+    const index = isIn ? at : at + length;
+    const sum = (weights[index] = weights[index]! + weight);
+    const node = this.#nodes[at]!;
+    if (isIn ? sum < node.threshold : node.total - sum >= node.threshold) return;
+    weights.fill(INSIDE, at, node.end);
+    weights.fill(0, at + length, node.end + length);
+    weights[at] = isIn ? WON : LOST;
+    if (at > 0) this.#add(weights, node.parent, node.weight, isIn);
+  }
+
+  #stateOf(weights: readonly number[]): PartialState {
+    if (weights[0] === WON) return { key: '+', weights };
+    if (weights[0] === LOST) return { key: '-', weights };
+    return { key: this.#hasSmallWeights ? String.fromCharCode(...weights) : weights.join(), weights };
+  }
+}

@@ -1,0 +1,71 @@
+import { OverloadedError } from '../core/errors.js';
+import { deferred, unlessAborted, withLimit, type ActionLimit } from './limit.js';
+
+/**
+ * A FIFO mutex per key: work for the same key runs serially, in call order. The lock is held until the work settles.
+ */
+export class KeyedMutex<Key> {
+  readonly #label: string;
+  readonly #maxWaiting: number;
+  /** The waiting calls of each key whose work is running. */
+  readonly #queues = new Map<Key, Set<() => void>>();
+
+  /**
+   * @param label - names the queue, for the `OverloadedError`
+   * @param maxWaiting - how many calls may wait for one key
+   */
+  constructor(label: string, maxWaiting = 10_000) {
+    this.#label = label;
+    this.#maxWaiting = maxWaiting;
+  }
+
+  /**
+   * Runs `work` under the key's lock. An abort rejects the call even after the work has begun.
+   *
+   * @throws OverloadedError; `signal.reason`
+   */
+  async run<Result>(key: Key, signal: AbortSignal | undefined, work: () => Promise<Result>): Promise<Result> {
+    signal?.throwIfAborted();
+    const wait = (acquired: Promise<void>): Promise<void> => unlessAborted(acquired, signal);
+    return unlessAborted(this.#run(key, wait, work), signal);
+  }
+
+  /**
+   * Like `run`, but the limit applies only to the wait for the lock.
+   *
+   * @throws OverloadedError, TimeoutError; `signal.reason`
+   */
+  startWithin<Result>(key: Key, limit: ActionLimit, work: () => Promise<Result>): Promise<Result> {
+    return this.#run(key, (acquired) => withLimit({ ...limit, outcome: 'failed' }, () => acquired), work);
+  }
+
+  async #run<Result>(
+    key: Key,
+    wait: (acquired: Promise<void>) => Promise<void>,
+    work: () => Promise<Result>,
+  ): Promise<Result> {
+    const queue = this.#queues.get(key);
+    if (queue === undefined) this.#queues.set(key, new Set());
+    else {
+      if (queue.size >= this.#maxWaiting) throw new OverloadedError(`the queue of ${this.#label}`, this.#maxWaiting);
+      const { promise, resolve } = deferred();
+      queue.add(resolve);
+      await wait(promise).catch((error: unknown) => {
+        if (!queue.delete(resolve)) this.#release(key); // the lock was granted just as the wait failed, so pass it on
+        throw error;
+      });
+    }
+    try {
+      return await work();
+    } finally {
+      this.#release(key);
+    }
+  }
+
+  #release(key: Key): void {
+    const queue = this.#queues.get(key)!;
+    const [next] = queue;
+    if (next === undefined) this.#queues.delete(key);
+    else if (queue.delete(next)) next();
+  }
+}

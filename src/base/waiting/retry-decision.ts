@@ -1,0 +1,122 @@
+import { InvalidOptionError, isQuorateError, QuorateError, type QuorateErrorOptions } from '../core/errors.js';
+import { checkNumber, checkOptions } from '../core/options.js';
+import { causesOf, retryAfterOf } from '../core/reason.js';
+import { backOffMs, type BackOff } from './back-off.js';
+import { isProcessStopping } from './work.js';
+
+/**
+ * Throw this from a handler or a step that cannot succeed, so that it is not retried. A job, a record or a RabbitMQ
+ * message becomes a dead letter. Tasks, notices, outboxes and projections retry it like any error.
+ * A step's transaction aborts; the step counts as having had no effect and is not undone,
+ * unless `outcome` is `unknown`. Code `final`.
+ */
+export class FinalError extends QuorateError {
+  static override get name(): string {
+    return 'FinalError';
+  }
+
+  constructor(message: string, options: QuorateErrorOptions = {}) {
+    super('final', message, options);
+  }
+}
+
+/** A hundred years, which every engine can add to a timestamp without overflow. */
+const MAX_DELAY_MS = 3_153_600_000_000;
+
+/** A delay of this length, over 31 years, is most likely a Unix time. */
+export const UNIX_TIME_MS = 1e12;
+
+/** The backoff after an attempt that a process shutdown interrupted. */
+const SHUTDOWN_BACKOFF_MS = 1000;
+
+const RETRY_LATER = /* @__PURE__ */ Symbol.for('quorate.retry-later');
+
+/**
+ * Throw this from the handler of a job to run the job again after `delayMs` milliseconds, for example after an HTTP 429
+ * response. The attempt is not counted and not reported, and the job keeps its position among the jobs of its key. A
+ * stream's consumer does the same with a record, unless you set its `maxAttempts`. For other handlers it is an ordinary
+ * failure with `retryAfterMs`. Code `rate-limited`.
+ */
+export class RetryLaterError extends QuorateError {
+  static override get name(): string {
+    return 'RetryLaterError';
+  }
+
+  /** The delay, in milliseconds. */
+  readonly retryAfterMs: number;
+
+  /** @throws InvalidOptionError */
+  constructor(options: { readonly delayMs: number }) {
+    const { delayMs } = checkOptions('options', options, 'an object with delayMs');
+    super('rate-limited', `the handler asked to run again in ${delayMs} ms`);
+    this.retryAfterMs = checkNumber('delayMs', delayMs, { min: 0, max: MAX_DELAY_MS, integer: false });
+    if (delayMs >= UNIX_TIME_MS)
+      throw new InvalidOptionError('delayMs', delayMs, 'a duration; subtract the current time from a Unix time');
+    Object.defineProperty(this, RETRY_LATER, { value: true });
+  }
+}
+
+/** The retry policy for a handler. */
+export interface RetryRules extends BackOff {
+  /** @defaultValue `Infinity` */
+  readonly maxAttempts?: number;
+  /** Whether a {@link FinalError} is retried like any error. @defaultValue false */
+  readonly retriesFinal?: boolean;
+  /** Fixed delays that replace the exponential backoff. The last delay repeats. */
+  readonly pausesMs?: readonly number[] | undefined;
+}
+
+/** Whether and when to retry a failed attempt. */
+export interface RetryDecision {
+  /** Whether to give up. Components that must not skip work retry anyway. */
+  readonly isDead: boolean;
+  /** The backoff before the next attempt, in whole milliseconds. */
+  readonly pauseMs: number;
+  /**
+   * If set, the work should be postponed by this delay without counting the attempt, as for a {@link RetryLaterError}.
+   * Not all components support this.
+   */
+  readonly putOffMs: number | undefined;
+}
+
+/**
+ * Decides whether and when to retry, from a handler's error and its causes. Never throws.
+ *
+ * @param attempt - the number of the failed attempt, from 1
+ */
+export function decideRetry(thrown: unknown, attempt: number, rules: RetryRules, random?: () => number): RetryDecision {
+  const { maxAttempts = Infinity, retriesFinal = false, pausesMs } = rules;
+  const { isFinal, retryAfterMs = 0, laterMs, isCutOff = false } = retryHintsOf(thrown);
+  const plannedMs = pausesMs?.[Math.min(attempt, pausesMs.length) - 1] ?? backOffMs(rules, attempt, random);
+  if (isCutOff && !isFinal) return { isDead: false, pauseMs: SHUTDOWN_BACKOFF_MS, putOffMs: SHUTDOWN_BACKOFF_MS };
+  const requestedMs = retryAfterMs < UNIX_TIME_MS ? retryAfterMs : 0; // some services send a Unix time as Retry-After
+  return {
+    isDead: (isFinal && !retriesFinal) || attempt >= maxAttempts,
+    pauseMs: Math.min(Math.ceil(Math.max(plannedMs, requestedMs)), MAX_DELAY_MS),
+    // At least 1 ms, or a job that is always postponed could keep its worker in a busy loop.
+    putOffMs: isFinal || laterMs === undefined ? undefined : Math.max(1, Math.ceil(laterMs)),
+  };
+}
+
+/** The retry hints in an error and its causes. */
+interface RetryHints {
+  readonly isFinal: boolean;
+  readonly retryAfterMs?: number | undefined;
+  readonly laterMs?: number | undefined;
+  /** Compatibility: whether the handler failed only because it called a component that was closed during shutdown. */
+  readonly isCutOff?: boolean;
+}
+
+function retryHintsOf(thrown: unknown): RetryHints {
+  try {
+    const causes = causesOf(thrown);
+    return {
+      isFinal: causes.some((cause) => isQuorateError(cause, 'final')),
+      retryAfterMs: retryAfterOf(thrown),
+      laterMs: retryAfterOf(causes.find((cause) => RETRY_LATER in cause)),
+      isCutOff: isProcessStopping() && causes.some((cause) => isQuorateError(cause, 'closed')),
+    };
+  } catch {
+    return { isFinal: false }; // a getter on the error threw
+  }
+}

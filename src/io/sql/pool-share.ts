@@ -1,0 +1,187 @@
+import { isQuorateError } from '../../base/core/errors.js';
+import {
+  backOffMs,
+  pauseInBackground,
+  unlessAborted,
+  waitAtMost,
+  withAnySignal,
+  withLimit,
+  type WaitLimit,
+} from '../../base/waiting/index.js';
+import { isMaintenance } from '../client/engine-calls.js';
+import type { Database, SqlConnection } from './database.js';
+import { killStatement } from './kill-statement.js';
+import { RevocableConnection } from './revocable-connection.js';
+import { knownPoolOf, type Connect, type KnownPool } from './pools.js';
+import { Slots } from './slots.js';
+
+/**
+ * The grace period before an aborted call loses its connection. Renewals get longer, since a late renewal is still
+ * useful.
+ */
+const GRACE_MS = 250;
+const RENEWAL_GRACE_MS = 2000;
+
+/** How long a call without a signal may hold a connection. */
+const MAX_HOLD_MS = 30_000;
+
+/** How long a renewal waits for the pool before it also opens a connection outside the pool. */
+const STARVED_MS = 100;
+
+/** Limits for killing a statement. After a failover, every idle connection in the pool may be unresponsive. */
+const CONNECT_TIMEOUT_MS = 5000;
+const KILL_TIMEOUT_MS = 1000;
+const MAX_KILL_ATTEMPTS = 20;
+
+/** The backoff between checks that a killed statement has stopped. */
+const CHECK_BACKOFF = { backoffMs: 50, maxBackoffMs: 1000 };
+
+const shares = new WeakMap<KnownPool, { readonly inPool: PoolShare; readonly extra: PoolShare | undefined }>();
+
+/**
+ * Returns the database to use for one engine call. All engines together are limited to a share of the pool. When the
+ * signal aborts, the call loses its connection and its statement is killed on the server. A pool from an unknown driver
+ * is used directly.
+ *
+ * @param signal - marked with `markAsMaintenance` for a renewal, which load must not starve
+ */
+export function forCall(database: Database, signal?: AbortSignal): Database {
+  const pool = knownPoolOf(database);
+  if (pool === undefined) return database;
+  if (!shares.has(pool)) {
+    const extra = pool.connectExtra && new PoolShare(database, { share: 1, connect: pool.connectExtra });
+    shares.set(pool, { inPool: new PoolShare(database, pool), extra });
+  }
+  const { inPool, extra } = shares.get(pool)!;
+  if (extra === undefined || !isMaintenance(signal)) return database.through(() => inPool.acquire(signal));
+  return database.through(() => inPool.acquireOr(extra, signal));
+}
+
+/** The database with a separate share of its pool, so that its users and the engines never wait for each other. */
+export function withSeparateShare(database: Database, share: number): Database {
+  const pool = knownPoolOf(database);
+  if (pool === undefined) return database;
+  const separateShare = new PoolShare(database, { ...pool, share });
+  return database.through(() => separateShare.acquire(undefined));
+}
+
+/** Resolves when all statements aborted so far have stopped running on the server. */
+export async function drainStatements(database: Database): Promise<void> {
+  const pool = knownPoolOf(database);
+  const share = pool && shares.get(pool)?.inPool;
+  if (share) await Promise.all(share.watches);
+}
+
+/** A quota of a pool's connections. An aborted call keeps its slot until its statement has stopped on the server. */
+class PoolShare {
+  /** One promise per acquired connection, which resolves when its slot is freed. */
+  readonly watches = new Set<Promise<unknown>>();
+  readonly #database: Database;
+  readonly #slots: Slots;
+  readonly #pool: KnownPool;
+
+  constructor(database: Database, pool: KnownPool) {
+    this.#database = database;
+    this.#slots = new Slots(pool.share);
+    this.#pool = pool;
+  }
+
+  /** @param waitSignal - aborts only the wait for a connection */
+  async acquire(signal: AbortSignal | undefined, waitSignal = signal): Promise<RevocableConnection> {
+    const tag = await this.#slots.acquire(waitSignal, isMaintenance(signal));
+    const connecting =
+      waitSignal === undefined ? this.#connectWithin(MAX_HOLD_MS) : this.#connectUnlessAborted(waitSignal);
+    const connection = await connecting.catch((error: unknown) => {
+      this.#slots.free(tag);
+      throw error;
+    });
+    const lease = new RevocableConnection(connection, this.#database.dialect, tag);
+    const watch: Promise<unknown> = this.#watch(lease, tag, signal).then(() => this.watches.delete(watch));
+    this.watches.add(watch);
+    return lease;
+  }
+
+  /** Like `acquire`, but also tries `fallback` after a short delay, and uses whichever connection arrives first. */
+  acquireOr(fallback: PoolShare, signal: AbortSignal | undefined): Promise<RevocableConnection> {
+    const served = new AbortController();
+    return withAnySignal([signal, served.signal], async (waitSignal) => {
+      const primary = this.acquire(signal, waitSignal);
+      const earlyLease = await waitAtMost(this.#limit(STARVED_MS), primary);
+      if (earlyLease !== undefined) return earlyLease;
+      const attempts = [primary, fallback.acquire(signal, waitSignal)];
+      const first = await Promise.any(attempts).catch(() => primary);
+      served.abort();
+      for (const attempt of attempts) attempt.then((lease) => lease === first || lease.release(false)).catch(() => {}); // the losing attempt was aborted
+      return first;
+    });
+  }
+
+  /** Frees the slot once the connection is released or revoked. Never rejects. */
+  async #watch(lease: RevocableConnection, tag: string, signal: AbortSignal | undefined): Promise<void> {
+    if (await this.#isReleasedInTime(lease, signal)) return this.#slots.free(tag);
+    const revoking = this.#revoke(lease, tag, isMaintenance(signal) ? RENEWAL_GRACE_MS : GRACE_MS);
+    // A retry must not overtake the first attempt, or pick up the next unresponsive connection.
+    const willRetry = isQuorateError(signal?.reason, 'timeout') && !isMaintenance(signal);
+    try {
+      let isRunning = await (willRetry ? this.#slots.pauseFor(revoking) : revoking);
+      for (let checks = 1; isRunning; checks++) {
+        await pauseInBackground(this.#database.clock, backOffMs(CHECK_BACKOFF, checks));
+        isRunning = await this.#killOnServer(tag);
+      }
+    } catch {
+      // The server is unavailable, which regular calls report, or it hides its sessions.
+    }
+    this.#slots.free();
+  }
+
+  async #isReleasedInTime(lease: RevocableConnection, signal: AbortSignal | undefined): Promise<boolean> {
+    if (signal !== undefined) return unlessAborted(lease.released, signal).catch(() => false);
+    return (await waitAtMost(this.#limit(MAX_HOLD_MS), lease.released)) ?? (lease.hasRunDdl && lease.released);
+  }
+
+  /** Revokes the connection after the grace period. Resolves with whether the statement may still be running. */
+  async #revoke(lease: RevocableConnection, tag: string, graceMs: number): Promise<boolean> {
+    if (await waitAtMost(this.#limit(graceMs), lease.released)) return false;
+    lease.release(true);
+    return this.#killOnServer(tag);
+  }
+
+  /** Kills the tagged statement, and closes any unresponsive connections found along the way. */
+  async #killOnServer(tag: string): Promise<boolean> {
+    for (let attempt = 0; attempt < MAX_KILL_ATTEMPTS; attempt++) {
+      // The application may hold the whole pool, or have closed it.
+      const connection = await this.#connectWithin(CONNECT_TIMEOUT_MS).catch(() =>
+        this.#connectWithin(CONNECT_TIMEOUT_MS, this.#pool.connectExtra),
+      );
+      let isRunning: boolean | undefined;
+      try {
+        isRunning = await waitAtMost(
+          this.#limit(KILL_TIMEOUT_MS),
+          killStatement(this.#database.dialect, connection, tag),
+        );
+      } finally {
+        connection.release(isRunning === undefined);
+      }
+      if (isRunning !== undefined) return isRunning;
+    }
+    return false;
+  }
+
+  #connectWithin(timeoutMs: number, connect?: Connect): Promise<SqlConnection> {
+    return withLimit({ ...this.#limit(timeoutMs), what: 'the pool' }, (signal) =>
+      this.#connectUnlessAborted(signal, connect),
+    );
+  }
+
+  #connectUnlessAborted(signal: AbortSignal, connect = this.#pool.connect): Promise<SqlConnection> {
+    const connecting = connect();
+    return unlessAborted(connecting, signal).catch((error: unknown) => {
+      connecting.then((late) => late.release(false)).catch(() => {}); // the caller already gets an error
+      throw error;
+    });
+  }
+
+  #limit(timeoutMs: number): WaitLimit {
+    return { clock: this.#database.clock, timeoutMs, letsProcessEnd: true };
+  }
+}

@@ -1,0 +1,353 @@
+import { isTemporary } from '../../base/core/error-meaning.js';
+import { ClosedError, isQuorateError, QuorateError, type Outcome } from '../../base/core/errors.js';
+import type { LogOptions } from '../../base/core/report.js';
+import { unlessAborted, waitAtMost } from '../../base/waiting/index.js';
+import { hasTable } from './create.js';
+import type { Database, SqlDialect, TransactionBounds } from './database.js';
+import { faultOf, fullReasonOf, isForbidden, isPermanent, isRefusedLogin } from './errors.js';
+import { checkFormatIn, prepareTables } from './format.js';
+import { listenerOf, type Listen } from './listen.js';
+import { UNQUALIFIED, currentQualifier, locate, qualifyTables, qualifierIn, type TableLocation } from './locate.js';
+import { poolOf, setsUpConnections } from './pools.js';
+import { postgresError } from './postgres-errors.js';
+import { rowsOf, type DriverQuery, type Query } from './query.js';
+import { forCall } from './pool-share.js';
+
+/** The server aborts a transaction that is idle for this many seconds, which releases its locks. */
+const IDLE_TIMEOUT_S = 3;
+
+/** A PostgreSQL expression that sets the idle timeout for the current transaction. */
+export const SET_IDLE_TIMEOUT = `set_config('idle_in_transaction_session_timeout', '${IDLE_TIMEOUT_S}s', true)`;
+
+/** How long a user's transaction waits for a second connection to create the tables. */
+const CREATE_TIMEOUT_MS = 10_000;
+
+/** A MySQL statement holds up to 4 MiB of a call's strings, which may double in size, plus the call's names. */
+const MIN_PACKET_BYTES = 16 * 1024 ** 2;
+
+const RESET_MYSQL =
+  'SET SESSION wait_timeout = @quorate_silence, innodb_lock_wait_timeout = @quorate_row_wait, sql_safe_updates = @quorate_safe';
+
+const sequenceOf =
+  (...statements: readonly string[]) =>
+  async (query: Query): Promise<void> => {
+    for (const text of statements) await query(text);
+  };
+
+const IS_ASYNC_COMMIT = "current_setting('synchronous_commit') = 'off'";
+
+const postgresBounds = ({ isDurable = false }): TransactionBounds => ({
+  begin: sequenceOf(
+    'BEGIN ISOLATION LEVEL READ COMMITTED',
+    // JIT compilation takes far longer than running any of our statements.
+    `SELECT ${SET_IDLE_TIMEOUT}, set_config('jit', 'off', true),
+      CASE WHEN ${isDurable} AND ${IS_ASYNC_COMMIT} THEN set_config('synchronous_commit', 'on', true) END`,
+  ),
+  end: sequenceOf('COMMIT'),
+  undo: sequenceOf('ROLLBACK'),
+});
+
+const BOUNDS: Readonly<Record<'mysql' | 'sqlite', TransactionBounds | undefined>> = {
+  mysql: {
+    begin: sequenceOf(
+      `SET @quorate_silence = @@wait_timeout, @quorate_row_wait = @@innodb_lock_wait_timeout, @quorate_safe = @@sql_safe_updates,
+        SESSION wait_timeout = ${IDLE_TIMEOUT_S}, innodb_lock_wait_timeout = 1, sql_safe_updates = 0`,
+      'SET TRANSACTION ISOLATION LEVEL READ COMMITTED',
+      'START TRANSACTION',
+    ),
+    end: sequenceOf('COMMIT', RESET_MYSQL),
+    undo: sequenceOf('ROLLBACK', RESET_MYSQL),
+  },
+  sqlite: undefined,
+};
+
+type Work<Session, Result> = (session: Session) => Promise<Result>;
+
+/** The database connections that an engine uses. */
+export interface Connections extends LogOptions {
+  readonly database: Database;
+  /** The same pool, configured for the user's statements. Set if `database` suits only internal statements. */
+  readonly forUser?: Database;
+  readonly listen: Listen | undefined;
+  /** The schema of the tables, if their prefix has none. @defaultValue what `locate` finds */
+  readonly schema?: string | undefined;
+  /** @deprecated never called: the client monitors its own connections */
+  readonly follow?: (signal: AbortSignal) => () => void;
+  readonly close?: () => Promise<void>;
+}
+
+/** Wraps a user's pool. Closing the engine leaves the pool open. */
+export function borrowConnections(database: Database, { log }: LogOptions = {}): Connections {
+  return { database, log, listen: database.dialect === 'postgres' ? listenerOf(poolOf(database)) : undefined };
+}
+
+/** The tables of an engine. */
+interface Tables<Session> {
+  /** What the tables store, for error messages, such as `jobs`. */
+  readonly what: string;
+  readonly schema: readonly string[];
+  /** The table that `schema` creates last. */
+  readonly lastTable: string;
+  /** Whether commits wait for the disk even if PostgreSQL has `synchronous_commit` off. */
+  readonly isDurable?: boolean;
+  /** Wraps the creation of missing tables in the engine's own checks. */
+  readonly aroundCreation?: ((create: () => Promise<void>) => Promise<void>) | undefined;
+  readonly sessionOf: (query: DriverQuery, qualifier: string) => Session;
+}
+
+/** The resolved location of the tables, shared by engines on the same connections, such as streams and their store. */
+const locations = new WeakMap<Connections, TableLocation>();
+
+/** Runs an engine's SQL sessions. Creates missing tables first, and translates database errors into engine errors. */
+export class TableAccess<Session> {
+  readonly database: Database;
+  readonly schema: readonly string[];
+  readonly #tables: Tables<Session>;
+  readonly #connections: Connections;
+  readonly #bounds: TransactionBounds | undefined;
+  #prepared: Promise<void> | undefined;
+  #location = UNQUALIFIED;
+  /** The location of the tables for user transactions. Set once the tables are known to exist. */
+  #verifiedLocation: TableLocation | undefined;
+  /**
+   * Whether statements can run without an explicit transaction. Above READ COMMITTED they would fail after each row
+   * lock wait.
+   */
+  #canAutocommit = false;
+  #isClosed = false;
+
+  constructor(connections: Connections, tables: Tables<Session>) {
+    const { database } = connections;
+    this.#connections = connections;
+    this.database = database;
+    this.schema = tables.schema;
+    this.#tables = tables;
+    this.#bounds = database.dialect === 'postgres' ? postgresBounds(tables) : BOUNDS[database.dialect];
+  }
+
+  /** Creates the tables that are missing, in the first schema of the connection's search path. */
+  createTables(): Promise<void> {
+    return this.#prepareAgain(true);
+  }
+
+  async #prepareAgain(isExplicit = false): Promise<void> {
+    this.#checkOpen();
+    this.#prepared = this.#prepare(isExplicit);
+    return this.#guard(
+      undefined,
+      () => 'failed',
+      () => Promise.resolve(),
+    );
+  }
+
+  /** Runs read-only statements. */
+  read<Result>(
+    signal: AbortSignal | undefined,
+    work: Work<Session, Result>,
+    outcomeIfLost: Outcome = 'failed',
+  ): Promise<Result> {
+    const database = forCall(this.database, signal);
+    return this.#guard(
+      signal,
+      () => outcomeIfLost,
+      () => database.retryConflicts(() => database.connection(this.#withSession(signal, work))),
+    );
+  }
+
+  /** Runs PostgreSQL statements in autocommit mode, so that a frozen process holds no lock. */
+  autocommit<Result>(signal: AbortSignal | undefined, work: Work<Session, Result>): Promise<Result> {
+    const database = forCall(this.database, signal);
+    let outcome: Outcome = 'failed';
+    const run = this.#withSession(signal, (session) => ((outcome = 'unknown'), work(session)));
+    return this.#guard(
+      signal,
+      () => outcome,
+      () =>
+        this.#canAutocommit
+          ? database.retryConflicts(() => database.connection(run))
+          : database.transaction(run, this.#bounds),
+    );
+  }
+
+  /** Runs a transaction at READ COMMITTED. `work` runs again after a deadlock. */
+  transaction<Result>(
+    signal: AbortSignal | undefined,
+    work: Work<Session, Result>,
+    outcomeIfLost: Outcome = 'failed',
+  ): Promise<Result> {
+    const database = forCall(this.database, signal);
+    return this.#guard(
+      signal,
+      () => outcomeIfLost,
+      () => database.transaction(this.#withSession(signal, work), this.#bounds),
+    );
+  }
+
+  /**
+   * Runs statements in the user's transaction. Errors are not translated, because the user may need them to retry it.
+   */
+  async inUserTransaction<Result>(
+    query: DriverQuery,
+    signal: AbortSignal | undefined,
+    work: Work<Session, Result>,
+  ): Promise<Result> {
+    const { dialect, clock } = this.database;
+    this.#checkOpen();
+    if (this.#verifiedLocation === undefined)
+      await this.#findTables(async (text, values = []) => rowsOf(await query(text, [...values])));
+    // SQLite allows one writer, which is the user's transaction. With a pool, the user may hold the last connection.
+    if (this.#verifiedLocation === undefined && dialect !== 'sqlite')
+      await waitAtMost({ clock, signal, timeoutMs: CREATE_TIMEOUT_MS }, this.#prepareAgain());
+    signal?.throwIfAborted();
+    const location = this.#verifiedLocation;
+    if (location !== undefined) return work(this.#tables.sessionOf(query, location.mayVary ? '' : location.qualifier));
+    const message = `the tables of the ${this.#tables.what} are missing, and cannot be created during your transaction`;
+    throw new QuorateError('missing-table', `${message}; call createTables() first, or run the statements in schema`);
+  }
+
+  close(): void {
+    this.#isClosed = true;
+  }
+
+  #checkOpen(): void {
+    if (this.#isClosed) throw new ClosedError(`the engine of the ${this.#tables.what}`);
+  }
+
+  #withSession<Result>(
+    signal: AbortSignal | undefined,
+    work: Work<Session, Result>,
+  ): (query: Query) => Promise<Result> {
+    return async (query) => {
+      const { qualifier, followsSession } = this.#location;
+      const current = followsSession && (await currentQualifier(this.database.dialect, query, this.#tables.lastTable));
+      signal?.throwIfAborted(); // the signal may have aborted during the wait for a connection
+      return work(this.#tables.sessionOf(query, current ?? qualifier));
+    };
+  }
+
+  async #locate(query: Query, isExplicit = false): Promise<TableLocation> {
+    const { schema } = this.#connections;
+    const { lastTable } = this.#tables;
+    if (schema !== undefined && !lastTable.includes('.'))
+      return { qualifier: qualifierIn(this.database.dialect, schema), mayVary: false };
+    const { database } = this;
+    const cached = locations.get(this.#connections);
+    if (!isExplicit)
+      return cached ?? locate(database, query, lastTable, setsUpConnections(database), this.#connections);
+    // `createTables` ties the engine to the current schema, so that each tenant can have an engine on one pool.
+    const { qualifier, mayVary } = await locate(database, query, lastTable, true, this.#connections);
+    // An application that creates the tables in several schemas chooses among them by the search path of its
+    // connections.
+    return cached === undefined || cached.qualifier === qualifier ? { ...cached, qualifier, mayVary } : UNQUALIFIED;
+  }
+
+  /** Looks up the tables from within the user's transaction. */
+  async #findTables(query: Query): Promise<void> {
+    const { dialect } = this.database;
+    const location = await this.#locate(query);
+    // In MySQL, reading a row would begin the snapshot of the user's transaction.
+    if (dialect !== 'mysql') await checkFormatIn(dialect, query, qualifyTables(this.schema, location));
+    if (await hasTable(dialect, query, location.qualifier + this.#tables.lastTable))
+      this.#verifiedLocation ??= location;
+  }
+
+  async #prepare(isExplicit = false): Promise<void> {
+    const database = forCall(this.database);
+    const { what, isDurable = false, aroundCreation = (create) => create() } = this.#tables;
+    await database.connection(async (query) => {
+      await checkServer(database.dialect, query, what);
+      const location = await this.#locate(query, isExplicit);
+      this.#location = isExplicit ? location : (locations.get(this.#connections) ?? location);
+      locations.set(this.#connections, this.#location);
+    });
+    await aroundCreation(() =>
+      prepareTables(database, qualifyTables(this.schema, this.#location), this.#connections),
+    ).catch((cause: unknown) => {
+      if (!isForbidden(cause)) throw cause;
+      const message = `the tables of the ${what} cannot be created: ${fullReasonOf(cause)}`;
+      throw new QuorateError(
+        'no-permission',
+        `${message}; as a user who may create tables, run the statements in ${what}.schema`,
+        {
+          cause,
+        },
+      );
+    });
+    this.#verifiedLocation = this.#location;
+    if (database.dialect !== 'postgres') return;
+    const condition = `current_setting('transaction_isolation') = 'read committed' AND NOT (${isDurable} AND ${IS_ASYNC_COMMIT})`;
+    this.#canAutocommit = (await database.connection((query) => selectValue(query, `(${condition})::text`))) === 'true';
+  }
+
+  /** @param outcomeIfLost - the outcome to report if the connection is lost during `call` */
+  async #guard<Result>(
+    signal: AbortSignal | undefined,
+    outcomeIfLost: () => Outcome,
+    call: () => Promise<Result>,
+  ): Promise<Result> {
+    this.#checkOpen();
+    signal?.throwIfAborted();
+    let hasBegun = false;
+    try {
+      await unlessAborted((this.#prepared ??= this.#prepare()), signal);
+      hasBegun = true;
+      return await unlessAborted(call(), signal);
+    } catch (error) {
+      if (!hasBegun || isQuorateError(error, 'missing-table')) {
+        this.#prepared = undefined;
+        this.#verifiedLocation = undefined;
+      }
+      throw error === signal?.reason ? error : engineError(error, hasBegun ? outcomeIfLost() : 'failed');
+    }
+  }
+}
+
+async function selectValue(query: Query, expression: string): Promise<string> {
+  const [row] = await query(`SELECT ${expression}`);
+  return String(Object.values(row!)[0]);
+}
+
+/**
+ * Rejects a server that cannot store every possible result: a worker would retry that write forever and block its other
+ * writes.
+ */
+async function checkServer(dialect: SqlDialect, query: Query, what: string): Promise<void> {
+  if (dialect === 'postgres') {
+    const encoding = await selectValue(query, "current_setting('server_encoding')");
+    if (encoding === 'UTF8' || encoding === 'SQL_ASCII') return;
+    throw new QuorateError(
+      'wrong-server',
+      `the database has the encoding ${encoding}; keep the ${what} in a UTF8 database`,
+    );
+  }
+  if (dialect !== 'mysql') return;
+  const [row] = await query('SELECT @@max_allowed_packet AS bytes, @@sql_select_limit AS most LIMIT 1');
+  const [bytes, rowLimit] = [Number(row!['bytes']), Number(row!['most'])];
+  const refuse = (problem: string, remedy: string): QuorateError =>
+    new QuorateError('wrong-server', `${problem}; for the ${what}, ${remedy}`);
+  if (Number.isNaN(bytes))
+    throw refuse('the pool returns rows without column names', 'use a pool without rowsAsArray and nestTables');
+  if (bytes < MIN_PACKET_BYTES) throw refuse(`max_allowed_packet is ${bytes}`, `set it to ${MIN_PACKET_BYTES} or more`);
+  if (rowLimit < 2 ** 31 - 1)
+    throw refuse(`sql_select_limit cuts results off after ${rowLimit} rows`, 'set it to DEFAULT');
+}
+
+/** Translates a database error. Errors that may be transient get the code `unavailable`. */
+export function engineError(error: unknown, outcomeIfLost: Outcome): unknown {
+  const transientError = (
+    outcome: Outcome,
+    message = `the database failed: ${fullReasonOf(error)}; try again`,
+  ): unknown => new QuorateError('unavailable', message, { cause: error, outcome });
+  if (isQuorateError(error, 'commit-unknown')) return transientError('unknown');
+  if (isQuorateError(error, 'database-unavailable')) {
+    const { cause, message } = error;
+    if (isRefusedLogin(cause)) return new QuorateError('unauthorized', message, { cause });
+    if (isPermanent(cause)) return new QuorateError('wrong-server', message, { cause });
+    const refusal = postgresError(cause);
+    if (outcomeIfLost === 'failed' && !isTemporary(refusal)) return refusal;
+    return transientError(outcomeIfLost, message);
+  }
+  if (faultOf(error) === 'conflict') return transientError(outcomeIfLost);
+  const isDriverError = !isQuorateError(error) && typeof (Object(error) as { code?: unknown }).code === 'string';
+  return isDriverError && !isPermanent(error) ? transientError('unknown') : error;
+}

@@ -1,0 +1,151 @@
+import { tell } from '../../base/core/call-listener.js';
+import type { Cancel, Clock } from '../../base/core/clock.js';
+import { systemRandomId } from '../../base/core/system.js';
+import { pauseInBackground, unlessAborted, WakeablePause, withLimit } from '../../base/waiting/index.js';
+import type { Connections } from './table-access.js';
+import type { Listen } from './listen.js';
+import { forCall } from './pool-share.js';
+import { sql } from './template.js';
+
+/** The LISTEN/NOTIFY channel that reaches engines in other processes. */
+interface Channel {
+  readonly name: string;
+  /** `undefined` if the driver does not support LISTEN. */
+  readonly listen: Listen | undefined;
+  readonly send: (messages: readonly string[]) => Promise<unknown>;
+}
+
+/** The name of the channel on which engines with the same table prefix wake each other. */
+export const channelOf = (prefix: string): string => prefix.toLowerCase().slice(-63);
+
+/** How often watchers are woken while the channel is not known to work. */
+const POLL_MS = 250;
+/** The interval between probes of the channel. */
+const PROBE_INTERVAL_MS = 5000;
+/** The delay after a send, during which further messages are batched. */
+const BATCH_DELAY_MS = 20;
+
+/**
+ * Wakes watchers in this process directly, and in other processes through LISTEN/NOTIFY. The channel can fail silently,
+ * as behind a pooler, so it is trusted only while probe messages come back. Otherwise watchers are woken periodically.
+ */
+export class WakeNotifier {
+  readonly #clock: Clock;
+  readonly #channel: Channel | undefined;
+  readonly #watchers = new Set<{ readonly message: string; readonly wake: () => void }>();
+  readonly #unsent = new Set<string>();
+  #sending: Promise<void> | undefined;
+  /** Aborted when the last watcher is removed. */
+  #watching = new AbortController();
+  readonly #closed = new AbortController();
+  #isChannelWorking = false;
+
+  /** @param prefix - the table name prefix */
+  constructor({ database, listen }: Connections, prefix: string) {
+    const name = channelOf(prefix);
+    const send = (messages: readonly string[]): Promise<unknown> =>
+      withLimit(
+        { clock: database.clock, timeoutMs: PROBE_INTERVAL_MS, what: 'NOTIFY', letsProcessEnd: true },
+        (signal) =>
+          forCall(database, signal).connection((query) =>
+            sql`SELECT pg_notify(${name}::text, value) FROM json_array_elements_text(${JSON.stringify(messages)}::text::json)`.run(
+              'postgres',
+              query,
+            ),
+          ),
+      );
+    this.#clock = database.clock;
+    this.#channel = database.dialect === 'postgres' ? { name, listen, send } : undefined;
+  }
+
+  watch(message: string, wake: () => void): Cancel {
+    const watcher = { message, wake };
+    this.#watchers.add(watcher);
+    queueMicrotask(() => this.#watchers.has(watcher) && tell(wake));
+    const { name, listen } = this.#channel ?? {};
+    if (this.#watchers.size === 1 && listen !== undefined) {
+      const { signal } = (this.#watching = new AbortController());
+      void this.#poll(signal);
+      void this.#listenForever(listen, name!, signal);
+    }
+    return () => void (this.#watchers.delete(watcher) && this.#watchers.size === 0 && this.#watching.abort());
+  }
+
+  /** Wakes this process's watchers of `message`, or all of its watchers if `message` is omitted. */
+  wake(message?: string): void {
+    for (const watcher of [...this.#watchers]) if (watcher.message === (message ?? watcher.message)) tell(watcher.wake);
+  }
+
+  /**
+   * Wakes watchers in all processes. Call this after the commit, because commits that include a NOTIFY are serialized.
+   */
+  announce(...messages: readonly string[]): void {
+    for (const message of messages) this.wake(message);
+    if (this.#channel === undefined) return;
+    for (const message of messages) this.#unsent.add(message);
+    this.#sending ??= this.#send(this.#channel);
+  }
+
+  /** Cancels all watches, and resolves when pending announcements have been sent. */
+  async close(): Promise<void> {
+    this.#watchers.clear();
+    this.#watching.abort();
+    this.#closed.abort();
+    await this.#sending;
+  }
+
+  async #send(channel: Channel): Promise<void> {
+    while (this.#unsent.size > 0) {
+      const messages = [...this.#unsent];
+      this.#unsent.clear();
+      await channel.send(messages).catch(() => {}); // watchers also poll, and report an unavailable database
+      await pauseInBackground(this.#clock, BATCH_DELAY_MS, this.#closed.signal);
+    }
+    this.#sending = undefined;
+  }
+
+  async #poll(signal: AbortSignal): Promise<void> {
+    this.#isChannelWorking = false;
+    while (!signal.aborted) {
+      await pauseInBackground(this.#clock, POLL_MS, signal);
+      if (!this.#isChannelWorking) this.wake();
+    }
+  }
+
+  async #listenForever(listen: Listen, name: string, signal: AbortSignal): Promise<void> {
+    while (!signal.aborted) {
+      await this.#listen(listen, name, signal).catch(() => {}); // watchers also poll, and report errors
+      if (signal.aborted) return;
+      this.#isChannelWorking = false;
+      await pauseInBackground(this.#clock, 4 * POLL_MS, signal);
+    }
+  }
+
+  /** Listens until the connection closes or a probe fails. */
+  async #listen(listen: Listen, name: string, signal: AbortSignal): Promise<void> {
+    const [probe, pause] = [`test ${systemRandomId()}`, new WakeablePause(this.#clock)];
+    let [probeReturned, hasEnded] = [true, false];
+    const onMessage = (message: string): void => {
+      if (message !== probe) return this.wake(message);
+      probeReturned = true;
+      if (this.#isChannelWorking || signal.aborted) return;
+      this.#isChannelWorking = true;
+      this.wake();
+    };
+    const listening = listen(name, onMessage, (isRestored) => {
+      if (isRestored) return this.wake();
+      hasEnded = true;
+      pause.wake();
+    });
+    try {
+      await unlessAborted(listening, signal);
+      while (probeReturned && !hasEnded && !signal.aborted) {
+        probeReturned = false;
+        this.announce(probe);
+        await pause.wait(PROBE_INTERVAL_MS, signal);
+      }
+    } finally {
+      listening.then((stop) => stop()).catch(() => {}); // the connection may be gone
+    }
+  }
+}

@@ -1,0 +1,82 @@
+import { createServer, type AddressInfo, type Server, type Socket } from 'node:net';
+import { connect as connectSecurely, createServer as createSecureServer, type Server as SecureServer } from 'node:tls';
+import { formatAddress, parseAddress, type HostPort } from '../../../base/core/address.js';
+import type { ByteStream } from '../stream/byte-stream.js';
+import { checkAddress, listen } from './address.js';
+import { PendingStreams } from './pending-stream.js';
+import { refusalByTls } from './certificate.js';
+import type { CheckedTcpOptions } from './options.js';
+import type { SecureConnector } from './secure-node.js';
+import { attemptTimeoutOption, SocketStream } from './socket-stream.js';
+import type { CheckedTls } from './tls-options.js';
+
+/** Dials and accepts sockets, plain or with TLS. */
+export class TcpConnector implements SecureConnector {
+  readonly checkAddress = checkAddress;
+  readonly #options: CheckedTcpOptions;
+  #tls: CheckedTls | null;
+  #server: Server | SecureServer | null = null;
+
+  constructor(options: CheckedTcpOptions) {
+    this.#options = options;
+    this.#tls = options.tls;
+  }
+
+  get address(): string | null {
+    const bound = this.#server?.address() as AddressInfo | null | undefined;
+    return bound ? formatAddress(bound.address, bound.port) : null;
+  }
+
+  /** Starts listening. @throws QuorateError if the address cannot be bound */
+  async bind(endpoint: HostPort): Promise<void> {
+    const tls = this.#tls;
+    // With `rejectUnauthorized`, a bad certificate would look like a broken connection to both sides. Instead, our
+    // handshake refuses a peer without a valid certificate before trusting any of its data.
+    const secured = { requestCert: tls?.clientCertificates === true, rejectUnauthorized: false };
+    const server = tls === null ? createServer() : createSecureServer({ ...tls.context, ...secured });
+    await listen(server, endpoint);
+    this.#server = server;
+  }
+
+  renew(tls: CheckedTls): void {
+    this.#tls = tls;
+    if (this.#server !== null) (this.#server as SecureServer).setSecureContext(tls.context);
+  }
+
+  dial(address: string): ByteStream {
+    const { stream, keepAliveMs } = this.#options;
+    const endpoint = { ...parseAddress('address', address), ...attemptTimeoutOption(stream.handshakeTimeoutMs) };
+    if (this.#tls === null) return SocketStream.dial(endpoint, keepAliveMs);
+    // Skip the host name check: addresses change, so the handshake checks the certificate against the node id.
+    const identity = { rejectUnauthorized: true, checkServerIdentity: () => undefined };
+    return new SocketStream(connectSecurely({ ...endpoint, ...this.#tls.context, ...identity }), keepAliveMs, true);
+  }
+
+  listen(accept: (stream: ByteStream) => void, failed: (error: Error) => void): void {
+    const server = this.#server;
+    if (server === null) return;
+    server.on('error', failed);
+    if (this.#tls === null) {
+      server.on('connection', (socket: Socket) => accept(new SocketStream(socket, this.#options.keepAliveMs, false)));
+    } else {
+      this.#listenSecurely(server as SecureServer, accept, this.#tls.clientCertificates);
+    }
+  }
+
+  async close(): Promise<void> {
+    const server = this.#server;
+    if (server !== null) await new Promise<void>((resolve) => server.close(() => resolve()));
+  }
+
+  #listenSecurely(server: SecureServer, accept: (stream: ByteStream) => void, requiresCertificate: boolean): void {
+    const pendingStreams = new PendingStreams();
+    server.on('connection', (socket: Socket) => accept(pendingStreams.add(socket)));
+    server.on('secureConnection', (socket) => {
+      const inner = new SocketStream(socket, this.#options.keepAliveMs, requiresCertificate);
+      const stream = pendingStreams.take(socket);
+      if (stream === null) inner.destroy();
+      else stream.upgrade(inner);
+    });
+    server.on('tlsClientError', (error, socket) => pendingStreams.take(socket)?.fail(error, refusalByTls(error)));
+  }
+}

@@ -1,0 +1,61 @@
+import type { ByteStream } from '../../stream/byte-stream.js';
+import type { SecureConnector } from '../../tcp/secure-node.js';
+import { attemptTimeoutOption } from '../../tcp/socket-stream.js';
+import type { CheckedTls } from '../../tcp/tls-options.js';
+import { checkUrl } from '../address.js';
+import { dialPlatform } from '../platform-stream.js';
+import type { Acceptor } from './acceptor.js';
+import { WS_OPTIONS, type Ws } from './load-ws.js';
+import { checkSecureUrl, type CheckedWebSocketOptions } from './options.js';
+import { WsStream } from './ws-stream.js';
+
+/** Skips the host name check: addresses change, so the handshake checks the certificate against the node id. */
+const ID_ONLY = { rejectUnauthorized: true, checkServerIdentity: () => undefined };
+
+/** Dials with the `ws` package, and accepts connections through an {@link Acceptor}. */
+export class WebSocketConnector implements SecureConnector {
+  readonly address: string | null;
+  readonly #options: CheckedWebSocketOptions;
+  readonly #ws: Ws;
+  readonly #acceptor: Acceptor | null;
+  #tls: CheckedTls | null;
+
+  /** @param acceptor - must already be listening; `null` for a client */
+  constructor(options: CheckedWebSocketOptions, ws: Ws, acceptor: Acceptor | null) {
+    this.#options = options;
+    this.#ws = ws;
+    this.#acceptor = acceptor;
+    this.#tls = options.tls;
+    this.address = acceptor?.address ?? null;
+  }
+
+  checkAddress(option: string, address: unknown): string {
+    return this.#tls === null ? checkUrl(option, address) : checkSecureUrl(option, address);
+  }
+
+  renew(tls: CheckedTls): void {
+    this.#tls = tls;
+    this.#acceptor?.renew(tls);
+  }
+
+  dial(url: string): ByteStream {
+    const { WebSocket, keepAliveMs, stream } = this.#options;
+    const tls = this.#tls;
+    if (WebSocket !== null) return dialPlatform(WebSocket, url);
+    const secured = tls === null ? {} : { ...tls.context, ...ID_ONLY };
+    const ws = new this.#ws.WebSocket(url, {
+      ...WS_OPTIONS,
+      ...attemptTimeoutOption(stream.handshakeTimeoutMs),
+      ...secured,
+    });
+    return new WsStream(ws, null, { remote: url, host: url, keepAliveMs, certified: tls !== null });
+  }
+
+  listen(accept: (stream: ByteStream) => void, failed: (error: Error) => void): void {
+    this.#acceptor?.listen(accept, failed);
+  }
+
+  async close(): Promise<void> {
+    await this.#acceptor?.close();
+  }
+}

@@ -1,0 +1,30 @@
+import { commitMarker } from '../../log/markers.js';
+import type { Introduced } from './entry.js';
+import { termAt } from './log.js';
+import type { LeaderLogState } from './state.js';
+
+/*
+ * A node records its commit index in the journal as a commit marker, so that even after a restart it can refuse a
+ * leader that lacks committed entries. The protocol does not need the marker: no message waits for it, and no entry is
+ * applied because of it.
+ */
+
+/** The highest index that this server has known to be committed, including before a restart. */
+export function highestKnownCommit({ commitIndex, notedCommit = 0 }: LeaderLogState): number {
+  return Math.max(commitIndex, notedCommit);
+}
+
+/** Returns the next commit marker, which the caller must write; `null` if the journal is already up to date. */
+export function takeCommitMarker(state: LeaderLogState): Introduced | null {
+  const { log, notedCommit = 0 } = state;
+  const index = Math.min(state.commitIndex, state.storedIndex);
+  if (index <= Math.max(notedCommit, log.snapshotIndex)) return null;
+  state.notedCommit = index;
+  return { type: 'introduced', ...commitMarker.set(state, { index, term: termAt(log, index)! }) };
+}
+
+/** Restores the commit marker after a replay. Ignores the marker if an older version has since replaced its entry. */
+export function restoreCommitMarker(state: LeaderLogState): void {
+  const marker = commitMarker.read(state);
+  if (marker !== null && termAt(state.log, marker.index) === marker.term) state.notedCommit = marker.index;
+}

@@ -1,0 +1,99 @@
+import type { Journal } from '../../../base/core/journal.js';
+import { warner, type LogOptions } from '../../../base/core/report.js';
+import { applyError } from '../../log/log-errors.js';
+import { indexAfterRestore } from '../../log/restored-index.js';
+import { copiedChunks, snapshotOf } from '../../log/snapshot-contract.js';
+import { applyTo, requireResults, type CommittedCommand, type StateMachine } from '../../log/state-machine.js';
+import { withHeader } from './checkpoints.js';
+import type { Identity, LeaderLogRecord } from './entry.js';
+import { lastTerm } from './log.js';
+import type { ProtocolName } from './protocol.js';
+import { decodeEntry, encodeRecords } from './record-codec.js';
+import {
+  configurationIndex,
+  currentConfiguration,
+  inconsistentJournalError,
+  replaySnapshot,
+  type LeaderLogState,
+} from './state.js';
+
+/*
+ * Skips log indexes after a restore from a backup. The old cluster kept running after the backup, and used indexes that
+ * the backup does not contain. So before the first member of the new cluster takes part, it applies the log and stores
+ * a snapshot at a much higher index. The other members cannot be elected without the first member (see
+ * `seedNewCluster`), and receive that snapshot. So a single clock determines the new index, and every version can read
+ * the result, which is an ordinary snapshot.
+ */
+
+/** Options of {@link jumpAfterRestore}. */
+export interface JumpOptions extends LogOptions {
+  readonly journal: Journal;
+  readonly group: string;
+  readonly protocol: ProtocolName;
+  readonly stateMachine: StateMachine;
+  /** The last identity record in the journal. */
+  readonly identity: Identity;
+  readonly wallMs: number;
+}
+
+/**
+ * Moves the log index of a restored cluster far ahead, at the first start of the cluster's first member. If the call
+ * rejects, the journal is unchanged.
+ *
+ * @throws any error of the journal or the state machine
+ */
+export async function jumpAfterRestore(state: LeaderLogState, options: JumpOptions): Promise<void> {
+  const { journal, group, protocol, stateMachine, identity, wallMs } = options;
+  const { restored = false, ...ownIdentity } = identity;
+  if (!restored || stateMachine.restoredFromBackup === undefined || !hasNeverCampaigned(state)) return;
+  await applyLog(state, options);
+  const { currentTerm: term, log } = state;
+  const header = { index: indexAfterRestore(log.lastIndex, wallMs), term, configuration: currentConfiguration(state) };
+  await stateMachine.restoredFromBackup(header.index);
+  const records: LeaderLogRecord[] = [
+    { type: 'hardState', term, votedFor: null },
+    ownIdentity,
+    ...Object.entries(state.acquaintances).map(([member, known]) => {
+      return { type: 'introduced', member, identity: known } as const;
+    }),
+  ];
+  const carry = encodeRecords(group, records, protocol);
+  const chunks = copiedChunks(snapshotOf(stateMachine, warner(options)));
+  await journal.checkpoint(group, withHeader(header, chunks), { keepFrom: Infinity, carry });
+  replaySnapshot(state, header);
+  state.history = [];
+}
+
+/**
+ * An older version without the jump may have run on this journal. If that version started an election, other members
+ * may have entries at the old indexes.
+ */
+function hasNeverCampaigned(state: LeaderLogState): boolean {
+  const { currentTerm, votedFor, log } = state;
+  return votedFor === null && currentTerm === lastTerm(log) && configurationIndex(state) === log.lastIndex;
+}
+
+/** Applies the whole log. All entries count as committed, because no other member can lead before this member. */
+async function applyLog({ log }: LeaderLogState, { journal, group, stateMachine }: JumpOptions): Promise<void> {
+  for (let next = log.snapshotIndex + 1; next <= log.lastIndex;) {
+    const entries = (await journal.read(group, next, log.lastIndex)).map(decodeEntry);
+    if (entries[0]?.index !== next) throw inconsistentJournalError(`lacks entry ${next}`);
+    next += entries.length;
+    const commands = entries.flatMap(({ type, index, data }): CommittedCommand[] => {
+      // Copy the data, so that a state machine that keeps it does not retain the whole buffer.
+      return type === 'command' ? [{ index, data: new Uint8Array(data) }] : [];
+    });
+    if (commands.length > 0) requireResults(await applyCommands(stateMachine, commands), commands);
+  }
+}
+
+async function applyCommands(
+  machine: StateMachine,
+  commands: readonly CommittedCommand[],
+): Promise<readonly unknown[]> {
+  try {
+    return await applyTo(machine, commands);
+  } catch (error) {
+    throw applyError(error, commands);
+  }
+}

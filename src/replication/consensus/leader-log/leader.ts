@@ -1,0 +1,38 @@
+import { resetBacklog } from './backlog.js';
+import type { Server } from './context.js';
+import { neverHadCommands } from './log.js';
+import { reachedByQuorum, syncPeers } from './progress.js';
+import { appendAsLeader } from './replication.js';
+import { becomeFollower } from './roles.js';
+import { transferTimeout } from './transfer.js';
+
+/** Makes the winner of an election the leader, which announces itself at once (figure 2, section 8). */
+export function becomeLeader(server: Server): void {
+  const { state } = server;
+  const { id, electionTimeoutMs, heartbeatIntervalMs } = server.options;
+  state.role = 'leader';
+  state.leader = id;
+  state.votes = {};
+  syncPeers(server, state.log.lastIndex + 1);
+  state.round = 0;
+  state.leaseRevoked = false;
+  state.snapshotAsked = false;
+  if (state.transfer !== null) transferTimeout(server); // the successor of an earlier term did not take over
+  resetBacklog(state);
+  state.timers.election = Infinity;
+  state.timers.quorum = server.now + electionTimeoutMs;
+  state.timers.heartbeat = server.now + heartbeatIntervalMs; // the no-op entry serves as the first heartbeat
+  state.termStartIndex = state.log.lastIndex + 1;
+  appendAsLeader(server, 'noop', null); // gives the leader an entry of its own term to commit (section 8)
+  if (state.firstCommand && neverHadCommands(state.log)) appendAsLeader(server, 'command', state.firstCommand);
+}
+
+/** A leader that heard from no quorum for an election timeout steps down (thesis, section 6.2). */
+export function checkQuorum(server: Server): void {
+  const { state, options } = server;
+  state.timers.quorum = server.now + options.electionTimeoutMs;
+  if (!options.checkQuorum) return;
+  const heardAt = reachedByQuorum(server, server.now, (peer) => peer.heardAt);
+  const maxSilenceMs = server.protocol.maxSilenceMs?.(server) ?? options.electionTimeoutMs;
+  if (server.now - heardAt >= maxSilenceMs) becomeFollower(server, state.currentTerm, null);
+}

@@ -1,0 +1,77 @@
+import { equalBytes } from '../../../../base/core/bytes.js';
+import type { AckedPosition, DivergenceChecks } from '../../../log/divergence-detector.js';
+import { highestKnownCommit } from '../commit-marker.js';
+import { memberIdsIn } from '../configuration.js';
+import type { Entry } from '../entry.js';
+import { entryAt, firstIndexInMemory, termAt, type LogState } from '../log.js';
+import { isReplication, type LeaderLogMessage } from '../messages.js';
+import { configurationIndex, currentConfiguration, type LeaderLogState } from '../state.js';
+
+/** The checks that detect from messages that a member's journal has lost entries. */
+export function divergenceChecksOf(state: LeaderLogState): DivergenceChecks<LeaderLogMessage> {
+  return {
+    reign: () => (state.role === 'leader' ? state.currentTerm : 0),
+    committed: () => highestKnownCommit(state),
+    confirms: (message) => {
+      if (message.type !== 'appendEntriesReply' || !message.success || message.term !== state.currentTerm) return 0;
+      // A match index before the last membership change may be a late reply from a former member with the same id.
+      const { matchIndex } = message;
+      return matchIndex >= configurationIndex(state) && matchIndex <= state.log.lastIndex ? matchIndex : 0;
+    },
+    lacks: (message, confirmed) => lostAckedEntries(state, message, confirmed),
+    contradicts: (message) => findConflict(state, message),
+  };
+}
+
+/**
+ * Whether a rejection shows that the follower's log ends before the index it acknowledged, or has an older term there.
+ */
+function lostAckedEntries(
+  { currentTerm, log }: LeaderLogState,
+  message: LeaderLogMessage,
+  { index, round }: AckedPosition,
+): boolean {
+  if (message.type !== 'appendEntriesReply' || message.success) return false;
+  if (message.term !== currentTerm || message.round <= round) return false;
+  if (message.conflictTerm === 0) return message.conflictIndex <= index;
+  return message.conflictTerm < (termAt(log, Math.min(message.prevLogIndex, index)) ?? 0);
+}
+
+/**
+ * Returns a committed index at which the sender's log differs from this log; 0 for none. A leader of this or a later
+ * term must have every committed entry (section 5.4.3). By the Log Matching Property, comparing one entry is enough.
+ */
+function findConflict(state: LeaderLogState, message: LeaderLogMessage): number {
+  if (!isReplication(message)) return 0;
+  if (message.term < state.currentTerm) return 0;
+  // If an initial member leads alone and hears from another leader, it has lost its journal. The machine reports that.
+  if (state.role === 'leader' && memberIdsIn(currentConfiguration(state)).length === 1) return 0;
+  if (message.type === 'installSnapshot') return differsAt(state, message.lastIncludedIndex, message.lastIncludedTerm);
+  const { prevLogIndex, prevLogTerm, entries } = message;
+  const conflict = prevLogIndex < state.log.lastIndex && entries.find((entry) => hasConflictingEntry(state.log, entry));
+  if (conflict) return conflict.index;
+  const count = Math.min(entries.length, highestKnownCommit(state) - prevLogIndex);
+  if (count <= 0) return differsAt(state, prevLogIndex, prevLogTerm);
+  return differsAt(state, prevLogIndex + count, entries[count - 1]!.term);
+}
+
+/**
+ * Returns `index` if the entry there is committed and does not have `term`, else 0. For a compacted entry, only an
+ * upper bound on the term is known.
+ */
+function differsAt(state: LeaderLogState, index: number, term: number): number {
+  if (index > highestKnownCommit(state)) return 0;
+  const { log } = state;
+  const localTerm = termAt(log, index);
+  return (localTerm === undefined ? term > log.snapshotTerm : term !== localTerm) ? index : 0;
+}
+
+/**
+ * Whether the in-memory log has a different entry at this command's index and term, which means that the term had two
+ * leaders.
+ */
+function hasConflictingEntry(log: LogState, { type, index, term, data }: Entry): boolean {
+  if (type !== 'command' || index < firstIndexInMemory(log) || termAt(log, index) !== term) return false;
+  const local = entryAt(log, index);
+  return local.type !== 'command' || !equalBytes(local.data, data);
+}

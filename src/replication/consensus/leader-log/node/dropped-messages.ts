@@ -1,0 +1,46 @@
+import type { NodeId } from '../../../../base/core/node-id.js';
+import type { DropReason } from '../../../../base/core/transport.js';
+import type { MessageLimits } from '../../../log/message-limits.js';
+import type { LeaderLogCommand } from '../commands.js';
+import type { LeaderLogMessage } from '../messages.js';
+
+type Report = 'unreachable' | 'snapshotFailed';
+
+/** The report for a dropped message. Heartbeats and replies need no report: later messages repeat their content. */
+function reportOf(message: LeaderLogMessage): Report | null {
+  if (message.type === 'installSnapshot') return 'snapshotFailed';
+  return message.type === 'appendEntries' && message.entries.length > 0 ? 'unreachable' : null;
+}
+
+/**
+ * Notifies the leader's machine of messages that the transport dropped, so that the machine resends them without
+ * waiting for replies. Sends one report per member and turn, however many messages were dropped.
+ */
+export class DroppedMessages {
+  readonly #limits: () => MessageLimits;
+  readonly #submit: (command: LeaderLogCommand) => void;
+  readonly #reports = new Map<NodeId, Report>();
+
+  constructor(limits: () => MessageLimits, submit: (command: LeaderLogCommand) => void) {
+    this.#limits = limits;
+    this.#submit = submit;
+  }
+
+  /** Records a message that the transport dropped without sending. */
+  record(to: NodeId, message: LeaderLogMessage, reason?: DropReason): void {
+    if (reason === 'too-large' && message.type === 'appendEntries') this.#limits().refused(to, message.entries);
+    const report = reportOf(message);
+    if (report === null) return;
+    if (this.#reports.size === 0) queueMicrotask(() => this.#flush());
+    this.#reports.set(to, report);
+  }
+
+  #flush(): void {
+    for (const [peer, type] of this.#reports) {
+      // Update the size limit, since the message may have been too large.
+      this.#limits().tell(peer);
+      this.#submit({ type, peer });
+    }
+    this.#reports.clear();
+  }
+}

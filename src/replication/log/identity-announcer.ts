@@ -1,0 +1,41 @@
+import type { NodeId } from '../../base/core/node-id.js';
+import { trySend, type Channel } from '../../base/core/transport.js';
+import { idsOf, type Member } from '../../io/driver/members.js';
+
+/**
+ * The placeholder journal identity of a member that joined later. It never equals an initial member's random identity.
+ */
+export const JOINED_IDENTITY = 'joined';
+
+/** Options of {@link IdentityAnnouncer}. */
+export interface IdentityAnnouncerOptions {
+  readonly id: NodeId;
+  readonly channel: Channel;
+  readonly state: { readonly identity: string | null; readonly introduced: boolean };
+  /** The voters at the time when the node opens. */
+  readonly voters: readonly Member[];
+}
+
+/**
+ * Announces this member's journal identity to each new voter. Otherwise, once all other initial members have been
+ * replaced, no voter would refuse this member if it bootstrapped again with an empty journal.
+ */
+export class IdentityAnnouncer {
+  readonly #options: IdentityAnnouncerOptions;
+  #knownVoters: readonly NodeId[];
+
+  constructor(options: IdentityAnnouncerOptions) {
+    this.#options = options;
+    this.#knownVoters = idsOf(options.voters);
+  }
+
+  /** Called with the current voters. Sends an introduction to each voter that is new. */
+  votersChanged(voters: readonly Member[]): void {
+    const { id, channel, state } = this.#options;
+    const added = idsOf(voters).filter((voter) => voter !== id && !this.#knownVoters.includes(voter));
+    this.#knownVoters = idsOf(voters);
+    if (!state.introduced) return; // the machine is still sending introductions to all voters
+    const message = { type: 'introduction', identity: state.identity ?? JOINED_IDENTITY };
+    for (const voter of added) trySend(channel, voter, message);
+  }
+}

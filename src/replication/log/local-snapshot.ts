@@ -1,0 +1,167 @@
+import { copyBytes } from '../../base/core/bytes.js';
+import type { Cancel, Clock } from '../../base/core/clock.js';
+import { QuorateError } from '../../base/core/errors.js';
+import { isPromise } from '../../base/core/callback-results.js';
+import { Interruptible, onDeadline, soon } from '../../base/waiting/index.js';
+import { checkChunk, iteratorOf, type Chunks } from './snapshot-contract.js';
+
+/**
+ * The maximum size of the chunks that are copied but not yet written to the journal. The last chunk may exceed the
+ * limit.
+ */
+const BUFFER_MIB = 64;
+
+/** The approximate memory overhead of each buffered chunk. */
+const CHUNK_OVERHEAD_BYTES = 100;
+
+/** Copying yields to the event loop after this time, so that heartbeats continue. */
+const YIELD_AFTER_MS = 10;
+
+/** How often the progress of a snapshot is checked. */
+const CHECK_MS = 500;
+
+/** A warning is logged if copying blocks commands for longer than this. */
+const WARN_AFTER_MS = 1000;
+
+const REMEDY =
+  'if snapshot reads a copy that later commands do not change, set snapshotIsFrozen: true on the state machine';
+
+/** Options of a {@link LocalSnapshot}. */
+interface LocalSnapshotOptions {
+  readonly clock: Clock;
+  /** How long the snapshot may block commands without progress. */
+  readonly stalledMs: number;
+  /** Whether commands wait to be applied. */
+  readonly hasBacklog: () => boolean;
+  readonly warn: (message: string) => void;
+}
+
+/** Streams the chunks of one snapshot from the state machine to the journal: directly, or through a bounded buffer. */
+export class LocalSnapshot {
+  readonly index: number;
+  /** How many bytes the journal has consumed. */
+  bytes = 0;
+  readonly #options: LocalSnapshotOptions;
+  readonly #source: ReturnType<typeof iteratorOf>;
+  readonly #copier = new Interruptible();
+  readonly #writer = new Interruptible();
+  readonly #buffer: Uint8Array[] = [];
+  #bufferedBytes = 0;
+  #state: 'direct' | 'copying' | 'copied' = 'direct';
+  /** Wakes the copier if it waits on a full buffer, or the writer if it waits on an empty buffer. */
+  #wake = (): void => {};
+  #stalledMs = 0;
+  #unwatch: Cancel | undefined;
+  #blocksInstall = false;
+  #isClosed = false;
+
+  constructor(index: number, chunks: Chunks, options: LocalSnapshotOptions) {
+    this.#options = options;
+    this.index = index;
+    this.#source = iteratorOf(chunks);
+  }
+
+  /**
+   * Copies the snapshot into the buffer. Once the promise resolves, the state machine may change. If it rejects, call
+   * `close`.
+   */
+  async copy(): Promise<void> {
+    const { clock, warn } = this.#options;
+    this.#watch();
+    this.#state = 'copying';
+    for (let yieldedAt = clock.now(); !this.#isClosed;) {
+      const result = this.#source.next();
+      const next = isPromise(result) ? await this.#copier.wait(() => result) : result;
+      if (next.done === true) {
+        this.#state = 'copied';
+        this.#unwatch?.();
+        return this.#signalProgress();
+      }
+      while (this.#bufferedBytes >= BUFFER_MIB * 2 ** 20) {
+        warn(`a snapshot is larger than ${BUFFER_MIB} MiB, so commands wait while the journal writes it; ${REMEDY}`);
+        await this.#copier.wait(() => this.#waitForProgress());
+      }
+      this.#buffer.push(copyBytes(checkChunk(next.value)));
+      this.#bufferedBytes += next.value.length + CHUNK_OVERHEAD_BYTES;
+      this.#signalProgress();
+      if (clock.now() - yieldedAt < YIELD_AFTER_MS) continue;
+      await new Promise<void>((resolve) => soon(clock, resolve));
+      yieldedAt = clock.now();
+    }
+  }
+
+  /**
+   * Records that another member's snapshot cannot be stored until this snapshot is finished, which also blocks
+   * commands.
+   */
+  markInstallBlocked(): void {
+    this.#blocksInstall = true;
+    if (this.#unwatch === undefined) this.#watch();
+  }
+
+  /** Warns about a slow copy, and aborts a stalled snapshot. Counts only the time during which commands are blocked. */
+  #watch(): void {
+    const { clock, stalledMs, hasBacklog, warn } = this.#options;
+    let blockedMs = 0;
+    const check = (): void => {
+      this.#unwatch = onDeadline(clock, CHECK_MS, check);
+      const pausesCommands = this.#state === 'copying' && hasBacklog();
+      if (pausesCommands) blockedMs += CHECK_MS;
+      if (blockedMs > WARN_AFTER_MS) warn(`commands wait while a slow snapshot is read; ${REMEDY}`);
+      if (pausesCommands || this.#blocksInstall) this.#stalledMs += CHECK_MS;
+      if (this.#stalledMs <= stalledMs) return;
+      const found = `a snapshot made no progress for ${stalledMs} ms while commands waited, so it is dropped and the log is kept`;
+      this.#interrupt(
+        new QuorateError('state-machine', `${found}; check what snapshot or the journal waits for; ${REMEDY}`),
+      );
+    };
+    this.#unwatch = onDeadline(clock, CHECK_MS, check);
+  }
+
+  #interrupt(reason: Error): void {
+    this.#unwatch?.();
+    this.#copier.end(reason);
+    this.#writer.end(reason);
+  }
+
+  #signalProgress(): void {
+    this.#stalledMs = 0;
+    this.#wake();
+  }
+
+  #waitForProgress(): Promise<void> {
+    return new Promise((resolve) => (this.#wake = resolve));
+  }
+
+  /** Yields the header and then the chunks, for the journal. Throws if the snapshot is closed before it is complete. */
+  async *chunksWithHeader(header: Uint8Array): AsyncGenerator<Uint8Array> {
+    yield header;
+    const chunks = this.#state === 'direct' ? this.#source : this.#buffered();
+    for (;;) {
+      const next = await this.#writer.wait(() => chunks.next());
+      if (next.done === true) return;
+      this.bytes += checkChunk(next.value).length;
+      this.#stalledMs = 0;
+      yield next.value;
+    }
+  }
+
+  async *#buffered(): AsyncGenerator<Uint8Array> {
+    while (this.#state === 'copying' || this.#buffer.length > 0) {
+      if (this.#buffer.length === 0) await this.#waitForProgress();
+      const batch = this.#buffer.splice(0).reverse(); // `shift` is slow on long lists
+      for (let chunk = batch.pop(); chunk !== undefined; chunk = batch.pop()) {
+        this.#bufferedBytes -= chunk.length + CHUNK_OVERHEAD_BYTES;
+        this.#signalProgress();
+        yield chunk;
+      }
+    }
+  }
+
+  /** Stops reading, and lets the state machine release its resources. Does not wait for that, since it may hang. */
+  close(): void {
+    this.#isClosed = true;
+    this.#interrupt(new QuorateError('snapshot-abandoned', 'the snapshot is not needed any more'));
+    new Promise((resolve) => resolve(this.#source.return?.())).catch(() => {});
+  }
+}

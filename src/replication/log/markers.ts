@@ -1,0 +1,67 @@
+import type { NodeId } from '../../base/core/node-id.js';
+
+/*
+ * Markers are small items of a member's durable metadata. They are stored as strings among the journal identities
+ * (`acquaintances`), because every released version replays those and carries them through checkpoints, even under keys
+ * that it does not know. The keys and strings here are a stored format.
+ */
+
+/** The part of a protocol's state that holds the markers. */
+export interface MarkerState {
+  readonly acquaintances: Record<NodeId, string>;
+}
+
+/** Reads and writes one marker, whose value is encoded as a prefix and space-separated integers. */
+class Marker<Field extends string> {
+  readonly key: string;
+  readonly #fields: readonly Field[];
+  readonly #prefix: string;
+  readonly #numberPattern: RegExp;
+
+  constructor(key: string, fields: readonly Field[], { prefix = '', isSigned = false } = {}) {
+    this.key = key;
+    this.#fields = fields;
+    this.#prefix = prefix;
+    this.#numberPattern = isSigned ? /^-?\d+$/ : /^\d+$/;
+  }
+
+  /** A key cannot be deleted, so `null` is encoded as a tombstone string. */
+  encode(value: Readonly<Record<Field, number>> | null): string {
+    return value === null ? 'settled' : this.#prefix + this.#fields.map((field) => value[field]).join(' ');
+  }
+
+  /** Returns `null` if the string is not a value of this marker, for example if it is a journal identity. */
+  decode(text = ''): Record<Field, number> | null {
+    const words = text.startsWith(this.#prefix) ? text.slice(this.#prefix.length).split(' ') : [];
+    const numbers = words.map((word) => (this.#numberPattern.test(word) ? Number(word) : NaN));
+    if (numbers.length !== this.#fields.length || !numbers.every(Number.isSafeInteger)) return null;
+    return Object.fromEntries(this.#fields.map((field, at) => [field, numbers[at]])) as Record<Field, number>;
+  }
+
+  read(state: MarkerState): Record<Field, number> | null {
+    return this.decode(state.acquaintances[this.key]);
+  }
+
+  /** Changes the state, and returns the fields of the record that the caller must write to the journal. */
+  set(state: MarkerState, value: Readonly<Record<Field, number>> | null): { member: string; identity: string } {
+    const identity = this.encode(value);
+    state.acquaintances[this.key] = identity;
+    return { member: this.key, identity };
+  }
+}
+
+/** The cluster's id, negative while it is only proposed. */
+export const clusterIdMarker = /* @__PURE__ */ new Marker('$cluster-id', ['stamp'], { isSigned: true });
+
+/** The last entry that this member knows to be committed. */
+export const commitMarker = /* @__PURE__ */ new Marker('(commit)', ['index', 'term']);
+
+/** The last entry that a former primary acknowledged, and the epoch in which this marker was written. */
+export const acknowledgedMarker = /* @__PURE__ */ new Marker('(acknowledged)', ['term', 'index', 'notedIn']);
+
+/**
+ * The log position at which a member joined, keyed by that member's id. A leader sends the same encoding to let a
+ * member rejoin.
+ */
+export const joinMarker = (id: NodeId): Marker<'term' | 'index'> =>
+  new Marker(id, ['term', 'index'], { prefix: 'joined ' });

@@ -1,0 +1,115 @@
+import { decodeContext, emptyContext, encodeContext, type CausalContext } from '../../../base/clock/context.js';
+import type { NodeId } from '../../../base/core/node-id.js';
+import { decodeDelta } from '../delta-codec.js';
+import { isEmpty } from '../events.js';
+import type { Delta } from '../store.js';
+import { EarlyDeltas, MAX_EARLY_BYTES } from './early-deltas.js';
+import type { MergeMessage, MergeStatement, TransferPart } from './messages.js';
+import type { MergeNode } from './protocol.js';
+import { IncomingTransfers } from './transfers.js';
+
+/** Merges the changes of peers in causal order, and fetches missing dependencies. */
+export class DeltaCatchUp {
+  readonly #node: MergeNode;
+  readonly #merge: (deltas: readonly Delta[]) => boolean;
+  readonly #early: EarlyDeltas;
+  readonly #incoming: IncomingTransfers;
+
+  /** @param merge - merges deltas as one change, and returns whether anything was new */
+  constructor(node: MergeNode, merge: (deltas: readonly Delta[]) => boolean) {
+    this.#node = node;
+    this.#merge = merge;
+    this.#early = new EarlyDeltas(node.store);
+    this.#incoming = new IncomingTransfers(node.maxIncomingBytes);
+  }
+
+  /** Handles a received delta. Older versions send no dependencies, so their deltas are merged immediately. */
+  onDelta(from: NodeId, { delta, rest, after }: MergeStatement & { readonly type: 'delta' }, now: number): void {
+    if (after !== undefined) return this.#mergeOrBuffer(from, decodeContext(after), delta, now);
+    this.#mergeAndRelease([decodeDelta(delta)]);
+    this.askLegacyPeer(from, rest === null ? emptyContext() : decodeContext(rest), now, true);
+  }
+
+  /** Handles a received part of a transfer. */
+  onPart(from: NodeId, part: TransferPart & Pick<MergeMessage, 'phase'>, now: number): void {
+    const state = this.#node.state;
+    const after = decodeContext(part.after);
+    const deltas = this.#incoming.add(from, part);
+    if (deltas === null) return;
+    const dropped = this.#incoming.dropIfFull();
+    if (dropped !== undefined) this.#node.outputAtOnce({ type: 'dropped', peer: dropped });
+    if (!part.isLast && dropped !== from) {
+      state.catchingUp = { from, until: now + this.#node.compareEveryMs };
+      return this.fetch(from);
+    }
+    // The transfer may be meant for an earlier run of this replica, which had more events.
+    const isCaughtUp = part.isLast && isEmpty(this.#node.store.lackingOf(after));
+    if (isCaughtUp) this.#mergeAndRelease(deltas.map(decodeDelta));
+    this.#node.outputAtOnce({ type: 'compared', peer: from, phase: part.phase, events: after, isCaughtUp });
+    if (state.catchingUp?.from === from) state.catchingUp = null;
+    this.#fetchDependencies(now);
+  }
+
+  /** Schedules a fetch from a peer that has events that this replica lacks. */
+  fetchLacking(from: NodeId, lacking: CausalContext, now: number): void {
+    this.#early.add(from, lacking, null);
+    this.#fetchDependencies(now);
+  }
+
+  /** Requests missing events from a peer on an older version. Asks one peer at a time, until that peer times out. */
+  askLegacyPeer(from: NodeId, events: CausalContext, now: number, isAnswer: boolean): void {
+    const state = this.#node.state;
+    const { catchingUp } = state;
+    const isContinuation = isAnswer && catchingUp?.from === from;
+    if (catchingUp !== null && catchingUp.until > now && !isContinuation) return;
+    const lacking = this.#node.store.lackingOf(events);
+    state.catchingUp = isEmpty(lacking) ? null : { from, until: now + this.#node.compareEveryMs };
+    if (state.catchingUp !== null) this.#node.send(from, { type: 'ask', events: encodeContext(lacking) });
+  }
+
+  /** Called once per comparison interval. Retries stalled transfers. */
+  tick(now: number): void {
+    for (const stalledPeer of this.#incoming.tick(this.#node.compareEveryMs)) this.fetch(stalledPeer);
+    this.#fetchDependencies(now);
+  }
+
+  /** Drops the buffered deltas. */
+  clearEarly(): void {
+    this.#early.clear();
+  }
+
+  /** Drops the buffered deltas and the transfers in flight. */
+  clear(): void {
+    this.#early.clear();
+    this.#incoming.clear();
+  }
+
+  /** Merges a delta if its dependencies are met. Otherwise buffers it and fetches them. */
+  #mergeOrBuffer(from: NodeId, after: CausalContext, bytes: Uint8Array, now: number): void {
+    const delta = decodeDelta(bytes);
+    if (isEmpty(this.#node.store.lackingOf(after))) return this.#mergeAndRelease([delta]);
+    this.#early.add(from, after, bytes.length <= MAX_EARLY_BYTES ? delta : null);
+    this.#fetchDependencies(now);
+  }
+
+  /** Fetches the dependencies of buffered deltas. Asks one peer at a time, until that peer times out. */
+  #fetchDependencies(now: number): void {
+    const state = this.#node.state;
+    if (state.catchingUp !== null && state.catchingUp.until > now) return;
+    const from = this.#early.takePeerToAsk();
+    if (from === undefined) return;
+    if (this.#incoming.isPaused(from)) return this.#fetchDependencies(now);
+    state.catchingUp = { from, until: now + this.#node.compareEveryMs };
+    this.fetch(from);
+  }
+
+  /** Asks a peer for all missing events. The answer also shows which of this replica's events the peer has. */
+  fetch(from: NodeId): void {
+    const next = this.#incoming.nextOf(from);
+    this.#node.send(from, { type: 'fetch', context: encodeContext(this.#node.store.context), ...(next && { next }) });
+  }
+
+  #mergeAndRelease(deltas: readonly Delta[]): void {
+    if (this.#merge(deltas)) this.#early.release((delta) => this.#merge([delta]));
+  }
+}

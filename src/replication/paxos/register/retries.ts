@@ -1,0 +1,99 @@
+import type { NodeId } from '../../../base/core/node-id.js';
+import { nextRandom } from '../../../base/core/random.js';
+import { backOffMs, exponentialMs } from '../../../base/waiting/index.js';
+import { compareBallots } from '../ballot.js';
+import type { Change } from './changes.js';
+import { send, type Context } from './context.js';
+import type { Refusal } from './messages.js';
+import { prepare, roundOf } from './proposer.js';
+import { endRound, abandon, isProposed, RETRY_PREFIX, retryTimer, type Round } from './round.js';
+import { observe } from './state.js';
+
+/** The maximum number of times that the back-off doubles. */
+const MAX_DOUBLINGS = 6;
+
+/**
+ * Handles a refusal: an acceptor has promised a higher ballot. Unless a quorum still agrees, the round restarts above
+ * that ballot. It restarts with phase 1, because another proposer may have changed the value. A random back-off keeps
+ * two proposers from preempting each other forever.
+ */
+export function handleRefused(context: Context, _from: NodeId, refusal: Refusal): void {
+  const { state, options, now } = context;
+  const round = roundOf(context, refusal);
+  observe(state, refusal.promised);
+  const timer = retryTimer(refusal.key);
+  if (round === undefined || state.timers[timer] !== undefined) return;
+  if (isLatePrepare(round, refusal)) return;
+  const backOff = { backoffMs: options.backoffMs, maxBackoffMs: exponentialMs(options.backoffMs, MAX_DOUBLINGS) };
+  const delayMs = backOffMs(backOff, ++round.refusals, () => nextRandom(state.random));
+  // Round up to whole milliseconds, so that rounds that were refused together are retried in batches.
+  state.timers[timer] = Math.ceil(now + delayMs);
+}
+
+/**
+ * Whether the acceptor refused a late prepare because it has already accepted this round's proposal. Any other ballot
+ * of this node does block the round: removing another register can raise the acceptor's `floor` to such a ballot.
+ */
+function isLatePrepare({ question }: Round, { promised }: Refusal): boolean {
+  return question?.type === 'accept' && compareBallots(promised, question.item.next) === 0;
+}
+
+/** Restarts the refused rounds whose back-off has ended. */
+export function retry(context: Context): void {
+  const { state, now } = context;
+  for (const [name, at] of Object.entries(state.timers)) {
+    if (!name.startsWith(RETRY_PREFIX) || at > now) continue;
+    const key = name.slice(RETRY_PREFIX.length);
+    delete state.timers[name];
+    prepare(context, key, state.rounds[key]!);
+  }
+}
+
+/** Resends requests that have been unanswered for a full `repeatMs`, and times out overdue changes. */
+export function resendPending(context: Context): void {
+  const { state, options, now } = context;
+  state.timers.repeat = Infinity;
+  for (const [key, round] of Object.entries(state.rounds)) {
+    if (expire(context, key, round)) continue;
+    if (round.isOld) resendRequest(context, round);
+    round.isOld = true;
+  }
+  if (Object.keys(state.rounds).length > 0) state.timers.repeat = now + options.repeatMs;
+}
+
+function resendRequest(context: Context, { question, votes }: Round): void {
+  if (question === null) return;
+  for (const member of context.options.members) {
+    if (votes[member] === undefined) send(context, member, question.type, question.item);
+  }
+}
+
+/**
+ * Times out the overdue changes, and returns whether the whole round has ended. Changes that were never proposed are
+ * removed, so that they cannot take effect. Proposed changes stay in their batch, which may have been accepted whole.
+ */
+function expire(context: Context, key: string, round: Round): boolean {
+  const { now } = context;
+  const isLate = ({ deadline }: Change): boolean => deadline <= now;
+  const { batch, queue } = round;
+  const wasProposed = isProposed(round);
+  for (const change of [...queue, ...batch].filter(isLate)) {
+    abandon(context, change, 'timeout', wasProposed && batch.includes(change));
+  }
+  retainChanges(context, round, 'queue', (change) => !isLate(change));
+  if (!wasProposed) retainChanges(context, round, 'batch', (change) => !isLate(change));
+  if (!round.batch.every(isLate)) return false;
+  endRound(context, key, round); // also for a round that never started, which is removed if its queue is empty
+  return true;
+}
+
+function retainChanges(
+  { state }: Context,
+  round: Round,
+  list: 'queue' | 'batch',
+  shouldKeep: (change: Change) => boolean,
+): void {
+  const { length } = round[list];
+  round[list] = round[list].filter(shouldKeep);
+  state.pending -= length - round[list].length;
+}

@@ -1,0 +1,89 @@
+import type { Cancel, Clock } from '../../base/core/clock.js';
+import { OverloadedError } from '../../base/core/errors.js';
+import type { NodeId } from '../../base/core/node-id.js';
+import { deferred, unlessAborted, type Deferred } from '../../base/waiting/index.js';
+import type { ReplicatedLog } from '../log/replicated-log.js';
+
+/** Members whose transport announces this feature answer a {@link LeaderPoll}. */
+export const LEADER_POLL_FEATURE = 'leader-news';
+
+/** A long poll, which a member answers once the leader differs from `$leader`. */
+export interface LeaderPoll {
+  readonly $leader: NodeId | null;
+}
+
+/**
+ * The response to a {@link LeaderPoll}. `null` means that no new leader is known yet, and the client should poll again.
+ */
+export interface LeaderPollReply {
+  readonly leader: NodeId | null;
+}
+
+/** The maximum duration of a poll, in milliseconds, so that the polls of dead clients expire. */
+export const LEADER_POLL_MS = 30_000;
+
+/** Whether an untrusted request is a {@link LeaderPoll}. */
+export function isLeaderPoll(body: unknown): body is LeaderPoll {
+  const { $leader } = Object(body) as Partial<Record<'$leader', unknown>>;
+  return $leader === null || typeof $leader === 'string';
+}
+
+/**
+ * Answers the clients' long polls for a new leader. Names a leader only after a linearizable read, so that a stale
+ * member never redirects clients to a former leader. All polls share one read and one timer.
+ */
+export class LeaderNotifier {
+  readonly #log: Pick<ReplicatedLog, 'read' | 'status'>;
+  readonly #clock: Clock;
+  readonly #maxWaiting: number;
+  #waiting = 0;
+  /** Resolves with `true` when the leader changes, and with `false` when the polls time out. */
+  #change: Deferred<boolean> | null = null;
+  #cancelTimer: Cancel = () => {};
+  #read: Promise<void> | null = null;
+
+  /** @param maxWaiting - the maximum number of waiting polls; must leave capacity for other requests */
+  constructor(log: Pick<ReplicatedLog, 'read' | 'status'>, clock: Clock, maxWaiting: number) {
+    this.#log = log;
+    this.#clock = clock;
+    this.#maxWaiting = maxWaiting;
+  }
+
+  /**
+   * Resolves with the leader once it differs from the client's, or with `null` after the timeout.
+   * @throws OverloadedError, any error of the log's `read`, or the signal's reason
+   */
+  async answer({ $leader: known }: LeaderPoll, signal?: AbortSignal): Promise<LeaderPollReply> {
+    for (;;) {
+      const { leader } = this.#log.status();
+      if (leader === null || leader === known) {
+        if (!(await this.#waitForChange(signal))) return { leader: null };
+        continue;
+      }
+      await (this.#read ??= this.#log.read().finally(() => (this.#read = null)));
+      if (this.#log.status().leader === leader) return { leader };
+    }
+  }
+
+  async #waitForChange(signal: AbortSignal | undefined): Promise<boolean> {
+    if (this.#waiting >= this.#maxWaiting) throw new OverloadedError('pending leader lookups', this.#maxWaiting);
+    if (this.#change === null) this.#cancelTimer = this.#clock.after(LEADER_POLL_MS, () => this.#release(false));
+    this.#waiting++;
+    try {
+      return await unlessAborted((this.#change ??= deferred<boolean>()).promise, signal);
+    } finally {
+      if (--this.#waiting === 0) this.#release(false);
+    }
+  }
+
+  /** To be called when the leader changes. */
+  leaderChanged(): void {
+    this.#release(true);
+  }
+
+  #release(hasChanged: boolean): void {
+    this.#cancelTimer();
+    this.#change?.resolve(hasChanged);
+    this.#change = null;
+  }
+}

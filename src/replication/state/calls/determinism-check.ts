@@ -1,0 +1,61 @@
+import { messagePackCodec } from '../../../base/codec/messagepack.js';
+import { equalBytes } from '../../../base/core/bytes.js';
+import { QuorateError } from '../../../base/core/errors.js';
+import type { CallResult } from '../call-result.js';
+import type { StateCall } from '../command.js';
+import type { Store, Warn } from '../store.js';
+import type { CommandEffects } from './comparison.js';
+import { takeUsedGlobal } from './log-platform.js';
+
+/** How many calls of each command are run twice. Mistakes show up early, and later calls have no overhead. */
+const CHECKED_RUNS = 100;
+
+const codec = /* @__PURE__ */ messagePackCodec();
+
+/** Detects non-determinism by running the first calls of each command twice, and comparing their effects. */
+export class DeterminismCheck {
+  readonly #warn: Warn;
+  readonly #effects: CommandEffects;
+  /** How often each command was run twice. */
+  readonly #checked = new Map<string, number>();
+
+  /** @param effects - records the effects of the checked commands */
+  constructor(warn: Warn, effects: CommandEffects) {
+    this.#warn = warn;
+    this.#effects = effects;
+  }
+
+  /** Like `Store.run`, with the determinism check. */
+  run(store: Store, call: StateCall, index: number, time: number): CallResult {
+    const { name } = call;
+    const checked = this.#checked.get(name) ?? 0;
+    if (checked >= CHECKED_RUNS) return store.run(call, index, time);
+    this.#checked.set(name, checked + 1);
+    takeUsedGlobal();
+    const first = effectOf(store, store.run(call, index, time));
+    store.changes.takeBack();
+    const result = store.run(call, index, time);
+    const [used, second] = [takeUsedGlobal(), effectOf(store, result)];
+    this.#effects.record(index, name, second);
+    if (used !== null) {
+      const remedy = 'use context.time or context.random()';
+      this.#warnOf(name, `${name} calls ${used}, which was replaced by the log's time or random numbers; ${remedy}`);
+    } else if (!equalBytes(first, second)) {
+      const why = 'so members will differ; make it depend only on the state, its arguments and its context';
+      this.#warnOf(name, `${name} had a different effect when it ran a second time, ${why}`);
+    }
+    return result;
+  }
+
+  /** Warns, and stops checking this command. */
+  #warnOf(name: string, message: string): void {
+    this.#checked.set(name, CHECKED_RUNS);
+    this.#warn(new QuorateError('not-deterministic', message));
+  }
+}
+
+/** Encodes the result and changes of the last command, using only data that survives a snapshot. */
+function effectOf(store: Store, result: CallResult): Uint8Array {
+  const collections = store.collections.filter(({ name }) => !name.startsWith('$')).map(({ collection }) => collection);
+  return codec.encode([result ?? null, store.changes.effects(collections)]);
+}

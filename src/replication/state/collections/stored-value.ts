@@ -1,0 +1,29 @@
+import { isBytes } from '../../../base/core/bytes.js';
+import { seal } from '../seal.js';
+
+/** Small byte values are allocated from slabs of this size. Larger slabs would keep more replaced values in memory. */
+const SLAB_BYTES = 1024;
+
+/** Engines keep arrays up to this size in their heap, where they cost next to nothing. */
+const HEAP_BYTES = 64;
+
+let slab = /* @__PURE__ */ new Uint8Array(0);
+let used = 0;
+
+/**
+ * Copies a value for storage in a collection, like `seal`. Small byte arrays share a slab, since a separate buffer
+ * costs a microsecond and 300 extra bytes. Only stored values use the slabs: callers may transfer buffers that they
+ * receive, and long-lived values would keep short-lived data in memory.
+ *
+ * @throws NotEncodableError for what is not plain data
+ */
+export function copyForStorage<V>(value: V): V {
+  if (!isBytes(value) || value.length <= HEAP_BYTES || value.length > SLAB_BYTES / 2) return seal(value);
+  if (used + value.length > slab.length) {
+    slab = new Uint8Array(SLAB_BYTES);
+    used = 0;
+  }
+  const copy = slab.subarray(used, (used += value.length));
+  copy.set(value);
+  return copy as V & Uint8Array;
+}

@@ -1,0 +1,53 @@
+import { equalBytes, isBytes } from '../../base/core/bytes.js';
+import { copyForStorage } from './collections/stored-value.js';
+import { copyOf } from './seal.js';
+
+/** A collection whose byte values are copied on read. A position is a map key, or a sequence number in a queue. */
+export interface ValueOwner<Place = unknown, V = unknown> {
+  storedAt(place: Place): V | undefined;
+  /** Stores new sealed values, and records the changes. Order and expiry are preserved. */
+  replace(values: ReadonlyMap<Place, V>): void;
+}
+
+interface ValueCopy {
+  readonly owner: ValueOwner;
+  readonly position: unknown;
+  readonly copy: unknown;
+}
+
+/**
+ * Copies the values with byte arrays that one command reads, so that rollback and open snapshots keep the original
+ * bytes. In-place changes to the copies are written back when the command ends.
+ */
+export class CopyOnRead {
+  /** Keyed by the stored value. */
+  readonly #copies = new Map<object, ValueCopy>();
+
+  /** Returns the same copy on each read, so that the command sees its own changes. */
+  read<V extends object>(stored: V, owner: ValueOwner, position: unknown): V {
+    if (!this.#copies.has(stored)) {
+      const stablePosition = Array.isArray(position) ? copyOf(position) : position; // the command may reuse its tuple
+      this.#copies.set(stored, { owner, position: stablePosition, copy: copyOf(stored) });
+    }
+    return this.#copies.get(stored)!.copy as V;
+  }
+
+  /** Stores the changed copies, except where the command has replaced or removed the value. Returns whether there were any. */
+  writeBack(): boolean {
+    const changed = new Map<ValueOwner, Map<unknown, unknown>>();
+    for (const [stored, { owner, position, copy }] of this.#copies) {
+      if (owner.storedAt(position) !== stored || !isChanged(stored, copy)) continue;
+      if (!changed.has(owner)) changed.set(owner, new Map());
+      changed.get(owner)!.set(position, copyForStorage(copy));
+    }
+    for (const [owner, values] of changed) owner.replace(values);
+    return changed.size > 0;
+  }
+}
+
+/** Whether a copy was modified. Only byte arrays can change, since everything else is frozen. */
+function isChanged(stored: unknown, copy: unknown): boolean {
+  if (typeof stored !== 'object' || stored === null) return false;
+  if (isBytes(copy)) return copy.length > 0 && !equalBytes(stored as Uint8Array, copy); // a transferred buffer is empty
+  return Object.entries(stored).some(([key, part]) => isChanged(part, (copy as Record<string, unknown>)[key]));
+}

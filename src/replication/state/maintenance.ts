@@ -1,0 +1,220 @@
+import type { Cancel } from '../../base/core/clock.js';
+import { QuorateError } from '../../base/core/errors.js';
+import type { NodeId } from '../../base/core/node-id.js';
+import { logIn, reporter, warn, type Report } from '../../base/core/report.js';
+import { isRoutine } from '../../io/driver/node-events.js';
+import type { MemberProblem } from '../log/problems.js';
+import { EffectComparison } from './calls/comparison.js';
+import type { CheckedSettings } from './client.js';
+import { ClockCheck } from './clock-check.js';
+import { CommandService } from './command-service.js';
+import { every } from './every.js';
+import { Housekeeping } from './housekeeping.js';
+import type { ReplicaParts } from './log-replica.js';
+import { Peers } from './peers.js';
+import type { ReplicaNode } from './replica.js';
+import { RollbackGuard } from './rollback-guard.js';
+import { EFFECTS, TIME_OF_DAY } from './service.js';
+import type { Warn } from './store.js';
+import { finishChangeover, type Changeover } from './updates/changeover.js';
+import { Dispatcher } from './updates/dispatcher.js';
+import { LogKind } from './updates/log-kind.js';
+import { Versions } from './versions.js';
+import { READ, type ReadAnswer } from './watches/protocol.js';
+
+/** Options of {@link ReplicaMaintenance}. */
+export interface MaintenanceOptions {
+  readonly warn: Warn | undefined;
+  /** Sends a command to the leader, without retries. */
+  readonly propose: (command: Uint8Array) => Promise<unknown>;
+  /** Called when this member has no housekeeping left to propose. */
+  readonly done: () => Promise<void>;
+}
+
+/**
+ * How often a member asks whether a rollback is in progress, and how long it waits for each answer, in milliseconds.
+ */
+const POLL_MS = 1000;
+
+/**
+ * A member's duties in the cluster: proposes commands, announces its program, compares clocks, and reports problems.
+ */
+export class ReplicaMaintenance {
+  readonly peers: Peers;
+  readonly versions: Versions;
+  readonly dispatcher: Dispatcher;
+  readonly commands: CommandService;
+  readonly #kind: LogKind;
+  /** Resolves when a snapshot covers the entries before the last changeover; `null` if no such snapshot is pending. */
+  #changingOver: Promise<void> | null = null;
+  readonly #settings: CheckedSettings;
+  readonly #parts: ReplicaParts<ReplicaNode>;
+  readonly #report: Report;
+  readonly #housekeeping: Housekeeping;
+  readonly #clocks: ClockCheck;
+  readonly #rollback: RollbackGuard | undefined;
+  readonly #stopPolling: Cancel | undefined;
+  readonly #comparison: EffectComparison | undefined;
+  /** The values from the last check for changed programs. */
+  #seen: readonly unknown[] = [];
+  /** The problems that were already reported. */
+  readonly #reported = new Set<string>();
+
+  constructor(
+    settings: CheckedSettings,
+    parts: ReplicaParts<ReplicaNode>,
+    { warn, propose, done }: MaintenanceOptions,
+  ) {
+    const { clock, state: definition } = (this.#settings = settings);
+    const { node: log, machine, transport, requests, wantsCalls, revertTo } = (this.#parts = parts);
+    const { id } = transport;
+    const report = (this.#report = reporter({ clock, ...settings.reporting }, 'a background task of a replica failed'));
+    const peers = (this.peers = new Peers(log, transport, requests));
+    const kind = (this.#kind = new LogKind(machine, peers, wantsCalls));
+    const rollback = (this.#rollback = definition.revert && revertTo === undefined ? this.#newRollback() : undefined);
+    this.#stopPolling = rollback && every(clock, POLL_MS, () => rollback.check());
+    const versions = (this.versions = new Versions({ id, definition, machine, kind, revertTo, peers, rollback }));
+    const others = (): NodeId[] => peers.others;
+    const asking = (body: string) => (member: NodeId) => peers.ask(member, body);
+    this.#clocks = new ClockCheck({
+      id,
+      clock,
+      time: machine.time,
+      others,
+      timeOf: asking(TIME_OF_DAY),
+      reachQuorum: () => log.read(),
+    });
+    this.#comparison =
+      warn && new EffectComparison({ effects: machine.effects, clock, warn, others, effectsOf: asking(EFFECTS) });
+    const shared = { log, machine, versions, kind, peers, clock, report, confirmTime: () => this.#clocks.confirm() };
+    this.dispatcher = new Dispatcher({
+      ...shared,
+      migrated: (from, to) =>
+        logIn(settings.reporting)?.('info', `the state was ${to > from ? 'migrated' : 'reverted'}`, { from, to }),
+      migrationFailed: (message) => this.#migrationFailed(message),
+    });
+    this.commands = new CommandService({ ...shared, dispatcher: this.dispatcher });
+    this.#housekeeping = new Housekeeping({ ...shared, commands: this.commands, propose, done });
+  }
+
+  #newRollback(): RollbackGuard {
+    return new RollbackGuard({
+      clock: this.#settings.clock,
+      catchUp: () => this.#parts.node.read(),
+      isWanted: () => this.versions.isRollbackWanted,
+      voters: () => this.peers.voters,
+      poll: async () => {
+        const { others } = this.peers;
+        const answers = await Promise.all(others.map((member) => this.#runsAnnounced(member).catch(() => false)));
+        return others.filter((_, at) => answers[at]);
+      },
+      changed: () => this.clusterChanged(),
+    });
+  }
+
+  /**
+   * Asks a member whether it still wants the version that it announced. The answer of quorate 0.2 only shows that the
+   * member is running.
+   */
+  async #runsAnnounced(member: NodeId): Promise<boolean> {
+    const answer = (await this.peers.ask(member, READ, { timeoutMs: POLL_MS })) as ReadAnswer;
+    return answer === null || answer.wanted === this.#parts.machine.programs.factsOf(member)?.wanted;
+  }
+
+  /** The problems found by comparing the members' clocks, versions and states. */
+  get problems(): MemberProblem[] {
+    return [
+      ...this.#clocks.problems,
+      ...this.versions.problems,
+      ...this.#kind.problems,
+      ...(this.#comparison?.problems ?? []),
+    ];
+  }
+
+  /** The log format that a restart would replay. */
+  get replicates(): 'updates' | 'calls' {
+    const { contents, changeover } = this.#parts.machine;
+    const isChanging = this.#changingOver !== null || changeover?.needsSnapshot === true;
+    return (contents.chain === null) === isChanging ? 'updates' : 'calls';
+  }
+
+  /** To be called when the member opens, and when the leader or the members change. */
+  clusterChanged(): void {
+    const { leader } = this.peers;
+    this.peers.refresh();
+    if (this.peers.leader === leader) this.dispatcher.reconcile();
+    else this.dispatcher.leaderChanged();
+    void this.#housekeeping.run();
+    if (this.peers.leader !== null) void this.#rollback?.check();
+  }
+
+  /** Call it after entries are applied. */
+  applied(): void {
+    const { programs, chain } = this.#parts.machine.contents;
+    const [seen, current] = [this.#seen, [programs, programs.announcements, chain, chain?.version]];
+    this.dispatcher.applied();
+    if (current.every((value, at) => value === seen[at])) return;
+    this.#seen = current;
+    queueMicrotask(() => this.#programsChanged());
+  }
+
+  #programsChanged(): void {
+    const { machine } = this.#parts;
+    const { changeover } = machine;
+    machine.changeover = null;
+    if (changeover !== null) void this.#finish(changeover);
+    this.clusterChanged();
+    if (this.versions.isAnnounced) this.#reportProblems();
+  }
+
+  async #finish(changeover: Changeover): Promise<void> {
+    const finished = finishChangeover(changeover, this.#parts.node, this.#settings.clock).catch(this.#reportFailure);
+    if (changeover.needsSnapshot) this.#changingOver = finished;
+    await finished;
+    if (this.#changingOver === finished) this.#changingOver = null;
+    this.#programsChanged(); // there is a checksum to announce, and to compare
+  }
+
+  #migrationFailed(message: string): void {
+    this.versions.recordFailure(message);
+    queueMicrotask(() => this.#programsChanged());
+  }
+
+  #reportProblems(): void {
+    const { versions } = this;
+    const isNew = (text: string): boolean => !this.#reported.has(text) && this.#reported.add(text).has(text);
+    for (const { reason, message, remedy } of [...versions.problems, ...this.#kind.problems]) {
+      const code = reason === 'state-differs' ? 'not-deterministic' : versions.differenceCode;
+      if (isNew(message)) this.#report(new QuorateError(code, `${message}; ${remedy}`));
+    }
+    if (versions.data !== versions.program) return;
+    for (const { name, kind } of this.#parts.machine.contents.store.foreign) {
+      const problem = `the state has data in the ${kind} ${name}, which this program does not declare`;
+      const remedy =
+        'the data is kept: check that this is not the directory of another state, then declare the collection, or move the data in a migration';
+      if (isNew(problem)) warn(this.#settings.reporting, 'unknown-collection', `${problem}; ${remedy}`);
+    }
+  }
+
+  /** Takes a snapshot, so that the next start, which may run another release, replays as few calls as possible. */
+  async prepareRestart(): Promise<void> {
+    const { machine, node } = this.#parts;
+    await this.#changingOver;
+    if (machine.contents.chain === null && machine.contents.store.canRedo && machine.hasRunCalls)
+      await node.snapshot().catch(this.#reportFailure);
+  }
+
+  readonly #reportFailure = (error: unknown): void => void (isRoutine(error) || this.#report(error));
+
+  /** Stops housekeeping and rollback polling. The member still serves requests. */
+  stop(): void {
+    this.#housekeeping.close();
+    this.#stopPolling?.();
+  }
+
+  close(): void {
+    this.stop();
+    this.#comparison?.close();
+    this.#clocks.close();
+  }
+}

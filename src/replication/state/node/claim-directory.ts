@@ -1,0 +1,70 @@
+import { writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { readTextFile } from '../../../base/config/node/text-file.js';
+import { JournalError } from '../../../io/storage/file/errors.js';
+import type { FileJournal } from '../../../io/storage/file/file-journal.js';
+import { openFailure } from '../../../io/storage/file/system-failure.js';
+import { describeGroup, isPartGroup, type PartGroup } from '../cluster/groups.js';
+
+/**
+ * The file that names the part that created a directory. Old and restored directories lack it; then only their groups
+ * are compared.
+ */
+const LABEL_NAME = 'part.json';
+
+/** The part of each default group. */
+const DEFAULT_GROUPS = /* @__PURE__ */ new Map([
+  ['raft', 'state'],
+  ['store', 'store'],
+  ['jobs', 'jobs'],
+  ['streams', 'streams'],
+  ['quorate-app', 'app'],
+]);
+
+/**
+ * Labels a new directory, and refuses a directory of another part or group. Further groups beside the member's own are
+ * allowed, since a program may share `member.journal`.
+ *
+ * @throws JournalError with code `journal-mismatch`
+ */
+export async function claimDirectory(journal: FileJournal, expected: PartGroup): Promise<void> {
+  const { directory } = journal;
+  const groups = journal.groupsWithData();
+  if (groups.length === 0) return writeLabel(directory, expected);
+  const label = await readLabel(directory);
+  if (label?.group === expected.group ? label.part === expected.part : groups.includes(expected.group)) return;
+  if (isNewGroupName(expected, groups, label)) return; // the node warns that it starts empty
+  const found = groups.map((group) => (group === label?.group ? describeGroup(label) : `the group ${group}`));
+  const remedy = [expected.part, label?.part].includes('app')
+    ? 'openApp cannot share a directory with another opener: open it as before, or use an empty directory'
+    : 'Check the directory and the option group (--group); a new part needs an empty directory';
+  const message = `${directory} holds ${found.join(' and ')}, but was opened for ${describeGroup(expected)}. Nothing was changed. ${remedy}`;
+  throw new JournalError('journal-mismatch', message, { path: directory });
+}
+
+/**
+ * Whether the user chose a new group name, and the directory shows no sign of another part. Two groups cannot share
+ * stream files.
+ */
+function isNewGroupName({ part, group }: PartGroup, stored: readonly string[], label: PartGroup | null): boolean {
+  if (DEFAULT_GROUPS.has(group) || part === 'streams' || part === 'app') return false;
+  return label === null ? stored.every((name) => (DEFAULT_GROUPS.get(name) ?? part) === part) : label.part === part;
+}
+
+/** Does not fsync: a label damaged by a power failure counts as missing. */
+async function writeLabel(directory: string, label: PartGroup): Promise<void> {
+  try {
+    await writeFile(join(directory, LABEL_NAME), `${JSON.stringify(label)}\n`, { mode: 0o600 });
+  } catch (error) {
+    throw openFailure(directory, error);
+  }
+}
+
+async function readLabel(directory: string): Promise<PartGroup | null> {
+  try {
+    const label: unknown = JSON.parse(await readTextFile(join(directory, LABEL_NAME)));
+    return isPartGroup(label) ? label : null;
+  } catch {
+    return null;
+  }
+}

@@ -1,0 +1,73 @@
+import type { Clock } from '../../base/core/clock.js';
+import type { NodeId } from '../../base/core/node-id.js';
+
+/** The dependencies of a {@link RollbackGuard}. */
+export interface RollbackGuardOptions {
+  readonly clock: Clock;
+  /** Resolves when this member has applied all committed entries. */
+  readonly catchUp: () => Promise<unknown>;
+  /** Whether most voters have announced an older version than that of the data. */
+  readonly isWanted: () => boolean;
+  readonly voters?: () => readonly NodeId[];
+  /** Asks the other members, and resolves with those that still run the version that they announced. */
+  readonly poll: () => Promise<readonly NodeId[]>;
+  /** Called when {@link RollbackGuard.isRefused} or {@link RollbackGuard.confirmed} may have changed. */
+  readonly changed: () => void;
+}
+
+/** How long the answers of a poll count, from its start, in milliseconds. */
+const FRESH_MS = 3000;
+
+/**
+ * Decides whether a member without the option `revertTo` may run `revert`, which discards data. It may if a majority
+ * was downgraded while this member was running, and still confirms that. A member that starts among older members is
+ * part of an upgrade, not a rollback. Nor is it a rollback if older members become the majority through a membership
+ * change.
+ */
+export class RollbackGuard {
+  readonly #options: RollbackGuardOptions;
+  #hasCaughtUp = false;
+  /** Whether this member has run while no majority of the current voters wanted an older version. */
+  #ranBefore = false;
+  #voters = '';
+  #answers: { readonly members: readonly NodeId[]; readonly until: number } | null = null;
+  #isChecking = false;
+
+  constructor(options: RollbackGuardOptions) {
+    this.#options = options;
+  }
+
+  /** Whether the majority has been older ever since this member started, or the voters changed. */
+  get isRefused(): boolean {
+    return this.#hasCaughtUp && !this.#ranBefore;
+  }
+
+  /** The members whose announcements count for a `revert` now. */
+  get confirmed(): readonly NodeId[] {
+    return this.#answers !== null && this.#options.clock.now() < this.#answers.until ? this.#answers.members : [];
+  }
+
+  /** Re-evaluates the decision. Call it periodically, and when the leader or a program changes. */
+  async check(): Promise<void> {
+    if (this.#isChecking) return;
+    this.#isChecking = true;
+    if (await this.#evaluate().catch(() => false)) this.#options.changed(); // without a leader, the next check retries
+    this.#isChecking = false;
+  }
+
+  /** Returns whether the decision may have changed. */
+  async #evaluate(): Promise<boolean> {
+    const { clock, catchUp, isWanted, poll } = this.#options;
+    const wasRefused = this.isRefused;
+    if (!this.#hasCaughtUp) await catchUp();
+    this.#hasCaughtUp = true;
+    const voters = [...(this.#options.voters?.() ?? [])].sort().join(' ');
+    if (voters !== this.#voters) this.#ranBefore = false;
+    this.#voters = voters;
+    this.#ranBefore ||= !isWanted();
+    if (this.isRefused || !isWanted()) return this.isRefused !== wasRefused;
+    const until = clock.now() + FRESH_MS;
+    this.#answers = { members: await poll(), until };
+    return true;
+  }
+}

@@ -1,0 +1,136 @@
+import { QuorateError } from '../../base/core/errors.js';
+import type { Collection } from './collections/collection.js';
+import { ExpiredEntries } from './collections/expired.js';
+import { timeOfExpiry, type Expiries, type Expiry } from './collections/expiry.js';
+import { isBefore, type StateKey } from './collections/keys.js';
+import type { MapCollection } from './collections/map-collection.js';
+import { SCHEDULE } from './collections/schedule.js';
+import type { ExpirySlot, Timetable } from './collections/timetable.js';
+import type { StateCall } from './command.js';
+import type { CommandContext } from './context.js';
+
+/** A scheduled call that is due. */
+export interface DueCall extends StateCall {
+  readonly id: string;
+  /** Reschedules the call to run after `ms`. */
+  readonly postpone: (ms: number) => void;
+}
+
+/** The parts of the state that a {@link StateScheduler} uses. */
+export interface StateSchedulerOptions {
+  /** Returns a built-in collection, and creates it if needed. */
+  readonly collection: (name: string, kind: string) => Collection;
+  readonly timetable: Timetable;
+  readonly context: CommandContext;
+  readonly hasCommand: (name: string) => boolean;
+}
+
+/**
+ * Tracks entry expiries and scheduled commands. Both are stored in collections of the state, so they are rolled back,
+ * replicated and restored like user data.
+ */
+export class StateScheduler {
+  /** Whether the log format supports expiries and schedules. A log of calls does not. */
+  isAvailable = false;
+  /** Set during a migration, so that rewriting an entry keeps its expiry. */
+  keepsExpiries = false;
+  readonly #options: StateSchedulerOptions;
+  readonly #timetable: Timetable;
+  /** Entries with an earlier slot are hidden from the running function. A new array for each run; `null` if none is hidden. */
+  #horizon: ExpirySlot | null = null;
+  #command = 0;
+  #count = 0;
+
+  constructor(options: StateSchedulerOptions) {
+    this.#options = options;
+    this.#timetable = options.timetable;
+  }
+
+  /** The earliest expiry or scheduled call; `undefined` if there is none. */
+  get next(): ExpirySlot | undefined {
+    return this.#timetable.firstKey;
+  }
+
+  /** The next scheduled call. */
+  get nextCall(): ExpirySlot | undefined {
+    return this.#timetable.firstCall;
+  }
+
+  /** The number of pending expiries and scheduled calls. */
+  get size(): number {
+    return this.#timetable.size;
+  }
+
+  /**
+   * Hides the entries that have expired by a time from the next function, so that it need not wait for their deletion.
+   * Entries that expire after the next scheduled call stay until that call has run.
+   */
+  hideExpired(time: number): void {
+    const { next, nextCall: call } = this;
+    this.#horizon = null;
+    if (next === undefined || next[0] > time) return;
+    const horizon: ExpirySlot = call !== undefined && call[0] <= time ? [...call] : [time + 1, 0, 0];
+    if (isBefore(next, horizon)) this.#horizon = horizon;
+  }
+
+  /** Removes the entry in a slot. Returns it if it is a scheduled call. */
+  takeNext(slot = this.next!): DueCall | null {
+    const [name, kind, key] = this.#timetable.current(slot)!;
+    const map = this.#map<StateCall>(name, kind);
+    const call = kind === SCHEDULE ? map.get(key)! : null;
+    map.discard(key);
+    return call && { ...call, id: key as string, postpone: (ttlMs) => map.set(key, call, { ttlMs }) };
+  }
+
+  /** The expiries of a map. */
+  expiriesOf(name: string, kind: string): Expiries {
+    const { context, hasCommand } = this.#options;
+    let slotMap: MapCollection<StateKey, ExpirySlot> | undefined;
+    const slots = (): MapCollection<StateKey, ExpirySlot> => (slotMap ??= this.#map(`$expiry ${kind} ${name}`, 'map'));
+    const forget = (key: StateKey): void => {
+      const slot = slots().isEmpty ? undefined : slots().get(key);
+      if (slot === undefined) return;
+      slots().redo(key, undefined);
+      this.#timetable.redo(slot, undefined);
+    };
+    const set = (key: StateKey, expiry: Expiry | undefined): boolean => {
+      if (expiry === undefined && this.keepsExpiries) return true;
+      const time = expiry === undefined ? Infinity : timeOfExpiry(expiry, context.time);
+      if (time < Infinity && !this.isAvailable) throw schedulingUnsupportedError();
+      forget(key);
+      if (time === Infinity) return true;
+      if (time <= context.time) return false;
+      const slot: ExpirySlot = [time, context.index, this.#nextCount()];
+      slots().redo(key, slot);
+      this.#timetable.redo(slot, [name, kind, key]);
+      return true;
+    };
+    const commands = { has: hasCommand, time: () => context.time, newId: () => `${context.id}-${this.#nextCount()}` };
+    const slotOf = (key: StateKey): ExpirySlot | undefined => slots().get(key);
+    let hidden: ExpiredEntries | undefined;
+    const expired = (): ExpiredEntries | undefined => {
+      const horizon = this.#horizon;
+      if (horizon === null || slots().isEmpty) return undefined;
+      if (hidden?.horizon !== horizon)
+        hidden = new ExpiredEntries({ name, kind, timetable: this.#timetable, slotOf }, horizon);
+      return hidden;
+    };
+    return { get: (key) => slotOf(key)?.[0], set, delete: forget, expired, commands };
+  }
+
+  #map<V>(name: string, kind: string): MapCollection<StateKey, V> {
+    return this.#options.collection(name, kind) as MapCollection<StateKey, V>;
+  }
+
+  #nextCount(): number {
+    const { index } = this.#options.context;
+    if (index !== this.#command) this.#count = 0;
+    this.#command = index;
+    return this.#count++;
+  }
+}
+
+function schedulingUnsupportedError(): QuorateError {
+  const remedy = "upgrade quorate on all members, and remove the option replicate: 'calls'";
+  return new QuorateError('not-supported', `nothing can expire or be scheduled while the log holds calls; ${remedy}`);
+}

@@ -1,0 +1,27 @@
+import { isTemporary } from '../../../base/core/error-meaning.js';
+import { isQuorateError } from '../../../base/core/errors.js';
+import { causesOf } from '../../../base/core/reason.js';
+import { checkClock } from '../../../base/core/system.js';
+import { retryTemporary } from '../../../base/waiting/index.js';
+import { isPermanent, isRefusedLogin } from '../../../io/sql/errors.js';
+import type { AppOptions } from './options.js';
+
+const BACKOFF = { backoffMs: 100, maxBackoffMs: 1000 };
+
+/** A running app retries these, but at startup they mean a wrong URL. Several have no error code. */
+const MISCONFIGURED =
+  /certificate\b|not support (SSL|secure)|insecure transport|Invalid URL|SASL:|channel.binding|no such database/i;
+
+function mayBeStarting(error: unknown): boolean {
+  if (causesOf(error).some(({ message }) => MISCONFIGURED.test(message))) return false;
+  if (isQuorateError(error, 'database-unavailable')) return !isRefusedLogin(error.cause) && !isPermanent(error.cause);
+  return isTemporary(error);
+}
+
+/** Retries `open` while the server is unreachable, until `timeoutMs` has passed. @throws the last attempt's error */
+export function waitForServer<Opened>(options: AppOptions, open: () => Promise<Opened>): Promise<Opened> {
+  const clock = checkClock(options.clock);
+  const deadline = clock.now() + (options.timeoutMs ?? 30_000);
+  const mayRetry = (error: unknown): boolean => clock.now() < deadline && mayBeStarting(error);
+  return retryTemporary({ ...BACKOFF, clock, random: options.random }, open, mayRetry);
+}

@@ -1,0 +1,58 @@
+import { isQuorateError, OverloadedError } from '../../../base/core/errors.js';
+import { deferred, unlessAborted, type Deferred } from '../../../base/waiting/index.js';
+import { unavailableError } from '../../../io/client/errors.js';
+
+/** The maximum number of queued requests per limiter. */
+export const MAX_QUEUED = 10_000;
+
+/**
+ * Limits concurrent requests and queues the rest: each request needs a connection, and an agent allows 200 per address.
+ * A request's timeout starts only when it leaves the queue, so one timeout also fails all queued requests.
+ */
+export class RequestLimiter {
+  readonly #queue = new Set<Deferred<void>>();
+  #freeSlots: number;
+
+  constructor(concurrency: number) {
+    this.#freeSlots = concurrency;
+  }
+
+  /** @throws OverloadedError; the reason of the signal */
+  async run<Result>(signal: AbortSignal | undefined, request: () => Promise<Result>): Promise<Result> {
+    if (this.#freeSlots > 0) this.#freeSlots--;
+    else await this.#waitForSlot(signal);
+    try {
+      return await request();
+    } catch (cause) {
+      if (signal?.aborted !== true && isQuorateError(cause, 'timeout')) {
+        const error = unavailableError('Consul', 'an earlier request has timed out', { cause, outcome: 'failed' });
+        for (const { reject } of this.#queue) reject(error);
+        this.#queue.clear();
+      }
+      throw cause;
+    } finally {
+      this.#releaseSlot();
+    }
+  }
+
+  async #waitForSlot(signal: AbortSignal | undefined): Promise<void> {
+    signal?.throwIfAborted();
+    if (this.#queue.size >= MAX_QUEUED) throw new OverloadedError('the queue of calls to Consul', MAX_QUEUED);
+    const turn = deferred();
+    this.#queue.add(turn);
+    try {
+      await unlessAborted(turn.promise, signal);
+    } catch (error) {
+      // The request may have been granted a slot just as it was aborted. If so, release the slot.
+      if (!this.#queue.delete(turn)) turn.promise.then(() => this.#releaseSlot()).catch(() => {});
+      throw error;
+    }
+  }
+
+  #releaseSlot(): void {
+    const [next] = this.#queue;
+    if (next === undefined) return void this.#freeSlots++;
+    this.#queue.delete(next);
+    next.resolve();
+  }
+}

@@ -1,0 +1,202 @@
+import { OverloadedError, QuorateError } from '../../../base/core/errors.js';
+import { checkNumber } from '../../../base/core/options.js';
+import { parseSessionCommand } from '../../../replication/sessions/session-command.js';
+import { commandsIn } from '../../../replication/state/batch.js';
+import type { Answer } from '../../../replication/state/call-result.js';
+import type { StateCall } from '../../../replication/state/command.js';
+import type { LocalQueries } from '../../../replication/state/define.js';
+import { ROW_BYTES } from './history.js';
+import { lanesBySize, TINY_BYTES, type WriteLane } from './lanes.js';
+import type { SizeLimit } from './size-limit.js';
+import type { storeState } from './state.js';
+import type { Operation, Transaction } from './transaction.js';
+import { MAX_BYTES } from './write.js';
+
+/** The size limit of an embedded store. */
+export interface StoreLimits {
+  /**
+   * The limit on the total size of keys and values, in bytes; at most 2 GiB. Each key counts as 100 extra bytes. Above
+   * the limit, writes that add bytes reject with `store-full`. The leader's limit applies, so give all members the same
+   * value. Allow a heap of four times this size: a member also keeps former values for watches, and a second copy of
+   * the data while it receives a snapshot.
+   *
+   * @defaultValue 2 GiB. With `openStore`: about a quarter of the Node.js heap limit at first. Beyond that, the member
+   * warns, and raises the limit while the process uses less than three quarters of its heap, up to 2 GiB.
+   */
+  readonly maxBytes?: number;
+}
+
+/** @throws InvalidOptionError */
+export function checkMaxBytes({ maxBytes = MAX_BYTES }: StoreLimits): number {
+  return checkNumber('maxBytes', maxBytes, { min: 1, max: MAX_BYTES });
+}
+
+/**
+ * A command grows the store by at most this multiple of its own size. The worst case is the shortest `put`, of 20
+ * bytes.
+ */
+const MAX_GROWTH_FACTOR = 6;
+
+/** The in-flight bytes allowed per lane. This bounds how much can delay the smaller commands of other sessions. */
+const WINDOW_BYTES = 8 * 1024 ** 2;
+
+const EMPTY_STORE: RowReader = { get: () => null };
+
+/** Options of {@link StoreQuota}. */
+export interface StoreQuotaOptions {
+  readonly local: LocalQueries<typeof storeState>;
+  readonly limit: SizeLimit;
+  readonly isLeader: () => boolean;
+  /** Returns the calls in a command or batch that have not been applied before. */
+  readonly callsIn: (command: Uint8Array) => readonly StateCall[];
+}
+
+/**
+ * Admission control: keeps commands that would exceed the size limit out of the log. Only the leader checks, before
+ * proposing, so that log entries have the same effect on all members regardless of their limits and versions.
+ */
+export class StoreQuota {
+  readonly #options: StoreQuotaOptions;
+  readonly #laneOf: (bytes: number) => WriteLane;
+  /**
+   * The lane of each session's last queued command. The session's next command uses the same lane, to preserve order.
+   */
+  readonly #lastWaiting = new Map<number | undefined, { readonly lane: WriteLane }>();
+  /** An upper bound on the bytes that in-flight proposals may add to the store. */
+  #reservedBytes = 0;
+  /** The cached size of the store, or `null` if entries have been applied since it was read. */
+  #size: { readonly bytes: number; readonly leases: number } | null = null;
+
+  constructor(options: StoreQuotaOptions) {
+    const windowBytes = Math.min(WINDOW_BYTES, options.limit.budgetBytes);
+    this.#options = options;
+    this.#laneOf = lanesBySize(windowBytes, windowBytes);
+  }
+
+  /** Call this each time the member has applied log entries. */
+  onApplied(): void {
+    this.#size = null;
+  }
+
+  /** Proposes a client's command or batch, or rejects with `store-full` or `overloaded`. */
+  admit(command: Uint8Array, propose: () => Promise<Answer>): Promise<Answer> {
+    const { limit, isLeader, callsIn } = this.#options;
+    const bySize = this.#laneOf(command.length);
+    const session = bySize.hasCapacity && this.#lastWaiting.size === 0 ? undefined : sessionOf(command);
+    const previous = this.#lastWaiting.get(session);
+    const lane = previous?.lane ?? bySize;
+    if (lane.bytes >= limit.budgetBytes) {
+      if (isLeader() && callsIn(command).some(mayAddData)) return Promise.reject(overloadedError(limit.budgetBytes));
+      if (previous === undefined) return this.#propose(command, propose);
+    }
+    const queueEntry = { lane };
+    if (session !== undefined) this.#lastWaiting.set(session, queueEntry);
+    return lane.run(command.length, () => {
+      if (this.#lastWaiting.get(session) === queueEntry) this.#lastWaiting.delete(session);
+      return this.#propose(command, propose);
+    });
+  }
+
+  #propose(command: Uint8Array, propose: () => Promise<Answer>): Promise<Answer> {
+    const reservation = this.#reservationFor(command);
+    if (typeof reservation !== 'number') return this.#options.isLeader() ? Promise.reject(reservation) : propose();
+    const answer = propose();
+    const release = (): void => void (this.#reservedBytes -= reservation);
+    this.#reservedBytes += reservation;
+    answer.then(release, release);
+    return answer;
+  }
+
+  /**
+   * Returns the bytes to reserve for a command, or the error to reject it with. Decodes the command only if the store
+   * is near its limit.
+   */
+  #reservationFor(command: Uint8Array): number | QuorateError {
+    const { local, limit, callsIn } = this.#options;
+    const { bytes, leases } = (this.#size ??= local.size());
+    const allowsLease = limit.allowsLease(leases);
+    const estimate = MAX_GROWTH_FACTOR * command.length;
+    // Leave headroom, so that overestimates for larger commands do not crowd out tiny commands.
+    const headroom = command.length > TINY_BYTES ? limit.budgetBytes : 0;
+    if (allowsLease && bytes + this.#reservedBytes + estimate + headroom <= limit.maxBytes(bytes)) return estimate;
+    const calls = callsIn(command);
+    if (!allowsLease && calls.some(({ name }) => name === 'grant')) {
+      const remedy = 'close sessions, or raise maxBytes and the heap of the members';
+      return new QuorateError('store-full', `the store has ${leases} leases, the most that maxBytes allows; ${remedy}`);
+    }
+    const growth = growthOfAll(local, calls);
+    const maxBytes = limit.maxBytes(bytes, this.#reservedBytes + growth);
+    if (growth > 0 && bytes + growth > maxBytes) {
+      const problem = `the store holds ${bytes} bytes, and ${growth} more exceed its limit of ${maxBytes}`;
+      return new QuorateError('store-full', `${problem}; delete keys, or raise maxBytes and the heap of the members`);
+    }
+    if (growth > 0 && bytes + this.#reservedBytes + growth > maxBytes) return overloadedError(maxBytes - bytes);
+    return Math.min(growthOfAll(EMPTY_STORE, calls), estimate); // earlier commands may delete the rows that it replaces
+  }
+}
+
+type RowReader = Pick<StoreQuotaOptions['local'], 'get'>;
+
+/** All commands in the batch of a client have the same session. */
+function sessionOf(data: Uint8Array): number | undefined {
+  const command = parseSessionCommand(commandsIn(data)[0] ?? data);
+  return command !== null && 'session' in command ? command.session : undefined;
+}
+
+/** Creates an error that makes the client retry the command. */
+function overloadedError(limitBytes: number): QuorateError {
+  return new OverloadedError('the size of pending writes in bytes', limitBytes);
+}
+
+/** Sums the growth of the calls. Arguments of the wrong type yield `NaN`, which must not reach the running total. */
+function growthOfAll(local: RowReader, calls: readonly StateCall[]): number {
+  return calls.reduce((sum, call) => sum + Math.max(growthOf(local, call) || 0, 0), 0);
+}
+
+function mayAddData({ name }: StateCall): boolean {
+  return name === 'put' || name === 'enqueue' || name === 'transact';
+}
+
+/** Returns an upper bound on the bytes that a call would add to the current data. */
+function growthOf(local: RowReader, { name, args }: StateCall): number {
+  try {
+    if (name === 'put') return growthOfPut(local, args[0] as string, args[1] as string);
+    if (name === 'enqueue') return growthOfPut(local, args[1] as string, args[2] as string);
+    return name === 'transact' ? growthOfTransaction(local, args[0] as Transaction, new Set()) : 0;
+  } catch {
+    return 0; // the arguments are invalid, so the state will reject the call
+  }
+}
+
+function growthOfPut(local: RowReader, key: string, value: string | null): number {
+  return value === null ? 0 : key.length + value.length + ROW_BYTES - bytesOf(local, key);
+}
+
+function bytesOf(local: RowReader, key: string): number {
+  const row = local.get(key);
+  return row === null ? 0 : key.length + row[0].length + ROW_BYTES;
+}
+
+/**
+ * Returns the growth of the larger branch, since earlier commands may change which branch runs.
+ *
+ * @param seen - keys whose current size was already subtracted. The keys of both branches are added, so that later
+ *   steps do not subtract them again
+ */
+function growthOfTransaction(local: RowReader, { success, failure }: Transaction, seen: Set<string>): number {
+  const seenBefore = [...seen];
+  const branchGrowth = (operations: readonly Operation[]): number => {
+    const keys = new Set(seenBefore);
+    const freed = (key: string): number => (keys.has(key) ? 0 : (keys.add(key), bytesOf(local, key)));
+    let growth = 0;
+    for (const step of operations) {
+      if (step.type === 'transaction') growth += Math.max(growthOfTransaction(local, step.transaction, keys), 0);
+      else if (step.type === 'delete' && step.range.to === `${step.range.from}\0`) growth -= freed(step.range.from);
+      else if (step.type === 'put' && step.value !== null)
+        growth += step.key.length + step.value.length + ROW_BYTES - freed(step.key);
+    }
+    for (const key of keys) seen.add(key);
+    return growth;
+  };
+  return Math.max(branchGrowth(success), branchGrowth(failure));
+}

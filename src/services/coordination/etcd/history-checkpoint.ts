@@ -1,0 +1,71 @@
+import { toBase64 } from '../../../base/core/binary-text.js';
+import { QuorateError } from '../../../base/core/errors.js';
+import { isRefusal } from '../../../io/client/errors.js';
+import type { StoreChange } from '../watches.js';
+import type { RangeAnswer } from './responses.js';
+import type { EtcdClient } from './client.js';
+import { NEWEST, type Keys } from './keys.js';
+
+interface WatchTarget {
+  readonly client: EtcdClient;
+  readonly keys: Keys;
+  readonly prefix: string;
+}
+
+/**
+ * A read at a past revision, with its expected result. Repeating it shows whether etcd still has the history that a
+ * watch followed. A cluster that is rebuilt or restored with the same settings has the same id, and soon the same
+ * revisions.
+ */
+export interface HistoryCheckpoint {
+  readonly range: object;
+  readonly isSame: (answer: RangeAnswer) => boolean;
+}
+
+/** Creates a checkpoint from the newest watched entry and the entry count. */
+export function readCheckpoint({ client, keys, prefix }: WatchTarget, signal: AbortSignal): Promise<HistoryCheckpoint> {
+  const range = { ...keys.startingWith(prefix), ...NEWEST };
+  const summaryOf = ({ kvs: [newest] = [], count }: RangeAnswer): string =>
+    [count, newest?.mod_revision, newest?.key, newest?.value].join();
+  const decode = (first: RangeAnswer): HistoryCheckpoint => ({
+    range: { ...range, revision: first.header.revision },
+    isSame: (answer) => summaryOf(answer) === summaryOf(first),
+  });
+  return client.read({ path: 'kv/range', body: range, signal, decode });
+}
+
+/** Creates a checkpoint from the entry that a change wrote or deleted. */
+export function checkpointOf({ keys }: WatchTarget, change: StoreChange): HistoryCheckpoint {
+  if (change.type === 'delete') {
+    const range = { key: keys.encode(change.key), revision: `${change.revision - 1n}` };
+    return { range, isSame: ({ kvs = [] }) => kvs.length > 0 };
+  }
+  const { key, revision, bytes } = change.entry;
+  return {
+    range: { key: keys.encode(key), revision: `${revision}` },
+    isSame: ({ kvs: [kv] = [] }) => kv?.mod_revision === `${revision}` && (kv.value ?? '') === toBase64(bytes),
+  };
+}
+
+/**
+ * Repeats a checkpoint's read. Resolves with the same checkpoint, or a new one if it was compacted.
+ *
+ * @throws QuorateError with code `went-back`
+ */
+export async function verifyCheckpoint(
+  target: WatchTarget,
+  checkpoint: HistoryCheckpoint,
+  signal: AbortSignal,
+): Promise<HistoryCheckpoint> {
+  try {
+    if (await target.client.read({ path: 'kv/range', body: checkpoint.range, signal, decode: checkpoint.isSame }))
+      return checkpoint;
+  } catch (error) {
+    if (isRefusal(error, 'compacted')) return readCheckpoint(target, signal);
+    if (!isRefusal(error, 'future-revision')) throw error;
+  }
+  throw new QuorateError(
+    'went-back',
+    'the history of etcd changed during the watch, as after a restore; list the keys again',
+  );
+}

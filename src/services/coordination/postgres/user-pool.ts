@@ -1,0 +1,66 @@
+import { InvalidOptionError, isQuorateError } from '../../../base/core/errors.js';
+import type { Connections } from '../../../io/sql/table-access.js';
+import type { Database } from '../../../io/sql/database.js';
+import { withSnakeCaseColumns } from '../../../io/sql/query.js';
+import { isReadOnly } from '../../../io/sql/postgres-errors.js';
+import { forCall } from '../../../io/sql/pool-share.js';
+import type { PoolOptions } from './connections.js';
+import type { LazyQuery, Pool, PostgresQuery } from './statements.js';
+
+/** Wraps the application's query function as a pool. It delivers no hints, and `close` does nothing. */
+export function wrapUserQuery(query: PostgresQuery): Pool {
+  return { query, urgentQuery: query, listen: () => {}, close: async () => {} };
+}
+
+/** Like {@link userPool}, for a `Database`. @throws InvalidOptionError */
+export function databasePool(database: Database): Pool {
+  const lateQuery = queryOf(database);
+  return { ...wrapUserQuery(lateQuery), lateQuery };
+}
+
+/** Like {@link databasePool}, with hints. After a lost connection, watches poll until the next watch begins. */
+export function listeningPool(
+  { database, listen }: Connections,
+  { channel, hint }: Pick<PoolOptions, 'channel' | 'hint'>,
+): Pool {
+  let listening: Promise<() => Promise<unknown>> | undefined;
+  let isOpen = true;
+  const stop = (): void => {
+    listening?.then((end) => end()).catch(() => {}); // regular calls report an unreachable server
+    listening = undefined;
+  };
+  return {
+    ...databasePool(database),
+    listen() {
+      if (!isOpen || listening !== undefined) return;
+      listening = listen?.(channel, hint, stop);
+      listening?.catch(stop);
+    },
+    async close() {
+      isOpen = false;
+      stop();
+    },
+  };
+}
+
+/** Runs each statement on a connection of a database. @throws InvalidOptionError */
+export function queryOf(database: Database): LazyQuery {
+  const { dialect } = Object(database) as Partial<Database>;
+  if (dialect !== 'postgres')
+    throw new InvalidOptionError('database', dialect ?? typeof database, 'what postgresDatabase(pool) returns');
+  return (text, values, signal) =>
+    forCall(database, signal)
+      .connection(async (query, discard) => {
+        signal.throwIfAborted(); // the wait for a connection may have been long
+        try {
+          return withSnakeCaseColumns(await query(text, Array.isArray(values) ? values : values()));
+        } catch (error) {
+          if (isReadOnly(error)) discard(); // a new connection may reach the new primary
+          throw error;
+        }
+      })
+      .catch((error: unknown) => {
+        // Unwrap `database-unavailable`: it claims that nothing happened, which is true only inside a transaction.
+        throw isQuorateError(error, 'database-unavailable') ? error.cause : error;
+      });
+}

@@ -1,0 +1,103 @@
+import { LinkedMap } from '../../../base/collections/linked-map.js';
+import { OverloadedError } from '../../../base/core/errors.js';
+import { deferred, recordLastError, unlessAborted } from '../../../base/waiting/index.js';
+
+/** How many calls of a process may wait for one lock. */
+export const MAX_WAITERS = 100_000;
+
+/** How many readers of a process may wait at the engine together. One at a time would make reading as slow as writing. */
+const MAX_SHARED = 16;
+
+interface Waiter {
+  readonly isShared: boolean;
+  readonly signal: AbortSignal;
+  readonly admit: () => void;
+}
+
+/** The local queues, by store and then by lock prefix. A queue is removed once it has no calls. */
+const queuesByStore = new WeakMap<object, Map<string, LocalLockQueue>>();
+
+/**
+ * Queues the calls of one process that wait for the same lock. Only the first has a key in the store, so that
+ * connections, keys and requests do not grow with the number of calls. The next call creates its key once the first has
+ * acquired the lock or given up.
+ */
+export class LocalLockQueue {
+  readonly #prefix: string;
+  readonly #byPrefix: Map<string, LocalLockQueue>;
+  readonly #waiters = new LinkedMap<Waiter, Waiter>();
+  #admitted = 0;
+  #areShared = false;
+  #hasError = false;
+
+  private constructor(prefix: string, byPrefix: Map<string, LocalLockQueue>) {
+    this.#prefix = prefix;
+    this.#byPrefix = byPrefix;
+  }
+
+  /** Returns the queue for a lock, creating it if needed. The caller must enter it immediately. */
+  static of(store: object, prefix: string): LocalLockQueue {
+    let byPrefix = queuesByStore.get(store);
+    if (byPrefix === undefined) queuesByStore.set(store, (byPrefix = new Map<string, LocalLockQueue>()));
+    let queue = byPrefix.get(prefix);
+    if (queue === undefined) byPrefix.set(prefix, (queue = new LocalLockQueue(prefix, byPrefix)));
+    return queue;
+  }
+
+  /** Runs `wait` when it is the turn of this call. @throws OverloadedError; the reason of the signal */
+  async enter<Result>(isShared: boolean, signal: AbortSignal, wait: () => Promise<Result>): Promise<Result> {
+    if (this.#waiters.size === 0 && this.#canAdmit(isShared)) this.#count(isShared);
+    else await this.#untilAdmitted(isShared, signal);
+    try {
+      return await wait();
+    } finally {
+      this.#admitted--;
+      this.#admit();
+    }
+  }
+
+  /**
+   * Records the outcome of the first call's request on all waiters, so that their timeout errors can mention an outage.
+   */
+  note(error?: unknown): void {
+    if (error === undefined && !this.#hasError) return;
+    this.#hasError = error !== undefined;
+    for (const { signal } of this.#waiters.values()) recordLastError(signal, error);
+  }
+
+  async #untilAdmitted(isShared: boolean, signal: AbortSignal): Promise<void> {
+    if (this.#waiters.size >= MAX_WAITERS) throw new OverloadedError(`the queue for ${this.#prefix}`, MAX_WAITERS);
+    const { promise, resolve } = deferred();
+    const waiter = { isShared, signal, admit: resolve };
+    this.#waiters.set(waiter, waiter);
+    try {
+      await unlessAborted(promise, signal);
+    } catch (error) {
+      if (!this.#waiters.delete(waiter)) this.#admitted--; // it was admitted just as it was aborted
+      this.#admit();
+      throw error;
+    }
+  }
+
+  #canAdmit(isShared: boolean): boolean {
+    return this.#admitted === 0 || (isShared && this.#areShared && this.#admitted < MAX_SHARED);
+  }
+
+  #count(isShared: boolean): void {
+    this.#admitted++;
+    this.#areShared = isShared;
+  }
+
+  #admit(): void {
+    for (
+      let next = this.#waiters.first;
+      next !== undefined && this.#canAdmit(next.isShared);
+      next = this.#waiters.first
+    ) {
+      this.#waiters.delete(next);
+      this.#count(next.isShared);
+      next.admit();
+    }
+    if (this.#admitted === 0) this.#byPrefix.delete(this.#prefix);
+  }
+}

@@ -1,0 +1,124 @@
+import { isTemporary, meaningOf } from '../../../base/core/error-meaning.js';
+import { ClosedError, isQuorateError } from '../../../base/core/errors.js';
+import { backOffMs, linkAbort, pauseInBackground } from '../../../base/waiting/index.js';
+import { randomOf, reportUnlessOutage } from '../background.js';
+import type { Entry } from '../entry.js';
+import { SessionLostError } from '../errors.js';
+import type { CoordinationStore, Enqueued, Guard } from '../store.js';
+import { retryCall } from '../waits.js';
+import { deleteTicket, LockTicket, type TicketOwner } from './grant.js';
+import type { LocalLockQueue } from './local-queue.js';
+
+/** Options of {@link takeTicket}. */
+export interface QueueTicketOptions extends TicketOwner {
+  /** The prefix of all keys of the queue. */
+  readonly prefix: string;
+  /** The suffix of the ticket's key. It is unique and never reused. */
+  readonly name: string;
+  /** The key's value: a human-readable label. */
+  readonly owner: string;
+  readonly isShared: boolean;
+  /** Whether the ticket's signal also aborts on release, and not only when its session ends. */
+  readonly abortsOnRelease: boolean;
+  /** Whether to retry after the store temporarily rejects the request. A lost response is always retried. */
+  readonly waits: boolean;
+  /** The calls of this process that wait behind this one. */
+  readonly line: LocalLockQueue | undefined;
+}
+
+/** A ticket in a lock's queue. It becomes the grant when its turn comes. */
+export class QueueTicket extends LockTicket {
+  override readonly isShared: boolean;
+  readonly #cleanUp: () => void;
+
+  constructor(options: QueueTicketOptions, guard: Guard, cleanUp: () => void) {
+    super(options, guard);
+    this.isShared = options.isShared;
+    this.#cleanUp = cleanUp;
+  }
+
+  override async release(): Promise<void> {
+    await super.release();
+    this.#cleanUp();
+  }
+}
+
+/** A ticket whose signal aborts on release, so that a leader's work stops when other code in the process resigns. */
+class LeadershipTicket extends QueueTicket {
+  readonly #ended = new AbortController();
+  readonly #unlink = linkAbort(this.#ended, [super.signal]);
+
+  override get signal(): AbortSignal {
+    return this.#ended.signal;
+  }
+
+  override release(): Promise<void> {
+    const releasing = super.release();
+    this.#unlink();
+    this.#ended.abort(new ClosedError(`the lock ${this.key}`));
+    return releasing;
+  }
+}
+
+/**
+ * Adds a ticket to the end of a queue, tolerating lost responses. Also returns the preceding entry, or `null` if there
+ * is none.
+ */
+export async function takeTicket(
+  options: QueueTicketOptions,
+  signal: AbortSignal,
+): Promise<{ readonly ticket: QueueTicket; readonly previous: Entry | null }> {
+  const { store, prefix, name, owner, session, waits, line: localQueue } = options;
+  const key = prefix + name;
+  /** Whether an unanswered request may still create the key, even after it has been deleted. */
+  let mayArrive = false;
+  const cleanUp = (): void => {
+    if (mayArrive) void deleteLater(options, key);
+    mayArrive = false;
+  };
+  const attempt = async (): Promise<Enqueued> => {
+    try {
+      return await store.enqueue(prefix, name, owner, { session, signal });
+    } catch (error) {
+      if (!mayArrive || !isQuorateError(error, 'conflict')) {
+        mayArrive = true;
+        if (!signal.aborted) localQueue?.note(error);
+        throw error;
+      }
+    }
+    const revision = await readTicketRevision(store, key, signal); // an earlier attempt created the key
+    return { revision, previous: await store.previous(prefix, revision, { signal }) };
+  };
+  try {
+    const { revision, previous } = await retryCall(
+      store,
+      signal,
+      attempt,
+      (error) => isTemporary(error) && (waits || meaningOf(error).outcome === 'unknown'),
+    );
+    localQueue?.note();
+    const TicketClass = options.abortsOnRelease ? LeadershipTicket : QueueTicket;
+    return { ticket: new TicketClass(options, { key, token: revision }, cleanUp), previous };
+  } catch (error) {
+    void deleteTicket(options, key).then(cleanUp);
+    throw error;
+  }
+}
+
+/** Reads a ticket's revision from the store. @throws SessionLostError if the ticket is gone */
+export async function readTicketRevision(store: CoordinationStore, key: string, signal: AbortSignal): Promise<bigint> {
+  const entry = await retryCall(store, signal, () => store.get(key, { signal }));
+  if (entry === null) throw new SessionLostError('the engine has ended it');
+  return entry.revision;
+}
+
+/** Nine rounds of this backoff take one to two minutes. A request in flight for longer is assumed lost. */
+const CLEANUP_BACKOFF = { backoffMs: 250, maxBackoffMs: Infinity, times: 9 };
+
+/** Keeps deleting a key that a delayed request may still create, so that it cannot block other waiters. */
+async function deleteLater({ store, session, report }: TicketOwner, key: string): Promise<void> {
+  for (let round = 1; round <= CLEANUP_BACKOFF.times && !session.signal.aborted; round++) {
+    await pauseInBackground(store.clock, backOffMs(CLEANUP_BACKOFF, round, randomOf(store)), session.signal);
+    await store.delete(key).catch(reportUnlessOutage(report));
+  }
+}

@@ -1,0 +1,64 @@
+import { evictOldest } from '../../../../base/collections/evict.js';
+import type { CoordinationStore } from '../../store.js';
+
+/** A task's position in the due-time index. */
+export interface TaskPosition {
+  /** The due time, in milliseconds since 1970. */
+  readonly due: number;
+  /** Orders the tasks of that millisecond; from 0. */
+  readonly rank: number;
+}
+
+/** How many tasks a process puts into one millisecond. Keys order milliseconds only, so a worker must read a whole one to sort it. */
+export const TASKS_PER_MS = 16;
+
+/** How far a task may be pushed past its due time, in milliseconds. */
+const MAX_DELAY_MS = 10_000;
+
+/** How many distinct milliseconds are tracked. */
+const MAX_REMEMBERED = 16_384;
+
+const allocators = new WeakMap<CoordinationStore, PositionAllocator>();
+
+/** Assigns FIFO positions to tasks that are due at the same time. A full millisecond overflows into the next. */
+export class PositionAllocator {
+  /** For each millisecond, the number of consecutive positions taken, starting at its first. */
+  readonly #taken = new Map<number, number>();
+
+  /** Returns the allocator that all queues on a store share. */
+  static of(store: CoordinationStore): PositionAllocator {
+    const allocator = allocators.get(store) ?? new PositionAllocator();
+    allocators.set(store, allocator);
+    return allocator;
+  }
+
+  /** Takes the first free position at or after a time. */
+  take(requested: number): TaskPosition {
+    let [due, rank] = [requested, 0];
+    for (let taken = this.#takenAt(due); taken > rank; taken = this.#takenAt(due)) {
+      due += Math.floor(taken / TASKS_PER_MS);
+      rank = taken % TASKS_PER_MS;
+    }
+    if (due > requested + MAX_DELAY_MS) return { due: requested + MAX_DELAY_MS, rank: TASKS_PER_MS };
+    this.#mark(requested, due, rank + 1);
+    return { due, rank };
+  }
+
+  /** Frees an unused position, unless a later one has been taken. */
+  release(requested: number, { due, rank }: TaskPosition): void {
+    const isLast =
+      this.#takenAt(due) === rank + 1 && this.#takenAt(requested) === (due - requested) * TASKS_PER_MS + rank + 1;
+    if (isLast) this.#mark(requested, due, rank);
+  }
+
+  #takenAt(ms: number): number {
+    return this.#taken.get(ms) ?? 0;
+  }
+
+  #mark(from: number, to: number, takenThere: number): void {
+    this.#taken.set(to, takenThere);
+    this.#taken.delete(from); // reinsert, so that it is evicted last
+    this.#taken.set(from, (to - from) * TASKS_PER_MS + takenThere);
+    evictOldest(this.#taken, MAX_REMEMBERED);
+  }
+}

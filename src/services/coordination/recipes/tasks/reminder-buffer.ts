@@ -1,0 +1,104 @@
+import type { Reminder, TaskTable } from './table.js';
+import { TASKS_PER_MS } from './positions.js';
+
+/** The read-ahead limit, in addition to one reminder per free slot and the rest of the last millisecond. */
+const MAX_AHEAD = 256;
+
+/** The most reminders of one millisecond that are read for sorting: enough for a few concurrent producers. */
+const MAX_SORTED = 4 * TASKS_PER_MS;
+
+/** The most maintenance reminders (those that start no task) in one batch. */
+const MAX_CHECKS = 32;
+
+/**
+ * A worker's ordered buffer of due reminders. Some engines need a request per listed entry, so the read-ahead follows
+ * recent consumption. That keeps the cost per task independent of the backlog.
+ */
+export class ReminderBuffer {
+  readonly #table: TaskTable;
+  #due: Reminder[] = [];
+  /** How many reminders were taken since the last read. */
+  #used = 0;
+  /** The keys of reminders that yielded no work since the last read. */
+  #missed = new Set<string>();
+  /** The keys of the maintenance reminders handled since the last read, and in the round before. */
+  #handled = new Set<string>();
+  #handledBefore = new Set<string>();
+  /** The earliest due time that a wake-up has announced since the last read. */
+  #earliestAdded = Infinity;
+
+  constructor(table: TaskTable) {
+    this.#table = table;
+  }
+
+  /** Whether the buffer must be refilled before the next {@link ReminderBuffer.take}. */
+  get needsRefill(): boolean {
+    return this.#due.length === 0 || this.#earliestAdded < this.#due.at(-1)!.due;
+  }
+
+  /**
+   * Refills the buffer with the earliest reminders.
+   *
+   * @param free - the number of free task slots
+   * @returns the time until the first reminder is due, in milliseconds, or 0 if it is due now
+   */
+  async read(free: number, signal: AbortSignal): Promise<number> {
+    this.#earliestAdded = Infinity;
+    const listed = await this.#list(Math.min(2 * this.#used, MAX_AHEAD) + free + 1, signal);
+    const now = this.#table.now();
+    // A missed start reminder that still exists was not deleted by the worker that claimed its task. Treat it as
+    // maintenance.
+    const demoteIfMissed = (reminder: Reminder): Reminder =>
+      this.#missed.has(reminder.key) ? { ...reminder, isStart: false } : reminder;
+    this.#due = listed.filter(({ due }) => due <= now).map(demoteIfMissed);
+    this.#missed = new Set();
+    [this.#handledBefore, this.#handled] = [this.#handled, new Set()];
+    this.#used = 0;
+    return Math.max((listed[0]?.due ?? Infinity) - now, 0);
+  }
+
+  /** Lists reminders, cutting due ones off at a millisecond boundary: a partial millisecond may lack its first task. */
+  async #list(limit: number, signal: AbortSignal): Promise<readonly Reminder[]> {
+    const listed = await this.#table.reminders(limit, signal);
+    const last = listed[limit - 1]?.due ?? Infinity;
+    if (last > this.#table.now()) return listed;
+    const whole = listed.filter(({ due }) => due < last);
+    if (whole.length > 0) return whole;
+    return limit > MAX_SORTED ? listed : this.#list(limit + TASKS_PER_MS, signal);
+  }
+
+  /** Removes and returns the next reminders, of which at most `free` start a task. */
+  take(free: number): readonly Reminder[] {
+    let [starts, checks] = [0, 0];
+    for (const { isStart } of this.#due) {
+      if (starts === free || checks === MAX_CHECKS) break;
+      if (isStart) starts++;
+      else checks++;
+    }
+    this.#used += starts + checks;
+    return this.#due.splice(0, starts + checks);
+  }
+
+  /** Records that a reminder yielded no work. */
+  markMissed({ key }: Reminder): void {
+    this.#missed.add(key);
+  }
+
+  /**
+   * Records that a maintenance reminder was handled. Returns `false` (no progress) if the previous round handled it
+   * too, as happens when its task keeps changing.
+   */
+  markHandled({ key }: Reminder): boolean {
+    this.#handled.add(key);
+    return !this.#handledBefore.has(key);
+  }
+
+  /** Records the due time of a new task, which may precede the buffered reminders. */
+  onTaskAdded(due: number): void {
+    this.#earliestAdded = Math.min(this.#earliestAdded, due);
+  }
+
+  clear(): void {
+    this.#due = [];
+  }
+}

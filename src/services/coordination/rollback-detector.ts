@@ -1,0 +1,38 @@
+import { QuorateError } from '../../base/core/errors.js';
+import type { Report } from '../../base/core/report.js';
+
+const NUMBERS_REPEAT = 'tokens and ids may repeat; create a new Fence, and check for duplicate ids';
+
+/** Describes the effect of a rollback on a store whose revisions follow the clock, so that its tokens do not repeat. */
+export const WRITES_LOST = 'writes are lost; check for duplicate ids, and for work done by two owners of a lock';
+
+/** Reports when a server's revision decreases, as after a restore. Use it only with responses that cannot be stale. */
+export class RollbackDetector {
+  readonly #server: string;
+  readonly #report: Report;
+  readonly #effect: string;
+  #highest = 0n;
+
+  constructor(server: string, report: Report, effect = NUMBERS_REPEAT) {
+    this.#effect = effect;
+    this.#server = server;
+    this.#report = report;
+  }
+
+  /**
+   * Returns a function that checks a response's revision and returns it. Call this before sending the request, since
+   * responses can arrive out of order.
+   */
+  expect(): (revision: bigint) => bigint {
+    const seen = this.#highest;
+    return (revision) => {
+      const rolledBack = revision < seen && seen <= this.#highest; // unless another response has already revealed the rollback
+      if (rolledBack) {
+        const lost = `${this.#server} went back from revision ${seen} to ${revision}`;
+        this.#report(new QuorateError('went-back', `${lost}, so ${this.#effect}`));
+      }
+      if (rolledBack || revision > this.#highest) this.#highest = revision;
+      return revision;
+    };
+  }
+}

@@ -1,0 +1,53 @@
+import type { Cancel } from '../../../base/core/clock.js';
+import { isQuorateError } from '../../../base/core/errors.js';
+import { onAbort, unlessAborted, type Deferred } from '../../../base/waiting/index.js';
+import { markAsMaintenance, isMaintenance } from '../../../io/client/engine-calls.js';
+import { isPermanent } from '../../../io/sql/errors.js';
+
+/** A call that is waiting to be batched. */
+export interface BatchedCall<Result> {
+  readonly signal: AbortSignal;
+  readonly result: Deferred<Result>;
+}
+
+/**
+ * Settles several calls with one request, which is aborted once all callers have aborted. Never rejects.
+ *
+ * If the database rejects the request, as for a value that it cannot store, each half of the calls is sent again, until
+ * only those at fault fail. Any other failure goes to all calls, since the request may have taken effect.
+ *
+ * @param request - receives the calls that are not aborted, applies all or none, and returns a result for each
+ */
+export async function sendBatch<Result, Details>(
+  all: readonly (BatchedCall<Result> & Details)[],
+  request: (calls: readonly Details[], signal: AbortSignal) => Promise<readonly Result[]>,
+): Promise<void> {
+  const calls = all.filter(({ signal }) => !signal.aborted);
+  if (calls.length === 0) return;
+  const [signal, unwatch] = signalOfAll(calls.map((call) => call.signal));
+  try {
+    const results = await unlessAborted(request(calls, signal), signal);
+    for (const [index, result] of results.entries()) calls[index]!.result.resolve(result);
+  } catch (error) {
+    if (calls.length > 1 && isPermanent(isQuorateError(error) ? error.cause : error)) {
+      const half = Math.ceil(calls.length / 2);
+      await sendBatch(calls.slice(0, half), request);
+      await sendBatch(calls.slice(half), request);
+    } else for (const { result } of calls) result.reject(error);
+  }
+  for (const end of unwatch) end();
+}
+
+/** Returns a signal that aborts once all `signals` have aborted, and the functions that remove its listeners. */
+function signalOfAll(signals: readonly AbortSignal[]): [AbortSignal, readonly Cancel[]] {
+  if (signals.length === 1) return [signals[0]!, []];
+  const all = new AbortController();
+  if (signals.some(isMaintenance)) markAsMaintenance(all.signal);
+  let waiting = signals.length;
+  const unwatch = signals.map((signal) =>
+    onAbort(signal, () => {
+      if (--waiting === 0) all.abort(signal.reason);
+    }),
+  );
+  return [all.signal, unwatch];
+}

@@ -1,0 +1,20 @@
+import { pickOptions } from '../../../base/core/options.js';
+import type { ReportOptions } from '../../../base/core/report.js';
+import { stopOnSignals } from '../../../base/waiting/shutdown.js';
+import type { Part } from '../link.js';
+
+/**
+ * How long other shutdown hooks wait for this close, in milliseconds. Workers and consumers drain for 8 s by default.
+ */
+const STOP_WITHIN_MS = 30_000;
+
+/** Closes `resource` on SIGINT and SIGTERM, if `stopOnSignals` is set. */
+export function closeOnSignals<Resource extends Part>(
+  resource: Resource,
+  options: ReportOptions & { readonly stopOnSignals?: boolean },
+): Resource {
+  if (options.stopOnSignals !== true) return resource;
+  const close = resource.close.bind(resource);
+  const release = stopOnSignals(close, { ...pickOptions(options, 'onError log'), timeoutMs: STOP_WITHIN_MS });
+  return Object.assign(resource, { close: () => close().finally(release) });
+}

@@ -1,0 +1,178 @@
+import { QuorateError } from '../../../base/core/errors.js';
+import type { Usage } from '../../../replication/state/capacity.js';
+import { fitsReserve } from '../../engine-client/reserve.js';
+import { MAX_CALL_BYTES, type Claim, type Settlement } from '../engine.js';
+import type { Outcome } from '../values.js';
+import { historyOf, isCancelled, oldestCancelled } from './history.js';
+import {
+  sortableInt,
+  firstRow,
+  indexKey,
+  rowAt,
+  prefixRange,
+  type Readable,
+  type Row,
+  type QueueStats,
+} from './rows.js';
+import { ENTRY_BYTES, jobBytes, type Write } from './write.js';
+
+/** A result up to this length is stored even when the quota is full. */
+const SMALL_OUTCOME = 1024;
+
+/** Finding the oldest done job reads all queues. To spread that cost, at least one job is removed per this many queues. */
+const QUEUES_PER_REMOVAL = 16;
+
+const REMEDY = 'add workers, retry or remove dead jobs, lower keep.done, or raise maxBytes and the heap of the members';
+
+/** The size of a queue is estimated from this many jobs. */
+const SAMPLE_SIZE = 32;
+
+/** The size of the jobs that finished under version 0.3 is estimated from this many, over all queues. */
+const USAGE_SAMPLE_SIZE = 256;
+
+/** How much of the quota holds jobs that cannot be evicted. */
+export function usageOf(state: Readable, maxBytes: number): Usage {
+  let used = state.bytes.value;
+  for (const [queue, stats] of state.queues) used -= evictableBytes(state, queue, stats);
+  return { resource: 'jobs', used: Math.max(used, 0), limit: maxBytes, remedy: REMEDY };
+}
+
+/** The bytes that eviction can free in a queue. */
+function evictableBytes(state: Readable, queue: string, stats: Readonly<QueueStats>): number {
+  const history = historyOf(state, stats);
+  const uncounted = (list: string, count: number): number =>
+    uncountedBytes(state, indexKey(queue, list), count, history.since);
+  const cancelledBytes =
+    stats.keepsDead === false ? history.cancelledBytes + uncounted('dead', history.uncountedDead) : 0;
+  if (stats.keepDone === undefined)
+    return history.doneBytes + uncounted('done', history.uncountedDone) + cancelledBytes;
+  const oldest = cancelledBytes > 0 ? oldestCancelled(state, queue, { ...stats }) : undefined;
+  if (oldest === undefined) return 0;
+  // This estimate assumes that jobs are cancelled at a steady rate.
+  const { maxAgeMs, maxCount } = stats.keepDone;
+  const kept = Math.min(1, maxAgeMs / Math.max(state.context.time - oldest.at!, 1), maxCount / stats.dead);
+  return Math.floor(cancelledBytes * (1 - kept));
+}
+
+/**
+ * Estimates by sampling the bytes of the done or cancelled jobs among the first `count` in a list. `last` is the
+ * highest `order` among them.
+ */
+function uncountedBytes(state: Readable, list: string, count: number, last: number): number {
+  if (count === 0) return 0;
+  const from = (order: number): Row | undefined =>
+    firstRow(state, state.finished, prefixRange(list, sortableInt(order)));
+  const size = Math.min(count, Math.ceil(USAGE_SAMPLE_SIZE / state.queues.size));
+  let [bytes, sampled] = [0, 0];
+  for (let row = from(0); row !== undefined && row.order <= last && sampled < size; sampled++) {
+    if (row.state === 'done' || isCancelled(state, row.number)) bytes += jobBytes(state, row);
+    row = from(row.order + 1 + (size === count ? 0 : Math.floor((last - row.order) / (size - sampled))));
+  }
+  return Math.floor((bytes * count) / Math.max(sampled, 1));
+}
+
+/**
+ * Evicts done and cancelled jobs until the state is within `maxBytes`, or no larger than before the command. So the work
+ * stays in proportion to the command, even if results have filled the state far beyond the limit.
+ *
+ * @throws QuorateError with code `queue-full` if that is not possible. The removals are undone with the command.
+ */
+export function enforceQuota(write: Write, maxBytes: number): void {
+  const { growth, state } = write;
+  const usedBytes = state.bytes.value + state.buckets.size * ENTRY_BYTES;
+  const fits = (): boolean => write.growth <= 0 || usedBytes + write.growth <= maxBytes;
+  if (fits()) return;
+  const queueBytes = (): number =>
+    Math.max(growth, ...Array.from(write.addedTo, (queue) => estimateBytes(write, queue)));
+  // Once the reserve is in use, a large queue may evict only its own jobs. Otherwise it would take over the reserve by
+  // evicting the finished jobs of small queues.
+  const reserveThreshold = maxBytes + maxBytes / 32;
+  const isConfined =
+    usedBytes > reserveThreshold &&
+    usageOf(state, maxBytes).used > reserveThreshold &&
+    !fitsReserve(maxBytes, 0, queueBytes());
+  const queues = [...state.queues].filter(([queue]) => !isConfined || write.addedTo.has(queue));
+  for (const list of evictionOrder(state)) if (!fits()) evict(write, queues, list, fits);
+  if (fits() || fitsReserve(maxBytes, usedBytes + write.growth, queueBytes())) return;
+  const problem = `all queues hold ${usedBytes} bytes, and ${growth} more exceed the limit of ${maxBytes}`;
+  throw new QuorateError('queue-full', `${problem}; ${REMEDY}`);
+}
+
+/**
+ * Done jobs are evicted first, until they are a quarter of the history: otherwise their results would vanish at once.
+ */
+function evictionOrder(state: Readable): ('done' | 'dead')[] {
+  let surplus = 0;
+  for (const stats of state.queues.values()) {
+    const { cancelledBytes, doneBytes, uncountedDead, uncountedDone } = historyOf(state, stats);
+    if (stats.keepsDead === false) surplus += cancelledBytes + uncountedDead * ENTRY_BYTES;
+    surplus -= 3 * (doneBytes + uncountedDone * ENTRY_BYTES);
+  }
+  return surplus > 0 ? ['dead', 'done'] : ['done', 'dead'];
+}
+
+function estimateBytes(write: Write, queue: string): number {
+  const { state } = write;
+  const { waiting, running, done, dead } = write.stats(queue);
+  let [bytes, count] = [0, 0];
+  for (const number of state.numbers.values(prefixRange(queue))) {
+    bytes += jobBytes(state, rowAt(state, number));
+    if (++count === SAMPLE_SIZE) break;
+  }
+  return (bytes / count) * (waiting + running + done + dead);
+}
+
+/** Evicts jobs of these queues, oldest first, until that is enough or none may be evicted. */
+function evict(
+  write: Write,
+  queues: readonly (readonly [string, Readonly<QueueStats>])[],
+  list: 'done' | 'dead',
+  isEnough: () => boolean,
+): void {
+  const heads = queues.flatMap(([queue, stats]) => oldestEvictable(write, list, queue, { ...stats }));
+  let minRemovals = Math.floor(queues.length / QUEUES_PER_REMOVAL);
+  while (heads.length > 0 && (minRemovals-- > 0 || !isEnough())) {
+    const oldest = heads.reduce((a, b) => (a.order < b.order ? a : b));
+    write.remove(oldest);
+    heads.splice(heads.indexOf(oldest), 1, ...oldestEvictable(write, list, oldest.queue, write.stats(oldest.queue)));
+  }
+}
+
+/**
+ * A queue's oldest job that may be evicted. An explicit `keep.done` also protects cancelled jobs, since their ids
+ * deduplicate too.
+ */
+function oldestEvictable({ state, now }: Write, list: 'done' | 'dead', queue: string, stats: QueueStats): Row[] {
+  const { [list]: count, keepDone, keepsDead } = stats;
+  if (count === 0 || (list === 'dead' && keepsDead !== false)) return [];
+  const row =
+    list === 'dead'
+      ? oldestCancelled(state, queue, stats)
+      : firstRow(state, state.finished, prefixRange(indexKey(queue, list)));
+  if (row === undefined) return [];
+  return keepDone !== undefined && count <= keepDone.maxCount && now - row.at! < keepDone.maxAgeMs ? [] : [row];
+}
+
+/** Whether a claim changes the queue's stored retention settings. A queue without jobs stores none. */
+export function changesRetention({ queues }: Readable, queue: string, claim: Claim | undefined): boolean {
+  const stats = queues.get(queue);
+  if (stats === undefined) return false;
+  const [stored, requested] = [stats.keepDone, claim?.keepDone];
+  if (stored?.maxAgeMs !== requested?.maxAgeMs || stored?.maxCount !== requested?.maxCount) return true;
+  // The permission to evict cancelled jobs is stored once there may be some, and withdrawn at once.
+  return stats.keepsDead !== claim?.keepsDead && (stats.dead > 0 || stats.keepsDead === false);
+}
+
+/**
+ * Replaces a large result with an error when the state is far over its quota. Workers continue beyond `maxBytes`, but
+ * their results must not fill the heap, or the member could not even restart.
+ */
+export function dropOversizedResult(write: Write, settlement: Settlement, maxBytes: number): Settlement {
+  const { type, outcome = '' } = settlement;
+  if (type !== 'done' || outcome.length <= SMALL_OUTCOME) return settlement;
+  const usedBytes = write.state.bytes.value + write.growth;
+  if (usedBytes + outcome.length <= 1.5 * maxBytes + MAX_CALL_BYTES) return settlement;
+  const message = `the result was not kept, since all queues hold ${usedBytes} bytes; keep fewer finished jobs, or raise maxBytes (${maxBytes})`;
+  const error = { name: 'QuorateError', message, code: 'too-large' };
+  return { ...settlement, outcome: JSON.stringify({ error } satisfies Outcome) };
+}

@@ -1,0 +1,69 @@
+/**
+ * Detects cron expressions and time zones from other systems that would be misread here. Only new definitions are
+ * checked: stored ones keep running.
+ */
+import { describeValue, InvalidOptionError } from '../../../base/core/errors.js';
+import { warn, type LogOptions } from '../../../base/core/report.js';
+import { isZone, timingOf, type Trigger } from './timing.js';
+
+/** What BullMQ, pg-boss, node-cron and Kubernetes call the option `zone`. */
+const ZONE_ALIASES = ['tz', 'timezone', 'timeZone'];
+
+/** Abbreviations that the platform reads as a far-away zone, each with the zone that people mean. */
+const MISREAD_ZONES: Readonly<Record<string, string>> = {
+  ART: 'America/Buenos_Aires',
+  AST: 'America/Halifax',
+  BST: 'Europe/London',
+  NST: 'America/St_Johns',
+  SST: 'Pacific/Pago_Pago',
+};
+
+/** The zone from a deprecated alias of `zone`. Compatibility: an invalid one is ignored, not refused. */
+export function aliasedZone(options: object, logging: LogOptions): string | undefined {
+  for (const alias of ZONE_ALIASES) {
+    const zone: unknown = Reflect.get(options, alias);
+    if (typeof zone !== 'string' || zone === '') continue;
+    if (isZone(zone) && !(zone.toUpperCase() in MISREAD_ZONES)) return zone;
+    const remedy = 'set zone to a full name such as America/New_York';
+    warn(logging, 'unknown-option', `the ${alias} ${describeValue(zone)} of a schedule is ignored; ${remedy}`);
+  }
+  return undefined;
+}
+
+const WEEKDAYS = 'write weekdays as names such as MON, since 1 is Monday here';
+
+/** Whether the fields are valid in AWS: a minute, an hour, a day, a month, a weekday and a year. */
+function fitsAws(fields: readonly string[]): boolean {
+  if (fields.length !== 6 || !/^(\*|\d{4})/.test(fields[5]!)) return false;
+  try {
+    timingOf({ cron: fields.slice(0, 5).join(' '), zone: 'UTC' });
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+/** The error for an AWS-style cron expression, or for a zone that would be misread. */
+export function misreadingOf(when: Trigger): InvalidOptionError | undefined {
+  if ('everyMs' in when) return undefined;
+  const { cron, zone } = when;
+  const fields = cron.trim().split(/\s+/);
+  const marks = fields.flatMap((field, at) => (field === '?' ? [at] : [])).join();
+  // AWS needs one `?`, as the day or the weekday. With seconds first, those fields would be the hour and the month.
+  if ((marks === '2' || marks === '4') && fitsAws(fields)) {
+    const why = 'six fields begin with the second here, but end with the year in AWS';
+    return new InvalidOptionError(
+      'cron',
+      cron,
+      `five fields such as "${fields.slice(0, 5).join(' ')}": ${why}; ${WEEKDAYS}`,
+    );
+  }
+  const intended = MISREAD_ZONES[zone.toUpperCase()];
+  if (intended === undefined) return undefined;
+  const read = new Intl.DateTimeFormat('en-US', { timeZone: zone }).resolvedOptions().timeZone;
+  return new InvalidOptionError(
+    'zone',
+    zone,
+    `a full name such as ${intended}, since ${zone} would be read as ${read}`,
+  );
+}

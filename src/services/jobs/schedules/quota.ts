@@ -1,0 +1,43 @@
+import type { Clock } from '../../../base/core/clock.js';
+import { KeyedMutex } from '../../../base/waiting/index.js';
+
+/** How long a count of the free quota is cached. */
+const COUNT_TTL_MS = 1000;
+
+/** Keeps the number of schedules within a limit, without counting them for each new one. */
+export class ScheduleQuota {
+  readonly #clock: Clock;
+  readonly #lock = new KeyedMutex<null>('new schedules', 100_000);
+  /** The writes since the last count, which the next count must see. */
+  readonly #writes: Promise<unknown>[] = [];
+  #maxWrites = 0;
+  #trustedUntil = 0;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /**
+   * Runs `write` if the quota allows it.
+   *
+   * @param countFree - returns the remaining quota, and throws if it is exhausted
+   */
+  async create(
+    countFree: () => Promise<number>,
+    write: () => Promise<boolean>,
+    signal: AbortSignal | undefined,
+  ): Promise<boolean> {
+    const { written } = await this.#lock.run(null, signal, async () => {
+      if (this.#writes.length >= this.#maxWrites || this.#clock.now() >= this.#trustedUntil) {
+        this.#maxWrites = 0;
+        await Promise.all(this.#writes.splice(0));
+        this.#maxWrites = (await countFree()) / 10; // other processes may be creating schedules too
+        this.#trustedUntil = this.#clock.now() + COUNT_TTL_MS;
+      }
+      const pending = write();
+      this.#writes.push(pending.catch(() => {})); // the caller gets the error
+      return { written: pending }; // wrapped, so that the next write need not wait
+    });
+    return written;
+  }
+}

@@ -1,0 +1,13 @@
+import { evictOldest } from '../../../base/collections/evict.js';
+
+/** The maximum `concurrency` of one worker. */
+const MAX_ENTRIES = 10_000;
+
+/** A bounded cache that evicts the least recently written entry. */
+export class BoundedCache<Value> extends Map<string, Value> {
+  override set(key: string, value: Value): this {
+    this.delete(key);
+    evictOldest(this, MAX_ENTRIES - 1);
+    return super.set(key, value);
+  }
+}

@@ -1,0 +1,99 @@
+/** Removes finished jobs, and the rows that adds, claims and settlements leave behind. */
+import type { Locking } from '../../../io/sql/session.js';
+import { raw, sql, type Sql } from '../../../io/sql/template.js';
+import { OWN_ID } from '../engine-parts.js';
+import { CANCELLED_OUTCOME, MAX_BATCH, type JobEngine } from '../engine.js';
+import { MAX_COUNT } from '../rules.js';
+import { fullBuckets, removeFullBuckets } from './buckets.js';
+import { selectWakeups, processWakeups } from './wakeups.js';
+import { ENTRY } from './rows.js';
+import type { Session } from './session.js';
+import { STAGES } from './tables.js';
+import { leaveTombstones, tombstones } from './tokens.js';
+
+export type SweepRule = Parameters<JobEngine['sweep']>[1];
+
+/** A sweep compacts a queue once it has this many size deltas, wake-up rows and full buckets in total. */
+const MAX_LEFTOVERS = 100;
+
+/** Only jobs with an explicit id need a tombstone: generated ids are never reused. */
+const HAS_OWN_ID = raw(`meta LIKE '%${OWN_ID}%'`);
+
+const sizesOf = (session: Session, queue: string): Sql =>
+  sql`SELECT seq, amount FROM ${session.table('sizes', 'by_order')} WHERE queue = ${queue}`;
+
+/** Finds out in one statement what a sweep has to do. `isOld` is the condition for the jobs to remove, if there are any. */
+export async function planSweep(
+  session: Session,
+  queue: string,
+  { state, maxAgeMs, maxCount }: SweepRule,
+): Promise<{ readonly needsCompaction: boolean; readonly isOld: Sql | undefined }> {
+  const stage = STAGES[state];
+  const newest = session.first(
+    maxCount < MAX_COUNT ? maxCount + 1 : 0,
+    session.selectFinished(raw('moment, seq'), queue, stage),
+  );
+  const [row] = await session.run`SELECT * FROM (
+      SELECT ${session.now} AS now, ${session.firstTime(queue, stage)} AS oldest,
+        ${session.count(session.first(MAX_LEFTOVERS, sizesOf(session, queue)))} + ${session.count(selectWakeups(session, queue, MAX_LEFTOVERS))}
+          + ${session.count(fullBuckets(session, queue, MAX_LEFTOVERS))} AS leftovers) clock
+    LEFT JOIN (SELECT * FROM (${newest}) newest ORDER BY moment DESC, seq DESC LIMIT 1 OFFSET ${Math.min(maxCount, MAX_COUNT)}) surplus ON 1 = 1`;
+  const { now, oldest, leftovers, moment, seq } = row!;
+  let last = { moment: (Number(now) - maxAgeMs) * 1000, seq: 0 };
+  if (moment !== null && Number(moment) >= last.moment) last = { moment: Number(moment), seq: Number(seq) };
+  const isOld = sql`AND tier = 0 AND moment <= ${last.moment} AND (moment < ${last.moment} OR seq <= ${last.seq})`;
+  const hasOld = oldest !== null && Number(oldest) <= last.moment;
+  return { needsCompaction: Number(leftovers) >= MAX_LEFTOVERS, isOld: hasOld ? isOld : undefined };
+}
+
+/** Removes a batch of finished jobs, and returns their number. It is one statement in PostgreSQL. */
+export async function sweep(
+  session: Session,
+  queue: string,
+  { state }: SweepRule,
+  isOld: Sql,
+): Promise<{ readonly removed: number; readonly cancelled: number }> {
+  const isCancelled = raw(`CASE WHEN outcome = '${CANCELLED_OUTCOME}' THEN 1 ELSE 0 END AS cancelled`);
+  const old = (columns: Sql): Sql =>
+    session.first(MAX_BATCH, session.selectByStage(columns, queue, STAGES[state], isOld), 'skip');
+  if (session.dialect === 'postgres') {
+    const [row] = await session.run`WITH swept AS (
+        DELETE FROM ${session.table('jobs')} WHERE ctid = ANY (ARRAY(${old(raw('ctid AS address'))}))
+        RETURNING family, queue, path, job_key, token, meta, ${isCancelled}),
+      buried AS (
+        INSERT INTO ${session.table('rates')} (line, queue, full_at) ${tombstones(session, sql`FROM swept WHERE ${HAS_OWN_ID}`)}
+        ON CONFLICT (line) DO UPDATE SET full_at = excluded.full_at),
+      outcomes AS (DELETE FROM ${session.table('children')} WHERE family = ANY (ARRAY(SELECT family FROM swept WHERE family IS NOT NULL)))
+      SELECT count(*) AS number, sum(cancelled) AS cancelled FROM swept`;
+    return { removed: Number(row!['number']), cancelled: Number(row!['cancelled']) };
+  }
+  const entries = await session.entries(old(ENTRY));
+  await leaveTombstones(session, entries, sql`AND ${HAS_OWN_ID}`);
+  const flags = state === 'dead' ? await session.run`${old(isCancelled)}` : [];
+  await session.deleteJobs(entries);
+  return { removed: entries.length, cancelled: flags.filter((row) => Number(row['cancelled']) === 1).length };
+}
+
+/**
+ * Processes wake-up rows, deletes full buckets, and merges the queue's size deltas into one row. With `skip`, does
+ * nothing if another transaction holds the queue lock.
+ */
+export async function compactQueue(
+  session: Session,
+  queue: string,
+  locking: Locking,
+): Promise<{ readonly size: number; readonly hasFreed: boolean } | undefined> {
+  if (!(await session.lockQueue(queue, locking))) return undefined;
+  const hasFreed = await processWakeups(session, queue, 1, await session.time());
+  await removeFullBuckets(session, queue);
+  const sizes = await session.run`${sizesOf(session, queue)} LIMIT ${10 * MAX_BATCH}`;
+  const size = sizes.reduce((sum, row) => sum + Number(row['amount']), 0);
+  if (sizes.length < 2) return { size, hasFreed };
+  await session.delete(
+    'sizes',
+    'seq',
+    sizes.map((row) => Number(row['seq'])),
+  );
+  await session.insert('sizes', [{ queue, amount: size }]);
+  return { size, hasFreed };
+}

@@ -1,0 +1,14 @@
+import { formatClusterId, stampOf } from '../../replication/log/cluster-id.js';
+import type { EpochRecord } from './record.js';
+import type { PrimaryBackupState } from './state.js';
+
+/** The id of this member's cluster, final or proposed. A journal that is new or from version 0.2.0 has none. */
+export function clusterIdOf(state: PrimaryBackupState): string | undefined {
+  return stampOf(state) === 0 ? undefined : formatClusterId(Math.abs(stampOf(state)));
+}
+
+/** The cluster id for the record that follows `before`. Only a final id is written, since a proposal can change. */
+export function nextRecordClusterId(before: EpochRecord, state: PrimaryBackupState): string | undefined {
+  const clusterId = clusterIdOf(state);
+  return stampOf(state) > 0 || before.cluster === clusterId ? clusterId : undefined;
+}

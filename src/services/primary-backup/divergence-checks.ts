@@ -1,0 +1,29 @@
+import type { NodeId } from '../../base/core/node-id.js';
+import { lastTerm } from '../../replication/consensus/leader-log/log.js';
+import { isReplication, type LeaderLogMessage } from '../../replication/consensus/leader-log/messages.js';
+import { divergenceChecksOf } from '../../replication/consensus/leader-log/node/divergence-checks.js';
+import type { DivergenceChecks } from '../../replication/log/divergence-detector.js';
+import type { PrimaryBackupState } from './state.js';
+
+/**
+ * Extends the divergence checks to detect two primaries in one epoch. A store that has lost writes can assign an epoch
+ * twice, and the entries of both primaries then match by index and term.
+ */
+export function epochDivergenceChecks(state: PrimaryBackupState): DivergenceChecks<LeaderLogMessage> {
+  const base = divergenceChecksOf(state);
+  return {
+    ...base,
+    contradicts: (message, from) =>
+      isSecondPrimary(state, message, from) ? state.log.lastIndex : base.contradicts(message, from),
+  };
+}
+
+function isSecondPrimary(
+  { votedFor, currentTerm, log }: PrimaryBackupState,
+  message: LeaderLogMessage,
+  from: NodeId,
+): boolean {
+  if (votedFor === from || votedFor === null) return false;
+  if (!isReplication(message)) return false;
+  return message.term === currentTerm && lastTerm(log) === currentTerm;
+}

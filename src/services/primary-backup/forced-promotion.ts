@@ -1,0 +1,29 @@
+import type { NodeId } from '../../base/core/node-id.js';
+import { highestKnownCommit } from '../../replication/consensus/leader-log/commit-marker.js';
+import { lastTerm } from '../../replication/consensus/leader-log/log.js';
+import { isReplication, type LeaderLogMessage } from '../../replication/consensus/leader-log/messages.js';
+import { divergenceChecksOf } from '../../replication/consensus/leader-log/node/divergence-checks.js';
+import type { PrimaryBackupState } from './state.js';
+
+/*
+ * A restarted member refuses to overwrite entries that it knew to be committed. A forced promotion overrides that: the
+ * operator has chosen to drop the entries that the new primary lacks. The member learns of the forced promotion from
+ * the epoch record.
+ */
+
+/** Forgets the stored commit index if the record shows a forced promotion after this log's last entry. */
+export function applyForcedPromotion(state: PrimaryBackupState): void {
+  if ((state.store.record?.forced ?? 0) > lastTerm(state.log)) delete state.notedCommit;
+}
+
+/**
+ * Whether to ignore a message that could stop this member, until the member has read the record of the sender's epoch.
+ * The primary sends the message again.
+ */
+export function awaitsRecord(state: PrimaryBackupState, message: LeaderLogMessage, from: NodeId): boolean {
+  const { record, hasFailed } = state.store;
+  if (highestKnownCommit(state) === state.commitIndex || hasFailed) return false;
+  if (!isReplication(message)) return false;
+  if (message.term <= (record?.epoch ?? 0)) return false;
+  return message.type === 'installSnapshot' || divergenceChecksOf(state).contradicts(message, from) > 0;
+}

@@ -1,0 +1,156 @@
+import type { Clock } from '../../base/core/clock.js';
+import { ClosedError, isQuorateError, TimeoutError } from '../../base/core/errors.js';
+import type { Report } from '../../base/core/report.js';
+import { deferred, onAbort, unlessAborted, waitAtMost, WakeablePause } from '../../base/waiting/index.js';
+import { RequestError } from '../../io/requests/request.js';
+import { withUnknownOutcome } from '../../traffic/rpc/errors.js';
+import type { Session } from '../coordination/session.js';
+import type { Guard } from '../coordination/store.js';
+
+/** A shard that this process owns. Pass it as `guard` to writes of the store, and its `token` to everything else that you write. */
+export interface OwnedShard extends Guard {
+  /** The number of the shard, from 0. */
+  readonly shard: number;
+  /**
+   * A signal that aborts when this process begins to give up the shard: finish the current work, and start no more. The
+   * next owner starts once `run` and the in-flight calls have ended, or after `drainMs`.
+   */
+  readonly releasing: AbortSignal;
+  /**
+   * A signal that aborts when another process may own the shard: work must stop at once. `releasing` always aborts
+   * first.
+   */
+  readonly signal: AbortSignal;
+  /**
+   * Throws unless this process still owns the shard. It checks the clock, so after a pause of the process it can detect
+   * the loss before `signal` aborts.
+   *
+   * @throws the reason of `signal`
+   */
+  requireValid(): void;
+}
+
+/** Options of a {@link ShardOwnership}. */
+export interface OwnershipOptions {
+  readonly run: (shard: OwnedShard) => unknown;
+  readonly drainMs: number;
+  readonly clock: Clock;
+  readonly report: Report;
+  /** Called after `run` has failed. */
+  readonly failed: () => void;
+}
+
+/** The delay before a shard is released after its `run` has failed, in milliseconds. */
+const FAILURE_BACKOFF_MS = 1000;
+
+/** One period of owning a shard, from the start of `run` until all its work has ended. */
+export class ShardOwnership {
+  readonly owned: OwnedShard;
+  /** Resolves when the shard may go to the next owner. */
+  readonly ended: Promise<void>;
+  readonly #releasing = new AbortController();
+  readonly #lost = new AbortController();
+  /** Keeps a `run` that always fails from spinning. */
+  readonly #backoff: WakeablePause;
+  /** Resolves when the shard is being released, and no work is left. */
+  readonly #drained = deferred<true>();
+  #activeWork = 0;
+
+  constructor(guard: Guard & { readonly shard: number }, session: Session, options: OwnershipOptions) {
+    const { signal } = this.#lost;
+    const requireValid = (): void => {
+      signal.throwIfAborted();
+      session.requireValid();
+    };
+    this.owned = { ...guard, releasing: this.#releasing.signal, signal, requireValid };
+    this.#backoff = new WakeablePause(options.clock);
+    const unwatch = onAbort(session.signal, () => this.lose(session.signal.reason));
+    this.ended = this.#hold(options).finally(unwatch);
+  }
+
+  /** Whether new work may begin. Checks the session against the clock. */
+  get isOpen(): boolean {
+    return this.#isValid() && !this.#releasing.signal.aborted;
+  }
+
+  /** Runs work that a handover must wait for. @throws RequestError with code `shard-moved`; any error of `work` */
+  async call<Result>(work: (shard: OwnedShard) => Result | PromiseLike<Result>): Promise<Result> {
+    const { shard, signal } = this.owned;
+    return this.#track(async () => {
+      try {
+        const result = await unlessAborted(Promise.resolve(work(this.owned)), signal);
+        this.owned.requireValid();
+        return result;
+      } catch (cause) {
+        // A refusal for another key does not mean that this work had no effect.
+        if (this.#isValid()) throw isQuorateError(cause, 'not-owner') ? withUnknownOutcome(cause) : cause;
+        const message = `this process lost shard ${shard} during the call; retry the call only if it is safe to run twice`;
+        throw new RequestError('shard-moved', message, { outcome: 'unknown', cause });
+      }
+    });
+  }
+
+  /** Asks all work to end. */
+  release(): void {
+    this.#stop();
+    this.#backoff.wake();
+  }
+
+  lose(reason: unknown): void {
+    this.#releasing.abort(reason);
+    this.#lost.abort(reason);
+    this.#backoff.wake();
+  }
+
+  #stop(): void {
+    if (!this.#releasing.signal.aborted)
+      this.#releasing.abort(new ClosedError(`shard ${this.owned.shard} of this process`));
+  }
+
+  #isValid(): boolean {
+    try {
+      this.owned.requireValid();
+      return true;
+    } catch {
+      return false;
+    }
+  }
+
+  async #track<Result>(work: () => Promise<Result>): Promise<Result> {
+    this.#activeWork++;
+    try {
+      return await work();
+    } finally {
+      if (--this.#activeWork === 0) this.#drained.resolve(true);
+    }
+  }
+
+  async #hold(options: OwnershipOptions): Promise<void> {
+    const { drainMs, clock, report } = options;
+    const { shard, releasing } = this.owned;
+    const released = deferred();
+    onAbort(releasing, released.resolve);
+    void this.#track(() => Promise.all([this.#run(options), released.promise]));
+    await released.promise;
+    const isDrained = await waitAtMost({ clock, timeoutMs: drainMs, letsProcessEnd: true }, this.#drained.promise);
+    if (isDrained === undefined) report(new TimeoutError(`the request to stop the work on shard ${shard}`, drainMs));
+    this.#lost.abort(releasing.reason);
+    await this.#backoff.wait(FAILURE_BACKOFF_MS); // waits only if the ownership ended because `run` failed
+  }
+
+  async #run({ run, report, failed }: OwnershipOptions): Promise<void> {
+    const { releasing } = this.owned;
+    await Promise.resolve(); // defer, so that `Shards.owned` already has this shard when `run` starts
+    try {
+      if (this.isOpen) await run(this.owned);
+      else this.#stop();
+    } catch (error) {
+      const isCancellation = releasing.aborted && [error, (Object(error) as Error).cause].includes(releasing.reason);
+      if (!isCancellation && !isQuorateError(error, 'session-lost')) {
+        report(error);
+        failed();
+      }
+      this.#stop();
+    }
+  }
+}

@@ -1,0 +1,85 @@
+import type { Clock } from '../../../base/core/clock.js';
+import { isQuorateError } from '../../../base/core/errors.js';
+import { reporter, warn } from '../../../base/core/report.js';
+import { pauseInBackground } from '../../../base/waiting/index.js';
+import { isWorthRepeating } from '../../../replication/sessions/retrying-call.js';
+import type { StreamsRequest } from './protocol.js';
+import { maxPartitionBytes, type StoredStream, type StreamsState } from './state.js';
+
+/** The interval between maintenance rounds, in milliseconds. */
+export const MAINTENANCE_INTERVAL_MS = 5000;
+
+/** The fraction by which a stream may exceed a retention limit before it is swept. */
+const SLACK = 1 / 16;
+
+/** The maximum number of rounds between sweeps of a stream with `maxAgeMs`. */
+const MAX_SWEEP_ROUNDS = 12;
+
+/** The dependencies of {@link runMaintenance}. */
+export interface StreamMaintenanceDeps {
+  readonly clock: Clock;
+  readonly signal: AbortSignal;
+  readonly reporting: Parameters<typeof reporter<[]>>[0];
+  readonly machine: { readonly state: StreamsState };
+  readonly isLeader: () => boolean;
+  /** Returns the label of the data key that must be created, if this member has a new journal key. */
+  readonly missingKeyLabel: () => string | undefined;
+  readonly askLeader: (request: StreamsRequest) => Promise<unknown>;
+}
+
+/**
+ * Runs until the signal aborts. Requests missing data keys and, on the leader, enforces the retention limits of all
+ * streams.
+ */
+export async function runMaintenance(deps: StreamMaintenanceDeps): Promise<void> {
+  const { clock, signal, reporting, machine } = deps;
+  const rekey = createRequester(deps, 'the records of the streams have no key for this member');
+  const sweep = createRequester(deps, 'old records of a stream cannot be removed');
+  let hasWarned = false;
+  for (let round = 0; !signal.aborted; round++) {
+    const madeFor = deps.missingKeyLabel();
+    if (madeFor !== undefined) await rekey({ $stream: 'rekey', madeFor });
+    const streams = [...machine.state.streams.values()];
+    if (machine.state.dataKeys.cipher !== undefined) hasWarned ||= warnOfPlaintext(reporting, streams);
+    for (const { info } of streams.filter((stream) => isSweepDue(stream, round)))
+      if (deps.isLeader()) await sweep({ $stream: 'sweep', name: info.name, id: info.id });
+    await pauseInBackground(clock, MAINTENANCE_INTERVAL_MS, signal);
+  }
+}
+
+/** Creates a function that sends a request once, and reports permanent failures. The next round retries. */
+function createRequester(
+  { clock, signal, reporting, askLeader }: StreamMaintenanceDeps,
+  event: string,
+): StreamMaintenanceDeps['askLeader'] {
+  const report = reporter({ ...reporting, clock }, event);
+  return (request) =>
+    askLeader(request).catch((error: unknown) => {
+      const isGone = signal.aborted || isQuorateError(error, 'closed') || isQuorateError(error, 'stream-deleted');
+      if (!isGone && !isWorthRepeating(error)) report(error);
+    });
+}
+
+function isSweepDue({ info, partitions }: StoredStream, round: number): boolean {
+  if (info.versioned) return false;
+  if (partitions.some(({ bytes }) => bytes > maxPartitionBytes(info) * (1 + SLACK))) return true;
+  return (
+    info.maxAgeMs !== null &&
+    round % Math.min(Math.ceil((info.maxAgeMs * SLACK) / MAINTENANCE_INTERVAL_MS), MAX_SWEEP_ROUNDS) === 0
+  );
+}
+
+/** Warns about streams that still have unencrypted records. Returns whether it warned. */
+function warnOfPlaintext(reporting: StreamMaintenanceDeps['reporting'], streams: readonly StoredStream[]): boolean {
+  const names = streams.filter(hasPlainRecords).map(({ info }) => info.name);
+  if (names.length === 0) return false;
+  const problem = `records from before the option encryption are not encrypted, in the streams ${names.join(', ')}`;
+  const remedy = 'wait until retention has removed them, or copy each stream to a new one and delete it';
+  warn(reporting, 'journal-plain', `${problem}; ${remedy}`);
+  return true;
+}
+
+/** Trimmed records count until their file is dropped. */
+function hasPlainRecords({ partitions, plainEnds }: StoredStream): boolean {
+  return partitions.some((partition, number) => plainEnds[number]! > (partition.segments[0]?.from ?? Infinity));
+}

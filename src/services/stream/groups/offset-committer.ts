@@ -1,0 +1,74 @@
+import { KeyedMutex } from '../../../base/waiting/index.js';
+import type { Assignment } from '../engine.js';
+import type { Fingerprint } from '../truncation-check.js';
+
+/** A half-open range of offsets: `[from, to)`. */
+export type OffsetRange = readonly [number, number];
+
+/**
+ * The metadata that is committed with a position, for the partition's next owner. It is stored as JSON in
+ * `Assignment.note`.
+ */
+export interface CommitMetadata {
+  /** With a database: the database's position at the last commit. A seek does not change it. */
+  at?: number | undefined;
+  /** With a database: the id of the last seek that was applied, and the ranges that seeks have skipped. */
+  seek?: string | undefined;
+  skips?: readonly OffsetRange[] | undefined;
+  /** Without a database: the record before the position, and the id of the last seek at that time. */
+  last?: (Fingerprint & { readonly seek?: string | undefined }) | undefined;
+  /** How many consecutive owners started on a backlog and then crashed. */
+  crashes?: number | undefined;
+  /** For each offset, how many owners crashed while handling that record in isolation. */
+  strikes?: Readonly<Record<number, number>> | undefined;
+}
+
+type LastBefore = (offset: number) => Fingerprint | undefined;
+
+/** Commits a partition's position together with its metadata, one commit at a time. */
+export class OffsetCommitter {
+  /** The mutable metadata. The next commit stores any changes. */
+  readonly metadata: CommitMetadata;
+  /** The record before the assignment's offset, if an earlier owner recorded it. */
+  readonly last: Fingerprint | undefined;
+  readonly #lastBefore: LastBefore | undefined;
+  readonly #assignment: Assignment;
+  readonly #isCopy: boolean;
+  readonly #commits = new KeyedMutex<null>('commits of a partition');
+  #passed: Assignment['passed'];
+  #storedJson: string | undefined;
+
+  /**
+   * @param isCopy - whether the authoritative position is in a database
+   * @param lastBefore - if given, each commit includes the fingerprint of the record before the position
+   */
+  constructor(assignment: Assignment, isCopy: boolean, lastBefore?: LastBefore) {
+    const metadata = JSON.parse(assignment.note ?? '{}') as CommitMetadata;
+    this.metadata = isCopy ? metadata : { crashes: metadata.crashes, strikes: metadata.strikes };
+    this.last = metadata.last?.seek === assignment.seek?.id ? metadata.last : undefined;
+    this.#lastBefore = lastBefore;
+    this.#assignment = assignment;
+    this.#isCopy = isCopy;
+    this.#passed = assignment.passed;
+    this.#storedJson = assignment.note;
+  }
+
+  commit(offset: number, passed: Assignment['passed']): Promise<void> {
+    const text = this.#serialize(offset);
+    this.#passed = passed;
+    this.#storedJson = text;
+    return this.#commits.run(null, undefined, () => this.#assignment.commit(offset, this.#isCopy, passed, text));
+  }
+
+  /** Commits if the metadata has changed. */
+  async save(offset: number): Promise<void> {
+    if (this.#serialize(offset) !== this.#storedJson) await this.commit(offset, this.#passed);
+  }
+
+  #serialize(offset: number): string | undefined {
+    const before = this.#isCopy ? undefined : this.#lastBefore?.(offset);
+    const last = before && { ...before, seek: this.#assignment.seek?.id };
+    const text = JSON.stringify({ ...this.metadata, last, at: this.#isCopy ? offset : undefined });
+    return text === '{}' ? undefined : text;
+  }
+}

@@ -1,0 +1,60 @@
+import { LinkedMap } from '../../../base/collections/linked-map.js';
+import { deferred, unlessAborted, type Deferred } from '../../../base/waiting/index.js';
+import { MAX_PAGE_BYTES, type StoredRecord } from '../engine.js';
+
+/** A consumer's limits on concurrent page reads, and on the approximate memory of its unfinished pages. */
+const [MAX_READS, MAX_WEIGHT] = [8, 16 * MAX_PAGE_BYTES];
+
+/** The memory overhead of an unfinished record, excluding its strings. */
+const RECORD_WEIGHT = 1024;
+
+/**
+ * Applies backpressure to a consumer's reads, which partitions make in FIFO order. Reading continues while a handler is
+ * idle, so that retrying partitions do not block the others.
+ */
+export class ReadLimiter {
+  readonly #isBusy: () => boolean;
+  readonly #queue = new LinkedMap<Deferred, Deferred>();
+  #reads = 0;
+  #weight = 0;
+
+  /** @param isBusy - whether records wait for a handler, or to become dead letters. Call `admit` when that ends. */
+  constructor(isBusy: () => boolean) {
+    this.#isBusy = isBusy;
+  }
+
+  /** Calls `read` once there is capacity. @throws the error of `read`; the signal's abort reason */
+  async schedule<Page>(signal: AbortSignal, read: () => Promise<Page>): Promise<Page> {
+    const turn = deferred();
+    this.#queue.set(turn, turn);
+    this.admit();
+    try {
+      await unlessAborted(turn.promise, signal);
+      return await read();
+    } finally {
+      if (!this.#queue.delete(turn)) this.#reads--;
+      this.admit();
+    }
+  }
+
+  /** Counts records as unfinished, until the returned function is called. */
+  hold(records: readonly StoredRecord[]): () => void {
+    const weight = records.reduce((sum, record) => sum + lengthOf(record) + RECORD_WEIGHT, 0);
+    this.#weight += weight;
+    return () => ((this.#weight -= weight), this.admit());
+  }
+
+  /** Starts as many queued reads as the limits allow. */
+  admit(): void {
+    while (this.#queue.size > 0 && this.#reads < MAX_READS && (this.#weight < MAX_WEIGHT || !this.#isBusy())) {
+      const turn = this.#queue.first!;
+      this.#queue.delete(turn);
+      this.#reads++;
+      turn.resolve();
+    }
+  }
+}
+
+export function lengthOf({ data, headers }: StoredRecord): number {
+  return Object.values(headers).reduce((sum, value) => sum + value.length, data.length);
+}

@@ -1,0 +1,148 @@
+import { LinkedMap } from '../../../base/collections/linked-map.js';
+import { isQuorateError } from '../../../base/core/errors.js';
+import { causesOf } from '../../../base/core/reason.js';
+import type { LogOptions, Report, WarnOnce } from '../../../base/core/report.js';
+import { unlessAborted } from '../../../base/waiting/index.js';
+import type { Runner } from '../../../base/waiting/runner.js';
+import { decideRetry } from '../../../base/waiting/retry-decision.js';
+import { trace } from '../../../io/requests/traced.js';
+import type { Query } from '../../../io/sql/query.js';
+import type { Appender } from '../appender.js';
+import type { StreamInfo } from '../engine.js';
+import type { StreamLink } from '../log.js';
+import { positionPrefix } from '../position.js';
+import { checkRounding, parseRecord, toRecord, type Decoding, type StreamRecord } from '../record.js';
+import { handlings } from '../traced.js';
+import type { BatchLimiter } from './batch-limiter.js';
+import { deadLetterCauseOf, encodeDeadLetter, type DeadLetterCause, type OriginalRecord } from './dead-letters.js';
+import { ReadLimiter } from './read-limiter.js';
+import type { ConsumerRules, Delivery, FailedRecord } from './rules.js';
+
+/** The dependencies of a {@link RecordProcessor}. */
+interface ProcessorParts extends Decoding {
+  readonly link: StreamLink;
+  readonly stream: string;
+  readonly group: string;
+  /** `mayGiveUp` is false for a projection, since a dead letter would leave a gap in it. */
+  readonly rules: ConsumerRules & { readonly mayGiveUp: boolean };
+  readonly handler: (record: StreamRecord, delivery: Delivery) => unknown;
+  readonly dead: Appender;
+  readonly report: Report<[FailedRecord]>;
+  readonly logging: LogOptions;
+  readonly warnOnce: WarnOnce;
+  readonly runner: Runner;
+  readonly batchLimiter: BatchLimiter;
+  /**
+   * Called when this consumer claims a partition's row in the position table, before the engine's copy of the position
+   * changes.
+   */
+  readonly onClaim: ((hasRolledBack: boolean, signal: AbortSignal) => Promise<void>) | undefined;
+}
+
+/** What to do after a failed attempt. */
+export type FailureVerdict =
+  | { readonly deadLetterCause: DeadLetterCause }
+  | { readonly backoffMs: number; readonly isUncounted?: true };
+
+/** How a partition waits for a handler that ignores its signal. */
+interface StuckOptions {
+  readonly holdUntil: AbortSignal;
+  readonly onStuck: (() => void) | undefined;
+}
+
+/** Runs the handler for all partitions of a consumer. Owns the concurrency slots, the retry policy and the counters. */
+export class RecordProcessor {
+  readonly counts = { running: 0, handled: 0, retried: 0, dead: 0 };
+  readonly parts: ProcessorParts;
+  readonly readLimiter = new ReadLimiter(() => this.#slotQueue.size + this.#pendingDeadLetters > 0);
+  /** The FIFO queue of callers that wait for a slot. */
+  readonly #slotQueue = new LinkedMap<() => void, () => void>();
+  #pendingDeadLetters = 0;
+
+  constructor(parts: ProcessorParts) {
+    this.parts = parts;
+  }
+
+  /** Runs `work` in one of the `concurrency` slots. `work` may call `release` to free the slot early. */
+  async withSlot<Result>(work: (release: () => void) => Promise<Result>): Promise<Result> {
+    if (this.counts.running < this.parts.rules.concurrency) this.counts.running++;
+    else await new Promise<void>((resolve) => this.#slotQueue.set(resolve, resolve));
+    let hasSlot = true;
+    const release = (): void => {
+      if (!hasSlot) return;
+      hasSlot = false;
+      const next = this.#slotQueue.first;
+      if (next === undefined) this.counts.running--;
+      else if (this.#slotQueue.delete(next)) next();
+      this.readLimiter.admit();
+    };
+    try {
+      return await work(release);
+    } finally {
+      release();
+    }
+  }
+
+  /** Calls the handler once for a record. @throws the handler's error */
+  async attempt(
+    info: StreamInfo,
+    original: OriginalRecord,
+    delivery: Delivery & { readonly query?: Query },
+    stuckOptions: StuckOptions,
+  ): Promise<void> {
+    const { stream, group, rules, schema, handler, runner } = this.parts;
+    const copy = { ...original.record, headers: { ...original.record.headers } }; // the handler may mutate the record
+    const plain = toRecord(copy, original.partition, positionPrefix(info, original.partition), this.parts.format);
+    checkRounding(plain, stream, this.parts.warnOnce);
+    const record =
+      schema === undefined ? plain : await unlessAborted(parseRecord(schema, plain), stuckOptions.holdUntil);
+    const item = `the record ${record.id}`;
+    const what = `the handler of the group ${group} for ${item}`;
+    // A rollback undoes the work of a stuck handler, and its open transaction would hold up the whole partition.
+    const holdMs = delivery.query === undefined ? rules.maxStuckMs : 0;
+    await trace(handlings, { stream, group, record, attempt: delivery.attempt }, () =>
+      runner.run({ what, item, holdMs, signal: delivery.signal, ...stuckOptions }, (attempt) =>
+        handler(record, rules.timeoutMs === Infinity ? delivery : { ...delivery, signal: attempt.signal }),
+      ),
+    );
+  }
+
+  /** Reports a failed attempt, and decides what comes next. */
+  handleFailure(
+    { record, partition }: OriginalRecord,
+    attempt: number,
+    error: unknown,
+    isCrash = false,
+  ): FailureVerdict {
+    const { link, stream, group, rules, report } = this.parts;
+    // A record in a newer format is retried until a newer program handles it.
+    const isNewer = causesOf(error).some((cause) => isQuorateError(cause, 'unknown-format'));
+    const limit = isCrash ? rules.maxCrashes : rules.maxAttempts;
+    const verdict = decideRetry(error, attempt, { ...rules, maxAttempts: isNewer ? Infinity : limit }, link.random);
+    // A projection has no attempt limit, and counts attempts only to let other keys overtake.
+    if (rules.mayGiveUp && !rules.countsDelays && verdict.putOffMs !== undefined)
+      return { backoffMs: verdict.putOffMs, isUncounted: true };
+    const isDead = rules.mayGiveUp && verdict.isDead;
+    report(error, { stream, group, id: record.id, partition, offset: record.offset, attempt, isDead });
+    if (isDead) return { deadLetterCause: deadLetterCauseOf(attempt, error) };
+    this.counts.retried++;
+    return { backoffMs: verdict.pauseMs };
+  }
+
+  /** Appends a dead letter. If this throws, the position must not advance past the record. */
+  async deadLetter(
+    letterId: string,
+    original: OriginalRecord,
+    cause: DeadLetterCause,
+    signal: AbortSignal,
+  ): Promise<void> {
+    this.#pendingDeadLetters++;
+    try {
+      await this.parts.dead.append({ records: [encodeDeadLetter(letterId, original, cause)], expected: null, signal });
+    } finally {
+      this.#pendingDeadLetters--;
+      this.readLimiter.admit();
+    }
+    this.counts.dead++;
+  }
+}

@@ -1,0 +1,94 @@
+import { autocommitWrite } from '../../../io/sql/autocommit.js';
+import type { Query, Row } from '../../../io/sql/query.js';
+import { statement } from '../../../io/sql/statement.js';
+import { textOf } from '../../../io/sql/template.js';
+import type { StreamInfo } from '../engine.js';
+import type { Log } from '../log.js';
+import type { Offsets } from '../position.js';
+import { fingerprintOf } from '../truncation-check.js';
+import { decodeDeadLetter, type OriginalRecord } from './dead-letters.js';
+import { findDeadRange } from './group.js';
+import { rowName, type PositionTable } from './position-table.js';
+
+/** The width of the column `name`. The longest names lose their offset, which the fingerprint includes. */
+const NAME_WIDTH = 128;
+
+/**
+ * Deduplicates records that can reach a database twice after a restore or a seek: from the stream, and from a dead
+ * letter. Each such record gets a row in the position table. The first transaction that applies the record sets that
+ * row's `seek` column.
+ */
+export class DeadLetterReplayGuard {
+  readonly #table: PositionTable;
+  readonly #stream: StreamInfo;
+  readonly #group: string;
+  /** The offsets of the records, by the names of their rows. */
+  readonly #offsetsByRow = new Map<string, number>();
+
+  constructor(table: PositionTable, stream: StreamInfo, group: string) {
+    this.#table = table;
+    this.#stream = stream;
+    this.#group = group;
+  }
+
+  /** Adds a row for each dead letter whose record the database has yet to reach. Returns their partitions. */
+  async add(dead: Log, positions: Offsets, signal: AbortSignal): Promise<Set<number>> {
+    const partitions = new Set<number>();
+    const range = await findDeadRange(dead, this.#group, signal);
+    if (range === undefined) return partitions;
+    await this.#table.prepare(rowName(this.#stream, this.#group, 0));
+    for (let { from } = range; from < range.until;) {
+      const page = await dead.call(signal, (info, signal) => dead.read(info, 0, from, signal));
+      for (const letter of page.records.map(decodeDeadLetter)) {
+        signal.throwIfAborted();
+        const { offset } = letter.record;
+        if (offset < (positions.get(letter.partition) ?? Infinity)) continue;
+        partitions.add(letter.partition);
+        const row = { name: this.#nameOf(letter), owner: '' };
+        await autocommitWrite(this.#table.database, (query) => this.#table.insert(query, row, offset));
+      }
+      from = page.next > from ? page.next : range.until;
+    }
+    return partitions;
+  }
+
+  /** Reads the rows of one partition, or of all. */
+  async load(partition?: number): Promise<void> {
+    const { database, name } = this.#table;
+    const prefix = `${this.#stream.id}/${this.#group}/${partition === undefined ? '' : `${partition}/`}`;
+    const select = `SELECT name, place FROM ${name} WHERE substr(name, 1, ${prefix.length}) = $1`;
+    const rows = await database.retryConflicts(() => database.connection((query) => this.#run(query, select, prefix)));
+    for (const row of rows) this.#offsetsByRow.set(textOf(row['name']), Number(row['place']));
+  }
+
+  /** Allows the loaded records at or after `from` to be applied again, as a seek requires. */
+  async reset(from: number): Promise<void> {
+    for (const [name, offset] of this.#offsetsByRow)
+      if (offset >= from) await autocommitWrite(this.#table.database, (query) => this.#mark(query, name, ''));
+  }
+
+  /** Returns whether this transaction should apply a record. If the record is guarded, also marks it as applied. */
+  async tryClaim(query: Query, original: OriginalRecord): Promise<boolean> {
+    if (this.#offsetsByRow.size === 0) return true;
+    const name = this.#nameOf(original);
+    if (!this.#offsetsByRow.has(name)) return true;
+    const lock = this.#table.database.dialect === 'sqlite' ? '' : ' FOR UPDATE';
+    const [row] = await this.#run(query, `SELECT seek FROM ${this.#table.name} WHERE name = $1${lock}`, name);
+    if (row !== undefined && textOf(row['seek']) !== '') return false;
+    await this.#mark(query, name, 'applied');
+    return true;
+  }
+
+  #mark(query: Query, name: string, mark: '' | 'applied'): Promise<unknown> {
+    return this.#run(query, `UPDATE ${this.#table.name} SET seek = '${mark}' WHERE name = $1`, name);
+  }
+
+  #nameOf({ record, partition }: OriginalRecord): string {
+    const { offset, print } = fingerprintOf(record);
+    return `${rowName(this.#stream, this.#group, partition)}/${print}:${offset}`.slice(0, NAME_WIDTH);
+  }
+
+  #run(query: Query, text: string, name: string): Promise<readonly Row[]> {
+    return statement(this.#table.database.dialect, text)(query, name);
+  }
+}

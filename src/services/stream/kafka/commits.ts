@@ -1,0 +1,56 @@
+import type { Assignment, StreamInfo } from '../engine.js';
+import { entryOf, type Topics } from './topics.js';
+
+/** A broker accepts 4,096 characters of metadata by default, and `note` may use 2,000 of them. */
+const MAX_STARTS_LENGTH = 1500;
+
+/** A group's commit for a partition. All fields except `offset` are stored in the commit's metadata. */
+export interface KafkaCommit {
+  readonly offset: number | null;
+  readonly isCopy?: boolean;
+  readonly note?: string | undefined;
+  /**
+   * The start offsets of all partitions of a new group with `from: 'end'`. They are stored because the partitions make
+   * their first commits separately.
+   */
+  readonly starts?: readonly number[] | undefined;
+  readonly token: number;
+  readonly seek: Assignment['seek'];
+  /** The id of the consumer that committed. `member` is its Kafka member id. */
+  readonly owner?: string;
+  readonly member?: string;
+}
+
+export function toMetadata({ token, seek, isCopy, note, owner, member, starts }: KafkaCommit): string {
+  const fits = String(starts).length <= MAX_STARTS_LENGTH;
+  return JSON.stringify({ quorate: 1, token, seek, isCopy, note, owner, member, starts: fits ? starts : undefined });
+}
+
+/** Other programs and Kafka's tools write other metadata, or none. */
+function fromMetadata(metadata: string | null): Omit<KafkaCommit, 'offset'> {
+  return metadata?.startsWith('{"quorate":1,') === true
+    ? (JSON.parse(metadata) as KafkaCommit)
+    : { token: 0, seek: null };
+}
+
+/** Reads a group's commits, indexed by partition. */
+export async function readCommits(
+  topics: Topics,
+  stream: StreamInfo,
+  group: string,
+  signal?: AbortSignal,
+): Promise<readonly KafkaCommit[]> {
+  const request = { groupId: topics.groupIds.idOf(stream, group), topics: [stream.name] };
+  const [topic] = await topics.callAdmin(stream, signal, (admin) => admin.fetchOffsets(request));
+  const commits = Array.from({ length: stream.partitions }, (_, partition) => {
+    const { offset, metadata } = entryOf(topic?.partitions ?? [], partition);
+    return { ...fromMetadata(metadata), offset: Number(offset) < 0 ? null : Number(offset) };
+  });
+  if (commits.every(({ offset }) => offset !== null))
+    return commits.map((commit) => ({ ...commit, starts: undefined }));
+  const starts = commits.find((commit) => commit.starts !== undefined)?.starts ?? [];
+  // A start offset counts as a copy: no earlier record was handled, so a position in a database takes precedence.
+  return commits.map((commit, at) =>
+    commit.offset === null && at < starts.length ? { ...commit, offset: starts[at]!, isCopy: true } : commit,
+  );
+}

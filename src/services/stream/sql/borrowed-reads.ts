@@ -1,0 +1,59 @@
+import { isQuorateError } from '../../../base/core/errors.js';
+import type { TableAccess } from '../../../io/sql/table-access.js';
+import type { Database } from '../../../io/sql/database.js';
+import type { DriverQuery } from '../../../io/sql/query.js';
+import { textOf } from '../../../io/sql/template.js';
+import type { StoredRecord } from '../engine.js';
+import type { Session } from './tables.js';
+
+/*
+ * The transactions that have used the stream tables. SQLite has one connection, so a separate read from inside a
+ * transaction would deadlock. But a transaction that has not used these tables sees exactly their committed state, so
+ * any read can borrow it.
+ */
+
+const usingStreams = new WeakSet<DriverQuery>();
+const borrowedQueries = new WeakSet<DriverQuery>();
+
+/** Records that the open transaction uses the stream tables. Call it for each session on those tables. */
+export function trackSession({ openTransaction }: Database, query: DriverQuery): void {
+  if (openTransaction !== undefined && !borrowedQueries.has(query)) usingStreams.add(openTransaction);
+}
+
+/**
+ * Reads through SQLite's open transaction. Returns `undefined` if that is not possible, and the caller then reads
+ * normally.
+ */
+export async function readInOpenTransaction<Result>(
+  access: TableAccess<Session>,
+  signal: AbortSignal | undefined,
+  read: (session: Session) => Promise<Result>,
+): Promise<Result | undefined> {
+  const transaction = access.database.openTransaction;
+  if (transaction === undefined || usingStreams.has(transaction)) return undefined;
+  const query: DriverQuery = (text, values) => transaction(text, values);
+  borrowedQueries.add(query);
+  try {
+    const result = await access.inUserTransaction(query, signal, read);
+    return usingStreams.has(transaction) ? undefined : result;
+  } catch (error) {
+    if (isQuorateError(error, 'erased') || isQuorateError(error, 'stream-deleted')) throw error;
+    return undefined; // the transaction may have ended
+  }
+}
+
+/**
+ * Fills in the offsets that a versioned stream's pending records will get. A read in a borrowed transaction must not
+ * store them.
+ */
+export async function withOffsets(
+  session: Session,
+  part: string,
+  records: readonly StoredRecord[],
+): Promise<readonly StoredRecord[]> {
+  if (records.every(({ offset }) => offset >= 0)) return records;
+  const rows = await session.run`SELECT id, end_at FROM ${session.table('pending')}
+    JOIN ${session.table('partitions')} USING (part) WHERE part = ${part} ORDER BY seq`;
+  const offsets = new Map(rows.map((row, at) => [textOf(row['id']), Number(row['end_at']) + at]));
+  return records.map((record) => ({ ...record, offset: offsets.get(record.id) ?? record.offset }));
+}

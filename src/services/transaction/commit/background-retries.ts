@@ -1,0 +1,55 @@
+import type { Clock } from '../../../base/core/clock.js';
+import { reasonOf } from '../../../base/core/reason.js';
+import { retryForever } from '../../../base/waiting/index.js';
+import type { CommitCommand } from './protocol.js';
+
+/** Passes the result of a call to the protocol machine. */
+export type SubmitCommand = (command: CommitCommand) => void;
+
+/** Reports a failure. The error's message names the operation, and its `cause` is the original error. */
+export type ReportProblem = (transaction: string | null, error: Error) => void;
+
+const BACK_OFF = { backoffMs: 100, maxBackoffMs: 10_000 };
+
+/** Wraps an error with a description of the failed operation. */
+export function problemOf(description: string, cause: unknown): Error {
+  return new Error(`${description}: ${reasonOf(cause)}`, { cause });
+}
+
+/** Retries calls in the background after any error, until they succeed or the node closes. */
+export class BackgroundRetries {
+  readonly #clock: Clock;
+  readonly #closing = new AbortController();
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /**
+   * Retries `call` until it succeeds. Never rejects.
+   *
+   * @param description - the prefix of each error message
+   */
+  async run(
+    description: string,
+    call: () => Promise<void>,
+    onFailure: (error: Error, attempts: number) => void,
+  ): Promise<void> {
+    const { signal } = this.#closing;
+    let attempts = 0;
+    const attempt = async (): Promise<void> => {
+      try {
+        if (!signal.aborted) await call();
+      } catch (cause) {
+        throw problemOf(description, cause); // retry `closed` errors too: the user's resource may be reopened
+      }
+    };
+    const report = (error: unknown): void => onFailure(error as Error, ++attempts);
+    await retryForever({ ...BACK_OFF, clock: this.#clock, signal }, attempt, report).catch(() => {}); // rejects only on close
+  }
+
+  /** Stops all retries. A call in flight runs to completion, but its result is ignored. */
+  close(): void {
+    this.#closing.abort();
+  }
+}

@@ -1,0 +1,96 @@
+import type { NodeId } from '../../../../base/core/node-id.js';
+import { Role } from '../looping-machine.js';
+import type { CommitDecision } from '../participant.js';
+import type { CommitCommand } from '../protocol.js';
+import type { ResolvedThreePhaseOptions } from './options.js';
+import type { ThreePhaseMessage, ThreePhaseRecord, ThreePhaseState } from './state.js';
+
+/**
+ * The coordinator of three-phase commit. It persists nothing, because the participants can end a transaction without
+ * it.
+ */
+export class ThreePhaseCoordinator extends Role<
+  ThreePhaseState,
+  ResolvedThreePhaseOptions,
+  ThreePhaseMessage,
+  ThreePhaseRecord
+> {
+  /** Handles a request to commit a transaction. */
+  begin({ transaction, attempt, participants }: CommitCommand & { type: 'commit' }): void {
+    const { coordinated } = this.state;
+    const { maxTransactions: limit } = this.options;
+    if (coordinated[transaction] !== undefined) return;
+    if (Object.keys(coordinated).length >= limit) {
+      return this.effects.outputAtOnce({ type: 'refused', transaction, limit });
+    }
+    coordinated[transaction] = { attempt, participants, phase: 'voting', reached: [], rounds: 0 };
+    this.#sendRequests(transaction);
+  }
+
+  /**
+   * Handles a participant's vote. No participant pre-commits before all have voted yes, so that an abort needs no
+   * quorum until then.
+   */
+  onVote(from: NodeId, { transaction, attempt, vote }: ThreePhaseMessage & { type: 'vote' }): void {
+    const entry = this.state.coordinated[transaction];
+    if (entry?.attempt !== attempt || entry.phase !== 'voting') return;
+    if (vote === 'no') return this.#decide(transaction, 'aborted');
+    if (!entry.reached.includes(from)) entry.reached = [...entry.reached, from];
+    if (entry.reached.length < entry.participants.length) return;
+    entry.phase = 'pre-committing';
+    entry.reached = [];
+    entry.rounds = 0;
+    this.#sendRequests(transaction);
+  }
+
+  /** Handles a participant's phase report: it has pre-committed, or the participants have already decided. */
+  onPhaseReport(from: NodeId, { transaction, attempt, standing }: ThreePhaseMessage & { type: 'standing' }): void {
+    const entry = this.state.coordinated[transaction];
+    if (entry === undefined) return;
+    if (standing === 'committed') return this.#decide(transaction, standing);
+    if (entry.attempt !== attempt) return;
+    if (entry.phase === 'voting' && standing === 'aborted') return this.#decide(transaction, standing);
+    if (entry.phase !== 'pre-committing' || standing !== 'pre-committed') return;
+    if (!entry.reached.includes(from)) entry.reached = [...entry.reached, from];
+    const { commit } = this.options.quorums(entry.participants.length);
+    if (entry.reached.length >= commit) this.#decide(transaction, 'committed');
+  }
+
+  /**
+   * Resends unanswered requests, and handles timeouts. After requesting pre-commits, the coordinator may no longer
+   * abort on its own. If no vote has arrived, it ends this attempt without answering the caller, because an earlier
+   * attempt may have committed.
+   */
+  round(): void {
+    for (const [transaction, entry] of Object.entries(this.state.coordinated)) {
+      const rounds = entry.rounds++;
+      if (rounds === 0) continue;
+      if (rounds < this.options.maxRounds) this.#sendRequests(transaction);
+      else if (entry.phase === 'voting' && entry.reached.length > 0) this.#decide(transaction, 'aborted');
+      else if (entry.phase === 'voting') this.#end(transaction, 'aborted');
+      else delete this.state.coordinated[transaction]; // the participants decide; the caller gets no answer
+    }
+  }
+
+  #sendRequests(transaction: string): void {
+    const { attempt, participants, phase, reached } = this.state.coordinated[transaction]!;
+    for (const id of participants) {
+      if (reached.includes(id)) continue;
+      if (phase === 'voting') this.effects.sendAtOnce(id, { type: 'prepare', transaction, attempt, participants });
+      else this.effects.send(id, { type: 'pre', transaction, attempt, decision: 'committed' });
+    }
+  }
+
+  #decide(transaction: string, decision: CommitDecision): void {
+    this.#end(transaction, decision);
+    this.effects.output({ type: 'decided', transaction, decision });
+  }
+
+  #end(transaction: string, decision: CommitDecision): void {
+    const { attempt, participants } = this.state.coordinated[transaction]!;
+    delete this.state.coordinated[transaction];
+    for (const id of participants) {
+      this.effects.send(id, { type: 'decision', transaction, attempt, decision });
+    }
+  }
+}

@@ -1,0 +1,232 @@
+import type { NodeId } from '../../../../base/core/node-id.js';
+import { Role } from '../looping-machine.js';
+import type { CommitDecision } from '../participant.js';
+import type { CommitCommand } from '../protocol.js';
+import { identityRecord, isOfAnotherJournal, markAttempt, USED_LOG } from './identity.js';
+import type { Attempt, TwoPhaseMessage, TwoPhaseRecord } from './messages.js';
+import type { ResolvedTwoPhaseOptions } from './options.js';
+import {
+  committedAttempt,
+  committingEntry,
+  finishCommit,
+  mayBeInLog,
+  type TwoPhaseCoordinatorEntry,
+  type TwoPhaseState,
+} from './state.js';
+
+/**
+ * The coordinator of two-phase commit with presumed abort (Mohan, Lindsay, Obermarck 1986). It persists only commit
+ * decisions, and presumes that an unknown transaction was aborted.
+ */
+export class TwoPhaseCoordinator extends Role<TwoPhaseState, ResolvedTwoPhaseOptions, TwoPhaseMessage, TwoPhaseRecord> {
+  #openCount = Object.keys(this.state.coordinated).length;
+  /**
+   * True until the journal identity is durable. Marked attempts must not be sent before then, or a crash would look
+   * like a lost journal.
+   */
+  isStoringIdentity = false;
+
+  /** Gives the journal an identity, unless it has one or a decision log keeps the decisions. Must be the first write. */
+  identify(identity: number): void {
+    if (this.state.journal !== undefined || this.options.decisions !== null) return;
+    this.state.journal = identity;
+    this.effects.write(identityRecord(identity));
+    this.isStoringIdentity = true;
+  }
+
+  /** Stores that this node relies on a decision log, in case a rollback removes the log from its options. */
+  recordLogUse(): void {
+    const { decisions, coordinators } = this.options;
+    if (this.state.usedLog === true || (decisions === null && coordinators.length === 0)) return;
+    this.state.usedLog = true;
+    this.effects.write(USED_LOG);
+    this.isStoringIdentity = true;
+  }
+
+  /** Handles a request to commit a transaction. */
+  begin({ transaction, attempt: random, participants }: CommitCommand & { type: 'commit' }): void {
+    const entry = this.state.coordinated[transaction];
+    if (entry?.phase === 'voting' || entry?.phase === 'recording') return;
+    if (entry !== undefined || committedAttempt(this.state, transaction) !== undefined) {
+      return this.#answerCaller(transaction, 'committed');
+    }
+    const { maxTransactions: limit } = this.options;
+    if (this.#openCount >= limit) return this.effects.output({ type: 'refused', transaction, limit });
+    const attempt = this.options.decisions === null ? markAttempt(random, this.state.journal) : random;
+    this.state.coordinated[transaction] = {
+      attempt,
+      participants,
+      phase: 'voting',
+      waiting: participants,
+      prepared: [],
+      rounds: 0,
+    };
+    this.#openCount++;
+    this.#askForVotes({ transaction, attempt }, participants, participants);
+  }
+
+  /** Handles a participant's vote. */
+  onVote(from: NodeId, { transaction, attempt, vote }: TwoPhaseMessage & { type: 'vote' }): void {
+    const entry = this.#find({ transaction, attempt });
+    if (entry?.phase !== 'voting') {
+      if (vote === 'yes') this.onInquiry(from, { transaction, attempt });
+      return;
+    }
+    if (!entry.waiting.includes(from)) return;
+    entry.waiting = entry.waiting.filter((id) => id !== from);
+    if (vote === 'no') return this.#abort(transaction, entry);
+    if (vote === 'yes') entry.prepared = [...entry.prepared, from];
+    if (entry.waiting.length === 0) this.#commit(transaction, entry);
+  }
+
+  /**
+   * Handles the one-phase commit of a sole participant. The outcome is recorded even if this coordinator has timed out
+   * or restarted, because the caller may retry.
+   */
+  onOnePhaseCommit(from: NodeId, { transaction, attempt }: Attempt): void {
+    if (this.state.coordinated[transaction] !== undefined) this.#openCount--;
+    if (committedAttempt(this.state, transaction) === undefined) {
+      this.effects.write({ type: 'ended', transaction, attempt });
+      finishCommit(this.state, { transaction, attempt });
+    }
+    // A remote participant has already made the commit durable, so only a local commit waits for the disk.
+    if (from === this.state.id) this.#answerCaller(transaction, 'committed');
+    else this.effects.outputAtOnce({ type: 'decided', transaction, decision: 'committed' });
+    this.effects.sendAtOnce(from, { type: 'settled', transactions: [transaction] });
+  }
+
+  /** Handles a participant's acknowledgement of a commit, or its report of a heuristic outcome. */
+  onAck(from: NodeId, ack: TwoPhaseMessage & { type: 'ack' }): void {
+    const { transaction, attempt, decision, heuristic } = ack;
+    if (heuristic !== null) {
+      const report = { transaction, participant: from, decision, outcome: heuristic };
+      this.effects.outputAtOnce({ type: 'heuristic', report });
+    }
+    const entry = this.#find({ transaction, attempt });
+    if (entry?.phase !== 'committing') return;
+    entry.waiting = entry.waiting.filter((id) => id !== from);
+    if (entry.waiting.length > 0) return;
+    this.effects.write({ type: 'ended', transaction, attempt });
+    if (this.options.decisions !== null) this.effects.outputAtOnce({ type: 'forget', transaction });
+    finishCommit(this.state, { transaction, attempt });
+    this.#openCount--;
+  }
+
+  /**
+   * Handles the winning decision from the decision log, which may be another coordinator's. This node carries out a
+   * commit no matter which node began it.
+   */
+  recorded({ transaction, attempt, decision, participants }: CommitCommand & { type: 'recorded' }): void {
+    const entry = this.state.coordinated[transaction];
+    if (entry?.phase === 'committing') return;
+    if (entry !== undefined && (decision === 'committed' || entry.attempt === attempt)) this.#remove(transaction);
+    if (decision === 'committed') {
+      this.state.coordinated[transaction] = committingEntry(attempt, participants);
+      this.#openCount++;
+    }
+    for (const id of participants) this.#sendDecision(id, { transaction, attempt }, decision);
+    this.#answerCaller(transaction, decision);
+  }
+
+  /** Answers an in-doubt participant's request for the decision. */
+  onInquiry(from: NodeId, { transaction, attempt }: Attempt): void {
+    const entry = this.#find({ transaction, attempt });
+    if (entry?.phase === 'voting' || entry?.phase === 'recording') return;
+    if (entry === undefined && this.options.decisions !== null) {
+      return this.#record({ transaction, attempt }, 'aborted', [from]);
+    }
+    const isCommitted = entry !== undefined || committedAttempt(this.state, transaction) === attempt;
+    if (!isCommitted && mayBeInLog(this.state, attempt)) {
+      return this.effects.outputAtOnce({ type: 'logMissing', transaction, participant: from });
+    }
+    if (!isCommitted && isOfAnotherJournal(attempt, this.state.journal)) {
+      this.effects.outputAtOnce({ type: 'decisionLost', transaction, participant: from });
+    }
+    this.#sendDecision(from, { transaction, attempt }, isCommitted ? 'committed' : 'aborted');
+  }
+
+  /** Returns the given transactions that have finished on all participants. */
+  filterFinished(transactions: readonly string[]): readonly string[] {
+    return transactions.filter((transaction) => this.state.coordinated[transaction] === undefined);
+  }
+
+  /** Resends unanswered messages, and times out participants that do not vote. */
+  round(): void {
+    const { maxRounds } = this.options;
+    for (const [transaction, entry] of Object.entries(this.state.coordinated)) {
+      const { attempt, phase, rounds, waiting, participants } = entry;
+      entry.rounds = phase === 'voting' ? rounds + 1 : 1;
+      if (rounds === 0) continue;
+      if (phase === 'recording') continue;
+      if (phase === 'committing')
+        for (const id of waiting) this.#sendDecision(id, { transaction, attempt }, 'committed');
+      else if (rounds < maxRounds) this.#askForVotes({ transaction, attempt }, participants, waiting);
+      else if (participants.length > 1) this.#abort(transaction, entry);
+      else this.#remove(transaction); // the sole participant may have committed, so the caller's outcome is unknown
+    }
+  }
+
+  override start(): void {
+    for (const entry of Object.values(this.state.coordinated)) entry.rounds = 1;
+  }
+
+  #remove(transaction: string): void {
+    delete this.state.coordinated[transaction];
+    this.#openCount--;
+  }
+
+  #find({ transaction, attempt }: Attempt): TwoPhaseCoordinatorEntry | undefined {
+    const entry = this.state.coordinated[transaction];
+    return entry?.attempt === attempt ? entry : undefined;
+  }
+
+  #askForVotes(attempt: Attempt, participants: readonly NodeId[], recipients: readonly NodeId[]): void {
+    const send = this.isStoringIdentity ? 'send' : 'sendAtOnce';
+    for (const id of recipients) this.effects[send](id, { type: 'prepare', ...attempt, participants });
+  }
+
+  #commit(transaction: string, entry: TwoPhaseCoordinatorEntry): void {
+    const { attempt, prepared } = entry;
+    if (prepared.length > 0 && this.options.decisions !== null) {
+      entry.phase = 'recording';
+      return this.#record({ transaction, attempt }, 'committed', prepared);
+    }
+    if (prepared.length === 0) {
+      finishCommit(this.state, { transaction, attempt }); // all participants voted read-only
+      this.#openCount--;
+    } else {
+      this.effects.write({ type: 'decided', transaction, attempt, participants: prepared });
+      this.state.coordinated[transaction] = committingEntry(attempt, prepared);
+      for (const id of prepared) this.#sendDecision(id, { transaction, attempt }, 'committed');
+    }
+    this.#answerCaller(transaction, 'committed');
+  }
+
+  /** Participants that voted `no` or `read-only` need no notification. */
+  #abort(transaction: string, entry: TwoPhaseCoordinatorEntry): void {
+    const { attempt, prepared, waiting } = entry;
+    if (this.options.decisions !== null) {
+      entry.phase = 'recording'; // another coordinator may have committed the same transaction
+      return this.#record({ transaction, attempt }, 'aborted', [...prepared, ...waiting]);
+    }
+    this.#remove(transaction);
+    for (const id of [...prepared, ...waiting]) this.#sendDecision(id, { transaction, attempt }, 'aborted');
+    this.#answerCaller(transaction, 'aborted');
+  }
+
+  #record(attempt: Attempt, decision: CommitDecision, participants: readonly NodeId[]): void {
+    this.effects.outputAtOnce({ type: 'record', ...attempt, decision, participants });
+  }
+
+  #sendDecision(to: NodeId, attempt: Attempt, decision: CommitDecision): void {
+    const message = { type: 'decision', ...attempt, decision } as const;
+    if (decision === 'committed') this.effects.send(to, message);
+    else this.effects.sendAtOnce(to, message);
+  }
+
+  #answerCaller(transaction: string, decision: CommitDecision): void {
+    const answer = { type: 'decided', transaction, decision } as const;
+    if (decision === 'committed') this.effects.output(answer);
+    else this.effects.outputAtOnce(answer);
+  }
+}

@@ -1,0 +1,241 @@
+import type { NodeId } from '../../../../base/core/node-id.js';
+import { Role } from '../looping-machine.js';
+import type { CommitDecision, HeuristicOutcome, Vote } from '../participant.js';
+import { isMarked } from './identity.js';
+import type { TwoPhaseMessage, TwoPhaseRecord } from './messages.js';
+import type { ResolvedTwoPhaseOptions } from './options.js';
+import { participantEntry, mayBeInLog, type TwoPhaseParticipantEntry, type TwoPhaseState } from './state.js';
+
+/** The maximum number of transactions in one `settle` message. */
+export const MAX_SETTLED = 1000;
+
+/**
+ * A participant of two-phase commit. After voting yes it never decides on its own. It asks the coordinator and the
+ * other participants, which may know the decision, or may not have voted yet and can still refuse.
+ *
+ * A read-only voter writes nothing and forgets the transaction. It therefore cannot know later whether it voted, and
+ * must not refuse when a peer asks, because others may have committed. A single journal record marks the node as a
+ * possible read-only voter.
+ */
+export class TwoPhaseParticipant extends Role<TwoPhaseState, ResolvedTwoPhaseOptions, TwoPhaseMessage, TwoPhaseRecord> {
+  #openCount = Object.keys(this.state.joined).length;
+
+  /** Handles the coordinator's vote request. */
+  onPrepare(coordinator: NodeId, { transaction, attempt, participants }: TwoPhaseMessage & { type: 'prepare' }): void {
+    const entry = this.state.joined[transaction];
+    if (entry?.phase === 'preparing' && isAlone(entry)) return; // an earlier attempt may still commit
+    if (entry === undefined && !this.#isFull) {
+      this.#join(transaction, participantEntry({ attempt, coordinator }, 'preparing', participants));
+      this.effects.outputAtOnce({ type: 'prepare', transaction });
+    } else if (entry?.phase === 'committed' && participants.length === 1) {
+      this.effects.send(coordinator, { type: 'committed', transaction, attempt: entry.attempt });
+    } else if (entry?.attempt !== attempt || entry.phase === 'refused') {
+      this.effects.sendAtOnce(coordinator, { type: 'vote', transaction, attempt, vote: 'no' });
+    } else if (entry.phase === 'prepared') {
+      this.effects.send(coordinator, { type: 'vote', transaction, attempt, vote: 'yes' });
+    }
+  }
+
+  /** Handles the local resource's vote. */
+  voted(transaction: string, vote: Vote): void {
+    const entry = this.state.joined[transaction];
+    if (entry?.phase !== 'preparing') return;
+    const { attempt, coordinator, participants } = entry;
+    if (vote === 'yes' && isAlone(entry)) {
+      this.#commit(transaction, entry); // this node decides, so it persists the decision before the resource commits
+      return this.effects.send(coordinator, { type: 'committed', transaction, attempt });
+    }
+    if (vote === 'yes') {
+      entry.phase = 'prepared';
+      this.effects.write({ type: 'prepared', transaction, attempt, coordinator, participants });
+    } else if (vote === 'read-only') {
+      this.#leave(transaction);
+      if (!this.state.votesReadOnly) this.effects.write({ type: 'read-only' });
+      this.state.votesReadOnly = true;
+    } else {
+      entry.phase = 'aborted';
+      this.#end(transaction, entry, 'aborted');
+    }
+    this.effects.send(coordinator, { type: 'vote', transaction, attempt, vote });
+  }
+
+  /** Handles a decision received from another node. */
+  onDecision(from: NodeId, { transaction, attempt, decision }: TwoPhaseMessage & { type: 'decision' }): void {
+    const entry = this.state.joined[transaction];
+    if (entry === undefined && decision === 'committed') {
+      return this.effects.send(from, { type: 'ack', transaction, attempt, decision, heuristic: null });
+    }
+    if (entry === undefined) return this.#abortUnprepared(transaction, from, attempt);
+    if (entry.attempt !== attempt) return;
+    const { phase, isEnding } = entry;
+    if (phase === 'prepared' && decision === 'committed') this.#commit(transaction, entry);
+    else if (phase === 'committed' && !isEnding) this.#acknowledge(transaction, entry, null);
+    else if (decision === 'aborted' && (phase === 'prepared' || phase === 'preparing')) {
+      if (phase === 'prepared') this.effects.write({ type: 'forgotten', transactions: [transaction] });
+      entry.phase = 'aborted';
+      this.#end(transaction, entry, 'aborted');
+    }
+  }
+
+  /** Called when the local resource has committed or aborted. */
+  ended(transaction: string, heuristic: HeuristicOutcome | null): void {
+    const entry = this.state.joined[transaction];
+    if (!entry?.isEnding) return;
+    entry.isEnding = false;
+    if (entry.phase === 'aborted') this.#leave(transaction);
+    const isAwaited = entry.phase === 'committed' && !isAlone(entry);
+    if (heuristic !== null || isAwaited) this.#acknowledge(transaction, entry, heuristic);
+  }
+
+  /** Answers an in-doubt participant's request for the decision (cooperative termination). */
+  onInquiry(from: NodeId, { transaction, attempt, coordinator }: TwoPhaseMessage & { type: 'ask' }): void {
+    const entry = this.state.joined[transaction];
+    if (entry !== undefined && entry.attempt !== attempt) return;
+    const phase = entry?.phase ?? 'preparing';
+    if (phase === 'prepared') return;
+    if (phase === 'preparing') {
+      if (mayBeInLog(this.state, attempt)) return;
+      if (!this.#mayRefuse || (entry === undefined && this.#isFull)) return;
+      const refused = participantEntry({ attempt, coordinator }, 'refused');
+      if (entry === undefined) this.#join(transaction, refused);
+      else this.state.joined[transaction] = refused;
+      this.effects.write({ type: 'refused', transaction, attempt, coordinator });
+      this.#end(transaction, refused, 'aborted');
+    }
+    const decision = phase === 'committed' ? 'committed' : 'aborted';
+    this.effects.send(from, { type: 'decision', transaction, attempt, decision });
+  }
+
+  /**
+   * Handles a transaction that the resource had prepared at startup. Without a journal record the node never voted, so
+   * it aborts.
+   */
+  found(transaction: string): void {
+    const { joined: entries, id } = this.state;
+    const phase = entries[transaction]?.phase;
+    if (phase === 'prepared' || phase === 'committed') return;
+    if (phase === undefined) this.#abortUnprepared(transaction, id, 0);
+    else this.#end(transaction, entries[transaction]!, 'aborted');
+  }
+
+  /** Reapplies the commits in the journal, because the resource may not have carried them out before the restart. */
+  override start(): void {
+    for (const [transaction, entry] of Object.entries(this.state.joined)) {
+      entry.rounds = 1;
+      if (entry.phase === 'committed') this.#end(transaction, entry, 'committed');
+    }
+  }
+
+  /**
+   * Requests the decisions of in-doubt transactions, and asks the coordinators which finished transactions can be
+   * forgotten.
+   */
+  round(): void {
+    const finished = new Map<NodeId, string[]>();
+    for (const [transaction, entry] of Object.entries(this.state.joined)) {
+      const { phase, isEnding, rounds, attempt, coordinator } = entry;
+      entry.rounds = Math.min(rounds + 1, this.options.maxRounds);
+      if (rounds === 0 || isEnding) continue;
+      if (phase === 'prepared') this.#requestDecision(transaction, entry);
+      else if (phase === 'committed' && isAlone(entry)) {
+        this.effects.send(coordinator, { type: 'committed', transaction, attempt });
+      } else if (phase === 'committed' || phase === 'refused') {
+        const transactions = finished.get(coordinator) ?? [];
+        if (transactions.push(transaction) === 1) finished.set(coordinator, transactions);
+      }
+    }
+    for (const [coordinator, transactions] of finished) {
+      for (let i = 0; i < transactions.length; i += MAX_SETTLED) {
+        this.effects.sendAtOnce(coordinator, { type: 'settle', transactions: transactions.slice(i, i + MAX_SETTLED) });
+      }
+    }
+  }
+
+  /** Forgets the transactions that their coordinator reports as finished on all participants. */
+  onSettled(from: NodeId, transactions: readonly string[]): void {
+    const finished = transactions.filter((transaction) => {
+      const entry = this.state.joined[transaction];
+      const isRetained = entry?.phase === 'committed' || entry?.phase === 'refused';
+      return isRetained && !entry.isEnding && entry.coordinator === from;
+    });
+    if (finished.length === 0) return;
+    for (const transaction of finished) this.#leave(transaction);
+    this.effects.write({ type: 'forgotten', transactions: finished });
+  }
+
+  /**
+   * Refusing is disabled with a decision log: participants then forget transactions earlier, and a coordinator is
+   * always available to ask.
+   */
+  get #mayRefuse(): boolean {
+    const { decisions, coordinators } = this.options;
+    return !this.state.votesReadOnly && decisions === null && coordinators.length === 0;
+  }
+
+  get #isFull(): boolean {
+    return this.#openCount >= this.options.maxTransactions;
+  }
+
+  #join(transaction: string, entry: TwoPhaseParticipantEntry): void {
+    this.state.joined[transaction] = entry;
+    this.#openCount++;
+  }
+
+  #leave(transaction: string): void {
+    delete this.state.joined[transaction];
+    this.#openCount--;
+  }
+
+  /** Aborts any work of a transaction that this node was never asked to prepare, or that has already ended. */
+  #abortUnprepared(transaction: string, coordinator: NodeId, attempt: number): void {
+    this.#join(transaction, participantEntry({ attempt, coordinator }, 'aborted'));
+    this.#end(transaction, this.state.joined[transaction]!, 'aborted');
+  }
+
+  #commit(transaction: string, entry: TwoPhaseParticipantEntry): void {
+    const { attempt, coordinator } = entry;
+    entry.phase = 'committed';
+    entry.rounds = 0;
+    this.effects.write({ type: 'committed', transaction, attempt, coordinator, isAlone: isAlone(entry) });
+    this.#end(transaction, entry, 'committed');
+  }
+
+  #end(transaction: string, entry: TwoPhaseParticipantEntry, decision: CommitDecision): void {
+    entry.isEnding = true;
+    const output = { type: 'end', transaction, decision } as const;
+    // A commit that this node decided, as the coordinator or the only participant, may not be durable yet.
+    const isLocalDecision = isAlone(entry) || entry.coordinator === this.state.id;
+    if (isLocalDecision && decision === 'committed') this.effects.output(output);
+    else this.effects.outputAtOnce(output);
+  }
+
+  #acknowledge(transaction: string, entry: TwoPhaseParticipantEntry, heuristic: HeuristicOutcome | null): void {
+    const { attempt, coordinator, phase } = entry;
+    const decision = phase === 'committed' ? 'committed' : 'aborted';
+    this.effects.send(coordinator, { type: 'ack', transaction, attempt, decision, heuristic });
+    if (heuristic === null || coordinator === this.state.id) return;
+    const report = { transaction, participant: this.state.id, decision, outcome: heuristic } as const;
+    this.effects.output({ type: 'heuristic', report });
+  }
+
+  /**
+   * Asks the coordinator for the decision. It may only be slow, so the other nodes are asked only after its vote
+   * timeout.
+   */
+  #requestDecision(
+    transaction: string,
+    { attempt, coordinator, participants, rounds }: TwoPhaseParticipantEntry,
+  ): void {
+    const { maxRounds } = this.options;
+    const coordinators = isMarked(attempt) ? [] : this.options.coordinators; // version 0.3.0 would abort a marked attempt
+    const others = rounds < maxRounds ? [] : [...participants, ...coordinators];
+    const inquiry = { type: 'ask', transaction, attempt, coordinator } as const;
+    for (const id of new Set([coordinator, ...others])) {
+      if (id !== this.state.id || id === coordinator) this.effects.sendAtOnce(id, inquiry);
+    }
+  }
+}
+
+function isAlone({ participants }: TwoPhaseParticipantEntry): boolean {
+  return participants.length === 1;
+}

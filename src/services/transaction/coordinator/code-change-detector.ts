@@ -1,0 +1,42 @@
+import type { Ledger } from './ledger.js';
+import { causesOf, type ExecutedStep } from './step.js';
+
+/**
+ * Compatibility: detects two ways in which a saga function can differ from the version that wrote its history. A saga
+ * that branches on `step.version` needs neither check, so add no cases. Each method returns the problem, if there is
+ * one.
+ */
+export class CodeChangeDetector {
+  readonly #ledger: Ledger;
+  /** Names of steps that were called at a different point than the history records. */
+  readonly #moved = new Set<string>();
+
+  constructor(ledger: Ledger) {
+    this.#ledger = ledger;
+  }
+
+  /**
+   * Detects reordered steps. Steps with the same name are identified by call order, which a code change can alter in
+   * parallel chains.
+   */
+  movedStep({ name, label, cause }: ExecutedStep): string | undefined {
+    const { history } = this.#ledger;
+    const after = history.beginRecordOf(label)?.after;
+    if (after !== undefined && cause?.label !== after) {
+      const nearest = causesOf(cause).find((ancestor) => ancestor.label === after || ancestor.name === name);
+      if (nearest?.label !== after) this.#moved.add(name);
+    }
+    if (!this.#moved.has(name)) return undefined;
+    if (label === history.labelOf(name, 1) && history.progressOf(history.labelOf(name, 2)) === undefined)
+      return undefined;
+    return `its function has changed, and its parallel steps ${name} cannot be told apart; run it with the earlier function`;
+  }
+
+  /** Detects a stored wait that the saga function has not called and must not skip. */
+  skippedWait(unseen: readonly string[], isDeciding: boolean): string | undefined {
+    const { history, ageMs } = this.#ledger;
+    const label = unseen.find((candidate) => history.isBlocking(candidate, ageMs, isDeciding));
+    const remedy = 'raise the version of the saga and keep the old path for step.version, or abort it';
+    return label && `its function has changed, and would go on without ${label}; ${remedy}`;
+  }
+}

@@ -1,0 +1,65 @@
+import { waitAtMost } from '../../../base/waiting/index.js';
+import { wokenIn } from '../store/fallbacks.js';
+import type { CoordinatorSettings } from './options.js';
+import type { Run } from './run.js';
+
+/** How many transactions one call to the store renews, or checks for events. */
+const [RENEW_BATCH_SIZE, CHECK_BATCH_SIZE] = [200, 1000];
+
+type Runs = ReadonlyMap<string, { readonly run: Run }>;
+
+/** Renews the leases of the transactions that a coordinator runs, and polls for their events. */
+export class SagaLeaseRenewer {
+  readonly #settings: CoordinatorSettings;
+  readonly #owner: string;
+  readonly #runs: Runs;
+  #renewedAt = 0;
+  #checkedAt = -Infinity;
+
+  constructor(settings: CoordinatorSettings, owner: string, runs: Runs) {
+    this.#settings = settings;
+    this.#owner = owner;
+    this.#runs = runs;
+  }
+
+  /**
+   * Runs one poll of the store. Leases are renewed before it and during it, since a busy store may take longer than a lease.
+   *
+   * @param onError - gets the errors of renewals during the poll
+   */
+  async runPoll(poll: () => Promise<void>, onError: (error: unknown) => void): Promise<void> {
+    const { clock, pollMs } = this.#settings;
+    await this.#renewIfDue();
+    const ended = poll()
+      .finally(() => this.#checkEventsIfDue())
+      .then(() => true);
+    while (!(await waitAtMost({ clock, timeoutMs: pollMs, letsProcessEnd: true }, ended)))
+      await this.#renewIfDue().catch(onError);
+  }
+
+  async #renewIfDue(): Promise<void> {
+    const { store, clock, leaseMs } = this.#settings;
+    const now = clock.now();
+    if (now - this.#renewedAt < leaseMs / 4) return;
+    for (const { run } of this.#runs.values()) run.createEarly();
+    const ids = [...this.#runs.keys()];
+    while (ids.length > 0) await store.renew(this.#owner, ids.splice(0, RENEW_BATCH_SIZE), leaseMs);
+    this.#renewedAt = now;
+  }
+
+  async #checkEventsIfDue(): Promise<void> {
+    const { store, clock, pollMs } = this.#settings;
+    if (clock.now() - this.#checkedAt < pollMs / 2) return; // throttled, because polls run back to back during a backlog
+    this.#checkedAt = clock.now();
+    const waits = [...this.#runs].flatMap(
+      ([
+        id,
+        {
+          run: { wakeOn },
+        },
+      ]) => (wakeOn.length > 0 ? { id, wakeOn } : []),
+    );
+    while (waits.length > 0)
+      for (const id of await wokenIn(store, waits.splice(0, CHECK_BATCH_SIZE))) this.#runs.get(id)?.run.notify();
+  }
+}

@@ -1,0 +1,314 @@
+import { isQuorateError, QuorateError, TimeoutError } from '../../../base/core/errors.js';
+import { runObserved, pauseInBackground, withAnySignal, withLimit } from '../../../base/waiting/index.js';
+import { fullReasonOf } from '../../../io/sql/errors.js';
+import type { Query } from '../../../io/sql/query.js';
+import { firstCalls, type JointWork } from '../branch.js';
+import { BEGIN } from '../records.js';
+import { isUninitialized } from './compat.js';
+import { checkResponse, effectOfError, isFinal, needsAttention } from './errors.js';
+import { finishSteps, type FinishResult } from './finish.js';
+import type { StepBeginRecord } from './history.js';
+import { ClaimLostError, NotCommittedError, type Ledger } from './ledger.js';
+import { needsEarlyCancel } from './unfinished-steps.js';
+import type { CoordinatorSettings } from './options.js';
+import { encodeResult } from './results.js';
+import type { AnySaga, StepContext } from './saga.js';
+import {
+  requestedDelayMs,
+  contextOf,
+  greaterEffect,
+  hasTimeout,
+  MAX_IN_MEMORY_WAIT_MS,
+  isPivot,
+  mayHaveHappened,
+  stepBackoffMs,
+  type ExecutedStep,
+} from './step.js';
+
+/** The parts of an `Execution` that the step runner uses. */
+export interface StepRunnerHost {
+  /** Aborts when running steps should stop. */
+  readonly signal: AbortSignal;
+  readonly steps: readonly ExecutedStep[];
+  /** Whether another attempt may begin. */
+  mayAttempt(): boolean;
+  /** Whether the saga function has ended, so that its steps may have been compensated. */
+  hasEnded(): boolean;
+  /** The longest backoff that must be waited out in this process because of held branches, or 0. */
+  holdMs(): number;
+  /** Whether the saga function is waiting for exactly one step. */
+  hasOneStep(): boolean;
+  /** Releases the claim on the transaction until its next attempt. */
+  pause(attempts: number, problem: string, isFinal?: boolean): void;
+  /** @param value - the encoded result */
+  done(step: ExecutedStep, value: string): void;
+  failed(step: ExecutedStep, error: unknown): void;
+}
+
+/** Runs the steps of a saga, with retries and timeouts. */
+export class StepRunner {
+  readonly #definition: AnySaga;
+  readonly #ledger: Ledger;
+  readonly #settings: CoordinatorSettings;
+  readonly #host: StepRunnerHost;
+
+  constructor(definition: AnySaga, ledger: Ledger, settings: CoordinatorSettings, host: StepRunnerHost) {
+    this.#definition = definition;
+    this.#ledger = ledger;
+    this.#settings = settings;
+    this.#host = host;
+  }
+
+  /**
+   * Retries a step until it has an outcome or must stop.
+   *
+   * @param beginRecord - stored before the step, or within the step's database transaction
+   * @throws ClaimLostError; NotCommittedError
+   */
+  async run(step: ExecutedStep, beginRecord: StepBeginRecord): Promise<void> {
+    const [ledger, host] = [this.#ledger, this.#host];
+    const { maxAttempts = Infinity } = step.options;
+    // An attempt interrupted by a crash may have succeeded, so one extra attempt is allowed to find out.
+    if (step.attempts > maxAttempts && step.effect === 'unanswered' && ledger.state === 'open') {
+      const message = `${step.attempts} attempts have failed or were interrupted, for example by a crash`;
+      return host.failed(step, new QuorateError('failed', message, { outcome: 'unknown' }));
+    }
+    if (!host.mayAttempt()) return;
+    const earlier = hasTimeout(step)
+      ? host.steps.filter((other) => other.name === step.name && needsEarlyCancel(other))
+      : [];
+    if (earlier.length > 0 && !(await this.#compensateBeforeRepeat(earlier))) return;
+    if (hasTimeout(step)) this.#setDeadline(step);
+    const backoffLeftMs = Math.min((step.retryAtAgeMs ?? 0) - ledger.ageMs, this.#remainingMs(step));
+    if (backoffLeftMs > MAX_IN_MEMORY_WAIT_MS && !this.#mustWaitInMemory(step))
+      return host.pause(step.attempts, step.problem!);
+    if (backoffLeftMs > 0) await this.#backOff(backoffLeftMs);
+    const work = isPivot(step) || hasTimeout(step) ? null : ledger.jointWorkOf(step.branch);
+    if (work === null || ledger.isResumed)
+      this.#begin(step, { ...beginRecord, untilAgeMs: step.untilAgeMs ?? undefined });
+    else if (step.cause !== undefined) ledger.requireState();
+    await ledger.flush();
+    while (host.mayAttempt()) {
+      if (this.#remainingMs(step) <= 0) return this.#timeOut(step);
+      const previousEffect = step.effect;
+      const context = this.#contextOf(step);
+      if (previousEffect === 'none' && !ledger.history.hasGaps) firstCalls.add(context);
+      step.effect = 'unanswered';
+      try {
+        return await this.#attempt(step, beginRecord, work, context);
+      } catch (error) {
+        if (error instanceof ClaimLostError || error instanceof NotCommittedError) throw error;
+        if (host.signal.aborted) return; // the abort may be the only cause of the error
+        const isRefusal = isFinal(error) || step.options.isFinal?.(error) === true;
+        const effect = effectOfError(error, isRefusal);
+        // A refusal most likely applies to an earlier unanswered attempt too. A pivot needs certainty, so the effect
+        // stays `possible`.
+        step.effect = greaterEffect(isRefusal && previousEffect === 'unanswered' ? 'possible' : previousEffect, effect);
+        if (!isRefusal && this.#remainingMs(step) <= 0) return this.#timeOut(step);
+        step.problem = `${step.label} fails: ${fullReasonOf(error)}`;
+        if (this.#settings.isStarting === true && isUninitialized(error, maxAttempts > 1)) return this.postpone(error);
+        if (++step.attempts >= maxAttempts || isRefusal) return host.failed(step, error);
+        await ledger.ensureCreated(); // store the transaction, so that retries resume after a crash
+        const retryAfterMs = requestedDelayMs(error);
+        const delayMs = Math.min(Math.max(this.#backoffMs(step.attempts), retryAfterMs), this.#remainingMs(step));
+        step.retryAtAgeMs = ledger.ageMs + (delayMs > MAX_IN_MEMORY_WAIT_MS ? delayMs : retryAfterMs);
+        const isStuck = step.attempts >= this.#definition.options.attentionAfter;
+        const isLong = delayMs > Math.max(MAX_IN_MEMORY_WAIT_MS, host.holdMs());
+        if ((isStuck || isLong) && !this.#mustWaitInMemory(step)) return host.pause(step.attempts, step.problem);
+        await this.#backOff(delayMs);
+      }
+    }
+  }
+
+  /**
+   * Whether the backoff must run in memory. A stored pause begins only after parallel steps end, which could use up
+   * this step's timeout.
+   */
+  #mustWaitInMemory(step: ExecutedStep): boolean {
+    return hasTimeout(step) && !this.#host.hasOneStep();
+  }
+
+  /**
+   * Compensates timed-out steps before a loop repeats them, because a later compensation could undo the repeat.
+   *
+   * @returns whether the repeat may proceed
+   */
+  async #compensateBeforeRepeat(cancel: readonly ExecutedStep[]): Promise<boolean> {
+    const ledger = this.#ledger;
+    await ledger.flush();
+    const { done, problems, isFinal } = await this.#undo(cancel, this.#host.signal);
+    ledger.history.addMarks(done);
+    if (done.length > 0) await ledger.write({ steps: done });
+    if (problems.length > 0) this.#host.pause(ledger.attempts + 1, problems.join('. '), isFinal);
+    return problems.length === 0 && this.#host.mayAttempt();
+  }
+
+  #undo(cancel: readonly ExecutedStep[], signal: AbortSignal): Promise<FinishResult> {
+    const settings = { ...this.#settings, saga: this.#definition.name, options: this.#definition.options, signal };
+    return finishSteps({ cancel, confirm: [], stranded: [] }, this.#ledger, settings);
+  }
+
+  #setDeadline(step: ExecutedStep): void {
+    const { history, ageMs } = this.#ledger;
+    const { untilAgeMs = history.beginRecordOf(step.label)?.untilAgeMs } = step;
+    step.untilAgeMs = untilAgeMs ?? Math.ceil(ageMs + step.options.timeoutMs!);
+  }
+
+  #remainingMs(step: ExecutedStep): number {
+    return hasTimeout(step) ? step.untilAgeMs! - this.#ledger.ageMs : Infinity;
+  }
+
+  #timeOut(step: ExecutedStep): void {
+    const { label, options, effect, problem } = step;
+    const outcome = mayHaveHappened(effect) ? 'unknown' : 'failed';
+    const cause = problem === undefined ? {} : { cause: new Error(problem) };
+    step.untilAgeMs = null;
+    this.#host.failed(step, new TimeoutError(`the step ${label}`, options.timeoutMs!, { outcome, ...cause }));
+  }
+
+  /** Calls a step, and stops waiting for it at its deadline. */
+  #runWithDeadline(step: ExecutedStep, context: StepContext): unknown {
+    if (!hasTimeout(step)) return step.branch.run(context);
+    const limit = { clock: this.#settings.clock, timeoutMs: this.#remainingMs(step), what: `the step ${step.label}` };
+    return withLimit({ ...limit, letsProcessEnd: true }, (timeout) =>
+      withAnySignal([context.signal, timeout], async (signal) => {
+        const timedContext = { ...context, signal };
+        if (firstCalls.has(context)) firstCalls.add(timedContext);
+        const result = await step.branch.run(timedContext);
+        if (timeout.aborted) await this.#onLateSuccess(step, result);
+        return result;
+      }),
+    );
+  }
+
+  /**
+   * Handles a step that ignored its signal and succeeded after its timeout. Its compensation may already have run and
+   * found nothing to undo.
+   */
+  async #onLateSuccess(step: ExecutedStep, result: unknown): Promise<void> {
+    step.result = result;
+    const isRepeated = this.#ledger.history.isFinished('cancel', step.label);
+    if (!step.hasOutcome || !(isRepeated || this.#host.hasEnded()) || step.branch.cancel === undefined) return;
+    const [problem] = isRepeated
+      ? ['it has been repeated since']
+      : (await this.#undo([step], new AbortController().signal)).problems;
+    if (problem === undefined) return;
+    const message = `a step of transaction ${this.#ledger.id} succeeded after its timeout, and ${problem}; undo it by hand`;
+    this.#settings.report.attention(this.#ledger.id, message, needsAttention(message));
+  }
+
+  /** Compatibility: retries the transaction later, without using up an attempt of a step. See `compat.ts`. */
+  postpone(cause: unknown): void {
+    const { id, attempts } = this.#ledger;
+    const message = `transaction ${id} resumed during startup, failed, and will be retried: ${fullReasonOf(cause)}; pass its saga to work() once the program is ready, instead of listing it in an option`;
+    this.#settings.report.early(id, message, new QuorateError('not-ready', message, { cause }));
+    this.#host.pause(Math.min(attempts + 1, this.#definition.options.attentionAfter - 1), message);
+  }
+
+  #begin(step: ExecutedStep, beginRecord: StepBeginRecord): void {
+    if (this.#ledger.history.beginRecordOf(step.label) === undefined) this.#ledger.add(BEGIN + step.label, beginRecord);
+    this.#ledger.requireState();
+  }
+
+  async #backOff(delayMs: number): Promise<void> {
+    await pauseInBackground(this.#settings.clock, delayMs, this.#host.signal);
+    if (!this.#host.mayAttempt()) return;
+    this.#ledger.requireState(); // the transaction may have been aborted during the backoff
+    await this.#ledger.flush();
+  }
+
+  async #attempt(
+    step: ExecutedStep,
+    beginRecord: StepBeginRecord,
+    work: JointWork | null,
+    context: StepContext,
+  ): Promise<void> {
+    if (work !== null) {
+      try {
+        return await this.#runJointly(step, beginRecord, work, context);
+      } catch (error) {
+        if (!isQuorateError(error, 'commit-unknown')) throw error;
+        firstCalls.delete(context);
+        await this.#ledger.ensureCreated(error);
+        this.#begin(step, beginRecord);
+        await this.#ledger.flush();
+      }
+    }
+    const activity = () => ({
+      code: `the step ${step.label} of ${this.#definition.name}`,
+      item: `the saga ${context.transaction}`,
+    });
+    const run = async (): Promise<string> =>
+      this.#encode(step, await runObserved(this.#settings.clock, activity, () => this.#runWithDeadline(step, context)));
+    const value = await run().catch((error: unknown) => {
+      // The first call may have committed, regardless of the second call's error.
+      if (work === null || isFinal(error)) throw error;
+      throw new QuorateError('commit-unknown', fullReasonOf(error), { cause: error, outcome: 'unknown' });
+    });
+    this.#host.done(step, value);
+  }
+
+  /**
+   * Runs a step in the same database transaction as the coordinator's records before and after it. The saga function
+   * may receive the result before COMMIT.
+   */
+  #runJointly(step: ExecutedStep, beginRecord: StepBeginRecord, work: JointWork, context: StepContext): Promise<void> {
+    const [ledger, host] = [this.#ledger, this.#host];
+    return new Promise((resolve, reject) => {
+      let value: string | null = null;
+      let isDelivered = false;
+      const end = async (query: Query, result: unknown): Promise<void> => {
+        if (isDelivered) throw new NotCommittedError('the database rolled the transaction back because of a conflict');
+        value = this.#encode(step, result);
+        // Commit before delivering the result if other work may need this step's locks, or after a crash or a failed
+        // COMMIT.
+        if (!host.hasOneStep() || !host.mayAttempt() || ledger.isResumed || ledger.isWriting)
+          return ledger.writeIn(query, { steps: [{ name: BEGIN + step.label, value: JSON.stringify(beginRecord) }] });
+        isDelivered = true;
+        const written = ledger.keepOpen(query, committed);
+        resolve(host.done(step, value));
+        return written;
+      };
+      const committed = work.run(context, end).then(() => {
+        ledger.committed();
+        if (!isDelivered) resolve(host.done(step, value!));
+      });
+      committed.catch(reject);
+    });
+  }
+
+  /** Asks the branch, if it supports `recall`, whether a step without an outcome took effect. */
+  async recall(step: ExecutedStep): Promise<void> {
+    for (let attempt = 1; step.branch.recall !== undefined; attempt++) {
+      try {
+        const recalled = await step.branch.recall(this.#contextOf(step));
+        // A branch cannot know about a different kind of step that an earlier release ran under the same name.
+        const isSameKind =
+          this.#ledger.history.dutiesOf(step.label)?.every((duty) => step.duties.includes(duty)) ?? true;
+        if (recalled !== null) this.#host.done(step, this.#encode(step, recalled[0]));
+        else if (isSameKind) step.effect = 'none';
+        return;
+      } catch (error) {
+        const problem = `could not find out whether ${step.label} was done: ${fullReasonOf(error)}`;
+        const retryAfterMs = requestedDelayMs(error);
+        step.retryAtAgeMs = this.#ledger.ageMs + retryAfterMs;
+        if (attempt === 3 || retryAfterMs > 0 || isFinal(error))
+          return this.#host.pause(this.#ledger.attempts + 1, problem, isFinal(error));
+        await pauseInBackground(this.#settings.clock, this.#backoffMs(attempt));
+      }
+    }
+  }
+
+  #encode({ name }: ExecutedStep, result: unknown): string {
+    checkResponse(result, this.#settings.clock, this.#settings);
+    return encodeResult(name, result, this.#settings);
+  }
+
+  #backoffMs(attempts: number): number {
+    return stepBackoffMs(attempts, this.#definition.options, this.#settings.random);
+  }
+
+  #contextOf({ label }: ExecutedStep): StepContext {
+    return contextOf(this.#ledger.id, label, '', this.#host.signal);
+  }
+}

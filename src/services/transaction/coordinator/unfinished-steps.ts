@@ -1,0 +1,83 @@
+import type { StoredError } from './errors.js';
+import type { History } from './history.js';
+import { hasTimeout, isPivot, mayHaveHappened, type ExecutedStep } from './step.js';
+
+/** The steps of a transaction that is about to commit or abort. */
+export interface StepsToFinish {
+  readonly steps: readonly ExecutedStep[];
+  /** Steps that have a record, and that the function has not called. */
+  readonly unseen: readonly string[];
+  readonly history: History;
+}
+
+/**
+ * Whether a step must be compensated. An abort compensates every step that may have had an effect; a commit only the
+ * failed ones.
+ */
+export function needsCancel({ effect, branch }: ExecutedStep, isCommit: boolean): boolean {
+  return branch.cancel !== undefined && effect !== 'none' && !(isCommit && effect === 'done');
+}
+
+/** Whether a step with a timeout has failed, and is undone before the transaction ends. */
+export function needsEarlyCancel(step: ExecutedStep): boolean {
+  return hasTimeout(step) && step.hasOutcome && needsCancel(step, true);
+}
+
+/**
+ * The steps without a compensation that block the transaction from ending, unless they turn out to have had no effect.
+ *
+ * @param reason - why the transaction aborts; `null` if it commits
+ * @param hasReturned - whether the saga function had completed all its steps
+ */
+export function strandedSteps(
+  steps: readonly ExecutedStep[],
+  reason: Partial<StoredError> | null,
+  hasReturned: boolean,
+): ExecutedStep[] {
+  const isExternalAbort = reason?.code === 'time-limit' || reason?.code === 'aborted-by-operator';
+  const undoesOthers = reason !== null && steps.some((step) => needsCancel(step, false));
+  return steps.filter((step) => {
+    const { branch, effect, label } = step;
+    if (branch.cancel !== undefined || !mayHaveHappened(effect)) return false;
+    if (isPivot(step)) return reason !== null || effect !== 'done';
+    // A saga that throws after a step without a compensation accepts that the effect remains. Report only the cases
+    // below, which it cannot foresee.
+    if (!undoesOthers) return false;
+    if (effect === 'done') return isExternalAbort && hasReturned && step === steps.at(-1);
+    return effect === 'unanswered' && (isExternalAbort || reason.step === label);
+  });
+}
+
+/**
+ * Describes the confirmations and compensations that steps of an earlier release still need, but that the current
+ * function cannot perform.
+ */
+export function missingHandlerProblems({ steps, unseen, history }: StepsToFinish, isCommit: boolean): string[] {
+  const problemsOf = (label: string, step?: ExecutedStep): string[] => {
+    const effect = step?.effect ?? history.progressOf(label)!.effect;
+    const operation = isCommit && effect === 'done' ? 'confirm' : 'cancel';
+    const duties = history.dutiesOf(label) ?? (step === undefined && !isCommit ? ['cancel'] : []);
+    const wasPivot = operation === 'cancel' && duties.includes('pivot') && mayHaveHappened(effect);
+    const isDue = effect !== 'none' && (duties.includes(operation) || (wasPivot && !(step && isPivot(step))));
+    if (!isDue || step?.branch[operation] !== undefined || history.isFinished(operation, label)) return [];
+    return [missingHandlerMessage(label, operation, effect === 'done')];
+  };
+  return [...unseen.flatMap((label) => problemsOf(label)), ...steps.flatMap((step) => problemsOf(step.label, step))];
+}
+
+/** The message for a step that the current function cannot confirm or compensate. */
+export function missingHandlerMessage(label: string, operation: 'confirm' | 'cancel', isDone: boolean): string {
+  const [status, verb] = [isDone ? 'was' : 'may have been', operation === 'cancel' ? 'undo' : 'confirm'];
+  return `${label} ${status} done, and its function cannot ${verb} it now: ${verb} it yourself, or run the earlier function`;
+}
+
+/**
+ * Steps that the function no longer calls, but whose effect remains. Includes only steps with a compensation or with
+ * unknown duties.
+ */
+export function orphanedSteps({ unseen, history }: StepsToFinish): string[] {
+  return unseen.filter((label) => {
+    const [{ effect }, duties] = [history.progressOf(label)!, history.dutiesOf(label)];
+    return duties === undefined ? mayHaveHappened(effect) : effect === 'done' && duties.includes('cancel');
+  });
+}

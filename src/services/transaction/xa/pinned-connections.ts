@@ -1,0 +1,133 @@
+import { onDeadline, pauseInBackground, holdProcessUntil } from '../../../base/waiting/index.js';
+import type { Database, TransactionBounds } from '../../../io/sql/database.js';
+import type { Query } from '../../../io/sql/query.js';
+
+/**
+ * How long a connection stays pinned to its prepared branch. Meanwhile no other connection can end the branch, and
+ * callers may be waiting for the pool.
+ */
+export const PIN_MS = 100;
+
+/** How long pinning is disabled after a pin has timed out, which suggests slow steps or an exhausted pool. */
+export const COOLDOWN_MS = 1000;
+
+/**
+ * The delay between closing a branch's connection and ending the branch. MariaDB loses a branch that is ended while it
+ * cleans up the connection.
+ */
+export const CLOSING_MS = 20;
+
+interface PinnedConnection {
+  readonly query: Query;
+  /** @param isEnded - whether the branch is gone, so that the connection can be used again */
+  readonly release: (isEnded: boolean) => void;
+  readonly cancelTimer: () => void;
+}
+
+/** Bounds whose connection can be used again once the branch has ended on it. */
+export interface BranchBounds extends TransactionBounds {
+  /** Restores the connection settings that `begin` changed. */
+  readonly restore?: (query: Query) => Promise<unknown>;
+}
+
+const instances = new WeakMap<Database, PinnedConnections>();
+
+/**
+ * In MariaDB and MySQL a prepared branch belongs to its connection until that is closed. Most decisions come soon, so a
+ * few connections stay pinned until then and can be reused.
+ */
+export class PinnedConnections {
+  readonly #database: Database;
+  readonly #pinned = new Map<string, PinnedConnection>();
+  readonly #closing = new Map<string, Promise<void>>();
+  #cooldownUntil = -Infinity;
+
+  private constructor(database: Database) {
+    this.#database = database;
+  }
+
+  /** Returns the instance that all branches of a database share. */
+  static of(database: Database): PinnedConnections {
+    if (!instances.has(database)) instances.set(database, new PinnedConnections(database));
+    return instances.get(database)!;
+  }
+
+  /**
+   * Does the work of a branch, and prepares it.
+   *
+   * @param limit - the maximum number of pinned connections, beyond which the connection is closed at once
+   */
+  prepare<Result>(
+    key: string,
+    bounds: BranchBounds,
+    limit: number,
+    work: (query: Query) => Promise<Result>,
+  ): Promise<Result> {
+    return new Promise((resolve, reject) => {
+      let result: Result;
+      let isReusable = false;
+      const end = async (query: Query): Promise<void> => {
+        await bounds.end(query);
+        if (this.#pinned.size >= limit || this.#database.clock.now() < this.#cooldownUntil)
+          return this.#markClosing(key);
+        const released = this.#pin(key, query);
+        resolve(result);
+        if (!(await released)) return;
+        await bounds.restore?.(query);
+        isReusable = true;
+      };
+      const pinningBounds = {
+        ...bounds,
+        end,
+        get closes() {
+          return !isReusable;
+        },
+      };
+      const done = this.#database.transaction(async (query) => void (result = await work(query)), pinningBounds);
+      done.then(() => resolve(result), reject);
+    });
+  }
+
+  /** @returns whether the branch has ended on this connection */
+  #pin(key: string, query: Query): Promise<boolean> {
+    return new Promise((resolve) => {
+      const release = (isEnded: boolean): void => {
+        if (!isEnded) this.#markClosing(key);
+        resolve(isEnded);
+      };
+      const { clock } = this.#database;
+      const cancelTimer = onDeadline(clock, PIN_MS, () => {
+        this.#cooldownUntil = clock.now() + COOLDOWN_MS;
+        this.#take(key)?.release(false);
+      });
+      this.#take(key)?.release(false); // an earlier attempt whose branch was ended from outside
+      this.#pinned.set(key, { query, release, cancelTimer });
+    });
+  }
+
+  #take(key: string): PinnedConnection | undefined {
+    const pinned = this.#pinned.get(key);
+    this.#pinned.delete(key);
+    pinned?.cancelTimer();
+    return pinned;
+  }
+
+  #markClosing(key: string): void {
+    const closed = pauseInBackground(this.#database.clock, CLOSING_MS).then(() => void this.#closing.delete(key));
+    this.#closing.set(key, closed);
+  }
+
+  /**
+   * Ends a branch on its pinned connection, if it has one.
+   *
+   * @returns whether the branch has ended. If not, another connection may now try
+   */
+  async end(key: string, end: (query: Query) => Promise<boolean>): Promise<boolean> {
+    const pinned = this.#take(key);
+    const isEnded = pinned !== undefined && (await end(pinned.query).catch(() => false));
+    pinned?.release(isEnded);
+    const closing = this.#closing.get(key);
+    if (closing !== undefined) await holdProcessUntil(this.#database.clock, closing);
+    return isEnded;
+  }
+}

@@ -1,0 +1,88 @@
+/* eslint-disable no-restricted-syntax -- this file takes over real timers */
+import { AsyncResource } from 'node:async_hooks';
+import timers from 'node:timers';
+import { deferred } from '../../../base/waiting/index.js';
+import type { SimulatedProcess } from './process.js';
+import { delayOf, IMMEDIATE_MS, VirtualTimer } from './timers.js';
+
+const { clearTimeout: clearRealTimeout, clearImmediate: clearRealImmediate } = timers;
+
+/** The fields that Node.js keeps in its timers. It has no public way to read them. */
+interface RealTimeout extends NodeJS.Timeout {
+  readonly _idleTimeout: number;
+  readonly _repeat: number | null;
+  readonly _timerArgs: unknown[] | undefined;
+  readonly _destroyed: boolean;
+  readonly _onTimeout: () => void;
+}
+
+interface RealImmediate extends NodeJS.Immediate {
+  readonly _argv: unknown[] | undefined;
+  readonly _destroyed: boolean;
+  readonly _onImmediate: () => void;
+}
+
+/**
+ * Moves a new real timer to the virtual clock. Such a timer comes from a function that was captured before the test app
+ * opened, such as `promisify(setTimeout)`. Node.js is still constructing the timer, so the move waits for a microtask.
+ */
+export function virtualizeTimeout(owner: SimulatedProcess, resource: object): void {
+  const real = resource as RealTimeout;
+  // Only Node.js's internal timers start unreferenced and without arguments, such as the one that expires its cached
+  // Date header.
+  if (!real.hasRef() && real._timerArgs === undefined) return;
+  queueMicrotask(() => {
+    if (real._destroyed) return;
+    const callback = real._onTimeout.bind(real);
+    const timer = new VirtualTimer(owner, delayOf(real._idleTimeout), callback, real._timerArgs, real._repeat !== null);
+    if (!real.hasRef()) timer.unref();
+    clearRealTimeout(real);
+    for (const name of ['refresh', 'ref', 'unref', 'hasRef', Symbol.toPrimitive] as const)
+      Reflect.set(real, name, () => timer[name]());
+    // The real clearTimeout writes this field.
+    Object.defineProperty(real, '_onTimeout', { get: () => callback, set: () => void timer.close() });
+  });
+}
+
+/** As {@link virtualizeTimeout}, for an immediate. */
+export function virtualizeImmediate(owner: SimulatedProcess, resource: object): void {
+  const real = resource as RealImmediate;
+  queueMicrotask(() => {
+    if (real._destroyed) return;
+    const callback = real._onImmediate.bind(real);
+    const timer = new VirtualTimer(owner, IMMEDIATE_MS, callback, real._argv);
+    clearRealImmediate(real);
+    Reflect.set(real, '_onImmediate', callback); // Node.js 26 does not clear an immediate without a callback
+    // The real clearImmediate reads this field, and does nothing more if it is true.
+    Object.defineProperty(real, '_destroyed', { get: () => Boolean(timer.close()) });
+  });
+}
+
+/** Makes work in the thread pool take a fixed virtual time, so that results arrive in the order of the calls. */
+export function virtualizeWork<Value>(owner: SimulatedProcess, work: Promise<Value>): Promise<Value> {
+  return new Promise((resolve) => afterWork(owner, work, () => resolve(work)));
+}
+
+/** As {@link virtualizeWork}, for a request of `node:crypto` that has a callback. */
+export function virtualizeRequest(owner: SimulatedProcess, request: { ondone?: (...args: unknown[]) => void }): void {
+  const callback = AsyncResource.bind(request.ondone!.bind(request));
+  const done = deferred();
+  let results: unknown[];
+  request.ondone = (...args) => {
+    results = args;
+    done.resolve();
+  };
+  afterWork(owner, done.promise, () => callback(...results));
+}
+
+function afterWork({ world, clock }: SimulatedProcess, work: Promise<unknown>, callback: () => void): void {
+  const settled = Promise.allSettled([work]);
+  const release = world.hold();
+  world.timeline.clock.after(IMMEDIATE_MS, () => {
+    world.driver.pauseUntil(settled);
+    clock.after(0, () => {
+      release();
+      callback();
+    });
+  });
+}

@@ -1,0 +1,146 @@
+import type { Journal, JournalRecord, ReplayItem } from '../../../base/core/journal.js';
+import { decoder, encoder } from '../../../base/core/utf8.js';
+import { assert, type ConformanceCase } from './case.js';
+
+/** How {@link journalCases} makes journals. */
+export interface JournalSetup {
+  /** Creates empty storage for each case, in which a journal can be opened, closed and reopened. */
+  place(): JournalPlace | Promise<JournalPlace>;
+  /** The timeout for each case, in milliseconds. @defaultValue 10000: enough for a slow disk */
+  readonly timeoutMs?: number;
+}
+
+/** Where the journal of one case is stored. */
+export interface JournalPlace {
+  /** Opens the journal in this storage. */
+  open(): Journal | Promise<Journal>;
+  /**
+   * Simulates a power cut: open journals become unusable, and {@link JournalPlace.open} finds the data that survived.
+   * Required if `crashes` of {@link JournalSupports} is set.
+   */
+  crash?(): void | Promise<void>;
+  /** Deletes the storage, after its journals are closed. @defaultValue no cleanup */
+  remove?(): void | Promise<void>;
+}
+
+/** What a journal guarantees. Selects the cases that {@link journalCases} returns. */
+export interface JournalSupports {
+  /** Stored data is still there when the journal is reopened. If `false`, the cases check only the open journal. */
+  readonly persistent: boolean;
+  /** While the journal is open, a second `open` on the same storage rejects. */
+  readonly exclusive: boolean;
+  /** The setup can simulate a power cut during writes. The cut must not corrupt stored data. */
+  readonly crashes: boolean;
+}
+
+/** Manages the journal of one case. */
+export class JournalFixture {
+  readonly storage: JournalPlace;
+  readonly #supports: JournalSupports;
+  #journal: Journal;
+
+  constructor(storage: JournalPlace, journal: Journal, supports: JournalSupports) {
+    this.storage = storage;
+    this.#journal = journal;
+    this.#supports = supports;
+  }
+
+  /** The journal that is open. */
+  get journal(): Journal {
+    return this.#journal;
+  }
+
+  /** Closes and reopens the journal. Does nothing if the journal is not persistent. */
+  async reopen(): Promise<Journal> {
+    if (!this.#supports.persistent) return this.#journal;
+    await this.#journal.close();
+    return this.open();
+  }
+
+  /** Simulates a power cut, and reopens the journal. */
+  async crash(): Promise<Journal> {
+    assert(this.storage.crash !== undefined, 'the place of a journal that supports crashes to have crash()');
+    await this.storage.crash();
+    await this.#journal.close().catch(() => {}); // unusable now, but it may still hold resources
+    return this.open();
+  }
+
+  /** Opens the journal again, after the previous instance was closed or has crashed. */
+  async open(): Promise<Journal> {
+    return (this.#journal = await this.storage.open());
+  }
+
+  /** Closes everything. */
+  async end(): Promise<void> {
+    await this.#journal.close().catch(() => {});
+    await this.storage.remove?.();
+  }
+}
+
+/** Creates a conformance case from a function that receives an open journal and its fixture. */
+export type JournalTest = (
+  name: string,
+  run: (journal: Journal, fixture: JournalFixture) => Promise<void>,
+) => ConformanceCase;
+
+/** A log entry. Its data defaults to its group and index. */
+export function entry(group: string, index: number, data = `${group}${index}`): JournalRecord {
+  return { group, index, data: encoder.encode(data) };
+}
+
+/** Log entries with indexes `from` to `to`, inclusive. */
+export function entries(group: string, from: number, to: number, data?: string): JournalRecord[] {
+  return Array.from({ length: to - from + 1 }, (_, i) => entry(group, from + i, data));
+}
+
+/** A record with index 0, which is not a log entry. */
+export function unindexed(group: string, data: string): JournalRecord {
+  return { group, index: 0, data: encoder.encode(data) };
+}
+
+/** A source of chunks. */
+export async function* source(...chunks: readonly string[]): AsyncIterable<Uint8Array> {
+  for (const chunk of chunks) yield encoder.encode(chunk);
+}
+
+/** A source that yields some chunks and then throws. */
+export async function* failing(error: Error, ...chunks: readonly string[]): AsyncIterable<Uint8Array> {
+  yield* source(...chunks);
+  throw error;
+}
+
+/** A source that ends only once `open` was called. */
+export function gated(...chunks: readonly string[]): { chunks: AsyncIterable<Uint8Array>; open: () => void } {
+  let open = (): void => undefined;
+  const opened = new Promise<void>((resolve) => (open = resolve));
+  async function* generate(): AsyncIterable<Uint8Array> {
+    yield* source(...chunks);
+    await opened;
+  }
+  return { chunks: generate(), open: () => open() };
+}
+
+/** Replays a journal, and formats each item as a short string. */
+export async function replayed(journal: Journal): Promise<string[]> {
+  const items: string[] = [];
+  for await (const item of journal.replay()) items.push(await formatItem(item));
+  return items;
+}
+
+/** Formats a replay item as a short string. */
+export async function formatItem(item: ReplayItem): Promise<string> {
+  if (item.type === 'record') return format([item.record]).join();
+  let state = '';
+  for await (const chunk of item.chunks) state += text(chunk);
+  return `${item.group}=${state}`;
+}
+
+/** Formats records as short strings. */
+export function format(records: readonly JournalRecord[]): string[] {
+  return records.map(({ group, index, data }) => `${group}${index}:${text(data)}`);
+}
+
+/** Decodes UTF-8 bytes. */
+export function text(data: Uint8Array = new Uint8Array()): string {
+  return decoder.decode(data);
+}

@@ -1,0 +1,142 @@
+import type { Clock } from '../../../../base/core/clock.js';
+import { pause } from '../../../../base/waiting/index.js';
+import type * as Seam from '../../../../services/stream/engine.js';
+import { assert, same, type ConformanceCase } from '../case.js';
+
+/**
+ * Creates a conformance case from a function that receives a fixture. The case is skipped if the engine lacks the
+ * capability `needs`.
+ */
+export type StreamTest = (
+  name: string,
+  run: (fixture: StreamFixture) => Promise<void>,
+  needs?: keyof Seam.StreamCapabilities,
+) => ConformanceCase;
+
+/** Records to append, each given as an id or as overrides of the default record. */
+type Drafts = readonly (string | (Partial<Seam.NewRecord> & { readonly id: string }))[];
+
+type Accepted = Exclude<Seam.Appended, { readonly refused: unknown }>;
+
+export function recordsOf(drafts: Drafts): Seam.NewRecord[] {
+  return drafts.map((draft) => ({
+    key: 'k',
+    data: '1',
+    headers: {},
+    ...(typeof draft === 'string' ? { id: draft } : draft),
+  }));
+}
+
+export function idsOf(records: readonly { readonly id: string }[]): string[] {
+  return records.map(({ id }) => id);
+}
+
+export function numbered(count: number, prefix = 'r'): string[] {
+  return Array.from({ length: count }, (_, i) => `${prefix}${i}`);
+}
+
+/** A JSON string of exactly `bytes` bytes. */
+export function dataOf(bytes: number): string {
+  return `"${'x'.repeat(bytes - 2)}"`;
+}
+
+/** Two engines on the same data, and an unused stream name. `engine` writes, and `other` reads. */
+export class StreamFixture {
+  #ids = 0;
+
+  constructor(
+    readonly engine: Seam.StreamEngine,
+    readonly other: Seam.StreamEngine,
+    readonly name: string,
+    private readonly waiting: { readonly clock: Clock; readonly timeoutMs: number; readonly partitions: number },
+  ) {}
+
+  get clock(): Clock {
+    return this.waiting.clock;
+  }
+
+  get partitions(): number {
+    return this.waiting.partitions;
+  }
+
+  open(overrides: Partial<Seam.StreamDefinition> = {}, engine = this.engine): Promise<Seam.StreamInfo> {
+    const { name, partitions } = this;
+    return engine.open({
+      name,
+      id: `${name}-${this.#ids++}`,
+      partitions,
+      hash: 'murmur3',
+      versioned: false,
+      ...overrides,
+    });
+  }
+
+  /** Appends once, and returns the result even if it is a refusal. */
+  async offer(
+    stream: Seam.StreamInfo,
+    drafts: Drafts,
+    overrides: Partial<Seam.Append> = {},
+    engine = this.engine,
+  ): Promise<Seam.Appended> {
+    const answers = await engine.append(stream, [
+      { partition: 0, expected: null, records: recordsOf(drafts), ...overrides },
+    ]);
+    same('the number of answers to one append', answers.length, 1);
+    return answers[0]!;
+  }
+
+  async append(...values: Parameters<StreamFixture['offer']>): Promise<Accepted> {
+    const answer = await this.offer(...values);
+    if ('refused' in answer) assert(false, 'the append to be taken', answer.refused);
+    return answer;
+  }
+
+  async refuse(code: string, ...values: Parameters<StreamFixture['offer']>): Promise<void> {
+    const answer = await this.offer(...values);
+    assert('refused' in answer && answer.refused.code === code, `the append to be refused with ${code}`, answer);
+  }
+
+  async bounds(stream: Seam.StreamInfo, partition = 0): Promise<Seam.Bounds & { readonly bytes: number | null }> {
+    const all = await this.other.bounds(stream);
+    same('the number of bounds', all.length, stream.partitions);
+    return all[partition]!;
+  }
+
+  /** Reads all pages of a partition, and validates their offsets. */
+  async pages(stream: Seam.StreamInfo, partition = 0, first?: number): Promise<(readonly Seam.StoredRecord[])[]> {
+    const pages = [];
+    for (let from = first ?? (await this.bounds(stream, partition)).start; ;) {
+      const { records, next, end } = await this.other.read(stream, partition, from);
+      const offsets = [from - 1, ...records.map(({ offset }) => offset), next];
+      const isIncreasing = offsets.every(
+        (offset, i) => Number.isSafeInteger(offset) && (i === 0 || offset > offsets[i - 1]!),
+      );
+      assert(isIncreasing, `offsets that grow from ${from}, below next`, offsets.slice(1, 20));
+      assert(next <= end && (next > from || from === end), `next above ${from}, up to the end`, { next, end });
+      pages.push(records);
+      if (next === end) return pages;
+      from = next;
+    }
+  }
+
+  async all(...values: Parameters<StreamFixture['pages']>): Promise<Seam.StoredRecord[]> {
+    return (await this.pages(...values)).flat();
+  }
+
+  async has(stream: Seam.StreamInfo, ids: readonly string[], partition = 0): Promise<void> {
+    same(`the records of partition ${partition}`, idsOf(await this.all(stream, partition)), ids);
+  }
+
+  pause(ms: number): Promise<void> {
+    return pause(this.waiting.clock, ms);
+  }
+
+  async until(expected: string, condition: () => boolean | Promise<boolean>): Promise<void> {
+    const { clock, timeoutMs } = this.waiting;
+    const deadline = clock.now() + timeoutMs;
+    while (!(await condition())) {
+      assert(clock.now() < deadline, `${expected} within ${timeoutMs} ms`);
+      await this.pause(20);
+    }
+  }
+}

@@ -1,0 +1,83 @@
+import { NONE } from './candidates.js';
+import { canonicalText } from './canonical.js';
+import type { HindsightOperation } from './model.js';
+
+/** An operation on a queue. */
+export type QueueInput = { readonly op: 'enqueue'; readonly value: unknown } | { readonly op: 'dequeue' };
+
+/** What a `dequeue` took: `null` when the queue was empty. An `enqueue` returns nothing. */
+export type QueueOutput = { readonly value: unknown } | null | undefined;
+
+/** A queue operation to be linearized. */
+export type QueueOperation = HindsightOperation<QueueInput, QueueOutput>;
+
+/** The earliest and the latest time of an event. Both are `Infinity` if the event never happens. */
+export interface Span {
+  from: number;
+  until: number;
+}
+
+/** The possible lifetime of a value that is enqueued exactly once and dequeued at most once. */
+export interface ValueLifetime {
+  /** When the value can be enqueued. The span ends at `Infinity` if the enqueue need not happen. */
+  readonly put: Span;
+  /** When the value can be dequeued. The span ends at `Infinity` if the dequeue need not happen. */
+  readonly taken: Span;
+  /**
+   * The indexes of the enqueue and dequeue operations. `takenBy` is {@link NONE} if the dequeue is unknown or absent.
+   */
+  readonly putBy: number;
+  readonly takenBy: number;
+  /** Whether some dequeue has this value as its output, even if that dequeue need not have happened. */
+  readonly isSeen: boolean;
+}
+
+/** The indexes of the operations that enqueue and dequeue one value. */
+export interface ValueOperations {
+  readonly puts: number[];
+  readonly takes: number[];
+}
+
+/** Groups enqueues and dequeues by the canonical string of their value. */
+export function groupByValue(operations: readonly QueueOperation[]): Map<string, ValueOperations> {
+  const byValue = new Map<string, ValueOperations>();
+  const entryOf = (value: unknown): ValueOperations => {
+    const text = canonicalText(value);
+    const entry = byValue.get(text) ?? { puts: [], takes: [] };
+    byValue.set(text, entry);
+    return entry;
+  };
+  for (const [i, { input, output }] of operations.entries()) {
+    if (input.op === 'enqueue') entryOf(input.value).puts.push(i);
+    else if (output !== undefined && output !== null) entryOf(output.value).takes.push(i);
+  }
+  return byValue;
+}
+
+/**
+ * Derives a value's lifetime from its own enqueue and its dequeue, if any.
+ *
+ * @param firstBlindCall - the call time of the first dequeue with an unknown result. That dequeue may have removed this
+ *   value, unless another one certainly did
+ */
+export function lifetimeOf(
+  { puts, takes }: ValueOperations,
+  operations: readonly QueueOperation[],
+  firstBlindCall: number,
+): ValueLifetime {
+  const put = spanOf(operations[puts[0]!]!);
+  const taken = takes.length === 0 ? { from: Infinity, until: Infinity } : spanOf(operations[takes[0]!]!);
+  const isBlind = taken.until === Infinity && firstBlindCall !== Infinity;
+  if (isBlind) taken.from = Math.min(taken.from, firstBlindCall);
+  return { put, taken, putBy: puts[0]!, takenBy: isBlind ? NONE : (takes[0] ?? NONE), isSeen: takes.length > 0 };
+}
+
+/** Models a dequeue that found the queue empty as a value that is enqueued and dequeued at the same instant. */
+export function emptyDequeueLifetime(operation: number, operations: readonly QueueOperation[]): ValueLifetime {
+  const span = spanOf(operations[operation]!);
+  return { put: span, taken: span, putBy: operation, takenBy: operation, isSeen: true };
+}
+
+function spanOf({ calledAt, returnedAt }: QueueOperation): Span {
+  return { from: calledAt, until: returnedAt };
+}

@@ -1,0 +1,121 @@
+import { evictOldest } from '../../../base/collections/evict.js';
+import type { Cancel, Clock } from '../../../base/core/clock.js';
+import { isQuorateError } from '../../../base/core/errors.js';
+import type { NodeId } from '../../../base/core/node-id.js';
+import { backOffMs } from '../../../base/waiting/index.js';
+
+/** A member that missed more deletes than this clears its whole cache instead. */
+const MAX_KEYS = 1000;
+/** The maximum number of unlisted peers, and of former members, to track. */
+const MAX_UNLISTED = 100;
+/** The shorter timeout for a member that has timed out before. It is enough for a nearby member that has recovered. */
+const SILENT_WAIT_MS = 50;
+/** The backoff is constant, because a recovered member serves deleted values until the next retry. */
+const BACK_OFF = { backoffMs: 1000, maxBackoffMs: 1000 };
+
+/** Options of {@link Invalidator}. */
+interface InvalidatorOptions {
+  readonly clock: Clock;
+  readonly random: (() => number) | undefined;
+  /** Asks a member to delete keys (`null` for all), and resolves when the member confirms. */
+  readonly sendDelete: (member: NodeId, keys: readonly string[] | null, timeoutMs?: number) => Promise<unknown>;
+  readonly onError: (error: unknown) => void;
+}
+
+/** Propagates deletes to every member. An unconfirmed delete is retried within a second. */
+export class Invalidator {
+  readonly #options: InvalidatorOptions;
+  /** The unconfirmed keys of each member; `null` means all keys. */
+  readonly #missed = new Map<NodeId, Set<string> | null>();
+  /** Members that have timed out, and sent nothing since. */
+  readonly #silent = new Set<NodeId>();
+  #members: ReadonlySet<NodeId> = new Set();
+  /** Peers that sent a request but are not in this member's list. They may own keys according to their own lists. */
+  readonly #unlistedPeers = new Set<NodeId>();
+  /** The keys that this member deleted most recently. `#count` is the total number of deletes. */
+  readonly #recent: string[] = [];
+  #count = 0;
+  /** The value of `#count` when each former member left, if it had confirmed every delete. */
+  readonly #countAtLeave = new Map<NodeId, number>();
+  #cancel: Cancel | null = null;
+  #closed = false;
+
+  constructor(options: InvalidatorOptions) {
+    this.#options = options;
+  }
+
+  /** The members with unconfirmed deletes. */
+  get behind(): readonly NodeId[] {
+    return [...new Set([...this.#missed.keys(), ...this.#silent])];
+  }
+
+  /** Sets the list of other members. New and returning members are sent the deletes that they missed. */
+  setMembers(members: readonly NodeId[]): void {
+    const before = this.#members;
+    this.#members = new Set(members);
+    for (const id of before)
+      if (!this.#members.has(id) && !this.#missed.delete(id)) this.#countAtLeave.set(id, this.#count);
+    for (const id of this.#silent) if (!this.#members.has(id)) this.#silent.delete(id);
+    for (const id of members) {
+      const count = before.has(id) ? 0 : this.#count - (this.#countAtLeave.get(id) ?? 0);
+      if (count > 0) void this.#send(id, count > MAX_KEYS ? null : new Set(this.#recent.slice(-count)));
+      this.#countAtLeave.delete(id);
+      this.#unlistedPeers.delete(id);
+    }
+    evictOldest(this.#countAtLeave, MAX_UNLISTED);
+  }
+
+  /** Records that a peer has sent a request, and so is alive. */
+  markSeen(id: NodeId): void {
+    this.#silent.delete(id);
+    if (!this.#members.has(id)) evictOldest(this.#unlistedPeers.add(id), MAX_UNLISTED);
+  }
+
+  /** Records a delete for future members, and sends it once to each unlisted peer. `null` means all keys. */
+  record(key: string | null): void {
+    this.#count += key === null ? MAX_KEYS + 1 : 1;
+    if (key !== null && this.#recent.push(key) > MAX_KEYS) this.#recent.shift();
+    const keys = key === null ? null : [key];
+    for (const id of this.#unlistedPeers)
+      this.#options.sendDelete(id, keys).catch(() => this.#unlistedPeers.delete(id));
+  }
+
+  /** Sends a delete to a member. Resolves when the member confirms or the attempt fails. */
+  sendDelete(member: NodeId, keys: ReadonlySet<string> | null): Promise<void> {
+    if (!this.#silent.has(member)) return this.#send(member, keys);
+    return this.#send(member, keys, SILENT_WAIT_MS);
+  }
+
+  async #send(member: NodeId, keys: ReadonlySet<string> | null, timeoutMs?: number): Promise<void> {
+    try {
+      await this.#options.sendDelete(member, keys && [...keys], timeoutMs);
+      this.#silent.delete(member);
+    } catch (error) {
+      if (this.#closed) return;
+      if (this.#members.has(member) && isQuorateError(error, 'timeout')) this.#silent.add(member);
+      if (this.#members.has(member)) this.#queueRetry(member, keys);
+      else this.#countAtLeave.delete(member);
+      this.#options.onError(error);
+    }
+  }
+
+  close(): void {
+    this.#closed = true;
+    this.#cancel?.();
+  }
+
+  #queueRetry(member: NodeId, keys: ReadonlySet<string> | null): void {
+    const missed = this.#missed.get(member);
+    const all = missed === null || keys === null ? null : new Set([...(missed ?? []), ...keys]);
+    this.#missed.set(member, all !== null && all.size > MAX_KEYS ? null : all);
+    const { clock, random } = this.#options;
+    this.#cancel ??= clock.after(backOffMs(BACK_OFF, 1, random), () => void this.#retry());
+  }
+
+  async #retry(): Promise<void> {
+    this.#cancel = null;
+    const missed = [...this.#missed];
+    this.#missed.clear();
+    await Promise.all(missed.map(([member, keys]) => this.#send(member, keys)));
+  }
+}

@@ -1,0 +1,40 @@
+import { evictOldest } from '../../../base/collections/evict.js';
+import type { Clock } from '../../../base/core/clock.js';
+import { formatGpid, parseGpidFields, type Gpid } from '../../../base/id/gpid.js';
+
+const MAX_REMEMBERED = 10_000;
+
+/** How many incarnations each sender has announced. Keyed by clock, so that simulations do not affect each other. */
+const incarnationCounts = new WeakMap<Clock, Map<string, number>>();
+
+/**
+ * The incarnation (the `run` field of heartbeats) that one `Heartbeats` instance announces. Each instance restarts its
+ * sequence numbers at 1, so monitors would drop them as duplicates if an earlier instance had used the same gpid. Each
+ * later instance therefore adds a microsecond to the gpid's start time.
+ */
+export class LocalIncarnation {
+  readonly gpid: Gpid;
+  readonly #counts: Map<string, number>;
+  readonly #key: string;
+  readonly #predecessors: number;
+  #isUsed = false;
+
+  /** @param sender - the node and the channel, by which monitors tell senders apart */
+  constructor(gpid: Gpid | string, sender: string, clock: Clock) {
+    const text = formatGpid(gpid);
+    const fields = parseGpidFields(text);
+    this.#counts = incarnationCounts.get(clock) ?? new Map<string, number>();
+    incarnationCounts.set(clock, this.#counts);
+    this.#key = `${text} ${sender}`;
+    this.#predecessors = this.#counts.get(this.#key) ?? 0;
+    this.gpid = { ...fields, startTimeUs: fields.startTimeUs + this.#predecessors };
+  }
+
+  /** Records that a monitor may have seen this incarnation. */
+  markUsed(): void {
+    if (this.#isUsed) return;
+    this.#isUsed = true;
+    this.#counts.set(this.#key, this.#predecessors + 1);
+    evictOldest(this.#counts, MAX_REMEMBERED);
+  }
+}

@@ -1,0 +1,62 @@
+import { describeValue, QuorateError } from '../../base/core/errors.js';
+import { isErrorStatus, statusIn } from '../../base/core/http-status.js';
+import type { WarnOnce } from '../../base/core/report.js';
+import { IS_FAILURE_STATUS } from '../../base/core/response.js';
+import { numberSource } from '../../base/core/callback-results.js';
+import { systemRandom } from '../../base/core/system.js';
+
+/** Strings that probably mean "unhealthy". */
+const UNHEALTHY_WORDS = /^(false|down|unhealthy|error|fail(ed)?)$/i;
+
+/**
+ * Returns the failure that a user's check signals through its result instead of by throwing, or `null`. Compatibility:
+ * checks may return whatever their last call did, so a result that only looks bad passes with a warning.
+ *
+ * @param name - the option that holds the check
+ */
+export function failureIn(name: string, answer: unknown, warnOnce: WarnOnce): Error | null {
+  if (answer instanceof Error) return answer;
+  const { ok, healthy } = Object(answer) as Readonly<Record<string, unknown>>;
+  const status = statusIn(answer);
+  const isResponse = isErrorStatus(status);
+  const message = `${name} returned ${isResponse ? `status ${status}` : describeValue(answer)}`;
+  const isUnhealthy = answer === false || healthy === false || (ok === false && typeof status !== 'number');
+  if (isUnhealthy || (isResponse && IS_FAILURE_STATUS.healthCheck(status)))
+    return new QuorateError('health-check-failed', message);
+  if (looksBad(status ?? answer))
+    warnOnce(name, 'invalid-option', () => `${message}, which counts as healthy; return true or false from isHealthy`);
+  return null;
+}
+
+/**
+ * Reads the results of one `check`, for all its servers. Compatibility: `false` fails only after the check has passed
+ * with another result, since `!response.ok && fail()` gives `false` for every healthy server.
+ */
+export function resultReader(warnOnce: WarnOnce): (answer: unknown) => Error | null {
+  let hasPassed = false;
+  return (answer) => {
+    if (answer === false && !hasPassed) {
+      const message =
+        'check returned false, which counts as healthy until it has returned true once; throw to fail, or use isHealthy';
+      warnOnce(message, 'invalid-option', () => message);
+      return null;
+    }
+    const failure = failureIn('check', answer, warnOnce);
+    hasPassed ||= failure === null;
+    return failure;
+  };
+}
+
+function looksBad(value: unknown): boolean {
+  if (typeof value === 'string') return UNHEALTHY_WORDS.test(value);
+  return value === null || value === 0 || typeof value === 'function' || isErrorStatus(value);
+}
+
+/** Validates the `random` option and each of its results, because a delay of NaN would flood the servers. */
+export function checkRandom(option: (() => number) | undefined): () => number {
+  const random = numberSource('random', option, systemRandom);
+  return () => {
+    const value = random();
+    return Number.isNaN(value) ? 0.5 : value;
+  };
+}

@@ -1,0 +1,257 @@
+import type { IncomingMessage } from 'node:http';
+import { TimeoutError } from '../../../base/core/errors.js';
+import { isShortage } from '../../../base/core/reason.js';
+import type { RequestResult } from '../../balancer/balancer.js';
+import { ABORTED, ANSWERED, FAILED } from '../../balancer/layers/attempts.js';
+import type { CookiePick } from '../../balancer/layers/sessions/cookie-sessions.js';
+import { Attempts, isRepeatable, type RetryableRequest } from '../attempts.js';
+import { ERROR_FIELD, isFailure } from '../failed-calls.js';
+import type { ServerLease } from '../server.js';
+import { withSetCookies, type ResponseHead } from './response-head.js';
+import { UpstreamCall, type CallListener } from './upstream-call.js';
+import { failureOf, type ProxyFailure } from './error-page.js';
+import { filterFields, type ParsedHeaderChanges, type HeaderFields } from './fields.js';
+import type { OpenListItem } from './open-list.js';
+import type { ProxyHost } from './proxy-host.js';
+import { requestHead, type BodyFraming } from './request.js';
+
+/** The base class of `Exchange` and `Upgrade`. Handles a proxied request's timeouts, retries and cleanup. */
+export abstract class ProxiedRequest implements RetryableRequest, CallListener, OpenListItem {
+  readonly request: IncomingMessage;
+  /** When the current wait times out, by the pool's clock. */
+  deadline = Infinity;
+  index = 0;
+  protected readonly host: ProxyHost;
+  protected body: BodyFraming;
+  /** The hop-by-hop headers that the proxy adds for its connection to the server. */
+  protected hopFields: HeaderFields = [];
+  /** Whether part of the body has been consumed, which rules out a retry. */
+  protected isBodyBegun = false;
+  protected isEnded = false;
+  /** The result to report to the balancer once the response is complete. */
+  protected result = ANSWERED;
+  protected lease: ServerLease | undefined;
+  protected call: UpstreamCall | undefined;
+  /** The cookie session, if the proxy is sticky by cookie. */
+  #session: CookiePick | undefined;
+  #changes: ParsedHeaderChanges | undefined;
+  /** Removes the request from the pool's queue. Set only if the pool has a queue. */
+  #leaveQueue: AbortController | undefined;
+  #attempts: Attempts | undefined;
+  /** The deadline for the response to start, across all attempts. */
+  #responseDeadline = 0;
+  /** A description of the current wait, for the timeout error. `#limitMs` is its timeout. */
+  #waitingFor = '';
+  #limitMs = 0;
+
+  constructor(request: IncomingMessage, host: ProxyHost) {
+    this.request = request;
+    this.host = host;
+  }
+
+  get url(): string {
+    return this.request.url!;
+  }
+
+  get method(): string {
+    return this.request.method!;
+  }
+
+  get headers(): IncomingMessage['headers'] {
+    return this.request.headers;
+  }
+
+  get canRepeat(): boolean {
+    return !this.isBodyBegun && this.call?.isTooLarge !== true;
+  }
+
+  /** Whether response headers have been sent to the client. */
+  protected abstract readonly isAnswered: boolean;
+
+  /** Whether progress is blocked by the client rather than the server. */
+  protected abstract readonly isClientSlow: boolean;
+
+  /** Validates and prepares the request before a server is picked. @throws if it cannot be forwarded */
+  protected abstract prepare(): void;
+
+  /** Sends the proxy's own error response. */
+  protected abstract refuse(failure: ProxyFailure): void;
+
+  /** Aborts a started response, so that the client cannot mistake it for a complete one. */
+  protected abstract abortClient(error: unknown): void;
+
+  abstract onReady(call: UpstreamCall): void;
+  abstract onAnswer(head: ResponseHead, answer: IncomingMessage): void;
+  abstract onEnd(last: Buffer | null, trailers: HeaderFields): void;
+
+  /** Picks a server, and sends the request there. */
+  begin(): void {
+    const { pool, sessions, requestHeaders } = this.host;
+    let lease: ServerLease;
+    try {
+      if (!this.isEnded) this.prepare();
+      if (this.isEnded) return;
+      this.#changes = requestHeaders?.(this.request);
+      this.#responseDeadline = pool.clock.now() + pool.timeoutMs;
+      pool.budget.deposit();
+      const picker = sessions && { pick: () => (this.#session = sessions.pick(this)) };
+      if (pool.queue !== undefined) {
+        this.#leaveQueue = new AbortController();
+        return this.#sendLater(pool.acquire(this, pool.timeoutMs, this.#leaveQueue.signal, picker));
+      }
+      lease = pool.pick(this, picker);
+    } catch (error) {
+      return this.fail(ABORTED, error);
+    }
+    this.send(lease);
+  }
+
+  /** Sends the request once the queue grants a server. The queue enforces its own timeout. */
+  #sendLater(waiting: Promise<ServerLease | undefined>): void {
+    this.deadline = Infinity;
+    if (this.body) this.request.pause();
+    waiting.then(
+      (lease) => (this.isEnded ? lease?.done(ABORTED) : this.#sendOrFail(lease)),
+      (error: unknown) => this.isEnded || this.fail(ABORTED, error),
+    );
+  }
+
+  #sendOrFail(lease: ServerLease | undefined): void {
+    if (lease === undefined) this.fail(FAILED, this.attempts.error());
+    else this.send(lease);
+  }
+
+  /** Sends the request to the leased server. */
+  protected send(lease: ServerLease): void {
+    const { agents, preserveHost, forwarded, pool } = this.host;
+    this.lease = lease;
+    lease.abort = (error) => (this.isAnswered ? this.drop(error) : this.call?.fail(error));
+    try {
+      const head = requestHead(this.request, this.body, {
+        client: this.host.clientOf(this.request),
+        host: lease.server.host,
+        preserveHost,
+        forwarded,
+        cookie: this.#session?.forward,
+        changes: this.#changes,
+        hopFields: this.hopFields,
+      });
+      this.call = new UpstreamCall(agents.of(lease.server), head, this);
+    } catch (error) {
+      return this.fail(ABORTED, error);
+    }
+    this.awaitAnswer(pool.attemptMs(this, this.#attempts?.leftMs ?? pool.initialTimeLeft(this.#responseDeadline)));
+    this.call.begin(Boolean(this.body) || !isRepeatable(this));
+  }
+
+  protected get attempts(): Attempts {
+    return (this.#attempts ??= new Attempts(
+      this.host.pool,
+      this,
+      this.#responseDeadline,
+      this.lease!,
+      this.host.retryBalancer,
+    ));
+  }
+
+  onProgress(): void {
+    this.#startTimeout('the rest of the answer', this.host.silenceTimeoutMs);
+  }
+
+  onFailure(error: Error): void {
+    const [call, lease] = [this.call!, this.lease!];
+    if (this.isAnswered) return this.fail(FAILED, error);
+    if (call.wasStale && this.canRepeat) return this.send(lease);
+    lease.done(isShortage(error) || call.isTooLarge ? ABORTED : FAILED);
+    const next = this.attempts.afterError(lease, error, !call.isSent, this.#leaveQueue?.signal);
+    if (next instanceof Promise) this.#sendLater(next);
+    else this.#sendOrFail(next);
+  }
+
+  /** Classifies a response, and retries on another server if appropriate. Returns whether it retried. */
+  protected retryIfNeeded(head: ResponseHead): boolean {
+    if (head.status < 400) return false;
+    const lease = this.lease!;
+    const { status, fields } = head;
+    const index = fields.findIndex((name, i) => i % 2 === 0 && name.toLowerCase() === ERROR_FIELD);
+    const errorField = index === -1 ? undefined : fields[index + 1];
+    const result = isFailure(status, errorField) ? FAILED : ANSWERED;
+    const next = this.attempts.afterAnswer(lease, status, errorField);
+    if (next === undefined) {
+      this.result = result;
+      if (errorField !== undefined) head.fields = fields.with(index + 1, this.attempts.errorField(errorField));
+      return false;
+    }
+    this.call!.abandon();
+    lease.done(result);
+    this.send(next);
+    return true;
+  }
+
+  /**
+   * Applies `responseHeaders` and the session cookie to a response, and returns the option's changes.
+   *
+   * @throws if the option fails or is invalid
+   */
+  protected changeFields(head: ResponseHead, answer: IncomingMessage): ParsedHeaderChanges | undefined {
+    const changes = this.host.responseHeaders?.(answer, this.request);
+    if (changes !== undefined)
+      head.fields = [...filterFields(head.fields, (name) => !changes.removed.has(name)), ...changes.added];
+    const session = this.#session;
+    if (session !== undefined)
+      head.fields = withSetCookies(head.fields, (cookies) => session.respond(cookies, this.lease!.server.url));
+    return changes;
+  }
+
+  /** Restarts the timeout for the response headers. */
+  protected awaitAnswer(ms: number): void {
+    this.#startTimeout('the server', ms);
+  }
+
+  #startTimeout(waitingFor: string, ms: number): void {
+    this.#waitingFor = waitingFor;
+    this.#limitMs = ms;
+    this.deadline = this.host.pool.clock.now() + ms;
+    this.host.deadlines.add(this, this.deadline);
+  }
+
+  /** Handles a timeout. */
+  expire(): void {
+    const limitMs = Math.round(this.#limitMs);
+    this.deadline = Infinity;
+    if (this.isClientSlow && this.isAnswered)
+      return this.drop(new TimeoutError('the proxy, waiting for a slow client,', limitMs));
+    if (this.isClientSlow) this.lease!.done(ABORTED);
+    this.call!.fail(new TimeoutError(this.#waitingFor, limitMs, { outcome: this.call!.isSent ? 'unknown' : 'failed' }));
+  }
+
+  /** Ends the request without a complete response, and reports the error. */
+  fail(result: RequestResult, error: unknown, failure = failureOf(error)): void {
+    this.abandon(result);
+    if (!this.isAnswered) return this.refuse(failure);
+    this.abortClient(error);
+    this.host.report(error, this.request);
+  }
+
+  /** Closes the connection for a routine reason, which goes to `onError` but not to the log. */
+  drop(error: unknown): void {
+    this.abandon(ABORTED);
+    this.abortClient(error);
+    this.host.reportRoutine(error, this.request);
+  }
+
+  /** Ends the request and aborts the call to the server. Idempotent. */
+  protected abandon(result: RequestResult): void {
+    this.call?.abandon();
+    this.end(result);
+  }
+
+  /** Releases the server. Idempotent. */
+  protected end(result: RequestResult): void {
+    this.isEnded = true;
+    this.#leaveQueue?.abort();
+    this.call = undefined;
+    this.deadline = Infinity;
+    this.lease?.done(result);
+  }
+}

@@ -1,0 +1,39 @@
+import { Socket } from 'node:net';
+import { Duplex } from 'node:stream';
+
+type WriteCallback = (error?: NodeJS.ErrnoException | null) => void;
+
+/**
+ * A socket that stays open for reading when a write finds that the other side has closed. A server may answer early and
+ * close, as when a body is too large. A plain socket is destroyed by the next write, and drops that answer unread.
+ */
+export class ResetTolerantSocket extends Socket {
+  override _write(chunk: unknown, encoding: BufferEncoding, done: WriteCallback): void {
+    super._write(chunk, encoding, ignoreReset(done));
+  }
+
+  override _writev(chunks: { chunk: unknown; encoding: BufferEncoding }[], done: WriteCallback): void {
+    super._writev!(chunks, ignoreReset(done));
+  }
+}
+
+/** Ignores a write error of a closed connection. The reader still sees the end, after the remaining data. */
+function ignoreReset(done: WriteCallback): WriteCallback {
+  return (error) => done(error?.code === 'EPIPE' || error?.code === 'ECONNRESET' ? null : error);
+}
+
+/** Wraps a socket in a plain stream for TLS. Given the socket itself, TLS would bypass the overridden write methods. */
+export function asStream(socket: Socket): Duplex {
+  const stream = new Duplex({
+    read: () => socket.resume(),
+    write: (data: Buffer, _, done) => socket.write(data, done),
+    final: (done) => socket.end(done),
+    destroy(error, done) {
+      socket.destroy();
+      done(error);
+    },
+  });
+  socket.on('data', (data) => stream.push(data) || socket.pause());
+  socket.on('end', () => stream.push(null)).on('error', (error) => stream.destroy(error));
+  return stream;
+}

@@ -1,0 +1,200 @@
+import { request, type ClientRequest, type IncomingMessage, type InformationEvent } from 'node:http';
+import type { Socket } from 'node:net';
+import type { Writable } from 'node:stream';
+import { MalformedError, QuorateError } from '../../../base/core/errors.js';
+import { soon } from '../../../base/waiting/index.js';
+import type { ServerAgent } from './agents.js';
+import { parseResponseHead, type ResponseHead } from './response-head.js';
+import type { HeaderFields } from './fields.js';
+import type { Flushable } from './outgoing.js';
+import type { RequestHead } from './request.js';
+
+/** Receives the events of an {@link UpstreamCall}. `onEnd`, `onFailure` and `onUpgrade` are final. */
+export interface CallListener {
+  /** The connection is open, so the request can be written. */
+  onReady(call: UpstreamCall): void;
+  /** The server sent an informational (1xx) response. */
+  onInformation?(information: InformationEvent): void;
+  /** The response headers have arrived. The listener must call `pipeBody` or `abandon`. */
+  onAnswer(head: ResponseHead, answer: IncomingMessage): void;
+  /** The server switched protocols. `first` holds the first bytes of the new protocol. */
+  onUpgrade?(head: ResponseHead, answer: IncomingMessage, socket: Socket, first: Buffer): void;
+  /** A chunk of the body was forwarded, and more is expected. */
+  onProgress(): void;
+  /** The response is complete. `last` is the part of the body that has not been forwarded yet. */
+  onEnd(last: Buffer | null, trailers: HeaderFields): void;
+  /** The call failed before the response was complete. */
+  onFailure(error: Error): void;
+}
+
+/** Writing this empty buffer flushes pending headers. `flushHeaders` would corrupt non-ASCII bytes. */
+export const NO_BYTES = Buffer.alloc(0);
+
+/** One request from the proxy to one server, sent with the `node:http` client. */
+export class UpstreamCall {
+  readonly outgoing: ClientRequest;
+  /** Whether the server may have seen any of the request. Nothing is written until the connection is open. */
+  isSent = false;
+  /** Whether the response headers exceed `maxHeaderBytes`. The same error is then expected from any other server. */
+  isTooLarge = false;
+  readonly #agent: ServerAgent;
+  readonly #hopFields: HeaderFields;
+  #listener: CallListener | undefined;
+  #answer: IncomingMessage | undefined;
+
+  constructor(agent: ServerAgent, { method, path, fields, hopFields: own }: RequestHead, listener: CallListener) {
+    const { address, settings } = agent;
+    this.#agent = agent;
+    this.#hopFields = own;
+    this.#listener = listener;
+    this.outgoing = request({
+      agent,
+      host: address.host,
+      port: address.port,
+      method,
+      path,
+      headers: fields,
+      maxHeaderSize: settings.maxHeaderBytes,
+      insecureHTTPParser: false, // even if the process runs with --insecure-http-parser
+    });
+    this.outgoing.maxHeadersCount = 0; // otherwise headers beyond 1,000 are silently dropped
+    this.outgoing
+      .on('information', (information) => this.#listener?.onInformation?.(information))
+      .on('response', (answer) => this.#onResponse(answer))
+      .on('upgrade', (answer, socket, first) => this.#onUpgrade(answer, socket, first))
+      .on('error', (error) => this.#onDisconnect(error))
+      .on('close', () => this.#onDisconnect());
+  }
+
+  /**
+   * Calls the listener once the request can be written.
+   *
+   * @param checksFirst - whether to handle pending input before reusing a keep-alive connection, in case the server has
+   * closed it
+   */
+  begin(checksFirst: boolean): void {
+    const { outgoing } = this;
+    const { readyEvent, settings } = this.#agent;
+    if (!outgoing.reusedSocket) outgoing.once('socket', (socket) => socket.once(readyEvent, () => this.#onReady()));
+    // With `Expect`, Node.js sends the headers immediately, so it is too late to check.
+    else if (checksFirst && !this.#hopFields.includes('expect'))
+      soon(settings.clock, () => soon(settings.clock, () => this.#onReady()));
+    else this.#onReady();
+  }
+
+  #onReady(): void {
+    if (this.#listener === undefined) return;
+    this.isSent = true;
+    this.#listener.onReady(this);
+  }
+
+  /** Whether the call failed only because the server had already closed the keep-alive connection. */
+  get wasStale(): boolean {
+    return this.outgoing.reusedSocket && !this.isSent;
+  }
+
+  /** Whether the response is paused until the client reads more. */
+  get isPaused(): boolean {
+    return this.#answer?.isPaused() === true;
+  }
+
+  /**
+   * Whether the call is waiting for more of the request body: the client has not sent all of it, and the part received
+   * so far was forwarded to the server.
+   */
+  get lacksBody(): boolean {
+    return this.isSent && !this.outgoing.writableEnded && this.outgoing.writableLength === 0;
+  }
+
+  #onResponse(answer: IncomingMessage): void {
+    if (!this.isSent || answer.statusCode === 101) return this.fail(unsolicitedError());
+    const head = parseResponseHead(answer);
+    if (head.flaw !== undefined) return this.fail(new MalformedError(`the answer has ${head.flaw}`));
+    this.#answer = answer;
+    this.#agent.keepAliveHint = head.keepAlive;
+    this.#listener?.onAnswer(head, answer);
+  }
+
+  #onUpgrade(answer: IncomingMessage, socket: Socket, first: Buffer): void {
+    const listener = this.#listener;
+    const head = parseResponseHead(answer);
+    if (head.flaw !== undefined) return this.fail(new MalformedError(`the answer has ${head.flaw}`));
+    if (listener?.onUpgrade === undefined || !this.isSent || !this.#hopFields.includes('upgrade'))
+      return this.fail(unsolicitedError());
+    this.#listener = undefined;
+    listener.onUpgrade(head, answer, socket, first);
+  }
+
+  /** Streams the response body to the client, no faster than the client reads. */
+  pipeBody(client: Writable & Flushable): void {
+    const answer = this.#answer!;
+    // By the next tick, the parser has consumed the data that arrived with the headers, which is usually the whole
+    // body.
+    process.nextTick(() => {
+      if (this.#listener === undefined) return;
+      const last = answer.complete ? (answer.read(answer.readableLength) as Buffer | null) : null;
+      answer.on('end', () => this.#onEnd(last));
+      if (answer.complete) return void answer.read(); // triggers `end`
+      const forward = (data: Buffer): void => {
+        this.#listener?.onProgress();
+        if (!client.write(data)) answer.pause();
+        client.flush?.();
+      };
+      client.on('drain', () => answer.resume());
+      answer.on('data', forward);
+      forward(NO_BYTES);
+    });
+  }
+
+  #onEnd(last: Buffer | null): void {
+    const listener = this.#listener;
+    this.#listener = undefined;
+    if (!this.outgoing.writableFinished) this.outgoing.destroy(); // the server would wait for the rest of the request
+    // Node.js has pooled the connection by now, and would pool it a second time if `finish` came late.
+    this.outgoing.removeAllListeners('finish');
+    listener?.onEnd(last, this.#answer!.rawTrailers);
+  }
+
+  #onDisconnect(error?: NodeJS.ErrnoException): void {
+    if (this.#listener === undefined || this.#answer?.complete === true) return;
+    const { code = '', syscall } = error ?? {};
+    this.isTooLarge = code === 'HPE_HEADER_OVERFLOW';
+    if (this.isTooLarge) {
+      const limit = this.#agent.settings.maxHeaderBytes;
+      this.fail(new MalformedError(`the response headers have more than ${limit} bytes; raise maxHeaderBytes`));
+    } else if (code.startsWith('HPE_')) {
+      this.fail(new MalformedError(`the answer is not valid HTTP/1.1 (${error!.message})`, { cause: error }));
+    } else if (error === undefined || (this.isSent && code === 'ECONNRESET' && syscall === undefined)) {
+      this.fail(new ConnectionLostError());
+    } else this.fail(error);
+  }
+
+  /** Closes the connection, and reports the error to the listener. */
+  fail(error: Error): void {
+    const listener = this.#listener;
+    this.abandon();
+    listener?.onFailure(error);
+  }
+
+  /** Closes the connection, because the response is no longer needed. */
+  abandon(): void {
+    this.#listener = undefined;
+    this.outgoing.destroy();
+    this.outgoing.socket?.destroy(); // even if the response has just ended
+  }
+}
+
+function unsolicitedError(): MalformedError {
+  return new MalformedError('the server sent a response or a protocol upgrade that was not requested');
+}
+
+/** The connection closed before the response was complete. Code `connection-lost`. */
+class ConnectionLostError extends QuorateError {
+  static override get name(): string {
+    return 'ConnectionLostError';
+  }
+
+  constructor() {
+    super('connection-lost', 'the connection was closed before the answer was complete', { outcome: 'unknown' });
+  }
+}

@@ -1,0 +1,216 @@
+import type { Cancel, Clock } from '../../base/core/clock.js';
+import { Deadlines, linkAbort } from '../../base/waiting/index.js';
+import { ANSWERED, resultOf } from '../balancer/layers/attempts.js';
+import type { ServerLease } from './server.js';
+
+/** How long an unread response keeps its server counted as busy. The body remains readable afterwards. */
+const UNREAD_MS = 10_000;
+
+/** The response property that holds its attempt, which ends when the body has been read. */
+const ATTEMPT = Symbol('attempt');
+
+/** The response property that holds a substitute response, which takes over the body once `body` is accessed. */
+const SUBSTITUTE = Symbol('substitute');
+
+interface WatchedResponse extends Response {
+  [ATTEMPT]: FetchAttempt;
+  [SUBSTITUTE]?: Response;
+}
+
+/** The `Response` methods that consume the whole body. */
+const READERS = ['arrayBuffer', 'blob', 'bytes', 'formData', 'json', 'text'] as const;
+
+/** One call of the platform's `fetch`, from its start to the end of its body. */
+export class FetchAttempt {
+  readonly lease: ServerLease;
+  readonly controller = new AbortController();
+  /** Whether the caller has started reading the body. */
+  isRead = false;
+  /** Whether the server is known to have answered with a redirect. */
+  isRedirected = false;
+  /** Whether there was just one redirect, and it repeated the same request at another URL, as 307 does. */
+  isOnlyMoved = false;
+  readonly #signal: AbortSignal | undefined;
+  #unlink: Cancel | undefined;
+
+  /**
+   * @param signal - the caller's signal. It is linked only while the attempt is active, since it may live much longer
+   */
+  constructor(lease: ServerLease, signal: AbortSignal | undefined) {
+    this.lease = lease;
+    lease.abort = (error) => this.controller.abort(error);
+    this.#signal = signal;
+    this.linkSignal();
+  }
+
+  linkSignal(): void {
+    if (this.#signal !== undefined) this.#unlink ??= linkAbort(this.controller, [this.#signal]);
+  }
+
+  unlinkSignal(): void {
+    this.#unlink?.();
+    this.#unlink = undefined;
+  }
+
+  /** Ends the attempt, after the body has been fully read or has failed. */
+  end(failure?: { readonly error: unknown }): void {
+    this.unlinkSignal();
+    this.lease.done(failure === undefined ? ANSWERED : resultOf(failure.error, this.#signal, true));
+  }
+}
+
+/**
+ * Detects when response bodies have been read. It keeps the object that `fetch` returned, and replaces its prototype:
+ * see `docs/decisions/0017-watching-responses.md`.
+ */
+export class ResponseWatcher {
+  readonly #clock: Clock;
+  /** Responses that are not being read, each with the time at which its server stops counting as busy. */
+  readonly #unread = new Map<FetchAttempt, number>();
+  readonly #deadlines: Deadlines<FetchAttempt>;
+  /** The prototype of the last response and its wrapper, cached for the next. */
+  #original: object | null = null;
+  #wrapper: object | null = null;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+    this.#deadlines = new Deadlines({
+      clock,
+      count: () => this.#unread.size,
+      isOpen: (attempt, deadline) => this.#unread.get(attempt) === deadline,
+      expire: (attempt) => this.#expire(attempt),
+    });
+  }
+
+  /** Releases the server when the body has been read or cancelled, or has gone unread for {@link UNREAD_MS}. */
+  watch(response: Response, attempt: FetchAttempt): Response {
+    if (response.body === null) {
+      attempt.end();
+      return response;
+    }
+    const original = Object.getPrototypeOf(response) as Response;
+    if (original !== this.#original) this.#wrapper = wrapPrototype(original, this);
+    this.#original = original;
+    this.startUnreadTimer(attempt);
+    return attachAttempt(response, attempt, this.#wrapper);
+  }
+
+  /** Starts or restarts the timer for an unread body. */
+  startUnreadTimer(attempt: FetchAttempt): void {
+    const deadline = this.#clock.now() + UNREAD_MS;
+    this.#unread.set(attempt, deadline);
+    this.#deadlines.add(attempt, deadline);
+  }
+
+  /** Stops the timer, because the body is being read or has ended. */
+  stopUnreadTimer(attempt: FetchAttempt): void {
+    this.#unread.delete(attempt);
+  }
+
+  #expire(attempt: FetchAttempt): void {
+    this.stopUnreadTimer(attempt);
+    if (!attempt.isRead) attempt.unlinkSignal();
+    attempt.lease.done();
+  }
+
+  /** Stops waiting for unread bodies. */
+  close(): void {
+    this.#deadlines.close();
+    for (const attempt of this.#unread.keys()) this.#expire(attempt);
+  }
+}
+
+function attachAttempt(response: Response, attempt: FetchAttempt, prototype: object | null): Response {
+  // Set the property first. After a prototype change, V8 would create a new hidden class for each response.
+  (response as WatchedResponse)[ATTEMPT] = attempt;
+  return Object.setPrototypeOf(response, prototype) as Response;
+}
+
+/** Marks a response's body as being read, and returns its attempt. */
+function beginReading(response: WatchedResponse): FetchAttempt {
+  const attempt = response[ATTEMPT];
+  attempt.isRead = true;
+  attempt.linkSignal();
+  return attempt;
+}
+
+/** Compatibility: callers get the original `Response` from `fetch`, so this prototype detects the end of its body. */
+function wrapPrototype(original: Response, watcher: ResponseWatcher): object {
+  const prototype = {
+    get body(): ReadableStream | null {
+      const response = this as unknown as WatchedResponse;
+      // A method such as `text` has locked the stream, and releases the server itself.
+      if (response[SUBSTITUTE] === undefined && response.bodyUsed) return Reflect.get(original, 'body', response);
+      response[SUBSTITUTE] ??= substituteFor(response, original, watcher);
+      return response[SUBSTITUTE].body;
+    },
+    get bodyUsed(): boolean {
+      const substitute = (this as unknown as WatchedResponse)[SUBSTITUTE];
+      return substitute === undefined ? Boolean(Reflect.get(original, 'bodyUsed', this)) : substitute.bodyUsed;
+    },
+    clone(this: WatchedResponse): Response {
+      const substitute = this[SUBSTITUTE];
+      if (substitute !== undefined) return substitute.clone();
+      return attachAttempt(original.clone.call(this), this[ATTEMPT], prototype); // reading either copy consumes the whole body
+    },
+  };
+  for (const name of READERS) {
+    const read = Reflect.get(original, name) as ((this: Response) => Promise<unknown>) | undefined;
+    if (read === undefined) continue; // older platforms have no bytes()
+    const wrappedRead = function (this: WatchedResponse): Promise<unknown> {
+      const value = read.call(this[SUBSTITUTE] ?? this);
+      const attempt = beginReading(this);
+      watcher.stopUnreadTimer(attempt);
+      value.then(
+        () => attempt.end(),
+        // A SyntaxError only says that the body is not JSON.
+        (error: unknown) => attempt.end(error instanceof SyntaxError ? undefined : { error }),
+      );
+      return value;
+    };
+    Object.defineProperty(prototype, name, { value: wrappedRead });
+  }
+  return Object.setPrototypeOf(prototype, original) as object;
+}
+
+/** A response with the same body, which ends the attempt when its stream ends. */
+function substituteFor(response: WatchedResponse, original: Response, watcher: ResponseWatcher): Response {
+  const attempt = beginReading(response);
+  const end = (failure?: { readonly error: unknown }): void => {
+    watcher.stopUnreadTimer(attempt);
+    attempt.end(failure);
+  };
+  const reader = (Reflect.get(original, 'body', response) as ReadableStream<Uint8Array<ArrayBuffer>>).getReader();
+  const stream = new ReadableStream({
+    type: 'bytes',
+    start(controller) {
+      reader.closed.catch((error: unknown) => {
+        end({ error });
+        controller.error(error);
+      });
+    },
+    async pull(controller) {
+      watcher.stopUnreadTimer(attempt); // a reader is waiting, however long the server stays quiet
+      let next = await reader.read();
+      while (next.value?.byteLength === 0) next = await reader.read(); // a byte stream rejects empty chunks
+      if (!next.done) {
+        watcher.startUnreadTimer(attempt);
+        return controller.enqueue(next.value);
+      }
+      end();
+      controller.close();
+      controller.byobRequest?.respond(0); // otherwise a BYOB reader would wait forever
+    },
+    async cancel(reason) {
+      end();
+      await reader.cancel(reason);
+    },
+  });
+  const SameClass = original.constructor as typeof Response;
+  return new SameClass(stream, { headers: response.headers });
+}
+
+/** Cancels an unwanted response, to free its connection. */
+export function discard(response: Response): void {
+  response.body?.cancel().catch(() => {}); // an error means that the body is already closed
+}

@@ -1,0 +1,191 @@
+import type { Clock } from '../../../base/core/clock.js';
+import { OverloadedError } from '../../../base/core/errors.js';
+import type { Report } from '../../../base/core/report.js';
+import {
+  Deadlines,
+  deferred,
+  exponentialMs,
+  holdProcess,
+  soon,
+  unlessAborted,
+  type Deferred,
+} from '../../../base/waiting/index.js';
+import { RefusedError } from '../policy.js';
+import { debtAfter, allowedCalls, type Charge, type LimitStore } from './limit-store.js';
+
+/** The store's decision on one call. */
+export interface LimitDecision {
+  readonly allowed: boolean;
+  /** The key's debt (the time until its full limit is back), including this call if it is allowed. */
+  readonly debt: number;
+}
+
+interface Settings {
+  readonly store: LimitStore;
+  readonly capacity: number;
+  readonly timeoutMs: number;
+  readonly retryMs: number;
+  readonly clock: Clock;
+  readonly report: Report;
+}
+
+interface WaitingCharge extends Charge {
+  times: number;
+  /** Resolves to the key's debt before this charge; undefined if the store is unavailable. */
+  readonly debt: Deferred<number | undefined>;
+}
+
+type Batch = readonly WaitingCharge[];
+
+const MAX_WAITING_CHARGES = 10_000;
+const MAX_RETRY_MS = 300_000;
+
+/** Batches the calls of one event loop turn into one store request, and tracks whether the store is unavailable. */
+export class ChargeBatcher {
+  readonly #settings: Settings;
+  /** The unsent charges, by key and cost. */
+  readonly #waiting = new Map<string, Map<number, WaitingCharge>>();
+  #waitingCharges = 0;
+  #isSendScheduled = false;
+  /** Whether the last request had one call, and no other request was open. */
+  #wasAlone = false;
+  /** The requests in flight. Timed-out requests to a pooled store move to `#hanging` until they finish. */
+  readonly #inFlight = new Set<Batch>();
+  readonly #hanging = new Set<Batch>();
+  readonly #deadlines: Deadlines<Batch>;
+  /**
+   * Aborts a timed-out request, and is then replaced. One is enough: a pooled store has one request in flight at a
+   * time.
+   */
+  #abortController = new AbortController();
+  /** When the last request failed, or the last probe of an unavailable store began. */
+  #triedAt = 0;
+  isAway = false;
+  lastError: unknown;
+
+  constructor(settings: Settings) {
+    const { store, clock, timeoutMs } = settings;
+    this.#settings = settings;
+    this.#deadlines = new Deadlines({
+      clock,
+      count: () => this.#inFlight.size,
+      isOpen: (batch) => this.#inFlight.has(batch),
+      expire: (batch) => {
+        if (store.isPooled) this.#hanging.add(batch);
+        this.#fail(batch, new RefusedError('limit-unavailable', `${store.name} had no answer within ${timeoutMs} ms`));
+        this.#abortController.abort(this.lastError);
+        this.#abortController = new AbortController();
+      },
+    });
+  }
+
+  /**
+   * Charges a key for a call. Resolves with undefined while the store is unavailable.
+   *
+   * @throws OverloadedError; the reason of the signal
+   */
+  async charge(key: string, cost: number, signal?: AbortSignal): Promise<LimitDecision | undefined> {
+    const { clock, capacity } = this.#settings;
+    if (this.isAway && clock.now() < this.#triedAt + this.#retryMs()) return undefined;
+    const charge = this.#chargeOf(key, cost);
+    const cumulativeCharge = { key, cost, times: ++charge.times };
+    const release = holdProcess(clock);
+    try {
+      const debt = await unlessAborted(charge.debt.promise, signal);
+      if (debt === undefined) return undefined;
+      return {
+        allowed: allowedCalls(debt, cumulativeCharge, capacity) === cumulativeCharge.times,
+        debt: debtAfter(debt, cumulativeCharge, capacity),
+      };
+    } finally {
+      release();
+    }
+  }
+
+  /**
+   * Each hanging request, such as one blocked on a lock, doubles the backoff, so that retries do not exhaust the pool.
+   */
+  #retryMs(): number {
+    const { retryMs } = this.#settings;
+    return Math.max(retryMs, exponentialMs(retryMs, this.#hanging.size - 1, MAX_RETRY_MS));
+  }
+
+  #chargeOf(key: string, cost: number): WaitingCharge {
+    let charge = this.#waiting.get(key)?.get(cost);
+    if (charge !== undefined) return charge;
+    if (this.#waitingCharges >= MAX_WAITING_CHARGES) this.#send();
+    if (this.#waitingCharges >= MAX_WAITING_CHARGES) throw new OverloadedError('the rate limiter', MAX_WAITING_CHARGES);
+    charge = { key, cost, times: 0, debt: deferred() };
+    this.#waiting.set(key, (this.#waiting.get(key) ?? new Map<number, WaitingCharge>()).set(cost, charge));
+    this.#waitingCharges++;
+    this.#sendSoon();
+    return charge;
+  }
+
+  #sendSoon(): void {
+    if (this.#isSendScheduled) return;
+    this.#isSendScheduled = true;
+    const { clock, store } = this.#settings;
+    const send = (): void => {
+      this.#isSendScheduled = false;
+      this.#send();
+    };
+    // A lone caller does not wait for the end of the turn. In a pool, its request would hold up the turn's other calls.
+    if (this.#wasAlone && this.#inFlight.size === 0 && !store.isPooled) void Promise.resolve().then(send);
+    else soon(clock, send);
+  }
+
+  #send(): void {
+    const { store } = this.#settings;
+    while (this.#waiting.size > 0 && !(store.isPooled && this.#inFlight.size > 0))
+      void this.#request(this.#takeBatch());
+  }
+
+  /** Takes each key's oldest charge in round-robin order, so that a busy key does not delay other keys. */
+  #takeBatch(): Batch {
+    const batch: WaitingCharge[] = [];
+    for (const [key, charges] of this.#waiting) {
+      const charge = charges.values().next().value!;
+      charges.delete(charge.cost);
+      this.#waiting.delete(key);
+      if (charges.size > 0) this.#waiting.set(key, charges);
+      if (batch.push(charge) === this.#settings.store.batchSize) break;
+    }
+    this.#waitingCharges -= batch.length;
+    return batch;
+  }
+
+  async #request(batch: Batch): Promise<void> {
+    const { store, capacity, clock, timeoutMs } = this.#settings;
+    const [isProbe, now] = [this.isAway, clock.now()];
+    if (isProbe) this.#triedAt = now; // later calls do not wait for the probe
+    this.#wasAlone = this.#inFlight.size === 0 && batch.length === 1 && batch[0]!.times === 1;
+    this.#inFlight.add(batch);
+    this.#deadlines.add(batch, now + timeoutMs);
+    try {
+      const debts = await store.charge(batch, capacity, this.#abortController.signal);
+      if (!this.#inFlight.delete(batch)) return;
+      if (isProbe) this.isAway = false;
+      for (const [at, { debt }] of batch.entries()) debt.resolve(debts[at]);
+      if (this.#waiting.size > 0) this.#sendSoon();
+    } catch (error) {
+      this.#fail(batch, error);
+    } finally {
+      this.#hanging.delete(batch);
+    }
+  }
+
+  /** Marks the store as unavailable, and settles this request's calls and all queued calls. */
+  #fail(batch: Batch, error: unknown): void {
+    if (!this.#inFlight.delete(batch)) return;
+    const wasUnavailable = this.isAway;
+    this.isAway = true;
+    this.lastError = error;
+    this.#triedAt = this.#settings.clock.now();
+    for (const charges of [batch, ...this.#waiting.values()])
+      for (const { debt } of charges.values()) debt.resolve(undefined);
+    this.#waiting.clear();
+    this.#waitingCharges = 0;
+    if (!wasUnavailable) this.#settings.report(error);
+  }
+}

@@ -1,6 +1,0 @@
-/** Thrown when a value does not match its field's type. `writeMessage` adds the field's path. */
-export class Misfit extends Error {}
-
-export function refuse(problem: string): never {
-  throw new Misfit(problem);
-}
