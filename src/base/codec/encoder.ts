@@ -47,7 +47,11 @@ export class Encoder {
     this.#limits = limits;
   }
 
-  /** Returns a view that the next call overwrites. @throws NotEncodableError for too many values; another error for anything else */
+  /**
+   * Returns a view that the next call overwrites.
+   *
+   * @throws NotEncodableError for too many values; another error for anything else
+   */
   encode(value: unknown): Uint8Array {
     if (this.#isBusy) return new Encoder(this.#limits).encode(value); // re-entered from a getter of the value
     this.#isBusy = true;

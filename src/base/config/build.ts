@@ -19,7 +19,8 @@ export interface BuiltSettings<Value> {
 }
 
 /**
- * Merges all layers into settings. It starts from nothing each time, so that removed settings disappear and references are up to date.
+ * Merges all layers into settings. It starts from nothing each time, so that removed settings disappear and references
+ * are up to date.
  *
  * @throws ConfigError
  */

@@ -13,7 +13,8 @@ export interface Cursor {
 export function writeCount(bytes: Uint8Array, at: number, count: number): number {
   let rest = count;
   while (rest >= 0x80) {
-    bytes[at++] = rest | 0x80; // stores the low seven bits; `%` would be a slow division for large values such as timestamps
+    // Stores the low seven bits; `%` would be a slow division for large values such as timestamps.
+    bytes[at++] = rest | 0x80;
     rest = Math.floor(rest / 0x80);
   }
   bytes[at++] = rest;

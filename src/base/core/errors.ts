@@ -36,7 +36,9 @@ export class QuorateError extends Error {
   readonly code: ErrorCode | (string & {});
   /** Whether the request may have taken effect: `failed` if it did not, `unknown` if it may have. */
   readonly outcome: Outcome;
-  /** On a `conflict` from a stream or an aggregate whose key did not have the `expected` version: the version it had. */
+  /**
+   * On a `conflict` from a stream or an aggregate whose key did not have the `expected` version: the version it had.
+   */
   declare readonly actualVersion?: number;
 
   constructor(code: ErrorCode | (string & {}), message: string, options: QuorateErrorOptions = {}) {

@@ -4,8 +4,9 @@ import { describeValue, QuorateError } from './errors.js';
 export type Key = string | number;
 
 /**
- * Validates a key, and returns it as it will be after encoding: -0 becomes 0, and a lone surrogate becomes
- * U+FFFD. @throws QuorateError with code `invalid-key`
+ * Validates a key, and returns it as it will be after encoding: -0 becomes 0, and a lone surrogate becomes U+FFFD.
+ *
+ * @throws QuorateError with code `invalid-key`
  */
 export function checkKey<K extends Key>(key: K): K {
   if (typeof key === 'string') return wellFormed(key) as K;

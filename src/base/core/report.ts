@@ -91,7 +91,9 @@ export function forgetWarnings(): void {
   isNew = createThrottle(Infinity);
 }
 
-/** Warns of an observed fact, such as an unknown option: through `log` if given, otherwise once as a process warning. */
+/**
+ * Warns of an observed fact, such as an unknown option: through `log` if given, otherwise once as a process warning.
+ */
 export function warn(options: LogOptions, code: string, message: string): void {
   const log = logIn(options);
   if (log !== undefined) log('warn', message, { code });
@@ -108,8 +110,8 @@ const warnProcessOnce: WarnOnce = (kind, code, describe) => {
 let currentOwner = warnProcessOnce;
 
 /**
- * Warns on behalf of a primitive that has no `log` option. Emits a process warning, except inside {@link redirectWarnings}.
- * Objects with `log` use {@link warner}.
+ * Warns on behalf of a primitive that has no `log` option. Emits a process warning, except inside
+ * {@link redirectWarnings}. Objects with `log` use {@link warner}.
  */
 export const warnOnce: WarnOnce = (kind, code, describe) => currentOwner(kind, code, describe);
 

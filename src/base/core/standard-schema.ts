@@ -1,7 +1,8 @@
 import { InvalidOptionError } from './errors.js';
 
 /**
- * A schema of any library that follows Standard Schema, version 1 (https://standardschema.dev): zod, valibot, arktype and others.
+ * A schema of any library that follows Standard Schema, version 1 (https://standardschema.dev): zod, valibot, arktype
+ * and others.
  */
 export interface StandardSchema<Input = unknown, Output = Input> {
   readonly '~standard': {

@@ -20,8 +20,9 @@ export const systemClock: Clock = {
 };
 
 /**
- * Checks the option `clock`, and returns it. The default is the system clock. @throws InvalidOptionError if the value
- * is not a clock
+ * Checks the option `clock`, and returns it. The default is the system clock.
+ *
+ * @throws InvalidOptionError if the value is not a clock
  */
 export function checkClock(clock: Clock = systemClock): Clock {
   const { now, after } = Object(clock) as Partial<Clock>;

@@ -27,7 +27,8 @@ export function byteLength(value: string | Uint8Array): number {
   let bytes = value.length;
   for (let at = 0; at < value.length; at++) {
     const unit = value.charCodeAt(at);
-    if (unit > 0x7f) bytes += unit > 0x7ff && (unit & 0xf800) !== 0xd800 ? 2 : 1; // each half of a surrogate pair takes two bytes
+    // Each half of a surrogate pair takes two bytes.
+    if (unit > 0x7f) bytes += unit > 0x7ff && (unit & 0xf800) !== 0xd800 ? 2 : 1;
   }
   return bytes;
 }

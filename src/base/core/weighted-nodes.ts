@@ -3,7 +3,9 @@ import { isPlain } from './is-plain.js';
 /** A list of nodes, each a name (weight 1) or a name with a weight: `['a', ['b', 2]]`. */
 export type Nodes = Iterable<string | readonly [node: string, weight: number]>;
 
-/** The nodes that a hash or a balancer takes: {@link Nodes}, or an object of weights by name, such as `{ a: 1, b: 2 }`. */
+/**
+ * The nodes that a hash or a balancer takes: {@link Nodes}, or an object of weights by name, such as `{ a: 1, b: 2 }`.
+ */
 export type NodesLike = Nodes | Readonly<Record<string, number>>;
 
 /**

@@ -6,8 +6,8 @@ import type { Key } from './key.js';
 export type { Nodes, NodesLike } from '../core/weighted-nodes.js';
 
 /**
- * Places keys on nodes so that few keys move when nodes come and go. Every process with the same nodes and weights places a
- * key on the same node. `AnchorHash` and `MementoHash` also need the same order of changes.
+ * Places keys on nodes so that few keys move when nodes come and go. Every process with the same nodes and weights
+ * places a key on the same node. `AnchorHash` and `MementoHash` also need the same order of changes.
  */
 export interface ConsistentHash {
   /** The nodes, sorted by name. */
@@ -53,8 +53,9 @@ export function sortedNames(names: Iterable<string>): string[] {
 }
 
 /**
- * Validates a weight for an algorithm that does not support weights. @throws InvalidOptionError when the weight is not
- * 1
+ * Validates a weight for an algorithm that does not support weights.
+ *
+ * @throws InvalidOptionError when the weight is not 1
  */
 export function checkEqualWeight(node: string, weight: number, algorithm: string): void {
   if (weight === 1) return;

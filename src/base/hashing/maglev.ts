@@ -146,8 +146,9 @@ class TableLayout implements Layout {
 }
 
 /**
- * Checks that an option is a prime from 2 to `max`, and returns it. @throws InvalidOptionError that names the next
- * prime
+ * Checks that an option is a prime from 2 to `max`, and returns it.
+ *
+ * @throws InvalidOptionError that names the next prime
  */
 function checkPrime(name: string, value: unknown, max: number): number {
   const number = checkNumber(name, value, { min: 2, max });

@@ -127,8 +127,8 @@ export function toUnitInterval(bits: number): number {
 }
 
 /**
- * Computes -ln of {@link toUnitInterval}, to 15 digits. `Math.log` may differ in its last bit between engines, so two processes
- * could place a key differently. This function uses only operations that IEEE 754 specifies exactly.
+ * Computes -ln of {@link toUnitInterval}, to 15 digits. `Math.log` may differ in its last bit between engines, so two
+ * processes could place a key differently. This function uses only operations that IEEE 754 specifies exactly.
  *
  * It is strictly decreasing in `bits`, since adjacent results differ by more than 10^-10 of their value. It is never
  * below `1 - toUnitInterval(bits)`, since ln x <= x - 1. Both margins far exceed the rounding error, and tests check

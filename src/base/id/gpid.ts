@@ -63,7 +63,9 @@ export function formatGpid(gpid: Gpid | string): string {
 }
 
 /**
- * Parses an id that is passed as an option, so an invalid string is the caller's mistake. @throws InvalidOptionError
+ * Parses an id that is passed as an option, so an invalid string is the caller's mistake.
+ *
+ * @throws InvalidOptionError
  */
 export function parseOption<Id>(name: string, text: string, parse: (text: string) => Id): Id {
   try {

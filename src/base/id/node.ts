@@ -51,7 +51,8 @@ export function localGpid(options: Partial<LocalGpidOptions> = {}): Gpid {
   const resolvedNonce = nonce === true ? (randomNonce ??= randomBytes(4).readUInt32BE()) : nonce;
   const startTimeUs = Math.round(performance.timeOrigin * 1000);
   const fields: Gpid = { ip, port, startTimeUs, pid: process.pid };
-  const gpid = parseGpid(formatGpid(resolvedNonce === false ? fields : { ...fields, nonce: resolvedNonce })); // the round trip validates and canonicalizes the fields
+  // The round trip validates and canonicalizes the fields.
+  const gpid = parseGpid(formatGpid(resolvedNonce === false ? fields : { ...fields, nonce: resolvedNonce }));
   if (gpid.ip === '0.0.0.0' || gpid.ip === '::')
     throw new InvalidOptionError('ip', ip, 'the address at which other machines reach this one');
   recordLocalGpid(fields);

@@ -27,7 +27,8 @@ export function tally(system: QuorumSystem, votes: Readonly<Record<NodeId, boole
     else if (vote !== undefined && vote !== null)
       throw new InvalidOptionError(`the vote of ${members[i]}`, vote, 'true or false');
   }
-  if (voted === 0) checkRecord('votes', votes, 'an object with true or false for each member'); // catches a Map, which would appear to have no votes
+  // Catches a Map, which would appear to have no votes.
+  if (voted === 0) checkRecord('votes', votes, 'an object with true or false for each member');
   if (hasReached(system, values, 1)) return 'won';
   return hasReached(system, values, 0) ? 'pending' : 'lost';
 }

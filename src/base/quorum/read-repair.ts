@@ -16,8 +16,8 @@ export interface ReadRepairOptions<Answer> extends QuorumOptions {
   /** Reads the value of a member, with its version. For a missing key, return what `compare` ranks lowest. */
   readonly read: MemberRequest<Answer>;
   /**
-   * Stores a value at a member, unless it has the same or a newer one. Resolves when that is durable. Must be harmless to
-   * repeat.
+   * Stores a value at a member, unless it has the same or a newer one. Resolves when that is durable. Must be harmless
+   * to repeat.
    */
   readonly write: (member: NodeId, answer: Answer, signal: AbortSignal) => PromiseLike<unknown>;
   /**

@@ -130,7 +130,8 @@ export function hierarchical(groups: readonly (readonly NodeId[] | Readonly<Reco
   );
   const members = pairs.flatMap((group) => group.map(([id]) => id));
   checkMembers('groups', members);
-  const voting = pairs.filter((group) => group.some(([, weight]) => Number(weight) !== 0)); // `weighted` validates the weights
+  // `weighted` validates the weights.
+  const voting = pairs.filter((group) => group.some(([, weight]) => Number(weight) !== 0));
   if (voting.length === 0)
     throw new InvalidOptionError('groups', `${pairs.length} groups`, 'at least one group with a weight above 0');
   return choose(majoritySize(voting.length), ...voting.map((group) => weighted(group)));

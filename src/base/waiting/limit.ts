@@ -98,7 +98,11 @@ export async function withLimit<Result>(
   }
 }
 
-/** Waits for a promise that cannot be cancelled. Resolves with `undefined` when the time is up. @throws the reason of the signal */
+/**
+ * Waits for a promise that cannot be cancelled. Resolves with `undefined` when the time is up.
+ *
+ * @throws the reason of the signal
+ */
 export function waitAtMost<Value>(limit: WaitLimit, promise: Promise<Value>): Promise<Value | undefined> {
   return new Promise((resolve, reject) => {
     let end: Cancel = () => {};

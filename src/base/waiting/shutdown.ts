@@ -84,7 +84,8 @@ function onSignal(signal: NodeJS.Signals): void {
   const isOnlyHandler = process.listenerCount(signal) - countPassiveHandlers() <= 1;
   if (!isStopping) {
     isStopping = true;
-    const persistent = process.rawListeners(signal).filter((handler) => !('listener' in handler)); // excludes `once` handlers
+    // Excludes `once` handlers.
+    const persistent = process.rawListeners(signal).filter((handler) => !('listener' in handler));
     mayBeRaisedAgain = persistent.length - countPassiveHandlers() > 1;
     process.on('uncaughtException', ignoreClosed);
     const graceMs = exitDelayMs();
@@ -143,7 +144,10 @@ async function runHook({ stop, report }: StopHook): Promise<true> {
   return true;
 }
 
-/** Compatibility: calls reject when their part stops. Uncaught, such an error would end the process before the other parts have stopped. */
+/**
+ * Compatibility: calls reject when their part stops. Uncaught, such an error would end the process before the other
+ * parts have stopped.
+ */
 function ignoreClosed(error: unknown): void {
   if (!isQuorateError(error, 'closed') && process.listenerCount('uncaughtException') === 1) throw error;
 }

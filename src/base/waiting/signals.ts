@@ -135,7 +135,9 @@ export async function withAnySignal<Result>(
   }
 }
 
-/** Creates the holder to which {@link recordLastError} writes for this signal, and chains it to the holder of `outer`. */
+/**
+ * Creates the holder to which {@link recordLastError} writes for this signal, and chains it to the holder of `outer`.
+ */
 export function trackLastError(signal: AbortSignal, outer: AbortSignal | undefined): LastError {
   const last = { outer: outer && lastErrors.get(outer) };
   lastErrors.set(signal, last);

@@ -19,8 +19,8 @@ export function soon(clock: Clock, callback: () => void): void {
 }
 
 /**
- * Calls `expire` once, `ms` milliseconds from now or later, after all input that had arrived by then was handled. So an answer that
- * came in time counts, even if the process was too busy to read it.
+ * Calls `expire` once, `ms` milliseconds from now or later, after all input that had arrived by then was handled. So an
+ * answer that came in time counts, even if the process was too busy to read it.
  *
  * @param expire - gets the time at which the timer fired
  */
@@ -32,7 +32,8 @@ export function onDeadline(clock: Clock, ms: number, expire: (now: number) => vo
       if (!cancelled) expire(now);
     };
     if (clock.soon === undefined) return fire();
-    clock.soon(() => clock.soon!(fire)); // wait two turns: one to read the input, and one for the work that the input defers
+    // Wait two turns: one to read the input, and one for the work that the input defers.
+    clock.soon(() => clock.soon!(fire));
   });
   return () => {
     cancelled = true;

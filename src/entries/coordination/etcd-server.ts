@@ -1,5 +1,6 @@
 /**
- * Serves etcd's gRPC API and its JSON gateway from a member of an embedded store: for etcdctl, etcd's clients and Kubernetes. Needs Node.js.
+ * Serves etcd's gRPC API and its JSON gateway from a member of an embedded store: for etcdctl, etcd's clients and
+ * Kubernetes. Needs Node.js.
  *
  * @module coordination/etcd-server
  */

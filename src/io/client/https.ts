@@ -2,7 +2,9 @@ import type { Agent, IncomingMessage } from 'node:http';
 import type * as Https from 'node:https';
 import { isBackgroundSignal, onAbort } from '../../base/waiting/index.js';
 
-/** How long an idle connection stays open. Servers wait longer: a write that races their close has an unknown outcome. */
+/**
+ * How long an idle connection stays open. Servers wait longer: a write that races their close has an unknown outcome.
+ */
 const IDLE_MS = 4000;
 
 /** The idle time before TCP keep-alive probes start. A watch may receive nothing for hours. */

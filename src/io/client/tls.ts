@@ -9,7 +9,8 @@ import { normalizePem } from '../../base/core/pem.js';
  */
 export interface EngineTlsOptions {
   /**
-   * The certificate authorities to trust. An intermediate one needs its root only on MySQL, and before Node.js 20.18 or 22.9.
+   * The certificate authorities to trust. An intermediate one needs its root only on MySQL, and before Node.js 20.18 or
+   * 22.9.
    *
    * @defaultValue the authorities that the platform trusts
    */

@@ -111,7 +111,8 @@ export class Connection {
     try {
       return await unlessAborted(send(), signal);
     } catch (error) {
-      if (isQuorateError(signal?.reason, 'timeout')) this.#isRetired = true; // the connection may have been dropped silently
+      // The connection may have been dropped silently.
+      if (isQuorateError(signal?.reason, 'timeout')) this.#isRetired = true;
       throw redisError(error, 'unknown');
     } finally {
       if (--this.#calls === 0 && this.#isRetired) this.close();

@@ -137,7 +137,9 @@ export class Server {
     for (const request of this.#requests.all(peer)) request.abort();
   }
 
-  /** Stops serving: aborts the signals of handlers that still run, and tells the requesters that no answer will come. */
+  /**
+   * Stops serving: aborts the signals of handlers that still run, and tells the requesters that no answer will come.
+   */
   close(): void {
     for (const request of this.#requests.all()) {
       if (request.aborted) continue;

@@ -14,8 +14,9 @@ export async function withAutocommit<Result>(query: Query, work: () => Promise<R
 }
 
 /**
- * Runs statements that need no transaction, so that a process which freezes between two of them holds no lock on a server. `work` runs
- * again after a conflict. For SQLite it is one transaction, which waits while other processes write.
+ * Runs statements that need no transaction, so that a process which freezes between two of them holds no lock on a
+ * server. `work` runs again after a conflict. For SQLite it is one transaction, which waits while other processes
+ * write.
  */
 export function autocommitWrite<Result>(database: Database, work: (query: Query) => Promise<Result>): Promise<Result> {
   if (database.dialect === 'sqlite') return database.transaction(work);

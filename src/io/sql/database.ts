@@ -89,7 +89,8 @@ export const localBounds = (begin: string): TransactionBounds => ({
 const LOCAL_BOUNDS: Readonly<Record<SqlDialect, TransactionBounds>> = {
   postgres: localBounds('BEGIN'),
   mysql: localBounds('START TRANSACTION'),
-  sqlite: localBounds('BEGIN IMMEDIATE'), // a deferred transaction that reads first would fail at once if another connection is writing
+  // A deferred transaction that reads first would fail at once if another connection is writing.
+  sqlite: localBounds('BEGIN IMMEDIATE'),
 };
 
 /**

@@ -10,7 +10,9 @@ import type { Query, Row } from './query.js';
 import { statement } from './statement.js';
 import { textOf } from './template.js';
 
-/** The format of the tables that this version reads and writes. A table without a row in `quorate_formats` has format 1. */
+/**
+ * The format of the tables that this version reads and writes. A table without a row in `quorate_formats` has format 1.
+ */
 const FORMAT = 1;
 
 /** Each database schema has its own table of formats. */

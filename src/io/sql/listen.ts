@@ -1,6 +1,6 @@
 /**
- * Listens on a PostgreSQL channel, and resolves with a function that stops listening. `onEnd` reports a lost connection,
- * so messages may have been missed. If `isRestored`, the driver is already listening again.
+ * Listens on a PostgreSQL channel, and resolves with a function that stops listening. `onEnd` reports a lost
+ * connection, so messages may have been missed. If `isRestored`, the driver is already listening again.
  */
 export type Listen = (
   channel: string,

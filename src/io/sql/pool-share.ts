@@ -111,7 +111,8 @@ class PoolShare {
       const attempts = [primary, fallback.acquire(signal, waitSignal)];
       const first = await Promise.any(attempts).catch(() => primary);
       served.abort();
-      for (const attempt of attempts) attempt.then((lease) => lease === first || lease.release(false)).catch(() => {}); // the losing attempt was aborted
+      // The losing attempt was aborted.
+      for (const attempt of attempts) attempt.then((lease) => lease === first || lease.release(false)).catch(() => {});
       return first;
     });
   }

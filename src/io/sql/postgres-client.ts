@@ -189,7 +189,8 @@ export class PostgresClient {
     const isVersion3 = this.#pool3 !== undefined;
     const isRemoved = (name: string): boolean => isForeignParameter(name) || (isVersion3 && SINCE_VERSION_4.test(name));
     const { before, hosts, after } = splitHosts(withoutParameters(url, isRemoved));
-    hosts.push(...hosts.splice(0, this.#replacements % hosts.length)); // rotate, so that a dead host is not always first
+    // Rotate, so that a dead host is not always first.
+    hosts.push(...hosts.splice(0, this.#replacements % hosts.length));
     const list = hosts.join() || (isVersion3 && parametersOf(url).has('host') ? 'localhost' : '');
     return this.#postgres(`${before}${list}${after}`, {
       max: this.#max,

@@ -69,7 +69,8 @@ export function hasCommitted(rows: readonly Row[]): boolean {
  * @param rows - the statement's result
  */
 export function commandOf(rows: readonly Row[]): string {
-  const command = summaryOf(rows).command ?? (rows as { readonly command?: unknown }).command; // `postgres` sets it on the array
+  // `postgres` sets it on the array.
+  const command = summaryOf(rows).command ?? (rows as { readonly command?: unknown }).command;
   return typeof command === 'string' ? command : '';
 }
 

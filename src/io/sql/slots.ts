@@ -17,7 +17,11 @@ export class Slots {
     this.#size = size;
   }
 
-  /** Waits for a slot, and resolves with a tag that no other slot has, in any process. @throws the reason of the signal */
+  /**
+   * Waits for a slot, and resolves with a tag that no other slot has, in any process.
+   *
+   * @throws the reason of the signal
+   */
   acquire(signal: AbortSignal | undefined, isRenewal: boolean): Promise<string> {
     signal?.throwIfAborted();
     const queue = isRenewal ? this.#renewals : this.#others;

@@ -19,7 +19,10 @@ import type { DriverQuery, Query } from './query.js';
 /** Maps each transaction's query function to the transaction, across all databases. */
 const transactions = new WeakMap<DriverQuery, Statements>();
 
-/** Calls `listener` once the transaction of a query has committed; never for transactions that a `Database` did not begin. */
+/**
+ * Calls `listener` once the transaction of a query has committed; never for transactions that a `Database` did not
+ * begin.
+ */
 export function afterCommit(query: DriverQuery, listener: () => void): void {
   transactions.get(query)?.listeners.add(listener);
 }
@@ -133,7 +136,8 @@ export class Statements {
       }
       result = await call();
     } catch (error) {
-      await this.#afterFailure(text, error).catch(() => this.fail(error)); // if in doubt, assume that the transaction has ended
+      // If in doubt, assume that the transaction has ended.
+      await this.#afterFailure(text, error).catch(() => this.fail(error));
       throw error;
     }
     if (this.#state !== 'open' || mayEndTransaction(this.dialect, text)) {

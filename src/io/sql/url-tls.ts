@@ -50,8 +50,8 @@ export function withoutParameters(url: string, isRemoved: (name: string) => bool
 }
 
 /**
- * Reads the TLS parameters of a SQL URL in the spellings of all common clients. The result is never weaker than what the
- * packages `postgres` and `mysql2` would do by themselves. `pg` is stricter, which `createPgPool` handles.
+ * Reads the TLS parameters of a SQL URL in the spellings of all common clients. The result is never weaker than what
+ * the packages `postgres` and `mysql2` would do by themselves. `pg` is stricter, which `createPgPool` handles.
  *
  * @param tls - overrides the URL's mode: the certificate and its name are verified
  * @throws QuorateError with code `invalid-option` if a file cannot be read
@@ -126,7 +126,8 @@ function readTlsFiles({
   sslkey,
   sslaccept,
 }: Parameters): EngineTls {
-  const isPrismaStyle = sslaccept !== undefined && sslkey === undefined; // in Prisma, sslcert is the certificate authority
+  // In Prisma, sslcert is the certificate authority.
+  const isPrismaStyle = sslaccept !== undefined && sslkey === undefined;
   const paths = {
     ca: cafile ?? sslrootcert ?? sslca ?? (isPrismaStyle ? sslcert : undefined),
     cert: certfile ?? (isPrismaStyle ? undefined : sslcert),

@@ -169,7 +169,9 @@ export class AppliedLog<Command, Entry extends AnyEntry, Result> {
     return this.reads.reached(index, this.#index, options);
   }
 
-  /** Applies entries in order. It yields to the event loop, so that a leader with a long log keeps sending heartbeats. */
+  /**
+   * Applies entries in order. It yields to the event loop, so that a leader with a long log keeps sending heartbeats.
+   */
   apply(entries: readonly Entry[]): void {
     for (let at = 0, end = 0; at < entries.length; at = end) {
       end = endOfBatch(entries, at);

@@ -102,7 +102,8 @@ export class ClusterGate<Message> {
       return false;
     }
     senders.optionCheck?.compare(received, from);
-    if (this.id.final === undefined) this.#memberListCheck.compare(received, from); // only during bootstrap: members may change later
+    // Only during bootstrap: members may change later.
+    if (this.id.final === undefined) this.#memberListCheck.compare(received, from);
     // An introduction may lack the stamp in any version, so only replication shows that a version is older.
     if (stamp !== undefined || senders.isFollower(message) || senders.isLeader(message))
       this.#recordContact(from, stamp);

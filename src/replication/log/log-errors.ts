@@ -142,7 +142,8 @@ export function applyError(cause: unknown, commands: readonly CommittedCommand[]
   const [first, last] = [commands[0]!.index, commands.at(-1)!.index];
   const location = first === last ? `entry ${first}` : `one of the entries ${first} to ${last}`;
   const detail = `the state machine threw while applying ${location}: ${cause instanceof Error ? cause.message : String(cause)}`;
-  if (isQuorateError(cause)) return new QuorateError('state-machine', detail, { cause }); // the cause already names a remedy
+  // The cause already names a remedy.
+  if (isQuorateError(cause)) return new QuorateError('state-machine', detail, { cause });
   const remedy = 'every member will fail at that entry: fix the state machine, then restart the servers';
   return new QuorateError('state-machine', `${detail}; ${remedy}`, { cause });
 }

@@ -363,7 +363,8 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
     journal
       .read(group, from, to, { maxBytes })
       .then(async (records) => {
-        // A checkpoint has just dropped these entries. Pause, or the machine would retry in a busy loop until it learns that.
+        // A checkpoint has just dropped these entries. Pause, or the machine would retry in a busy loop until it learns
+        // that.
         if (records[0]?.index !== from) await this.heartbeat();
         this.driver.command({ type: 'logRead', reader, entries: records.map(decodeEntry) });
       })
@@ -397,7 +398,11 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
     });
   }
 
-  /** Resolves when a linearizable read succeeded here. @throws NotReadyError, ClosedError, and the reason of the signal */
+  /**
+   * Resolves when a linearizable read succeeded here.
+   *
+   * @throws NotReadyError, ClosedError, and the reason of the signal
+   */
   async ready(options: ReadyOptions = {}): Promise<void> {
     const { timeoutMs = READY_TIMEOUT_MS } = checkOptions('options', options);
     if (timeoutMs !== Infinity) checkNumber('timeoutMs', timeoutMs, { min: 0, integer: false });

@@ -24,7 +24,10 @@ export type LogMachineCommand<Entry> =
   | { readonly type: 'firstCommand'; readonly data: Uint8Array | null }
   /** Store the encoded cluster id among the journal identities. */
   | { readonly type: 'noteCluster'; readonly note: string }
-  /** Lead without waiting for an election timeout, if this node is the only voter. Give it after the first wake and `firstCommand`. */
+  /**
+   * Lead without waiting for an election timeout, if this node is the only voter. Give it after the first wake and
+   * `firstCommand`.
+   */
   | { readonly type: 'leadIfAlone' }
   /**
    * Limit the bytes of entries in one message to a member; a dropped message may have been larger. `batchBytes` is a
@@ -86,7 +89,9 @@ export type LogMachineOutput<Entry, Reason extends Refusal = Refusal> =
   | { readonly type: 'tooLarge'; readonly peer: NodeId; readonly index: number }
   /** Take a snapshot now, because a member needs one. Answer `snapshot` or `snapshotNotTaken`. */
   | { readonly type: 'snapshotNeeded' }
-  /** Read the records with these indexes from the journal, as many as `maxBytes` allows, at least one. Answer `logRead`. */
+  /**
+   * Read the records with these indexes from the journal, as many as `maxBytes` allows, at least one. Answer `logRead`.
+   */
   | {
       readonly type: 'readLog';
       readonly reader: NodeId;

@@ -95,7 +95,8 @@ export function resolveLogNodeOptions<Result>(
   return {
     ...node,
     ...checkReporting(options),
-    stateMachine: stateMachine as StateMachine<Result>, // the released type; snapshot-contract.ts handles the other forms
+    // The released type; snapshot-contract.ts handles the other forms.
+    stateMachine: stateMachine as StateMachine<Result>,
     newCluster: checkBoolean('newCluster', options.newCluster ?? false),
     identity: newIdentity(node.transport.id),
     callTimeoutMs: checkNumber('callTimeoutMs', options.callTimeoutMs ?? 10 * electionTimeoutMs, time),

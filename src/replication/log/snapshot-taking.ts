@@ -254,7 +254,8 @@ export class SnapshotTaking {
   install(index: number, restored: () => void): void {
     const { journal, group, stateMachine } = this.#options;
     this.#isInstalling = true;
-    this.#drop(); // avoids a deadlock: the local copy may wait for the journal, which would read it only after this install
+    // Avoids a deadlock: the local copy may wait for the journal, which would read it only after this install.
+    this.#drop();
     this.#run(async () => {
       const { rest } = await openSnapshot(checkpointChunks(journal, group));
       await restoreFrom(stateMachine, rest, this.#warnOnce);

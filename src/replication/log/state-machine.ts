@@ -67,8 +67,9 @@ export interface StateMachine<Result = unknown> {
    */
   apply(commands: readonly CommittedCommand[]): readonly Result[] | Promise<readonly Result[]>;
   /**
-   * Returns the whole state, in chunks of any size. The node applies nothing until it has copied the last chunk, so they
-   * may come from the live state. If this method throws, the node keeps running without a new snapshot, and the log grows.
+   * Returns the whole state, in chunks of any size. The node applies nothing until it has copied the last chunk, so
+   * they may come from the live state. If this method throws, the node keeps running without a new snapshot, and the
+   * log grows.
    */
   snapshot(): Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
   /**

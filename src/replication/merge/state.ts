@@ -109,8 +109,9 @@ export class MergeState<Shape extends MergeShape> {
 const MAX_OFFSET_MS = 500;
 
 /**
- * A hybrid clock never goes back, so after one reading far ahead this replica would win against all others until that time comes. Registers
- * need the time only to choose between concurrent writes: they start a new clock when the machine's clock was set back.
+ * A hybrid clock never goes back, so after one reading far ahead this replica would win against all others until that
+ * time comes. Registers need the time only to choose between concurrent writes: they start a new clock when the
+ * machine's clock was set back.
  */
 function registerClock(clock: Clock, wentBack: (ms: number) => void): () => HybridClock {
   const start = (): HybridClock => new HybridClock({ clock, maxOffsetMs: MAX_OFFSET_MS });

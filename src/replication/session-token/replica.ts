@@ -338,7 +338,8 @@ export interface AppliedLogMember {
 }
 
 /**
- * The positions of a member of a replicated state, for {@link SessionReplica}: `new SessionReplica(positionsOf(member))`.
+ * The positions of a member of a replicated state, for {@link SessionReplica}:
+ * `new SessionReplica(positionsOf(member))`.
  *
  * @param shard - the name of this state in tokens; set it if sessions use several states
  * @param epoch - raise it on all members when the state is restored from a backup

@@ -79,7 +79,8 @@ export class SessionExpiredError extends QuorateError {
  */
 export function refusalError(code: SessionRefusal, outcome: Outcome): QuorateError {
   if (code === 'session-expired') return new SessionExpiredError(outcome);
-  if (code === 'too-many-sessions') return new QuorateError(code, reasons[code]); // if an earlier attempt had opened the session, this attempt would have succeeded
+  // If an earlier attempt had opened the session, this attempt would have succeeded.
+  if (code === 'too-many-sessions') return new QuorateError(code, reasons[code]);
   const applied = ERRORS[code].outcome === 'unknown';
   return new QuorateError(code, reasons[code], { outcome: applied ? 'unknown' : outcome });
 }

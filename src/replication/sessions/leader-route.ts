@@ -293,7 +293,8 @@ export class LeaderRoute<Result = unknown> implements Proposer<Result> {
       search?.requestEnded(tick, isMissed ? 'missed' : 'other');
       if (!isMissed) throw error;
       if (target === this.#leader) await unlessAborted(this.#failOver(target, error), options.signal);
-      const mayRepeat = error.outcome === 'failed' || (idempotent && !isBytes(body)); // a session must see an unknown outcome
+      // A session must see an unknown outcome.
+      const mayRepeat = error.outcome === 'failed' || (idempotent && !isBytes(body));
       const isRedirect = error.code === 'not-leader' && mayRepeat && leaderIn(error) === this.#leader;
       if (!isRedirect || !mayRedirect) throw error;
       options.signal?.throwIfAborted();

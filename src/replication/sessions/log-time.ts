@@ -64,7 +64,8 @@ export class LogTime {
     const aheadMs = Math.min(stampMs, MAX_TIMESTAMP) - this.nowMs;
     let elapsed = aheadMs - clock.aheadMs;
     const hasJumped = Math.abs(elapsed) > maxStep; // the log was idle, or the clock was reset
-    if (elapsed > maxStep) elapsed = aheadMs - clock.furthestMs; // ignore a clock that was set back and then forward again
+    // Ignore a clock that was set back and then forward again.
+    if (elapsed > maxStep) elapsed = aheadMs - clock.furthestMs;
     const isCapped = elapsed > maxStep && clock.usedAtMs >= this.cappedAtMs;
     if (elapsed > maxStep) elapsed = isCapped ? maxStep : 0;
     elapsed = Math.max(Math.min(elapsed, MAX_LOG_TIME - this.nowMs), 0);

@@ -42,16 +42,16 @@ export interface Session<Result = unknown> extends AsyncDisposable {
    * `maxOutstanding`.
    *
    * @throws SessionExpiredError when the log has forgotten the session: open another one. With outcome `unknown` when
-   * an earlier attempt at this command may have been applied. A log with the session rules of the first build of 0.1.0 (see
-   * `sessionRules`) may forget sessions that are in use: this session is then reopened, and only a command with an
-   * unknown outcome rejects
+   *   an earlier attempt at this command may have been applied. A log with the session rules of the first build of
+   *   0.1.0 (see `sessionRules`) may forget sessions that are in use: this session is then reopened, and only a command
+   *   with an unknown outcome rejects
    * @throws QuorateError with code `result-not-kept` when the command was applied, but its result is too large or
-   * cannot be encoded
+   *   cannot be encoded
    * @throws QuorateError with code `already-answered` and outcome `unknown` when another client uses the session; the
-   * session then expires
+   *   session then expires
    * @throws OverloadedError with outcome `failed` when `maxWaiting` commands are already waiting
    * @throws ClosedError when the session is closed; outcome `failed` if the command was not proposed yet, otherwise
-   * `unknown`
+   *   `unknown`
    * @throws TimeoutError after `callTimeoutMs`, when that is set; its `cause` is the last failure
    * @throws the signal's reason when the signal aborts; the command is applied once or not at all
    * @throws any error of the log that is not retried, such as `too-large` or `closed`
@@ -81,7 +81,9 @@ const SEQUENCE_OFFSET_RANGE = 2 ** 27;
 /** The limit on unanswered bytes per session. More would overflow the send queue, and cause repeated retries. */
 const WINDOW_BYTES = 6 * 1024 ** 2;
 
-/** How long closing waits for the log, in milliseconds. Without a majority there is no answer, and the session expires. */
+/**
+ * How long closing waits for the log, in milliseconds. Without a majority there is no answer, and the session expires.
+ */
 const CLOSE_TIMEOUT_MS = 1000;
 
 /**
@@ -361,7 +363,8 @@ class ClientSession<Result> implements Session<Result> {
 
   #handleFailure(call: Call<Result>, error: unknown): void {
     const isExpired = error instanceof SessionExpiredError;
-    if (isExpired || isQuorateError(error, 'already-answered')) this.#expire(); // `already-answered`: another session has the same number
+    // `already-answered`: another session has the same number.
+    if (isExpired || isQuorateError(error, 'already-answered')) this.#expire();
     if (!isExpired || error.outcome === 'unknown' || !this.#canReopen) return this.#reject(call, error);
     this.#removeOutstanding(call);
     this.#postponed.add(call);
@@ -432,7 +435,8 @@ class ClientSession<Result> implements Session<Result> {
 
   #rejectWaiting(toReason: () => unknown): void {
     const waiting = [...this.#postponed, ...this.#waiting.values()];
-    for (const call of waiting) this.#waiting.delete(call); // dequeue all first, or rejecting one call would send the next
+    // Dequeue all first, or rejecting one call would send the next.
+    for (const call of waiting) this.#waiting.delete(call);
     for (const call of waiting) this.#reject(call, toReason());
   }
 

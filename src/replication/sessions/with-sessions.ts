@@ -46,7 +46,10 @@ export interface SessionMachineStatus {
   readonly results: number;
   /** The log's time, derived from the timestamps of its commands, in milliseconds since the Unix epoch. */
   readonly logTimeMs: number;
-  /** The version of the log's session rules, currently 2. Absent under the rules of the first build of 0.1.0: see `sessionRules`. */
+  /**
+   * The version of the log's session rules, currently 2. Absent under the rules of the first build of 0.1.0: see
+   * `sessionRules`.
+   */
   readonly rules?: number;
   /** The limits in force at this point of the log. */
   readonly limits: SessionLimits;

@@ -102,7 +102,8 @@ export class ChangeLog {
         Collection,
         ...unknown[],
       ];
-      const stableKey = collection.redo === undefined ? position : key; // internal positions in maps and queues do not survive a snapshot
+      // Internal positions in maps and queues do not survive a snapshot.
+      const stableKey = collection.redo === undefined ? position : key;
       return [collections.indexOf(collection), stableKey ?? null, collection.current(stableKey) ?? null];
     });
   }

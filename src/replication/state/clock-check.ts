@@ -66,7 +66,10 @@ export class ClockCheck {
     return [...this.#differences, { member: id, reason: 'clock-differs', message, remedy }];
   }
 
-  /** Before this member first moves the time of the log far forward, it asks the others. Returns `null` if it need not wait. */
+  /**
+   * Before this member first moves the time of the log far forward, it asks the others. Returns `null` if it need not
+   * wait.
+   */
   confirm(): Promise<void> | null {
     if (this.#hasAgreed || this.#options.time.aheadMs >= -JUMP_MS) return this.#confirming;
     return (this.#confirming ??= this.#askUntilAgreed().finally(() => (this.#confirming = null)));

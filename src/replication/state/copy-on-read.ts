@@ -32,7 +32,10 @@ export class CopyOnRead {
     return this.#copies.get(stored)!.copy as V;
   }
 
-  /** Stores the changed copies, except where the command has replaced or removed the value. Returns whether there were any. */
+  /**
+   * Stores the changed copies, except where the command has replaced or removed the value. Returns whether there were
+   * any.
+   */
   writeBack(): boolean {
     const changed = new Map<ValueOwner, Map<unknown, unknown>>();
     for (const [stored, { owner, position, copy }] of this.#copies) {

@@ -182,7 +182,10 @@ export class CollectionMachine implements StateMachine<Answer> {
     return answer;
   }
 
-  /** A leader may propose calls before it learns that the log holds updates. They do not run, and their clients send them again. */
+  /**
+   * A leader may propose calls before it learns that the log holds updates. They do not run, and their clients send
+   * them again.
+   */
   #answerCalls(entry: Uint8Array): Answer {
     const answers = commandsIn(entry).map(
       (command) => this.#sessions.recall(parseSessionCommand(command, startOfCommand(command))) ?? NOT_APPLIED,
@@ -231,7 +234,8 @@ export class CollectionMachine implements StateMachine<Answer> {
   }
 
   restoredFromBackup(index: number): void {
-    this.contents.store.restoredFromBackup(index, this.contents.time); // command numbers follow the log index automatically
+    // Command numbers follow the log index automatically.
+    this.contents.store.restoredFromBackup(index, this.contents.time);
   }
 
   snapshot(): ReturnType<StateMachine['snapshot']> {

@@ -36,7 +36,10 @@ export class StateScheduler {
   keepsExpiries = false;
   readonly #options: StateSchedulerOptions;
   readonly #timetable: Timetable;
-  /** Entries with an earlier slot are hidden from the running function. A new array for each run; `null` if none is hidden. */
+  /**
+   * Entries with an earlier slot are hidden from the running function. A new array for each run; `null` if none is
+   * hidden.
+   */
   #horizon: ExpirySlot | null = null;
   #command = 0;
   #count = 0;

@@ -70,7 +70,8 @@ function sealObject(value: object, path: string, depthLeft: number): object {
     const partPath = path === '' ? name : `${path}.${name}`;
     if (name === '__proto__') throw new NotEncodableError(partPath, 'is a key that is not allowed');
     const key = name.length > LONGEST_EXACT_KEY ? wellFormed(name) : name;
-    if (part !== undefined) sealed[key] = sealPart(part, partPath, depthLeft); // undefined fields are omitted, as in the codec
+    // Undefined fields are omitted, as in the codec.
+    if (part !== undefined) sealed[key] = sealPart(part, partPath, depthLeft);
   }
   return sealed;
 }

@@ -18,8 +18,8 @@ type Machine = StateMachine<Answer>;
 type Chunks = ReturnType<Machine['snapshot']>;
 
 /**
- * Lets several replicas share one log and one snapshot. The host owns the node, and each guest gets a {@link guestNode}.
- * Each replica keeps its own sessions, versions and kind of entries.
+ * Lets several replicas share one log and one snapshot. The host owns the node, and each guest gets a
+ * {@link guestNode}. Each replica keeps its own sessions, versions and kind of entries.
  */
 export class SharedMachine implements Machine {
   readonly snapshotIsFrozen = true;

@@ -79,7 +79,9 @@ export class Store {
     this.canRedo = this.collections.every(({ collection }) => collection.redo !== undefined);
   }
 
-  /** Adds the collections and functions of a definition under a prefix. Returns the collections by their plain names. */
+  /**
+   * Adds the collections and functions of a definition under a prefix. Returns the collections by their plain names.
+   */
   #declare(definition: AnyState, prefix: string): Record<string, Collection> {
     const { addJob, narrowQueries } = definition;
     const { commands, queries } = definition as Record<'commands' | 'queries', BoundFunction['functions']>;

@@ -19,9 +19,9 @@ import type { TransactionStore } from '../transaction/store/store.js';
 /** The options of an app that do not depend on its engine. All parts report to `onError` and `log`. */
 export interface AppSettings extends ReportOptions {
   /**
-   * Sagas to run from the moment the app opens. Not on Redis. Prefer `app.sagas.work`, since these may resume before the
-   * program has set up what they use. A saga that fails on an uninitialized variable is retried and reported, for the
-   * first five minutes.
+   * Sagas to run from the moment the app opens. Not on Redis. Prefer `app.sagas.work`, since these may resume before
+   * the program has set up what they use. A saga that fails on an uninitialized variable is retried and reported, for
+   * the first five minutes.
    *
    * @defaultValue none
    */
@@ -57,11 +57,12 @@ export interface App<State extends AnyState = AnyState> extends AsyncDisposable 
    */
   readonly sagas: Coordinator;
   /**
-   * The database of an app on SQL: the one that you passed, or else the app's own pool, which closes with the app. Use it
-   * for your transactions, for exactly-once consumers and for a `BranchFence`. Other engines have none.
+   * The database of an app on SQL: the one that you passed, or else the app's own pool, which closes with the app. Use
+   * it for your transactions, for exactly-once consumers and for a `BranchFence`. Other engines have none.
    *
-   * On the app's own pool, a transaction fails with `database-unavailable` if the server does not answer its BEGIN within
-   * `timeoutMs`. Your statements and COMMIT have no timeout, so they keep waiting if the server goes silent later.
+   * On the app's own pool, a transaction fails with `database-unavailable` if the server does not answer its BEGIN
+   * within `timeoutMs`. Your statements and COMMIT have no timeout, so they keep waiting if the server goes silent
+   * later.
    */
   readonly database?: Database;
   /**

@@ -98,7 +98,9 @@ export interface StoreEngine {
   count?(prefix: string, signal?: AbortSignal): Promise<number>;
   /** Lists the keys that belong to a session. @defaultValue none: `quorate kv copy` refuses to copy from this engine */
   sessionKeys?(): Promise<readonly string[]>;
-  /** For `quorate kv copy`. Gives later writes revisions above `floor`. @defaultValue none: revisions stay as they are */
+  /**
+   * For `quorate kv copy`. Gives later writes revisions above `floor`. @defaultValue none: revisions stay as they are
+   */
   raiseRevision?(floor: bigint): Promise<void>;
   /**
    * See `previous` of `CoordinationStore`.

@@ -39,8 +39,8 @@ const KINDS = {
 } as const;
 
 /**
- * Runs `create`, and warns of a store of the other kind in the database: `connectPostgres` and `sqlStore` share no data.
- * Compatibility: it recognises a store by its tables. Add no further kind.
+ * Runs `create`, and warns of a store of the other kind in the database: `connectPostgres` and `sqlStore` share no
+ * data. Compatibility: it recognises a store by its tables. Add no further kind.
  *
  * @param create - creates the tables that are missing
  */

@@ -26,7 +26,8 @@ export class RollbackDetector {
   expect(): (revision: bigint) => bigint {
     const seen = this.#highest;
     return (revision) => {
-      const rolledBack = revision < seen && seen <= this.#highest; // unless another response has already revealed the rollback
+      // Unless another response has already revealed the rollback.
+      const rolledBack = revision < seen && seen <= this.#highest;
       if (rolledBack) {
         const lost = `${this.#server} went back from revision ${seen} to ${revision}`;
         this.#report(new QuorateError('went-back', `${lost}, so ${this.#effect}`));

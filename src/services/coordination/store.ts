@@ -12,8 +12,8 @@ export interface StoreCapabilities {
    */
   readonly expiry: 'server' | 'connection';
   /**
-   * Whether a session lives until its `validUntil` through failovers and restarts, as long as the servers keep their data. `false`: a
-   * lock can have a second owner before the first one notices.
+   * Whether a session lives until its `validUntil` through failovers and restarts, as long as the servers keep their
+   * data. `false`: a lock can have a second owner before the first one notices.
    *
    * @defaultValue `true`
    */

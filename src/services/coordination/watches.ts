@@ -93,7 +93,8 @@ async function* watchByPolling({ store, engine, prefix, signal, report }: Watch)
       signal.throwIfAborted();
       return engine.list(prefix, signal);
     });
-    const isReplaced = cluster !== undefined && cluster !== engine.cluster; // revisions of different clusters are not comparable
+    // Revisions of different clusters are not comparable.
+    const isReplaced = cluster !== undefined && cluster !== engine.cluster;
     cluster = engine.cluster;
     yield* isReplaced ? [{ type: 'resync', ...listing } as const] : markBatch(changesBetween(known, listing));
     known = listing;
@@ -129,7 +130,8 @@ async function* watchByPush(watch: Watch): Events {
     } finally {
       end();
     }
-    if (changes.isDisconnected) await backOffAfter(store, ++disconnects, signal); // all clients may have been disconnected at once
+    // All clients may have been disconnected at once.
+    if (changes.isDisconnected) await backOffAfter(store, ++disconnects, signal);
   }
 }
 

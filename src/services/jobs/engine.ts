@@ -94,8 +94,9 @@ export interface StoredJob extends JobFields {
   /** The number of claims that count as attempts. */
   readonly attempts: number;
   /**
-   * 0 at first, and higher after each claim of the job, including those that do not count as attempts. With the capability
-   * `keyTokens`, each claim of a job that has a key gives it any safe integer above all earlier tokens of that key.
+   * 0 at first, and higher after each claim of the job, including those that do not count as attempts. With the
+   * capability `keyTokens`, each claim of a job that has a key gives it any safe integer above all earlier tokens of
+   * that key.
    */
   readonly token: number;
   /** The number of children that the job was added with. */
@@ -138,7 +139,8 @@ export interface Claimed {
   readonly jobs: readonly (StoredJob & { readonly wasLost: boolean })[];
   /**
    * The time until a delay, lease or rate may make another job claimable, in milliseconds. The estimate may be too
-   * early. 0 means now, and `null` means never. Return `null` for a paused queue, so that workers return prefetched jobs.
+   * early. 0 means now, and `null` means never. Return `null` for a paused queue, so that workers return prefetched
+   * jobs.
    */
   readonly nextInMs: number | null;
 }

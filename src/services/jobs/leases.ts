@@ -99,7 +99,10 @@ export class Leases {
     return this.#hasPendingResult && this.#settings.link.engine.exchange !== undefined;
   }
 
-  /** Sends a claim with the next writes, once. Resolves with `null` if it got no answer. Call it only if {@link canExchange}. */
+  /**
+   * Sends a claim with the next writes, once. Resolves with `null` if it got no answer. Call it only if
+   * {@link canExchange}.
+   */
   exchange(make: () => Claim): Promise<Claimed | null> {
     return new Promise((resolve) => (this.#pendingClaim = { make, resolve }));
   }
@@ -228,7 +231,8 @@ export class Leases {
         engine.exchange?.(queue, settlements, claim, { signal }) ??
         engine.settle(queue, settlements, { signal }).then((answers) => ({ answers, claimed: null }));
       const shortMs = exponentialMs(Math.max(MIN_ATTEMPT_MS, ttlMs / 4), failures++);
-      const timeoutMs = shortMs < ATTEMPT_MS ? shortMs : undefined; // `undefined` selects the link's timeout, which grows on a slow network
+      // `undefined` selects the link's timeout, which grows on a slow network.
+      const timeoutMs = shortMs < ATTEMPT_MS ? shortMs : undefined;
       return {
         ...(await link.attempt(
           signal,

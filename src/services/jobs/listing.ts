@@ -70,7 +70,8 @@ async function scan(listing: Listing, key: string, after: string | null, limit: 
     }
     jobs.push(...found);
     next = page.next;
-    const wasTruncated = page.jobs.length < size && jobs.length > 0; // the engine truncated the page by size, so end this page too
+    // The engine truncated the page by size, so end this page too.
+    const wasTruncated = page.jobs.length < size && jobs.length > 0;
     if (next === null || jobs.length === limit || wasTruncated) return { jobs, next };
   }
 }

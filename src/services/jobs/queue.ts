@@ -28,12 +28,14 @@ import { Worker, type WorkerOptions } from './worker.js';
 
 /** Options for storing jobs, in `add` and `addMany`. */
 export interface SendOptions extends CallOptions {
-  /** The `query` of your own transaction, on an SQL engine. The jobs exist if and only if it commits. @defaultValue none */
+  /**
+   * The `query` of your own transaction, on an SQL engine. The jobs exist if and only if it commits. @defaultValue none
+   */
   readonly query?: DriverQuery;
   /**
    * What to do if the last job of the same `key` has not started yet. `replace` gives that job the new input, priority
-   * and time: with `delayMs`, this is a debounce. `keep` drops the new job. If all jobs of the key have started, the new
-   * job is added behind them. It needs `key`, and cannot be combined with `id`, `children` or `query`.
+   * and time: with `delayMs`, this is a debounce. `keep` drops the new job. If all jobs of the key have started, the
+   * new job is added behind them. It needs `key`, and cannot be combined with `id`, `children` or `query`.
    *
    * The new job also goes behind a job that has its own `id`, has ever run, or has a parent or children. Any other job
    * counts as the same work, so give different kinds of work different keys or their own ids.
@@ -70,8 +72,8 @@ export interface ListJobsOptions extends CallOptions {
   /** The page size, up to 1,000. Pages of large jobs are shorter. @defaultValue 100 */
   readonly limit?: number;
   /**
-   * Lists only the jobs of this key. This scans all jobs in the state, except for the `waiting` jobs of a key that waits
-   * for no retry.
+   * Lists only the jobs of this key. This scans all jobs in the state, except for the `waiting` jobs of a key that
+   * waits for no retry.
    *
    * @defaultValue none: all jobs
    */
@@ -345,14 +347,14 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
 
   /**
    * Stores a schedule that adds one job for each slot (each time it is due), with the id `name@<ISO time>`. Call it in
-   * every replica at every start: an identical definition changes nothing, and an outdated one waits, with a
-   * warning, until no running process has the stored one.
+   * every replica at every start: an identical definition changes nothing, and an outdated one waits, with a warning,
+   * until no running process has the stored one.
    *
-   * This process takes part in running the schedule, and stays alive, until you close the returned `Schedule`
-   * or `Jobs`.
+   * This process takes part in running the schedule, and stays alive, until you close the returned `Schedule` or
+   * `Jobs`.
    *
-   * With `runBy: 'workers'`, call it once: the queue's workers run the schedule until {@link Queue.unschedule}. The last
-   * call then wins, unless its `version` is lower than the stored one: such a call rejects with `conflict`.
+   * With `runBy: 'workers'`, call it once: the queue's workers run the schedule until {@link Queue.unschedule}. The
+   * last call then wins, unless its `version` is lower than the stored one: such a call rejects with `conflict`.
    *
    * @param name - up to 64 letters, digits and `_.:-`
    * @throws InvalidOptionError; QuorateError with code `invalid-input`, `not-encodable` or `too-large`

@@ -14,7 +14,10 @@ const STOP_TIMEOUT_MS = 15_000;
 const currentJob = /* @__PURE__ */ createAsyncStorage<Pick<StoredJob, 'queue' | 'id' | 'addedAt'>>();
 let handlers = 0;
 
-/** Calls a handler so that `remove` can recognise it. Async context slows all promises, so it is on only for jobs with a key. */
+/**
+ * Calls a handler so that `remove` can recognise it. Async context slows all promises, so it is on only for jobs with a
+ * key.
+ */
 export function runInJobContext({ queue, id, key, addedAt }: StoredJob, handle: () => unknown): unknown {
   if (key === null || currentJob === undefined) return handle();
   handlers++;
@@ -87,7 +90,8 @@ async function awaitRemoval(
   const marked = await read();
   if (marked === null || marked.token === 0) return; // already removed; a new job may have reused the id
   const callingJob = currentJob?.getStore();
-  const isOwn = callingJob?.queue === queue && callingJob.id === id && callingJob.addedAt === marked.addedAt; // the job's own handler may be awaiting this call
+  // The job's own handler may be awaiting this call.
+  const isOwn = callingJob?.queue === queue && callingJob.id === id && callingJob.addedAt === marked.addedAt;
   try {
     await resultPollerOf(link, queue).waitForEnd(id, isOwn ? GRACE_MS : STOP_TIMEOUT_MS, callerSignal);
   } catch (error) {

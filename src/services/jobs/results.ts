@@ -51,7 +51,10 @@ class ResultPoller {
     this.#pause = new WakeablePause(link.clock);
   }
 
-  /** @throws QuorateError with code `job-failed` or `not-found`; TimeoutError, OverloadedError, ClosedError; the reason of the signal */
+  /**
+   * @throws QuorateError with code `job-failed` or `not-found`; TimeoutError, OverloadedError, ClosedError; the reason
+   *   of the signal
+   */
   async waitForResult(id: string, timeoutMs: number, callerSignal: AbortSignal | undefined): Promise<unknown> {
     const job = await this.waitForEnd(id, timeoutMs, callerSignal);
     if (job === null) {
@@ -63,7 +66,11 @@ class ResultPoller {
     return result;
   }
 
-  /** The job once it has finished; `null` once it is removed. @throws TimeoutError, OverloadedError, ClosedError; the reason of the signal */
+  /**
+   * The job once it has finished; `null` once it is removed.
+   *
+   * @throws TimeoutError, OverloadedError, ClosedError; the reason of the signal
+   */
   waitForEnd(id: string, timeoutMs: number, callerSignal: AbortSignal | undefined): Promise<StoredJob | null> {
     const { clock, closed } = this.#link;
     if (this.#waiters.size >= MAX_WAITERS)

@@ -57,7 +57,8 @@ export interface QueueOptions<Schema extends StandardSchema = StandardSchema> {
   readonly maxJobs?: number;
   /**
    * How long finished jobs are kept. Workers remove the jobs beyond these limits. When Redis or an embedded engine is
-   * full, it evicts done and cancelled jobs sooner, unless you set `keep.done`. `keep.dead` also protects cancelled ones.
+   * full, it evicts done and cancelled jobs sooner, unless you set `keep.done`. `keep.dead` also protects cancelled
+   * ones.
    *
    * @defaultValue up to 10,000 done jobs for a day, and all dead jobs for 30 days
    */

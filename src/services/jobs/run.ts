@@ -28,10 +28,10 @@ export interface Job<Input = unknown> {
   readonly attempt: number;
   /**
    * A fencing token, higher than at every earlier start of this job or of another job with its key. Send it with writes
-   * to other systems, so that they can refuse writes from a former worker; `Fence.check` takes the whole job. On a custom
-   * engine without `keyTokens`, it grows only within one job. On SQL it also grows across a restore, and when the id of
-   * a job without a key is reused; on other engines, give such jobs a key. If the same id starts more than once a
-   * second, it also needs a key for its tokens to keep growing after a restore.
+   * to other systems, so that they can refuse writes from a former worker; `Fence.check` takes the whole job. On a
+   * custom engine without `keyTokens`, it grows only within one job. On SQL it also grows across a restore, and when
+   * the id of a job without a key is reused; on other engines, give such jobs a key. If the same id starts more than
+   * once a second, it also needs a key for its tokens to keep growing after a restore.
    */
   readonly token: number;
   /** For a scheduled job, the time for which it was scheduled, in milliseconds since the Unix epoch. */

@@ -33,7 +33,8 @@ async function sweepAll(
   callerSignal: AbortSignal,
 ): Promise<number> {
   const { maxAgeMs, maxCount } = keep[state];
-  const rule = { state, maxAgeMs, maxCount: maxAgeMs === 0 ? 0 : maxCount }; // an age of 0 includes the current millisecond
+  // An age of 0 includes the current millisecond.
+  const rule = { state, maxAgeMs, maxCount: maxAgeMs === 0 ? 0 : maxCount };
   let total = 0;
   const onCancelled = (count: number): void => void (total -= count);
   for (;;) {

@@ -464,7 +464,8 @@ export class Worker implements AsyncDisposable {
   #failed({ stored }: Run, thrown: unknown): AttemptResult {
     const { isDead, pauseMs, putOffMs } = decideRetry(thrown, stored.attempts, this.#rules, this.#link.random);
     if (putOffMs !== undefined) {
-      // A job's time in a backlog before its first delay does not count, and only the engine knows when that delay ends.
+      // A job's time in a backlog before its first delay does not count, and only the engine knows when that delay
+      // ends.
       const { error, putOffUntil: before } = outcomeOf(stored);
       const putOffUntil = before === undefined ? null : (before ?? stored.runAt);
       const outcome = JSON.stringify({ error, putOffUntil });

@@ -27,7 +27,8 @@ export class Claim {
 
   constructor(remote: RemoteLease) {
     this.#remote = remote;
-    this.#identity = `${remote.settings.owner}_${systemRandomId().slice(0, 16)}`; // not `random`: processes may share a seed
+    // Not `random`: processes may share a seed.
+    this.#identity = `${remote.settings.owner}_${systemRandomId().slice(0, 16)}`;
   }
 
   /** Whether the Lease names this identity, or may do so after a write whose outcome is unknown. */
@@ -35,7 +36,10 @@ export class Claim {
     return this.#mayHold;
   }
 
-  /** Takes the Lease if it is missing, released or expired, or if an earlier attempt took it. Resolves with `null` otherwise. */
+  /**
+   * Takes the Lease if it is missing, released or expired, or if an earlier attempt took it. Resolves with `null`
+   * otherwise.
+   */
   async acquire(signal: AbortSignal | undefined): Promise<Acquisition | null> {
     const { clock } = this.#remote.settings;
     const { lease: current, holder } = await this.#remote.read(signal);

@@ -121,7 +121,10 @@ export class LeaseElection implements AsyncDisposable {
     }
   }
 
-  /** Resigns permanently, and ends `run` and `observe`. Waits for the work of `run` for at most `ttlMs`. Closing twice is harmless. */
+  /**
+   * Resigns permanently, and ends `run` and `observe`. Waits for the work of `run` for at most `ttlMs`. Closing twice
+   * is harmless.
+   */
   close(): Promise<void> {
     const reason = new ClosedError('the election');
     this.#closing.abort(reason);

@@ -12,7 +12,9 @@ interface LeaseSpec {
   readonly leaseTransitions?: number;
 }
 
-/** A Lease as the API server sent it. It also has fields that this type does not name, and each write must keep them. */
+/**
+ * A Lease as the API server sent it. It also has fields that this type does not name, and each write must keep them.
+ */
 export interface Lease {
   readonly metadata: { readonly uid: string; readonly resourceVersion: string };
   readonly spec: LeaseSpec;

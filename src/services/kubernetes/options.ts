@@ -9,7 +9,9 @@ import { checkLabel } from '../../traffic/kubernetes/calls.js';
 import { checkClient, type KubernetesClient } from '../../traffic/kubernetes/client.js';
 import { podName } from './node.js';
 
-/** Options of a {@link LeaseElection} or a {@link LeaseMutex}. The defaults are those of Kubernetes' own controllers. */
+/**
+ * Options of a {@link LeaseElection} or a {@link LeaseMutex}. The defaults are those of Kubernetes' own controllers.
+ */
 export interface LeaseOptions extends ReportOptions {
   /** The namespace of the Lease. @defaultValue the namespace of the Kubernetes client */
   readonly namespace?: string | undefined;

@@ -66,7 +66,8 @@ export class RemoteLease {
   /**
    * Replaces the spec of `current`, or creates the Lease. Resolves with `null` if another write came first.
    *
-   * An update sends all the metadata back. Without the `uid` it would create a Lease that was deleted, whatever its version.
+   * An update sends all the metadata back. Without the `uid` it would create a Lease that was deleted, whatever its
+   * version.
    *
    * @throws as {@link checkStored}
    */

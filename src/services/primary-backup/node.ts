@@ -58,8 +58,8 @@ export interface PrimaryBackupStatus extends LeaderLogStatus<PrimaryBackupRole> 
 /** Options of `promote`. */
 export interface PromoteOptions extends CallOptions {
   /**
-   * Makes this member the primary and the only member in sync, even if it lacks commands. Acknowledged commands can be lost. Make sure first that
-   * the former primary is stopped.
+   * Makes this member the primary and the only member in sync, even if it lacks commands. Acknowledged commands can be
+   * lost. Make sure first that the former primary is stopped.
    *
    * @defaultValue false
    */

@@ -47,7 +47,8 @@ export interface ReplicaRouterOptions<Name extends string = string> extends Repo
    */
   readonly prefix?: string;
   /**
-   * Picks among the replicas that can serve a read. The router adds missing servers and sets which are available; you may set weights.
+   * Picks among the replicas that can serve a read. The router adds missing servers and sets which are available; you
+   * may set weights.
    *
    * @defaultValue `PowerOfTwoChoices`
    */

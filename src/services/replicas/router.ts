@@ -220,7 +220,8 @@ class Router<Name extends string> implements ReplicaRouter<Name> {
       result = await (route.fallback ? this.#nesting.run(route.fallback, () => work(route)) : work(route));
     } catch (error) {
       const isRepeated = attempt < MAX_ATTEMPTS && isWorthRepeating(route, error) && mayRepeat();
-      if (session !== undefined && !isRepeated) this.#recordRead(session, route, seen); // an error can also reveal data, or occur after a commit
+      // An error can also reveal data, or occur after a commit.
+      if (session !== undefined && !isRepeated) this.#recordRead(session, route, seen);
       this.#onFailure(route, error);
       if (!isRepeated) throw error;
       return this.#call(kind, work, options, mayRepeat, attempt + 1);

@@ -72,7 +72,8 @@ export class Routing {
     const route =
       isPlausible && request.maxAgeMs !== undefined ? this.#toReplica(request, request.maxAgeMs) : undefined;
     if (route !== undefined || primary === undefined) return route;
-    // Another process may know of later writes or of a failover. A primary that is too busy for polls gets the benefit of the doubt.
+    // Another process may know of later writes or of a failover. A primary that is too busy for polls gets the benefit
+    // of the doubt.
     if (!isPlausible || !(isSlow(primary) || marks.every((mark) => includes(latest, mark)))) {
       if (primary.failure === undefined && this.#wereAllPolledSince(request.startedAt))
         throw this.#refusal(request, primary);
@@ -142,7 +143,8 @@ export class Routing {
   #canServe({ server, reached, lagMs }: Follower, { seen, startedAt }: RouteRequest, maxAgeMs: number): boolean {
     if (maxAgeMs === Infinity ? lagMs > this.#options.maxLagMs : reached.sentAt < startedAt - maxAgeMs) return false;
     if (!hasReached(server.sample, seen.marks)) return false;
-    if (reached.sentAt > startedAt) return true; // the replica has everything from before the call, whatever times the token claims
+    // The replica has everything from before the call, whatever times the token claims.
+    if (reached.sentAt > startedAt) return true;
     // Reads on one server are monotonic, unless it has restarted.
     const steadyMs = this.#topology.primaryTimeAt(server.steadySince);
     return (

@@ -126,7 +126,8 @@ export class Topology {
   #update(): void {
     const known = [...this.servers.values()].filter(hasAnswered);
     const ours = known.filter(({ sample }) => !this.#isForeign(sample));
-    const found = findPrimary(ours.length > 0 ? ours : known); // if all servers are foreign, the whole cluster was replaced
+    // If all servers are foreign, the whole cluster was replaced.
+    const found = findPrimary(ours.length > 0 ? ours : known);
     this.primary = typeof found === 'string' ? undefined : found;
     if (typeof found === 'string') this.whyNoPrimary = found;
     else if (found.sample !== this.latest) this.#addSample(found.sample);

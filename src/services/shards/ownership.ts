@@ -7,7 +7,10 @@ import { withUnknownOutcome } from '../../traffic/rpc/errors.js';
 import type { Session } from '../coordination/session.js';
 import type { Guard } from '../coordination/store.js';
 
-/** A shard that this process owns. Pass it as `guard` to writes of the store, and its `token` to everything else that you write. */
+/**
+ * A shard that this process owns. Pass it as `guard` to writes of the store, and its `token` to everything else that
+ * you write.
+ */
 export interface OwnedShard extends Guard {
   /** The number of the shard, from 0. */
   readonly shard: number;

@@ -64,7 +64,9 @@ export interface ShardsOptions extends ReportOptions, CallOptions {
    * @defaultValue 0
    */
   readonly joinDelayMs?: number;
-  /** Accepts a store without fencing tokens, where a shard may have two owners after a failover. @defaultValue `false` */
+  /**
+   * Accepts a store without fencing tokens, where a shard may have two owners after a failover. @defaultValue `false`
+   */
   readonly unsafe?: boolean;
 }
 
@@ -88,7 +90,9 @@ export interface ShardOwner extends ShardMember {
 
 /** Options of {@link Shards.ownerOf}. */
 export interface OwnerOptions extends CallOptions {
-  /** How long to wait while the shard has no owner, in milliseconds. @defaultValue 30000: twice the default of `ttlMs` */
+  /**
+   * How long to wait while the shard has no owner, in milliseconds. @defaultValue 30000: twice the default of `ttlMs`
+   */
   readonly timeoutMs?: number;
 }
 

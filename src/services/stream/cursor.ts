@@ -39,8 +39,8 @@ export class Cursor {
 
   /**
    * @param report - called with the error if an outage continues for a long time
-   * @param truncationCheck - the truncation check of an earlier cursor; pass it if this cursor may continue where the earlier one
-   *   stopped
+   * @param truncationCheck - the truncation check of an earlier cursor; pass it if this cursor may continue where the
+   *   earlier one stopped
    */
   constructor(
     log: Log,

@@ -10,7 +10,10 @@ export interface StreamLayout {
   readonly partitions: number;
   /** The name of the hash function that maps keys to partitions. */
   readonly hash: string;
-  /** Whether the records of each key are counted from 1, and can be read and erased by key. Such a stream is never trimmed. */
+  /**
+   * Whether the records of each key are counted from 1, and can be read and erased by key. Such a stream is never
+   * trimmed.
+   */
   readonly versioned: boolean;
 }
 
@@ -98,9 +101,9 @@ export type Appended =
   | {
       readonly refused: QuorateError;
       /**
-       * Only for an append that `mayBePassed` and waits for an open transaction. `refused` has the code `conflict` then.
-       * The function resolves when no transaction holds its key and ids, and delays no other append. It rejects when
-       * the signal aborts or the engine fails.
+       * Only for an append that `mayBePassed` and waits for an open transaction. `refused` has the code `conflict`
+       * then. The function resolves when no transaction holds its key and ids, and delays no other append. It rejects
+       * when the signal aborts or the engine fails.
        */
       readonly untilFree?: (signal: AbortSignal) => Promise<void>;
     };
@@ -152,7 +155,9 @@ export interface StreamCapabilities {
   readonly fetchesAhead?: boolean;
   /** Whether each offset of a stream that is not versioned gets a record. If so, readers report a gap as a loss. */
   readonly fillsOffsets?: boolean;
-  /** Whether `data` comes back unchanged even if it is not JSON, as `format: 'bytes'` requires. @defaultValue `false` */
+  /**
+   * Whether `data` comes back unchanged even if it is not JSON, as `format: 'bytes'` requires. @defaultValue `false`
+   */
   readonly bytes?: boolean;
 }
 
@@ -264,7 +269,10 @@ export interface StreamEngine {
     place: { readonly partition: number; readonly key: string; readonly afterVersion: number },
     options?: InTransaction,
   ): Promise<{ readonly records: readonly StoredRecord[]; readonly version: number }>;
-  /** Removes the records of a key from a versioned stream and from its storage, and refuses the key from now on. Offsets stay as they are. */
+  /**
+   * Removes the records of a key from a versioned stream and from its storage, and refuses the key from now on. Offsets
+   * stay as they are.
+   */
   erase(stream: StreamInfo, partition: number, key: string, options?: CallOptions): Promise<void>;
   /**
    * Removes the records below the offset `before`: raises the partition's `start` to `before`, but not above `end`. Not
@@ -393,7 +401,9 @@ export interface GroupEngine {
   }>;
   /** The names of the first 1,000 groups of a stream, sorted. */
   list(stream: StreamInfo, options?: CallOptions): Promise<readonly string[]>;
-  /** Returns a group's members and offsets: none if it was never used. With `only`, those partitions' offsets suffice. */
+  /**
+   * Returns a group's members and offsets: none if it was never used. With `only`, those partitions' offsets suffice.
+   */
   get(
     stream: StreamInfo,
     group: string,

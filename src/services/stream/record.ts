@@ -12,7 +12,10 @@ import type { Position } from './position.js';
 
 /** A record to append. */
 export interface RecordDraft<Data = unknown> {
-  /** The record's data, stored as JSON unless the stream has another `format`. In a compacted Kafka topic, `null` is a tombstone. */
+  /**
+   * The record's data, stored as JSON unless the stream has another `format`. In a compacted Kafka topic, `null` is a
+   * tombstone.
+   */
   readonly data: Data;
   /**
    * The record's key, up to 255 bytes. Records with the same key go to the same partition, and are handled in order.

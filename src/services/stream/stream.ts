@@ -103,7 +103,8 @@ export class Stream<Input = unknown, Data = Input> {
    *
    * After an error with the outcome `unknown` some records may be stored: append them again with the same ids.
    *
-   * @throws QuorateError with code `too-large`, `invalid-input`, `layout-differs`, `conflict`, `erased` or `stream-full`
+   * @throws QuorateError with code `too-large`, `invalid-input`, `layout-differs`, `conflict`, `erased` or
+   *   `stream-full`
    */
   append(records: RecordDraft<Input> | readonly RecordDraft<Input>[], options?: AppendOptions): Promise<AppendResult>;
   append(
@@ -185,8 +186,8 @@ export class Stream<Input = unknown, Data = Input> {
   }
 
   /**
-   * Joins a group that handles each record exactly once: the position is stored in the transaction in which the handler runs. The
-   * handler may run again after a rollback, so it should do nothing but queries.
+   * Joins a group that handles each record exactly once: the position is stored in the transaction in which the handler
+   * runs. The handler may run again after a rollback, so it should do nothing but queries.
    */
   consume(
     group: string,
@@ -194,7 +195,8 @@ export class Stream<Input = unknown, Data = Input> {
     options: ConsumeInOptions,
   ): Consumer;
   /**
-   * Joins a group that handles each record at least once, in order for each key. Processes with the same group share the partitions.
+   * Joins a group that handles each record at least once, in order for each key. Processes with the same group share
+   * the partitions.
    *
    * @param group - the group's name: up to 48 letters, digits and `_-`
    * @throws InvalidOptionError
@@ -261,7 +263,10 @@ export class Stream<Input = unknown, Data = Input> {
       await log.call(signal, (info, signal) => log.link.engine.trim(info, partition, offset, { signal }));
   }
 
-  /** Removes the records of a key from a versioned stream, and refuses the key from now on. Copies stay in backups and projections. */
+  /**
+   * Removes the records of a key from a versioned stream, and refuses the key from now on. Copies stay in backups and
+   * projections.
+   */
   async erase(key: string, options?: CallOptions): Promise<void> {
     const log = this.#log;
     const stored = this.#parts.format.keyOf(key);

@@ -83,7 +83,9 @@ export interface JointWork {
  */
 export const jointWorks = new WeakMap<object, JointWork>();
 
-/** How the library ends a branch. One kind cannot confirm or cancel the work of another. It is stored with each step. */
+/**
+ * How the library ends a branch. One kind cannot confirm or cancel the work of another. It is stored with each step.
+ */
 export type BranchKind = 'inDatabase' | 'XA' | 'AT' | 'held';
 
 /**

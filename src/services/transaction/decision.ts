@@ -31,7 +31,8 @@ export async function decisionOf(store: DecisionStore, transaction: string, bran
     Array.isArray(steps) ? (steps as TransactionHistory['steps']).find((step) => step.name === name)?.value : undefined;
   const outcome = recordOf(branch);
   if (outcome !== undefined) return isFailure(outcome) ? 'abort' : 'commit';
-  return found.state === 'committing' && recordOf(BEGIN + branch) !== undefined ? 'open' : 'commit'; // the step may still fail
+  // The step may still fail.
+  return found.state === 'committing' && recordOf(BEGIN + branch) !== undefined ? 'open' : 'commit';
 }
 
 /** @throws InvalidOptionError */

@@ -62,7 +62,8 @@ export const lockTimeoutSql = {
   mysql: {
     begin: (query: Query, ms: number) =>
       query(`SET @quorate_wait = @@innodb_lock_wait_timeout, innodb_lock_wait_timeout = ${Math.ceil(ms / 1000)}`),
-    end: (query: Query) => query('SET innodb_lock_wait_timeout = @quorate_wait').catch(() => {}), // the connection may be gone
+    // The connection may be gone.
+    end: (query: Query) => query('SET innodb_lock_wait_timeout = @quorate_wait').catch(() => {}),
   },
 } as const;
 
@@ -83,7 +84,8 @@ export async function endBranch(
   const { clock } = fence.database;
   const deadline = clock.now() + BUSY_MS;
   for (let failures = 1; ; failures++) {
-    if ((await end()) && decision === 'commit') return; // a rolled-back branch must also be fenced, or it could run again
+    // A rolled-back branch must also be fenced, or it could run again.
+    if ((await end()) && decision === 'commit') return;
     const isOver = await (decision === 'commit' ? wasCommitted(fence, context) : blockRerun(fence, context));
     if (isOver) return;
     context.signal.throwIfAborted();

@@ -78,7 +78,8 @@ function fail(error: unknown, json: boolean, { out, error: printError }: Streams
   const message = isQuorateError(error) ? `${text} [${code}]` : text;
   const { path, offset } = Object(error) as { path?: unknown; offset?: unknown };
   const location = { path: typeof path === 'string' ? path : null, offset: typeof offset === 'number' ? offset : null };
-  printError(`quorate: ${message.replace(/\n(?! )/g, '\n  ')}\n`); // indent, so that no value in the message can start a line
+  // Indent, so that no value in the message can start a line.
+  printError(`quorate: ${message.replace(/\n(?! )/g, '\n  ')}\n`);
   if (json) out(`${JSON.stringify({ ok: false, code, ...location, message })}\n`);
   if (isQuorateError(error)) return meaningOf(error).exit ?? 1;
   return error instanceof UsageError ? 2 : 1;

@@ -168,7 +168,8 @@ export class Metrics {
       kind: collector.metrics[0]?.name,
       families: this.#read(collector, labels),
     }));
-    const kinds = new Map<string | undefined, MetricFamily[]>(); // collectors of one kind, such as 1,000 caches, get a single share
+    // Collectors of one kind, such as 1,000 caches, get a single share.
+    const kinds = new Map<string | undefined, MetricFamily[]>();
     for (const { kind, families } of readings) {
       if (!kinds.has(kind)) kinds.set(kind, []);
       for (const family of families) kinds.get(kind)!.push(family);

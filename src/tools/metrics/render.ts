@@ -51,7 +51,8 @@ export function joinFamilies(families: Iterable<MetricFamily>): ReadonlyMap<stri
       let labelKey = '';
       for (const label in sample.labels)
         labelKey += `${labelKey === '' ? '' : ','}${labelText(label, sample.labels[label]!)}`;
-      if (!samples.has(labelKey) && (sample.value as unknown) !== null) samples.set(labelKey, sample); // JSON turns Infinity into null
+      // JSON turns Infinity into null.
+      if (!samples.has(labelKey) && (sample.value as unknown) !== null) samples.set(labelKey, sample);
     }
   }
   return byName;

@@ -176,7 +176,8 @@ export class AgentWeights {
     // A different weight was set directly on the balancer, and becomes the configured one.
     const agent = withEffectiveWeight(weight === before.appliedWeight ? changed : { ...changed, weight });
     this.#agents.set(node, agent);
-    if (this.#balancer.stateOf !== undefined && !this.#balancer.stateOf(node)) return; // the server was removed directly from the balancer
+    // The server was removed directly from the balancer.
+    if (this.#balancer.stateOf !== undefined && !this.#balancer.stateOf(node)) return;
     const available = isAvailable(agent);
     if (!available || !isAvailable(before)) this.#balancer.setAvailable(node, available);
     this.#balancer.add(node, agent.appliedWeight);

@@ -129,7 +129,8 @@ function inferResult(value: NonNullable<unknown>): RequestResult | undefined {
     const isBody = Array.isArray(failed) || (typeof failed === 'number' && Object.keys(value).length > 1 && !aborted);
     if (('failed' in value || 'aborted' in value) && !isBody && !isPromise(failed))
       return { failed: Boolean(failed), aborted: Boolean(aborted) };
-    const isError = value instanceof Error || ('stack' in value && 'message' in value); // including errors from other realms
+    // Including errors from other realms.
+    const isError = value instanceof Error || ('stack' in value && 'message' in value);
     if (isError) return name === 'AbortError' ? { aborted: true } : { failed: true };
   }
   return undefined;

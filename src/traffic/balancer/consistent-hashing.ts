@@ -12,7 +12,8 @@ import { RoundRobin } from './round-robin.js';
 export interface ConsistentHashingOptions<Context> {
   /**
    * Returns the key of a request: a string, bytes or a number. `undefined`, `null` or `''` means that it has no key.
-   * `uriKey`, `urlParameter`, `headerKey` and `cookieKey` make such functions; `clientAddress` finds the source address.
+   * `uriKey`, `urlParameter`, `headerKey` and `cookieKey` make such functions; `clientAddress` finds the source
+   * address.
    */
   readonly key: (context: Context) => KeyLike | null | undefined;
   /**

@@ -80,7 +80,8 @@ function timedLease(member: LatencyMember, recorder: LatencyRecorder): Lease {
     const ended = open;
     open = undefined;
     ended.ended();
-    if (ended.order === order) recorder.requestEnded(ended, startedAt, result); // skip if the server was removed and re-added
+    // Skip if the server was removed and re-added.
+    if (ended.order === order) recorder.requestEnded(ended, startedAt, result);
   };
   return { node: member.node, done };
 }

@@ -125,7 +125,10 @@ function searchSums(sums: Float64Array, point: number): number {
   return low;
 }
 
-/** `PowerOfTwoChoices` that draws by weight only while weights differ: O(1) for equal weights, O(log servers) for others. */
+/**
+ * `PowerOfTwoChoices` that draws by weight only while weights differ: O(1) for equal weights, O(log servers) for
+ * others.
+ */
 export class TwoChoicesByWeight extends PowerOfTwoChoices {
   #hasEqualWeights = true;
 

@@ -52,7 +52,9 @@ export class StaticRoundRobin extends Members<UncountedMember> {
   }
 
   /**
-   * Adds a server, or changes its weight. @param weight - a whole number from 0 to 256. Default: 1
+   * Adds a server, or changes its weight.
+   *
+   * @param weight - a whole number from 0 to 256. Default: 1
    * @throws InvalidOptionError for an invalid name or weight, or for a new server when there are already 4,096
    */
   override add(node: string, weight = 1): void {

@@ -53,8 +53,8 @@ export interface CacheOptions<Key, Value> extends LogOptions {
    */
   readonly policy?: EvictionPolicyClass;
   /**
-   * How long a value is fresh, in milliseconds: a number, or a function of value and key. A negative result says that the value
-   * has expired already.
+   * How long a value is fresh, in milliseconds: a number, or a function of value and key. A negative result says that
+   * the value has expired already.
    *
    * @defaultValue `Infinity`: a value stays fresh until it is deleted or evicted
    */

@@ -57,7 +57,9 @@ function countAbove(sorted: Float64Array, limit: number): number {
 
 /**
  * The worst distribution with this mean and variance, by Chebyshev's one-sided inequality (sections 5 and 6 of the
- * paper). @throws InvalidOptionError
+ * paper).
+ *
+ * @throws InvalidOptionError
  */
 function worstDelay({ meanMs, varianceMs2 }: DelayMoments): DelayDistribution {
   checkMoment('delay.meanMs', meanMs, 'LinkStatistics measures it only with synchronisedClocks');

@@ -5,7 +5,9 @@ import { Window } from './windowed-detector.js';
 
 /** Options of {@link TwoWindow}. */
 export interface TwoWindowOptions extends ExpectedArrivalOptions {
-  /** How long after its expected arrival a heartbeat is missed, in milliseconds. @defaultValue 1500, as for `ChenNfdE` */
+  /**
+   * How long after its expected arrival a heartbeat is missed, in milliseconds. @defaultValue 1500, as for `ChenNfdE`
+   */
   readonly marginMs?: number;
   /**
    * How many recent arrivals the short window holds, from 1 to 64.

@@ -12,6 +12,8 @@ export interface Endpoint {
    * @defaultValue none, which counts as 0
    */
   readonly priority?: number;
-  /** The server's zone. It affects balancing only if you give it to a layer such as `PreferLocal`. @defaultValue none */
+  /**
+   * The server's zone. It affects balancing only if you give it to a layer such as `PreferLocal`. @defaultValue none
+   */
   readonly zone?: string;
 }

@@ -9,7 +9,8 @@ import { readTime } from '../detector/times.js';
 export type EjectionReason = 'consecutive-failures' | 'success-rate' | 'failure-percentage';
 
 /**
- * Options of {@link OutlierDetector}. The numbers are those of Envoy and gRPC (proposal A50); all rules are on by default.
+ * Options of {@link OutlierDetector}. The numbers are those of Envoy and gRPC (proposal A50); all rules are on by
+ * default.
  */
 export interface OutlierDetectorOptions extends LogOptions {
   /** How often the servers' failure rates are compared, in milliseconds. @defaultValue 10000 */
@@ -230,7 +231,8 @@ export class OutlierDetector {
       this.#intervalEnd = last + this.#intervalMs;
       this.#endExpiredEjections(ended);
       this.#ejectOutliers(ended);
-      for (const server of this.#nodes.values()) this.#decayMultiplier(server, ended, last); // later intervals had no requests
+      // Later intervals had no requests.
+      for (const server of this.#nodes.values()) this.#decayMultiplier(server, ended, last);
     }
     this.#endExpiredEjections(now);
     this.#emitEvents();

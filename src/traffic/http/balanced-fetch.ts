@@ -50,8 +50,8 @@ export type StickyBy =
 /** Options of {@link balancedFetch}. */
 export interface BalancedFetchOptions extends ServersOptions {
   /**
-   * Sends requests with the same value of a header or cookie to the same server, as long as that server is up.
-   * Unless you pass a `balancer`, a new session is placed by a hash of the value, so all processes with the same servers
+   * Sends requests with the same value of a header or cookie to the same server, as long as that server is up. Unless
+   * you pass a `balancer`, a new session is placed by a hash of the value, so all processes with the same servers
    * agree. Each process then remembers the server until the session has been idle for 30 minutes.
    *
    * @defaultValue none
@@ -138,7 +138,8 @@ export class BalancedFetch implements AsyncDisposable {
         if (response.redirected && !attempt.isRedirected) this.#warnOfRedirect(request);
         if (response.status < 400) return this.#responses.watch(response, attempt);
         const errorField = response.headers.get(ERROR_FIELD);
-        if (isFailure(response.status, errorField)) attempt.lease.done(FAILED); // callers often leave error bodies unread
+        // Callers often leave error bodies unread.
+        if (isFailure(response.status, errorField)) attempt.lease.done(FAILED);
         attempts ??= new Attempts(pool, request, deadline, attempt.lease);
         const mayHaveRun = response.redirected && !attempt.isOnlyMoved && !isRepeatable(request);
         lease = mayHaveRun ? undefined : attempts.afterAnswer(attempt.lease, response.status, errorField);

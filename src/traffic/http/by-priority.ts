@@ -1,7 +1,9 @@
 import type { Balancer, Lease } from '../balancer/balancer.js';
 import { Grouped, type Group } from '../balancer/layers/grouped.js';
 
-/** Uses a priority level only while the lower ones have no server for the request, as SRV records require (RFC 2782). */
+/**
+ * Uses a priority level only while the lower ones have no server for the request, as SRV records require (RFC 2782).
+ */
 export class ByPriority<Context> extends Grouped<number, Context> {
   readonly #priorityOf: (node: string) => number;
   #levels: Group<number, Context>[] | undefined;

@@ -10,9 +10,9 @@ export interface FailedAttempt {
 }
 
 /**
- * No server has answered a request. Code `no-answer`. The message says which servers were tried, and why each failed; `cause` is
- * the last error. The outcome is `failed` when the request never reached any of them, so that it can be sent again, and
- * `unknown` otherwise.
+ * No server has answered a request. Code `no-answer`. The message says which servers were tried, and why each failed;
+ * `cause` is the last error. The outcome is `failed` when the request never reached any of them, so that it can be sent
+ * again, and `unknown` otherwise.
  */
 export class NoAnswerError extends QuorateError {
   static override get name(): string {

@@ -8,8 +8,8 @@ import { isQuorateError, QuorateError } from '../../base/core/errors.js';
 export const ERROR_FIELD = 'quorate-error';
 
 /**
- * The timeouts of RPC calls in milliseconds, which extend the default of `balancedFetch`. The key is the request's signal,
- * because that survives a wrapper around `fetch`.
+ * The timeouts of RPC calls in milliseconds, which extend the default of `balancedFetch`. The key is the request's
+ * signal, because that survives a wrapper around `fetch`.
  */
 export const callTimeouts = /* @__PURE__ */ new WeakMap<AbortSignal, number>();
 

@@ -151,7 +151,8 @@ function wrapPrototype(original: Response, watcher: ResponseWatcher): object {
     clone(this: WatchedResponse): Response {
       const substitute = this[SUBSTITUTE];
       if (substitute !== undefined) return substitute.clone();
-      return attachAttempt(original.clone.call(this), this[ATTEMPT], prototype); // reading either copy consumes the whole body
+      // Reading either copy consumes the whole body.
+      return attachAttempt(original.clone.call(this), this[ATTEMPT], prototype);
     },
   };
   for (const name of READERS) {

@@ -19,7 +19,10 @@ export type HttpServer =
   | {
       /** `http://` or `https://`, a host and an optional port; no path. */
       readonly url: string;
-      /** The server's share of the requests in flight, relative to others, 0 or more. With 0 it gets none. @defaultValue 1 */
+      /**
+       * The server's share of the requests in flight, relative to others, 0 or more. With 0 it gets none. @defaultValue
+       * 1
+       */
       readonly weight?: number;
     }
   | Endpoint;

@@ -95,10 +95,11 @@ export class KubernetesClient implements AsyncDisposable {
   }
 
   /**
-   * Makes one call, and resolves with the object that the server answers. It is sent again only after a 401, with a new token.
+   * Makes one call, and resolves with the object that the server answers. It is sent again only after a 401, with a new
+   * token.
    *
-   * @throws KubernetesError; QuorateError with code `unreachable` (outcome `failed`), `connection-lost`, `timeout`, `too-large`,
-   * `malformed` (all `unknown`), `unauthorized` or `closed`; the reason of the signal
+   * @throws KubernetesError; QuorateError with code `unreachable` (outcome `failed`), `connection-lost`, `timeout`,
+   *   `too-large`, `malformed` (all `unknown`), `unauthorized` or `closed`; the reason of the signal
    * @internal
    */
   request(call: ApiCall, limit: CallLimit = {}): Promise<Record<string, unknown>> {

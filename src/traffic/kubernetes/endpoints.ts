@@ -70,7 +70,9 @@ const KEYS = 'service port namespace family maxNodes watchMs backoffMs maxBackof
 
 const ENDPOINT_SLICES = { group: 'discovery.k8s.io', version: 'v1', plural: 'endpointslices' };
 
-/** The changing list of the servers of a Service, made by {@link kubernetesEndpoints}. Only one consumer may read it. */
+/**
+ * The changing list of the servers of a Service, made by {@link kubernetesEndpoints}. Only one consumer may read it.
+ */
 export class KubernetesEndpoints implements AsyncIterable<readonly Endpoint[]>, AsyncDisposable {
   readonly #selector: ServiceSelector;
   readonly #report: Report;

@@ -166,7 +166,8 @@ export class Attempts implements Waiter {
         );
       } catch (error) {
         if (!wasNotTaken(error)) return tracker.run(this.#retryPlan(), { error });
-        lease = await tracker.acquireRetry(error, this.#retryPlan()); // an attempt that reached no server does not use up the hedge
+        // An attempt that reached no server does not use up the hedge.
+        lease = await tracker.acquireRetry(error, this.#retryPlan());
       }
     }
   }

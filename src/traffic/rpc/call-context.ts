@@ -160,7 +160,8 @@ export class ServedCall implements CallContext, ObservableCall {
 
   /** Called when middleware returned no output. Warns if that discarded the handler's output or error. */
   warnIfOutputLost(): void {
-    if (isPromise(this.returned) && !(this.returned instanceof Promise)) return; // a lazy thenable, such as a query builder, would run again
+    // A lazy thenable, such as a query builder, would run again.
+    if (isPromise(this.returned) && !(this.returned instanceof Promise)) return;
     const message = `a middleware dropped the output or error of ${this.service}/${this.method}; return the result of next, or null`;
     const warnOfLoss = (): void => this.warnOnce(message, 'invalid-middleware', () => message);
     Promise.resolve(this.returned).then((output) => output !== undefined && warnOfLoss(), warnOfLoss);
@@ -200,7 +201,8 @@ export class ServedCall implements CallContext, ObservableCall {
   outlastCaller(graceMs: number, when: 'always' | 'after-timeout'): void {
     this.#graceMs = graceMs;
     this.#alwaysOutlasts = when === 'always';
-    if (!this.#alwaysOutlasts && this.#controller === null) this.#createController(); // needed to detect the caller's cancellation
+    // Needed to detect the caller's cancellation.
+    if (!this.#alwaysOutlasts && this.#controller === null) this.#createController();
   }
 
   /**

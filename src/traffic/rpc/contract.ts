@@ -68,10 +68,11 @@ export interface ServiceOptions {
    * Makes the server validate each output and stream item, and send only the fields of its schema. An invalid output
    * fails the call with `internal`. An input or output that is `undefined` arrives as `undefined`.
    *
-   * The output schema may run several times for one value, so it must have no side effects. `type<T>()` removes no fields.
+   * The output schema may run several times for one value, so it must have no side effects. `type<T>()` removes no
+   * fields.
    *
    * @defaultValue false: the server sends everything that a handler returns, and `undefined` arrives as `null` if the
-   * schema accepts that
+   *   schema accepts that
    */
   readonly exact?: boolean;
 }
@@ -131,8 +132,8 @@ export function type<T>(): StandardSchema<T> {
 }
 
 /**
- * Describes a method of a service for {@link defineService}. Each value is checked where it arrives: the input by the server, the output
- * by the client.
+ * Describes a method of a service for {@link defineService}. Each value is checked where it arrives: the input by the
+ * server, the output by the client.
  *
  * @throws InvalidOptionError
  */

@@ -44,7 +44,8 @@ function valueOf(result: SchemaResult<unknown>): unknown {
 async function strip(schema: AnySchema, output: unknown, parsed: unknown): Promise<unknown> {
   if (isPlain(parsed) && (await parsesTo(schema, parsed, parsed))) return parsed;
   const { proxy, read } = recordReads(output);
-  readAll(valueOf(await validate(schema, proxy))); // include values that the schema passes through, as `z.unknown()` does
+  // Include values that the schema passes through, as `z.unknown()` does.
+  readAll(valueOf(await validate(schema, proxy)));
   const reduced = withKeysOf(parsed, read); // some libraries copy all fields, and then delete the unknown ones
   return withoutUnneeded(schema, (await parsesTo(schema, reduced, parsed)) ? reduced : read, parsed);
 }

@@ -121,7 +121,8 @@ export abstract class MessageReader {
     const seemsSmall = !bytes.at(-1) && !bytes.at(-2); // gzip ends with the uncompressed size, which is untrusted
     const small = seemsSmall ? await this.#tryGunzip(Math.min(SMALL_BYTES, maxBytes), bytes) : undefined;
     if (small !== undefined) return small;
-    await quota?.growTo(Math.min(maxBytes, quota.budget.maxBytes / 4)); // reserve up front: gunzip cannot wait for memory
+    // Reserve up front: gunzip cannot wait for memory.
+    await quota?.growTo(Math.min(maxBytes, quota.budget.maxBytes / 4));
     const large = await this.#tryGunzip(maxBytes, bytes);
     if (large === undefined) throw tooLarge(maxBytes, remedy);
     return large;

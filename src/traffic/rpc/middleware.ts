@@ -39,13 +39,17 @@ export function compose<Context extends Call>(
 export function rejectionReporter(middleware: string): (returned: unknown) => void {
   const report = reporter({}, `the callback of ${middleware} failed`);
   return (returned) => {
-    if (returned instanceof Promise) returned.catch(report); // native promises only: `then` would run a lazy query builder
+    // Native promises only: `then` would run a lazy query builder.
+    if (returned instanceof Promise) returned.catch(report);
   };
 }
 
 const RECORDS = /* @__PURE__ */ Symbol.for('quorate.rpc.records');
 
-/** Marks middleware that only records calls and never reads their input. Servers also give it the calls that they refuse. */
+/**
+ * Marks middleware that only records calls and never reads their input. Servers also give it the calls that they
+ * refuse.
+ */
 export function recorder(middleware: CommonMiddleware): CommonMiddleware {
   return Object.assign(middleware, { [RECORDS]: true });
 }

@@ -292,12 +292,14 @@ export class RpcServer implements AsyncDisposable {
     let delivered: unknown;
     try {
       if (context.hasExpired) throw context.givenUp();
-      delivered = redirectWarnings(this.warnOnce, deliver.bind(null, output, call, context)); // `bind`, because a closure would retain the output too
+      // `bind`, because a closure would retain the output too.
+      delivered = redirectWarnings(this.warnOnce, deliver.bind(null, output, call, context));
     } catch (error) {
       return this.#fail(context, error, error as QuorateError);
     }
     if (isPromise(delivered)) {
-      if (call.writing !== undefined) this.#stopCounting(context); // the client may read the response after `close`, or never
+      // The client may read the response after `close`, or never.
+      if (call.writing !== undefined) this.#stopCounting(context);
       return delivered.then(
         () => this.#end(context, 'ok', undefined),
         (error: unknown) => this.#handlerFailed(context, error),

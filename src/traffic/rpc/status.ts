@@ -89,7 +89,8 @@ const retryInfo = /* @__PURE__ */ messageCodec<RetryInfo>({
  * @param maxDetailBytes - larger details are left out, and the message says so
  */
 export function statusOf(error: QuorateError, path: string, maxDetailBytes = Infinity): GrpcStatus {
-  const [code, message, { outcome }] = [String(error.code), String(error.message), error]; // untyped handlers may set any value
+  // Untyped handlers may set any value.
+  const [code, message, { outcome }] = [String(error.code), String(error.message), error];
   const { text, messages, isLeftOut } = writeDetails((error as RequestError).details, maxDetailBytes);
   const fields = {
     code,

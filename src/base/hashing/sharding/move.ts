@@ -23,7 +23,9 @@ export function movesBetween(shard: number, before: readonly string[], after: re
 }
 
 /**
- * The nodes of a shard after a move. The new node takes the old node's position in the list. @throws InvalidOptionError
+ * The nodes of a shard after a move. The new node takes the old node's position in the list.
+ *
+ * @throws InvalidOptionError
  */
 export function applyMove(nodes: readonly string[], { shard, from, to }: Move): string[] {
   if (to !== null && nodes.includes(to))

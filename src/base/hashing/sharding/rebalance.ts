@@ -115,7 +115,8 @@ class PlacementSolver {
   targets(): string[][] {
     const { shards } = this.#map;
     if (shards.length * this.#nodes.length <= MAX_PAIRS) return this.#solve(allCandidates(shards.length, this.#zones))!;
-    this.#checkPairCount(shards.length * Math.min(this.#replicas + 1, this.#nodes.length)); // fail early: each shard has more candidates than replicas
+    // Fail early: each shard has more candidates than replicas.
+    this.#checkPairCount(shards.length * Math.min(this.#replicas + 1, this.#nodes.length));
     const indexByName = new Map(this.#nodes.map(({ node }, nodeIndex) => [node, nodeIndex]));
     const holders = shards.map(({ nodes }) =>
       nodes.map((node) => indexByName.get(node)).filter((n) => n !== undefined),

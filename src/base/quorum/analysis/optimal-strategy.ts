@@ -83,8 +83,8 @@ export async function load(options: OptimalStrategyOptions): Promise<number> {
 }
 
 /**
- * The capacity of a system: how many requests it can serve in a unit of time with the best strategy. Takes the options of
- * {@link optimalStrategy}.
+ * The capacity of a system: how many requests it can serve in a unit of time with the best strategy. Takes the options
+ * of {@link optimalStrategy}.
  */
 export async function capacity(options: OptimalStrategyOptions): Promise<number> {
   return (await optimalStrategy(options)).capacity(options.readFraction);

@@ -178,7 +178,9 @@ function sampleVisibility({ members, read, write, delays, random }: StalenessOpt
 }
 
 /**
- * Converts a duration to a number, because a string would be concatenated instead of added. @throws InvalidOptionError
+ * Converts a duration to a number, because a string would be concatenated instead of added.
+ *
+ * @throws InvalidOptionError
  */
 function checkMs(name: string, value: unknown): number {
   const ms = Number(value);

@@ -175,7 +175,8 @@ export class BatchWriter {
     const offset = segment.offsetOf(batch.start);
     const end = offset + batch.length;
     const freeBytes = this.#limits.segmentBytes - end;
-    const shouldPad = end > segment.size && batch.length <= PREALLOCATED_BYTES && freeBytes > 0; // only if a similar batch would fit
+    // Only if a similar batch would fit.
+    const shouldPad = end > segment.size && batch.length <= PREALLOCATED_BYTES && freeBytes > 0;
     const bytes = shouldPad ? batch.withZeros(Math.min(PREALLOCATED_BYTES, freeBytes)) : batch.bytes;
     segment.size = Math.max(segment.size, offset + bytes.length);
     return segment.file.write(bytes, offset);

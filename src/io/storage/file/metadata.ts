@@ -102,7 +102,8 @@ function checksumOf(metadata: Metadata): number {
 function isMetadata(value: unknown): value is Metadata & { readonly checksum?: unknown } {
   if (typeof value !== 'object' || value === null) return false;
   const { format, salt, checkpoints } = value as Partial<Metadata>;
-  if (typeof format !== 'number' || !isKnownFormat(format)) return typeof format === 'number'; // unknown formats may have any fields
+  // Unknown formats may have any fields.
+  if (typeof format !== 'number' || !isKnownFormat(format)) return typeof format === 'number';
   return typeof salt === 'number' && typeof checkpoints === 'object' && checkpoints !== null;
 }
 

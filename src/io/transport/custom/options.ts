@@ -42,7 +42,10 @@ export interface CustomTransportOptions extends ReportOptions {
    * status 408, 429, 502, 503 or 504. After three 413s in a row, replicated logs send that peer smaller batches.
    */
   readonly send: (packet: Uint8Array<ArrayBuffer>, to: Destination) => unknown;
-  /** Where others reach this node, in any form that `send` understands. @defaultValue none: `send` finds nodes by their ids */
+  /**
+   * Where others reach this node, in any form that `send` understands. @defaultValue none: `send` finds nodes by their
+   * ids
+   */
   readonly address?: string;
   /**
    * The addresses of other nodes. A cluster node that uses this transport adds its members' addresses itself.

@@ -130,7 +130,10 @@ export function findIncompatibility(
   return null;
 }
 
-/** Whether two DNS domains are equal, or one is short for the other, as `app.shop.svc` is for `app.shop.svc.cluster.local`. */
+/**
+ * Whether two DNS domains are equal, or one is short for the other, as `app.shop.svc` is for
+ * `app.shop.svc.cluster.local`.
+ */
 export function isSameDomain(a: string, b: string): boolean {
   return a === b || a.startsWith(`${b}.`) || b.startsWith(`${a}.`);
 }

@@ -29,7 +29,8 @@ export async function bindSocket(options: Omit<CheckedOptions, 'secrets'>): Prom
   const ipv6 = isIPv6(host);
   const socket = createSocket({
     type: ipv6 ? 'udp6' : 'udp4',
-    lookup: (address, _options, done) => done(null, address, ipv6 ? 6 : 4), // only IP addresses get here, never host names
+    // Only IP addresses get here, never host names.
+    lookup: (address, _options, done) => done(null, address, ipv6 ? 6 : 4),
     ...(receiveBufferBytes === null ? {} : { recvBufferSize: receiveBufferBytes }),
   });
   const listening = once(socket, 'listening');

@@ -105,7 +105,8 @@ export function reachedByQuorum(server: Server, ownValue: number, peerValue: (pe
       continue;
     }
     if (peers[next]?.id !== id) next = peers.findIndex((peer) => peer.id === id);
-    scratchValues[i] = next < 0 ? 0 : peerValue(peers[next++]!); // a quorum that is kept outside the log may name a former member
+    // A quorum that is kept outside the log may name a former member.
+    scratchValues[i] = next < 0 ? 0 : peerValue(peers[next++]!);
   }
   return reached(quorum, scratchValues);
 }

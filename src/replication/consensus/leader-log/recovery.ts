@@ -14,8 +14,8 @@ import { inconsistentJournalError, replay, replaySnapshot, type LeaderLogState }
 
 /**
  * Replays the journal into a blank state, and restores the state machine from the checkpoint. Later entries are applied
- * once they are known to be committed. The first member of a restored cluster applies them at once; see {@link jumpAfterRestore}. A
- * server with an empty journal becomes an initial member if `members` is given.
+ * once they are known to be committed. The first member of a restored cluster applies them at once; see
+ * {@link jumpAfterRestore}. A server with an empty journal becomes an initial member if `members` is given.
  *
  * @throws QuorateError with code `journal-inconsistent` or `journal-mismatch`, and any error of the journal or the
  *   state machine

@@ -41,12 +41,12 @@ const TRANSPORT_KEYS = `listen secret maxMessageBytes maxConnections idleTimeout
 const KEYS = `name cluster seeds stopOnSignals ${MEMBERSHIP_KEYS} ${TRANSPORT_KEYS}` as const;
 
 /**
- * Opens a member of a large group: listens on UDP and TCP, and joins the members at the addresses of `seeds`. Resolves as soon as it
- * listens; `ready()` waits for the group.
+ * Opens a member of a large group: listens on UDP and TCP, and joins the members at the addresses of `seeds`. Resolves
+ * as soon as it listens; `ready()` waits for the group.
  *
  * @throws InvalidOptionError for an invalid option
  * @throws QuorateError with code `address-in-use` when another program listens at the same address,
- * `address-unavailable` when this machine cannot listen at that address
+ *   `address-unavailable` when this machine cannot listen at that address
  */
 export async function openMembership(options: OpenMembershipOptions): Promise<GroupMember> {
   const {

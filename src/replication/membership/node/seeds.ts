@@ -235,7 +235,8 @@ export class Seeds {
       return found;
     });
     void Promise.allSettled(answers).then(() => other.resolve(undefined));
-    // Compatibility: if no other process answers, the first record decides. A host's own name may have unused addresses.
+    // Compatibility: if no other process answers, the first record decides. A host's own name may have unused
+    // addresses.
     return (await other.promise) ?? (hasJoined ? undefined : answers[0]);
   }
 

@@ -132,7 +132,8 @@ export class RangeSet {
   #seek(key: string): Position {
     let [low, high] = [0, this.#pages.length - 1];
     const last = this.#pages.at(-1)?.keys;
-    if (last !== undefined && key > last.at(-1)!) return { page: high, at: last.length }; // fast path for ascending keys
+    // Fast path for ascending keys.
+    if (last !== undefined && key > last.at(-1)!) return { page: high, at: last.length };
     while (low < high) {
       const middle = (low + high + 1) >> 1;
       if (key < this.#pages[middle]!.keys[0]!) high = middle - 1;

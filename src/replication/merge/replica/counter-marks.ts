@@ -4,8 +4,8 @@ import { pathOf, type Entry, type MergeStore, type StoreNode } from '../store.js
 import { markedRunOf, runsCountedIn } from '../types/counter.js';
 
 /**
- * Frees the marks (tombstones) of deleted counters. A mark is needed only while its run may have added concurrently. The
- * run itself knows that it has not, and so does every replica that has seen the run end.
+ * Frees the marks (tombstones) of deleted counters. A mark is needed only while its run may have added concurrently.
+ * The run itself knows that it has not, and so does every replica that has seen the run end.
  */
 export class CounterMarks {
   readonly #store: MergeStore;

@@ -42,7 +42,8 @@ export class MergeMachine extends BaseMachine<MergeMessage, MergeCommand, MergeO
   readonly #store: MergeStore;
   readonly #options: MergeMachineOptions;
   readonly #state: MergeMachineState;
-  // `state()` leaves out the fields below. A machine that starts without them sends more, or recovers as after lost messages.
+  // `state()` leaves out the fields below. A machine that starts without them sends more, or recovers as after lost
+  // messages.
   readonly #removals: Removals;
   readonly #outgoing: OutgoingTransfers;
   readonly #deltas: OutgoingDeltas;

@@ -37,7 +37,10 @@ export type MergeStatement =
       readonly wantsReply?: true;
       /** The sender's run is too young to be forgotten. Older versions omit this field. */
       readonly isYoung?: true;
-      /** The number of the sender's latest question, and the latest one that it got from the receiver: see `ForgottenRuns`. */
+      /**
+       * The number of the sender's latest question, and the latest one that it got from the receiver: see
+       * `ForgottenRuns`.
+       */
       readonly question?: number;
       readonly answers?: Question;
     }

@@ -106,7 +106,8 @@ export class Presence {
   }
 
   ready(ask: () => void, signal: AbortSignal): Promise<void> {
-    if (this.#clock.now() - this.#askedAt > COLD_START_MS / 2) this.#quietSince = this.#clock.now(); // silence counts only while peers are being asked
+    // Silence counts only while peers are being asked.
+    if (this.#clock.now() - this.#askedAt > COLD_START_MS / 2) this.#quietSince = this.#clock.now();
     return this.#until(() => (this.#isReady ||= this.#checkReady() || this.#isColdStart()), ask, signal);
   }
 

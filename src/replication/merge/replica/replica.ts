@@ -146,7 +146,8 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
     );
     const sweep = (): void => this.#housekeep(() => this.#marks.sweep());
     const machine = new MergeMachine({ ...options, store, sweep }, this.#state);
-    replica.clockWentBack = (ms) => queueMicrotask(() => this.#report(clockWentBackError(transport.id, ms))); // not inside a write
+    // Not inside a write.
+    replica.clockWentBack = (ms) => queueMicrotask(() => this.#report(clockWentBackError(transport.id, ms)));
     this.#checkClock = replica.checkClock;
     store.remover = replica.actor;
     store.listen({
@@ -289,7 +290,8 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
   async #close(): Promise<void> {
     if (this.#marks.hasCounted) this.#housekeep(() => this.#store.end(this.#state.run));
     this.#isClosing = true;
-    const flush = (): Promise<void> => this.flush().catch(() => {}); // already closed, or the error was emitted as `failed`
+    // Already closed, or the error was emitted as `failed`.
+    const flush = (): Promise<void> => this.flush().catch(() => {});
     await flush();
     const hasPeers = this.#peers.length > 0;
     const hasWaited = hasPeers && (await this.#presence.handOver(() => this.#driver.command({ type: 'leave' })));
@@ -325,7 +327,8 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
 
   /** Called for the first local change of each delta. */
   #onWrite(): void {
-    if (!this.#isOpen) queueMicrotask(() => this.#report(lateWriteError(this.#options.transport.id))); // not inside a write
+    // Not inside a write.
+    if (!this.#isOpen) queueMicrotask(() => this.#report(lateWriteError(this.#options.transport.id)));
     this.#driver.command({ type: 'written' });
     this.#notifyListeners();
   }

@@ -110,7 +110,9 @@ export class OutgoingTransfers {
 /** The approximate memory overhead of a buffered part, so that empty parts count towards the limit. */
 export const PART_OVERHEAD_BYTES = 256;
 
-/** How long a peer is not asked after its transfer was dropped, in milliseconds: the next one is likely to be as large. */
+/**
+ * How long a peer is not asked after its transfer was dropped, in milliseconds: the next one is likely to be as large.
+ */
 export const PAUSE_MS = 60_000;
 
 interface IncomingTransfer {

@@ -84,7 +84,10 @@ export class MergedCounter {
   }
 }
 
-/** This replica's share and the entries that arrived after it, which include any mark that removes it. All entries if it has none. */
+/**
+ * This replica's share and the entries that arrived after it, which include any mark that removes it. All entries if it
+ * has none.
+ */
 function sinceShareOf(actor: NodeId, entries: readonly Entry[]): readonly Entry[] {
   const at = entries.findLastIndex((entry) => entry.actor === actor && markedRunOf(entry) === undefined);
   return at <= 0 ? entries : entries.slice(at);

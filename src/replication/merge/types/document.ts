@@ -45,7 +45,8 @@ export class MergedDocument {
     const small = this.#site.entries.filter(({ value }) => 2 * value.length <= maxValueBytes);
     if (small.length < MAX_UPDATES) return null;
     let bytes = update.length;
-    // The result is sent again, so an update joins only others of a similar total size: each byte is resent O(log n) times.
+    // The result is sent again, so an update joins only others of a similar total size: each byte is resent O(log n)
+    // times.
     const fitting = small
       .sort((a, b) => a.value.length - b.value.length)
       .filter(({ value }) => value.length <= 2 * bytes && (bytes += value.length) <= maxValueBytes);

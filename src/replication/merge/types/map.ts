@@ -46,7 +46,9 @@ export class MergedMap<K extends Key, View> {
   }
 }
 
-/** A {@link MergedMap} of values of one kind, which may be maps too: `map(counter())`, `map(map(register<string>()))`. */
+/**
+ * A {@link MergedMap} of values of one kind, which may be maps too: `map(counter())`, `map(map(register<string>()))`.
+ */
 export function map<View, K extends Key = string>(of: MergeType<View>): MergeType<MergedMap<K, View>> {
   const view = (site: Site): MergedMap<K, View> => new MergedMap(site, of);
   return {

@@ -30,7 +30,8 @@ export function senderChecksOf<Result>(
     provesLoss: ({ type }) => type === 'accept' && hasAlwaysLedAlone({ state }),
     optionCheck: quorumsCheck(options, (message) => {
       const { type } = message as MultiPaxosMessage;
-      if (type !== 'prepare' && type !== 'promised') return undefined; // checking in phase 1 is enough: it precedes any use of quorums
+      // Checking in phase 1 is enough: it precedes any use of quorums.
+      if (type !== 'prepare' && type !== 'promised') return undefined;
       const voters = idsOf(currentMembership(state).data.voters);
       return voters.length === 0 ? undefined : checksumsOf(voters, options.paxos.quorums(voters));
     }),

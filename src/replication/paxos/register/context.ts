@@ -118,7 +118,8 @@ const KEY_BYTES = 128;
 export function bytesOf(item: RegisterItems[ItemType] | Registers['registers'][number] | RegisterRecord): number {
   const extraKeyBytes = 'key' in item ? Math.max(0, sizeOf(item.key) - KEY_BYTES) : 0;
   if (!('value' in item)) return ITEM_BYTES + extraKeyBytes;
-  const replyBytes = item.replies === undefined ? 0 : sizeOf(item.replies, -2); // reply values are nested two levels deeper
+  // Reply values are nested two levels deeper.
+  const replyBytes = item.replies === undefined ? 0 : sizeOf(item.replies, -2);
   return ITEM_BYTES + extraKeyBytes + sizeOf(item.value) + sizeOf(item.applied) + replyBytes;
 }
 

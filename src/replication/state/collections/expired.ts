@@ -13,15 +13,22 @@ interface ExpiringMap {
   readonly slotOf: (key: StateKey) => ExpirySlot | undefined;
 }
 
-/** Pages in which all entries expire before a slot. A page of a snapshot never changes, so only the first loop reads it. */
+/**
+ * Pages in which all entries expire before a slot. A page of a snapshot never changes, so only the first loop reads it.
+ */
 const expiredPages = /* @__PURE__ */ new WeakMap<object, ExpirySlot>();
 
-/** The entries of a map that have expired and are not deleted yet. They are hidden from the running command or query. */
+/**
+ * The entries of a map that have expired and are not deleted yet. They are hidden from the running command or query.
+ */
 export class ExpiredEntries {
   /** Entries with an earlier slot have expired. */
   readonly horizon: ExpirySlot;
   readonly #map: ExpiringMap;
-  /** The expired keys that the command has set again, numbered from 0. Loops that began earlier still hold the old entries. */
+  /**
+   * The expired keys that the command has set again, numbered from 0. Loops that began earlier still hold the old
+   * entries.
+   */
   readonly #replaced = new Map<Key, number>();
 
   constructor(map: ExpiringMap, horizon: ExpirySlot) {

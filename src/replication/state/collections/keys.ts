@@ -61,7 +61,10 @@ export function checkStateKey<K extends StateKey>(key: K): K {
   throw new QuorateError('invalid-key', `the key is ${describeValue(key)}; it must be ${allowed}`);
 }
 
-/** A key that is looked up, in the form that {@link checkStateKey} stores. An invalid key stays as it is, and matches no entry. */
+/**
+ * A key that is looked up, in the form that {@link checkStateKey} stores. An invalid key stays as it is, and matches no
+ * entry.
+ */
 export function storedKey<K>(key: K): K {
   if (typeof key === 'string') return wellFormed(key) as K;
   const isIllFormed = isTuple(key) && key.some((part) => typeof part === 'string' && part !== wellFormed(part));

@@ -93,7 +93,8 @@ export class SortedPages<K extends StateKey, V> {
     this.#cachedKey = null;
     if (at === PAGE_ENTRIES && pageIndex === this.#pages.length - 1) {
       this.#bounds.insertKey(pageIndex, keys[at - 1]!);
-      this.#pages.push(new WritablePage([key], [value], epoch)); // start a new page, so that ascending keys leave full pages
+      // Start a new page, so that ascending keys leave full pages.
+      this.#pages.push(new WritablePage([key], [value], epoch));
       return;
     }
     page.insertKey(at, key);

@@ -9,7 +9,10 @@ export type ExpirySlot = readonly [time: number, command: number, count: number]
 /** Identifies a map entry by its collection and key. */
 export type EntryRef = readonly [name: string, kind: string, key: StateKey];
 
-/** All entries that expire and all scheduled calls, in time order. Each member derives two indexes from them, which are not stored. */
+/**
+ * All entries that expire and all scheduled calls, in time order. Each member derives two indexes from them, which are
+ * not stored.
+ */
 export class Timetable extends KeyOrderedMap<ExpirySlot, EntryRef> {
   readonly #calls = new SortedPages<ExpirySlot, true>();
   /** The expiry counts of each map, by its kind and name. */

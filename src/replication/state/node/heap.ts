@@ -43,7 +43,9 @@ export function usableHeapBytes(): number {
   return Math.floor(0.75 * oldSpaceOf(currentHeapSettings()));
 }
 
-/** Adds the heap to a member's capacity. It is measured after full garbage collections, so that garbage does not count. */
+/**
+ * Adds the heap to a member's capacity. It is measured after full garbage collections, so that garbage does not count.
+ */
 export function watchHeap(account: CapacityAccount): { close(): Promise<void> } {
   const limit = usableHeapBytes();
   const remedy = 'delete data from your state, or raise --max-old-space-size on all members';

@@ -322,7 +322,9 @@ function checkMemberOptions(options: MemberOptions): Required<Pick<MemberOptions
   return { members, cluster, listen: options.listen ?? parseAddress(`members.${id}`, members[id]) };
 }
 
-/** Compatibility: without `onWarning`, commands are checked unless `NODE_ENV` is `production`. Add no other use of it. */
+/**
+ * Compatibility: without `onWarning`, commands are checked unless `NODE_ENV` is `production`. Add no other use of it.
+ */
 function developmentWarning(options: LogOptions): MemberOptions['onWarning'] {
   if (process.env['NODE_ENV'] === 'production') return undefined;
   return ({ message, code }) => warn(options, code, message);

@@ -30,7 +30,9 @@ export function preferConfigured(unstored: ReadonlyMap<NodeId, string>): Address
 /** Looks up the IP addresses of a host. */
 type Resolve = (host: string) => Promise<readonly { readonly address: string }[]>;
 
-/** For a member without `moved`: if it opens a copy of a log at other addresses, it never uses those of the original. */
+/**
+ * For a member without `moved`: if it opens a copy of a log at other addresses, it never uses those of the original.
+ */
 export function isolateFromOriginal(
   options: AddressOptions,
   transport: Pick<Transport, 'setAddress'>,
@@ -52,7 +54,8 @@ export function isolateFromOriginal(
   return (stored) => {
     if (original === undefined) {
       original = originalOf(options, stored);
-      admitUnlisted(original).catch(() => {}); // a name does not resolve: the member stays isolated, as its warning says
+      // A name does not resolve: the member stays isolated, as its warning says.
+      admitUnlisted(original).catch(() => {});
     }
     const avoided = original;
     return stored.map(({ id, address }) => {

@@ -40,7 +40,8 @@ const NON_FATAL_PROBLEMS: readonly MemberProblemReason[] = ['clock-differs', 'st
  * @throws the errors of `clusterStatus`
  */
 export async function checkClusterName({ cluster }: RejoiningMember, directory: string): Promise<void> {
-  const names = await nodeFileLayer.list(directory).catch(() => []); // opening the journal reports any problem with the directory
+  // Opening the journal reports any problem with the directory.
+  const names = await nodeFileLayer.list(directory).catch(() => []);
   if (!names.some(isJournalFile)) await cluster.clusterStatus();
 }
 

@@ -40,7 +40,9 @@ export function hasMoved(set: PodSet, { id, address }: Member): boolean {
   return ordinalOf(set, id) !== null && address !== addressOf(set, id);
 }
 
-/** Pods are reached in their own domain. Other members of a moved log are not dialed: they may belong to the original. */
+/**
+ * Pods are reached in their own domain. Other members of a moved log are not dialed: they may belong to the original.
+ */
 export function withinDomain(set: PodSet, stored: readonly Member[]): readonly Member[] {
   if (!stored.some((member) => hasMoved(set, member))) return stored;
   return stored.map(({ id }) => ({ id, address: ordinalOf(set, id) === null ? null : addressOf(set, id) }));

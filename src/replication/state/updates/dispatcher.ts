@@ -165,7 +165,8 @@ export class Dispatcher {
 
   async #renewDeputy(deputy: NodeId): Promise<void> {
     this.#isRenewing = true;
-    await this.#delegate(deputy, []).catch(() => {}); // an unresponsive deputy is skipped, and callers see their own errors
+    // An unresponsive deputy is skipped, and callers see their own errors.
+    await this.#delegate(deputy, []).catch(() => {});
     this.#isRenewing = false;
   }
 

@@ -116,7 +116,11 @@ export class Epoch {
     return this.hasDue && next !== nextCall;
   }
 
-  /** Deletes a batch of expired entries, and runs due calls. @param runsCalls - `false` stops at the first scheduled call */
+  /**
+   * Deletes a batch of expired entries, and runs due calls.
+   *
+   * @param runsCalls - `false` stops at the first scheduled call
+   */
   runDue(runsCalls: boolean): void {
     const { scheduler } = this.contents.store;
     const until = this.#lapAt + SLOW_MS;
@@ -228,7 +232,8 @@ export class Epoch {
     if ('name' in call && call.name === ANNOUNCEMENT) return undefined; // each member applies it itself
     const command = this.#commands[position]!;
     this.#commands[position] = command.subarray(0, command.length - data.length);
-    if ('name' in call && !store.hasCommand(call.name)) return undefined; // an internal call, which only matters in a log of calls
+    // An internal call, which only matters in a log of calls.
+    if ('name' in call && !store.hasCommand(call.name)) return undefined;
     store.scheduler.hideExpired(this.#time);
     const result = 'error' in call ? this.#refuse(call.error) : this.#runCall(call, index, command);
     return (this.#results[position] = this.#add(position, result));

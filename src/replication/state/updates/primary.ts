@@ -215,7 +215,10 @@ export class Primary {
     return prepared;
   }
 
-  /** Migrates once the expired entries are deleted, since a migration could not move them. Returns whether it deleted some. */
+  /**
+   * Migrates once the expired entries are deleted, since a migration could not move them. Returns whether it deleted
+   * some.
+   */
   #migrate(epoch: Epoch, mayDelete: boolean): boolean {
     const { id, versions, migrationFailed } = this.#options;
     if (epoch.version === 0) epoch.version = versions.program;
@@ -238,7 +241,8 @@ export class Primary {
       if (migratedFrom !== null) queueMicrotask(() => migrated(migratedFrom, update.version));
       if (prepared !== this.#dueStep) return;
       this.#dueStep = null;
-      if (this.#current !== null && epoch.version !== versions.program) this.wake(); // a migration waits for the next step
+      // A migration waits for the next step.
+      if (this.#current !== null && epoch.version !== versions.program) this.wake();
     };
     const dropped = (reason: unknown): void => {
       for (const { reject } of requests) reject(reason);

@@ -2,8 +2,9 @@ import { QuorateError } from '../../../base/core/errors.js';
 import type { ReadAnswer } from './protocol.js';
 
 /*
- * A watch whose request or answer was lost looks like one whose query has not changed. So each request names its round, which is the number
- * of probes that the client has sent. The member answers a probe with how many requests of each round it holds.
+ * A watch whose request or answer was lost looks like one whose query has not changed. So each request names its round,
+ * which is the number of probes that the client has sent. The member answers a probe with how many requests of each
+ * round it holds.
  */
 
 /** The open watch requests of a client. */

@@ -16,7 +16,8 @@ import type { AppOptionsOf } from '../embedded/parts.js';
 export type AppMemberOptions<State extends AnyState = AnyState> = AppOptionsOf<MemberOptions, State> & MemberSettings;
 
 /**
- * Opens a member with all parts on one port and in one directory. The caller checks for unknown options, and handles signals.
+ * Opens a member with all parts on one port and in one directory. The caller checks for unknown options, and handles
+ * signals.
  *
  * @throws whatever `openStreams` throws
  */

@@ -11,8 +11,8 @@ import { locationIn, readAppUrl, type AppLocation, type DatabaseLocation, type S
 import '../embedded/add-job-type.js';
 
 /**
- * Opens all parts of an application on your own pool or SQLite handle, and creates missing tables. Closing the app leaves
- * the database open.
+ * Opens all parts of an application on your own pool or SQLite handle, and creates missing tables. Closing the app
+ * leaves the database open.
  *
  * @param database - what `postgresDatabase`, `mysqlDatabase` or `sqliteDatabase` returns
  * @throws QuorateError with code `not-supported` for the options `state`, `tls` and `encryption`
@@ -26,8 +26,8 @@ export function openApp(
  * Opens all parts of an application on the engine that a URL names, and loads only that engine. On a database server it
  * creates missing tables. A member or a client resolves without waiting for a leader.
  *
- * @param url - `memory:`, `quorate://a=HOST:PORT,b=HOST:PORT`, `sqlite:FILE`, `postgres://`, `mysql://`, `mariadb://` or
- * `redis://`. The command line reads the same URL from `QUORATE_URL`. `undefined` is refused.
+ * @param url - `memory:`, `quorate://a=HOST:PORT,b=HOST:PORT`, `sqlite:FILE`, `postgres://`, `mysql://`, `mariadb://`
+ *   or `redis://`. The command line reads the same URL from `QUORATE_URL`. `undefined` is refused.
  * @throws QuorateError with code `invalid-option` for an invalid URL, or for members on non-loopback addresses without
  *   `secret` or `tls`
  * @throws QuorateError with code `not-supported` for a `state` on an external database, or `sagas` on Redis

@@ -8,8 +8,8 @@ import type { MemberSettings } from '../embedded/member.js';
 type MemberOnlyKeys = 'state' | 'members' | 'group' | 'onRequest' | 'replicate' | 'maxApplyDelayMs';
 
 /**
- * Options of {@link openApp}. Those of `openMember` apply to `quorate://`. Other engines ignore them, so that one program
- * runs on any engine. The exception is that external databases reject `encryption` and `tls`.
+ * Options of {@link openApp}. Those of `openMember` apply to `quorate://`. Other engines ignore them, so that one
+ * program runs on any engine. The exception is that external databases reject `encryption` and `tls`.
  */
 export interface AppOptions<State extends AnyState = AnyState>
   extends
@@ -55,7 +55,9 @@ export interface DatabaseAppOptions
   readonly prefix?: string | undefined;
 }
 
-/** Written out, since importing the keys of a member would load Raft on every engine. The compiler finds a missing one. */
+/**
+ * Written out, since importing the keys of a member would load Raft on every engine. The compiler finds a missing one.
+ */
 export const APP_KEYS = `state sagas coordinator poolSize maxBytes maxKeys segmentBytes onWarning revertTo
   timeoutMs pollMs cluster keepAliveMs tls codec codecs maxFrameBytes maxQueuedBytes maxConnections
   handshakeTimeoutMs silenceTimeoutMs pingIntervalMs reconnectMinMs reconnectMaxMs closeGraceMs secret

@@ -57,7 +57,10 @@ export async function openOnDatabase(
   return { ...parts, database, close: closerOf(parts) };
 }
 
-/** Creates the tables that are missing. Every statement names its schema, so a later change of the search path has no effect. */
+/**
+ * Creates the tables that are missing. Every statement names its schema, so a later change of the search path has no
+ * effect.
+ */
 function openParts(pool: Connections, naming: TableNaming, options: AppOptions): Promise<Omit<AppEngine, 'close'>> {
   const { database } = pool;
   const size = knownPoolOf(database)?.size ?? POOL_SIZE;

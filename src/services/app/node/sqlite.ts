@@ -136,8 +136,8 @@ const candidates: Drivers = {
 };
 
 /**
- * Compatibility: prefers the drivers that the program has loaded. Each brings its own copy of SQLite, and two copies in one process
- * do not see each other's locks: on one file, they lose writes.
+ * Compatibility: prefers the drivers that the program has loaded. Each brings its own copy of SQLite, and two copies in
+ * one process do not see each other's locks: on one file, they lose writes.
  */
 export function sqliteDrivers(): Drivers {
   const files = Object.keys(nodeModule.createRequire(process.execPath).cache);

@@ -5,7 +5,10 @@ import type { Listing } from '../store.js';
 import { MAX_WAIT_MS } from './client.js';
 import { MAX_OPERATIONS, type Reader } from './reader.js';
 
-/** How many blocking queries a store has at most: each holds one of the 200 connections that an agent allows from an address. */
+/**
+ * How many blocking queries a store has at most: each holds one of the 200 connections that an agent allows from an
+ * address.
+ */
 export const MAX_BLOCKING = 32;
 
 /** The delays before each round of polls, and before each request of a round, in milliseconds. */

@@ -27,8 +27,8 @@ export interface History extends HistoryReader {
 export const ROW_BYTES = 100;
 
 /**
- * A collection of {@link Changes}. Snapshots hold it as an `orderedMap` with six values for each change, the form that all versions read.
- * In memory it refers to rows instead of copying them.
+ * A collection of {@link Changes}. Snapshots hold it as an `orderedMap` with six values for each change, the form that
+ * all versions read. In memory it refers to rows instead of copying them.
  */
 export function history(): CollectionKind<History, HistoryReader> {
   return { kind: 'orderedMap', create: (log) => new RecentChanges(log) };
@@ -37,7 +37,10 @@ export function history(): CollectionKind<History, HistoryReader> {
 type ChangeLog = Parameters<CollectionKind['create']>[0];
 type Collection = ReturnType<CollectionKind['create']>;
 
-/** Most revisions change one key. Such a revision is one object instead of three, so the garbage collector has less to copy. */
+/**
+ * Most revisions change one key. Such a revision is one object instead of three, so the garbage collector has less to
+ * copy.
+ */
 class Revision {
   readonly number: number;
   /** Computed once, because revisiting old rows would dominate the cost of a write. */

@@ -104,7 +104,8 @@ export class LeaseKeeper {
     if (this.#epoch === null) return;
     const { local } = this.#replica;
     const { keeper, lastLease } = local.head();
-    if (keeper !== this.#epoch) return void (this.#takeover = this.#leaderChanged()); // a former leader's delayed command took the epoch
+    // A former leader's delayed command took the epoch.
+    if (keeper !== this.#epoch) return void (this.#takeover = this.#leaderChanged());
     while (lastLease > this.#lastLease) {
       const leases = local.leasesAfter(this.#lastLease);
       if (leases.length === 0) return void (this.#lastLease = lastLease);

@@ -81,8 +81,8 @@ export function changesAfter(state: ReadableStore, revision: number, range: KeyR
 }
 
 /**
- * Returns the previous row of each changed key, in the order of the changes. It covers the revisions after `after`, up to `last`. Returns
- * `null` if some of those revisions were compacted.
+ * Returns the previous row of each changed key, in the order of the changes. It covers the revisions after `after`, up
+ * to `last`. Returns `null` if some of those revisions were compacted.
  */
 export function rowsBefore(state: ReadableStore, after: number, last: number): (Row | null)[] | null {
   const rows: (Row | null)[] = [];

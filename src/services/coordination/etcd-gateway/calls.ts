@@ -123,7 +123,8 @@ export class EtcdCalls {
     const head = await this.#linearizable.head();
     if (revision === compactedOf(head) && revision > 0) throw new QuorateError('compacted', 'it is compacted already');
     checkReadable(head, revision);
-    if (revision - 1 > FIRST_REVISION) await this.#linearizable.compact(revision - 1); // a watch may still start at `revision`
+    // A watch may still start at `revision`.
+    if (revision - 1 > FIRST_REVISION) await this.#linearizable.compact(revision - 1);
     return this.answer();
   }
 

@@ -1,6 +1,9 @@
 import { malformed } from './errors.js';
 
-/** The fields of a request, by their names in etcd's `.proto` file, whether it came as JSON or as Protobuf. An absent field is 0 or empty. */
+/**
+ * The fields of a request, by their names in etcd's `.proto` file, whether it came as JSON or as Protobuf. An absent
+ * field is 0 or empty.
+ */
 export abstract class Fields {
   /** The value of a field; `undefined` when it is absent. */
   protected abstract get(name: string): unknown;

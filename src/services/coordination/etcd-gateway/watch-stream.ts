@@ -185,7 +185,8 @@ export class WatchStream implements FeedReader {
   }
 
   #onEvents(watch: Watch, events: readonly WatchEvent[] | null, after: number, last: number): void {
-    if (last < after) return this.#cancelCompacted(watch, { revision: last, compacted: FIRST_REVISION }); // data was lost
+    // Data was lost.
+    if (last < after) return this.#cancelCompacted(watch, { revision: last, compacted: FIRST_REVISION });
     watch.after = Math.max(watch.after, after);
     if (events !== null && !this.#isFull) this.#queueEvents(watch, events, last);
     if (watch.after >= last) return;

@@ -66,13 +66,13 @@ const MAX_MESSAGE_BYTES = 2 * 1024 ** 2;
 const CLOSE_MS = 3000;
 
 /**
- * Serves etcd's gRPC API (KV, Lease, Watch, the status and the list of members) and its JSON gateway on one port, from a member of an
- * embedded store. All other methods answer `UNIMPLEMENTED`.
+ * Serves etcd's gRPC API (KV, Lease, Watch, the status and the list of members) and its JSON gateway on one port, from
+ * a member of an embedded store. All other methods answer `UNIMPLEMENTED`.
  *
  * @param store - a member of an embedded store, from `openStore` or `openStoreReplica`
  * @throws InvalidOptionError
  * @throws QuorateError with code `address-in-use` or `address-unavailable` if the server cannot listen, or
- * `unknown-option` if the option name `token` or `tls` is misspelt
+ *   `unknown-option` if the option name `token` or `tls` is misspelt
  */
 export async function openEtcdServer(store: StoreMember<ReplicaNode>, options: EtcdServerOptions): Promise<EtcdServer> {
   checkOptions('options', options, 'an object with listen');

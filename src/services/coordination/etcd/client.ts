@@ -127,7 +127,8 @@ export class EtcdClient {
     try {
       return await this.#ask(request, await token, read);
     } catch (error) {
-      // A rebuilt cluster does not refuse an old token. It holds the request until its log reaches the index in the token.
+      // A rebuilt cluster does not refuse an old token. It holds the request until its log reaches the index in the
+      // token.
       if (isQuorateError(request.signal.reason, 'timeout') && this.#token === token) this.#token = null;
       if (this.#options.user === null || !isQuorateError(error, 'unauthorized')) throw error;
     }

@@ -50,7 +50,8 @@ export class EtcdEngine implements StoreEngine {
     });
     const id = String(granted[0]);
     const renew = (renewSignal: AbortSignal): Promise<boolean> => {
-      const decode = ({ TTL }: { readonly TTL?: string }): boolean => Number(TTL) > 0; // absent if the lease has expired
+      // Absent if the lease has expired.
+      const decode = ({ TTL }: { readonly TTL?: string }): boolean => Number(TTL) > 0;
       return client.read({ path: 'lease/keepalive', body: { ID: id }, signal: renewSignal, decode });
     };
     const end = (): Promise<void> => client.read({ path: 'lease/revoke', body: { ID: id }, decode: () => {} });

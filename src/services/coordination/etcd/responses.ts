@@ -134,7 +134,8 @@ function etcdError(code: number, message: string, url = ''): QuorateError {
   if (message.includes('database space exceeded')) {
     const remedy = 'compact and defragment it, then run etcdctl alarm disarm';
     const cause = new QuorateError('store-full', message);
-    const outcome = url.endsWith('/txn') ? 'unknown' : 'failed'; // etcd applies the write that exceeds its quota, yet reports this error
+    // Etcd applies the write that exceeds its quota, yet reports this error.
+    const outcome = url.endsWith('/txn') ? 'unknown' : 'failed';
     return new QuorateError('unavailable', `etcd is full: ${message}; ${remedy}`, { cause, outcome });
   }
   if (code === CODES.InvalidArgument) return new QuorateError('not-supported', `etcd refuses the request: ${message}`);

@@ -62,8 +62,8 @@ export const ACCESS_KEYS = 'servers username password token credentials nkey';
  * Writes cannot be guarded by a lock, so send the lock's token with your writes to other systems.
  *
  * @throws InvalidOptionError
- * @throws QuorateError with code `unavailable`, `timeout`, `unauthorized`, `wrong-server` or `missing-package`; `not-supported` for a
- * bucket whose settings would lose keys
+ * @throws QuorateError with code `unavailable`, `timeout`, `unauthorized`, `wrong-server` or `missing-package`;
+ *   `not-supported` for a bucket whose settings would lose keys
  */
 export async function connectNats(options: NatsOptions): Promise<CoordinationStore> {
   const { servers, bucket = 'quorate', replicas = 1, pollMs = 1000 } = checkOptions('options', options);

@@ -78,7 +78,8 @@ export class NatsLink {
 
   #onError(error: Error): void {
     const { operation, subject } = error as { readonly operation?: string; readonly subject?: string };
-    if (subject !== undefined && subject !== this.#options.hints) return; // a permission error for a request, which rejects by itself
+    // A permission error for a request, which rejects by itself.
+    if (subject !== undefined && subject !== this.#options.hints) return;
     if (operation === 'publish') this.#mayPublish = false;
     if (operation === 'subscription') this.#subscribed = 'refused';
     if (!this.#isUp) this.#refusal = error;
@@ -105,7 +106,8 @@ export class NatsLink {
     signal.throwIfAborted();
     const before = this.#successes;
     const unwatch = onAbort(signal, () => {
-      if (isQuorateError(signal.reason, 'timeout') && this.#successes === before) this.#switchServer(); // the server may be partitioned
+      // The server may be partitioned.
+      if (isQuorateError(signal.reason, 'timeout') && this.#successes === before) this.#switchServer();
     });
     try {
       const result = await unlessAborted(action(this.#jetStream), this.#disconnected.signal);

@@ -126,7 +126,8 @@ export class Entries {
     try {
       if (await this.remove(signal, entry!)) return { entry: null, sequence: 0 };
     } catch (error) {
-      if (isQuorateError(error, 'unauthorized')) return { entry: null, sequence }; // safe: a read-only user cannot acquire locks
+      // Safe: a read-only user cannot acquire locks.
+      if (isQuorateError(error, 'unauthorized')) return { entry: null, sequence };
       throw error;
     }
     const current = await this.#read(signal, entry!.key);
@@ -193,7 +194,8 @@ export class Entries {
     const headers = this.#options.headers();
     if (session !== undefined) headers.set(SESSION, session);
     const write = (): Promise<number | null> => this.#write(signal, key, value, expected, headers);
-    return this.#quota.use(3 * byteLength(key) + byteLength(value), () => this.state(signal), write); // an escaped key byte takes three characters
+    // An escaped key byte takes three characters.
+    return this.#quota.use(3 * byteLength(key) + byteLength(value), () => this.state(signal), write);
   }
 
   /** Deletes an entry unless it was written again. */
@@ -209,7 +211,8 @@ export class Entries {
       const { config } = await this.state(signal);
       const isSafe = config.max_msgs_per_subject === 1 && !(config.deny_delete && config.deny_purge);
       if (!isSafe) throw error;
-      return this.#bucket.remove(signal, { key: encodeKey(key), sequence: Number(revision) }, config); // this needs no free space
+      // This needs no free space.
+      return this.#bucket.remove(signal, { key: encodeKey(key), sequence: Number(revision) }, config);
     }
   }
 

@@ -46,7 +46,8 @@ export class FirstKeysCache {
    * @param needsAll - bypasses the cache, if it had too few keys
    */
   async first(signal: AbortSignal, prefix: string, needsAll: boolean): Promise<FirstKeys> {
-    const { last } = await this.#state(signal, null); // read this first: a listing's early pages may miss writes that its last page reflects
+    // Read this first: a listing's early pages may miss writes that its last page reflects.
+    const { last } = await this.#state(signal, null);
     const all = async (): Promise<FirstKeys> => ({ ...(await this.all(signal, prefix)), last });
     const cached = this.#cache.get(prefix);
     if (cached === undefined || needsAll) return all();

@@ -57,7 +57,8 @@ export interface PostgresOptions extends ServerStoreOptions {
  * standby can miss writes, and then issue their revision numbers again.
  *
  * @throws InvalidOptionError
- * @throws QuorateError with code `unavailable`, `timeout`, `unauthorized`, `wrong-server`, `unknown-format` or `missing-package`
+ * @throws QuorateError with code `unavailable`, `timeout`, `unauthorized`, `wrong-server`, `unknown-format` or
+ *   `missing-package`
  */
 export function connectPostgres(options: PostgresOptions): Promise<CoordinationStore> {
   return openOn(options, (settings) => resolvePool(options, settings));

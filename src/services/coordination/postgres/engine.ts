@@ -70,7 +70,8 @@ export class PostgresEngine implements StoreEngine {
   }
 
   async get(key: string, signal?: AbortSignal): Promise<Entry | null> {
-    const { entries } = await this.#list([key, `${key}\u0001`], 1, signal); // keys never contain NUL, so this range is one key
+    // Keys never contain NUL, so this range is one key.
+    const { entries } = await this.#list([key, `${key}\u0001`], 1, signal);
     return entries[0] ?? null;
   }
 
@@ -80,7 +81,8 @@ export class PostgresEngine implements StoreEngine {
 
   async #list(range: KeyRange, limit: number | undefined, signal: AbortSignal | undefined): Promise<Listing> {
     const rows = await this.#call('read', 'list', [...range, limit === undefined ? null : BigInt(limit)], signal);
-    const entries = rows.filter((row) => row['key'] !== null).map(entryOf); // an empty result is one row with a null key
+    // An empty result is one row with a null key.
+    const entries = rows.filter((row) => row['key'] !== null).map(entryOf);
     return { entries, revision: this.#tables.recordRevision(rows[0]!['store_revision']) };
   }
 

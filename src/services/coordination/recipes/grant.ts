@@ -151,7 +151,8 @@ export class LockTicket implements Grant {
     }
     if (this.#release !== null) return this.#release.done;
     const wasLost = session.signal.aborted;
-    // The loss of a session is reported after its signal aborts, so a release in between must neither hide it nor silence the signal.
+    // The loss of a session is reported after its signal aborts, so a release in between must neither hide it nor
+    // silence the signal.
     if (!wasLost) {
       heldKeysOf(session)?.delete(this.#owner);
       this.#unlink?.();
@@ -186,7 +187,8 @@ export async function deleteTicket(
   };
   // `delete` gets no signal, which would keep it from being batched with other requests.
   const deletion = retryCall(store, signal, () => unlessAborted(store.delete(key, options), signal), mayRetry);
-  await holdProcessUntil(store.clock, deletion).catch(() => {}); // the key belongs to another process, or ends with its session
+  // The key belongs to another process, or ends with its session.
+  await holdProcessUntil(store.clock, deletion).catch(() => {});
 }
 
 /** Like {@link runWithGrant}, under the store's supervisor if it has one. */

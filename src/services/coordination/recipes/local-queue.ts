@@ -5,7 +5,9 @@ import { deferred, recordLastError, unlessAborted } from '../../../base/waiting/
 /** How many calls of a process may wait for one lock. */
 export const MAX_WAITERS = 100_000;
 
-/** How many readers of a process may wait at the engine together. One at a time would make reading as slow as writing. */
+/**
+ * How many readers of a process may wait at the engine together. One at a time would make reading as slow as writing.
+ */
 const MAX_SHARED = 16;
 
 interface Waiter {

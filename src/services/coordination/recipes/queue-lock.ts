@@ -23,7 +23,8 @@ export interface QueueLockOptions extends TicketKind {
 
 /**
  * A lock with a queue of waiters. A waiter holds the lock when no conflicting waiter is ahead of it. Each waiter
- * watches a single key, so a release wakes one process. Up to 100,000 calls of one process can wait; processes take turns.
+ * watches a single key, so a release wakes one process. Up to 100,000 calls of one process can wait; processes take
+ * turns.
  *
  * @hideconstructor
  */
@@ -99,7 +100,8 @@ export class QueueLock {
         cancel();
       }
     }
-    if (first !== null) await readTicketRevision(store, ticket.key, signal); // the engine may have ended the session meanwhile
+    // The engine may have ended the session meanwhile.
+    if (first !== null) await readTicketRevision(store, ticket.key, signal);
     ticket.requireHeld();
     return ticket;
   }

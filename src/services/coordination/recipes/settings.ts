@@ -44,8 +44,8 @@ export interface SettingsOptions<Value> extends ReportOptions {
   readonly initial: Value;
   /**
    * Validates settings: returns them if they are valid, and throws otherwise. Runs before settings are stored and when
-   * they are received. You can pass a schema's `parse` function. If it converts values, such as seconds to milliseconds,
-   * `initial` and `set` take the unconverted form.
+   * they are received. You can pass a schema's `parse` function. If it converts values, such as seconds to
+   * milliseconds, `initial` and `set` take the unconverted form.
    *
    * @defaultValue none: any value is accepted
    */
@@ -181,7 +181,10 @@ export class Settings<Value> {
     return { ...(await holdProcessUntil(this.#store.clock, this.#set(stored, options, { signal }))), value: checked };
   }
 
-  /** Readers call `check` too. So its result is stored only if it is plain data that a second call leaves unchanged, and otherwise its input. */
+  /**
+   * Readers call `check` too. So its result is stored only if it is plain data that a second call leaves unchanged, and
+   * otherwise its input.
+   */
   #toStore(input: string | undefined, checked: Value): Value {
     const output = tryOrUndefined(() => JSON.stringify(checked));
     if (input === undefined || input === output) return checked;

@@ -38,8 +38,8 @@ export function heldKeysOf(session: Session): Set<HeldKey> | undefined {
 }
 
 /**
- * The session that all recipes with the same TTL share on a store: one renewal keeps all their locks. Opened when it is first needed, and
- * again after it was lost.
+ * The session that all recipes with the same TTL share on a store: one renewal keeps all their locks. Opened when it is
+ * first needed, and again after it was lost.
  */
 export async function sharedSession(store: CoordinationStore, ttlMs: number, signal?: AbortSignal): Promise<Session> {
   checkSignal(signal);

@@ -161,7 +161,8 @@ export class SqlStoreEngine implements StoreEngine {
   }
 
   async get(key: string, signal?: AbortSignal): Promise<Entry | null> {
-    return (await this.#list([key, `${key}\u0001`], 1, signal)).entries[0] ?? null; // keys never contain NUL, so this range is one key
+    // Keys never contain NUL, so this range is one key.
+    return (await this.#list([key, `${key}\u0001`], 1, signal)).entries[0] ?? null;
   }
 
   sessionKeys(): Promise<readonly string[]> {

@@ -35,7 +35,8 @@ export class Connection {
   #connectError: Error | undefined;
 
   constructor({ library, servers, user, tls, ttlMs, isOwner, report }: ConnectionOptions) {
-    const client = library.createClient(servers, { sessionTimeout: ttlMs, spinDelay: 200 }); // the package adds jitter to this delay
+    // The package adds jitter to this delay.
+    const client = library.createClient(servers, { sessionTimeout: ttlMs, spinDelay: 200 });
     this.#client = client;
     this.#library = library;
     this.#isOwner = isOwner;

@@ -165,7 +165,8 @@ export class ZooKeeperEngine implements StoreEngine {
     const renewals = new Renewals(connection.ttlMs, openedAt);
     const renew = async (signal: AbortSignal): Promise<boolean> => {
       const sentAt = clock.now();
-      const now = await new Nodes(connection, signal).write(this.#paths.now, EMPTY, -1); // must be a write: a partitioned follower still serves reads
+      // Must be a write: a partitioned follower still serves reads.
+      const now = await new Nodes(connection, signal).write(this.#paths.now, EMPTY, -1);
       if (now?.czxid.equals(czxid) !== true) abandon(new SessionLostError('the root node of the store was deleted'));
       renewals.add({ sentAt, answeredAt: clock.now() });
       return true;

@@ -74,7 +74,8 @@ export class EmbeddedEngine implements Seam.JobEngine {
   add(jobs: readonly Seam.NewJob[], options?: CallOptions): EngineResult<'add'> {
     const add = (): EngineResult<'add'> => this.#call(options, (state) => state.add(jobs));
     if (!this.#wakeFor(jobs)) return add();
-    // The add waits for the worker's claim, so that one commit stores both. Any other call also sends it, to keep the order.
+    // The add waits for the worker's claim, so that one commit stores both. Any other call also sends it, to keep the
+    // order.
     this.#flush();
     return new Promise((resolve) => {
       this.#sendAdd = () => resolve(add());
@@ -348,7 +349,9 @@ function throwAsUnknown(error: unknown): never {
   throw withUnknownOutcome(error);
 }
 
-/** Only `keepsDead: false` permits the eviction of cancelled jobs, since a worker of version 0.3 never sends the field. */
+/**
+ * Only `keepsDead: false` permits the eviction of cancelled jobs, since a worker of version 0.3 never sends the field.
+ */
 function withKeepsDead(claim: Seam.Claim): Seam.Claim {
   return { keepsDead: false, ...claim };
 }

@@ -19,7 +19,9 @@ import { ENTRY_BYTES, jobBytes, type Write } from './write.js';
 /** A result up to this length is stored even when the quota is full. */
 const SMALL_OUTCOME = 1024;
 
-/** Finding the oldest done job reads all queues. To spread that cost, at least one job is removed per this many queues. */
+/**
+ * Finding the oldest done job reads all queues. To spread that cost, at least one job is removed per this many queues.
+ */
 const QUEUES_PER_REMOVAL = 16;
 
 const REMEDY = 'add workers, retry or remove dead jobs, lower keep.done, or raise maxBytes and the heap of the members';
@@ -72,8 +74,8 @@ function uncountedBytes(state: Readable, list: string, count: number, last: numb
 }
 
 /**
- * Evicts done and cancelled jobs until the state is within `maxBytes`, or no larger than before the command. So the work
- * stays in proportion to the command, even if results have filled the state far beyond the limit.
+ * Evicts done and cancelled jobs until the state is within `maxBytes`, or no larger than before the command. So the
+ * work stays in proportion to the command, even if results have filled the state far beyond the limit.
  *
  * @throws QuorateError with code `queue-full` if that is not possible. The removals are undone with the command.
  */

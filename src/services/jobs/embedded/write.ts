@@ -64,7 +64,8 @@ export class Write {
       const { waiting, running, done, dead, delayed, schedules, isPaused } = stats;
       stats.history!.jobs = done + dead;
       stats.history!.finished = stats.finished;
-      oldestCancelled(this.state, queue, stats); // advance `failedUntil` here, because a rejected add rolls its own progress back
+      // Advance `failedUntil` here, because a rejected add rolls its own progress back.
+      oldestCancelled(this.state, queue, stats);
       // Workers may be waiting for a slot under the queue's `concurrency`.
       if (waiting > 0 && running < statsOf(this.state, queue).running) this.wake(queue, 'ready');
       if (waiting + running + done + dead + delayed + schedules > 0 || isPaused) queues.set(queue, stats);

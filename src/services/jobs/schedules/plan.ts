@@ -23,8 +23,8 @@ export interface Redefinition {
  * Decides whether a definition replaces the stored one.
  *
  * @param text - the stored JSON
- * @param previousChecksum - the checksum of the caller's previous definition. If that is the stored one, the caller is not an
- *   outdated replica, and may restore a replaced definition.
+ * @param previousChecksum - the checksum of the caller's previous definition. If that is the stored one, the caller is
+ *   not an outdated replica, and may restore a replaced definition.
  * @throws InvalidOptionError for an expression that never fires, or a new expression or zone that would be misread
  */
 export function redefine(

@@ -153,13 +153,15 @@ export class SlotRuns {
   async #lockAndRun(slot: number): Promise<void> {
     const { signal } = this.#draining;
     const attempt = (): Promise<void> => this.#lockOf(slot).run((grant) => this.#runIfOpen(slot, grant), { signal });
-    await retryForever(backgroundRetryOptions(this.#store, signal), attempt, this.#reportStore).catch(() => {}); // rejects only on close
+    // Rejects only on close.
+    await retryForever(backgroundRetryOptions(this.#store, signal), attempt, this.#reportStore).catch(() => {});
   }
 
   async #runIfOpen(slot: number, grant: Grant): Promise<void> {
     const token = String(grant.token);
     const start = (open: OpenRuns): OpenRuns => {
-      grant.requireHeld(); // checked after the read, so that the revision check fences a former owner even without guards
+      // Checked after the read, so that the revision check fences a former owner even without guards.
+      grant.requireHeld();
       return open[3] === token ? open : [slot, 1, (open[2] ?? 0) + 1, token];
     };
     const guard = this.#store.caps.guards ? { guard: grant } : {};

@@ -99,7 +99,8 @@ async function endJobs(session: Session, queue: string, ended: readonly EndedJob
   const newest = (stage: number) => sql`(${session.first(1, session.selectFinished(raw('moment'), queue, stage))})`;
   const [row] = await session.run`SELECT ${session.now} AS now, ${newest(DONE)} AS done, ${newest(DEAD)} AS dead`;
   const now = Number(row!['now']);
-  let micros = Math.max(now * 1000, Number(row!['done']), Number(row!['dead'])); // keeps the order of jobs that finish in the same millisecond
+  // Keeps the order of jobs that finish in the same millisecond.
+  let micros = Math.max(now * 1000, Number(row!['done']), Number(row!['dead']));
   const changes = ended.flatMap(({ entry: { seq }, state, columns }) =>
     state === 'removed'
       ? []

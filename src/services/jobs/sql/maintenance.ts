@@ -22,7 +22,9 @@ const HAS_OWN_ID = raw(`meta LIKE '%${OWN_ID}%'`);
 const sizesOf = (session: Session, queue: string): Sql =>
   sql`SELECT seq, amount FROM ${session.table('sizes', 'by_order')} WHERE queue = ${queue}`;
 
-/** Finds out in one statement what a sweep has to do. `isOld` is the condition for the jobs to remove, if there are any. */
+/**
+ * Finds out in one statement what a sweep has to do. `isOld` is the condition for the jobs to remove, if there are any.
+ */
 export async function planSweep(
   session: Session,
   queue: string,

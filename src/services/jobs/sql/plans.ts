@@ -6,7 +6,10 @@ import type { Session } from './session.js';
 /** The tables that claims and settlements search. */
 const TABLES = ['jobs', 'notes', 'rates'] as const;
 
-/** The bounds between size classes, in bytes. Above the last one the planner prefers the indexes. Each class costs new plans. */
+/**
+ * The bounds between size classes, in bytes. Above the last one the planner prefers the indexes. Each class costs new
+ * plans.
+ */
 const BOUNDS = raw(`'{${2 ** 17},${2 ** 20}}'::bigint[]`);
 
 /** Passes a number as a parameter that the planner cannot see, so that all values share one statement and one plan. */

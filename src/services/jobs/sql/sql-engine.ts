@@ -80,7 +80,8 @@ export class SqlEngine implements Seam.JobEngine {
       const added = await this.access[isOneStatement ? 'autocommit' : 'transaction'](signal, (session) =>
         this.#adding(jobs)(session).catch((error: unknown) => {
           if (!givesWay || !isLockTimeout(error)) throw error;
-          throw new QuorateError('conflict', 'an open transaction is adding a job with the same id'); // no `cause`, or it would be retried
+          // No `cause`, or it would be retried.
+          throw new QuorateError('conflict', 'an open transaction is adding a job with the same id');
         }),
       );
       if (new Set(jobs.map(({ key }) => key)).size >= MANY_KEYS) {

@@ -69,7 +69,8 @@ function columnsOf(dialect: SqlDialect): Readonly<Record<Table, string>> {
     // A queue's row also serves as its lock.
     queues: `${queue} PRIMARY KEY, paused smallint NOT NULL DEFAULT 0`,
     schedules: `${queue}, name ${name} NOT NULL, body ${text} NOT NULL, PRIMARY KEY (queue, name)`,
-    // Named times: when the bucket of a key or queue is full again, a claim's receipt or a tombstone expires, or a schedule is due.
+    // Named times: when the bucket of a key or queue is full again, a claim's receipt or a tombstone expires, or a
+    // schedule is due.
     rates: `line ${name} NOT NULL PRIMARY KEY, ${queue}, full_at double precision NOT NULL`,
     // Size deltas, whose sum is the number of unfinished jobs. Writers only insert, so they never block each other.
     sizes: `${seq}, ${queue}, amount bigint NOT NULL`,

@@ -72,7 +72,8 @@ export async function allocateSerials(
 export async function advanceSerials(session: Session, floor: number): Promise<void> {
   if (session.dialect === 'postgres') {
     const name = sql`pg_get_serial_sequence('${session.table('notes')}', 'seq') name`;
-    await session.run`SELECT pg_advisory_xact_lock(hashtext(name))::text FROM ${name}`; // or a concurrent lower value could win
+    // Or a concurrent lower value could win.
+    await session.run`SELECT pg_advisory_xact_lock(hashtext(name))::text FROM ${name}`;
     await session.run`SELECT setval(name, ${floor}) FROM ${name} WHERE nextval(name) < ${floor}`;
     return;
   }

@@ -54,7 +54,8 @@ async function probeMariadb(query: Query): Promise<Observation> {
     binlog: '@@global.log_bin',
     applied: '@@global.gtid_current_pos',
     copied: '@@global.gtid_slave_pos',
-    logged: '@@global.gtid_binlog_state', // the last GTID of each server, so it shows where a former primary's writes end
+    // The last GTID of each server, so it shows where a former primary's writes end.
+    logged: '@@global.gtid_binlog_state',
   });
   const isWritable = !isOn(readonly);
   if (isWritable && !isOn(binlog)) throw noGtidsError('it takes writes and has no binary log', 'log_bin');
@@ -100,7 +101,8 @@ function writerOf(uuid: string): string {
 /**
  * Reads a set such as `UUID:1-5:7:tag:1-3,UUID:1-9`. Each tag is a log of its own.
  *
- * @param isOrdered - whether the server commits in order. If not, a gap may be a transaction that is still being applied
+ * @param isOrdered - whether the server commits in order. If not, a gap may be a transaction that is still being
+ *   applied
  */
 function parseGtidSet(text: string, isOrdered: boolean): LogMark[] {
   const marks = new Map<string, LogMark>();

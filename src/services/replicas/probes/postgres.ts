@@ -10,7 +10,8 @@ const COLUMNS = {
   standby: 'standby::text',
   cluster: '(pg_control_system()).system_identifier::text',
   time: "floor(date_part('epoch', statement_timestamp()) * 1000)::bigint::text",
-  // The control file learns of a new timeline only at a checkpoint. The WAL receiver knows it at once, but hides it from ordinary users.
+  // The control file learns of a new timeline only at a checkpoint. The WAL receiver knows it at once, but hides it
+  // from ordinary users.
   timeline: `CASE WHEN standby
     THEN greatest((pg_control_checkpoint()).timeline_id, (pg_control_recovery()).min_recovery_end_timeline,
       (SELECT received_tli FROM pg_stat_wal_receiver))
@@ -72,8 +73,8 @@ function endOfLastRecord({ inserted, page, segment }: Answer): number {
 }
 
 /**
- * WAL that no commit follows, such as that of an open transaction, can stay in the memory of a quiet primary for many seconds. All
- * standbys would seem to lag. An empty transaction with an id makes the server send it.
+ * WAL that no commit follows, such as that of an open transaction, can stay in the memory of a quiet primary for many
+ * seconds. All standbys would seem to lag. An empty transaction with an id makes the server send it.
  */
 function flusher(): (query: Query, inserted: number, flushed: number, timeMs: number) => Promise<void> {
   let awaited = { index: 0, dueMs: Infinity };
@@ -102,7 +103,8 @@ async function earlierTimelines(
   let ends = timeline === 1 ? [] : timelines.get(`${log}/${timeline}`);
   if (ends !== undefined) return ends;
   ends = await readHistoryFile(query, log, timeline);
-  // The replay position stays where the server was promoted. After a restart it has received nothing, and that position means something else.
+  // The replay position stays where the server was promoted. After a restart it has received nothing, and that position
+  // means something else.
   if (ends === undefined && received !== '' && highestSeen === timeline - 1) {
     const before = timelines.get(`${log}/${timeline - 1}`) ?? [];
     const fork = parseLsn(replayed);

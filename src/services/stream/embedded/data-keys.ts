@@ -1,7 +1,9 @@
 import { QuorateError } from '../../../base/core/errors.js';
 import type { Journal, JournalRecord } from '../../../base/core/journal.js';
 
-/** The nonces for the records of one command. The leader reserves them, so that all members write the same ciphertext. */
+/**
+ * The nonces for the records of one command. The leader reserves them, so that all members write the same ciphertext.
+ */
 export interface Nonces {
   /** The id of the data key, and the leader's salt. */
   readonly head: Uint8Array;

@@ -101,7 +101,8 @@ export class Disk {
   remove(name: string): Promise<void> {
     this.#flush([name]);
     this.#unsynced.delete(name);
-    return this.#syncs.then(() => this.#enqueueWrite(() => this.#files.remove(name))); // a running sync may use the file
+    // A running sync may use the file.
+    return this.#syncs.then(() => this.#enqueueWrite(() => this.#files.remove(name)));
   }
 
   /** Includes a file in the next sync, because an earlier process may have left its data in the OS page cache. */
@@ -182,7 +183,8 @@ export class Disk {
       if (tail === undefined) continue;
       this.#tails.delete(name);
       this.#bufferedBytes -= tail.length;
-      this.write(name, tail.position, tail.frame.bytes.subarray(0, tail.length)).catch(() => {}); // later calls throw it
+      // Later calls throw it.
+      this.write(name, tail.position, tail.frame.bytes.subarray(0, tail.length)).catch(() => {});
     }
   }
 

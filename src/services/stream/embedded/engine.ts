@@ -202,7 +202,8 @@ export class EmbeddedEngine implements Seam.StreamEngine {
     };
     const mayRetry = (error: unknown): boolean => {
       const isRetryable = isWorthRepeating(error);
-      mayHaveHappened ||= isRetryable && WRITE_REQUESTS.includes(request.$stream); // an attempt may have reached a former leader
+      // An attempt may have reached a former leader.
+      mayHaveHappened ||= isRetryable && WRITE_REQUESTS.includes(request.$stream);
       return isRetryable && clock.now() < deadline;
     };
     try {

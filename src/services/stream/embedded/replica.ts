@@ -44,7 +44,10 @@ export const GROUP = 'streams';
 
 /** Limits of the members that host streams. The leader's limits apply, so give all members the same values. */
 export interface StreamsLimits {
-  /** How many keys all versioned streams may have together, up to 2^26. A key takes 50 to 100 bytes of memory. @defaultValue 1,000,000 */
+  /**
+   * How many keys all versioned streams may have together, up to 2^26. A key takes 50 to 100 bytes of
+   * memory. @defaultValue 1,000,000
+   */
   readonly maxKeys?: number;
   /**
    * The size at which a new file of records begins, in bytes. Retention frees disk space only by deleting whole files.

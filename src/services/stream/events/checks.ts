@@ -32,7 +32,11 @@ function trySerialize(state: unknown): string | undefined {
   return tryOrUndefined(() => serializeState(state));
 }
 
-/** Checks what `evolve` returned. A `switch` without a case for an event returns `undefined`. @throws InvalidOptionError */
+/**
+ * Checks what `evolve` returned. A `switch` without a case for an event returns `undefined`.
+ *
+ * @throws InvalidOptionError
+ */
 export function checkEvolved<State>(state: State): State {
   if (state !== undefined && !(state instanceof Promise) && !isGenerator(state)) return state;
   if (state instanceof Promise) state.catch(() => null); // the caller gets the error below

@@ -177,7 +177,8 @@ export class MemoryProjection<State> implements AsyncDisposable {
       signal.throwIfAborted();
       const offsets = await log.link.call(signal, (signal) => log.offsetsOf(opened.info, target, signal));
       const isBehind = ([partition, offset]: [number, number]): boolean => this.#offsets.get(partition)! < offset;
-      for (const [partition] of [...offsets].filter(isBehind)) opened.tail.appended(partition); // sooner than the next poll
+      // Sooner than the next poll.
+      for (const [partition] of [...offsets].filter(isBehind)) opened.tail.appended(partition);
       while ([...offsets].some(isBehind)) await unlessAborted(this.#pageApplied.promise, signal);
       return this.state;
     };

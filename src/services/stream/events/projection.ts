@@ -327,7 +327,8 @@ export class Projection<Written = unknown, Event = Written> {
     const intact: number[] = [];
     for (const version of usableVersionsOf(before))
       if (!(await hasRolledBack(this.#groupRefOf(version), signal, this.#log.link.timeoutMs))) intact.push(version);
-    const marks = await this.#marks(signal); // a claim may have marked a version as behind and corrected its offsets meanwhile
+    // A claim may have marked a version as behind and corrected its offsets meanwhile.
+    const marks = await this.#marks(signal);
     return { ...marks, ready: new Set(intact.filter((version) => marks.ready.has(version))) };
   }
 

@@ -226,7 +226,9 @@ export class Snapshots {
     return this.take(packed, parseState(packed.state));
   }
 
-  /** A checksum of the initial state's field names. It differs for most other aggregates, and after a field was added. */
+  /**
+   * A checksum of the initial state's field names. It differs for most other aggregates, and after a field was added.
+   */
   #fieldsChecksum(): number {
     return checksumOf(
       Object.keys(this.#initial() ?? {})

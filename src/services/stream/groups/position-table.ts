@@ -16,7 +16,9 @@ import type { Fingerprint } from '../truncation-check.js';
 import type { CommitMetadata } from './offset-committer.js';
 import { newSeekOf, resume, type ResumePoint, type EnginePosition } from './resume.js';
 
-/** The column `owner` has the owner, padded to this width, and then the fingerprint of the last record (decision 35). */
+/**
+ * The column `owner` has the owner, padded to this width, and then the fingerprint of the last record (decision 35).
+ */
 const OWNER_WIDTH = 64;
 const OWNED = `name = $1 AND substr(owner, 1, ${OWNER_WIDTH}) = $2`;
 const LAST = `substr(owner, ${OWNER_WIDTH + 1})`;

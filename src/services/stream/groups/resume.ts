@@ -42,7 +42,8 @@ export function resume(
     skips.push([at < seek.offset ? Math.max(offset, at) : offset, seek.offset]);
     offset = Math.min(offset, seek.offset);
   }
-  if (!position.isCopy) offset = Math.max(offset, position.offset ?? 0); // consumers without a database have got this far
+  // Consumers without a database have got this far.
+  if (!position.isCopy) offset = Math.max(offset, position.offset ?? 0);
   for (const range of skips) if (isInRange(range, offset)) offset = range[1];
   return { offset, skips: skips.filter(([from, to]) => from < to).slice(-MAX_SKIPS) };
 }

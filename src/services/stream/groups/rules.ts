@@ -49,7 +49,10 @@ export interface FailedRecord {
 
 /** Options of `consume`. */
 export interface ConsumeOptions extends LogOptions {
-  /** Where a new group starts. A group that has a position continues from there, and `'end'` skips nothing in a partition that was added later. @defaultValue `'start'` */
+  /**
+   * Where a new group starts. A group that has a position continues from there, and `'end'` skips nothing in a
+   * partition that was added later. @defaultValue `'start'`
+   */
   readonly from?: From;
   /**
    * How many keys this process handles at once. Keys take turns; with 1, records run in the order of their offsets,
@@ -141,7 +144,8 @@ export const namedSchemas = /* @__PURE__ */ new WeakMap<
 /** @throws InvalidOptionError */
 export function createPositionTable(options: GroupOptions & LogOptions, engine?: object): PositionTable | undefined {
   const { table = 'quorate_stream_positions' } = options;
-  const hasDatabase = 'database' in options || 'table' in options; // `database: undefined` must not silently disable exactly-once
+  // `database: undefined` must not silently disable exactly-once.
+  const hasDatabase = 'database' in options || 'table' in options;
   const app = engine && namedSchemas.get(engine);
   const qualifier = app?.database === options.database && !table.includes('.') ? app?.qualifier : undefined;
   return hasDatabase ? new PositionTable(options.database!, table, options, qualifier) : undefined;

@@ -279,7 +279,10 @@ function untilAborted(signal: AbortSignal): Promise<void> {
   return promise;
 }
 
-/** The position of a partition, as its owner writes it. Each write compares the revision, so that engines without guards are fenced too. */
+/**
+ * The position of a partition, as its owner writes it. Each write compares the revision, so that engines without guards
+ * are fenced too.
+ */
 class StoredPosition {
   readonly seek: Assignment['seek'];
   readonly #store: CoordinationStore;
@@ -301,7 +304,8 @@ class StoredPosition {
       const passed = (this.seek?.id ?? null) === progress?.seek ? progress.passed : undefined;
       if (offset !== null || start === undefined)
         return { offset, isCopy: progress?.isCopy ?? false, passed, note: progress?.note };
-      return { offset: start, isCopy: true }; // no earlier record was handled, so a position in a database takes precedence
+      // No earlier record was handled, so a position in a database takes precedence.
+      return { offset: start, isCopy: true };
     });
   }
 
@@ -320,7 +324,8 @@ class StoredPosition {
       );
       this.#cached = undefined;
       const written = await unlessRefused('conflict', callStore(store, shard.signal, put));
-      if (written === null) continue; // a conflict with the previous owner, or with our own attempt whose response was lost
+      // A conflict with the previous owner, or with our own attempt whose response was lost.
+      if (written === null) continue;
       this.#cached = { progress: next, revision: written };
       return committed;
     }

@@ -13,7 +13,9 @@ import { Fetcher } from './fetcher.js';
 export const EARLIEST = -2;
 export const LATEST = -1;
 
-/** Sends requests to the leader of one partition, whatever the state of the others. All readers share its connections. */
+/**
+ * Sends requests to the leader of one partition, whatever the state of the others. All readers share its connections.
+ */
 export class Leaders {
   readonly #cluster: Cluster;
   readonly #clock: Clock;

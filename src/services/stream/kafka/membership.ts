@@ -183,7 +183,8 @@ export class Membership implements PartitionOwner {
       this.updateWork();
     });
     session.on('heartbeat', () => renew(answeredAt));
-    // The client joins again without waiting. A run whose partition stays can finish, and commits under the new generation.
+    // The client joins again without waiting. A run whose partition stays can finish, and commits under the new
+    // generation.
     session.on('rebalancing', () => {
       this.isRebalancing = true;
       this.updateWork();

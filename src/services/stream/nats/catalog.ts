@@ -142,7 +142,8 @@ export class Catalog {
   }
 
   async #warnOfDeleted(partition: Partition, signal: Signal): Promise<void> {
-    const sequence = await findDeleted(partition, signal).catch(() => undefined); // the stream is usable without this check
+    // The stream is usable without this check.
+    const sequence = await findDeleted(partition, signal).catch(() => undefined);
     if (sequence === undefined) return;
     const problem = `message ${sequence} of ${partition.name} was deleted, so its key may have gone back to an earlier version`;
     this.#options.warn(`${problem}; restore the stream, and remove records only with erase`, 'state-damaged');

@@ -39,7 +39,8 @@ export interface NatsStreamsOptions
  * NATS acknowledges an append before it is on disk. In a cluster, pass `replicas: 3`.
  *
  * @throws InvalidOptionError
- * @throws QuorateError with code `unavailable`, `timeout`, `unauthorized`, `wrong-server`, `not-supported` or `missing-package`
+ * @throws QuorateError with code `unavailable`, `timeout`, `unauthorized`, `wrong-server`, `not-supported` or
+ *   `missing-package`
  */
 export async function connectNatsStreams(options: NatsStreamsOptions): Promise<Streams> {
   const { servers, prefix = 'quorate', replicas = 1 } = checkOptions('options', options);

@@ -113,7 +113,8 @@ export async function eraseKey(partition: Partition, key: string, signal: Signal
     await partition
       .run(signal, 'unknown', ({ manager }) => manager.streams.deleteMessage(partition.name, sequence, true))
       .catch(async (error: unknown) => {
-        if ((await partition.get(signal, { seq: sequence })) !== null) throw error; // otherwise another process deleted it first
+        // Otherwise another process deleted it first.
+        if ((await partition.get(signal, { seq: sequence })) !== null) throw error;
       });
     from = sequence + 1;
   }

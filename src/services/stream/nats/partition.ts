@@ -119,7 +119,8 @@ export class Partition {
       headers.append(...this.#guard);
       try {
         const { seq: sequence, duplicate } = await client.publish(draft.subject, draft.payload, { headers });
-        if (sequence === 0) throw staleResponseError(); // a newer server's reply to a duplicate whose original is not stored yet
+        // A newer server's reply to a duplicate whose original is not stored yet.
+        if (sequence === 0) throw staleResponseError();
         this.#latest = Math.max(this.#latest, sequence);
         return { sequence, isNew: !duplicate };
       } catch (error) {

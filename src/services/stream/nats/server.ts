@@ -107,7 +107,8 @@ export class Server {
       callback(error, message) {
         if (error !== null) return reject(error);
         const tokens = message.reply?.split('.') ?? [];
-        const [sequence, number, nanos] = tokens.slice(tokens.length === 9 ? 5 : 7); // newer servers add domain and account
+        // Newer servers add domain and account.
+        const [sequence, number, nanos] = tokens.slice(tokens.length === 9 ? 5 : 7);
         if (Number(number) !== messages.length + 1) return resolve(); // a status message, or a message was lost
         const { subject, headers, data: payload } = message;
         const time = Number(nanos!.slice(0, -6));

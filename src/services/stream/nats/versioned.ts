@@ -102,7 +102,8 @@ export class VersionedAppends {
     const { stream } = this.#partition;
     const { expected, batches, isAdmitted } = append;
     const erased = (isAdmitted ? [{ key }] : batches).find((batch) => this.#keys.get(batch.key) === null);
-    if (erased !== undefined && isAdmitted && batches.length > 1) throw keyErased(stream, key); // other keys may already be written
+    // Other keys may already be written.
+    if (erased !== undefined && isAdmitted && batches.length > 1) throw keyErased(stream, key);
     if (erased !== undefined) return keyErased(stream, erased.key);
     const { version } = this.#keys.get(key)!;
     if (fresh.length > 0 && (expected ?? version) !== version) return versionConflict(stream, key, expected!, version);

@@ -104,7 +104,8 @@ export class SqlStreamEngine implements Seam.StreamEngine {
         () => null,
       );
       await waitAtMost({ clock: access.database.clock, signal, timeoutMs: SECOND_CONNECTION_MS }, outside);
-      return created ?? catalog.open(session, { ...definition, id: `${definition.id.slice(-63)}_` }); // a distinct id shows which insert won
+      // A distinct id shows which insert won.
+      return created ?? catalog.open(session, { ...definition, id: `${definition.id.slice(-63)}_` });
     });
   }
 

@@ -14,8 +14,8 @@ import { SqlStreamEngine } from './sql-engine.js';
 /** Options of {@link sqlStreams}. */
 export interface SqlStreamsOptions extends StreamsOptions {
   /**
-   * What `postgresDatabase`, `mysqlDatabase` or `sqliteDatabase` returns. Its pool stays open when the streams are closed.
-   * Unless it is a pool of `pg` or `mysql2`, handlers must leave a connection free for renewals.
+   * What `postgresDatabase`, `mysqlDatabase` or `sqliteDatabase` returns. Its pool stays open when the streams are
+   * closed. Unless it is a pool of `pg` or `mysql2`, handlers must leave a connection free for renewals.
    */
   readonly database: Database;
   /**

@@ -11,7 +11,10 @@ type Table = 'streams' | 'partitions' | 'versions' | 'pending' | 'records';
 /** Accesses the stream tables through one connection. */
 export type Session = SqlSession<Table>;
 
-/** No two indexes of a table begin with the same column, so a planner cannot take the wrong one, whatever its statistics say. */
+/**
+ * No two indexes of a table begin with the same column, so a planner cannot take the wrong one, whatever its statistics
+ * say.
+ */
 function shapesOf(dialect: SqlDialect): Readonly<Record<Table, TableShape>> {
   const { name, text } = exactTypes(dialect);
   const record = `appended_at bigint NOT NULL, version bigint, bytes integer NOT NULL, part ${name} NOT NULL, id ${name} NOT NULL,

@@ -142,7 +142,10 @@ export interface Dialect {
   /** Renamed tables that used to have this table's name and still carry its triggers. */
   predecessors(query: Query, name: TableName): Promise<readonly TableName[]>;
 
-  /** Runs an installation, one at a time for each table. It waits only briefly for locks, since other writers queue behind it. */
+  /**
+   * Runs an installation, one at a time for each table. It waits only briefly for locks, since other writers queue
+   * behind it.
+   */
   migrate<Result>(
     database: Database,
     name: TableName,

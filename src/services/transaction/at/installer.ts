@@ -71,7 +71,9 @@ export class Installer {
     }
   }
 
-  /** Installs a table from scratch, for a user of MariaDB or MySQL who may create and drop tables, but not alter them. */
+  /**
+   * Installs a table from scratch, for a user of MariaDB or MySQL who may create and drop tables, but not alter them.
+   */
   async #replace(name: TableName): Promise<void> {
     // These no-op statements detect missing privileges before the triggers are dropped.
     const probes = [

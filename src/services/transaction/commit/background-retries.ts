@@ -45,7 +45,8 @@ export class BackgroundRetries {
       }
     };
     const report = (error: unknown): void => onFailure(error as Error, ++attempts);
-    await retryForever({ ...BACK_OFF, clock: this.#clock, signal }, attempt, report).catch(() => {}); // rejects only on close
+    // Rejects only on close.
+    await retryForever({ ...BACK_OFF, clock: this.#clock, signal }, attempt, report).catch(() => {});
   }
 
   /** Stops all retries. A call in flight runs to completion, but its result is ignored. */

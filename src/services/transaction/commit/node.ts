@@ -54,8 +54,8 @@ export interface CommitNodeStatus extends Omit<NodeStatus, 'admitted'>, CommitSt
 }
 
 /**
- * One node of a group that commits transactions atomically: all participants of a transaction commit it, or all abort it. Each
- * node may coordinate, take part with its {@link Participant}, or both. Made by {@link CommitNode.open}.
+ * One node of a group that commits transactions atomically: all participants of a transaction commit it, or all abort
+ * it. Each node may coordinate, take part with its {@link Participant}, or both. Made by {@link CommitNode.open}.
  *
  * Use it for changes to several databases or services that support a prepare phase. If one of them does not, use a
  * saga. If all data is in one database, use that database's transactions.

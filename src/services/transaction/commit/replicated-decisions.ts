@@ -105,8 +105,8 @@ function* encodeRecords(records: readonly DecisionRecord[], finishedCount: numbe
  * Keeps decisions on a replicated log, such as a `RaftNode`. They are available while a majority of the members is up,
  * and any member can take over the transactions of another.
  *
- * @param log - a member of the log, whose state machine is `table`. It must forward proposals to the leader (`forwardProposals`): otherwise only the
- *   leader decides
+ * @param log - a member of the log, whose state machine is `table`. It must forward proposals to the leader
+ *   (`forwardProposals`): otherwise only the leader decides
  */
 export function replicatedDecisions(log: ReplicatedLog<DecisionAnswer>, table: DecisionTable): DecisionLog {
   const propose = (command: Command): Promise<DecisionAnswer> => log.propose(codec.encode(command));

@@ -278,8 +278,9 @@ export class Coordinator implements AsyncDisposable {
    *
    * @param value - plain data, of at most a million bytes of JSON
    * @returns `true` if the event is stored. `false` if the transaction has ended or was aborted. Without an `id`, also
-   * `false` if a timeout or another value came first, and the transaction does not wait for this name again.
-   * @throws QuorateError with code `unknown-transaction`, `too-large`, `not-encodable`, or `overloaded` at 1000 unread events
+   *   `false` if a timeout or another value came first, and the transaction does not wait for this name again.
+   * @throws QuorateError with code `unknown-transaction`, `too-large`, `not-encodable`, or `overloaded` at 1000 unread
+   *   events
    * @throws ClosedError; InvalidOptionError; what the store throws
    */
   async send(id: string, name: string, value?: unknown, options: SendEventOptions = {}): Promise<boolean> {

@@ -427,7 +427,8 @@ export class Execution {
 
   #stopFor(error: unknown): void {
     if (error instanceof ClaimLostError) return this.interrupt({ type: 'lost' });
-    if (!(error instanceof NotCommittedError)) return this.interrupt({ type: 'threw', error }); // thrown by a vote or by `isFinal`
+    // Thrown by a vote or by `isFinal`.
+    if (!(error instanceof NotCommittedError)) return this.interrupt({ type: 'threw', error });
     // The function may have received a result that was rolled back, so restart it from the stored history.
     const problem = `a step did not commit: ${fullReasonOf(error)}`;
     this.interrupt({ type: 'pause', attempts: this.#ledger.attempts + 1, problem });

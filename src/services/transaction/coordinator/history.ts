@@ -95,8 +95,8 @@ export class History {
   /** How many claims in a row ended without progress and without a pause, for example because of a crash. */
   readonly lostClaims: number;
   /**
-   * Whether so many claims in a row made no progress that further ones store no {@link PauseRecord}. Each of those counts as one
-   * attempt without an answer.
+   * Whether so many claims in a row made no progress that further ones store no {@link PauseRecord}. Each of those
+   * counts as one attempt without an answer.
    */
   readonly isStalled: boolean;
   readonly #token: number;

@@ -23,7 +23,8 @@ export class SagaLeaseRenewer {
   }
 
   /**
-   * Runs one poll of the store. Leases are renewed before it and during it, since a busy store may take longer than a lease.
+   * Runs one poll of the store. Leases are renewed before it and during it, since a busy store may take longer than a
+   * lease.
    *
    * @param onError - gets the errors of renewals during the poll
    */
@@ -49,7 +50,8 @@ export class SagaLeaseRenewer {
 
   async #checkEventsIfDue(): Promise<void> {
     const { store, clock, pollMs } = this.#settings;
-    if (clock.now() - this.#checkedAt < pollMs / 2) return; // throttled, because polls run back to back during a backlog
+    // Throttled, because polls run back to back during a backlog.
+    if (clock.now() - this.#checkedAt < pollMs / 2) return;
     this.#checkedAt = clock.now();
     const waits = [...this.#runs].flatMap(
       ([

@@ -191,7 +191,8 @@ export class Ledger {
     if (this.#refusedRecords === null) return;
     const records = [...this.#refusedRecords, ...this.#records, ...pause].filter(({ name }) => !name.startsWith(BEGIN));
     const steps = [...new Map(records.map((record) => [record.name, record])).values()];
-    await this.#settings.store.update(this.id, this.token, { steps }).catch(() => {}); // on failure, compensation proceeds as after a crash
+    // On failure, compensation proceeds as after a crash.
+    await this.#settings.store.update(this.id, this.token, { steps }).catch(() => {});
   }
 
   #enqueue(change: TransactionChange, send?: Send): Promise<void> {

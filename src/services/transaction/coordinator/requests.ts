@@ -30,7 +30,8 @@ export async function enqueue(
   const existing = await store.create({ ...transaction, dueInMs: leaseMs });
   if (existing !== null) return existing;
   const steps = [{ name: `${PAUSE}1`, value: JSON.stringify({ attempts: 0, steps: [] } satisfies PauseRecord) }];
-  await store.update(transaction.id, 1, { steps, dueInMs: 0 }).catch(() => {}); // on failure, the transaction starts when the lease expires
+  // On failure, the transaction starts when the lease expires.
+  await store.update(transaction.id, 1, { steps, dueInMs: 0 }).catch(() => {});
   return null;
 }
 

@@ -37,9 +37,9 @@ export interface StepOptions {
    */
   readonly maxAttempts?: number;
   /**
-   * How long the step may take with all its attempts, in milliseconds, including restarts. Then its signal aborts, and it
-   * rejects with a `TimeoutError`. If it may have had an effect, it is compensated before the saga next waits, ends or
-   * repeats a step of this name; other steps may run first. If it ignores the signal and succeeds later, the process
+   * How long the step may take with all its attempts, in milliseconds, including restarts. Then its signal aborts, and
+   * it rejects with a `TimeoutError`. If it may have had an effect, it is compensated before the saga next waits, ends
+   * or repeats a step of this name; other steps may run first. If it ignores the signal and succeeds later, the process
    * that timed it out calls its `undo` again, or reports it if the step has been repeated.
    *
    * @defaultValue no limit
@@ -124,8 +124,8 @@ export interface VersionedStep<Input = unknown> extends SagaStep {
 /** Options of `Coordinator.send`. */
 export interface SendEventOptions {
   /**
-   * Identifies the event, in at most 128 characters, such as the id of a webhook. An event with a new id is queued until
-   * the saga waits for it, and one with a known id is ignored.
+   * Identifies the event, in at most 128 characters, such as the id of a webhook. An event with a new id is queued
+   * until the saga waits for it, and one with a known id is ignored.
    *
    * @defaultValue none: the value identifies the event, and further events with the same name are accepted only while
    *   the saga is waiting for one
@@ -185,9 +185,9 @@ export interface SagaErrorKeys {
 /** Options of {@link saga} for deploying a changed function. */
 export interface SagaVersionOptions {
   /**
-   * The version of the function, from 1 to 1000. Raise it when you add, remove or rename a step or a wait, and branch on
-   * `step.version`. A transaction stores the version that started it, and only processes with that version or a higher
-   * one run it. Operators see version 2 of `order` under the name `order~v2`.
+   * The version of the function, from 1 to 1000. Raise it when you add, remove or rename a step or a wait, and branch
+   * on `step.version`. A transaction stores the version that started it, and only processes with that version or a
+   * higher one run it. Operators see version 2 of `order` under the name `order~v2`.
    *
    * @defaultValue 1
    */

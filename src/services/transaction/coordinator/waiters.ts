@@ -9,7 +9,9 @@ interface Waiter {
   readonly reject: (error: unknown) => void;
 }
 
-/** Calls that wait for the end of transactions, wherever these run. Unlike `WaitingCalls`, it delivers results by id. */
+/**
+ * Calls that wait for the end of transactions, wherever these run. Unlike `WaitingCalls`, it delivers results by id.
+ */
 export class Waiters {
   readonly #limit: number;
   readonly #waiters = new Map<string, Set<Waiter>>();

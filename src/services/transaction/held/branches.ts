@@ -11,7 +11,10 @@ import { endBranch, nameOf, runFenced, type BranchNames } from '../finish.js';
 import { HeldSlots } from './slots.js';
 import { HeldTransaction } from './transaction.js';
 
-/** Options of {@link HeldBranches}. `onError` is called when a branch is rolled back before the coordinator has decided, and when its commit or rollback fails. */
+/**
+ * Options of {@link HeldBranches}. `onError` is called when a branch is rolled back before the coordinator has decided,
+ * and when its commit or rollback fails.
+ */
 export interface HeldOptions extends ReportOptions {
   /** Where the coordinator keeps its decisions. */
   readonly store: DecisionStore;
@@ -23,7 +26,8 @@ export interface HeldOptions extends ReportOptions {
    */
   readonly askAfterMs?: number;
   /**
-   * How long a branch waits for a decision before it rolls back, in milliseconds. A branch that has voted keeps waiting.
+   * How long a branch waits for a decision before it rolls back, in milliseconds. A branch that has voted keeps
+   * waiting.
    *
    * @defaultValue 60,000, or `askAfterMs` if that is more
    */
@@ -53,8 +57,8 @@ export interface HeldOptions extends ReportOptions {
  * The branches of a saga vote before its decision or pivot, and the saga aborts if one of them is lost by then.
  *
  * **They do not guarantee atomicity.** A transaction that is open is lost when its connection, its process or the
- * database ends. If that happens between its vote and its COMMIT, other branches may be committed, and `confirm` of this
- * one throws `branch-lost`. Use `XaBranches` where that must not happen.
+ * database ends. If that happens between its vote and its COMMIT, other branches may be committed, and `confirm` of
+ * this one throws `branch-lost`. Use `XaBranches` where that must not happen.
  */
 export class HeldBranches {
   readonly #fence: BranchFence;
@@ -106,12 +110,13 @@ export class HeldBranches {
   }
 
   /**
-   * Makes a branch whose work is done by statements in this database. Its `run`, `confirm` and `cancel` must be called in the same process.
+   * Makes a branch whose work is done by statements in this database. Its `run`, `confirm` and `cancel` must be called
+   * in the same process.
    *
    * Pass the branch itself to `step`: it does not vote if you wrap it in a custom `confirm` function.
    *
-   * `run` throws `overloaded` when it gets none of the `maxOpen` slots, `branch-ended` if it is called after
-   * `cancel`, and `lock-timeout` if it waits longer than `lockTimeoutMs` for a lock, or is in a deadlock over slots.
+   * `run` throws `overloaded` when it gets none of the `maxOpen` slots, `branch-ended` if it is called after `cancel`,
+   * and `lock-timeout` if it waits longer than `lockTimeoutMs` for a lock, or is in a deadlock over slots.
    */
   branch<Result>(work: BranchWork<Result>): Required<Branch<Result>> {
     checkFunction('work', work);
@@ -134,7 +139,10 @@ export class HeldBranches {
     },
   };
 
-  /** A branch that is open in another process counts as lost: that process has promised nothing, and may be shutting down. */
+  /**
+   * A branch that is open in another process counts as lost: that process has promised nothing, and may be shutting
+   * down.
+   */
   async #vote(names: BranchNames): Promise<void> {
     const limit = { clock: this.#fence.database.clock, timeoutMs: this.#options.maxHoldMs, what: 'the database' };
     const messageOf = (reason: string): string =>

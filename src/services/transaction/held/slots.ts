@@ -18,7 +18,10 @@ interface Request {
 
 const instances = new WeakMap<Clock, HeldSlots>();
 
-/** Enforces `maxOpen`. It covers all databases, because a transaction holds a slot in one while it waits for a slot in another. */
+/**
+ * Enforces `maxOpen`. It covers all databases, because a transaction holds a slot in one while it waits for a slot in
+ * another.
+ */
 export class HeldSlots {
   readonly #clock: Clock;
   readonly #granted = new Set<Request>();

@@ -227,7 +227,8 @@ export class MessageTable {
     try {
       return { ...toFailing(message), body: this.#bodyOf(message.text) };
     } catch {
-      return { ...toFailing(message), body: message.text }; // invalid JSON in a hand-written row may be the cause of the failure
+      // Invalid JSON in a hand-written row may be the cause of the failure.
+      return { ...toFailing(message), body: message.text };
     }
   }
 

@@ -89,8 +89,8 @@ export function originOf(to: string): string {
 const MAX_RETRY_AFTER_MS = 3_600_000;
 
 /**
- * What subscribers of three tracing channels get. `quorate:outbox`: a message is added to an outbox. `quorate:relay`: one attempt to send it.
- * `quorate:inbox`: `run` of an inbox handles it.
+ * What subscribers of three tracing channels get. `quorate:outbox`: a message is added to an outbox. `quorate:relay`:
+ * one attempt to send it. `quorate:inbox`: `run` of an inbox handles it.
  */
 export interface TracedMessage extends TracedWork {
   readonly id: string;

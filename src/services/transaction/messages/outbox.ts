@@ -37,9 +37,15 @@ export interface OutboxOptions {
 
 /** A message to add to an {@link Outbox}. */
 export interface OutboxMessage<Body = unknown> {
-  /** What the message is about, such as the id of an order: messages with the same key are sent in order. At most 128 characters. */
+  /**
+   * What the message is about, such as the id of an order: messages with the same key are sent in order. At most 128
+   * characters.
+   */
   readonly key: string;
-  /** The content of the message, stored as JSON of at most a million characters. A `Map` or `Set` becomes `{}`, with a warning. */
+  /**
+   * The content of the message, stored as JSON of at most a million characters. A `Map` or `Set` becomes `{}`, with a
+   * warning.
+   */
   readonly body: Body;
   /** The message's id, by which receivers detect duplicates. At most 128 characters. @defaultValue a random id */
   readonly id?: string;
@@ -66,11 +72,11 @@ export type OutboxRelayOptions = RelayOptions &
     /**
      * A name for the destination of the messages: 1 to 80 ASCII characters. Relays with the same name share the
      * messages, even if their send functions differ. A relay that finds another relay with a different name takes no
-     * messages, and reports `relay-conflict`. It takes over when all relays with the other name have ended, so a rolling
-     * deploy can change the target. Stop a relay that was started by mistake before you restart the right ones.
+     * messages, and reports `relay-conflict`. It takes over when all relays with the other name have ended, so a
+     * rolling deploy can change the target. Stop a relay that was started by mistake before you restart the right ones.
      *
-     * A relay without a target shares the messages with any other. The default names no server, so set a target if
-     * two servers of one kind have the same stream or queue.
+     * A relay without a target shares the messages with any other. The default names no server, so set a target if two
+     * servers of one kind have the same stream or queue.
      *
      * @defaultValue the stream of `toStream`, or the queue or exchange of `toRabbitMq`; none for your own function
      */

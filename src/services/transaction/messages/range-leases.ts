@@ -114,7 +114,8 @@ export class RangeLeases {
       (lease, range) => lease.owner === this.#owner && !isAssigned(range) && !isBusy(range),
     );
     const toAcquire = ranges.filter((lease, range) => isAssigned(range) && !this.#isAlive(lease, now));
-    this.#held = this.#held.filter(({ range }) => !toRelease.includes(ranges[range]!)); // before the write, in case its response is lost
+    // Before the write, in case its response is lost.
+    this.#held = this.#held.filter(({ range }) => !toRelease.includes(ranges[range]!));
     await this.#transfer(query, toRelease, '');
     await this.#transfer(query, toAcquire, this.#owner);
     const after = toRelease.length + toAcquire.length === 0 ? ranges : rangesIn(await this.#read(query));

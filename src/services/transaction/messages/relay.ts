@@ -68,8 +68,9 @@ const BATCH_SIZE = 100;
 const TURN_MS = 1000;
 
 /**
- * Sends the messages of a table in the background: those of one key in order, each at least once. Relays of several processes divide the keys
- * among them. Busy keys take turns, and a relay keeps at most 100 messages in memory per active key.
+ * Sends the messages of a table in the background: those of one key in order, each at least once. Relays of several
+ * processes divide the keys among them. Busy keys take turns, and a relay keeps at most 100 messages in memory per
+ * active key.
  *
  * Each poll reads the keys of all failing messages. In PostgreSQL, they must fit into one `jsonb` value (256 MB). In
  * SQLite, a process that freezes while it writes blocks all other writers.
@@ -138,7 +139,10 @@ export class Relay implements AsyncDisposable {
   /** Checks for messages now. Call it when you learn of new messages another way, such as PostgreSQL's LISTEN. */
   readonly wake = (): void => this.#pause.wake();
 
-  /** Resolves when no message is left that this relay could send now. Those that failed, and wait to be sent again, do not count. */
+  /**
+   * Resolves when no message is left that this relay could send now. Those that failed, and wait to be sent again, do
+   * not count.
+   */
   idle(): Promise<void> {
     if (this.#closing.signal.aborted) return this.#end;
     return new Promise((resolve) => {
@@ -289,7 +293,10 @@ export class Relay implements AsyncDisposable {
     }
   }
 
-  /** A stuck send fails at once, so that operators see it. Its key is not read again until the send returns or is abandoned. */
+  /**
+   * A stuck send fails at once, so that operators see it. Its key is not read again until the send returns or is
+   * abandoned.
+   */
   #call(message: StoredMessage, key: string, receiver: string | undefined): Promise<unknown> {
     const attempt = new Attempt();
     const startedAt = this.#clock.now();

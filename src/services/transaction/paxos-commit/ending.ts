@@ -22,7 +22,8 @@ export function learn(pc: PaxosCommit, tx: Transaction, decision: CommitDecision
   tx.attempt = null;
   tx.asked = false;
   if (asked) output(pc, { type: 'decided', transaction, decision });
-  const isOver = work === 'ended' || (work === 'idle' && decision === 'committed'); // an idle participant has already committed
+  // An idle participant has already committed.
+  const isOver = work === 'ended' || (work === 'idle' && decision === 'committed');
   if (isOver || !roles.participants.includes(pc.id)) return finish(pc, tx, null);
   tx.work = 'ending';
   output(pc, { type: 'end', transaction, decision });
@@ -82,7 +83,8 @@ export function answerEnd(pc: PaxosCommit, from: NodeId, message: End): void {
   const { transaction, roles, decision } = message;
   if (decision === 'aborted') rememberAbort(pc, transaction, roles);
   if (pc.state.transactions[transaction] === undefined && !isRelevant(pc, message)) {
-    return sendDurably(pc, from, { type: 'ended', transaction, heuristic: null }); // the `forgotten` record may not be durable yet
+    // The `forgotten` record may not be durable yet.
+    return sendDurably(pc, from, { type: 'ended', transaction, heuristic: null });
   }
   const tx = openTransaction(pc, transaction, roles);
   if (tx === undefined) return;

@@ -38,7 +38,9 @@ export interface Prepare extends WithRoles {
   readonly acceptors: readonly NodeId[];
 }
 
-/** Phase 2a of ballot 0, from a participant to an acceptor. A `no` goes to the leader: it needs no acceptor to abort. */
+/**
+ * Phase 2a of ballot 0, from a participant to an acceptor. A `no` goes to the leader: it needs no acceptor to abort.
+ */
 export interface Voted extends WithRoles {
   readonly type: 'vote';
   readonly vote: Vote;

@@ -64,8 +64,8 @@ const RECORDS: ParsersByType<WithoutOptionalFields<PaxosCommitRecord>> = {
 };
 
 /**
- * Paxos Commit, for the option `protocol` of a `CommitNode`: no transaction waits for a node that has failed, as long as a majority
- * of the acceptors works. That costs one message delay more than two-phase commit, and more messages.
+ * Paxos Commit, for the option `protocol` of a `CommitNode`: no transaction waits for a node that has failed, as long
+ * as a majority of the acceptors works. That costs one message delay more than two-phase commit, and more messages.
  *
  * @throws InvalidOptionError naming the option, the value and what is allowed
  */

@@ -163,7 +163,8 @@ export function replay(state: PaxosCommitState, record: PaxosCommitRecord): void
     tx.vote = record.vote;
     if (tx.work !== 'ended') tx.work = record.vote === 'yes' ? 'prepared' : 'ended';
   } else if (record.type === 'accepted') {
-    if (compareBallots(record.promised, tx.promised) < 0) return; // a checkpoint may be newer than the records that follow it
+    // A checkpoint may be newer than the records that follow it.
+    if (compareBallots(record.promised, tx.promised) < 0) return;
     tx.promised = record.promised;
     tx.accepted = record.accepted;
   } else {

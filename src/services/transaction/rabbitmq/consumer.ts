@@ -115,8 +115,8 @@ export interface RabbitMqConsumer extends AsyncDisposable {
 const CONNECT_MS = 10_000;
 
 /**
- * Handles each message of a queue once, by its id, and acknowledges it after the commit. In one process, messages with the same key are
- * handled in order.
+ * Handles each message of a queue once, by its id, and acknowledges it after the commit. In one process, messages with
+ * the same key are handled in order.
  *
  * @throws InvalidOptionError
  */

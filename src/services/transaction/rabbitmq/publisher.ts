@@ -55,8 +55,8 @@ export interface RabbitMqTarget<Body = unknown> extends AsyncDisposable {
 }
 
 /**
- * Lets an outbox feed RabbitMQ: `outbox.relay(toRabbitMq(connect, { queue }))`. Messages are persistent, and count as sent once a queue has
- * them. It connects with the first message, and again after each failure.
+ * Lets an outbox feed RabbitMQ: `outbox.relay(toRabbitMq(connect, { queue }))`. Messages are persistent, and count as
+ * sent once a queue has them. It connects with the first message, and again after each failure.
  *
  * @throws InvalidOptionError
  */

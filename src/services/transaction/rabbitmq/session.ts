@@ -96,7 +96,8 @@ export class AmqpSession {
       await this.connection.close();
     };
     await waitAtMost({ clock: this.#clock, timeoutMs: CLOSE_MS }, closeGracefully()).catch(() => null);
-    // amqplib has no call that ends a socket whose other side is blocked or silent, and that socket keeps the process alive.
+    // amqplib has no call that ends a socket whose other side is blocked or silent, and that socket keeps the process
+    // alive.
     const { connection } = this.connection as {
       readonly connection?: { readonly stream?: { destroy?(error: Error): void } };
     };

@@ -76,8 +76,8 @@ const untypedQueries = {
 };
 
 /**
- * Transactions as a replicated state: `openMember({ id, members, directory, state: transactionState })` opens a member, and
- * `replicatedTransactions(member.state)` is the store.
+ * Transactions as a replicated state: `openMember({ id, members, directory, state: transactionState })` opens a member,
+ * and `replicatedTransactions(member.state)` is the store.
  */
 export const transactionState = /* @__PURE__ */ defineState(
   collections,

@@ -105,8 +105,8 @@ export interface ClaimOptions {
 export interface TransactionCount {
   readonly name: string;
   /**
-   * The saga's version, if it is 2 or higher; `name` then ends with it, as in `order~v2`. `TransactionOperator` adds this
-   * field; stores do not.
+   * The saga's version, if it is 2 or higher; `name` then ends with it, as in `order~v2`. `TransactionOperator` adds
+   * this field; stores do not.
    */
   readonly version?: number;
   readonly open: number;
@@ -146,8 +146,8 @@ export interface TransactionStore {
   /** Returns a transaction with the results of its steps, or `null` if no transaction has this id. */
   get(id: string): Promise<TransactionHistory | null>;
   /**
-   * Claims transactions that are due, the longest due first. May claim fewer than `limit`, to keep its answer small: the
-   * coordinator asks again until it gets none. Should write nothing when none is due.
+   * Claims transactions that are due, the longest due first. May claim fewer than `limit`, to keep its answer small:
+   * the coordinator asks again until it gets none. Should write nothing when none is due.
    */
   claim(options: ClaimOptions): Promise<readonly TransactionHistory[]>;
   /** Extends this owner's claims to `leaseMs` from now. Claims that other owners have taken are not changed. */
@@ -167,14 +167,16 @@ export interface TransactionStore {
    */
   suspend?(id: string, token: number, change: TransactionChange, wakeOn: readonly string[]): Promise<boolean>;
   /**
-   * Returns the ids of the transactions that have a step record with a name in their `wakeOn`. A coordinator calls it once
-   * per poll for its running sagas that wait for events. Without this method, it calls {@link get} for each of them.
+   * Returns the ids of the transactions that have a step record with a name in their `wakeOn`. A coordinator calls it
+   * once per poll for its running sagas that wait for events. Without this method, it calls {@link get} for each of
+   * them.
    */
   woken?(waits: readonly { readonly id: string; readonly wakeOn: readonly string[] }[]): Promise<readonly string[]>;
   /**
-   * Gives a transaction a fresh history, in one atomic write. It becomes `open` and due, with the next token, no owner, no
-   * failed attempts, no problem and no output. Its input and age stay. Resolves with `false`, and changes nothing, unless
-   * the token is current, the state is `open` or `committing`, and the transaction has exactly `stepCount` step records.
+   * Gives a transaction a fresh history, in one atomic write. It becomes `open` and due, with the next token, no owner,
+   * no failed attempts, no problem and no output. Its input and age stay. Resolves with `false`, and changes nothing,
+   * unless the token is current, the state is `open` or `committing`, and the transaction has exactly `stepCount` step
+   * records.
    *
    * Without this method, a saga that calls `continueAsNew` needs attention.
    */

@@ -58,8 +58,8 @@ interface Routes {
 const UNFORCED = "set_config('synchronous_commit', 'off', true)";
 
 /**
- * Keeps transactions in two tables of a database, which any number of processes share. Needs PostgreSQL, MariaDB 10.6, MySQL 8 or SQLite 3.35, or
- * a later version.
+ * Keeps transactions in two tables of a database, which any number of processes share. Needs PostgreSQL, MariaDB 10.6,
+ * MySQL 8 or SQLite 3.35, or a later version.
  *
  * Its calls stay within the share of the pool that jobs and streams use, and fail after 30 s without a connection or an
  * answer. Lease renewals go first.
@@ -302,7 +302,8 @@ export class TransactionTable implements TransactionStore {
     const { dialect } = this.database;
     const { state, steps = [] } = change;
     const { add, values } = new Parameters();
-    const set = assignments(dialect, change, (_, read) => add(read(change))).join(', ') || 'token = token'; // locks the row
+    // Locks the row.
+    const set = assignments(dialect, change, (_, read) => add(read(change))).join(', ') || 'token = token';
     const update = `UPDATE ${this.#table.name} SET ${set} WHERE id = ${add(id)} AND token = ${add(token)} AND ${transitionCondition(state)}`;
     if (dialect === 'postgres' && steps.length > 0 && steps.length <= MAX_BULK_STEPS) {
       const rows = steps.map(({ name, value }) => `(${add(checkName('step', name))}, ${add(value)})`).join(', ');

@@ -166,7 +166,8 @@ export class Admission {
       const second = database.connection(async () => {
         this.#size = Math.max(this.#size, this.#holding + held + 1);
       });
-      await waitAtMost({ clock: database.clock, timeoutMs: PROBE_MS }, second).catch(() => {}); // the server is at its connection limit
+      // The server is at its connection limit.
+      await waitAtMost({ clock: database.clock, timeoutMs: PROBE_MS }, second).catch(() => {});
       held = 0;
     });
   }

@@ -243,11 +243,11 @@ export class XaBranches {
   }
 
   /**
-   * Ends prepared branches that a crash left behind, as the coordinator decided. Call it when a coordinator starts, and then every minute or two,
-   * for each database: branches are seen and ended only where they were prepared.
+   * Ends prepared branches that a crash left behind, as the coordinator decided. Call it when a coordinator starts, and
+   * then every minute or two, for each database: branches are seen and ended only where they were prepared.
    *
    * @throws whatever the store throws; InvalidOptionError; QuorateError with code `database-unavailable`, or
-   * `no-permission` if the MySQL user lacks `XA_RECOVER_ADMIN`
+   *   `no-permission` if the MySQL user lacks `XA_RECOVER_ADMIN`
    */
   async recover(options: XaRecoveryOptions): Promise<readonly RecoveredBranch[]> {
     checkOptions('options', options, 'an object with store');

@@ -58,7 +58,8 @@ export async function* moveJobs(
   const source = callsTo(from);
   const target = callsTo(to);
   if (queues[0] !== undefined) await requireDistinct(source, target, queues[0]);
-  // No token is ahead of its engine's clock in microseconds: only a restore or a move makes tokens jump, and to that clock.
+  // No token is ahead of its engine's clock in microseconds: only a restore or a move makes tokens jump, and to that
+  // clock.
   const { now } = await source((engine, options) => engine.schedules('any', 'any', options));
   await target(async (engine, options) => engine.raiseTokens?.(1000 * now, options));
   for (const queue of queues)

@@ -83,7 +83,8 @@ async function operateOn(
 
 async function statusOfStore(store: ConnectedStore): Promise<Status> {
   const cluster = await store.clusterStatus().catch((error: unknown) => {
-    if (!isQuorateError(error, 'malformed')) throw error; // version 0.1 lacks this request; other errors explain why no leader answers
+    // Version 0.1 lacks this request; other errors explain why no leader answers.
+    if (!isQuorateError(error, 'malformed')) throw error;
   });
   return { ...(await storeStatus(store)), ...(cluster?.capacity && { capacity: cluster.capacity }) };
 }
@@ -147,7 +148,8 @@ async function add(
   const role = operation.learner ? 'learner' : 'voter';
   const end = new AbortController();
   const stopProgress = every(systemClock, PROGRESS_MS, async () => {
-    const status = await cluster.clusterStatus({ signal: end.signal }).catch(() => null); // changeMembers reports any failure
+    // changeMembers reports any failure.
+    const status = await cluster.clusterStatus({ signal: end.signal }).catch(() => null);
     const lag = status?.members.find((member) => member.id === id)?.lag;
     const problem = status?.problems.find(({ member }) => member === id)?.message;
     if (lag !== undefined) progress(problem ?? `${id} is ${lag} entries behind`);

@@ -50,7 +50,8 @@ export async function runLocked(
       grant = await mutex.lock({ timeoutMs: options.waitMs, signal: stopped });
     } catch (error) {
       if (stopped.aborted) return EXIT.signal + constants.signals[stopped.reason as NodeJS.Signals];
-      if (!isQuorateError(error, 'timeout') || error.cause !== undefined) throw error; // a timeout with a cause means that the store failed
+      // A timeout with a cause means that the store failed.
+      if (!isQuorateError(error, 'timeout') || error.cause !== undefined) throw error;
       log(await describeBusy(mutex, options.name, stopped));
       return EXIT.busy;
     }

@@ -42,7 +42,8 @@ async function printOverview(
   only: string | undefined,
   output: PrintResult,
 ): Promise<void> {
-  await (only === undefined ? streams.streams() : requireStream(streams, only)); // fails sooner if the engine is unavailable
+  // Fails sooner if the engine is unavailable.
+  await (only === undefined ? streams.streams() : requireStream(streams, only));
   const { engine } = streams;
   const all = await withLimit({ clock: systemClock, what: engine.name, timeoutMs: COUNT_TIMEOUT_MS }, (signal) =>
     retryTemporary({ ...BACK_OFF, clock: systemClock, signal }, () => countStreams(engine, signal, only), isTemporary),

@@ -158,7 +158,8 @@ async function reloadPrograms(agent: Agent, path: string, error: Streams['error'
 
 function nextSignal(...names: readonly NodeJS.Signals[]): Promise<NodeJS.Signals> {
   return new Promise((resolve) => {
-    for (const name of names) process.on(name, () => resolve(name)); // stay subscribed: a second signal must not kill the agent
+    // Stay subscribed: a second signal must not kill the agent.
+    for (const name of names) process.on(name, () => resolve(name));
   });
 }
 

@@ -65,7 +65,8 @@ export async function openInspection(
     throw new InvalidOptionError('token', token, `set, because other machines can reach the inspection at ${host}`);
   }
   const namedParts = expandApps(parts);
-  const { process = processPart(), disks = disksPart(namedParts) } = namedParts; // the application's own parts with these names take precedence
+  // The application's own parts with these names take precedence.
+  const { process = processPart(), disks = disksPart(namedParts) } = namedParts;
   const inspection = inspectParts({ ...namedParts, process, disks }, parts, pickOptions(options, INSPECT_KEYS));
   try {
     const server = await listen(fetchListener(inspection, pickOptions(options, 'onError log')), host, port);

@@ -92,7 +92,8 @@ function verdictsOf({ clusters, status }) {
 function announce(level, headline, more) {
   document.body.dataset['level'] = level;
   document.title = `${{ warning: '! ', down: '!! ' }[level] ?? ''}${headline}`;
-  const heading = element('h1', {}, headline.replace(/-(?=\S)/g, '-\u2060')); // the word joiner prevents line breaks inside an id
+  // The word joiner prevents line breaks inside an id.
+  const heading = element('h1', {}, headline.replace(/-(?=\S)/g, '-\u2060'));
   show(byId('verdict'), heading, more && element('p', {}, more));
 }
 

@@ -194,7 +194,8 @@ function field([name, { type, description, optional = false, choices, min, max, 
     element('small', {}, optional && !overrides ? `${description} (optional)` : description),
   );
   if (choices !== undefined) {
-    const isPreselected = !optional && choices.length === 1; // otherwise a stray click could run the command on the first choice
+    // Otherwise a stray click could run the command on the first choice.
+    const isPreselected = !optional && choices.length === 1;
     const options = (isPreselected ? choices : ['', ...choices]).map((choice) => element('option', {}, choice));
     return element('label', {}, label, element('select', { name, required: !optional }, options));
   }

@@ -16,7 +16,8 @@ import { transactionMetrics } from './transactions.js';
 
 /**
  * Collects the metrics of all parts of an app: its member, store, queues, streams, sagas, workers, consumers and rate
- * limits. It includes workers, consumers and limits that are made later. Like `jobMetrics`, it counts in the background.
+ * limits. It includes workers, consumers and limits that are made later. Like `jobMetrics`, it counts in the
+ * background.
  *
  * @throws InvalidOptionError
  */

@@ -65,7 +65,8 @@ export function countInBackground<Counts>(
   run().catch(() => (last = null));
   return () => {
     const ageMs = last === null ? Infinity : clock.now() - last.at;
-    return ageMs > intervalMs + 2 * COUNT_TIMEOUT_MS ? null : { ...last!.counts, ageMs }; // counts only get this old if the process was frozen
+    // Counts only get this old if the process was frozen.
+    return ageMs > intervalMs + 2 * COUNT_TIMEOUT_MS ? null : { ...last!.counts, ageMs };
   };
 }
 

@@ -163,7 +163,8 @@ export class Agent implements AsyncDisposable {
     writeJson(join(this.#directory, SESSION_FILE), this.#id.boot);
     this.#setWanted(wanted);
     for (const [name, { run }] of this.#programs) if (run !== null) void this.#watchExit(name);
-    this.#cancel = this.#clock.after(0, () => this.#tick()); // deferred, so that the caller can subscribe to the first events
+    // Deferred, so that the caller can subscribe to the first events.
+    this.#cancel = this.#clock.after(0, () => this.#tick());
   }
 
   #setWanted(programs: readonly Program[]): void {
@@ -391,8 +392,9 @@ export class Agent implements AsyncDisposable {
    * Downloads a version and unpacks it with `tar`, for {@link Agent.deploy}. Does nothing if this archive is installed
    * already. A failure changes nothing.
    *
-   * @throws QuorateError with code `no-versions` if the option `versions` is not set, or `no-such-version` if the download
-   * fails, the digest is wrong, a path leads out of the folder, or the folder has other contents; InvalidOptionError
+   * @throws QuorateError with code `no-versions` if the option `versions` is not set, or `no-such-version` if the
+   *   download fails, the digest is wrong, a path leads out of the folder, or the folder has other contents;
+   *   InvalidOptionError
    */
   async fetch(version: string, source: VersionSource, options?: CallOptions): Promise<void> {
     await this.downloads.fetch(version, source, checkSignal(checkOptionKeys('fetch', options, 'signal')?.signal));

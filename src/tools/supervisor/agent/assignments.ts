@@ -133,7 +133,11 @@ export class Assignments {
     if (record !== this.#record) this.#save(record);
   }
 
-  /** Begins to upgrade the programs. @throws QuorateError with code `in-fleet`, `no-versions`, `no-such-version` or `rollout-running` */
+  /**
+   * Begins to upgrade the programs.
+   *
+   * @throws QuorateError with code `in-fleet`, `no-versions`, `no-such-version` or `rollout-running`
+   */
   deploy(version: string, members: readonly ChangeMember[]): void {
     this.#versions.deploy(version, members);
     this.#save(confirmChange(this.#record, members));

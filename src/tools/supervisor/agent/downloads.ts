@@ -21,7 +21,9 @@ const BACK_OFF = { clock: systemClock, backoffMs: 1000, maxBackoffMs: 2000 };
 /** How much of a failure's reason is kept, in characters: tar may complain about every file. */
 const MAX_REASON = 500;
 
-/** Fetches versions for an agent, one at a time. A version's folder appears whole or not at all, and is never replaced. */
+/**
+ * Fetches versions for an agent, one at a time. A version's folder appears whole or not at all, and is never replaced.
+ */
 export class Downloads {
   readonly #versions: string | null;
   /** The name of the working folder. It is the same after a crash, and differs between agents that share versions. */

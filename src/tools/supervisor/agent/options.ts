@@ -41,8 +41,8 @@ export interface ProgramOptions {
   /** How long the program has to exit after SIGTERM before it is killed, in milliseconds. @defaultValue 10,000 */
   readonly stopMs?: number;
   /**
-   * Whether the program needs no quorum, like a web server. An upgrade then restarts it even if no majority stays ready,
-   * and does not count it towards the majority of other programs.
+   * Whether the program needs no quorum, like a web server. An upgrade then restarts it even if no majority stays
+   * ready, and does not count it towards the majority of other programs.
    *
    * @defaultValue false
    */

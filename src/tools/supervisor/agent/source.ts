@@ -6,7 +6,9 @@ import { invalidSecret, checkRedacted } from './options.js';
 
 /** Where agents download a version. */
 export interface VersionSource {
-  /** The HTTP or HTTPS address of a tar archive, which may be compressed. Its top level becomes the version's folder. */
+  /**
+   * The HTTP or HTTPS address of a tar archive, which may be compressed. Its top level becomes the version's folder.
+   */
   readonly url: string;
   /** The SHA-256 of the archive: 64 hexadecimal digits, as `sha256sum` prints them. */
   readonly sha256: string;

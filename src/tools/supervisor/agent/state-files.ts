@@ -75,7 +75,8 @@ export class Mailbox {
   /** Cancels a request. Returns `true` if no agent had started it, in which case none ever will. */
   withdraw(id: string): boolean {
     const wasWaiting = remove(join(this.#directory, `${id}.request`));
-    if (!wasWaiting) remove(join(this.#directory, `${id}.taken`)); // otherwise the next agent would run it, however late
+    // Otherwise the next agent would run it, however late.
+    if (!wasWaiting) remove(join(this.#directory, `${id}.taken`));
     return wasWaiting;
   }
 

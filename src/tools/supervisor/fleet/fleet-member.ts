@@ -156,7 +156,8 @@ export class FleetMember implements AsyncDisposable {
     });
     const programs = Object.fromEntries(hostPrograms.map(([name]) => [name, optionsIn(view, host, name)]));
     const text = JSON.stringify([programs, versions]);
-    if (text !== this.#applied) agent.setPrograms(programs, Object.fromEntries(versions)); // unchanged if only a host report has changed
+    // Unchanged if only a host report has changed.
+    if (text !== this.#applied) agent.setPrograms(programs, Object.fromEntries(versions));
     this.#applied = text;
     const { change } = view.record;
     this.#changeByProgram = new Map(

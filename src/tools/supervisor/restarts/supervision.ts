@@ -1,6 +1,9 @@
 import { Intensity, type IntensityOptions } from './intensity.js';
 
-/** When a program that ended by itself is started again: `permanent` always, `transient` if it failed, `temporary` never. */
+/**
+ * When a program that ended by itself is started again: `permanent` always, `transient` if it failed, `temporary`
+ * never.
+ */
 export type RestartKind = 'permanent' | 'transient' | 'temporary';
 
 /**

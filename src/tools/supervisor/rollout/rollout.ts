@@ -314,8 +314,8 @@ export class Rollout {
 }
 
 /**
- * How many more members may fail. Groups of one or two have no member to spare; there it is 1 when all are ready, or they could never be
- * upgraded.
+ * How many more members may fail. Groups of one or two have no member to spare; there it is 1 when all are ready, or
+ * they could never be upgraded.
  */
 export function failureTolerance(members: readonly Pick<RolloutMember, 'isReady'>[]): number {
   const ready = members.filter(({ isReady }) => isReady).length;

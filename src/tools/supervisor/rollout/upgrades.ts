@@ -73,7 +73,9 @@ export function withRollout(
   return { ...record, rollout: { to, from: members, phase: 'forward', reason: null } };
 }
 
-/** Completes an upgrade that is only being watched, so that the upgrade to `next` can begin, and rolls back no further. */
+/**
+ * Completes an upgrade that is only being watched, so that the upgrade to `next` can begin, and rolls back no further.
+ */
 export function endWatchPeriod(
   record: VersionRecord,
   next: string,

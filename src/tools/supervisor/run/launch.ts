@@ -31,7 +31,8 @@ const CLAIM = 'process';
 export const OUTPUT = 'output';
 
 /**
- * Starts a program in a session and process group of its own. It writes straight to a file, so that it does not notice when the agent ends.
+ * Starts a program in a session and process group of its own. It writes straight to a file, so that it does not notice
+ * when the agent ends.
  *
  * @throws QuorateError with code `cannot-start`, and the reason
  */

@@ -59,7 +59,8 @@ export class EventFaults {
     const { disturbances = DISTURBANCES, timeoutMs = WORKLOAD_MS } = options;
     const world = this.#world;
     const onFault = ({ type, members: ids }: Fault): void => {
-      if (['partition', 'isolate', 'heal'].includes(type)) world.record([type, ...ids].join(' ')); // members log the other faults themselves
+      // Members log the other faults themselves.
+      if (['partition', 'isolate', 'heal'].includes(type)) world.record([type, ...ids].join(' '));
       world.expectWork(LONGEST_FAULT_MS);
     };
     const run = (): Promise<Value> => {

@@ -67,8 +67,10 @@ const nameOf = (fault: PointFault, { label, pass }: Visit): string => `${fault} 
  * under a lock, each timer, and both sides of each write to the app. Any remaining runs inject faults at later
  * occurrences of the same points.
  *
- * @param scenario - creates its fakes, calls `openTestApp`, does its work in `withFaults`, and throws if the result is wrong
- * @throws the scenario's first error. Its message names the fault, the work that ran twice, and the option that replays it
+ * @param scenario - creates its fakes, calls `openTestApp`, does its work in `withFaults`, and throws if the result is
+ *   wrong
+ * @throws the scenario's first error. Its message names the fault, the work that ran twice, and the option that replays
+ *   it
  * @throws InvalidOptionError; QuorateError with code `simulation-failed` if the scenario reaches no fault point
  */
 export async function exploreFaults(

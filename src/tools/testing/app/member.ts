@@ -42,7 +42,9 @@ interface Incarnation {
   app: App | null;
 }
 
-/** A member of a simulated app across its crashes and restarts: its disk, its wall clock, and the process that runs now. */
+/**
+ * A member of a simulated app across its crashes and restarts: its disk, its wall clock, and the process that runs now.
+ */
 export class SimulatedMember implements Member {
   readonly id: NodeId;
   definition: AnyState;

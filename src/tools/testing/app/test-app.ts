@@ -48,7 +48,9 @@ export interface TestAppOptions<State extends AnyState = AnyState, Result = unkn
 export interface AppFaultOptions extends Pick<FaultOptions, 'definitionFor'> {
   /** How unreliable the network and the disks are. @defaultValue `{ maxDelayMs: 10, maxWriteMs: 10 }` */
   readonly disturbances?: Disturbances;
-  /** How long the workload may take in virtual milliseconds, apart from its calls of `advance`. @defaultValue 30 minutes */
+  /**
+   * How long the workload may take in virtual milliseconds, apart from its calls of `advance`. @defaultValue 30 minutes
+   */
   readonly timeoutMs?: number;
 }
 

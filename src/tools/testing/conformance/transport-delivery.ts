@@ -137,7 +137,8 @@ async function keepsOrder(fixture: TransportFixture): Promise<void> {
     await fixture.until(atB, `message ${lastAccepted}`, arrived, () => {
       if (lastAccepted >= 0 && fixture.exact) return true;
       const isAccepted = a.channel('c').send('b', sent);
-      if (isAccepted && lastAccepted < 0) lastAccepted = sent; // any later message counts as its arrival; the newest may always be in flight
+      // Any later message counts as its arrival; the newest may always be in flight.
+      if (isAccepted && lastAccepted < 0) lastAccepted = sent;
       sent++;
       return isAccepted;
     });

@@ -12,8 +12,8 @@ export interface StateSpace<State> {
   /** Calls `emit` for each transition from the state in `words`, in an order that only depends on that state. */
   expand(words: Uint32Array, emit: () => void): void;
   /**
-   * Whether the step to {@link successor} left the state `words` unchanged. A step that only swaps interchangeable parts
-   * counts as a change, even though both states have the same representative.
+   * Whether the step to {@link successor} left the state `words` unchanged. A step that only swaps interchangeable
+   * parts counts as a change, even though both states have the same representative.
    */
   isStutter(words: Uint32Array): boolean;
   /** Whether the state in {@link successor} is within the model's bounds. */

@@ -33,7 +33,8 @@ const MIN_PARTS_FOR_TWINS = 5;
  * parts by key. All states of a class have the same set of such renamings, so the result does not depend on discovery
  * order or tie-breaking. O(product of the factorials of the numbers of parts with equal keys).
  *
- * @param shouldContinue - called before each order. If it returns false, the function stops early and its result is meaningless
+ * @param shouldContinue - called before each order. If it returns false, the function stops early and its result is
+ *   meaningless
  * @throws InvalidOptionError when there are too many orders
  */
 export function representative<State>(

@@ -93,7 +93,8 @@ export function sortLifetimes(lifetimes: readonly ValueLifetime[]): ValueLifetim
  * Returns ordering constraints between overlapping enqueues: a value that is certainly dequeued first must be enqueued
  * first. Linear in the number of overlapping pairs.
  *
- * @param mayOvertake - whether the later of two values in the order of {@link sortLifetimes} may still be enqueued first
+ * @param mayOvertake - whether the later of two values in the order of {@link sortLifetimes} may still be enqueued
+ *   first
  */
 export function enqueueConstraints(
   ordered: readonly ValueLifetime[],
@@ -117,7 +118,8 @@ export function enqueueConstraints(
 
 /**
  * Whether a dequeue can find the queue empty after `first` is dequeued and before `second` is enqueued. If all
- * lifetimes are known, this is the only reason why two values might have to deviate from the order of {@link sortLifetimes}.
+ * lifetimes are known, this is the only reason why two values might have to deviate from the order of
+ * {@link sortLifetimes}.
  */
 export function mayBeEmptyBetween(
   first: ValueLifetime,

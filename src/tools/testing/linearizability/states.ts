@@ -64,7 +64,8 @@ export class States<State, Input, Output> {
     const id = this.#states.push(state) - 1;
     this.#ids.set(key, id);
     this.#steps.push(new Map());
-    this.#bytes += STATE_BYTES + (typeof key === 'string' ? 4 * key.length : 0); // the key, plus the same again for the state
+    // The key, plus the same again for the state.
+    this.#bytes += STATE_BYTES + (typeof key === 'string' ? 4 * key.length : 0);
     return id;
   }
 }

@@ -25,7 +25,8 @@ export function twinsOf(
 function inOrderOfReturn(windows: readonly Interval[]): number[] {
   const compare = (a: number, b: number): number => {
     const [one, other] = [windows[a]!, windows[b]!];
-    const byReturn = one.returnedAt === other.returnedAt ? 0 : one.returnedAt - other.returnedAt; // both may be infinite
+    // Both may be infinite.
+    const byReturn = one.returnedAt === other.returnedAt ? 0 : one.returnedAt - other.returnedAt;
     return byReturn || one.calledAt - other.calledAt || a - b;
   };
   return Array.from(windows.keys()).sort(compare);

@@ -26,10 +26,10 @@ export type Fault =
   /** The next write fails, which stops the node; `downMs` as for a crash. */
   | { readonly type: 'diskFailure'; readonly node: NodeId; readonly downMs: number }
   /**
-   * Corrupts a record or the checkpoint on the disk. The node keeps running until it reads that data, and its journal is
-   * refused at the next start. `where` is the position on the disk, from 0 (the oldest) to 1 (the last record).
-   * With exactly 1, the record looks like a torn write and is dropped, although it was durable. Protocols without
-   * redundancy against this lose the record, so `nemesis` never uses 1.
+   * Corrupts a record or the checkpoint on the disk. The node keeps running until it reads that data, and its journal
+   * is refused at the next start. `where` is the position on the disk, from 0 (the oldest) to 1 (the last record). With
+   * exactly 1, the record looks like a torn write and is dropped, although it was durable. Protocols without redundancy
+   * against this lose the record, so `nemesis` never uses 1.
    */
   | { readonly type: 'bitFlip'; readonly node: NodeId; readonly where: number }
   /** The node stops, and starts again after `downMs` with an empty disk. */

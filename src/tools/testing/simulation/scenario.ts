@@ -52,7 +52,10 @@ export interface Scenario<Message, Command, Output, Write, State, Checkpoint> ex
   start(id: NodeId, disk: SimulatedDisk<Write, Checkpoint>): Machine<Message, Command, Output, Write, State>;
 }
 
-/** A {@link Scenario} that needs no type arguments. TypeScript infers them from the model, or from the machine that `start` returns. */
+/**
+ * A {@link Scenario} that needs no type arguments. TypeScript infers them from the model, or from the machine that
+ * `start` returns.
+ */
 export interface InferredScenario<Message, Command, Output, Write, State> extends ScenarioChecks<
   Command,
   Output,

@@ -19,8 +19,8 @@ export interface SimulationOptions {
   /** The faults to inject: your own list, or one from `nemesis`. @defaultValue none */
   readonly faults?: readonly TimedFault[];
   /**
-   * Whether machines get `peer` inputs when a node starts or stops. Turn it off for thousands of nodes that ignore them: the start of
-   * n nodes queues n²/4 of these inputs.
+   * Whether machines get `peer` inputs when a node starts or stops. Turn it off for thousands of nodes that ignore
+   * them: the start of n nodes queues n²/4 of these inputs.
    *
    * @defaultValue `true`: about half of the other nodes are notified of each start or stop
    */

@@ -79,7 +79,8 @@ export class MemberProcess implements Member {
           state: definition,
           clock: this.#withOffset(timeline.stateClock),
           random: this.#random,
-          onError: (error) => void (this.#incarnation === incarnation && report(error)), // a crashed process reports nothing
+          // A crashed process reports nothing.
+          onError: (error) => void (this.#incarnation === incarnation && report(error)),
           onWarning: options.onWarning ?? (({ code, message }) => warn(options, code, message)),
         },
         (parts) => this.#openNode(parts),
@@ -125,7 +126,8 @@ export class MemberProcess implements Member {
     let lastDue: unknown;
     stateMachine.apply = (...args) => {
       const answers = apply(...args);
-      const due = (stateMachine as CollectionMachine).contents.store.scheduler.next?.[0]; // the timer for a new deadline must fire on time
+      // The timer for a new deadline must fire on time.
+      const due = (stateMachine as CollectionMachine).contents.store.scheduler.next?.[0];
       if (!areKeepAlives(answers) || due !== lastDue) timeline.recordActivity();
       lastDue = due;
       return answers;

@@ -11,7 +11,9 @@ export interface Disturbances {
   readonly loss?: number;
   /** The share of messages that arrive twice, from 0 to 1. */
   readonly duplication?: number;
-  /** Each message takes a random time up to this, in milliseconds. In a test cluster, messages then overtake each other. */
+  /**
+   * Each message takes a random time up to this, in milliseconds. In a test cluster, messages then overtake each other.
+   */
   readonly maxDelayMs?: number;
   /** Each write to a journal takes a random time up to this, in milliseconds. A crash loses pending writes. */
   readonly maxWriteMs?: number;

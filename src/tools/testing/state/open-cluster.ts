@@ -13,8 +13,8 @@ import { timeOf } from './test-time.js';
 import { World } from './world.js';
 
 /**
- * Opens real members of a state for a test: no sockets, no files, and one virtual clock. Awaited calls move the clock as far as they
- * need. The same seed gives the same run. Resolves once the cluster is ready.
+ * Opens real members of a state for a test: no sockets, no files, and one virtual clock. Awaited calls move the clock
+ * as far as they need. The same seed gives the same run. Resolves once the cluster is ready.
  *
  * @param definition - what `defineState` returned
  * @throws InvalidOptionError

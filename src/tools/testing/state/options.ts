@@ -27,7 +27,9 @@ export interface TestStateOptions extends Omit<
 > {
   /** Seeds all randomness: the same seed gives the same run. A whole number from 0 to 2^32 - 1. @defaultValue 1 */
   readonly seed?: number;
-  /** The wall time before the members start, in milliseconds since the Unix epoch. @defaultValue 2025-01-01T00:00:00Z */
+  /**
+   * The wall time before the members start, in milliseconds since the Unix epoch. @defaultValue 2025-01-01T00:00:00Z
+   */
   readonly wallMs?: number;
   /**
    * Called with warnings about mistakes in the state's commands and queries.

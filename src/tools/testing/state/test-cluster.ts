@@ -6,8 +6,8 @@ import type { Disturbances } from './network.js';
 import type { TestTime } from './test-time.js';
 
 /**
- * Members of a state on one virtual clock. Made by {@link openTestCluster}. `state` has the calls of a client that reaches all members.
- * A method that gets an unknown id fails with an `InvalidOptionError`.
+ * Members of a state on one virtual clock. Made by {@link openTestCluster}. `state` has the calls of a client that
+ * reaches all members. A method that gets an unknown id fails with an `InvalidOptionError`.
  */
 export interface TestCluster<State extends AnyState = AnyState> extends TestCaller<State>, TestTime, AsyncDisposable {
   /** The ids of the members. */
@@ -26,7 +26,9 @@ export interface TestCluster<State extends AnyState = AnyState> extends TestCall
    * @throws QuorateError with code `timeout` after 30 election timeouts
    */
   leader(): Promise<NodeId>;
-  /** Waits until each member that reaches a majority has applied all acknowledged commands, so that `local` shows them. */
+  /**
+   * Waits until each member that reaches a majority has applied all acknowledged commands, so that `local` shows them.
+   */
   catchUp(): Promise<void>;
   /**
    * Kills a member as `kill -9` and a power cut would. Writes that are not durable yet are lost: see `maxWriteMs` of
@@ -49,8 +51,8 @@ export interface TestCluster<State extends AnyState = AnyState> extends TestCall
    */
   restart<Next extends AnyState = State>(id: NodeId, definition?: Next): Promise<TestMember<Next>>;
   /**
-   * Splits the network into groups, in place of an earlier partition: `partition(['a'], ['b', 'c'])`. Members that are not named form
-   * one more group. Clients that are not named reach all groups.
+   * Splits the network into groups, in place of an earlier partition: `partition(['a'], ['b', 'c'])`. Members that are
+   * not named form one more group. Clients that are not named reach all groups.
    */
   partition(...groups: readonly (readonly NodeId[])[]): void;
   /** Cuts a member or a client off from all members and clients. */

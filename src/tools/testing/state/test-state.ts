@@ -11,11 +11,11 @@ import { World } from './world.js';
 /** One member of a state on a virtual clock. Made by {@link openTestState}. */
 export interface TestState<State extends AnyState = AnyState> extends TestMember<State>, TestTime, AsyncDisposable {
   /**
-   * Crashes the member, and starts it on the same journal. This takes up to a few seconds of virtual time. Earlier handles stay valid,
-   * and closing any of them closes the member.
+   * Crashes the member, and starts it on the same journal. This takes up to a few seconds of virtual time. Earlier
+   * handles stay valid, and closing any of them closes the member.
    *
    * @param definition - the state definition to run, such as that of your next release. Default: the one that the
-   * member ran last
+   *   member ran last
    * @returns a handle with the functions of that definition
    * @throws any error from opening the member. You can then restart the member with another definition
    */
@@ -25,8 +25,8 @@ export interface TestState<State extends AnyState = AnyState> extends TestMember
 }
 
 /**
- * Opens one real member of a state for a unit test: no sockets, no files, and a virtual clock. Awaited calls move the clock as far as
- * they need. For several members and faults, use {@link openTestCluster}.
+ * Opens one real member of a state for a unit test: no sockets, no files, and a virtual clock. Awaited calls move the
+ * clock as far as they need. For several members and faults, use {@link openTestCluster}.
  *
  * @param definition - what `defineState` returned
  * @throws InvalidOptionError

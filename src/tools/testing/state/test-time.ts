@@ -7,7 +7,9 @@ import type { World } from './world.js';
  * progress.
  */
 export interface TestTime {
-  /** The virtual clock. Give it to code under test that takes a `Clock`. `clock.wall()` is what `context.time` follows. */
+  /**
+   * The virtual clock. Give it to code under test that takes a `Clock`. `clock.wall()` is what `context.time` follows.
+   */
   readonly clock: Clock;
   /**
    * Moves the clock by `ms` milliseconds, and runs the timers on the way. Idle time is skipped, so a month is quick.
@@ -18,8 +20,8 @@ export interface TestTime {
    */
   advance(ms: number): Promise<void>;
   /**
-   * Moves the clock until a promise settles, and returns its result. For promises that wait on `clock` and do not come from this
-   * handle. Not for real I/O: the clock does not wait for it.
+   * Moves the clock until a promise settles, and returns its result. For promises that wait on `clock` and do not come
+   * from this handle. Not for real I/O: the clock does not wait for it.
    *
    * @param work - a promise, or a function that returns one
    * @throws QuorateError with code `timeout` after `timeoutMs` of virtual time

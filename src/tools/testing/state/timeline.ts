@@ -93,7 +93,8 @@ export class Timeline {
     ...this.protocolClock,
     after: (ms, callback) => {
       if (ms <= MAINTENANCE_MS) return this.protocolClock.after(ms, callback);
-      const cancels = [this.#preventLeapsBefore(ms, MAINTENANCE_MS), this.programClock.after(ms, callback)]; // a renewal may still cancel the timer
+      // A renewal may still cancel the timer.
+      const cancels = [this.#preventLeapsBefore(ms, MAINTENANCE_MS), this.programClock.after(ms, callback)];
       return () => cancels.forEach((cancel) => cancel());
     },
     expectWork: (dueInMs, pollMs) => {

@@ -94,8 +94,8 @@ export const ABORTED: RequestResult = { failed: false, aborted: true };
  * Converts the error of an attempt into a result for the balancer. An abort by the caller does not count against the
  * server, unless it was a timeout, as with `AbortSignal.timeout`.
  *
- * @param isFirstAttempt - whether this was the first attempt. Only then does a timeout count against the server, because
- * later attempts had less time
+ * @param isFirstAttempt - whether this was the first attempt. Only then does a timeout count against the server,
+ *   because later attempts had less time
  */
 export function resultOf(error: unknown, signal: AbortSignal | undefined, isFirstAttempt: boolean): RequestResult {
   if (signal?.aborted === true) return isFirstAttempt && isOutOfTime(signal) ? FAILED : ABORTED;
@@ -355,7 +355,8 @@ export class AttemptTracker<Context> {
   #tryPick(pick: () => Lease): Lease | undefined {
     const layers = [...walkLayers(this.#balancer)] as Partial<Layer<Context>>[];
     const sessions = layers.filter(({ remembersNodes }) => remembersNodes);
-    for (const layer of sessions) layer.isFurtherAttempt = true; // a session moves only after the new server has responded
+    // A session moves only after the new server has responded.
+    for (const layer of sessions) layer.isFurtherAttempt = true;
     try {
       const lease = pick();
       this.recordAttempt(lease.node);

@@ -45,8 +45,9 @@ export class Backups<Context = void> extends Grouped<boolean, Context> {
   }
 
   /**
-   * Picks a server that is not a backup, or else a backup. @throws NoNodeError if no server is available;
-   * OverloadedError if the available servers are full
+   * Picks a server that is not a backup, or else a backup.
+   *
+   * @throws NoNodeError if no server is available; OverloadedError if the available servers are full
    */
   pick(context: Context): Lease {
     const found = this.attempt(this.group(false), context);

@@ -82,8 +82,9 @@ export class ConnectionLimits<Context = void> extends Layer<Context> implements 
   }
 
   /**
-   * Picks a server that is not full, without waiting. @throws NoNodeError; OverloadedError when all available servers
-   * are full
+   * Picks a server that is not full, without waiting.
+   *
+   * @throws NoNodeError; OverloadedError when all available servers are full
    */
   override pick(context: Context): Lease {
     try {

@@ -129,7 +129,8 @@ export class Hedge<Context, T> {
     this.#stopTimer();
     const hedge = (): void => void this.#beginAnother(() => this.#tracker.tryUntried());
     this.#stopTimer = this.#tracker.rules.clock.after(this.#plan.delayMs, hedge);
-    this.#attempt(lease, ++this.#attempts).catch((error: unknown) => this.#fail(error)); // only the balancer's own errors reach this handler
+    // Only the balancer's own errors reach this handler.
+    this.#attempt(lease, ++this.#attempts).catch((error: unknown) => this.#fail(error));
   }
 
   #beginAnother(pick: () => Lease | undefined): boolean {

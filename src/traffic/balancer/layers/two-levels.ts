@@ -108,7 +108,8 @@ export class TwoLevels<Context = void> extends Grouped<string, Context> {
       if (isLease(found)) return observeLease(found, group.done);
       full ??= found;
       group.done(NOT_SENT);
-      if (disabled.includes(group.node)) break; // the balancer ignores availability, and would return this group forever
+      // The balancer ignores availability, and would return this group forever.
+      if (disabled.includes(group.node)) break;
       disabled.push(group.node);
       this.#groups.setAvailable(group.node, false);
       if (disabled.length === MAX_CHOICES) return this.#scanGroupsAfter(group.node, context, full);

@@ -5,7 +5,9 @@ import { dateAt } from '../../../base/core/system.js';
 
 type Path = readonly (string | number)[];
 
-/** Copies an answer for a codec without dates. Each date becomes its time as a string, and `dates` lists their paths. */
+/**
+ * Copies an answer for a codec without dates. Each date becomes its time as a string, and `dates` lists their paths.
+ */
 export function packDates(answer: object): object {
   const dates: Path[] = [];
   function pack(value: unknown, path: Path, parents: readonly unknown[]): unknown {

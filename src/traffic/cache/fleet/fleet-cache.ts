@@ -60,8 +60,8 @@ export interface FleetCacheOptions<Value> extends Omit<CacheOptions<string, Valu
    * value for up to `ownerTimeoutMs` while it asks again. The value can be stale for that much longer than at the
    * owner. A delete removes it at once.
    *
-   * @defaultValue 1000: a hot key costs its owner one request a second from each member. By default, a copy is never used
-   * for longer than `ttlMs` and `staleWhileRevalidateMs` allow
+   * @defaultValue 1000: a hot key costs its owner one request a second from each member. By default, a copy is never
+   *   used for longer than `ttlMs` and `staleWhileRevalidateMs` allow
    */
   readonly hotTtlMs?: number;
   /**
@@ -343,7 +343,8 @@ export class FleetCache<Value> implements AsyncDisposable {
     if (typeof ttlMs !== 'function') return { value };
     const entry = [this.#main.entryOf(key), before].find((item) => item?.value === value);
     const leftMs = (entry?.freshUntil ?? Infinity) + staleWhileRevalidateMs - this.#clock.now();
-    const replacesError = leftMs <= 0 && staleIfErrorMs > 0; // without a copy, each fetch would reach the failing source
+    // Without a copy, each fetch would reach the failing source.
+    const replacesError = leftMs <= 0 && staleIfErrorMs > 0;
     return Number.isFinite(leftMs) && !replacesError ? { value, leftMs } : { value };
   }
 

@@ -98,11 +98,11 @@ export interface HeartbeatsStatus extends HeartbeatCounters {
  * the transport and a clock.
  *
  * Heartbeats are sent from the event loop, so peers notice when the loop is blocked. Do not use it for membership in a
- * large group: each watching pair costs one message per interval. A hidden browser tab runs timers late, and suspects
- * a dead peer after five or six wake-ups.
+ * large group: each watching pair costs one message per interval. A hidden browser tab runs timers late, and suspects a
+ * dead peer after five or six wake-ups.
  *
- * To resume after `stop` or `close`, create a new instance with the same gpid. Monitors report it as `restarted`, with a
- * run whose start time is one microsecond later.
+ * To resume after `stop` or `close`, create a new instance with the same gpid. Monitors report it as `restarted`, with
+ * a run whose start time is one microsecond later.
  */
 export class Heartbeats extends Emitter<HeartbeatsEvents> {
   readonly #clock: Clock;
@@ -141,7 +141,8 @@ export class Heartbeats extends Emitter<HeartbeatsEvents> {
     this.#log = logIn(options);
     this.#report = reporter(options, 'heartbeats have too many peers');
     const run = new LocalIncarnation(options.gpid, JSON.stringify([transport.id, channelName]), this.#clock);
-    const withRun = Object.create(options, { gpid: { value: run.gpid } }) as HeartbeatOptions; // preserves inherited options
+    // Preserves inherited options.
+    const withRun = Object.create(options, { gpid: { value: run.gpid } }) as HeartbeatOptions;
     this.#machine = new HeartbeatMachine(withRun, initialState(options));
     this.#progressEveryMs = (progressTimeoutMs ?? Infinity) / 8;
     this.#self = transport.id;

@@ -22,9 +22,8 @@ import {
 /** Options of {@link dnsEndpoints}. */
 export interface DnsEndpointsOptions extends LogOptions {
   /**
-   * The full host name in ASCII, such as
-   * `api.default.svc.cluster.local`; for SRV with service and protocol, such as `_http._tcp.example.com`. Search domains
-   * and `/etc/hosts` are not used.
+   * The full host name in ASCII, such as `api.default.svc.cluster.local`; for SRV with service and protocol, such as
+   * `_http._tcp.example.com`. Search domains and `/etc/hosts` are not used.
    */
   readonly name: string;
   /**

@@ -64,7 +64,8 @@ async function sendWhole(response: Response, body: Uint8Array | string, exchange
     ...(mustClose && { connection: 'close' }),
   });
   if (!mustClose) return end(exchange, body);
-  // `end` closes the connection. If the client is still sending, that resets it, and the client may never read the answer.
+  // `end` closes the connection. If the client is still sending, that resets it, and the client may never read the
+  // answer.
   outgoing.flushHeaders();
   if (body.length > 0) outgoing.write(body);
   outgoing.flush?.();
@@ -85,7 +86,8 @@ async function sendStream(
   outgoing.flushHeaders();
   let drained: Deferred | undefined;
   outgoing.on('drain', () => drained?.resolve());
-  closed.catch((error: unknown) => drained?.reject(error)); // otherwise a client that stops reading would keep the buffers alive
+  // Otherwise a client that stops reading would keep the buffers alive.
+  closed.catch((error: unknown) => drained?.reject(error));
   /** A separate function, so that an idle stream does not keep its last chunk. Resolves with false at the end. */
   const writeNext = async (): Promise<boolean> => {
     const { value } = await read();

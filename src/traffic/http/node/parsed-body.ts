@@ -48,7 +48,8 @@ export function restoreBody(incoming: ParsedRequest, headers: Headers): Uint8Arr
 function textOf({ body, _body: wasParsed }: ParsedRequest, type: string, length: number): string | undefined {
   if (typeof body === 'string') {
     if (Buffer.byteLength(body) === length) return body;
-    if (!JSON_TYPE.test(type)) return body.includes('\uFFFD') ? undefined : body; // binary data that was decoded as text
+    // Binary data that was decoded as text.
+    if (!JSON_TYPE.test(type)) return body.includes('\uFFFD') ? undefined : body;
     // A parsed string is shorter than its JSON. Without the length, `1` may have been sent as 1 or as "1".
     return Number.isNaN(length) && isJson(body) ? undefined : JSON.stringify(body);
   }

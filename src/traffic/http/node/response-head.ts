@@ -121,7 +121,8 @@ function mergeFields(response: ServerResponse, presetNames: string[], fields: He
     }
     // Avoid `appendHeader`, which would mutate an array that the application may share between responses.
     const existing = response.getHeader(key);
-    if (existing === fields[i + 1] && http2StreamOf(response)) continue; // Node.js refuses many repeated fields in HTTP/2
+    // Node.js refuses many repeated fields in HTTP/2.
+    if (existing === fields[i + 1] && http2StreamOf(response)) continue;
     response.setHeader(name, existing === undefined ? fields[i + 1]! : [existing, fields[i + 1]!].flat().map(String));
   }
 }
@@ -144,7 +145,10 @@ export function writeInformation(response: ServerResponse, information: Informat
   tryOrUndefined(() => stream.additionalHeaders({ ...Object.fromEntries(byName(fields)), ':status': status }));
 }
 
-/** Whether a client waits for `100 Continue`. Node.js has sent that already, unless it has a listener for `checkContinue`. */
+/**
+ * Whether a client waits for `100 Continue`. Node.js has sent that already, unless it has a listener for
+ * `checkContinue`.
+ */
 export function awaitsContinue(response: ServerResponse): boolean {
   const { headers, httpVersion } = response.req;
   if (headers.expect === undefined || httpVersion === '1.0' || !/\b100-continue\b/i.test(headers.expect)) return false;

@@ -101,7 +101,8 @@ export class Failover {
         } catch (error) {
           checkSignal(options.signal);
           if (attempt.isUsed && !this.#shouldFailOver(error)) throw error;
-          if (attempt.isUsed || lastFailure === undefined) lastFailure = { error }; // a target's own error is more informative than `circuit-open`
+          // A target's own error is more informative than `circuit-open`.
+          if (attempt.isUsed || lastFailure === undefined) lastFailure = { error };
         } finally {
           if (this.#isStandby) this.#selectTarget();
         }

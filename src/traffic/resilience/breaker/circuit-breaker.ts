@@ -233,7 +233,8 @@ export class CircuitBreaker implements Policy {
 
   #createHandlers(pass: number, signal?: AbortSignal): ResultHandlers {
     const { slowCallMs, judge } = this.#settings;
-    const slowAt = slowCallMs === Infinity ? Infinity : this.#clock.now() + slowCallMs; // reading the clock is the main cost of a call
+    // Reading the clock is the main cost of a call.
+    const slowAt = slowCallMs === Infinity ? Infinity : this.#clock.now() + slowCallMs;
     const recordError = (error: unknown): void => {
       let verdict: Verdict = 'ignored';
       try {

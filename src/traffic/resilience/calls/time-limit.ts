@@ -31,8 +31,8 @@ export interface TimeLimitStatus {
  * Times out slow calls: aborts the task's signal and rejects at once, even if the task ignores the signal. All calls
  * share one timer.
  *
- * The limit ends when the task returns. If it returns a `Response` or a stream, only the caller's signal can still abort
- * the body, so read the body inside the task.
+ * The limit ends when the task returns. If it returns a `Response` or a stream, only the caller's signal can still
+ * abort the body, so read the body inside the task.
  */
 export class TimeLimit implements Policy {
   readonly kind: 'attempt-time-limit' | 'total-time-limit';

@@ -107,7 +107,8 @@ export class DividedRateLimiter implements Policy {
     checkNumber('members', members, { min: 1, max: this.#maxMembers });
     const { limit, windowMs, burst } = this.#rule!;
     const share = { limit, windowMs: windowMs * members, burst: Math.max(1, Math.floor(burst / members)) };
-    return { ...share, ...gcraWithDebt(share, burst) }; // otherwise calls that cost more than the share could never pass
+    // Otherwise calls that cost more than the share could never pass.
+    return { ...share, ...gcraWithDebt(share, burst) };
   }
 
   /** Returns an algorithm that delegates to the current share, which `setMembers` can replace. */

@@ -2,8 +2,9 @@ import { InvalidOptionError } from '../../../base/core/errors.js';
 import type { RateRule } from '../limits/algorithm.js';
 
 /*
- * The shared limiters count by GCRA, in microseconds of the store's clock. A store keeps for each key when its bucket will be full. The
- * time until then is the key's debt. Each call adds its cost to the debt, and may pass if the sum is within the capacity.
+ * The shared limiters count by GCRA, in microseconds of the store's clock. A store keeps for each key when its bucket
+ * will be full. The time until then is the key's debt. Each call adds its cost to the debt, and may pass if the sum is
+ * within the capacity.
  */
 
 /** Calls of one key that cost the same. */

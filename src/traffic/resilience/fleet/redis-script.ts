@@ -7,7 +7,9 @@ type HashClient = ScriptClient & { readonly evalsha: ScriptClient['eval'] };
 /** The errors with which ACLs, servers and proxies reject a command without running it. */
 const REFUSED = /^NOPERM .*evalsha|^(ERR )?(unknown|unsupported) command|^ERR .*evalsha/i;
 
-/** A Lua script on the user's client. It is sent by its hash where client and server allow that, and otherwise in full. */
+/**
+ * A Lua script on the user's client. It is sent by its hash where client and server allow that, and otherwise in full.
+ */
 export class RedisScript {
   readonly #redis: ScriptClient | NodeRedisClient;
   readonly #text: string;
@@ -48,7 +50,9 @@ export class RedisScript {
   }
 }
 
-/** Whether a client has `eval` and `evalsha` from one class. An `eval` that the user has replaced must get every call. */
+/**
+ * Whether a client has `eval` and `evalsha` from one class. An `eval` that the user has replaced must get every call.
+ */
 function supportsEvalSha(redis: object): redis is HashClient {
   let owner: object | null = redis;
   while (owner !== null && !Object.hasOwn(owner, 'eval')) owner = Object.getPrototypeOf(owner) as object | null;

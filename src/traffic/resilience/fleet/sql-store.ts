@@ -43,8 +43,9 @@ export function limitTable(database: Database, name: string): SqlTable {
 type Charges = ReadonlyMap<string, readonly Charge[]>;
 
 /**
- * Keeps the debt of each key (the time until its full limit is back) in a table. All requests lock their rows in the order of the
- * ids, so they cannot deadlock. They read the clock while they hold the lock, so time never goes back for a row.
+ * Keeps the debt of each key (the time until its full limit is back) in a table. All requests lock their rows in the
+ * order of the ids, so they cannot deadlock. They read the clock while they hold the lock, so time never goes back for
+ * a row.
  */
 export class SqlStore implements LimitStore {
   readonly name = 'the database';

@@ -27,8 +27,9 @@ export interface RateLimitResult extends RateLimitState {
 const seconds = (ms: number): number => Math.max(0, Math.ceil(ms / 1000 - 1e-7));
 
 /**
- * Builds the result of `consume`, with its HTTP headers, from a decision and the state of the key. @param paceMs - the
- * time in which a key regains one call
+ * Builds the result of `consume`, with its HTTP headers, from a decision and the state of the key.
+ *
+ * @param paceMs - the time in which a key regains one call
  */
 export function resultOf(allowed: boolean, state: RateLimitState, paceMs: number): RateLimitResult {
   const { limit, remaining, resetMs } = state;

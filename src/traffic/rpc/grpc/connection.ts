@@ -71,7 +71,8 @@ export class Connection {
     const onLost = (cause?: unknown): void => this.#onLost(cause);
     socket.on('error', onLost).on('close', () => onLost());
     this.closed = new Promise((resolve) => socket.once('close', () => resolve()));
-    const origin = settings.secureContext === undefined ? 'http://server' : 'https://server'; // each call names the authority
+    // Each call names the authority.
+    const origin = settings.secureContext === undefined ? 'http://server' : 'https://server';
     this.#session = connect(origin, { ...sessionOptions({ enablePush: false }), createConnection: () => socket })
       .on('error', onLost)
       .on('remoteSettings', (remote: Settings) => this.#onSettings(remote))

@@ -214,7 +214,8 @@ async function post(
   const path = `/${service}/${method}`;
   const response = await fetch(prefix + path, init);
   if (!response.ok) throw await errorOf(response, clock);
-  const isForeignRedirect = response.redirected && !new URL(response.url).pathname.endsWith(path); // such as a login page
+  // Such as a login page.
+  const isForeignRedirect = response.redirected && !new URL(response.url).pathname.endsWith(path);
   if (isForeignRedirect || typeOf(response) !== accept) throw notRpcError(response, clock);
   return response;
 }

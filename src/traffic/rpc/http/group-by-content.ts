@@ -55,7 +55,8 @@ function testsOf({ host, path, headers = {}, language }: ContentRule<unknown>, l
     return (request) => field(request) === value;
   });
   if (path !== undefined) {
-    const start = normalizePath(`${path}x`).slice(0, -1); // the x keeps a prefix such as `/.` from being removed as a dot segment
+    // The x keeps a prefix such as `/.` from being removed as a dot segment.
+    const start = normalizePath(`${path}x`).slice(0, -1);
     tests.push((request) => pathOf(request).startsWith(start));
   }
   if (host !== undefined) {

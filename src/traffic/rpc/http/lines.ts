@@ -55,7 +55,8 @@ export function linesIn(body: ReadableStream<Uint8Array> | null, maxBytes: numbe
       let start = 0;
       for (let end; (end = chunk.indexOf(NEWLINE, start)) !== -1; start = end + 1) {
         const last = chunk.subarray(start, end);
-        const bytes = line.length === 0 && last.length <= maxBytes ? last : append(last).take(); // most lines need no copy
+        // Most lines need no copy.
+        const bytes = line.length === 0 && last.length <= maxBytes ? last : append(last).take();
         if (!isBlank(bytes)) onMessage({ flags: 0, bytes });
       }
       append(chunk.subarray(start));

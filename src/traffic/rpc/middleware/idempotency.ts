@@ -23,15 +23,17 @@ export interface IdempotencyKeysOptions {
   readonly store?: IdempotencyStore | undefined;
   /** How long a response is kept, in milliseconds from the start of its call. @defaultValue 86400000 (one day) */
   readonly ttlMs?: number;
-  /** Without a store, how many responses are kept. Beyond it, the oldest are dropped with a warning. @defaultValue 10000 */
+  /**
+   * Without a store, how many responses are kept. Beyond it, the oldest are dropped with a warning. @defaultValue 10000
+   */
   readonly maxKeys?: number;
   /**
    * Returns the owner of a key, such as the user's id. Calls of different owners never share a response. It must be the
    * same in every retry.
    *
    * @defaultValue the identity from `authentication` (for an object, its `id` or `sub`), or else the `authorization`
-   * metadata. Without a store, calls must also have the same `from` and `authorization`, so a retry with a renewed token
-   * runs again
+   *   metadata. Without a store, calls must also have the same `from` and `authorization`, so a retry with a renewed
+   *   token runs again
    */
   readonly owner?: (context: CallContext) => string;
   /** @defaultValue the store's clock, or `systemClock` */
@@ -80,8 +82,8 @@ function canonicalize(value: unknown): unknown {
 
 /**
  * Middleware that lets a client retry a call without running it twice. Calls with the same metadata `idempotency-key`
- * share one response, even while the first is still running. A call that failed without an effect runs again; a subclass
- * of `RequestError` must state `outcome: 'failed'` for that. Reusing a key with a different input fails with
+ * share one response, even while the first is still running. A call that failed without an effect runs again; a
+ * subclass of `RequestError` must state `outcome: 'failed'` for that. Reusing a key with a different input fails with
  * `key-reused`.
  *
  * With a store, a call continues for a minute after its caller has stopped waiting, and `timeLeftMs` includes that

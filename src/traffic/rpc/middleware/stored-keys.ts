@@ -1,7 +1,7 @@
 /*
  * Idempotency keys in a coordination store. A call claims its key with a conditional write before its handler runs, and
- * adds the response afterwards. No server ever takes over a claim, so clocks decide only how long a retry waits, and when
- * a key expires.
+ * adds the response afterwards. No server ever takes over a claim, so clocks decide only how long a retry waits, and
+ * when a key expires.
  */
 import { messagePackCodec } from '../../../base/codec/messagepack.js';
 import type { Clock } from '../../../base/core/clock.js';
@@ -188,7 +188,8 @@ export class StoredKeys {
       await pauseInBackground(this.#clock, ALIVE_MS / 3, ended);
       if (ended.aborted) return;
       const bytes = this.#codec.encode({ ...record, aliveUntil: this.#clock.wall() + ALIVE_MS });
-      await this.#replace(hash, record.claim, bytes).catch(() => {}); // a missed heartbeat only makes retries stop waiting sooner
+      // A missed heartbeat only makes retries stop waiting sooner.
+      await this.#replace(hash, record.claim, bytes).catch(() => {});
     }
   }
 

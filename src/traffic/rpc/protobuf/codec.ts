@@ -33,8 +33,8 @@ export interface ProtobufOptions {
    */
   readonly int64?: 'number' | 'bigint';
   /**
-   * Whether a received binary message keeps the fields that your `.proto` file lacks. They are sent again with the message or a
-   * spread copy of it, so a read-modify-write does not erase newer fields.
+   * Whether a received binary message keeps the fields that your `.proto` file lacks. They are sent again with the
+   * message or a spread copy of it, so a read-modify-write does not erase newer fields.
    *
    * @defaultValue false
    */

@@ -48,7 +48,10 @@ export function convertKey(type: string, key: string): string {
   return /^[01]$/.test(key) ? String(key === '1') : key;
 }
 
-/** Compatibility: converts a value, such as `'42'` in a database row, to the type of its field, unless that would change its meaning. */
+/**
+ * Compatibility: converts a value, such as `'42'` in a database row, to the type of its field, unless that would change
+ * its meaning.
+ */
 export function convertScalar(type: string, value: unknown): unknown {
   if (typeof value === 'symbol' || typeof value === 'function') return value;
   if (type === 'string') return toText(value) ?? value;

@@ -27,7 +27,8 @@ export const EXACT: ValueForm = { int64: 'bigint' };
  * @throws MalformedError
  */
 export function readMessage(type: MessageType, bytes: Uint8Array, form: ValueForm): MessageValues {
-  const wire = new WireReader(new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length)); // so that decoded bytes are not Buffers
+  // So that decoded bytes are not Buffers.
+  const wire = new WireReader(new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length));
   return readFields(type, wire, form);
 }
 

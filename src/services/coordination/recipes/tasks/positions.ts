@@ -9,7 +9,10 @@ export interface TaskPosition {
   readonly rank: number;
 }
 
-/** How many tasks a process puts into one millisecond. Keys order milliseconds only, so a worker must read a whole one to sort it. */
+/**
+ * How many tasks a process puts into one millisecond. Keys order milliseconds only, so a worker must read a whole one
+ * to sort it.
+ */
 export const TASKS_PER_MS = 16;
 
 /** How far a task may be pushed past its due time, in milliseconds. */

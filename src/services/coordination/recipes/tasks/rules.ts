@@ -87,7 +87,9 @@ export class TaskRules {
     }
   }
 
-  /** Checks the workers of tasks whose reminders may come too late, and removes the marks of tasks that no longer run. */
+  /**
+   * Checks the workers of tasks whose reminders may come too late, and removes the marks of tasks that no longer run.
+   */
   async checkLateTasks(signal: AbortSignal): Promise<void> {
     const table = this.#table;
     for (const mark of await table.lateMarks(signal)) {
@@ -214,7 +216,10 @@ export class TaskRules {
     return true;
   }
 
-  /** Removes the former reminder of a task. Two reminders for the same millisecond share one key, and the task needs that key. */
+  /**
+   * Removes the former reminder of a task. Two reminders for the same millisecond share one key, and the task needs
+   * that key.
+   */
   async #deleteOldReminder(reminder: Reminder, task: StoredTask, signal: AbortSignal): Promise<void> {
     if (reminder.due !== task.record.due) await this.#table.deleteReminder(reminder, task, signal);
   }
@@ -297,7 +302,8 @@ export class TaskRules {
     const { id, parts = 0 } = parentTask;
     for (let first = 0, size = 1; ; first += size, size = Math.min(2 * size, BATCH)) {
       const ids = Array.from({ length: size }, (_, index) => partId(id, first + index));
-      const removing = ids.map((part) => unlessRefused('invalid-key', this.remove(part, signal, parentTask))); // the id may be too long to have parts
+      // The id may be too long to have parts.
+      const removing = ids.map((part) => unlessRefused('invalid-key', this.remove(part, signal, parentTask)));
       if (!(await Promise.all(removing)).includes(true) && first + size >= parts) return;
     }
   }

@@ -32,7 +32,8 @@ export interface Reminder {
 
 /**
  * Marks a running task whose reminder was long overdue when a worker postponed it. Either the queue has a backlog, or
- * that worker's clock is ahead, and then the new reminder comes far too late. Other workers find a mark without a clock.
+ * that worker's clock is ahead, and then the new reminder comes far too late. Other workers find a mark without a
+ * clock.
  */
 type LateMark = Pick<Entry, 'key' | 'revision'>;
 

@@ -12,7 +12,10 @@ import type { TaskRecord } from './record.js';
 import { partId, type TaskRules } from './rules.js';
 import type { StoredTask, TaskTable } from './table.js';
 
-/** A running task, as its handler sees it. `JSON.stringify` writes the fields that a `Fence` checks: `engine` and `token`. */
+/**
+ * A running task, as its handler sees it. `JSON.stringify` writes the fields that a `Fence` checks: `engine` and
+ * `token`.
+ */
 export interface Task<Input = unknown, Result = unknown> {
   readonly id: string;
   readonly input: Input;
@@ -124,7 +127,8 @@ export class RunningTask implements Task {
   }
 
   async checkpoint(value: unknown): Promise<void> {
-    const checkpoint: unknown = JSON.parse(toJson('checkpoint', value, this.#table.owner)); // snapshot the current value
+    // Snapshot the current value.
+    const checkpoint: unknown = JSON.parse(toJson('checkpoint', value, this.#table.owner));
     const writing = this.#writing.then(() => this.#write(checkpoint));
     this.#writing = writing.catch(() => {});
     await writing;

@@ -293,13 +293,16 @@ export class TaskWorker {
       const fail = async (): Promise<void> => this.#fail(await task.settled(), await postponed, error, workerEnded);
       const onFailure = (storeError: unknown): void => {
         report(storeError);
-        if (stop.aborted && !isTemporary(storeError)) throw storeError; // others take the task once the session has ended
+        // Others take the task once the session has ended.
+        if (stop.aborted && !isTemporary(storeError)) throw storeError;
       };
-      await retryForever(backgroundRetryOptions(table.store, workerEnded), fail, onFailure).catch(() => {}); // the worker has stopped
+      // The worker has stopped.
+      await retryForever(backgroundRetryOptions(table.store, workerEnded), fail, onFailure).catch(() => {});
     } finally {
       task.end();
       const { lateMark } = await postponed;
-      if (lateMark !== undefined) await table.unmarkLate(lateMark, workerEnded).catch(() => {}); // on failure, `checkLateTasks` removes it
+      // On failure, `checkLateTasks` removes it.
+      if (lateMark !== undefined) await table.unmarkLate(lateMark, workerEnded).catch(() => {});
       this.#releaseSlot();
     }
   }
@@ -319,7 +322,8 @@ export class TaskWorker {
     const { rules, stop } = this.#options;
     const { record, revision } = stored;
     if (!stop.aborted) return void (await rules.retry(stored, reminder, error, workerEnded));
-    const interrupted = { ...record, attempts: record.attempts - 1 }; // the worker stopped, so this attempt does not count
+    // The worker stopped, so this attempt does not count.
+    const interrupted = { ...record, attempts: record.attempts - 1 };
     await rules.requeue(interrupted, revision, reminder, { afterMs: 0, signal: workerEnded });
   }
 }

@@ -26,7 +26,9 @@ export class TwoPhaseCoordinator extends Role<TwoPhaseState, ResolvedTwoPhaseOpt
    */
   isStoringIdentity = false;
 
-  /** Gives the journal an identity, unless it has one or a decision log keeps the decisions. Must be the first write. */
+  /**
+   * Gives the journal an identity, unless it has one or a decision log keeps the decisions. Must be the first write.
+   */
   identify(identity: number): void {
     if (this.state.journal !== undefined || this.options.decisions !== null) return;
     this.state.journal = identity;

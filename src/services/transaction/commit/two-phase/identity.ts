@@ -1,9 +1,10 @@
 import type { TwoPhaseRecord } from './messages.js';
 
 /*
- * A coordinator presumes that an unknown transaction was aborted, which may be wrong if it has lost its journal. To notice
- * that, it marks each attempt with the identity of its journal, in the 21 bits above the 32 random ones. Participants of
- * every version store the attempt, and send it back when they ask. Attempts that version 0.2.0 began have no mark.
+ * A coordinator presumes that an unknown transaction was aborted, which may be wrong if it has lost its journal. To
+ * notice that, it marks each attempt with the identity of its journal, in the 21 bits above the 32 random ones.
+ * Participants of every version store the attempt, and send it back when they ask. Attempts that version 0.2.0 began
+ * have no mark.
  */
 
 const ATTEMPTS = 2 ** 32;

@@ -1,7 +1,9 @@
 import type { NodeId } from '../../../../base/core/node-id.js';
 import type { CommitDecision, HeuristicOutcome, Vote } from '../participant.js';
 
-/** One attempt to commit a transaction. A coordinator that was restarted may be asked for the same transaction again. */
+/**
+ * One attempt to commit a transaction. A coordinator that was restarted may be asked for the same transaction again.
+ */
 export interface Attempt {
   readonly transaction: string;
   /** Distinguishes this attempt from other attempts at the same transaction. */

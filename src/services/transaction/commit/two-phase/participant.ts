@@ -227,7 +227,8 @@ export class TwoPhaseParticipant extends Role<TwoPhaseState, ResolvedTwoPhaseOpt
     { attempt, coordinator, participants, rounds }: TwoPhaseParticipantEntry,
   ): void {
     const { maxRounds } = this.options;
-    const coordinators = isMarked(attempt) ? [] : this.options.coordinators; // version 0.3.0 would abort a marked attempt
+    // Version 0.3.0 would abort a marked attempt.
+    const coordinators = isMarked(attempt) ? [] : this.options.coordinators;
     const others = rounds < maxRounds ? [] : [...participants, ...coordinators];
     const inquiry = { type: 'ask', transaction, attempt, coordinator } as const;
     for (const id of new Set([coordinator, ...others])) {

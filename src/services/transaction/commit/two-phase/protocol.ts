@@ -88,8 +88,9 @@ function* waitingTransactions({ coordinated, joined }: TwoPhaseState): Generator
 }
 
 /**
- * Two-phase commit with presumed abort and cooperative termination, as a machine: a coordinator and a participant. It blocks when
- * the coordinator stops between the votes and its decision, and all participants that are left have voted yes.
+ * Two-phase commit with presumed abort and cooperative termination, as a machine: a coordinator and a participant. It
+ * blocks when the coordinator stops between the votes and its decision, and all participants that are left have voted
+ * yes.
  */
 class TwoPhaseMachine extends LoopingMachine<TwoPhaseMessage, TwoPhaseRecord, TwoPhaseState> {
   readonly #options: ResolvedTwoPhaseOptions;

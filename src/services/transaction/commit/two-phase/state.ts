@@ -23,9 +23,9 @@ export interface TwoPhaseParticipantEntry {
   readonly coordinator: NodeId;
   readonly participants: readonly NodeId[];
   /**
-   * `preparing`: its resource has not voted. `prepared`: it has, and waits for the decision. `committed`: kept for others that are in
-   * doubt, until all have committed. `aborted`: gone once the resource has aborted. `refused`: it will never vote yes, and others
-   * may have aborted because of that.
+   * `preparing`: its resource has not voted. `prepared`: it has, and waits for the decision. `committed`: kept for
+   * others that are in doubt, until all have committed. `aborted`: gone once the resource has aborted. `refused`: it
+   * will never vote yes, and others may have aborted because of that.
    */
   phase: 'preparing' | 'prepared' | 'committed' | 'aborted' | 'refused';
   /** Whether the resource was told to commit or abort, and has not answered. */

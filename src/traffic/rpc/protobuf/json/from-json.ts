@@ -46,7 +46,10 @@ function holdsNull({ repeated, keyType, resolvedType }: Field): boolean {
   );
 }
 
-/** Whether a value that does not fit may come from a newer `.proto` file. It is skipped like an unknown field, with a warning. */
+/**
+ * Whether a value that does not fit may come from a newer `.proto` file. It is skipped like an unknown field, with a
+ * warning.
+ */
 export function isNewEnumValue({ resolvedType }: Field, json: unknown): boolean {
   if (resolvedType === null || !(typeof json === 'string' ? /^[a-z_]\w*$/i.test(json) : isInt32(json))) return false;
   const problem = `JSON has a value that is not in the enum ${nameOf(resolvedType)}`;
