@@ -10,7 +10,7 @@ import { InputQuota, MessageMemory } from '../../../src/traffic/rpc/memory.js';
 import { openBody, scene } from './connect/scene.js';
 import { MemoryCalls } from './grpc/memory-calls.js';
 
-/** The server has room for four messages of this size. */
+/** The server's memory budget fits four messages of this size. */
 const LARGE = 300_000;
 
 const text = (bytes: unknown): string => 'x'.repeat(Number(bytes) - 2);
@@ -70,17 +70,17 @@ describe.each([
   it.each([
     [256 << 10, false],
     [(256 << 10) + 1, true],
-  ])('counts unread answers of %i bytes: %s', async (bytes, counts) => {
+  ])('counts unread responses of %i bytes against the memory budget: %s', async (bytes, counts) => {
     const { send, isPending } = setUp(Call);
     for (let i = 0; i < 5; i++) await send('one', bytes);
     expect(await isPending(download(send))).toBe(counts);
   });
 
-  it('gives a large answer its length', async () => {
+  it('sets Content-Length on a large response', async () => {
     expect((await setUp(Call).send('one', LARGE)).headers.get('content-length')).toBe(String(LARGE));
   });
 
-  it('passes on the room of a client that leaves', async () => {
+  it('releases the memory of a response whose client disconnects', async () => {
     const { send, fill, isPending } = setUp(Call);
     const [first] = await fill();
     const waiting = download(send);
@@ -89,7 +89,7 @@ describe.each([
     expect(await isPending(waiting)).toBe(false);
   });
 
-  it('ends a wait for room at the deadline', async () => {
+  it('times out a call that is waiting for memory at its deadline', async () => {
     const { send, pass, fill } = setUp(Call);
     await fill();
     const waiting = download(send, { [timeout]: '50' });
@@ -97,7 +97,7 @@ describe.each([
     expect(await waiting).toMatch(/timeout|deadline_exceeded/);
   });
 
-  it('breaks off the answer of a stalled reader, but not of a slow one', async () => {
+  it('aborts the response of a stalled reader, but not of a slow reader', async () => {
     const { report, send, pass, fill } = setUp(Call);
     const [slow, stalled] = await fill();
     const waiting = download(send);
@@ -109,7 +109,7 @@ describe.each([
     expect(report.mock.calls).toMatchObject([[{ code: 'overloaded' }]]);
   });
 
-  it('lets answers fill four budgets', async () => {
+  it('lets unary responses use four times the memory budget before refusing more', async () => {
     const { send } = setUp(Call);
     const responses = await Promise.all(times(17, (more) => send('one', LARGE + more)));
     expect(responses.slice(-2).map(({ headers }) => headers.get('quorate-error'))).toEqual([
@@ -118,7 +118,7 @@ describe.each([
     ]);
   });
 
-  it('holds back large items, and no small ones', async () => {
+  it('delays large stream items while memory is full, but not small items', async () => {
     const { send, isPending } = setUp(Call);
     const watch = (bytes: number) => send('down', frame(String(bytes)), down);
     const unread = await Promise.all(times(4, () => watch(LARGE)));
@@ -128,14 +128,14 @@ describe.each([
       expect(body.split(`"${text(LARGE)}"`)).toHaveLength(4);
   });
 
-  it('sends an error after the whole item that it has begun', async () => {
+  it('finishes a partly sent item before sending an error', async () => {
     const { send, pass } = setUp(Call);
     const response = await send('down', frame(String(LARGE)), { ...down, [timeout]: '50' });
     await pass(50);
     expect((await read(response)).split(`"${text(LARGE)}"`)[1]).toContain('"error"');
   });
 
-  it('reads a large item only when a stalled one is ended', async () => {
+  it('reads a large item only after aborting a stalled upload, when memory is full', async () => {
     const { send, pass, isPending } = setUp(Call);
     const item = frame('1'.padEnd(LARGE));
     const [first] = times(5, () => send('up', openBody(item.subarray(0, 250_000)).body, up));
@@ -150,7 +150,7 @@ describe.each([
 });
 
 describe('a compressed message', () => {
-  it('waits for room only if it is large once decompressed', async () => {
+  it('waits for memory only if it is large once decompressed', async () => {
     const { one, memory, send } = setUp(ConnectCall);
     const others = times(4, () => new InputQuota(memory, {}, () => {}));
     for (const room of others) await room.growTo(LARGE);
@@ -162,7 +162,7 @@ describe('a compressed message', () => {
     expect(await Promise.all(large.map(read))).toEqual(['"x"', '"x"', '"x"']);
   });
 
-  it('is read whole if its last member has a small size', async () => {
+  it('is read in full even if its last gzip member declares a small size', async () => {
     const members = Buffer.concat([gzipSync('3'.padEnd(70_000)), gzipSync(' ')]);
     const call = new MemoryCalls(new VirtualClock()).open('get', 'a', { 'grpc-encoding': 'gzip' }).readAll();
     call.push(envelope(1, members));
@@ -172,7 +172,7 @@ describe('a compressed message', () => {
   });
 });
 
-it('a large answer stays whole if its codec uses one buffer for all', async () => {
+it('a large response is not corrupted when its codec reuses one buffer', async () => {
   const buffer = Buffer.alloc(LARGE);
   const codec = { encode: (value: unknown) => buffer.fill(Number(value)), decode: (bytes: Uint8Array) => bytes[0] };
   const { send } = scene({}, {}, { codecs: [{ type: 'a/b', of: () => ({ input: codec, output: codec }) }] });

@@ -14,26 +14,26 @@ async function linesOf(pieces: string[], cancel = (): void => {}): Promise<unkno
   return values;
 }
 
-describe('lines', () => {
+describe('NDJSON lines', () => {
   it('may be split, blank, at the limit, and without a last line break', async () => {
     expect(await linesOf(['1', '2', '3\n\r\n456\n\n7\n8', '9'])).toEqual([123, 456, 7, 89]);
   });
 
-  it.each(['1234\n', '12|34\n', '1|2|3|4'])('past the limit cancel the body: %j', async (text) => {
+  it.each(['1234\n', '12|34\n', '1|2|3|4'])('cancel the body when they exceed the size limit: %j', async (text) => {
     const cancel = vi.fn();
     await expect(linesOf([...text.split('|'), '\n'], cancel)).rejects.toMatchObject({ code: 'too-large' });
     expect(cancel).toHaveBeenCalledOnce();
   });
 
-  it('are written up to the limit, also those that are falsy', () => {
+  it('are written up to the size limit, including falsy values', () => {
     expect(() => lineOf(1234, 3)).toThrow(expect.objectContaining({ code: 'too-large' }));
     const lines = [...[123, 0, ''].map((value) => lineOf(value, 3)), lineOf(false)];
     expect(Buffer.concat(lines).toString()).toBe('123\n0\n""\nfalse\n');
   });
 });
 
-describe('a body', () => {
-  it.each(['read', 'cancel'] as const)('holds its writer back until its reader calls %s', async (action) => {
+describe('a streamed body', () => {
+  it.each(['read', 'cancel'] as const)('blocks its writer until its reader calls %s()', async (action) => {
     const clock = new VirtualClock();
     const writer = new BodyWriter(clock, () => {});
     const written = vi.fn();
@@ -46,7 +46,7 @@ describe('a body', () => {
     expect(written).toHaveBeenCalled();
   });
 
-  it('gathers no fillers while nobody reads', async () => {
+  it('does not accumulate keep-alive lines while it is unread', async () => {
     const clock = new VirtualClock();
     const writer = new BodyWriter(clock, () => {});
     for (let i = 0; i < 3; i++) {
@@ -57,7 +57,7 @@ describe('a body', () => {
     expect(await new Response(writer.body).text()).toBe('\n');
   });
 
-  it('that fails gives a waiting reader the first reason, and no end', async () => {
+  it('rejects a pending read with the first failure reason', async () => {
     const reader = linesIn(new ReadableStream(), 3);
     const read = reader.next();
     for (const text of ['first', 'second']) reader.fail(new Error(text));

@@ -24,7 +24,7 @@ it('tries the codec of the service, then those of the client, then JSON', async 
   expect(sent('content-type')).toEqual(['x/own', 'x/a', 'x/b', 'application/json']);
 });
 
-it('sends the time limit of the client, rounded up', async () => {
+it("sends the client's timeout in `timeout-ms`, rounded up", async () => {
   const { client, sent } = refused(422, 'sold-out', { timeoutMs: 70.2 });
   await expect(client.service(math).echo(1)).rejects.toThrow('no');
   expect(sent('timeout-ms')).toEqual(['71']);
@@ -33,13 +33,13 @@ it('sends the time limit of the client, rounded up', async () => {
 it.each([
   [422, 'sold-out', 'failed'],
   [502, 'dependency-failed', 'unknown'],
-])('takes status %i with %s in the body alone as %s', async (status, code, outcome) => {
+])('status %i with `%s` only in the body has the outcome `%s`', async (status, code, outcome) => {
   await expect(refused(status, code).client.service(math).echo(1)).rejects.toMatchObject({ outcome });
 });
 
 const shop = defineService('shop', { ask: method({ input: type<null>(), output: type<unknown>() }) });
 
-it('a gateway that has run out of time makes a server unavailable', async () => {
+it("a gateway's 504 is reported as `unavailable` with an unknown outcome", async () => {
   const fetch = async (): Promise<Response> => new Response('too slow', { status: 504 });
   await expect(httpClient({ fetch }).service(shop).ask(null)).rejects.toMatchObject({
     code: 'unavailable',
@@ -60,21 +60,21 @@ describe('httpClient', () => {
   const clientOf = (answer: () => Response) => httpClient({ fetch: async () => answer() }).service(math);
 
   it.each([
-    ['a page of a proxy', () => new Response('<html>', { status: 502 }), 'unavailable'],
-    ['a page of another server', () => new Response('<html>', { status: 404 }), 'not-rpc'],
-    ['JSON of another server', () => new Response('{"error":1}', { ...json, status: 400 }), 'not-rpc'],
+    ["a proxy's error page", () => new Response('<html>', { status: 502 }), 'unavailable'],
+    ["another server's error page", () => new Response('<html>', { status: 404 }), 'not-rpc'],
+    ["another server's JSON", () => new Response('{"error":1}', { ...json, status: 400 }), 'not-rpc'],
     ['a page with status 200', () => new Response('<html>'), 'not-rpc'],
-  ])('does not take %s for an answer', async (_, answer, code) => {
+  ])('does not mistake %s for an RPC response', async (_, answer, code) => {
     await expect(clientOf(answer).echo(1)).rejects.toMatchObject({ code, outcome: 'unknown' });
     await expect(clientOf(answer).halves([]).next()).rejects.toMatchObject({ code, outcome: 'unknown' });
   });
 
-  it('says that the call may have happened when its answer cannot be read', async () => {
+  it('reports the outcome `unknown` when the response cannot be parsed', async () => {
     const { echo } = clientOf(() => new Response('{', json));
     await expect(echo(1)).rejects.toMatchObject({ code: 'malformed', outcome: 'unknown' });
   });
 
-  it('keeps the words of the network', async () => {
+  it('includes the underlying network error in its message', async () => {
     const { echo } = httpClient({
       fetch: () => Promise.reject(new TypeError('fetch failed', { cause: new Error('read ECONNRESET') })),
     }).service(math);

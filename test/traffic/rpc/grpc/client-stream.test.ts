@@ -7,7 +7,7 @@ import { ClientStream } from '../../../../src/traffic/rpc/grpc/client-stream.js'
 import { failureOf, HEAD, OK } from './client-scene.js';
 import { frame } from './scene.js';
 
-/** An attempt with 70 ms, on a stream whose events the test makes. */
+/** Creates an attempt with a 70 ms timeout, on a fake stream whose events the test emits. */
 function setUp() {
   const clock = new VirtualClock();
   const { signal } = new AbortController();
@@ -33,14 +33,14 @@ function setUp() {
 it.each([
   [30, '40m'],
   [90, '1m'],
-])('after %i ms of waiting, sends the time limit %s', (ms, timeout) => {
+])('an attempt that has waited %i ms sends grpc-timeout %s', (ms, timeout) => {
   const { clock, request, start } = setUp();
   clock.advance(ms);
   start();
   expect(request.mock.calls[0]![0]).toEqual({ 'grpc-timeout': timeout });
 });
 
-it('fails without effect, and holds nothing, when its stream cannot be opened', async () => {
+it('an attempt fails without effect and releases its resources when its stream cannot be opened', async () => {
   const { signal, connection, owner, request, start, result } = setUp();
   request.mockImplementation(() => {
     throw new Error('no stream');
@@ -55,7 +55,7 @@ it('fails without effect, and holds nothing, when its stream cannot be opened', 
 it.each([
   [69, 'cancelled'],
   [70, 'timeout'],
-])('takes a reset after %i ms as %s', async (ms, code) => {
+])('a stream reset after %i ms of a 70 ms timeout is reported as `%s`', async (ms, code) => {
   const { clock, stream, start, result } = setUp();
   start();
   clock.advance(ms);
@@ -68,7 +68,7 @@ it.each([
   [8, false, 'cancelled'],
   [0, true, 'connection-lost'],
 ])(
-  'takes a status among the headers, with reset code %i and a lost connection: %s, as %s',
+  'a status in the headers followed by reset code %i (connection lost: %s) yields `%s`',
   async (rstCode, isLost, code) => {
     const { connection, stream, start, result } = setUp();
     start();
@@ -79,14 +79,14 @@ it.each([
   },
 );
 
-it('prefers an error of gRPC to the HTTP status beside it', async () => {
+it('prefers grpc-status to the HTTP status', async () => {
   const { stream, start, result } = setUp();
   start();
   stream.emit('response', { ':status': 503, 'grpc-status': '7' }, 0);
   expect(await result).toMatchObject({ code: 'permission-denied' });
 });
 
-it('takes a content type with a parameter', async () => {
+it('accepts a response content type with a parameter', async () => {
   const { stream, start, result } = setUp();
   start();
   stream.emit('response', { ...HEAD, 'content-type': 'application/grpc+json; charset=utf-8' }, 0);
@@ -111,10 +111,13 @@ it('does not probe a server that has begun to answer', () => {
   expect(connection.probe).not.toHaveBeenCalled();
 });
 
-it.each(['response', 'trailers'])('reports no metadata of %s after its end', (event) => {
-  const { call, attempt, stream, start } = setUp();
-  start();
-  attempt.expire();
-  stream.emit(event, { ...HEAD, ...OK }, 1);
-  expect(call.onMetadata).not.toHaveBeenCalled();
-});
+it.each(['response', 'trailers'])(
+  'does not call onMetadata for a `%s` event after the attempt has expired',
+  (event) => {
+    const { call, attempt, stream, start } = setUp();
+    start();
+    attempt.expire();
+    stream.emit(event, { ...HEAD, ...OK }, 1);
+    expect(call.onMetadata).not.toHaveBeenCalled();
+  },
+);

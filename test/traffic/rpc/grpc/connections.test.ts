@@ -13,7 +13,7 @@ function setUp() {
   return { clock, report, connections };
 }
 
-it('stops all calls that wait for servers that were removed, and no others', async () => {
+it('stops only the calls that are waiting for removed servers', async () => {
   const addresses = await Promise.all([1, 2, 3].map(async () => (await bareTcp()).address));
   const { connections } = setUp();
   const stopped: number[] = [];
@@ -33,7 +33,7 @@ it('reports a silent server once, at the seventh failure in a row', async () => 
   expect(reports).toEqual([0, 0, 0, 0, 0, 0, 1, 1]);
 });
 
-it('retires a connection after 900 resets, of which it forgets one every 35 ms', async () => {
+it('retires a connection past a budget of 900 resets, which refills by one every 35 ms', async () => {
   const { address } = await bare(() => {});
   const { clock, connections } = setUp();
   const connection = connections.to(address);
@@ -56,7 +56,7 @@ it('retires a connection after 900 resets, of which it forgets one every 35 ms',
   expect(connections.statusOf(address).state).toBe('idle');
 });
 
-it('expects an IPv6 authority in certificates without brackets and port', () => {
+it('strips the brackets and port from an IPv6 authority for certificate checks', () => {
   expect(checkGrpcOptions({ servers: [], authority: '[::1]:443' }).authority).toEqual({
     text: '[::1]:443',
     host: '::1',

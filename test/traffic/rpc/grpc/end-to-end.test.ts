@@ -32,7 +32,7 @@ it.each([undefined, 'gzip'] as const)(
   },
 );
 
-it.each([false, true])('a call has its headers and trailers; it fails: %s', async (fails) => {
+it.each([false, true])('a call receives its headers and trailers (call fails: %s)', async (fails) => {
   const { grpc } = await serve({ services });
   const parts: unknown[] = [];
   const { write } = clientOf([grpc.address]);
@@ -65,27 +65,27 @@ describe('mutual TLS', async () => {
   it.each([
     ['the right certificate', 'orders.test', {}],
     ['no certificate', 'refused', { tls: { ca: stock.ca } }],
-    ['a certificate of another authority', 'refused', { tls: { ...stranger, ca: stock.ca } }],
+    ['a certificate from another CA', 'refused', { tls: { ...stranger, ca: stock.ca } }],
     ['no trust in the server', 'refused', { tls: { ...orders, ca: stranger.ca } }],
-    ['another name for the server', 'refused', { authority: 'other.test' }],
-  ])('a client with %s is %s', async (_, expected, options) => {
+    ['the wrong server name', 'refused', { authority: 'other.test' }],
+  ])('authenticating a client with %s yields: %s', async (_, expected, options) => {
     const { grpc } = await serve({ services }, { tls: stock });
     expect(await nameAt(grpc.address, options)).toBe(expected);
   });
 
-  it('refuses a name that is not in the certificate, also without the option authority', async () => {
+  it('refuses a server whose certificate does not match its address when `authority` is unset', async () => {
     const { grpc } = await serve({ services }, { tls: stock });
     expect(await nameAt(grpc.address, { authority: undefined })).toBe('refused');
   });
 
-  it('uses what setTls gives a client', async () => {
+  it("uses the certificate passed to the client's setTls()", async () => {
     const { grpc } = await serve({ services }, { tls: stock });
     const { client, read } = clientOf([grpc.address], { tls: stock, authority: 'stock.test' });
     client.setTls(orders);
     expect(await read(null)).toBe('orders.test');
   });
 
-  it('cannot be turned on or off by setTls of a server', async () => {
+  it("cannot be turned on or off by the server's setTls()", async () => {
     const oneWay = { cert: stock.cert, key: stock.key };
     for (const [tls, next] of [
       [oneWay, stock],
@@ -102,20 +102,20 @@ describe('mutual TLS', async () => {
     expect(() => clientOf([], { tls: { key: orders.key } })).toThrow('cert');
   });
 
-  it('uses the certificate and the authority of setTls', async () => {
+  it("uses the certificate and CA passed to the server's setTls()", async () => {
     const { grpc } = await serve({ services }, { tls: stranger });
     grpc.setTls(stock);
     expect(await nameAt(grpc.address, {})).toBe('orders.test');
   });
 });
 
-it('a method from a .proto file is called by its name there, and no input is an empty message', async () => {
+it('a method from a .proto file is called by its .proto name, and accepts an undefined input', async () => {
   const { client, heads } = await bare((stream) => stream.respond({ 'grpc-status': '5' }, { endStream: true }));
   await failureOf(client.service(protoStock).reserve(undefined as never));
   expect(heads).toMatchObject([{ ':path': '/shop.Stock/Reserve', 'content-type': 'application/grpc' }]);
 });
 
-it('health says NOT_SERVING once the RPC server is closed', async () => {
+it('the health service reports NOT_SERVING once the RPC server is closed', async () => {
   const { server, grpc } = await serve({ services });
   await server.close();
   const { messages } = await send(await dial(grpc.address), 'grpc.health.v1.Health/Check', frame({}));

@@ -13,7 +13,7 @@ function setUp() {
   return { health, ask, watch: (service: string) => ask('Watch', service) as AsyncIterableIterator<object> };
 }
 
-it('lists each service with its own status', () => {
+it('Health.List returns each service with its own status', () => {
   const { health, ask } = setUp();
   health.set('a', false);
   expect(ask('List')).toEqual({
@@ -25,7 +25,7 @@ it('lists each service with its own status', () => {
   });
 });
 
-it('tells each watch of a service that comes later, and ends each at the close', async () => {
+it('Health.Watch notifies every watcher when a service is added, and ends on close', async () => {
   const { health, watch } = setUp();
   const watches = ['c', 'c', 'c'].map(watch);
   for (const one of watches) expect((await one.next()).value).toEqual(SERVICE_UNKNOWN);
@@ -36,7 +36,7 @@ it('tells each watch of a service that comes later, and ends each at the close',
   for (const one of watches) expect(await drain(one)).toEqual({ items: [] });
 });
 
-it('ends a watch that begins after the close with one answer', async () => {
+it('Health.Watch sends one response and ends if the service is already closed', async () => {
   const { health, watch } = setUp();
   health.close();
   expect((await drain(watch('a'))).items).toHaveLength(1);

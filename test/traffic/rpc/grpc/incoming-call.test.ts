@@ -9,7 +9,7 @@ import { MessageMemory } from '../../../../src/traffic/rpc/memory.js';
 import { GrpcCall } from '../../../../src/traffic/rpc/grpc/incoming-call.js';
 import { handlers, math } from '../math-service.js';
 
-/** A call whose input has come, but not its end. */
+/** Creates a call whose message has arrived, but whose request stream has not yet ended. */
 function setUp() {
   const clock = new VirtualClock();
   const seen = { timeLeftMs: -1 };
@@ -50,7 +50,7 @@ describe('an incoming call', () => {
     expect(stream.respond.mock.calls[0]![0]).not.toHaveProperty('grpc-encoding');
   });
 
-  it('has an aborted signal when that is first read after the client left', () => {
+  it('has an aborted signal even if the signal is first read after the client disconnected', () => {
     const { stream, call } = setUp();
     stream.emit('aborted');
     expect(call.signal.aborted).toBe(true);
@@ -73,7 +73,7 @@ it('a call that was answered is not aborted at its deadline', async () => {
   expect(call.signal.aborted).toBe(false);
 });
 
-it('a call whose client leaves with the end of its input runs no handler', async () => {
+it('the handler does not run if the client aborts just as its input ends', async () => {
   const { seen, stream, answer } = setUp();
   const answered = answer();
   await Promise.resolve();

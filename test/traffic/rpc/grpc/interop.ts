@@ -3,7 +3,7 @@ import { answerMetadata, defineService, implement, method, RequestError, type } 
 import type { CallContext } from '../../../../src/entries/rpc.js';
 import { STATUSES } from '../../../../src/traffic/rpc/status.js';
 
-/** What gRPC's interop cases call, with the names and numbers that their clients expect. */
+/** The service that gRPC's interop cases call, with the names and field numbers that their clients expect. */
 export const INTEROP_PROTO = `
   syntax = "proto3";
   package grpc.testing;
@@ -66,7 +66,7 @@ function answersTo(request: Message, context: CallContext): Message[] {
   return request.responseParameters!.map(({ size }) => ofSize(size));
 }
 
-/** The server of the interop cases. */
+/** The handlers for the interop cases. */
 export const interopHandlers = implement(interop, {
   emptyCall() {},
   unaryCall: (request, context) => (echo(request, context), ofSize(request.responseSize)),

@@ -16,7 +16,7 @@ function setUp(isNeeded = () => true) {
   return { clock, pings, session, pingNow };
 }
 
-it('each answer to a ping keeps the session, and restarts the interval', () => {
+it('each ping acknowledgement keeps the session open and restarts the interval', () => {
   const { clock, pings, session, pingNow } = setUp();
   clock.advance(20);
   pingNow();
@@ -25,7 +25,7 @@ it('each answer to a ping keeps the session, and restarts the interval', () => {
   expect(session.destroy).not.toHaveBeenCalled();
 });
 
-it('pings begin again after a time without calls, and end with the session', () => {
+it('pings resume after an idle period, and stop when the session closes', () => {
   let asked = 0;
   const { clock, pings, session } = setUp(() => ++asked > 2);
   clock.advance(220);
@@ -34,7 +34,7 @@ it('pings begin again after a time without calls, and end with the session', () 
   expect(pings).toEqual([210]);
 });
 
-it('no ping is sent while one is under way', () => {
+it('no ping is sent while another is in flight', () => {
   const { pings, pingNow } = setUp();
   for (let i = 0; i < 3; i++) pingNow();
   expect(pings).toEqual([0]);

@@ -5,7 +5,7 @@ import { envelope } from '../../../../src/traffic/rpc/envelopes.js';
 import type { ServedCall } from '../../../../src/traffic/rpc/call-context.js';
 import { GrpcServerCalls } from '../../../../src/traffic/rpc/grpc/calls.js';
 
-/** The server has room for four messages of this size in each direction. */
+/** The server's memory budget fits four messages of this size in each direction. */
 export const LARGE = 200_000;
 
 const sized = { input: rpc.type<number>(), output: rpc.type<string>() };
@@ -25,12 +25,12 @@ class MemoryStream extends Duplex {
   headersSent = false;
   status: string | undefined;
   writtenBytes = 0;
-  /** Takes one piece of the answer. */
+  /** Consumes one chunk of the response. */
   readPiece = (): void => {};
   #reads = false;
   #sentBytes = 0;
 
-  /** Asks for an answer of one size, with a request of another. */
+  /** Sends a request padded to `bytes` that asks for a response of `answerBytes`. */
   send(answerBytes: number, bytes = 0): this {
     const whole = request(answerBytes, bytes);
     for (const piece of [whole.subarray(0, -1), whole.subarray(-1)]) this.push(piece);
@@ -109,7 +109,7 @@ export class MemoryCalls {
     this.calls = new GrpcServerCalls(limits, clock, (error) => this.errors.push(error), 0);
   }
 
-  /** Opens a call on the named connection, or on one of its own. */
+  /** Opens a call on the named connection, or on a new connection. */
   open(method: string, connection?: string, more = {}): MemoryStream {
     const stream = new MemoryStream().on('error', () => {});
     stream.session = connection === undefined ? {} : (this.#sessions[connection] ??= {});

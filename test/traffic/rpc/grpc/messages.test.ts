@@ -17,7 +17,7 @@ describe('incoming messages', () => {
     return { messages };
   }
 
-  it('end with the error of one that is too large, after those before it', async () => {
+  it('fail with `too-large` at an oversized message, after delivering earlier messages', async () => {
     const { messages } = setUp([3, 10, 1]);
     expect(await messages.next()).toHaveLength(3);
     await expect(messages.next()).rejects.toMatchObject({ code: 'too-large' });
@@ -37,7 +37,7 @@ describe('outgoing items', () => {
     return { call, items: new OutgoingItems(lengths, (length) => new Uint8Array(Number(length)), call) };
   }
 
-  it('are all sent again, also when the second attempt is taken midway', async () => {
+  it('are all replayed, even if the retry is committed midway', async () => {
     const { call, items } = setUp([1, 2, 3, 4]);
     for (const index of [0, 1, 2, 0]) await items.at(index);
     call.isTaken = true;
@@ -45,7 +45,7 @@ describe('outgoing items', () => {
     expect(await items.at(4)).toBeUndefined();
   });
 
-  it('are kept until their sum is too large', async () => {
+  it('are buffered for retries until their total size exceeds the limit', async () => {
     const { call, items } = setUp([100_000, 100_000, 100_000]);
     for (const index of [0, 1, 2]) {
       await items.at(index);
@@ -59,7 +59,7 @@ describe('outgoing items', () => {
     expect(call.isTaken).toBe(true);
   });
 
-  it('close their source, and report what that throws', async () => {
+  it('close their source, and report an error thrown while closing it', async () => {
     const error = new Error('cannot close');
     const { items } = setUp(Object.assign([1, 2].values(), { return: vi.fn().mockRejectedValue(error) }));
     await items.at(0);

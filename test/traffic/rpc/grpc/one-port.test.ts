@@ -7,7 +7,7 @@ import { FIRST_BYTES_MS, shareWithHttp2 } from '../../../../src/traffic/rpc/grpc
 it.each([
   ['PRI ', 2],
   ['PUT ', 1],
-])('a connection that sends "%s" byte by byte goes whole to HTTP/%i, and stays open', async (text, version) => {
+])('a connection that sends "%s" byte by byte is routed intact to HTTP/%i, and stays open', async (text, version) => {
   const clock = new VirtualClock();
   const socket = new PassThrough();
   const served: unknown[] = [];

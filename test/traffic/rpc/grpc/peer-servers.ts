@@ -13,10 +13,10 @@ import { protobufCodec } from '../../../../src/entries/rpc.js';
 import { INITIAL, interopHandlers, interopRoot, ofSize, TRAILING, type Message } from './interop.js';
 import { serve } from './scene.js';
 
-/** A server of the interop cases. */
+/** A server that implements the interop cases. */
 export interface PeerServer {
   readonly address: string;
-  /** How many calls with streams of the client are open. */
+  /** The number of open client-streaming calls. */
   readonly streams: () => number;
 }
 
@@ -80,7 +80,7 @@ export async function grpcJsServer(
   return { address: `127.0.0.1:${port}`, streams: () => open.size };
 }
 
-/** The service as connect-node wants it, without generated code. */
+/** Builds the service descriptor that connect-node requires, without generated code. */
 function describeService(): DescService {
   const { BYTES, INT32, STRING, MESSAGE } = FieldDescriptorProto_Type;
   const scalars: Record<string, FieldDescriptorProto_Type> = { bytes: BYTES, int32: INT32, string: STRING };

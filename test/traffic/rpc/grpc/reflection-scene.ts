@@ -1,7 +1,7 @@
 import { RequestError } from '../../../../src/entries/rpc.js';
 import type { CallContext, Middleware } from '../../../../src/entries/rpc.js';
 
-/** What reflection lists of a server that has the shop. */
+/** The services that reflection lists on a server that serves `shop`. */
 export const SERVICES = [
   'grpc.health.v1.Health',
   'grpc.reflection.v1.ServerReflection',

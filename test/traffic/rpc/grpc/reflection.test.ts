@@ -21,7 +21,7 @@ interface Answer {
 const questions = messageCodec<object>(reflectionFields('ServerReflectionRequest'));
 const answers = messageCodec<Answer>(reflectionFields('ServerReflectionResponse'));
 
-/** Asks on one stream. */
+/** Sends all the reflection requests on one stream. */
 async function ask(address: string, all: readonly object[], version = 'v1') {
   const body = Buffer.concat(all.map((question) => envelope(0, questions.encode(question))));
   const path = `grpc.reflection.${version}.ServerReflection/ServerReflectionInfo`;
@@ -32,7 +32,7 @@ async function ask(address: string, all: readonly object[], version = 'v1') {
 const filesOf = ({ fileDescriptorResponse }: Answer): Uint8Array[] => fileDescriptorResponse!.fileDescriptorProto;
 
 describe('reflection', () => {
-  it.each(['v1', 'v1alpha'])('lists and describes in %s the services that have a .proto file', async (version) => {
+  it.each(['v1', 'v1alpha'])('lists and describes the services that have a .proto file (%s)', async (version) => {
     const plain = implement(defineService('plain', { get: method() }), { get: () => {} });
     const { grpc } = await serve({ services: [shop, plain] });
     const asked = [{ listServices: '' }, ...SERVICES.map((name) => ({ fileContainingSymbol: name }))];
@@ -71,7 +71,7 @@ describe('reflection', () => {
     expect(registry.getService('shop.Stock')?.file.name).toBe('shop');
   });
 
-  it('describes the details that statuses carry', async () => {
+  it('describes the message types of error details', async () => {
     const { grpc } = await serve({ services: [shop] });
     const { told } = await ask(grpc.address, [{ fileContainingSymbol: 'google.rpc.ErrorInfo' }]);
     const registry = registryOf(filesOf(told[0]!));
@@ -95,14 +95,14 @@ describe('reflection', () => {
     expect(registryOf(filesOf(told[1]!)).getExtension('old.extra_note')?.number).toBe(100);
   });
 
-  it('goes on after questions that have no answer', async () => {
+  it('keeps the stream open after invalid or unresolvable requests', async () => {
     const { grpc } = await serve({ services: [shop] });
     const wrong = [{}, { fileByFilename: 'none' }, { fileContainingExtension: {} }, { allExtensionNumbersOfType: '' }];
     const { status, told } = await ask(grpc.address, [...wrong, { listServices: '' }]);
     expect([status, ...told.map(({ errorResponse }) => errorResponse?.errorCode)]).toEqual([0, 3, 5, 5, 5, undefined]);
   });
 
-  it('passes the middleware of the server, and health does not', async () => {
+  it("goes through the server's middleware, unlike the health service", async () => {
     const { grpc } = await serve({ services: [shop], middleware: [guard] });
     expect(await ask(grpc.address, [{ listServices: '' }])).toEqual({ status: 16, told: [] });
     const fields = { 'content-type': 'application/grpc' };

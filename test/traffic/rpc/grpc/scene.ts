@@ -18,7 +18,7 @@ export async function serve(rpc: RpcServerOptions, options: Partial<GrpcServerOp
   onTestFinished(async () => {
     const closed = grpc.close();
     await until(() => {
-      if (rpc.clock instanceof VirtualClock) rpc.clock.advance(1000); // or it would never reach the time limit of the close
+      if (rpc.clock instanceof VirtualClock) rpc.clock.advance(1000); // otherwise the close timeout would never fire
       return Promise.resolve(grpc.status().state === 'closed');
     });
     await closed;
@@ -26,7 +26,7 @@ export async function serve(rpc: RpcServerOptions, options: Partial<GrpcServerOp
   return { server, grpc, errors };
 }
 
-/** A bare connection of HTTP/2, for what no client of gRPC would send. */
+/** Opens a raw HTTP/2 connection, to send requests that no gRPC client would. */
 export async function dial(address: string): Promise<ClientHttp2Session> {
   const session = connect(`http://${address}`, { maxSessionMemory: 1000 }).on('error', () => {});
   onTestFinished(() => session.destroy());
@@ -43,7 +43,7 @@ export function begin(session: ClientHttp2Session, path: string, fields = {}, si
   return session.request({ ...head, ...fields }, signal && { signal }).on('error', () => {});
 }
 
-/** All that the server says on a stream, until that closes. */
+/** Collects everything that the server sends on a stream until it closes. */
 export async function answerOf(stream: ClientHttp2Stream) {
   const path = String(stream.sentHeaders[':path']).slice(1);
   const [reader, messages, flags] = [new EnvelopeReader(2 ** 31, ''), [] as Buffer[], [] as number[]];

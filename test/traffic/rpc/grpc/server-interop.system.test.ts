@@ -45,7 +45,7 @@ async function start({ server, client: options, credentials, service = 'TestServ
     own,
   );
   onTestFinished(() => client.close());
-  /** Begins a call of any kind, and gathers all that comes of it. */
+  /** Starts a call of any kind, and collects its headers, responses and status. */
   const call = (name: string, request?: Message, metadata = new grpcJs.Metadata(), more: grpcJs.CallOptions = {}) => {
     const [answers, headers] = [[] as Message[], new grpcJs.Metadata()];
     const given = [...(request === undefined ? [] : [request]), metadata, more];
@@ -80,7 +80,7 @@ describe.each([
     expect(await ended).toMatchObject({ code: 0, sizes: [314_159] });
   });
 
-  it('reads a stream of the client', async () => {
+  it('reads a client stream', async () => {
     const { stream, ended } = (await start(setup)).call('StreamingInputCall');
     for (const size of IN) stream.write(ofSize(size));
     stream.end();
@@ -139,7 +139,7 @@ describe('the interop cases of errors and metadata, with grpc-js as the client',
     await expect.poll(() => server.status().running).toBe(0);
   });
 
-  it.each(['UnaryCall', 'StreamingOutputCall'])('sends metadata before and after the answer of %s', async (name) => {
+  it.each(['UnaryCall', 'StreamingOutputCall'])('sends headers and trailers with the response of %s', async (name) => {
     const metadata = new grpcJs.Metadata();
     metadata.set(INITIAL, 'test_initial_metadata_value');
     for (const bytes of [[0xab, 0xab, 0xab], [1]]) metadata.add(TRAILING, Buffer.from(bytes));
@@ -149,25 +149,28 @@ describe('the interop cases of errors and metadata, with grpc-js as the client',
     expect(trailers.get(TRAILING)).toEqual(metadata.get(TRAILING));
   });
 
-  it('gives a message with white space and emoji as it was', async () => {
+  it('preserves whitespace and emoji in a status message', async () => {
     const message = '\t\nspace at both ends,\r\n100 % of the BMP ☺ and beyond 😈 ';
     const { ended } = (await start()).call('UnaryCall', { responseStatus: { code: 2, message } });
     expect(await ended).toMatchObject({ code: 2, details: message });
   });
 
-  it('gives each status that a handler chooses', async () => {
+  it('returns every status code that a handler throws', async () => {
     const { call } = await start();
     const codes = Array.from({ length: 16 }, (_, at) => at + 1);
     const ends = codes.map((code) => call('UnaryCall', { responseStatus: { code, message: 'no' } }).ended);
     expect((await Promise.all(ends)).map(({ code }) => code)).toEqual(codes);
   });
 
-  it.each(['TestService', 'UnimplementedService'])('says UNIMPLEMENTED for what %s lacks', async (service) => {
-    const { ended } = (await start({ service })).call('UnimplementedCall', {});
-    expect((await ended).code).toBe(grpcJs.status.UNIMPLEMENTED);
-  });
+  it.each(['TestService', 'UnimplementedService'])(
+    'returns UNIMPLEMENTED for a method that %s lacks',
+    async (service) => {
+      const { ended } = (await start({ service })).call('UnimplementedCall', {});
+      expect((await ended).code).toBe(grpcJs.status.UNIMPLEMENTED);
+    },
+  );
 
-  it('fails no call of grpc-js that is under way when it closes', async () => {
+  it('lets an in-flight grpc-js call finish during shutdown', async () => {
     const { call, grpc, server } = await start();
     const { stream, ended } = call('StreamingInputCall');
     await expect.poll(() => server.status().running).toBe(1);
@@ -178,18 +181,21 @@ describe('the interop cases of errors and metadata, with grpc-js as the client',
     await closed;
   });
 
-  it.runIf(isThorough)('fails no call of a busy grpc-js when it closes, and another server is there', async () => {
-    const other = await serve({ services: [interopHandlers], codecs: [protobufCodec(interopRoot)] });
-    const spread = { 'grpc.service_config': '{"loadBalancingConfig":[{"round_robin":{}}]}' };
-    const { call, grpc, callers } = await start({ client: spread, other: other.grpc.address });
-    const codes = new Set<number>();
-    const busy = Array.from({ length: 32 }, async () => {
-      while (grpc.status().state !== 'closed') codes.add((await call('EmptyCall', {}).ended).code);
-    });
-    await expect.poll(() => callers.length).toBeGreaterThan(100);
-    await Promise.all([grpc.close(), ...busy]);
-    expect([...codes]).toEqual([0]);
-  });
+  it.runIf(isThorough)(
+    'fails no call of a busy grpc-js client during shutdown if another server is available',
+    async () => {
+      const other = await serve({ services: [interopHandlers], codecs: [protobufCodec(interopRoot)] });
+      const spread = { 'grpc.service_config': '{"loadBalancingConfig":[{"round_robin":{}}]}' };
+      const { call, grpc, callers } = await start({ client: spread, other: other.grpc.address });
+      const codes = new Set<number>();
+      const busy = Array.from({ length: 32 }, async () => {
+        while (grpc.status().state !== 'closed') codes.add((await call('EmptyCall', {}).ended).code);
+      });
+      await expect.poll(() => callers.length).toBeGreaterThan(100);
+      await Promise.all([grpc.close(), ...busy]);
+      expect([...codes]).toEqual([0]);
+    },
+  );
 });
 
 describe('TLS, with grpc-js as the client', () => {
@@ -198,7 +204,7 @@ describe('TLS, with grpc-js as the client', () => {
   const credentialsOf = (...pems: string[]) =>
     grpcJs.credentials.createSsl(...(pems.map((pem) => Buffer.from(pem)) as [Buffer]));
 
-  it('tells handlers the name in the certificate of the client', async () => {
+  it("passes the name in the client's certificate to handlers", async () => {
     const authority = await Authority.create('shop');
     const [tls, own] = [await authority.issue('stock', { names }), await authority.issue('orders')];
     const { call, callers } = await start({
@@ -210,14 +216,14 @@ describe('TLS, with grpc-js as the client', () => {
     expect(callers).toEqual(['orders']);
   });
 
-  it('refuses a client without a certificate when it has an authority', async () => {
+  it('refuses a client without a certificate when `ca` is set', async () => {
     const tls = await (await Authority.create('shop')).issue('stock', { names });
     const { call, callers } = await start({ server: { tls }, client, credentials: credentialsOf(tls.ca) });
     expect((await call('EmptyCall', {}).ended).code).toBe(grpcJs.status.UNAVAILABLE);
     expect(callers).toEqual([]);
   });
 
-  it('shows the certificate of setTls to the next client', async () => {
+  it('presents the certificate from setTls() to the next client', async () => {
     const [old, next] = await Promise.all(
       ['old', 'next'].map(async (name) => (await Authority.create(name)).issue('stock', { names })),
     );
@@ -230,7 +236,7 @@ describe('TLS, with grpc-js as the client', () => {
     expect((await call('EmptyCall', {}).ended).code).toBe(0);
   });
 
-  it('does not let setTls drop the authority', async () => {
+  it('does not let setTls() remove the CA', async () => {
     const tls = await (await Authority.create('shop')).issue('stock', { names });
     const { grpc } = await start({ server: { tls } });
     expect(() => grpc.setTls({ cert: tls.cert, key: tls.key })).toThrow(/without ca/);

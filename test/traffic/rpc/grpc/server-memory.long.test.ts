@@ -3,14 +3,14 @@ import { expect, it } from 'vitest';
 import { begin, dial, frame, send } from './scene.js';
 import { roundTrip, start } from './server-scene.js';
 
-it('takes 300 MB of uploads at once', async () => {
+it('accepts 300 MB of concurrent uploads', async () => {
   const { session } = await start({}, () => 1);
   const file = frame('x'.repeat(3e6));
   const answers = await Promise.all(Array.from({ length: 100 }, () => send(session, 's/run', file)));
   expect(answers.filter(({ status }) => status === 0)).toHaveLength(100);
 });
 
-it('serves small calls beside 256 MiB of unread answers, and large ones once those have stalled', async () => {
+it('serves small calls despite 256 MiB of unread responses, and large calls once the readers stall', async () => {
   const text = 'x'.repeat(16 << 20);
   const { session, grpc, clock } = await start({}, () => text);
   for (let count = 0; count < 16; count++)

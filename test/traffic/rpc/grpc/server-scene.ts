@@ -14,7 +14,7 @@ const service = rpc.defineService('s', {
 
 type Run = (input: unknown, context: rpc.CallContext) => unknown;
 
-/** A server on a virtual clock with a connection. Without `run`, that method never answers. */
+/** Starts a server on a virtual clock and connects to it. Unless `run` is given, the `run` method never responds. */
 export async function start(
   options: Partial<GrpcServerOptions> = {},
   run?: Run,
@@ -44,5 +44,5 @@ export async function start(
   return { ...served, clock, seen, begun: begun.promise, session: await dial(served.grpc.address) };
 }
 
-/** Ends when all that was sent before has been handled. */
+/** Resolves once everything sent earlier has been handled. */
 export const roundTrip = (session: Parameters<typeof send>[0]) => send(session, 's/echo', frame(0));

@@ -27,18 +27,18 @@ describe('messages', () => {
     expect(String((await answer).messages)).toBe('"abc"');
   });
 
-  it('takes long digits in JSON that lose nothing', async () => {
+  it('accepts long JSON numbers that lose no precision', async () => {
     const text = '["\\"9007199254740993",1000000000000000000,0.30000000000000004]';
     const { messages } = await send((await start()).session, 's/echo', envelope(0, Buffer.from(text)));
     expect(String(messages)).toBe(text);
   });
 
-  it('takes a message of exactly maxMessageBytes', async () => {
+  it('accepts a message of exactly maxMessageBytes', async () => {
     const { session } = await start({ maxMessageBytes: 100 });
     expect((await send(session, 's/echo', frame('x'.repeat(98)))).status).toBe(0);
   });
 
-  it('refuses a larger one by its length alone, and stops its sender', async () => {
+  it('refuses an oversized message by its length prefix, and closes the stream', async () => {
     const { session } = await start({ maxMessageBytes: 100 });
     const stream = begin(session, 's/echo');
     stream.write(Uint8Array.of(0, 0, 0, 0, 101));
@@ -54,12 +54,12 @@ describe('messages', () => {
   });
 
   it.each([
-    ['a message that is cut short', frame('abc').subarray(0, 7), {}, 13],
-    ['a prefix that is cut short', Uint8Array.of(0, 0), {}, 13],
+    ['a truncated message', frame('abc').subarray(0, 7), {}, 13],
+    ['a truncated prefix', Uint8Array.of(0, 0), {}, 13],
     ['a message that the codec cannot read', envelope(0, Buffer.from('{')), {}, 13],
     ['an integer in JSON that would be rounded', envelope(0, Buffer.from('{"id":9007199254740993}')), {}, 13],
     ['unknown flags', envelope(2, Buffer.from('1')), {}, 13],
-    ['compression that is not named', envelope(1, gzipSync('1')), {}, 13],
+    ['compression without grpc-encoding', envelope(1, gzipSync('1')), {}, 13],
     ['broken gzip', envelope(1, Buffer.from('1')), { 'grpc-encoding': 'gzip' }, 13],
     ['an unknown compression', envelope(1, Buffer.from('1')), { 'grpc-encoding': 'snappy' }, 12],
     ['an unknown compression that no message uses', frame(1), { 'grpc-encoding': 'snappy' }, 12],
@@ -67,15 +67,15 @@ describe('messages', () => {
     ['two messages', Buffer.concat([frame(1), frame(2)]), {}, 12],
     ['an unknown codec', frame(1), { 'content-type': 'application/grpc+xml' }, 12],
     ['Protobuf for a method without a .proto file', frame(1), { 'content-type': 'application/grpc' }, 12],
-    ['a time limit without a unit', frame(1), { 'grpc-timeout': '100' }, 13],
-    ['a time limit that is over', frame(1), { 'grpc-timeout': '0m' }, 4],
-  ])('refuses %s before the handler, and reports nothing', async (_, body, fields, expected) => {
+    ['a timeout without a unit', frame(1), { 'grpc-timeout': '100' }, 13],
+    ['an expired timeout', frame(1), { 'grpc-timeout': '0m' }, 4],
+  ])('refuses %s without calling the handler or onError', async (_, body, fields, expected) => {
     const { session, errors } = await start({}, () => expect.unreachable());
     const { status, error } = await send(session, 's/run', body, fields);
     expect([status, error!.outcome, errors]).toEqual([expected, 'failed', []]);
   });
 
-  it('does not say failed when a stream breaks after its first item', async () => {
+  it('reports the outcome `unknown` when a stream is truncated after its first item', async () => {
     const { session, seen } = await start();
     const { error } = await send(session, 's/sum', Buffer.concat([frame(1), frame(2).subarray(0, 5)]));
     expect([error!.code, error!.outcome, seen.sums]).toEqual(['malformed', 'unknown', []]);
@@ -85,7 +85,7 @@ describe('messages', () => {
     ['gzip', 1000, 1],
     ['gzip', 10, 0],
     ['identity', 1000, 0],
-  ])('for a client that accepts %s, gives %i bytes the flag %i', async (accepted, size, flag) => {
+  ])('for a client that accepts %s, sends %i bytes with the compressed flag %i', async (accepted, size, flag) => {
     const { session } = await start({ compression: 'gzip' });
     const text = 'x'.repeat(size);
     const { flags, messages } = await send(session, 's/echo', frame(text), { 'grpc-accept-encoding': accepted });
@@ -93,19 +93,19 @@ describe('messages', () => {
     expect(String(flag === 1 ? gunzipSync(messages[0]!) : messages[0])).toBe(`"${text}"`);
   });
 
-  it('tells the caller and onError of an output that cannot be written', async () => {
+  it('reports an unencodable output to the caller and to onError', async () => {
     const { session, errors } = await start({}, () => new Map());
     const { error } = await send(session, 's/run', frame(1));
     expect([error!.code, error!.outcome, errors.length]).toEqual(['internal', 'unknown', 1]);
   });
 
-  it('tells the caller and onError of metadata that cannot be sent', async () => {
+  it('reports invalid response metadata to the caller and to onError', async () => {
     const { session, errors } = await start({}, (_, context) => (rpc.answerMetadata(context).trailers['a'] = 'b\nc'));
     const { error } = await send(session, 's/run', frame(1));
     expect([error!.code, error!.outcome, errors.length]).toEqual(['internal', 'unknown', 1]);
   });
 
-  it('sends the headers of a handler that streams both ways when it begins to read', async () => {
+  it("sends a bidirectional handler's headers when it starts reading", async () => {
     const both = rpc.defineService('both', { chat: rpc.method({ ...any, stream: 'both' }) });
     const handlers = rpc.implement(both, {
       chat: (items, context) => ((rpc.answerMetadata(context).headers['room'] = '7'), items),
@@ -116,7 +116,7 @@ describe('messages', () => {
     expect(await answer).toMatchObject({ headers: { room: '7' }, messages: [Buffer.from('1')], status: 0 });
   });
 
-  it('keeps the text of an error of the handler from the caller', async () => {
+  it('hides the message of an unexpected handler error from the caller', async () => {
     const { session, errors } = await start({}, () => Promise.reject(new Error('a secret')));
     const { headers, status } = await send(session, 's/run', frame(1));
     expect([status, JSON.stringify(headers).includes('secret'), errors.length]).toEqual([13, false, 1]);
@@ -124,13 +124,13 @@ describe('messages', () => {
 });
 
 describe('limits', () => {
-  it('takes as many header fields as metadata can have', async () => {
+  it('accepts a request with 1,000 metadata headers', async () => {
     const { session } = await start({}, (_, { metadata }) => metadata['k999']);
     const fields = Object.fromEntries(Array.from({ length: 1000 }, (_, index) => [`k${index}`, 'v']));
     expect((await send(session, 's/run', frame(1), fields)).messages.map(String)).toEqual(['"v"']);
   });
 
-  it('refuses a call past maxCalls as one without effect, and takes one again afterwards', async () => {
+  it('refuses a call beyond `maxCalls` without effect, and accepts calls once a slot is free', async () => {
     const { session, begun, grpc } = await start({ maxCalls: 1 }, (_, context) => aborted(context));
     const left = new AbortController();
     begin(session, 's/run', {}, left.signal).end(frame(1));
@@ -141,7 +141,7 @@ describe('limits', () => {
     expect((await roundTrip(session)).status).toBe(0);
   });
 
-  it('counts a cancelled call against maxCalls while its handler goes on', async () => {
+  it('counts a cancelled call against maxCalls while its handler is still running', async () => {
     const { session, begun, grpc } = await start({ maxCalls: 1 });
     const left = new AbortController();
     begin(session, 's/run', {}, left.signal).end(frame(1));
@@ -151,14 +151,14 @@ describe('limits', () => {
     expect((await roundTrip(session)).error?.code).toBe('overloaded');
   });
 
-  it('stops a client that still sends when the handler has answered', async () => {
+  it('closes the stream of a client that is still sending when the handler has responded', async () => {
     const { session } = await start({}, undefined, { middleware: [() => () => 7] });
     const stream = begin(session, 's/sum');
     stream.write(frame(1));
-    expect((await answerOf(stream)).status).toBe(0); // which waits until the stream has closed
+    expect((await answerOf(stream)).status).toBe(0); // answerOf resolves only once the stream has closed
   });
 
-  it('holds a handler back while the client does not read', async () => {
+  it('applies backpressure to a handler while the client does not read', async () => {
     const { session, seen } = await start();
     const stream = begin(session, 's/flood').end(frame(null));
     await once(stream, 'response');
@@ -168,7 +168,7 @@ describe('limits', () => {
     await seen.floodEnded.promise;
   });
 
-  it('holds a client back while the handler does not read', async () => {
+  it('applies backpressure to a client while the handler does not read', async () => {
     const stuck: rpc.Middleware<rpc.CallContext> = (next) => (input, call) =>
       call.method === 'sum' ? new Promise(() => {}) : next(input, call);
     const { session } = await start({}, undefined, { middleware: [stuck] });
@@ -180,13 +180,13 @@ describe('limits', () => {
 });
 
 describe('deadlines and cancellation', () => {
-  it('gives the handler the time that is left', async () => {
+  it('exposes grpc-timeout to the handler as `timeLeftMs`', async () => {
     const { session, begun } = await start();
     begin(session, 's/run', { 'grpc-timeout': '2S' }).end(frame(1));
     expect((await begun).timeLeftMs).toBe(2000);
   });
 
-  it('answers at the deadline although the handler does not', async () => {
+  it('responds with DEADLINE_EXCEEDED when the handler hangs', async () => {
     const { session, begun, clock } = await start();
     const answer = send(session, 's/run', frame(1), { 'grpc-timeout': '100m' });
     const context = await begun;
@@ -195,7 +195,7 @@ describe('deadlines and cancellation', () => {
     expect(await aborted(context)).toMatchObject({ code: 'timeout' });
   });
 
-  it('answers at the deadline when the input never comes', async () => {
+  it('responds with DEADLINE_EXCEEDED when the input never arrives', async () => {
     const { session, clock } = await start();
     const answer = answerOf(begin(session, 's/run', { 'grpc-timeout': '100m' }));
     await roundTrip(session);
@@ -203,7 +203,7 @@ describe('deadlines and cancellation', () => {
     expect(await answer).toMatchObject({ status: 4, error: { outcome: 'failed' } });
   });
 
-  it('drops a stream at its deadline when the client takes no more', async () => {
+  it('drops a stream at its deadline when the client has stopped reading', async () => {
     const { session, clock, grpc } = await start();
     await once(begin(session, 's/flood', { 'grpc-timeout': '100m' }).end(frame(null)), 'response');
     for (let count = 0; count < 20; count++) await roundTrip(session);
@@ -220,7 +220,7 @@ describe('deadlines and cancellation', () => {
     expect(await aborted(context)).toMatchObject({ code: 'cancelled' });
   });
 
-  it('does not give a handler a stream as whole when its connection is lost', async () => {
+  it("does not end a handler's input cleanly when the connection is lost", async () => {
     const { session, begun, seen, server } = await start();
     begin(session, 's/sum').write(frame(1));
     await begun;
@@ -230,7 +230,7 @@ describe('deadlines and cancellation', () => {
     expect(seen.sums).toEqual([]);
   });
 
-  it('does not give a handler a stream as whole that was reset without an error code', async () => {
+  it("does not end a handler's input cleanly when the stream is reset with NO_ERROR", async () => {
     const { grpc, begun, seen, server } = await start();
     const relay = await Relay.open(grpc.port, {
       filter: () => (bytes: Buffer) => {
@@ -276,7 +276,7 @@ describe('closing', () => {
     expect((await answer).status).toBe(0);
   });
 
-  it('names the last call that it took in a GOAWAY, and finishes that call', async () => {
+  it('sends a GOAWAY with the last accepted stream id, and finishes that call', async () => {
     const output = deferred<number>();
     const { grpc, session, begun } = await start({}, () => output.promise);
     const answer = send(session, 's/run', frame(1));
@@ -310,7 +310,7 @@ describe('closing', () => {
     expect([context.signal.aborted, errors]).toMatchObject([true, [{ code: 'timeout' }]]);
   });
 
-  it('says UNAVAILABLE, and reports nothing, when its signal aborts a wait of a handler', async () => {
+  it("returns UNAVAILABLE without calling onError when the server's signal aborts a handler", async () => {
     const wait = (): unknown => once(new EventTarget(), 'never', { signal: grpc.signal });
     const { session, begun, grpc, errors } = await start({}, wait);
     const answer = send(session, 's/run', frame(1));
@@ -319,18 +319,18 @@ describe('closing', () => {
     expect([await answer, errors]).toMatchObject([{ status: 14, error: { code: 'closed', outcome: 'unknown' } }, []]);
   });
 
-  it('says INTERNAL when a wait of a handler is aborted for another reason', async () => {
+  it('returns INTERNAL when a handler is aborted by an unrelated signal', async () => {
     const { session } = await start({}, () => once(new EventTarget(), 'never', { signal: AbortSignal.abort() }));
     expect((await send(session, 's/run', frame(1))).status).toBe(13);
   });
 
-  it('says that a call had no effect once the RPC server is closed', async () => {
+  it('rejects calls as `draining`, without effect, once the RPC server is closed', async () => {
     const { session, server } = await start();
     await server.close();
     expect(await roundTrip(session)).toMatchObject({ status: 14, error: { code: 'draining', outcome: 'failed' } });
   });
 
-  it('names the port when it is in use', async () => {
+  it('openGrpcServer rejects with `address-in-use` when the port is taken', async () => {
     const { server, grpc } = await start();
     const second = openGrpcServer(server, { listen: { host: '127.0.0.1', port: grpc.port } });
     await expect(second).rejects.toMatchObject({ code: 'address-in-use' });
@@ -345,28 +345,28 @@ describe('health', () => {
   const check = async (session: Parameters<typeof send>[0], name: string) =>
     (await ask(session, 'Check', name)).messages[0]![1];
 
-  it('says SERVING without passing the middleware', async () => {
+  it('reports SERVING without running the middleware', async () => {
     const { session } = await start({}, undefined, { middleware: [() => () => expect.unreachable()] });
     expect([await check(session, ''), await check(session, 's')]).toEqual([1, 1]);
   });
 
-  it('says NOT_FOUND of a service that it does not have', async () => {
+  it('returns NOT_FOUND for an unknown service', async () => {
     expect((await ask((await start()).session, 'Check', 'other')).status).toBe(5);
   });
 
-  it('says NOT_SERVING of one service alone', async () => {
+  it('reports NOT_SERVING only for the service passed to setServing()', async () => {
     const { session, grpc } = await start();
     grpc.setServing(false, 's');
     expect([await check(session, ''), await check(session, 's')]).toEqual([1, 2]);
   });
 
-  it('says NOT_SERVING of all services when that is said of the server', async () => {
+  it('reports NOT_SERVING for all services after setServing(false)', async () => {
     const { session, grpc } = await start();
     grpc.setServing(false);
     expect(await check(session, 's')).toBe(2);
   });
 
-  it('says NOT_SERVING for delayMs, while it still serves', async () => {
+  it('reports NOT_SERVING during `delayMs`, while calls are still served', async () => {
     const { session, grpc, clock } = await start({ delayMs: 1000 });
     const closed = grpc.close();
     expect([await check(session, ''), (await roundTrip(session)).status]).toEqual([2, 0]);
@@ -374,7 +374,7 @@ describe('health', () => {
     await closed;
   });
 
-  it('tells a watch of the close, and ends it', async () => {
+  it('sends NOT_SERVING to a watcher on close, and ends the watch', async () => {
     const { session, grpc } = await start();
     const stream = begin(session, 'grpc.health.v1.Health/Watch', PROTOBUF).end(question(''));
     const answer = answerOf(stream);
@@ -384,10 +384,10 @@ describe('health', () => {
   });
 });
 
-describe('other requests on the port', () => {
+describe('a gRPC server that receives other traffic', () => {
   const http = async (request: Request) => new Response(`${request.method} ${await request.text()}`);
 
-  it('gives those of HTTP/1.1 to the option http', async () => {
+  it('passes HTTP/1.1 requests to the `http` handler', async () => {
     const { grpc } = await start({ http });
     const response = await fetch(`http://${grpc.address}`, {
       method: 'PUT',
@@ -397,13 +397,13 @@ describe('other requests on the port', () => {
     expect(await response.text()).toBe('PUT a');
   });
 
-  it('gives those of HTTP/2 to the option http', async () => {
+  it('passes non-gRPC HTTP/2 requests to the `http` handler', async () => {
     const { session } = await start({ http });
     const stream = session.request({ ':method': 'POST', ':path': '/' }).end('b');
     expect((await stream.toArray()).join('')).toBe('POST b');
   });
 
-  it('answers 415 without that option', async () => {
+  it('responds with 415 when there is no `http` handler', async () => {
     const { session } = await start();
     const [fields] = await once(session.request({ ':path': '/s/echo' }).resume(), 'response');
     expect(fields[constants.HTTP2_HEADER_STATUS]).toBe(415);
@@ -417,7 +417,7 @@ describe('other requests on the port', () => {
     await once(socket, 'close');
   });
 
-  it('serves on after a connection with broken frames', async () => {
+  it('keeps serving after a connection sends invalid frames', async () => {
     const { grpc, session } = await start();
     const socket = connect(grpc.port, '127.0.0.1').on('error', () => {});
     socket.resume().end(`PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n${'\xff'.repeat(100)}`);
