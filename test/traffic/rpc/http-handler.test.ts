@@ -5,7 +5,7 @@ import { handlers, math } from './math-service.js';
 
 const shop = defineService('shop', { ask: method({ input: type<null>(), output: type<unknown>() }) });
 
-it('a path with more behind the method is no call', async () => {
+it('a path with extra segments after the method fails with `unknown-method`', async () => {
   const handle = httpHandler(rpcServer({ services: [implement(shop, { ask: () => 1 })] }));
   const response = await handle(new Request('http://localhost/shop/ask/more', { method: 'POST' }));
   expect(await response.json()).toMatchObject({ code: 'unknown-method' });
@@ -21,17 +21,17 @@ describe('httpHandler', () => {
     ['/api/math/echo', 200],
     ['/ipa/math/echo', 404],
     ['/api/math/halves', 415],
-  ])('answers JSON to %s with %d', async (path, status) => {
+  ])('responds to a JSON POST to %s with %d', async (path, status) => {
     expect((await post(path, 'application/json')).status).toBe(status);
   });
 
-  it('keeps the code of an error whose details cannot be written', async () => {
+  it('keeps the code of an error whose details cannot be encoded', async () => {
     const echo = (): Promise<never> => Promise.reject(new RequestError('sold-out', 'no', { details: 1n }));
     const response = await post('/api/math/echo', 'application/json', {}, { echo });
     expect(await response.json()).toEqual({ code: 'sold-out', message: 'no', outcome: 'failed' });
   });
 
-  it('blames the caller for bytes that a codec of the program cannot read', async () => {
+  it('responds with 400 when a custom codec cannot decode the body', async () => {
     const codec = { encode: () => new Uint8Array(), decode: () => JSON.parse('{') as unknown };
     const codecs = [{ type: 'application/cbor', of: () => ({ input: codec, output: codec }) }];
     expect((await post('/api/math/echo', 'application/cbor', { codecs })).status).toBe(400);

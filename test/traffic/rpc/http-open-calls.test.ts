@@ -37,7 +37,7 @@ describe.each([
     expect([write.mock.calls, server.status().running]).toMatchObject([[[{ code: 'ok' }]], 0]);
   });
 
-  it('refuses calls beyond maxCalls until handlers end, even if their callers have left', async () => {
+  it('refuses calls beyond `maxCalls` until handlers finish, even if their callers disconnect', async () => {
     const { promise, resolve } = deferred();
     const caller = new AbortController();
     const { send } = scene({ one: () => promise }, { maxCalls: 3 }, { log() {} });
@@ -53,7 +53,7 @@ describe.each([
   });
 });
 
-it('counts a call whose body is still arriving, and refuses a stream in its own protocol', async () => {
+it('a call whose body is still arriving counts toward `maxCalls`, so a Connect stream is refused', async () => {
   const { send, stream } = scene({}, { maxCalls: 1 }, { log() {} });
   void send('echo/one', openBody().body, PLAIN);
   expect((await streamOf(stream('echo/down', messages([])), 'echo/down')).own).toMatchObject({ code: 'overloaded' });
@@ -62,7 +62,7 @@ it('counts a call whose body is still arriving, and refuses a stream in its own 
 it.each([
   [{}, 1],
   [{ maxCalls: Infinity }, 0],
-])('with %o, more than 10,000 open calls pass with %d warnings', (options, count) => {
+])('with %o, more than 10,000 open calls are allowed and log %d warnings', (options, count) => {
   const log = vi.fn();
   const limit = new CallLimit({ ...options, log });
   for (let i = 0; i < 10_000; i++) limit.enter();

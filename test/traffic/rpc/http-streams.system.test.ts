@@ -54,7 +54,7 @@ const handlers: All = {
   },
 };
 
-/** Doubles 1 until it is above 100: each question is the last answer. */
+/** Doubles 1 until it exceeds 100, sending each response back as the next request. */
 async function talk({ double }: ServiceClient<typeof numbers.methods>): Promise<number[]> {
   let answered!: (item: number) => void;
   async function* questions(): AsyncGenerator<number> {
@@ -91,37 +91,37 @@ afterEach(() => {
 
 const MANY = budget(1000, 10_000);
 
-describe('a stream over HTTP', () => {
-  it('of the server has all items in order', async () => {
+describe('streaming over HTTP', () => {
+  it('a server stream delivers all items in order', async () => {
     const { client } = scene();
     expect(await toArray(client.count(MANY))).toEqual([...upTo(MANY)]);
     expect(await toArray(client.count(0))).toEqual([]);
   });
 
-  it('of the server is a line of JSON for each item, and one for the end', async () => {
+  it('a server stream is one JSON line per item, followed by an end line', async () => {
     const { post } = scene();
     const response = await post('count', '2', 'application/json');
     expect(response.headers.get('content-type')).toBe('application/x-ndjson');
     expect(await response.text()).toBe('{"result":0}\n{"result":1}\n{"end":2}\n');
   });
 
-  it('of the client has all items in order', async () => {
+  it('a client stream delivers all items in order', async () => {
     const { client } = scene();
     expect(await client.sum(upTo(MANY))).toBe((MANY * (MANY - 1)) / 2);
     expect(await client.sum([])).toBe(0);
   });
 
-  it('of the client can be lines of any program, also without a last line feed', async () => {
+  it('a client stream may use CRLF, contain blank lines and omit the final newline', async () => {
     const { post } = scene();
     expect(await (await post('sum', '1\n2\r\n\n3')).text()).toBe('6');
   });
 
-  it('goes both ways at once', async () => {
+  it('a bidirectional stream interleaves requests and responses', async () => {
     const { time, client } = scene();
     expect(await time.settled(talk(client))).toEqual([2, 4, 8, 16, 32, 64, 128]);
   });
 
-  it('of the server waits for a slow reader', async () => {
+  it('a server stream waits for a slow reader', async () => {
     let made = 0;
     const texts = function* (): Generator<string> {
       for (; made < 100; made++) yield LARGE;
@@ -134,7 +134,7 @@ describe('a stream over HTTP', () => {
     expect(await time.settled(toArray(reader))).toHaveLength(99);
   });
 
-  it('of the client waits for a slow handler', async () => {
+  it('a client stream waits for a slow handler', async () => {
     let made = 0;
     const texts = function* (): Generator<string> {
       for (; made < 100; made++) yield LARGE;
@@ -153,7 +153,7 @@ describe('a stream over HTTP', () => {
     expect(await time.settled(call)).toBe(100 * LARGE.length);
   });
 
-  it('ends on the server when its reader leaves', async () => {
+  it('the call ends on the server when the client stops reading', async () => {
     let isOver = false;
     const count = async function* (): AsyncGenerator<number> {
       try {
@@ -170,10 +170,10 @@ describe('a stream over HTTP', () => {
     await time.settled(readOne());
     await time.clock.run(0);
     expect(server.status().running).toBe(0);
-    expect(isOver).toBe(false); // it is stuck, and ends when it goes on
+    expect(isOver).toBe(false); // the generator is blocked, and can finish only when it resumes
   });
 
-  it('that is refused has the status and the code of the error', async () => {
+  it("a stream that fails before its first item has the error's HTTP status and code", async () => {
     const { time, post, client } = scene({
       count: () => {
         throw new RequestError('sold-out', 'none is left');
@@ -183,7 +183,7 @@ describe('a stream over HTTP', () => {
     expect(await time.rejection(toArray(client.count(1)))).toMatchObject({ code: 'sold-out', outcome: 'failed' });
   });
 
-  it('gives the items before an error, and then the error with its code and details', async () => {
+  it('a stream yields its items, then throws the error with its code and details', async () => {
     const count = function* (): Generator<number> {
       yield 1;
       throw new RequestError('sold-out', 'no more', { details: { item: 'a' } });
@@ -194,7 +194,7 @@ describe('a stream over HTTP', () => {
     expect(await time.rejection(reader.next())).toMatchObject({ code: 'sold-out', details: { item: 'a' } });
   });
 
-  it('ends on both sides when its time is up', async () => {
+  it('a stream ends on both sides at its deadline', async () => {
     const count = async function* (): AsyncGenerator<number> {
       yield 1;
       await never();
@@ -207,7 +207,7 @@ describe('a stream over HTTP', () => {
     expect(server.status().running).toBe(0);
   });
 
-  it('says on the last line that the time is up, for clients that keep no time', async () => {
+  it('a timeout is reported on the last line, for clients that have no timer', async () => {
     const count = async function* (): AsyncGenerator<number> {
       yield 1;
       await never();
@@ -218,7 +218,7 @@ describe('a stream over HTTP', () => {
     expect(await time.settled(response.text())).toMatch(/^{"result":1}\n{"error":{"code":"timeout",/);
   });
 
-  it('of the client that throws rejects the call with that error, and ends the handler', async () => {
+  it('a client stream that throws rejects the call with that error, and ends the handler', async () => {
     const { time, server, client } = scene();
     const broken = function* (): Generator<number> {
       yield 1;
@@ -229,7 +229,7 @@ describe('a stream over HTTP', () => {
     expect(server.status().running).toBe(0);
   });
 
-  it('is not read to the end by a handler that has enough', async () => {
+  it("a client stream's source is closed when the handler returns early", async () => {
     let isOver = false;
     const endless = function* (): Generator<number> {
       try {
@@ -249,7 +249,7 @@ describe('a stream over HTTP', () => {
     expect(isOver).toBe(true);
   });
 
-  it('that is quiet has an empty line every 15 seconds, which readers pass over', async () => {
+  it('an idle stream sends an empty line every 15 seconds, which readers skip', async () => {
     const count = async function* (): AsyncGenerator<number> {
       await pauseInBackground(time.clock, 40_000);
       yield 1;
@@ -263,22 +263,22 @@ describe('a stream over HTTP', () => {
   it.each([
     ['an item above the limit', `"${'x'.repeat(1000)}"\n`, 'too-large'],
     ['an item above the limit that never ends', 'x'.repeat(1001), 'too-large'],
-    ['what is not JSON', '1\n{\n', 'malformed'],
-  ])('of the client is refused for %s', async (_, body, code) => {
+    ['invalid JSON', '1\n{\n', 'malformed'],
+  ])('a client stream is refused for %s', async (_, body, code) => {
     const { time, post } = scene({}, { maxBodyBytes: 1000 });
     expect(await (await time.settled(post('sum', body))).json()).toMatchObject({ code });
   });
 
-  it('of the client needs its content type, which pages of other sites cannot send', async () => {
+  it('a client stream is refused as text/plain, which a cross-site page could send', async () => {
     const { post } = scene();
     expect((await post('sum', '1', 'text/plain')).status).toBe(415);
   });
 
   it.each([
-    ['without a last line', '{"result":1}\n'],
+    ['before the end line', '{"result":1}\n'],
     ['in the middle of a line', '{"result":1}\n{"res'],
     ['after fewer items than the server sent', '{"result":1}\n{"end":2}\n'],
-  ])('that breaks off %s is not taken for a whole one', async (_, text) => {
+  ])('a stream that is truncated %s fails with an unknown outcome', async (_, text) => {
     const headers = { 'content-type': 'application/x-ndjson' };
     const client = httpClient({ fetch: async () => new Response(text, { headers }) }).service(numbers);
     const reader = client.count(1);
@@ -286,7 +286,7 @@ describe('a stream over HTTP', () => {
     await expect(reader.next()).rejects.toMatchObject({ outcome: 'unknown' });
   });
 
-  it('of the client is refused where fetch cannot send it', async () => {
+  it('a client stream fails with `not-supported` where fetch cannot stream request bodies', async () => {
     const { time, client } = scene();
     const Platform = Request;
     vi.stubGlobal(
@@ -317,12 +317,12 @@ describe('over a socket', () => {
     return httpClient({ fetch: (path, init) => fetch(url + (path as string), init) }).service(numbers);
   }
 
-  it('streams go both ways at once', async () => {
+  it('a bidirectional stream interleaves requests and responses', async () => {
     const client = await connect();
     expect(await talk(client)).toEqual([2, 4, 8, 16, 32, 64, 128]);
   });
 
-  it('a handler that has enough answers', async () => {
+  it('a handler can respond before an endless client stream ends', async () => {
     const sum: All['sum'] = async (items) => {
       for await (const item of items) return item;
       return 0;
@@ -334,7 +334,7 @@ describe('over a socket', () => {
     expect(await client.sum(endless())).toBe(-Number.MAX_VALUE);
   });
 
-  it('a stream breaks off with the connection', async () => {
+  it('a stream fails with `connection-lost` when its connection closes', async () => {
     const count = async function* (): AsyncGenerator<number> {
       yield 1;
       await never();

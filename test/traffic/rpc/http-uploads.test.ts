@@ -4,7 +4,7 @@ import { scene } from './connect/scene.js';
 
 const LARGEST = Buffer.alloc(8 << 20);
 
-/** A server with so many stalled bodies of 8 MiB. */
+/** Creates a server with `stalled` unfinished uploads of 8 MiB each. */
 function setUp(stalled: number) {
   const clock = new VirtualClock();
   const server = scene({ one: (bytes) => bytes }, {}, { clock, log() {} });
@@ -31,7 +31,7 @@ function setUp(stalled: number) {
   return { send, after };
 }
 
-test('a small body passes a full server, and a large one waits until stalled ones are ended', async () => {
+test('when memory is full, a small body is served and a large one waits for stalled uploads to abort', async () => {
   const { send, after } = setUp(32);
   expect(await after(5000)).toEqual([]);
   send(65_537, true);
@@ -40,13 +40,13 @@ test('a small body passes a full server, and a large one waits until stalled one
   expect(new Set(await after(1))).toEqual(new Set([65_536, 'overloaded', 65_537]));
 });
 
-test('a body without a length counts only what has arrived', async () => {
+test('a body without Content-Length reserves memory only for the bytes that have arrived', async () => {
   const { send, after } = setUp(0);
   for (let i = 0; i <= 40; i++) send(70_000, i === 40);
   expect(await after(0)).toEqual([70_000]);
 });
 
-test('2,048 large bodies may wait, and not one more', async () => {
+test('at most 2,048 large bodies may wait for memory', async () => {
   const { send, after } = setUp(32);
   for (let i = 0; i <= 2048; i++) send(70_000, false);
   expect(await after(0)).toEqual(['overloaded']);

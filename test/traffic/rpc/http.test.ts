@@ -29,7 +29,7 @@ const handler = httpHandler(rpcServer({ services: [implement(stock, handlers)] }
 
 const odd = httpHandler(rpcServer({ services: [implement(stock, { ...handlers, count: () => 1n as never })] }));
 
-/** What a handler answers to a request that another client makes. */
+/** Sends a plain request to the handler, and returns the status and the JSON body. */
 async function ask(path: string, init: RequestInit = {}): Promise<readonly [number, unknown]> {
   const headers = { 'content-type': 'application/json' };
   const response = await handler(new Request(`http://api${path}`, { method: 'POST', headers, ...init }));
@@ -48,7 +48,7 @@ describe('httpHandler', () => {
     expect(error).toMatchObject({ message: expect.stringMatching(/1000 bytes.*maxBodyBytes/) });
   });
 
-  it('takes header fields for metadata, and timeout-ms for the time that is left', async () => {
+  it('maps headers to metadata, and `timeout-ms` to `timeLeftMs`', async () => {
     const headers = { 'content-type': 'application/json; charset=utf-8', 'X-User': 'a', 'timeout-ms': '60000' };
     await ask('/stock/reserve', { body: '{"item":"a"}', headers });
     expect(context.metadata).toMatchObject({ 'x-user': 'a' });
@@ -56,7 +56,7 @@ describe('httpHandler', () => {
     expect(context.timeLeftMs).toBeLessThanOrEqual(60_000);
   });
 
-  it('answers that the time is up when a handler stops for that reason', async () => {
+  it('responds with 504 when the deadline aborts a handler', async () => {
     const clock = new VirtualClock();
     const sleep = (_: unknown, { signal }: CallContext): Promise<never> =>
       new Promise((_resolve, reject) => {
@@ -70,7 +70,7 @@ describe('httpHandler', () => {
     expect(await (await answer).json()).toMatchObject({ code: 'timeout', outcome: 'unknown' });
   });
 
-  it('answers that the time is up when a handler goes on all the same', async () => {
+  it('responds with 504 at the deadline even if the handler ignores its signal', async () => {
     const clock = new VirtualClock();
     const services = [implement(stock, { ...handlers, echo: () => new Promise<never>(() => {}) })];
     const request = new Request('http://api/stock/echo', { method: 'POST', headers: { 'timeout-ms': '50' } });
@@ -85,7 +85,7 @@ describe('httpHandler', () => {
     ['a GET request', '/stock/count', { method: 'GET' }, 405, 'method-not-allowed'],
     ['a body that is not JSON', '/stock/reserve', { body: '{' }, 400, 'malformed'],
     [
-      'a foreign content type',
+      'an unsupported content type',
       '/stock/reserve',
       { body: 'a=1', headers: { 'content-type': 'x/y' } },
       415,
@@ -93,10 +93,10 @@ describe('httpHandler', () => {
     ],
     ['a body without content type', '/stock/echo', { headers: {}, body: new Blob(['1']) }, 415, 'unsupported-type'],
     ['a body above the limit', '/stock/reserve', { body: ' '.repeat(1001) }, 413, 'too-large'],
-    ['a time that is not a number', '/stock/count', { headers: { 'timeout-ms': '1s' } }, 400, 'malformed'],
-    ['an error of the handler', '/stock/reserve', { body: '{"item":"none"}' }, 422, 'sold-out'],
-    ['a mistake of the handler', '/stock/reserve', { body: '{"item":"bug"}' }, 500, 'internal'],
-  ])('says what is wrong with %s', async (_, path, init, status, code) => {
+    ['a non-numeric timeout', '/stock/count', { headers: { 'timeout-ms': '1s' } }, 400, 'malformed'],
+    ['a RequestError from the handler', '/stock/reserve', { body: '{"item":"none"}' }, 422, 'sold-out'],
+    ['an unexpected exception', '/stock/reserve', { body: '{"item":"bug"}' }, 500, 'internal'],
+  ])('returns the matching status and error code for %s', async (_, path, init, status, code) => {
     const [answered, body] = await ask(path, init);
     expect([answered, body]).toEqual([status, expect.objectContaining({ code })]);
     expect(JSON.stringify(body)).not.toContain('password');
@@ -107,7 +107,7 @@ describe('httpClient', () => {
   const client = httpClient({ fetch: (path, init) => handler(new Request(`http://api${path as string}`, init)) });
   const { reserve, count, echo } = client.service(stock);
 
-  it('calls as other clients do, without input, too', async () => {
+  it('calls methods with and without input', async () => {
     expect(await reserve({ item: 'a' })).toEqual({ left: 4 });
     expect(await count()).toBe(7);
   });
@@ -126,13 +126,13 @@ describe('httpClient', () => {
     await expect(echo(bytes)).rejects.toMatchObject({ code: 'not-encodable' });
   });
 
-  it('calls without a limit of time, or with a very long one', async () => {
+  it('accepts an infinite or very long `timeoutMs`, but not NaN', async () => {
     expect(await count(undefined, { timeoutMs: Infinity })).toBe(7);
     expect(await count(undefined, { timeoutMs: 1e12 })).toBe(7);
     await expect(count(undefined, { timeoutMs: NaN })).rejects.toThrow('timeoutMs is NaN');
   });
 
-  it('takes answers to which a proxy has added the charset', async () => {
+  it('accepts a response whose content type has a charset', async () => {
     const fetch = async (path: unknown, init?: RequestInit): Promise<Response> => {
       const { body, status } = await handler(new Request(`http://api${path as string}`, init));
       return new Response(body, { status, headers: { 'content-type': 'application/json; charset=utf-8' } });
@@ -141,7 +141,7 @@ describe('httpClient', () => {
   });
 
   it.each([['application/json'], ['application/msgpack']] as const)(
-    'does not say that a call had no effect whose output %s cannot hold',
+    'reports the outcome `unknown` when the output cannot be encoded as %s',
     async (type) => {
       const fetch = (path: unknown, init?: RequestInit): Promise<Response> =>
         odd(new Request(`http://api${path as string}`, init));
@@ -150,11 +150,11 @@ describe('httpClient', () => {
     },
   );
 
-  it('refuses input that JSON cannot hold, before it is sent', async () => {
+  it('refuses input that JSON cannot represent, before it is sent', async () => {
     await expect(echo(1n)).rejects.toMatchObject({ code: 'not-encodable', outcome: 'failed' });
   });
 
-  it('gives up when the time is up', async () => {
+  it('rejects with `timeout` after `timeoutMs`', async () => {
     const clock = new VirtualClock();
     const slow = httpClient({ fetch: (_, init) => untilAborted(init!.signal!), clock }).service(stock);
     const call = expect(slow.count(undefined, { timeoutMs: 50 })).rejects.toMatchObject({ code: 'timeout' });
@@ -162,7 +162,7 @@ describe('httpClient', () => {
     await call;
   });
 
-  it('knows an answer that did not come from a server of calls', async () => {
+  it("reports a gateway's 502 page as `unavailable` with an unknown outcome", async () => {
     const between = httpClient({ fetch: async () => new Response('<h1>Bad gateway</h1>', { status: 502 }) });
     const error = { code: 'unavailable', outcome: 'unknown' };
     await expect(between.service(stock).count()).rejects.toMatchObject(error);
@@ -190,19 +190,19 @@ describe('over a socket', () => {
     server.close();
   });
 
-  it('curl --json can call', async () => {
+  it('a request with the headers of `curl --json` is served', async () => {
     const headers = { 'content-type': 'application/json', accept: 'application/json', 'user-agent': 'curl/8.14.1' };
     const response = await fetch(`${url}/stock/reserve`, { method: 'POST', headers, body: '{"item":"a"}' });
     expect(await response.text()).toBe('{"left":4}');
   });
 
-  it('balancedFetch chooses the server', async () => {
+  it('httpClient can send its calls through balancedFetch', async () => {
     await using api = balancedFetch({ servers: [url] });
     expect(await httpClient({ fetch: api.fetch }).service(stock).count()).toBe(7);
   });
 });
 
-describe('header fields that cannot be metadata of further calls', () => {
+describe('global headers that are not valid metadata', () => {
   const onward = async (metadata: Record<string, string>): Promise<unknown> => {
     const client = httpClient({ fetch: (path, init) => handler(new Request(`http://api${path as string}`, init)) });
     await client.service(stock).reserve({ item: 'a' }, { within: { metadata } });
@@ -212,11 +212,11 @@ describe('header fields that cannot be metadata of further calls', () => {
   it.each([
     ['global-user', 'René'],
     ['global-a+b', '1'],
-  ])('end at the server, and do not make those calls fail: %s', async (name, value) => {
+  ])('are dropped from nested calls instead of failing them: %s', async (name, value) => {
     expect(await onward({ [name]: value })).not.toHaveProperty([name]);
   });
 
-  it('go on with spaces in place of tabs', async () => {
+  it('are propagated with tabs replaced by spaces', async () => {
     expect(await onward({ 'global-list': 'a,\tb' })).toMatchObject({ 'global-list': 'a, b' });
   });
 });

@@ -39,14 +39,14 @@ function direct(options = {}): (key: string, input: unknown) => Promise<unknown>
 }
 
 describe('a call with an idempotency key', () => {
-  it('has the same answer when it is repeated, while it is under way and afterwards', async () => {
+  it('returns the same result when repeated, both concurrently and afterwards', async () => {
     const { time, keyed } = await scene();
     expect(await time.settled(Promise.all([keyed(5, 'k'), keyed(5, 'k')]))).toEqual([1, 1]);
     expect(await time.settled(keyed(5, 'k'))).toBe(1);
     expect(await time.settled(keyed(5, 'other'))).toBe(2);
   });
 
-  it('has the same error, too, unless it had no effect', async () => {
+  it('returns the same error when repeated, unless the first attempt had no effect', async () => {
     const { time, keyed } = await scene();
     for (const message of ['attempt 1', 'attempt 1'])
       expect(await time.rejection(keyed(-1, 'k'))).toMatchObject({ message });
@@ -54,7 +54,7 @@ describe('a call with an idempotency key', () => {
       expect(await time.rejection(keyed(0, 'l'))).toMatchObject({ message });
   });
 
-  it('is refused with another input', async () => {
+  it('is refused with `key-reused` if its input differs', async () => {
     const { time, keyed } = await scene();
     await time.settled(keyed(5, 'k'));
     expect(await time.rejection(keyed(6, 'k'))).toMatchObject({ code: 'key-reused', outcome: 'failed' });
@@ -69,7 +69,7 @@ describe('a call with an idempotency key', () => {
     await expect(run('k', { value: other })).rejects.toMatchObject({ code: 'key-reused' });
   });
 
-  it('has nothing to do with the same key of others', async () => {
+  it("is independent of another user's call with the same key", async () => {
     const { time, keyed } = await scene();
     expect(await time.settled(keyed(5, 'k', 'a'))).toBe(1);
     expect(await time.settled(keyed(5, 'k', 'b'))).toBe(2);
@@ -77,7 +77,7 @@ describe('a call with an idempotency key', () => {
     expect(await time.settled(keyed(5, 'b k', 'a'))).toBe(4);
   });
 
-  it('has nothing to do with the same key and input of another method or service', async () => {
+  it('is independent of a call to another method or service with the same key and input', async () => {
     const middleware = idempotencyKeys();
     const run = (service: string, method: string): unknown =>
       middleware(() => `${service}/${method}`)(1, { service, method, metadata: { 'idempotency-key': 'k' } } as never);
@@ -85,14 +85,14 @@ describe('a call with an idempotency key', () => {
     expect(answers).toEqual(['stock/reserve', 'stock/cancel', 'seats/reserve']);
   });
 
-  it('is forgotten after its time', async () => {
+  it('runs again after `ttlMs`', async () => {
     const { time, keyed } = await scene({ ttlMs: 1000 });
     await time.settled(keyed(5, 'k'));
     await time.clock.run(1000);
     expect(await time.settled(keyed(5, 'k'))).toBe(2);
   });
 
-  it('makes room for later ones, but not while it is under way', async () => {
+  it('is evicted at `maxKeys`, but not while it is in flight', async () => {
     const { time, keyed } = await scene({ maxKeys: 2 });
     const first = Promise.all([keyed(5, 'a'), keyed(5, 'b')]);
     expect(await time.rejection(keyed(5, 'c'))).toMatchObject({ code: 'overloaded', outcome: 'failed' });
@@ -101,43 +101,43 @@ describe('a call with an idempotency key', () => {
     expect(await time.settled(keyed(5, 'b'))).toBe(2);
   });
 
-  it('makes room behind an older one that is under way', async () => {
+  it('is evicted even if an older call is still in flight', async () => {
     const run = direct({ maxKeys: 2 });
     void run('a', 'hangs');
     await run('b', 1);
     expect(await run('c', 1)).toBe(3);
   });
 
-  it('has the same input when only the order of its fields differs', async () => {
+  it('treats inputs as equal when only their key order differs', async () => {
     const run = direct();
     await run('k', { a: 1, list: [{ b: 2, c: 3 }] });
     expect(await run('k', { list: [{ c: 3, b: 2 }], a: 1 })).toBe(1);
   });
 
-  it('has another input when the order of a list differs', async () => {
+  it('treats inputs as different when their array order differs', async () => {
     const run = direct();
     await run('k', [1, 2]);
     await expect(run('k', [2, 1])).rejects.toMatchObject({ code: 'key-reused' });
   });
 
-  it('has no key when that is empty', async () => {
+  it('is not deduplicated if the key is empty', async () => {
     const run = direct();
     expect([await run('', 1), await run('', 1)]).toEqual([1, 2]);
   });
 });
 
-it('a call that has ended with an unknown outcome makes room for another idempotency key', async () => {
+it('an idempotency key can be evicted after its call ended with an unknown outcome', async () => {
   const { time, keyed } = await scene({ maxKeys: 1 });
   await time.rejection(keyed(-1, 'k'));
   expect(await time.settled(keyed(5, 'l'))).toBe(2);
 });
 
-it('calls without an idempotency key each run', async () => {
+it('calls without an idempotency key are not deduplicated', async () => {
   const { time, client } = await scene();
   expect(await time.settled(Promise.all([5, 5, 5].map((amount) => client.pay(amount))))).toEqual([1, 2, 3]);
 });
 
-it('a call that fails after its key has expired leaves the answer of a later call with that key', async () => {
+it('a call that fails after its key expired does not evict a later call with the same key', async () => {
   const { time, keyed } = await scene({ ttlMs: 80 });
   const first = keyed(0, 'k').catch(() => {});
   await time.clock.run(90);
@@ -146,7 +146,7 @@ it('a call that fails after its key has expired leaves the answer of a later cal
   expect(await time.settled(Promise.all([second, keyed(5, 'k')]))).toEqual([2, 2]);
 });
 
-it('an idempotency key tells inputs apart by their bytes', async () => {
+it('an idempotency key compares Uint8Array inputs by content', async () => {
   const call = direct();
   for (let i = 0; i < 3; i++) expect(await call('k', Uint8Array.of(1))).toBe(1);
   for (const other of [Uint8Array.of(2), { 0: 1 }])
@@ -157,7 +157,7 @@ it.each([
   ['before', 'failed', 2],
   ['after', 'unknown', 1],
 ])(
-  'a plain error of middleware %s the handler is %s, and two calls reach it %i times',
+  'middleware that throws %s the handler has the outcome `%s`, and runs %i times for two calls',
   async (when, outcome, count) => {
     const time = new Scene();
     let calls = 0;
@@ -175,7 +175,7 @@ it.each([
   },
 );
 
-it('an idempotency key has nothing to do with the same key from another node', async () => {
+it('idempotency keys from different nodes are independent', async () => {
   let calls = 0;
   const handle = idempotencyKeys()(() => ++calls);
   const call = (from: string): unknown => handle(null, { from, metadata: { 'idempotency-key': 'k' } } as never);

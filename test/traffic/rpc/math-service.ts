@@ -2,7 +2,7 @@ import type { StandardSchema } from '../../../src/entries/core.js';
 import { defineService, implement, method, type, type Handlers } from '../../../src/entries/rpc.js';
 import { Scene } from './scene.js';
 
-/** Takes only even numbers, and answers later. */
+/** An asynchronous schema that accepts only even numbers. */
 const even: StandardSchema<number> = {
   '~standard': {
     version: 1,

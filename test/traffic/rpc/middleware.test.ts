@@ -34,7 +34,7 @@ async function scene(
 }
 
 describe('middleware', () => {
-  it('sees the input in the order of the list, and the answer in the opposite one', async () => {
+  it('runs in list order for the request, and in reverse order for the response', async () => {
     const seen: string[] = [];
     const noted =
       (name: string): Middleware<CallContext> =>
@@ -53,7 +53,7 @@ describe('middleware', () => {
     expect(seen).toEqual(['> a', '> b', 'handler', '< b', '< a']);
   });
 
-  it('that refuses a call says that it had no effect', async () => {
+  it('fails the call without effect if it throws before the handler', async () => {
     const refuse: Middleware<CallContext> = () => () => {
       throw new TypeError('a mistake');
     };
@@ -61,7 +61,7 @@ describe('middleware', () => {
     expect(await time.rejection(client.say('x'))).toMatchObject({ code: 'internal', outcome: 'failed' });
   });
 
-  it('must pass on the context that it got', async () => {
+  it('fails the call with `invalid-middleware` if it replaces the context', async () => {
     const other: Middleware<CallContext> = (next) => (input, context) => next(input, { ...context });
     const { time, client } = await scene([other]);
     expect(await time.rejection(client.say('x'))).toMatchObject({ code: 'invalid-middleware', outcome: 'failed' });
@@ -86,7 +86,7 @@ describe('tracing', () => {
     expect(second!.spanId).not.toBe(first!.spanId);
   });
 
-  it('drops the tracestate of a trace that cannot be read', async () => {
+  it('drops tracestate when traceparent is invalid', async () => {
     let seen: unknown;
     const { time, client } = await scene([tracing()], (text, { metadata }) => {
       seen = metadata;
@@ -118,14 +118,14 @@ describe('logging', () => {
     ]);
   });
 
-  it('takes a call for failed that was rejected with undefined', async () => {
+  it('logs a call that rejects with undefined as `internal`', async () => {
     const records: CallRecord[] = [];
     const { time, client } = await scene([logging((record) => records.push(record))], () => Promise.reject());
     await time.rejection(client.say('x'));
     expect(records).toMatchObject([{ code: 'internal', error: null }]);
   });
 
-  it('lets a call succeed when writing fails', async () => {
+  it('lets a call succeed even if the log function throws', async () => {
     const write = (): never => {
       throw new Error('disk full');
     };
@@ -153,7 +153,7 @@ describe('callMetrics', () => {
     });
   });
 
-  it('keeps at most 64 codes apart', async () => {
+  it('tracks at most 64 error codes, and counts the rest as `other`', async () => {
     const metrics = callMetrics();
     const run = metrics((input) => {
       throw new QuorateError(`code-${String(input)}`, '');
@@ -172,25 +172,28 @@ describe('authentication', () => {
     return metadata.authorization === 'a' ? { name: 'Ada' } : null;
   });
 
-  it('tells handlers who calls', async () => {
+  it("gives handlers the caller's identity", async () => {
     const { time, client } = await scene([users], (_, context) => users.of(context).name);
     expect(await time.settled(client.say('', { metadata: { authorization: 'a' } }))).toBe('Ada');
   });
 
-  it.each([undefined, 'b', 'broken'])('refuses others before anything has happened: %s', async (authorization) => {
-    const { time, client } = await scene([users], () => expect.unreachable());
-    const metadata = authorization === undefined ? {} : { authorization };
-    const error = await time.rejection(client.say('', { metadata }));
-    expect(error).toMatchObject({
-      code: 'unauthenticated',
-      outcome: 'failed',
-      message: expect.not.stringContaining('pass'),
-    });
-  });
+  it.each([undefined, 'b', 'broken'])(
+    'refuses an unauthenticated call before the handler runs (authorization: %s)',
+    async (authorization) => {
+      const { time, client } = await scene([users], () => expect.unreachable());
+      const metadata = authorization === undefined ? {} : { authorization };
+      const error = await time.rejection(client.say('', { metadata }));
+      expect(error).toMatchObject({
+        code: 'unauthenticated',
+        outcome: 'failed',
+        message: expect.not.stringContaining('pass'),
+      });
+    },
+  );
 });
 
 describe('limited', () => {
-  it('has a policy run calls by key and priority, or refuse them', async () => {
+  it('runs calls through a policy with their key and priority, and passes on its refusals', async () => {
     const asked: unknown[] = [];
     const policy: Policy = {
       run: async (task, options) => {
@@ -211,7 +214,7 @@ describe('limited', () => {
   });
 });
 
-describe('authentication that answers later', () => {
+describe('asynchronous authentication', () => {
   const users = authentication(async ({ metadata: { user } }) => {
     if (user === 'broken') throw new Error('password');
     if (user === 'banned') throw new RequestError('permission-denied', 'no');
@@ -228,7 +231,7 @@ describe('authentication that answers later', () => {
     expect(await time.settled(echo(1, { metadata }).catch((error: RequestError) => error.code))).toBe(expected);
   });
 
-  it('knows nobody in a call that did not pass it', () => {
+  it('throws from of() for a call that did not go through the middleware', () => {
     expect(() => users.of({} as CallContext)).toThrow('not authenticated');
   });
 });

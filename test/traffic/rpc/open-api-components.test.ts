@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { Components, schemaRef } from '../../../src/traffic/rpc/http/open-api/components.js';
 
-it('three different schemas of one name are each kept once', () => {
+it('three different schemas with the same name are each stored once', () => {
   const components = new Components({});
   const types = ['string', 'number', 'boolean'];
   const references = [...types, ...types].map((type) => components.add('item', { type }));
@@ -10,7 +10,7 @@ it('three different schemas of one name are each kept once', () => {
   expect(references).toEqual([...names, ...names].map(schemaRef));
 });
 
-it('references follow their definition from tuples, unions, records and conditions', () => {
+it('references are rewritten inside tuples, unions, records and conditionals', () => {
   const around = (inner: object) => ({
     ...Object.fromEntries(['prefixItems', 'allOf', 'anyOf', 'oneOf'].map((key) => [key, [{}, inner, inner]])),
     ...Object.fromEntries(

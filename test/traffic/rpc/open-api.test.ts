@@ -38,7 +38,7 @@ const implemented = implement(shop, {
 
 const document = openApiOf([implemented], { ...INFO, prefix: '/api' });
 
-/** What is at the end of some keys. */
+/** Returns the value at a path of keys. */
 const at = (part: unknown, ...keys: string[]): unknown =>
   keys.reduce((inner, key) => (Object(inner) as Record<string, unknown>)[key], part);
 
@@ -49,7 +49,7 @@ function fits(schema: unknown, value: unknown, schemas = document.components.sch
     .success;
 }
 
-/** The schemas of a document for methods whose inputs have these. */
+/** Returns the component schemas of a document whose methods have these input schemas. */
 function schemasFor(...inputs: object[]): OpenApiDocument['components']['schemas'] {
   const methods = Object.fromEntries(inputs.map((_, index) => [`m${index}`, method({ input: type() })]));
   return openApiOf([defineService('s', methods)], { ...INFO, toJsonSchema: () => inputs.shift() }).components.schemas;
@@ -70,7 +70,7 @@ describe('the document of openApiOf', () => {
     ['sum', 'put', LINES, 1, '200'],
     ['ping', 'post', undefined, undefined, '200'],
   ])(
-    'says what httpHandler takes and answers for %s by %s, in %s: %j',
+    "matches httpHandler's request and response for %s (%s, %s): %j",
     async (name, verb, contentType, input, status) => {
       const operation = document.paths[`/api/shop/${name}`]![verb]!;
       const headers = {
@@ -107,12 +107,12 @@ describe('the document of openApiOf', () => {
     ]);
   });
 
-  it('names the field of the time limit, and says which methods are idempotent', () => {
+  it('documents the `timeout-ms` header, and marks idempotent methods', () => {
     const expected = { 'x-idempotent': true, parameters: [{ name: 'timeout-ms', in: 'header' }] };
     expect(document.paths['/api/shop/ping']!.post).toMatchObject(expected);
   });
 
-  it('gives each operation an id of its own', () => {
+  it('gives each operation a unique id', () => {
     const ids = Object.values(document.paths).flatMap((path) => Object.values(path).map((one) => one.operationId));
     expect(new Set(ids).size).toBe(10);
   });
@@ -144,7 +144,7 @@ describe('the document for a service from a .proto file', () => {
     ['post', '{"inStock":"5"}', '200'],
     ['get', '{"inStock":"5"}', '200'],
     ['post', '{"inStock":"many"}', 'default'],
-  ])('says what httpHandler answers to %s with %s and the required parameters', async (verb, message, status) => {
+  ])("matches httpHandler's response to a %s with %s and the required parameters", async (verb, message, status) => {
     const operation = paths['/shop.Stock/Get']![verb]!;
     const parameters = operation.parameters as {
       name: string;
@@ -167,12 +167,12 @@ describe('the document for a service from a .proto file', () => {
 describe('the schemas of openApiOf', () => {
   const using = (definition: object) => ({ items: { $ref: '#/$defs/Item' }, $defs: { Item: definition } });
 
-  it('share a definition that is the same', () => {
+  it('share identical definitions', () => {
     const schemas = schemasFor(using({ type: 'string' }), using({ type: 'string' }));
     expect(schemas['s.m1.input']).toEqual({ items: ref('Item') });
   });
 
-  it('keep definitions apart that have only their name in common', () => {
+  it('keep different definitions with the same name separate', () => {
     expect(schemasFor(using({ type: 'string' }), using({ type: 'number' }))).toMatchObject({
       Item: { type: 'string' },
       's.m1.input': { items: ref('s.m1.input.Item') },
@@ -194,7 +194,7 @@ describe('the schemas of openApiOf', () => {
     expect(schemas).toMatchObject({ 's.m.input': { properties: { share: ref('100_') } }, '100_': { type: 'number' } });
   });
 
-  it('tell references from data that looks like one', () => {
+  it('distinguish references from data that only looks like a reference', () => {
     const data = { $ref: '#' };
     const schemas = schemasFor({ default: data, properties: { $ref: { const: data }, default: data } });
     expect(schemas['s.m0.input']).toEqual({
@@ -221,13 +221,13 @@ describe('the schemas of openApiOf', () => {
     }),
   });
 
-  it('are all named when they cannot give JSON Schema', () => {
+  it('are all listed in one error when they cannot be converted to JSON Schema', () => {
     expect(() => openApiOf([vague], INFO)).toThrow(
       /toJsonSchema:\n- vague.typed.output: type<T>.*\n- vague.dated.input: Date.*\n- vague.foreign.input: .* other .*$/,
     );
   });
 
-  it('come from toJsonSchema, unless it passes', () => {
+  it('come from `toJsonSchema`, unless it returns undefined', () => {
     const toJsonSchema = (_: unknown, name: string) => (name === 'vague.typed.input' ? undefined : { title: name });
     expect(openApiOf([vague], { ...INFO, toJsonSchema }).components.schemas).toMatchObject({
       'vague.typed.input': { type: 'string' },

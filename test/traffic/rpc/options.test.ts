@@ -17,6 +17,6 @@ it.each<[string, () => unknown]>([
   ['prefix is "/api/"', () => httpHandler(rpcServer({ services }), { prefix: '/api/' })],
   ['type is "text/xml"', () => httpClient({ fetch, type: 'text/xml' as never })],
   ['budget is 3', () => rpcClient({ transport: new Scene().transport('a'), servers: [], budget: 3 as never })],
-])('refuses a program in which %s', (message, make) => {
+])('throws for an invalid option: %s', (message, make) => {
   expect(make).toThrow(message);
 });

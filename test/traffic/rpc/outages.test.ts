@@ -50,11 +50,11 @@ it('avoids a server that keeps failing, until it has recovered', async () => {
   expect(await count('a')).toBeGreaterThan(10);
 });
 
-it("ejects no server from a user's balancer", async () => {
+it('ejects no server from a custom balancer', async () => {
   expect(await (await withBrokenServer({ balancer: new RoundRobin([]) })).count('error')).toBe(20);
 });
 
-it('reports an error of identify', async () => {
+it('reports an error from the authentication callback to onError', async () => {
   const [scene, errors] = [new Scene(), [] as unknown[]];
   const middleware = [authentication(() => Promise.reject(down))];
   await scene.server(

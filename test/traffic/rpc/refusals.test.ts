@@ -7,7 +7,7 @@ import { dial, send, serve } from './grpc/scene.js';
 import { services } from './math-service.js';
 import { Scene } from './scene.js';
 
-/** Opens a server. Returns a function that sends a text as JSON to a method of `math`. */
+/** Opens a server. Returns a function that sends a string as JSON to a method of `math`. */
 type Way = (options: rpc.RpcServerOptions) => Promise<(method: string, text: string) => Promise<unknown>>;
 
 const overHttp =
@@ -56,14 +56,14 @@ it.each(Object.keys(ways))('%s: each call is logged, counted and traced once', a
   expect([own, onSpan, log].map((one) => one!.mock.calls.length)).toEqual([2, 4, 0]);
 });
 
-it('without logging, unreadable input gives one warning for each method', async () => {
+it('without logging middleware, malformed input logs one warning per method', async () => {
   const log = vi.fn();
   const call = await ways['gRPC']!({ services, log });
   for (const method of ['echo', 'other', 'echo', 'halves', 'halves']) await call(method, '{');
   expect(log.mock.calls.map((line) => /math\/\w+/.exec(String(line))?.[0])).toEqual(['math/echo', 'math/halves']);
 });
 
-it('calls beyond the limit of a transport are counted', async () => {
+it("calls refused by the transport's concurrency limit are counted in the metrics", async () => {
   const scene = new Scene();
   const metrics = rpc.callMetrics();
   await scene.server('a', services, { middleware: [metrics, () => () => new Promise(() => {})], log() {} });

@@ -18,7 +18,7 @@ const names = defineService('names', {
   watch: method({ output: type<string>(), idempotent: true, stream: 'server' }),
 });
 
-/** Notes what the balancer learns. */
+/** Records how each lease ended. */
 class Watched extends Layer {
   readonly ends: string[] = [];
 
@@ -33,7 +33,7 @@ class Watched extends Layer {
   }
 }
 
-/** The servers a to d, which are asked in this order. */
+/** Starts the servers a to d, which the client tries in that order. */
 async function scene(
   answer: (id: string, time: Scene) => Promise<string> | string,
   options: Partial<RpcClientOptions> = {},
@@ -78,14 +78,17 @@ describe.each([
     ['invalid-input', 'failed', 'look', 1, 'aborted'],
     ['not-found', 'failed', 'look', hedges, 'answered'],
     ['rate-limited', 'failed', 'look', hedges, 'answered'],
-  ] as const)('%s (%s) of %s reaches %d servers, which have %s', async (code, outcome, name, count, end) => {
-    const { time, client, called, ends } = await scene(throwing(code, outcome), options);
-    expect(await time.rejection(client[name]())).toMatchObject({ code });
-    expect(new Set(called).size).toBe(count);
-    expect(ends).toEqual(called.map((id) => `${id} ${end}`));
-  });
+  ] as const)(
+    '`%s` (outcome %s) from `%s` is tried on %d servers, each recorded as %s',
+    async (code, outcome, name, count, end) => {
+      const { time, client, called, ends } = await scene(throwing(code, outcome), options);
+      expect(await time.rejection(client[name]())).toMatchObject({ code });
+      expect(new Set(called).size).toBe(count);
+      expect(ends).toEqual(called.map((id) => `${id} ${end}`));
+    },
+  );
 
-  it('a call pays into the budget once', async () => {
+  it('a call deposits into the retry budget once', async () => {
     const budget = new RetryBudget({ ratio: 1, minPerSecond: 0, now: () => 0 });
     const { time, client } = await scene((id) => id, { ...options, budget });
     await time.settled(client.look());
@@ -93,9 +96,9 @@ describe.each([
   });
 
   it.each([
-    ['counts against it when the time was up', new DOMException('late', 'TimeoutError'), 'a failed'],
-    ['says nothing of it otherwise', new Error('enough'), 'a aborted'],
-  ])('giving up on a server %s', async (_title, reason, end) => {
+    ['counts as a server failure for a TimeoutError', new DOMException('late', 'TimeoutError'), 'a failed'],
+    ['is not a server failure for any other reason', new Error('enough'), 'a aborted'],
+  ])('aborting a call %s', async (_title, reason, end) => {
     const { time, client, ends } = await scene(never, options);
     const controller = new AbortController();
     const call = client.look(undefined, { signal: controller.signal });
@@ -113,7 +116,7 @@ describe('with hedgeMs', () => {
     expect(called).toEqual(['a']);
   });
 
-  it('the refusal of the second server is an answer, which ends the first attempt', async () => {
+  it('an application error from the hedge ends the call and aborts the first attempt', async () => {
     const { time, client, ends } = await scene((id) => (id === 'a' ? never() : throwing('sold-out', 'failed')()), {
       hedgeMs: 20,
     });
@@ -123,7 +126,7 @@ describe('with hedgeMs', () => {
 });
 
 describe('a client', () => {
-  it('does not repeat a stream that has begun', async () => {
+  it('does not retry a stream that has begun', async () => {
     const { time, client, called } = await scene(throwing('overloaded', 'failed'));
     const items = client.watch();
     expect(await time.settled(items.next())).toMatchObject({ value: 'a' });
@@ -131,7 +134,7 @@ describe('a client', () => {
     expect(called).toEqual(['a']);
   });
 
-  it('neither counts nor pays for attempts that no handler saw', async () => {
+  it('does not count undelivered attempts against `maxAttempts` or the retry budget', async () => {
     const budget = new RetryBudget({ ratio: 0, minPerSecond: 0.1, now: () => 0 });
     const answer = (id: string): string => (id === 'c' ? throwing('overloaded', 'failed')() : id);
     const { time, client } = await scene(answer, { budget, maxAttempts: 2 });
@@ -140,14 +143,14 @@ describe('a client', () => {
     expect(await time.settled(client.who())).toBe('d');
   });
 
-  it('pauses between rounds of all servers, longer each time', async () => {
+  it('backs off for longer after each round of all servers', async () => {
     const { time, client, ends } = await scene(throwing('draining', 'failed'));
     expect(await time.rejection(client.who(undefined, { timeoutMs: 2000 }))).toMatchObject({ code: 'draining' });
     expect(ends.length / 4).toBeGreaterThan(8);
     expect(ends.length / 4).toBeLessThan(15);
   });
 
-  it('ejects a server that hangs, when callers give up by a signal with a time limit', async () => {
+  it('ejects a hanging server when callers abort with a TimeoutError', async () => {
     const balancer = new OutlierEjection(new RoundRobin(), { now: () => 0 });
     const { time, client } = await scene((id) => (id === 'a' ? never() : id), { balancer });
     for (let i = 0; i < 20; i++) {
@@ -158,7 +161,7 @@ describe('a client', () => {
     expect(balancer.isEjected('a')).toBe(true);
   });
 
-  it('waits for a place at a server that comes later', async () => {
+  it('queues calls for a slot on a server that is added later', async () => {
     const time = new Scene();
     const balancer = new ConnectionLimits(new RoundRobin(), { maxPerNode: 1, clock: time.clock });
     const { who } = (await time.client([], { balancer })).service(names);

@@ -28,7 +28,7 @@ export class Scene extends VirtualTime {
     this.network = new MemoryNetwork({ latencyMs: 1, clock: this.clock, codec: messagePackCodec(), ...options });
   }
 
-  /** A transport of that node; a former one of it closes, as when a process is started again. */
+  /** Opens a transport for the node and closes its previous one, as a process restart would. */
   transport(id: string): Transport {
     void this.#transports.get(id)?.close();
     const transport = this.network.transport(id, this.#limits);
@@ -36,7 +36,7 @@ export class Scene extends VirtualTime {
     return transport;
   }
 
-  /** A server with an id, on a transport of its own. */
+  /** Starts a server on its own transport. */
   async server(
     id: string,
     services: Implementation | readonly Implementation[],

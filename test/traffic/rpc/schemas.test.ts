@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { mathScene } from './math-service.js';
 
-describe('a schema that answers later', () => {
+describe('an asynchronous schema', () => {
   it('refuses input before the handler runs, and output after', async () => {
     const { time, half } = await mathScene();
     expect(await time.settled(half(4))).toBe(2);
@@ -13,7 +13,7 @@ describe('a schema that answers later', () => {
   it.each([
     [1, 'invalid-input'],
     [2, 'invalid-output'],
-  ])('refuses the second item of a stream, %d', async (second, code) => {
+  ])('fails a stream when its second item (%d) does not validate', async (second, code) => {
     const { time, halves } = await mathScene();
     const items = halves([4, second]);
     expect(await time.settled(items.next())).toMatchObject({ value: 2 });

@@ -23,7 +23,7 @@ async function setUp(scene: Scene) {
   return { queue, server, transport, client: (await scene.client(['server'])).service(counter) };
 }
 
-it('responses wait for a full send queue until their deadlines, and keep their values', async () => {
+it('responses wait behind a full send queue until their deadlines, unaffected by later mutation', async () => {
   const scene = new Scene();
   const { queue, client } = await setUp(scene);
   queue.isFull = true;

@@ -15,7 +15,7 @@ function setUp(echo: typeof handlers.echo) {
 }
 
 describe('a server', () => {
-  it('does not deliver what a handler returns after its signal has aborted at the deadline', async () => {
+  it('discards a result that a handler returns after its deadline', async () => {
     const { clock, server, call } = setUp(
       (_, { signal }) => new Promise((resolve) => (signal.onabort = () => resolve('half'))),
     );
@@ -30,13 +30,13 @@ describe('a server', () => {
     expect(call()).toBe('3');
   });
 
-  it('uses the first of several codecs of one type', () => {
+  it('uses the first of several codecs with the same content type', () => {
     const all = [...'abc'].map((path) => ({ ...jsonCodec().of('', '')!, path }));
     const server = rpcServer({ services, codecs: all.map((one) => ({ type: 'x/y', of: () => one })) });
     expect(server.route('math/echo').codecs.get('x/y')).toBe(all[0]);
   });
 
-  it.each([-1, NaN])('refuses a call with the time limit %d', (ms) => {
+  it.each([-1, NaN])('refuses a call with the timeout %d', (ms) => {
     expect(() => parseCall(['math/echo', 1, ms], {} as never)).toThrow('not a call');
   });
 });
@@ -53,7 +53,7 @@ describe('a server that closes', () => {
     expect(signals.map(({ reason }) => reason)).toMatchObject(Array(3).fill({ code: 'closed', outcome: 'unknown' }));
   });
 
-  it('tells each client of a transport, and no more once another server has taken its place', async () => {
+  it('notifies each client on a transport, but not again once another server has replaced it', async () => {
     const scene = new Scene();
     const { clock } = scene;
     const own = scene.transport('a');

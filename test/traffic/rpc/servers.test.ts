@@ -31,7 +31,7 @@ async function serve(time: Scene, ids: readonly string[], ms = 0, called: string
 const never = (): Promise<never> => new Promise(() => {});
 
 describe('a client', () => {
-  it('spreads calls over its servers, as its balancer says', async () => {
+  it('spreads calls over its servers according to its balancer', async () => {
     const time = new Scene();
     await serve(time, ['a', 'b']);
     const { who } = (await time.client(['a', 'b'], { balancer: new RoundRobin() })).service(names);
@@ -40,7 +40,7 @@ describe('a client', () => {
     expect(answers[2]).toBe(answers[0]);
   });
 
-  it('rejects a call with what its balancer throws when the answer has come', async () => {
+  it("rejects a call with the error that its balancer's done() throws", async () => {
     const time = new Scene();
     await serve(time, ['a']);
     const mistake = new Error('a mistake of the balancer');
@@ -70,7 +70,7 @@ describe('a client', () => {
     expect(await time.settled(who())).toBe('b');
   });
 
-  it('waits for a server that is not there yet', async () => {
+  it('waits for a server that has not started yet', async () => {
     const time = new Scene();
     const { who } = (await time.client(['a'])).service(names);
     const call = who();
@@ -79,13 +79,13 @@ describe('a client', () => {
     expect(await time.settled(call)).toBe('a');
   });
 
-  it('says that nothing has happened when no server could be reached in time', async () => {
+  it('fails with `unreachable` and no effect when no server is reached in time', async () => {
     const time = new Scene();
     const { who } = (await time.client(['a'])).service(names);
     expect(await time.rejection(who())).toMatchObject({ code: 'unreachable', outcome: 'failed' });
   });
 
-  it('says the same when timers are late, as on a busy machine', async () => {
+  it('still fails with `unreachable` when timers are late, as on a busy machine', async () => {
     const time = new Scene();
     const { clock } = time;
     const late: Clock = {
@@ -97,7 +97,7 @@ describe('a client', () => {
     await expect(time.settled(who(undefined, { timeoutMs: 100 }))).rejects.toMatchObject({ code: 'unreachable' });
   });
 
-  it('says the same when its time ends between two steps', async () => {
+  it('fails with `unreachable` or `timeout` when the deadline passes between two steps', async () => {
     const time = new Scene();
     const { clock } = time;
     let steps = 0;
@@ -113,7 +113,7 @@ describe('a client', () => {
     }
   });
 
-  it('counts the wait for a place at a server as a part of its time', async () => {
+  it("counts the wait for a server slot against the call's timeout", async () => {
     const time = new Scene();
     await serve(time, ['a'], 900);
     const balancer = new ConnectionLimits(new RoundRobin(), { maxPerNode: 1, clock: time.clock });
@@ -126,16 +126,16 @@ describe('a client', () => {
     expect(time.clock.now() - start).toBeLessThan(1010);
   });
 
-  it('asks another server at once when one is away', async () => {
+  it('tries another server immediately when one is unreachable', async () => {
     const time = new Scene();
     await serve(time, ['b']);
     const { who } = (await time.client(['a', 'b'], { balancer: new RoundRobin() })).service(names);
     const before = time.clock.now();
     for (let i = 0; i < 4; i++) expect(await time.settled(who())).toBe('b');
-    expect(time.clock.now() - before).toBeLessThanOrEqual(40); // no pause
+    expect(time.clock.now() - before).toBeLessThanOrEqual(40); // no backoff
   });
 
-  it('repeats an idempotent call whose connection was lost, and no other', async () => {
+  it('retries after a lost connection only if the call is idempotent', async () => {
     const time = new Scene();
     const called: string[] = [];
     await serve(time, ['a', 'b'], 100, called);
@@ -156,7 +156,7 @@ describe('a client', () => {
     }
   });
 
-  it('keeps no place at a server for calls that cannot be sent', async () => {
+  it('leaks no server slot for a call that cannot be sent', async () => {
     const time = new Scene();
     await serve(time, ['a']);
     const balancer = new ConnectionLimits(new RoundRobin(), { maxPerNode: 1, clock: time.clock });
@@ -176,7 +176,7 @@ describe('a client', () => {
     expect(await time.settled(Promise.all([look(), look(), look()]))).toEqual(['quick', 'quick', 'quick']);
   });
 
-  it('gives a hedged attempt only the time that is left of the call', async () => {
+  it("gives a hedged attempt only the call's remaining time", async () => {
     const time = new Scene();
     for (const id of ['a', 'b']) await time.server(id, implement(names, { who: never, look: never }));
     const { look } = (await time.client(['a', 'b'], { hedgeMs: 600 })).service(names);
@@ -185,7 +185,7 @@ describe('a client', () => {
     expect(time.clock.now() - begunAt).toBeLessThan(1100);
   });
 
-  it('stops repeating when its budget is spent', async () => {
+  it('stops retrying when its retry budget is exhausted', async () => {
     const time = new Scene();
     let calls = 0;
     const busy = (): never => {
@@ -199,7 +199,7 @@ describe('a client', () => {
     expect(calls).toBe(1);
   });
 
-  it('three layers with three attempts each make three calls, not 27', async () => {
+  it('does not multiply retries: three layers of three attempts make three calls, not 27', async () => {
     const time = new Scene();
     let calls = 0;
     const busy = (): never => {
@@ -223,7 +223,7 @@ describe('a client', () => {
 });
 
 describe('a server that stops', () => {
-  it('fails no call', async () => {
+  it('fails no call while another server is available', async () => {
     const time = new Scene();
     const called: string[] = [];
     const [a] = await serve(time, ['a', 'b'], 25, called);
@@ -231,7 +231,7 @@ describe('a server that stops', () => {
     const calls: Promise<string>[] = [];
     let closed: Promise<void> | undefined;
     for (let i = 0; i < 100; i++) {
-      calls.push(who()); // not idempotent: one that may have happened would reject
+      calls.push(who()); // not idempotent, so a call with an unknown outcome would reject
       if (i === 50) closed = a!.close();
       await time.clock.run(1);
     }
@@ -242,7 +242,7 @@ describe('a server that stops', () => {
     expect(called).toHaveLength(100);
   });
 
-  it('fails no first call of a client', async () => {
+  it("does not fail a new client's first call", async () => {
     const time = new Scene();
     const transport = time.transport('a');
     const a = rpcServer({ services: [implement(names, { who: () => 'a', look: () => 'a' })], clock: time.clock });
@@ -283,7 +283,7 @@ describe('a server that stops', () => {
     expect(await time.settled(last)).toBe('a');
   });
 
-  it('ends the signals of calls that take too long', async () => {
+  it('aborts the signals of calls that outlast the close timeout', async () => {
     const time = new Scene();
     let signal!: AbortSignal;
     const who = (_: void, context: CallContext): Promise<never> => {
@@ -301,7 +301,7 @@ describe('a server that stops', () => {
     expect(signal.aborted).toBe(true);
   });
 
-  it('gets calls again when it comes back and is the only one', async () => {
+  it('receives calls again after a restart if it is the only server', async () => {
     const time = new Scene();
     const [first] = await serve(time, ['a']);
     const transport = time.transport('client');
@@ -320,7 +320,7 @@ describe('a client without servers', () => {
   it.each([
     ['plain', {}],
     ['hedged', { hedgeMs: 10 }],
-  ])('names the service of a %s call', async (_, options) => {
+  ])('names the service in the `no-node` error of a %s call', async (_, options) => {
     const time = new Scene();
     const { look } = (await time.client([], options)).service(names);
     expect(await time.rejection(look())).toMatchObject({
@@ -343,7 +343,7 @@ it('a client gives its transport the address of each server', async () => {
   expect(balancer.nodes).toEqual(['a', 'b', 'c']);
 });
 
-it('each server that has left gets calls again after 15 seconds', () => {
+it('a server that announced its shutdown is picked again after 15 seconds', () => {
   const { clock } = new Scene();
   const balancer = new RoundRobin();
   const servers = new RpcServerList(
@@ -364,7 +364,7 @@ it('each server that has left gets calls again after 15 seconds', () => {
 
 const shop = defineService('shop', { ask: method({ input: type<null>(), output: type<unknown>() }) });
 
-it('a server that leaves again is left alone for the whole time from then on', async () => {
+it('a second shutdown notice restarts the period in which a server is avoided', async () => {
   const scene = new Scene();
   for (const id of ['a', 'b']) await scene.server(id, implement(shop, { ask: () => id }));
   const client = await scene.client(['a', 'b'], { balancer: new RoundRobin([]) });
@@ -376,7 +376,7 @@ it('a server that leaves again is left alone for the whole time from then on', a
   expect(await scene.settled(Promise.all([ask(null), ask(null)]))).toEqual(['b', 'b']);
 });
 
-/** A source that gives these lists, and then fails with an error or stays open. */
+/** A source that yields these lists and then stays open. An Error among the lists is thrown. */
 function sourceOf(lists: readonly unknown[], skipInvalid = false): AsyncIterable<string[]> {
   async function* source(): AsyncGenerator<string[]> {
     for (const list of lists) {
@@ -391,8 +391,8 @@ function sourceOf(lists: readonly unknown[], skipInvalid = false): AsyncIterable
 describe('a source of servers', () => {
   it.each([
     ['fails', [new Error('DNS is away')], /has no servers: DNS is away/, 1],
-    ['lists only servers that drain', [[{ node: 'server', weight: 0 }]], /all 1 servers .* are draining/, 0],
-  ])('that %s is named by the error of a call', async (_, lists, message, reports) => {
+    ['lists only draining servers', [[{ node: 'server', weight: 0 }]], /all 1 servers .* are draining/, 0],
+  ])("explains a call's `no-node` error when it %s", async (_, lists, message, reports) => {
     const [time, onError] = [new Scene(), vi.fn()];
     const { echo } = (await time.client(sourceOf(lists), { onError })).service(math);
     expect(await time.rejection(echo(1, { timeoutMs: 50 }))).toMatchObject({
@@ -402,14 +402,14 @@ describe('a source of servers', () => {
     expect(onError).toHaveBeenCalledTimes(reports);
   });
 
-  it('of several processes loses only the entry that is no node id', async () => {
+  it('drops only the invalid node id from a list with `skipInvalid`', async () => {
     const [time, onError, balancer] = [new Scene(), vi.fn(), new RoundRobin()];
     await time.client(sourceOf([['old'], ['x'.repeat(500), 'server']], true), { onError, balancer });
     await time.until(() => onError.mock.calls.length > 0);
     expect(balancer.nodes).toEqual(['server']);
   });
 
-  it('is no reason to warn when nobody is registered, nor to report when the client closes', async () => {
+  it('causes no warning for an empty registry, and no error when the client closes', async () => {
     const [time, warnings, onError] = [new Scene(), catchWarnings(), vi.fn()];
     await time.client(sourceOf([[]], true));
     await (await time.client(sourceOf([]), { onError })).close();

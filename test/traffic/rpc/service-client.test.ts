@@ -9,7 +9,7 @@ const service = defineService('s', {
   many: method({ ...numbers, timeoutMs: 70, stream: 'server' }),
 });
 
-describe.each(['one', 'many'])('a call with %s of its outputs to come', (name) => {
+describe.each(['one', 'many'])('a call to the method `%s`', (name) => {
   function sent(options: CallOptions): Promise<OutgoingCall> {
     return new Promise((resolve, reject) => {
       const client = serviceClient(service, {
@@ -21,18 +21,21 @@ describe.each(['one', 'many'])('a call with %s of its outputs to come', (name) =
     });
   }
 
-  it.each(['own', 'outer'] as const)('follows the %s signal of two, and keeps its other options', async (which) => {
-    const both = { own: new AbortController(), outer: new AbortController() };
-    const call = await sent({
-      signal: both.own.signal,
-      within: { signal: both.outer.signal, timeLeftMs: 30 },
-      key: 'k',
-    });
-    both[which].abort(which);
-    expect([call.signal?.reason, call.key, call.timeoutMs]).toEqual([which, 'k', 30]);
-  });
+  it.each(['own', 'outer'] as const)(
+    'is aborted by its %s signal when it has two, and keeps its other options',
+    async (which) => {
+      const both = { own: new AbortController(), outer: new AbortController() };
+      const call = await sent({
+        signal: both.own.signal,
+        within: { signal: both.outer.signal, timeLeftMs: 30 },
+        key: 'k',
+      });
+      both[which].abort(which);
+      expect([call.signal?.reason, call.key, call.timeoutMs]).toEqual([which, 'k', 30]);
+    },
+  );
 
-  it('prefers its own time limit to that of its method and to a longer outer one', async () => {
+  it("prefers its own timeout to the method's default and to a longer parent deadline", async () => {
     expect((await sent({ timeoutMs: 130, within: { timeLeftMs: 500 } })).timeoutMs).toBe(130);
     expect((await sent({})).timeoutMs).toBe(70);
   });
@@ -41,19 +44,19 @@ describe.each(['one', 'many'])('a call with %s of its outputs to come', (name) =
     await expect(sent({ within: { timeLeftMs: 0 } })).rejects.toMatchObject({ code: 'timeout', outcome: 'failed' });
   });
 
-  it('adds global metadata to a copy of its own', async () => {
+  it("merges the parent's global metadata without mutating or overriding its own", async () => {
     const within = { metadata: { secret: 's', 'global-a': 'outer', 'global-b': 'outer' } };
     const { metadata } = await sent({ metadata: Object.freeze({ 'global-a': 'own' }), within });
     expect(metadata).toEqual({ 'global-a': 'own', 'global-b': 'outer' });
   });
 });
 
-it('a call returns a promise also when middleware answers at once', async () => {
+it('a call returns a promise even when middleware returns synchronously', async () => {
   const { one } = serviceClient(service, { middleware: [() => () => 7], timeoutMs: 900, send: async () => 0 });
   await expect(one(1)).resolves.toBe(7);
 });
 
-it.each([null, {}, 'abc'])('%j is not sent as a stream', async (items) => {
+it.each([null, {}, 'abc'])('%j is refused as the input of a client stream', async (items) => {
   const sink = defineService('s', { sum: method({ ...numbers, stream: 'client' }) });
   const { sum } = serviceClient(sink, { middleware: [], timeoutMs: 900, send: async () => 0 });
   await expect(sum(items as never)).rejects.toMatchObject({ code: 'invalid-option' });

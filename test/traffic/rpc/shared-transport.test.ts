@@ -4,7 +4,7 @@ import { math, services } from './math-service.js';
 import { Scene } from './scene.js';
 
 describe('a transport', () => {
-  it('has one server at a time, and a closed one listens nowhere', async () => {
+  it('accepts one RPC server at a time, and refuses a closed server', async () => {
     const time = new Scene();
     const transport = time.transport('server');
     const [first, second] = [rpcServer({ services, clock: time.clock }), rpcServer({ services, clock: time.clock })];
@@ -16,14 +16,14 @@ describe('a transport', () => {
     expect(await time.settled((await time.client(['server'])).service(math).echo(1))).toBe(1);
   });
 
-  it('with only a client says that it serves nothing', async () => {
+  it('rejects calls with `not-served` when it has only a client', async () => {
     const time = new Scene();
     await time.client([], { transport: time.transport('other') });
     const { echo } = (await time.client(['other'])).service(math);
     expect(await time.rejection(echo(1, { timeoutMs: 50 }))).toMatchObject({ code: 'not-served', outcome: 'failed' });
   });
 
-  it('stays in use until its last client closes, and then takes a new one', async () => {
+  it('stays usable until its last client closes, and then accepts new clients', async () => {
     const time = new Scene();
     await time.server('server', services);
     const transport = time.transport('client');
@@ -49,7 +49,7 @@ describe('a transport', () => {
     expect(await time.settled((await time.client(['server'])).service(math).echo(1))).toBe(1);
   });
 
-  it('is left free by a client that cannot start', () => {
+  it('is released when creating a client fails', () => {
     const transport = new Scene().transport('client');
     expect(() => rpcClient({ transport, servers: 'a' })).toThrow('servers is "a"');
     transport.channel('rpc').listen({ message() {} });

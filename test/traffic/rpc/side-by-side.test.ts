@@ -20,7 +20,7 @@ async function start() {
   return { scene, server, metrics, ...(await scene.client(['a'])).service(service) };
 }
 
-describe('calls that run side by side', () => {
+describe('concurrent calls', () => {
   it('each keep their own identity', async () => {
     const { scene, wait } = await start();
     const users = ['ann', 'bob', 'eve'];
@@ -28,7 +28,7 @@ describe('calls that run side by side', () => {
     expect(await scene.settled(Promise.all(calls))).toEqual(users);
   });
 
-  it('each count with their own duration', async () => {
+  it('are each recorded in the metrics with their own duration', async () => {
     const { scene, wait, metrics } = await start();
     await scene.settled(Promise.all([31, 7, 19].map((ms) => wait(ms))));
     expect(metrics.status()['s/wait']).toMatchObject({ running: 0, calls: 3, totalMs: 57 });
@@ -42,7 +42,7 @@ describe('calls that run side by side', () => {
     expect(outputs).toEqual(['guest', 'guest', 'guest']);
   });
 
-  it('each get the items of their own stream, over several windows', async () => {
+  it('each get the items of their own stream, over several flow-control windows', async () => {
     const { scene, echo } = await start();
     const read = async (letters: string): Promise<string> => {
       let echoed = '';

@@ -12,14 +12,14 @@ const trailersOf = (error: RequestError) => fields.statusFields(statusOf(error, 
 const sent = (error: RequestError, path = 's/m') => errorOfStatus(fields.parseStatus(trailersOf(error))!, path);
 const foreign = (trailers: Record<string, string>) => errorOfStatus(fields.parseStatus(trailers)!, 's/m');
 
-describe('an error as a status', () => {
-  it('keeps its code, message, outcome, details and time to wait', () => {
+describe('an error sent as a gRPC status', () => {
+  it('keeps its code, message, outcome, details and retry delay', () => {
     const options = { details: { item: 'ä' }, retryAfterMs: 1500 };
     const error = sent(new RequestError('sold-out', 'none is left', options));
     expect(error).toMatchObject({ code: 'sold-out', message: 'none is left', outcome: 'failed', ...options });
   });
 
-  it('has texts for a code and a message that are none', () => {
+  it('converts a non-string code and message to strings', () => {
     const error = Object.assign(new RequestError(404 as never, 'a'), { message: undefined });
     expect(sent(error)).toMatchObject({ code: '404', message: 'undefined' });
   });
@@ -28,7 +28,7 @@ describe('an error as a status', () => {
     expect(sent(new RequestError('sold-out', 'a', { outcome: 'unknown' })).outcome).toBe('unknown');
   });
 
-  it('no longer says failed when the server of another method passes it on', () => {
+  it("has the outcome `unknown` when another method's server forwards it", () => {
     expect(sent(new RequestError('draining', 'a'), 'middle/m').outcome).toBe('unknown');
   });
 
@@ -37,25 +37,28 @@ describe('an error as a status', () => {
     expect(sent(new RequestError('invalid-input', 'a', { details })).details).toEqual(details);
   });
 
-  it('says so when its details are left out', () => {
+  it('mentions in its message when oversized details are dropped', () => {
     const error = sent(new RequestError('sold-out', 'a', { details: 'x'.repeat(fields.MAX_DETAIL_BYTES) }));
     expect([error.details, error.message]).toEqual([undefined, expect.stringMatching(/details.*could not be sent/)]);
   });
 
-  it('does not grow with the path that a caller made up', () => {
+  it('stays small even for a huge method path', () => {
     const status = statusOf(new RequestError('unknown-method', 'a'), 'x'.repeat(60_000));
     expect(JSON.stringify(fields.statusFields(status)).length).toBeLessThan(1000);
   });
 
-  it.each([0, 1000, fields.MAX_DETAIL_BYTES - 2])('fits the 4 KiB of nginx with %i bytes of details', (size) => {
-    const details = 'x'.repeat(size);
-    for (const character of ['a', '😈', '%']) {
-      const trailers = trailersOf(
-        new RequestError('c'.repeat(64), character.repeat(10_000), { details, retryAfterMs: 1 }),
-      );
-      expect(Object.entries(trailers).flat().join('').length).toBeLessThan(3900);
-    }
-  });
+  it.each([0, 1000, fields.MAX_DETAIL_BYTES - 2])(
+    "fits nginx's 4 KiB header buffer with %i bytes of details",
+    (size) => {
+      const details = 'x'.repeat(size);
+      for (const character of ['a', '😈', '%']) {
+        const trailers = trailersOf(
+          new RequestError('c'.repeat(64), character.repeat(10_000), { details, retryAfterMs: 1 }),
+        );
+        expect(Object.entries(trailers).flat().join('').length).toBeLessThan(3900);
+      }
+    },
+  );
 
   it('keeps any short message', () => {
     const texts = fc.string({ unit: codePoint, minLength: 1, maxLength: 50 });
@@ -66,17 +69,17 @@ describe('an error as a status', () => {
   it.each([
     ['failed', 9],
     ['unknown', 2],
-  ] as const)('with a code of the user and the outcome %s has the status %i', (outcome, status) => {
+  ] as const)('maps a custom code with the outcome `%s` to the status %i', (outcome, status) => {
     expect(statusOf(new RequestError('sold-out', 'a', { outcome }), 's/m').code).toBe(status);
   });
 
-  it('has a row in the table of errors for the code of each status, with that status', () => {
+  it('the error table maps the code of every gRPC status back to that status', () => {
     const rows = STATUSES.slice(1).map(([, code]) => ERRORS[code as keyof typeof ERRORS].grpc);
     expect(rows).toEqual(Array.from({ length: 16 }, (_, at) => at + 1));
   });
 });
 
-describe('a status of another server', () => {
+describe('a status from a third-party server', () => {
   it('has the outcome unknown', () => {
     expect(foreign({ 'grpc-status': '14' })).toMatchObject({ code: 'unavailable', outcome: 'unknown' });
   });
@@ -90,49 +93,49 @@ describe('a status of another server', () => {
     expect(foreign({ 'grpc-status': '3', 'grpc-message': '100% %zz %ff%' }).message).toBe('100% %zz \uFFFD%');
   });
 
-  it('counts without details that cannot be read', () => {
+  it('keeps its code when its details cannot be parsed', () => {
     expect(foreign({ 'grpc-status': '5', 'grpc-status-details-bin': '////' }).code).toBe('not-found');
   });
 
-  it('counts without details that belong to another status', () => {
+  it('ignores details that belong to a different status', () => {
     const error = foreign({ ...trailersOf(new RequestError('draining', 'a')), 'grpc-status': '13' });
     expect([error.code, error.outcome]).toEqual(['internal', 'unknown']);
   });
 });
 
-describe('header fields', () => {
+describe('gRPC headers', () => {
   it.each([
     [0.2, '1m'],
     [99_999_999, '99999999m'],
     [100_000_000, '100000S'],
     [Infinity, undefined],
-  ])('write %d ms as %s', (ms, text) => {
+  ])('formatTimeout() writes %d ms as %s', (ms, text) => {
     expect(fields.formatTimeout(ms)).toBe(text);
   });
 
-  it('read each unit of time', () => {
+  it('parseTimeout() reads every time unit', () => {
     const texts = ['2H', '2M', '2S', '2m', '2000u', '2000000n'];
     expect(texts.map(fields.parseTimeout)).toEqual([7_200_000, 120_000, 2000, 2, 2, 2]);
   });
 
-  it('give binary values with their padding, and no field of the protocol', () => {
+  it('metadataOf() pads binary values and omits protocol headers', () => {
     const given = { ':path': '/', te: 'trailers', 'grpc-timeout': '1S', 'a-bin': 'AQ, AQI=', b: 'c' };
     expect(metadataOf(given)).toEqual({ 'a-bin': 'AQ==,AQI=', b: 'c' });
   });
 
-  it('are not replaced by metadata', () => {
+  it('metadata cannot override protocol headers', () => {
     expect(withMetadata({ 'grpc-status': '5' }, { 'grpc-status': '0', te: 'x' })).toEqual({
       'grpc-status': '5',
     });
   });
 
-  it('sends a number as its text, as rpcClient does', () => {
+  it('a numeric metadata value is sent as a string, as in rpcClient', () => {
     expect(withMetadata({}, { count: 5 as never })).toEqual({ count: '5' });
   });
 });
 
 describe('messages in a stream', () => {
-  it('are found wherever the bytes are cut', () => {
+  it('are parsed correctly however the bytes are split', () => {
     const cuts = fc.array(fc.nat(200));
     const property = fc.property(fc.array(fc.uint8Array({ maxLength: 20 })), cuts, (messages, at) => {
       const whole = Uint8Array.from(messages.flatMap((bytes, flags) => [...envelope(flags, bytes)]));
@@ -156,7 +159,7 @@ describe('the details of a status', () => {
 
   it.each([
     ['are too large together', { protobuf: [detail, detail, detail] }],
-    ['JSON cannot hold', { count: 1n }],
+    ['JSON cannot represent', { count: 1n }],
   ])('are left out for values that %s', (_, details) => {
     expect(sent(new RequestError('sold-out', 'a', { details }))).toMatchObject({
       code: 'sold-out',
@@ -173,7 +176,7 @@ describe('the details of a status', () => {
   it.each([
     ['0a020803', 3000],
     ['0a041080897a', 2],
-  ])('may name a wait in only seconds or only nanoseconds: %s', (hex, ms) => {
+  ])('may give a retry delay in only seconds or only nanoseconds: %s', (hex, ms) => {
     const details = [{ type: 'google.rpc.RetryInfo', value: Buffer.from(hex, 'hex') }];
     expect(errorOfStatus({ code: 8, message: '', details }, 's/m').retryAfterMs).toBe(ms);
   });
@@ -184,7 +187,7 @@ describe('the details of a status', () => {
 });
 
 it.each(['application/grpc; charset=utf-8', 'Application/GRPC', 'application/grpc+proto'])(
-  '%s means Protobuf',
+  'the content type %s selects Protobuf',
   (type) => {
     expect(fields.codecTypeOf(type)).toBe('application/protobuf');
   },

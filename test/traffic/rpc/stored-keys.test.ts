@@ -24,7 +24,7 @@ const users = authentication(({ metadata }) => JSON.parse(metadata['authorizatio
 const owner = (context: CallContext) => users.of(context).sub;
 class Subclass extends RequestError {}
 
-/** The input of `pay` is how long it takes. With a store, each call goes to the next of two servers. */
+/** The input of `pay` is its duration in ms. With a store, calls alternate between two servers. */
 async function scene(hasStore = true, inMemory: object = { owner }) {
   const time = new Scene();
   const store = memoryStore({ clock: time.clock });
@@ -71,7 +71,7 @@ describe.each([true, false])('a retry with a renewed token (with a store: %s)', 
     ]);
   });
 
-  it('gets an error if the call takes a minute longer', async () => {
+  it('fails if the first call outlasts its timeout by more than a minute', async () => {
     const { inTurn, charge } = await scene(hasStore);
     const [, code] = await inTurn([70_000, { timeoutMs: 100 }], [70_000]);
     expect([code, charge.mock.calls]).toEqual([expect.stringMatching(/timeout|cancelled/), []]);
@@ -82,18 +82,18 @@ describe.each([true, false])('a retry with a renewed token (with a store: %s)', 
     [new Subclass('declined', 'no', { outcome: 'failed' }), ['declined', 2]],
     [new Subclass('no-receipt', 'paid'), ['no-receipt', 'no-receipt']],
     [new Error('secret'), ['internal', 'internal']],
-  ])('runs again only after a refusal (%s)', async (error, results) => {
+  ])('runs the handler again only if the first error had no effect (%s)', async (error, results) => {
     const { inTurn, charge } = await scene(hasStore);
     charge.mockRejectedValueOnce(error);
     expect(await inTurn([1], [1])).toEqual(results);
   });
 });
 
-it("keys in memory without an owner are separate for each token, which may be another tenant's", async () => {
+it('without `owner`, in-memory keys are scoped to the token, which may belong to another tenant', async () => {
   expect(await (await scene(false, {})).inTurn([1], [1])).toEqual([1, 2]);
 });
 
-describe('a call with a key in memory', () => {
+describe('a call with an in-memory idempotency key', () => {
   async function start() {
     const [time, caller] = [new Scene(), new AbortController()];
     const pay = vi.fn((ms: number, _: CallContext) => pause(time.clock, ms));
@@ -108,7 +108,7 @@ describe('a call with a key in memory', () => {
     return { time, caller, server, context: pay.mock.calls[0]![1] };
   }
 
-  it('has the time that its caller has left', async () => {
+  it("sees its caller's remaining time", async () => {
     const { time, context } = await start();
     expect(context.timeLeftMs).toBeLessThan(5000);
     await time.clock.run(9000);
@@ -129,8 +129,8 @@ describe('a call with a key in memory', () => {
   });
 });
 
-describe('a stored key', () => {
-  it('does not run again after its server has lost the store, and gets its response when that is back', async () => {
+describe('a call with a stored idempotency key', () => {
+  it('is not rerun during a store outage, and its response is replayed once the store returns', async () => {
     const { inTurn, store, charge } = await scene();
     const put = vi.spyOn(store, 'put');
     charge.mockImplementationOnce(() => put.mockRejectedValue(new Error('cut off')) && 'paid');
@@ -139,7 +139,7 @@ describe('a stored key', () => {
     expect(await inTurn([2000, { key: 'other' }], [1])).toEqual([2, 'paid']);
   });
 
-  it('is free again if the answer to its claim was lost', async () => {
+  it("can be retried if the store's response to claiming the key was lost", async () => {
     const { inTurn, store } = await scene();
     const put = store.put.bind(store);
     vi.spyOn(store, 'put')
@@ -154,7 +154,7 @@ describe('a stored key', () => {
     expect((await inTurn([1], [1]))[1]).toBe('result-not-kept');
   });
 
-  it('is deleted after its time, and not before', async () => {
+  it('has its key deleted after `ttlMs`, and not before', async () => {
     const { inTurn, store, time } = await scene();
     await inTurn([1]);
     await time.clock.run(590_000);
@@ -163,7 +163,7 @@ describe('a stored key', () => {
     expect([(await store.list('')).entries, await inTurn([1])]).toEqual([[], [2]]);
   });
 
-  it('keeps the values of every codec', () => {
+  it('replays bigints, NaN, undefined, dates and bytes unchanged', () => {
     const output = { list: [1n, NaN, undefined, ['array']], at: new Date(5), bytes: Uint8Array.of(1) };
     expect(replay(storedOutput({ ...output, url: new URL('a:b') }))).toStrictEqual({ ...output, url: 'a:b' });
   });

@@ -30,7 +30,7 @@ function setUp() {
 }
 
 describe('one side of a stream', () => {
-  it('gives an item once that arrives twice', async () => {
+  it('delivers a duplicated item only once', async () => {
     const { link, arrive, lengths } = setUp();
     for (const n of [0, 1, 1, 0, 2]) arrive(n);
     link.receive({ end: 3 });
@@ -48,7 +48,7 @@ describe('one side of a stream', () => {
     await expect(lengths()).rejects.toMatchObject({ code: 'connection-lost', outcome: 'unknown' });
   });
 
-  it('grants exactly what was read, each time', async () => {
+  it('grants credit for exactly the items that were read', async () => {
     const { link, sent, arrive, lengths } = setUp();
     for (let n = 0; n < 4; n++) arrive(n, WINDOW / 4);
     link.endAfter(4);
@@ -57,7 +57,7 @@ describe('one side of a stream', () => {
     expect(sent).toEqual([grant, grant]);
   });
 
-  it('adds up its credit, spends it on empty items too, and stops waiting when it fails', async () => {
+  it('accumulates credit, spends it even on empty items, and stops waiting on failure', async () => {
     const { clock, link } = setUp();
     for (let i = 0; i < 3; i++) link.receive({ credit: 64 });
     const sending = link.sendAll(Array.from({ length: 5 }, () => new Uint8Array(0)));
@@ -67,7 +67,7 @@ describe('one side of a stream', () => {
     await expect(sending).rejects.toThrow('gone');
   });
 
-  it('sends its end as soon as the queue has room', () => {
+  it('sends its end marker as soon as the send queue has space', () => {
     const { clock, link, sent, drops } = setUp();
     drops.push('queue-full', 'queue-full');
     link.end();
@@ -75,7 +75,7 @@ describe('one side of a stream', () => {
     expect(sent).toEqual([{ id: 7, end: 0 }]);
   });
 
-  it('fails when a grant is dropped', async () => {
+  it('fails when a credit grant is dropped', async () => {
     const { link, drops, lengths } = setUp();
     drops.push('dropped');
     link.accept();

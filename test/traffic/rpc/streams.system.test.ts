@@ -53,30 +53,30 @@ async function scene(own: Partial<All> = {}, options = {}) {
 const never = (): Promise<never> => new Promise(() => {});
 
 describe('a stream', () => {
-  it('of the server has all items in order', async () => {
+  it("delivers all of the server's items in order", async () => {
     const { time, client } = await scene();
     expect(await time.settled(toArray(client.count(1000)))).toEqual([...upTo(1000)]);
   });
 
-  it('without items ends', async () => {
+  it('ends normally when it has no items', async () => {
     const { time, client } = await scene();
     expect(await time.settled(toArray(client.count(0)))).toEqual([]);
     expect(await time.settled(client.sum([]))).toBe(0);
   });
 
-  it('of the client has all items in order', async () => {
+  it("delivers all of the client's items in order", async () => {
     const { time, client } = await scene();
     expect(await time.settled(client.sum(upTo(1000)))).toBe(499_500);
   });
 
-  it('goes both ways at once', async () => {
+  it('interleaves requests and responses when it is bidirectional', async () => {
     const { time, client } = await scene();
     let answered!: (item: number) => void;
     async function* questions(): AsyncGenerator<number> {
       for (let next = 1; next < 100;) {
         const answer = new Promise<number>((resolve) => (answered = resolve));
         yield next;
-        next = await answer; // each question is the last answer
+        next = await answer; // each request is the previous response
       }
     }
     const answers: number[] = [];
@@ -90,11 +90,11 @@ describe('a stream', () => {
     expect(answers).toEqual([2, 4, 8, 16, 32, 64, 128]);
   });
 
-  it('goes on when the transport has no room for a moment, both ways', async () => {
+  it("continues in both directions when the transport's queue is briefly full", async () => {
     const time = new Scene({ maxQueuedMessages: 2 });
     await time.server('server', implement(numbers, handlers));
     const client = (await time.client(['server'])).service(numbers);
-    // So large that each side lets the other one send while its own items fill the transport.
+    // Large enough that each side must grant credit while its own items fill the transport.
     const items = Array.from({ length: 40 }, (_, i) => 'x'.repeat(60_000) + i);
     expect(await time.settled(toArray(client.repeat(items)))).toEqual(items);
   });
@@ -108,12 +108,12 @@ describe('a stream', () => {
     const reader = client.blocks(200)[Symbol.asyncIterator]();
     await time.settled(reader.next());
     await time.clock.run(1000);
-    expect(made).toBeLessThan(15); // 768 KiB are under way
+    expect(made).toBeLessThan(15); // 768 KiB are in flight
     for (let i = 1; i < 200; i++) expect((await time.settled(reader.next())).done).toBe(false);
     expect((await time.settled(reader.next())).done).toBe(true);
   });
 
-  it('outlives the time limit of other calls, and keeps to its own', async () => {
+  it("ignores the client's default timeout, but honours its own", async () => {
     const { time } = await scene();
     const slow = defineService('slow', { tick: method({ output: type<number>(), stream: 'server' }) });
     const tick = async function* (): AsyncGenerator<number> {
@@ -130,7 +130,7 @@ describe('a stream', () => {
     });
   });
 
-  it('gives the items before an error, and then the error', async () => {
+  it('yields the items sent before an error, then throws the error', async () => {
     const count = function* (): Generator<number> {
       yield 1;
       throw new RequestError('sold-out', 'no more');
@@ -141,7 +141,7 @@ describe('a stream', () => {
     expect(await time.rejection(reader.next())).toMatchObject({ code: 'sold-out' });
   });
 
-  it('of the client that throws rejects the call with that error, and ends the handler', async () => {
+  it("rejects the call and aborts the handler when the client's source throws", async () => {
     let signal!: AbortSignal;
     const sum = (_: AsyncIterable<number>, context: CallContext): Promise<never> => {
       signal = context.signal;
@@ -157,7 +157,7 @@ describe('a stream', () => {
     expect(signal.aborted).toBe(true);
   });
 
-  it('ends on the server when its reader leaves', async () => {
+  it('ends on the server when the client stops reading', async () => {
     let isOver = false;
     const count = async function* (): AsyncGenerator<number> {
       try {
@@ -176,7 +176,7 @@ describe('a stream', () => {
     expect(server.status().running).toBe(0);
   });
 
-  it('breaks off with the connection, and is not repeated', async () => {
+  it('fails without a retry when its connection is lost', async () => {
     let calls = 0;
     const count = async function* (): AsyncGenerator<number> {
       calls++;
@@ -192,7 +192,7 @@ describe('a stream', () => {
     expect([calls, server.status().running]).toEqual([1, 0]);
   });
 
-  it('lasts as long for middleware as it does', async () => {
+  it('counts as running in middleware until its last item', async () => {
     const metrics = callMetrics();
     const { time, client } = await scene({}, { middleware: [metrics] });
     const reader = client.blocks(100);
@@ -203,7 +203,7 @@ describe('a stream', () => {
   });
 });
 
-describe('a peer that breaks the rules of streams', () => {
+describe('a peer that violates the stream protocol', () => {
   /** Opens a stream by hand, and sends these messages for it. */
   async function send(messages: readonly object[]): Promise<unknown> {
     const sum: All['sum'] = async (items, context) => {
@@ -231,11 +231,11 @@ describe('a peer that breaks the rules of streams', () => {
   });
 
   it.each([
-    ['loses an item', 'connection-lost', [{ n: 1, item }]],
-    ['counts wrongly', 'connection-lost', [{ n: 0, item }, { end: 5 }]],
-    ['sends what is no item', 'malformed', [{ n: 0, item: new Uint8Array([0xc1]) }]],
-    ['sends what is no message', 'timeout', [{ n: 0, item: 'x' }, { credit: -1 }, { end: 'x' }]],
-  ])('does no harm when it %s', async (_, code, messages) => {
+    ['skips an item', 'connection-lost', [{ n: 1, item }]],
+    ['reports the wrong item count', 'connection-lost', [{ n: 0, item }, { end: 5 }]],
+    ['sends an undecodable item', 'malformed', [{ n: 0, item: new Uint8Array([0xc1]) }]],
+    ['sends invalid messages', 'timeout', [{ n: 0, item: 'x' }, { credit: -1 }, { end: 'x' }]],
+  ])('gets an error when it %s', async (_, code, messages) => {
     expect(await send(messages)).toMatchObject({ code });
   });
 });
@@ -248,7 +248,7 @@ describe('an item that is too large for a message', () => {
     return time.rejection(sum([1, new Uint8Array(2000) as never]));
   }
 
-  it('is refused with its size, the limit and the option', async () => {
+  it('is refused with an error that names its size, the limit and `maxFrameBytes`', async () => {
     expect(await errorOfSending()).toMatchObject({
       code: 'too-large',
       message: expect.stringMatching(/2000 bytes.*1000.*maxFrameBytes/),
@@ -260,7 +260,7 @@ describe('an item that is too large for a message', () => {
   });
 });
 
-it('a server reports what the source of a stream throws when its caller has left', async () => {
+it("a server reports an error from closing a stream's source after the caller has left", async () => {
   const mistake = new Error('the cursor cannot be closed');
   const items = { next: () => Promise.resolve({ value: 1 }), return: () => Promise.reject(mistake) };
   const reported: unknown[] = [];

@@ -3,19 +3,19 @@ import { defineService, method } from '../../../src/entries/rpc.js';
 import { math, mathScene } from './math-service.js';
 import { Scene } from './scene.js';
 
-describe('a stream is refused', () => {
-  it('whose input is not iterable', async () => {
+describe('a streaming call', () => {
+  it('is refused if its input is not iterable', async () => {
     const { time, halves } = await mathScene();
     expect(await time.rejection(halves(4 as never).next())).toMatchObject({ code: 'invalid-option' });
   });
 
-  it('that the caller did not open', async () => {
+  it('is refused if the client calls the method as unary', async () => {
     const { time, client } = await mathScene();
     const older = client.service(defineService('math', { halves: method() }));
     expect(await time.rejection(older.halves())).toMatchObject({ code: 'not-supported', outcome: 'failed' });
   });
 
-  it('on a transport that does not keep the order', async () => {
+  it('is refused on an unordered transport', async () => {
     const time = new Scene();
     const transport = time.transport('client');
     const channel = transport.channel.bind(transport);

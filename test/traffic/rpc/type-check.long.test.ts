@@ -4,7 +4,7 @@ import { expect, it } from 'vitest';
 
 const imports = `import { defineService, method, rpcClient, type } from '${resolve('src/entries/rpc.js')}';`;
 
-/** A contract with so many methods, and a call of each. */
+/** Source code that defines a service with `methods` methods and calls each. */
 function program(methods: number): string {
   const each = (line: (i: number) => string): string => Array.from({ length: methods }, (_, i) => line(i)).join('\n');
   return `${imports}

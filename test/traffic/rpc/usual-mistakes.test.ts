@@ -85,13 +85,13 @@ describe('an idempotency key', () => {
     expect(answers).toEqual([1, 2, 1]);
   });
 
-  it('gives a warning if users cannot be told apart', async () => {
+  it('logs a warning if users cannot be distinguished', async () => {
     const warnings = catchWarnings();
     await setUp([authentication((call) => ({ who: userOf(call) })), idempotencyKeys()]).order(undefined, by('ada'));
     expect(warnings[0]?.message).toContain('option owner');
   });
 
-  it.each([undefined, null])('that is %s does not join calls', async (key) => {
+  it.each([undefined, null])('does not deduplicate calls when it is %s', async (key) => {
     const { order } = setUp([idempotencyKeys()]);
     const options = { metadata: { 'idempotency-key': key as never } };
     expect([await order(undefined, options), await order(undefined, options)]).toEqual([1, 2]);
@@ -102,7 +102,7 @@ it.each([
   ['timeout', 1],
   ['dependency-failed', 1],
   ['sold-out', 0],
-])("a handler's own %s has the outcome failed, with %i warnings", async (code, count) => {
+])('a `%s` error thrown by a handler keeps the outcome `failed` and logs %i warnings', async (code, count) => {
   const warnings = catchWarnings();
   const { order } = setUp([], { order: () => Promise.reject(new RequestError(code, 'nothing was done')) });
   await expect(order()).rejects.toMatchObject({ code, outcome: 'failed' });
@@ -126,14 +126,14 @@ describe('middleware', () => {
     await expect(client.order()).rejects.toMatchObject({ code: 'rate-limited' });
   });
 
-  it('runs a lazy query of the handler once', async () => {
+  it('evaluates a lazy thenable from the handler only once', async () => {
     let runs = 0;
     const order = () => ({ then: (resolve: (output: undefined) => void) => resolve(void runs++) });
     await setUp([(next) => async (input, context) => await next(input, context)], { order }).order();
     expect(runs).toBe(1);
   });
 
-  it('that returns no handler fails only the calls that reach it', async () => {
+  it('fails only the calls that reach it if it returns no handler function', async () => {
     const wrong = (async () => {}) as never;
     expect(await setUp([() => () => 5, wrong]).order()).toBe(5);
     await expect(setUp([wrong]).order()).rejects.toMatchObject({ code: 'internal' });
@@ -154,7 +154,7 @@ describe('middleware', () => {
   it.each([
     [7, 1],
     [undefined, 0],
-  ])('that does not return the output %s gets %d warnings', async (output, count) => {
+  ])("dropping the handler's output %s in middleware logs %d warnings", async (output, count) => {
     const warnings = catchWarnings();
     await setUp([(next) => async (input, context) => void (await next(input, context))], {
       order: async () => output,
@@ -163,7 +163,7 @@ describe('middleware', () => {
   });
 });
 
-it('the handler of a stream is told to return its items', async () => {
+it('a stream handler that returns nothing gets an error that suggests an async generator', async () => {
   const { stream, errors } = scene({ down: (() => {}) as never });
   await (await stream('echo/down', messages(1))).text();
   expect(String(errors[0])).toContain('async generator');

@@ -31,7 +31,7 @@ const shop = defineService('shop', {
 
 type Way = 'a transport' | 'a transport with a codec' | 'HTTP';
 
-/** A server of which all methods give what `output` returns, and all that it says of its calls. */
+/** Starts a server whose methods all return the result of `output`, and collects its logs, spans and metrics. */
 async function scene(way: Way, output: (time: Scene) => unknown, more: Partial<RpcServerOptions> = {}) {
   const time = new Scene({ maxMessageBytes: 2000 });
   const { clock } = time;
@@ -53,7 +53,7 @@ async function scene(way: Way, output: (time: Scene) => unknown, more: Partial<R
       for await (const item of list(undefined, options)) void item;
     },
   };
-  /** The code that the caller got, and those of log, span and metrics. */
+  /** Returns the code that the caller got, followed by the codes in the log, span and metrics. */
   const codes = async (name: keyof typeof calls, options = {}): Promise<unknown[]> => {
     const got = await time.settled(
       calls[name](options).then(
@@ -75,7 +75,7 @@ const bug = (): never => {
 };
 
 describe.each<Way>(['a transport', 'a transport with a codec', 'HTTP'])('log, span and metrics over %s', (way) => {
-  it.each(['get', 'sum', 'list'] as const)('say ok for an answer of %s', async (name) => {
+  it.each(['get', 'sum', 'list'] as const)('record `ok` for a successful call to `%s`', async (name) => {
     expect(await (await scene(way, () => 1)).codes(name)).toEqual(all('ok'));
   });
 
@@ -83,18 +83,21 @@ describe.each<Way>(['a transport', 'a transport with a codec', 'HTTP'])('log, sp
     ['get', 'internal', 1],
     ['sum', 'internal', 1],
     ['list', 'not-encodable', 0],
-  ] as const)('say of %s that its output cannot be encoded', async (name, code, reports) => {
-    const { codes, onError } = await scene(way, () => ({ list: new Set() }));
-    expect(await codes(name)).toEqual(all(code));
-    expect(onError).toHaveBeenCalledTimes(reports);
-  });
+  ] as const)(
+    "record the caller's error code when the output of `%s` cannot be encoded",
+    async (name, code, reports) => {
+      const { codes, onError } = await scene(way, () => ({ list: new Set() }));
+      expect(await codes(name)).toEqual(all(code));
+      expect(onError).toHaveBeenCalledTimes(reports);
+    },
+  );
 
-  it('say that the time was up before the handler answered', async () => {
+  it('record `timeout` when the deadline passes before the handler returns', async () => {
     const { codes } = await scene(way, ({ clock }) => pauseInBackground(clock, 100));
     expect(await codes('get', { timeoutMs: 20 })).toEqual(all('timeout'));
   });
 
-  it('say that the caller gave up', async () => {
+  it('record `cancelled` when the caller aborts', async () => {
     const controller = new AbortController();
     const { codes } = await scene(way, ({ clock }) => {
       controller.abort(new RequestError('cancelled', 'enough'));
@@ -103,7 +106,7 @@ describe.each<Way>(['a transport', 'a transport with a codec', 'HTTP'])('log, sp
     expect(await codes('get', { signal: controller.signal })).toEqual(all('cancelled'));
   });
 
-  it('have the message of an error as plain data, which the caller does not get', async () => {
+  it("include an unexpected error's message as plain data, although the caller never sees it", async () => {
     const { time, calls, records, spans } = await scene(way, bug);
     expect(String(await time.rejection(calls.get()))).not.toContain('a secret');
     const plain = JSON.parse(JSON.stringify([records[0], spans[0]])) as unknown;
@@ -117,19 +120,19 @@ describe.each<Way>(['a transport', 'a transport with a codec'])('log, span and m
     ['get', 'reply-dropped'],
     ['sum', 'reply-dropped'],
     ['list', 'too-large'],
-  ] as const)('say of %s that its output is too large', async (name, code) => {
+  ] as const)("record the caller's error code when the output of `%s` is too large", async (name, code) => {
     expect(await (await scene(way, () => 'x'.repeat(2000))).codes(name)).toEqual(all(code));
   });
 });
 
-it('log, span and metrics over HTTP say that an item is too large for the client', async () => {
+it("log, span and metrics over HTTP record `too-large` for an item above the client's limit", async () => {
   const length = (8 << 20) - '{"result":""}'.length;
   expect(await (await scene('HTTP', () => 'x'.repeat(length))).codes('list')).toEqual(all('ok'));
   expect(await (await scene('HTTP', () => 'x'.repeat(length + 1))).codes('list')).toEqual(all('too-large'));
 });
 
 describe('the log of a server', () => {
-  it('says what the caller got, also when middleware further out has changed it', async () => {
+  it('records the code that the caller received, even if outer middleware changed it', async () => {
     const records: CallRecord[] = [];
     const refuse: Middleware<CallContext> = (next) => async (input, context) => {
       await next(input, context);
@@ -142,7 +145,7 @@ describe('the log of a server', () => {
     expect(records).toMatchObject([{ code: 'refused' }]);
   });
 
-  it('has a line also for work that begins after the caller has its answer', async () => {
+  it('records work that starts after the response was sent', async () => {
     const records: CallRecord[] = [];
     const later: Middleware<CallContext> = (next) => (input, context) =>
       queueMicrotask(() => void next(input, context));
@@ -153,8 +156,8 @@ describe('the log of a server', () => {
   });
 });
 
-describe('a span of OpenTelemetry', () => {
-  it('says what the caller got, with the message and the exception', async () => {
+describe('an OpenTelemetry span', () => {
+  it("records the caller's error code, the message and the exception", async () => {
     const fake = new FakeOpenTelemetry();
     const { time, calls } = await scene('a transport', () => new Set(), {
       middleware: [callSpans(fake.api, { side: 'server' })],
@@ -164,7 +167,7 @@ describe('a span of OpenTelemetry', () => {
     expect(fake.errors).toEqual([expect.stringContaining('cannot hold'), expect.any(Error)]);
   });
 
-  it('is named in the log line of the service that starts the trace', async () => {
+  it('has its traceparent logged by the service that starts the trace', async () => {
     const [fake, write] = [new FakeOpenTelemetry(), vi.fn()];
     const middleware = [callSpans(fake.api, { side: 'server' }), logging(write)];
     const { time, calls } = await scene('a transport', () => 1, { middleware });
@@ -173,8 +176,8 @@ describe('a span of OpenTelemetry', () => {
   });
 });
 
-describe('an error of a further call', () => {
-  it.each([1, 2, 3])('keeps its code through %d services, whose logs say dependency-failed', async (hops) => {
+describe('an error from a nested call', () => {
+  it.each([1, 2, 3])('keeps its code in `details` through %d services, which log `dependency-failed`', async (hops) => {
     const time = new Scene();
     const codes: string[] = [];
     const serve = (id: string, get: (_: void, context: CallContext) => unknown): Promise<unknown> =>
@@ -197,10 +200,10 @@ describe('an error of a further call', () => {
   });
 });
 
-describe('a mistake of a handler, without onError', () => {
+describe('an unexpected handler error without onError', () => {
   it.each([
-    ['is one warning that names the method', [], [/service: shop, method: get\): a secret/]],
-    ['is no warning where the middleware logging has it', [logging(() => {})], []],
+    ['causes one warning that names the method', [], [/service: shop, method: get\): a secret/]],
+    ['causes no warning if the logging middleware records it', [logging(() => {})], []],
   ])('%s', async (_, middleware, expected) => {
     const [time, warnings] = [new Scene(), catchWarnings()];
     await time.server('server', implement(shop, { get: bug, sum: bug, list: bug }), { middleware });
@@ -213,7 +216,7 @@ describe('a mistake of a handler, without onError', () => {
 });
 
 describe('the log of a client', () => {
-  it('says how each call ended', async () => {
+  it('records the result code of each call', async () => {
     const time = new Scene();
     const codes: string[] = [];
     await time.server('server', implement(shop, { get: () => 1, sum: bug, list: bug }), { onError() {} });
@@ -225,7 +228,7 @@ describe('the log of a client', () => {
 });
 
 describe('httpHandler', () => {
-  it('reports a body that the program has read, and not what a client does wrong', async () => {
+  it('calls onError for an already consumed body, but not for a malformed request', async () => {
     const onError = vi.fn();
     const handler = httpHandler(rpcServer({ services: [implement(shop, { get: bug, sum: bug, list: bug })] }), {
       onError,

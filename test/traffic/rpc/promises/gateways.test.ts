@@ -21,7 +21,7 @@ const answering = (answer: () => Response) => httpClient({ fetch: async () => an
 const cut = (): ReadableStream => new ReadableStream({ pull: (body) => body.error(new TypeError('terminated')) });
 const ours = (code: string): string => JSON.stringify({ code, message: 'no', outcome: 'failed' });
 
-describe('an answer that no RPC server gave', () => {
+describe('a response from a gateway', () => {
   const bodies: readonly (() => BodyInit)[] = [
     () => '',
     () => '<h1>Gateway</h1>',
@@ -37,7 +37,7 @@ describe('an answer that no RPC server gave', () => {
     [502, 'unavailable'],
     [503, 'unavailable'],
     [504, 'unavailable'],
-  ])('with status %d is %s, whatever its body', async (status, code) => {
+  ])('maps status %d to `%s`, whatever the body', async (status, code) => {
     for (const type of ['application/json', 'application/msgpack', 'text/html']) {
       for (const body of bodies) {
         const client = answering(() => new Response(body(), { status, headers: { 'content-type': type } }));
@@ -51,12 +51,12 @@ describe('an answer that no RPC server gave', () => {
     [503, 'draining', 'failed'],
     [422, 'sold-out', 'failed'],
     [504, 'timeout', 'unknown'],
-  ])('is told from that of an earlier version with status %d', async (status, code, outcome) => {
+  ])("is distinguished from an older RPC server's error with status %d", async (status, code, outcome) => {
     const client = answering(() => new Response(ours(code), { status, headers: JSON_TYPE }));
     await expect(client.pay(1)).rejects.toMatchObject({ code, outcome });
   });
 
-  it('with status 200 does not say failed', async () => {
+  it('has the outcome `unknown` if its status is 200 and its body is invalid', async () => {
     for (const body of [() => '', () => '{"a', cut]) {
       const call = answering(() => new Response(body(), { headers: JSON_TYPE })).pay(1);
       await expect(call).rejects.toMatchObject({ outcome: 'unknown' });
@@ -72,15 +72,15 @@ describe('an answer that no RPC server gave', () => {
     [new Date(clock.wall() + 9000).toUTCString(), 9000],
     ['soon', undefined],
     ['-1', undefined],
-  ])('has the time of Retry-After: %s', async (field, retryAfterMs) => {
+  ])('sets `retryAfterMs` from Retry-After: %s', async (field, retryAfterMs) => {
     const client = answering(() => new Response('', { status: 429, headers: { 'retry-after': field } }));
     await expect(client.pay(1)).rejects.toMatchObject({ code: 'rate-limited', retryAfterMs });
   });
 
   it.each([
-    ['a page', '/login', 200, '{}', { code: 'not-rpc', outcome: 'unknown' }],
+    ['a login page', '/login', 200, '{}', { code: 'not-rpc', outcome: 'unknown' }],
     ['a refusal', '/v2/bank/pay', 405, ours('method-not-allowed'), { outcome: 'unknown' }],
-    ['the method elsewhere', '/v2/bank/pay', 200, '{"left":1}', { left: 1 }],
+    ["the method's new URL", '/v2/bank/pay', 200, '{"left":1}', { left: 1 }],
   ])('may be a redirect to %s', async (_, location, status, body, expected) => {
     const url = await serve(({ url: path }, response) => {
       if (path === location) response.writeHead(status, JSON_TYPE).end(body);
@@ -103,7 +103,7 @@ const refusing = (code: string, retryAfterMs?: number) => (): never => {
   throw new RequestError(code, 'no', { retryAfterMs });
 };
 
-describe('the header fields of an answer', () => {
+describe('response headers', () => {
   it.each([
     ['allow', 'POST, PUT', () => 1, {}, 'GET'],
     ['www-authenticate', 'Bearer', refusing('unauthenticated'), {}, 'POST'],
@@ -111,16 +111,16 @@ describe('the header fields of an answer', () => {
     ['retry-after', '2', refusing('rate-limited', 1001), {}, 'POST'],
     ['retry-after', null, refusing('rate-limited', Infinity), {}, 'POST'],
     ['content-length', '5', () => 12345, {}, 'POST'],
-  ])('have %s: %s', async (name, value, run, options, verb) => {
+  ])('include %s: %s', async (name, value, run, options, verb) => {
     expect((await handlerOf(run, options)(post('pay', { method: verb }))).headers.get(name)).toBe(value);
   });
 
-  it('cannot get a line break from the option challenge', () => {
+  it('cannot have a line break injected through `challenge`', () => {
     expect(() => handlerOf(() => 1, { challenge: 'a\nb' })).toThrow('challenge is');
   });
 });
 
-describe('a request whose body is gone', () => {
+describe('a request whose body was already consumed', () => {
   async function used(request: Request): Promise<Request> {
     const reader = request.body!.getReader();
     while (!(await reader.read()).done);
@@ -141,17 +141,17 @@ describe('a request whose body is gone', () => {
     expect(String(onError.mock.calls)).toContain('before any body parser');
   });
 
-  it('is told from no chunks for a method without input', async () => {
+  it('is not confused with an empty chunked body for a method without input', async () => {
     const request = post('ping', { body: '', headers: { ...JSON_TYPE, 'transfer-encoding': 'chunked' } });
     expect((await handlerOf(() => {})(request)).status).toBe(200);
   });
 });
 
-describe('the time that a server names', () => {
+describe("a server's `retryAfterMs`", () => {
   it.each([
     ['the client', 'overloaded'],
     ['Retry', 'rate-limited'],
-  ])('passes before %s asks again', async (_, code) => {
+  ])('elapses before %s tries again', async (_, code) => {
     const time = new Scene();
     const times: number[] = [];
     const pay = (): unknown => times.push(time.clock.now()) > 1 || refusing(code, 700)();

@@ -28,7 +28,10 @@ const VALUES: readonly unknown[] = [
   ...[Object.assign(new Map([['a', 1]]), { ttl: 5 }), Object.assign(new Set([1]), { ttl: 5 })],
 ];
 
-/** Those that the codec takes without a warning. Each must arrive as it is, and an error must name the path. */
+/**
+ * Returns the values that the codec accepts without a warning. Checks that each round-trips unchanged, and that every
+ * error names the path.
+ */
 function taken(codec: ReturnType<typeof codecOf>, values: readonly unknown[], wrap: (value: unknown) => unknown) {
   const warnings = catchWarnings();
   return values.filter((value) => {
@@ -47,8 +50,8 @@ function taken(codec: ReturnType<typeof codecOf>, values: readonly unknown[], wr
   });
 }
 
-describe('a value arrives as it is, is warned of, or is refused with its path', () => {
-  it.each([...COMMON_CODECS])('in %s', (_, codec) => {
+describe('value fidelity', () => {
+  it.each([...COMMON_CODECS])('%s round-trips each value, warns, or refuses it with its path', (_, codec) => {
     expect(taken(codec, VALUES, (field) => ({ field }))).toEqual(expect.arrayContaining([19.99, 2 ** 64, '\ud83d']));
     taken(codec, [...VALUES, undefined, null, () => 1], (item) => ({ field: [{ a: [item] }] }));
     const keys = VALUES.filter((value) => typeof value === 'string');
@@ -56,7 +59,7 @@ describe('a value arrives as it is, is warned of, or is refused with its path', 
     expect(() => codec.encode({ a: [1, { b: 1n }] })).toThrow('a[1].b is a bigint');
   });
 
-  it.each(TYPES)('in the type %s of Protobuf', (name) => {
+  it.each(TYPES)('a Protobuf %s field round-trips each value, warns, or refuses it with its path', (name) => {
     const converted = name.endsWith('64')
       ? ['1', 1n]
       : {
@@ -73,7 +76,7 @@ describe('a value arrives as it is, is warned of, or is refused with its path', 
     expect(taken(codecOf(`map<string, ${name}> field = 1;`), all, (a) => ({ field: { a } }))).toEqual(single);
   });
 
-  it.each(KEYS)('in keys of the type %s', (name) => {
+  it.each(KEYS)('a Protobuf map with %s keys round-trips each key, warns, or refuses it with its path', (name) => {
     const wide = [63n, 64n].flatMap((bits) => [2n ** bits - 1n, 2n ** bits, -(2n ** bits)]);
     const keys = [...VALUES.filter((value) => typeof value !== 'symbol'), ...wide, '01', '-0', '12345678'].map(String);
     expect(
@@ -81,11 +84,14 @@ describe('a value arrives as it is, is warned of, or is refused with its path', 
     ).not.toEqual([]);
   });
 
-  it.each(['repeated int32', 'map<string, int32>'])('in place of a %s', (kind) => {
-    taken(codecOf(`${kind} field = 1;`), [...VALUES, null], (field) => ({ field }));
-  });
+  it.each(['repeated int32', 'map<string, int32>'])(
+    'a Protobuf %s field round-trips each collection, warns, or refuses it with its path',
+    (kind) => {
+      taken(codecOf(`${kind} field = 1;`), [...VALUES, null], (field) => ({ field }));
+    },
+  );
 
-  it.each([...COMMON_CODECS.values()])('if it holds itself', (codec) => {
+  it.each([...COMMON_CODECS.values()])('a circular value is refused', (codec) => {
     const value: Record<string, unknown> = {};
     Object.assign(value, { a: value, b: value });
     expect(() => codec.encode(value)).toThrow(/circular|itself/);
@@ -112,15 +118,18 @@ describe('Protobuf', () => {
     ['fixed32', 0, 2 ** 32 - 1],
     ['sfixed64', Number.MIN_SAFE_INTEGER, Number.MAX_SAFE_INTEGER],
     ['uint64', 0, Number.MAX_SAFE_INTEGER],
-  ])('takes the whole range of %s', (name, min, max) => {
+  ])('accepts the whole range of %s', (name, min, max) => {
     expect(taken(codecOf(`${name} field = 1;`), [min - 1, min, max, max + 1], field)).toEqual([min, max]);
   });
 
-  it.each(INTEGERS.filter((name) => name.endsWith('64')))('does not round a %s that arrives', (name) => {
-    const writer = protobuf.Writer.create().uint32(name.includes('fixed') ? 9 : 8);
-    const bytes = writer[name as 'int64']('9007199254740993').finish();
-    expect(() => codecOf(`${name} field = 1;`).decode(bytes)).toThrow('beyond the safe range');
-  });
+  it.each(INTEGERS.filter((name) => name.endsWith('64')))(
+    'throws instead of rounding when it decodes an unsafe %s',
+    (name) => {
+      const writer = protobuf.Writer.create().uint32(name.includes('fixed') ? 9 : 8);
+      const bytes = writer[name as 'int64']('9007199254740993').finish();
+      expect(() => codecOf(`${name} field = 1;`).decode(bytes)).toThrow('beyond the safe range');
+    },
+  );
 
   it.each([19.99, 2 ** 24 + 1, 1 / 3, 1e30, 1e-42, 1e-50])('rounds %d to the nearest float', (value) => {
     const codec = codecOf('float field = 1;');
@@ -136,7 +145,7 @@ describe('Protobuf', () => {
     ['sint64', long('-5'), -5],
     ['bytes', 'AQI=', Uint8Array.of(1, 2)],
     ['bytes', [0, 255], Uint8Array.of(0, 255)],
-  ])('takes for a %s also %o', (name, sent, arrived) => {
+  ])('accepts as %s the alternative form %o', (name, sent, arrived) => {
     const codec = codecOf(`${name} field = 1;`);
     expect(codec.decode(codec.encode(field(sent)))).toEqual(field(arrived));
   });
@@ -145,11 +154,11 @@ describe('Protobuf', () => {
     ['uint64', [long('-1'), -1n, 2n ** 64n, '1.5', '1e3', ' 1', '0x1']],
     ['int64', [`${2n ** 63n}`]],
     ['bytes', ['hello', 'AQI', 'a b=', [256], [0.5], [-1]]],
-  ])('does not silently take for a %s what only looks like such a form', (name, values) => {
+  ])('does not silently accept invalid alternative forms of %s', (name, values) => {
     expect(taken(codecOf(`${name} field = 1;`), values, field)).toEqual([]);
   });
 
-  describe('in place of a message', () => {
+  describe('message fields', () => {
     const root = protobuf.Root.fromJSON(protobuf.common.get('google/protobuf/any.proto')!);
     protobuf.parse(
       `syntax = "proto3"; enum Role { option allow_alias = true; ADMIN = 0; GUEST = 1; VISITOR = 1; }
@@ -170,23 +179,23 @@ describe('Protobuf', () => {
     const created = User.create({ userId: 7, role: 1, a: '' });
     const decoded = User.decode(User.encode(created).finish());
 
-    it.each([new Entity(), created, decoded])('takes an instance of a class', (user) => {
+    it.each([new Entity(), created, decoded])('accepts a class instance as a message', (user) => {
       expect(codec.decode(codec.encode(field(user)))).toMatchObject(field({ userId: 7, role: 'GUEST' }));
     });
 
-    it('converts a message of protobufjs with the name of an enum, which it would write as 0', () => {
+    it('converts an enum name in a protobufjs message, which protobufjs would encode as 0', () => {
       catchWarnings();
       expect(codec.encode(field(User.create({ role: 'GUEST' })))).toEqual(codec.encode(field({ role: 1 })));
     });
 
-    it('checks what it packs into an Any', () => {
+    it('validates the message that it packs into an Any', () => {
       const packed = codec.decode(codec.encode({ any: { '@type': 'example.com/User', role: 'GUEST' } }));
       expect(packed).toEqual({ any: { type_url: 'example.com/User', value: Uint8Array.of(16, 1) } });
       expect(() => codec.encode({ any: { '@type': 'example.com/User', role: 'guest' } })).toThrow('any.role must');
       expect(() => codec.encode({ any: { '@type': 'example.com/Nobody' } })).toThrow('any has a @type');
     });
 
-    it('leaves out further fields with one warning, and names the right spelling of a missing field', () => {
+    it('drops unknown fields with one warning, and suggests the spelling of a misspelt field', () => {
       const warnings = catchWarnings();
       for (const userId of [1, 2])
         expect(codec.encode(field({ userId, user_id: 3 }))).toEqual(codec.encode(field({ userId })));
@@ -196,20 +205,20 @@ describe('Protobuf', () => {
     });
   });
 
-  it('names the path of a nested field, and not its value', () => {
+  it('names the path of an invalid nested field without revealing its value', () => {
     const codec = codecOf('repeated Outer parts = 1; Role role = 2;');
     expect(() => codec.encode({ parts: [{}, { role: 'secret' }] })).toThrow(
       /^parts\[1\]\.role must be one of the strings ADMIN, GUEST$/,
     );
   });
 
-  it('takes one field of a oneof', () => {
+  it('allows only one field of a oneof to be set', () => {
     const codec = codecOf('oneof by { string card = 1; int32 account = 2; }');
     expect(codec.decode(codec.encode({ card: null, account: 0, other: undefined }))).toEqual({ account: 0 });
     expect(() => codec.encode({ card: 'visa', account: 0 })).toThrow('card is in the same oneof as account');
   });
 
-  it('keeps the rules of proto2', () => {
+  it("enforces proto2's required fields and closed enums", () => {
     const codec = codecOf('required Role field = 1;', 'proto2');
     expect(taken(codec, [undefined, null, 7, 'GUEST'], field)).toEqual(['GUEST']);
   });

@@ -49,7 +49,7 @@ type Client = ServiceClient<typeof shop.methods>;
 type Handle = (input: never, context: CallContext) => unknown;
 type More = Pick<RpcServerOptions, 'middleware'> & Pick<ClientOptions, 'codecs'> & { readonly servers?: number };
 
-/** Servers whose methods all run `handle`, a client, and the codes that logs, spans and metrics have seen. */
+/** Starts a client and servers whose methods all run `handle`, and collects the codes from logs, spans and metrics. */
 async function scene(way: Way, handle: Handle, { middleware = [], codecs = [], servers = 3 }: More = {}) {
   const seen = { runs: 0, logs: [] as string[], spans: [] as string[], client: [] as string[] };
   const metrics = callMetrics();
@@ -66,7 +66,7 @@ async function scene(way: Way, handle: Handle, { middleware = [], codecs = [], s
     codecs,
     middleware: [logging(({ code }) => seen.client.push(code))],
   });
-  /** Waits until all three say that each call ended with one of these codes. */
+  /** Waits for a log entry, then checks that logs, spans and metrics recorded only these codes. */
   const expectRecorded = async (...codes: string[]): Promise<void> => {
     await expect.poll(() => seen.logs.length).toBeGreaterThan(0);
     const counted = Object.values(metrics.status()).flatMap(({ errors }) => Object.keys(errors));
@@ -108,7 +108,7 @@ const list = (client: Client): Promise<unknown> => read(client.list(undefined));
 export const UNKNOWN = { outcome: 'unknown' } as const;
 const LARGE = 'x'.repeat(MAX_BYTES);
 
-/** A balancer of HTTP does not learn how a stream ends, so those cases have `null` last. */
+/** `countsAgainstServers` is `null` for mid-stream errors, because an HTTP balancer does not see how a stream ends. */
 type ErrorCase = [
   what: string,
   handle: Handle,
@@ -119,39 +119,42 @@ type ErrorCase = [
 ];
 
 const ERRORS: readonly ErrorCase[] = [
-  ['a refusal', throws('sold-out'), get, 'sold-out failed', 1, false],
-  ['a code that no header can hold', throws('ausverkauft ✗'), get, 'ausverkauft ✗ failed', 1, false],
+  ['an application error', throws('sold-out'), get, 'sold-out failed', 1, false],
+  ['a code that is invalid in a header', throws('ausverkauft ✗'), get, 'ausverkauft ✗ failed', 1, false],
   ['an error with an unknown outcome', throws('half-done', UNKNOWN), get, 'half-done unknown', 1, false],
   ['not-supported', throws('not-supported'), get, 'not-supported failed', 1, false],
   ['dependency-failed', throws('dependency-failed', UNKNOWN), get, 'dependency-failed unknown', 1, false],
-  ['a bug', bug, get, 'internal unknown', 1, true],
+  ['an unexpected exception', bug, get, 'internal unknown', 1, true],
   ['a timeout', throws('timeout', UNKNOWN), get, 'timeout unknown', 1, true],
   ['overload', throws('overloaded'), pay, 'overloaded failed', 3, true],
   ['unavailable, when idempotent', throws('unavailable', UNKNOWN), get, 'unavailable unknown', 3, true],
   ['unavailable, when not idempotent', throws('unavailable', UNKNOWN), pay, 'unavailable unknown', 1, true],
-  ['a wrong input', () => 1, (client) => client.count('1'), 'invalid-input failed', 0, false],
+  ['an invalid input', () => 1, (client) => client.count('1'), 'invalid-input failed', 0, false],
   ['an output that cannot be encoded', () => ({ cents: new Set([1]) }), pay, 'internal unknown', 1, true],
   ['a refused stream', throws('sold-out'), list, 'sold-out failed', 1, false],
-  ['a bug in mid-stream', () => oneThen(bug), list, 'internal unknown', 1, null],
+  ['an exception in mid-stream', () => oneThen(bug), list, 'internal unknown', 1, null],
   ['overload in mid-stream', () => oneThen(throws('overloaded', UNKNOWN)), list, 'overloaded unknown', 1, null],
   ['an item that cannot be encoded', () => oneThen(() => new Set([1])), list, 'not-encodable unknown', 1, null],
 ];
 
-/** What a call promises, whichever way it takes. */
+/** Defines the tests for the guarantees that a call has on every transport. */
 export function promises(way: Way): void {
   const attempts = (runs: number): number => (way.balances ? runs : Math.min(runs, 1));
 
-  it.each(ERRORS)('tells of %s', async (_, handle, call, expected, runs, isFailure) => {
-    const { client, seen, failures, expectRecorded } = await scene(way, handle);
-    const { code, outcome, message } = await failure(call(client));
-    expect([`${code} ${outcome}`, seen.runs]).toEqual([expected, attempts(runs)]);
-    expect(message).not.toContain('secret');
-    await expectRecorded(code);
-    await expect.poll(() => seen.client).toEqual([code]);
-    if (failures !== undefined && isFailure !== null) await expect.poll(failures).toBe(isFailure ? runs : 0);
-  });
+  it.each(ERRORS)(
+    'has the expected code, outcome and number of attempts for %s',
+    async (_, handle, call, expected, runs, isFailure) => {
+      const { client, seen, failures, expectRecorded } = await scene(way, handle);
+      const { code, outcome, message } = await failure(call(client));
+      expect([`${code} ${outcome}`, seen.runs]).toEqual([expected, attempts(runs)]);
+      expect(message).not.toContain('secret');
+      await expectRecorded(code);
+      await expect.poll(() => seen.client).toEqual([code]);
+      if (failures !== undefined && isFailure !== null) await expect.poll(failures).toBe(isFailure ? runs : 0);
+    },
+  );
 
-  it('brings input, metadata and deadline, and the output back', async () => {
+  it('delivers the input, metadata and deadline, and returns the output', async () => {
     const { client, expectRecorded } = await scene(way, (input, { metadata, timeLeftMs }) => ({
       input,
       user: metadata['x-user'],
@@ -162,12 +165,12 @@ export function promises(way: Way): void {
     await expectRecorded('ok');
   });
 
-  it('brings the details of an error', async () => {
+  it('delivers the details of an error', async () => {
     const { client } = await scene(way, throws('sold-out', { details: { item: 'a' } }));
     expect(await failure(pay(client))).toMatchObject({ details: { item: 'a' } });
   });
 
-  it('refuses metadata that it cannot hold, without showing it', async () => {
+  it('refuses invalid metadata without revealing it in the error', async () => {
     const { client } = await scene(way, () => 1);
     for (const metadata of [{ authorization: 'secret\n' }, { authorization: 'secreté' }, { 'token: secret': '' }]) {
       const error = await failure(client.pay(1, { metadata }));
@@ -176,13 +179,13 @@ export function promises(way: Way): void {
     }
   });
 
-  it('says that the server lacks a method', async () => {
+  it('fails with `unknown-method` if the server lacks the method', async () => {
     const { other } = await scene(way, () => 1);
     const call = other.service(defineService('shop', { sell: method() })).sell();
     expect(await failure(call)).toMatchObject({ code: 'unknown-method', outcome: 'failed' });
   });
 
-  it('does not say failed of an output or an item that fails its schema', async () => {
+  it('has the outcome `unknown` when an output or item fails its schema', async () => {
     const { client, seen } = await scene(way, () => ['1']);
     for (const call of [() => client.count(1), () => read(client.counts())])
       expect(await failure(call())).toMatchObject({ code: 'invalid-output', outcome: 'unknown' });
@@ -195,19 +198,19 @@ export function promises(way: Way): void {
     expect(seen.runs).toBe(0);
   });
 
-  it('does not say failed of an item of the client that is too large', async () => {
+  it('has the outcome `unknown` when a client stream item is too large', async () => {
     const { client } = await scene(way, (items) => read(items));
     expect(await failure(client.take([1, LARGE]))).toMatchObject({ code: 'too-large', outcome: 'unknown' });
   });
 
-  it('brings a large output, or says that it was dropped', async () => {
+  it('delivers a large output over HTTP, and otherwise fails with `reply-dropped`', async () => {
     const { client, expectRecorded } = await scene(way, () => LARGE);
     if (way.isHttp) expect(await pay(client)).toBe(LARGE);
     else expect(await failure(pay(client))).toMatchObject({ code: 'reply-dropped', outcome: 'unknown' });
     await expectRecorded(way.isHttp ? 'ok' : 'reply-dropped');
   });
 
-  it('says when a limit lets the next call pass', async () => {
+  it('fails with a `retryAfterMs` when it is rate-limited', async () => {
     const middleware = [limited(new RateLimiter({ limit: 1, windowMs: 3_600_000 }))];
     const { client, seen } = await scene(way, () => [], { middleware });
     await get(client);
@@ -219,19 +222,19 @@ export function promises(way: Way): void {
     expect(seen.logs).toEqual(['ok', 'rate-limited', 'rate-limited']);
   });
 
-  it('does not ask a server again before the time that it has named', async () => {
+  it("is not retried on a server before that server's `retryAfterMs`", async () => {
     const { client, seen } = await scene(way, throws('overloaded', { retryAfterMs: 120_000 }), { servers: 1 });
     expect(await failure(get(client))).toMatchObject({ code: 'overloaded', retryAfterMs: 120_000 });
     expect(seen.runs).toBe(1);
   });
 
-  it.runIf(way.balances)('does not say failed when an earlier attempt may have had an effect', async () => {
+  it.runIf(way.balances)('has the outcome `unknown` if an earlier attempt may have had an effect', async () => {
     const answers = [throws('unavailable', UNKNOWN), throws('sold-out')];
     const { client } = await scene(way, () => answers.shift()!());
     expect(await failure(get(client))).toMatchObject({ code: 'sold-out', outcome: 'unknown' });
   });
 
-  it('keeps a code through three services, and repeats only at the last', async () => {
+  it('propagates an error code through three services, and retries only the last hop', async () => {
     const last = await scene(way, throws('unavailable', { retryAfterMs: 120_000 }));
     const middle = await scene(way, (_, within) => last.client.read(undefined, { within }));
     const first = await scene(way, (_, within) => middle.client.read(undefined, { within }));
@@ -240,24 +243,24 @@ export function promises(way: Way): void {
     expect([first, middle, last].map(({ seen }) => seen.runs)).toEqual([1, 1, attempts(3)]);
   });
 
-  it('does not take the wrong output of a nested call for its own', async () => {
+  it("reports a nested call's invalid output as `dependency-failed`", async () => {
     const inner = await scene(way, () => ['1']);
     const { client } = await scene(way, (isStream) => (isStream ? read(inner.client.counts()) : inner.client.count(1)));
     const expected = { code: 'dependency-failed', details: { code: 'invalid-output' } };
     for (const isStream of [false, true]) expect(await failure(client.pay(isStream))).toMatchObject(expected);
   });
 
-  it('ends a call on both sides when its time is up', async () => {
+  it('ends on both sides at its deadline', async () => {
     const { client, seen, expectRecorded } = await scene(way, (_, { signal }) => aborted(signal));
     for (let timeoutMs = 50; seen.runs === 0; timeoutMs *= 2)
       expect(await failure(client.read(1, { timeoutMs }))).toMatchObject({ code: 'timeout', outcome: 'unknown' });
-    await expectRecorded('timeout', 'cancelled'); // the server may hear first that the caller has left
+    await expectRecorded('timeout', 'cancelled'); // the server may see the caller's cancellation before its own deadline
   });
 
   it.each([
     ['answers', () => 1],
     ['refuses', throws('sold-out')],
-  ])('records that the caller gave up, whereupon the handler %s', async (_, then) => {
+  ])('is recorded as `cancelled` when the caller aborts and the handler then %s', async (_, then) => {
     const caller = new AbortController();
     const { client, expectRecorded } = await scene(
       way,
@@ -267,7 +270,7 @@ export function promises(way: Way): void {
     await expectRecorded('cancelled');
   });
 
-  it('brings each item before the next one is made', async () => {
+  it('delivers each stream item before the next is produced', async () => {
     const arrived = deferred();
     const { client, expectRecorded } = await scene(way, () => oneThen(() => arrived.promise));
     const items: unknown[] = [];
@@ -276,7 +279,7 @@ export function promises(way: Way): void {
     await expectRecorded('ok');
   });
 
-  it('brings the items before an error, and all that the error says', async () => {
+  it("delivers the items before a stream error, and all of the error's fields", async () => {
     const more = { details: [1], retryAfterMs: 5, ...UNKNOWN };
     const { client } = await scene(way, () => oneThen(throws('sold-out', more)));
     const items: unknown[] = [];
@@ -284,13 +287,13 @@ export function promises(way: Way): void {
     expect(items).toEqual([{ cents: 1 }]);
   });
 
-  it('ends a stream whose reader leaves', async () => {
+  it('is cancelled when the reader leaves its stream early', async () => {
     const { client, expectRecorded } = await scene(way, (_, { signal }) => oneThen(() => aborted(signal)));
     for await (const _ of client.list(1)) break;
     await expectRecorded('cancelled');
   });
 
-  it('does not answer a repeated stream with an empty one', async () => {
+  it('fails with `result-not-kept` when a stream is repeated with the same idempotency key', async () => {
     const { client, seen } = await scene(way, () => [1, 2], { middleware: [idempotencyKeys()] });
     const options: CallOptions = { key: 'k', metadata: { 'idempotency-key': 'k' } };
     expect(await read(client.list(1, options))).toEqual([1, 2]);
@@ -298,7 +301,7 @@ export function promises(way: Way): void {
     expect(seen.runs).toBe(1);
   });
 
-  it.each(['internal', 'dependency-failed'])('repeats the error %s for an idempotency key', async (code) => {
+  it.each(['internal', 'dependency-failed'])('replays the error `%s` for a repeated idempotency key', async (code) => {
     const inner = await scene(way, throws('sold-out'));
     const handle = code === 'internal' ? bug : () => pay(inner.client);
     const { client, seen } = await scene(way, handle, { middleware: [idempotencyKeys()] });
@@ -314,7 +317,7 @@ export function promises(way: Way): void {
   ])('with %s', (_, codecs, cents) => {
     const named = { message: expect.stringContaining('cents') as string };
 
-    it('refuses an input that does not fit', async () => {
+    it('refuses an unencodable input, and names the field', async () => {
       const { client, seen } = await scene(way, () => ({}), { codecs });
       expect(await failure(client.pay({ cents }))).toMatchObject({
         code: 'not-encodable',
@@ -324,12 +327,12 @@ export function promises(way: Way): void {
       expect(seen.runs).toBe(0);
     });
 
-    it('refuses an output that does not fit', async () => {
+    it('refuses an unencodable output, and names the field', async () => {
       const { client } = await scene(way, () => ({ cents }), { codecs });
       expect(await failure(client.pay({}))).toMatchObject({ code: 'internal', ...UNKNOWN, ...named });
     });
 
-    it('refuses items that do not fit, in both directions', async () => {
+    it('refuses unencodable stream items in both directions', async () => {
       const items = (): AsyncIterable<unknown> => oneThen(() => ({ cents: new Set([1]) }));
       const handle: Handle = (input, call) => (call.method === 'take' ? read(input) : items());
       const { client } = await scene(way, handle, { codecs });
@@ -337,14 +340,14 @@ export function promises(way: Way): void {
         expect(await failure(call())).toMatchObject({ code: 'not-encodable', ...UNKNOWN, ...named });
     });
 
-    it('brings null as null', async () => {
+    it('delivers both null and undefined as null', async () => {
       const inputs: unknown[] = [];
       const { client } = await scene(way, (input) => (inputs.push(input), null), { codecs });
       expect([await client.pay(null), await client.pay(undefined), ...inputs]).toEqual([null, null, null, null]);
     });
   });
 
-  it('brings a text with half a character as it is, or with U+FFFD in its place', async () => {
+  it('keeps a lone surrogate over HTTP, and otherwise replaces it with U+FFFD', async () => {
     const text = `${'a'.repeat(60)}\ud83d`;
     const { client } = await scene(way, (input, call) => (call.method === 'list' ? [text] : (input ?? text)));
     const calls = [client.pay(text), client.pay(null), read(client.list(1)).then(([item]) => item)];

@@ -11,22 +11,22 @@ import { openWebSocketTransport } from '../../../../src/entries/transport/websoc
 import { RoundRobin } from '../../../../src/entries/balancer.js';
 import { startNginx } from '../../../support/servers/nginx.js';
 
-/** The largest input on each way, in bytes. */
+/** The maximum input size on every transport, in bytes. */
 export const MAX_BYTES = 100_000;
 
 export type ClientOptions = Pick<RpcClientOptions, 'codecs' | 'middleware'>;
 
 export interface Connected {
   readonly client: Pick<RpcClient, 'service'>;
-  /** How many attempts have counted against servers, if the way balances. */
+  /** The number of attempts counted as server failures, if the transport does load balancing. */
   readonly failures?: () => number;
 }
 
-/** How calls get to servers. All that it opens ends with the test. */
+/** A way to connect a client to servers. Everything that it opens is closed after the test. */
 export interface Way {
-  /** Whether it knows all servers and repeats calls. Others call the first. */
+  /** Whether it balances and retries across all servers. Otherwise it calls only the first. */
   readonly balances: boolean;
-  /** Whether it has HTTP, where outputs have no limit. */
+  /** Whether it uses HTTP, which does not limit the size of outputs. */
   readonly isHttp: boolean;
   connect(servers: readonly RpcServer[], options: ClientOptions): Promise<Connected>;
 }
@@ -40,7 +40,7 @@ function stop(server: Server): void {
   server.close().closeAllConnections();
 }
 
-/** The URL of a server that ends with the test. */
+/** Serves a listener until the test ends, and returns its URL. */
 export function serve(listener: RequestListener): Promise<string> {
   const server = createServer(listener);
   onTestFinished(() => stop(server));
@@ -115,15 +115,15 @@ export const WAYS: Readonly<Record<string, Way>> = {
   },
 };
 
-/** One nginx for many tests, with a plain `proxy_pass`. Below `/impatient` it waits for 50 ms. */
+/** One nginx shared by many tests, with a plain `proxy_pass`. Paths under `/impatient` have a 50 ms read timeout. */
 export class BehindNginx implements Way {
   readonly balances = false;
   readonly isHttp = true;
   url = '';
-  /** By the first part of the path, so that one test can have several services. */
+  /** Indexed by the first path segment, so that one test can have several services. */
   readonly #listeners: RequestListener[] = [];
 
-  /** @returns what stops it */
+  /** @returns a function that stops nginx and its upstream server */
   async start(): Promise<() => Promise<void>> {
     const behind = createServer((request, response) => {
       const [, number, path] = /^\/(\d+)(.*)$/.exec(request.url!)!;
@@ -136,7 +136,7 @@ export class BehindNginx implements Way {
     return () => nginx.stop().finally(() => stop(behind));
   }
 
-  /** The path below which nginx passes requests to this listener. */
+  /** Registers a listener, and returns the path prefix that nginx forwards to it. */
   add(listener: RequestListener): string {
     return `/${this.#listeners.push(listener) - 1}`;
   }

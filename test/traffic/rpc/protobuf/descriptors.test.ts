@@ -8,7 +8,7 @@ const fieldOf = (type: string, name: string) => registry.getMessage(type)!.field
 const [EXPLICIT, IMPLICIT, REQUIRED] = [1, 2, 3];
 
 describe('the descriptors of a service', () => {
-  it('have its methods', () => {
+  it('list its methods with their kinds and idempotency levels', () => {
     const { methods } = registry.getService('shop.Stock')!;
     expect(
       methods.map(({ name, methodKind, idempotency, input }) => [name, methodKind, idempotency, input.typeName]),
@@ -41,7 +41,7 @@ describe('the descriptors of a service', () => {
     ['modern.Entry', 'loose', { packed: false }],
     ['modern.Entry', 'next', { delimitedEncoding: true }],
     ['modern.Entry', 'level', { enum: { open: false } }],
-  ])('have in %s the field %s', (type, name, expected) => {
+  ])('describe the field %s.%s correctly', (type, name, expected) => {
     expect(fieldOf(type, name)).toMatchObject(expected);
   });
 
@@ -52,7 +52,7 @@ describe('the descriptors of a service', () => {
     expect(registry.getExtensionFor(registry.getMessage('old.Record')!, 100)?.typeName).toBe('old.extra_note');
   });
 
-  it('have the well-known types in their usual files, and no path of this machine', () => {
+  it('put well-known types in their standard files, and reveal no local path', () => {
     const types = ['shop.Shelf', 'old.Record', 'google.protobuf.ListValue', 'google.protobuf.FieldMask'];
     expect(types.map((name) => registry.getMessage(name)!.file.name)).toEqual([
       'shop',
@@ -62,11 +62,11 @@ describe('the descriptors of a service', () => {
     ]);
   });
 
-  it('have nothing that it does not use', () => {
+  it('omit types that the service does not use', () => {
     expect([registry.get('shop.Secret'), registry.get('shop.Unserved')]).toEqual([undefined, undefined]);
   });
 
-  it('import in no cycle when two packages use each other, or there is no package', () => {
+  it('have no import cycle when two packages use each other or a package is missing', () => {
     const mutual = new protobuf.Root();
     const texts = ['package a; message Low {}', 'package b; message Mid { a.Low low = 1; }'];
     texts.push('package a; message Top { b.Mid mid = 1; }', 'service S { rpc Get(a.Top) returns (a.Low); }');
@@ -80,7 +80,7 @@ describe('the descriptors of a service', () => {
     });
   });
 
-  it('are the same from a root that was kept as JSON', () => {
+  it('are the same for a root that was restored from JSON', () => {
     const again = described(protobuf.Root.fromJSON(root.toJSON()), 'shop.Stock');
     expect([...again.files].map(({ proto }) => proto)).toEqual([...registry.files].map(({ proto }) => proto));
   });
@@ -91,7 +91,7 @@ it('two services each have only their own methods', () => {
   expect(methods.map(({ name }) => name)).toEqual(['Tell']);
 });
 
-it('an edition keeps packed lists, open enums, 64-bit defaults and the types of extensions', () => {
+it('descriptors for edition 2023 keep packing, open enums, 64-bit defaults and extension types', () => {
   const parsed = protobuf.parse(`edition = "2023"; enum E { A = 0; } message Extra {}
     message M { repeated int32 a = 1; E b = 2; int64 c = 3 [default = -7]; extensions 9 to 10; }
     extend M { Extra extra = 10; } service S { rpc Get(M) returns (M); }`);

@@ -2,14 +2,14 @@ import { expect, it } from 'vitest';
 import { catchWarnings } from '../../../support/warnings.js';
 import { codecsOf } from './shop.js';
 
-it.each(['int32', 'sint32', 'sfixed32', 'uint32', 'fixed32'])('a %s keeps both ends of its range', (type) => {
+it.each(['int32', 'sint32', 'sfixed32', 'uint32', 'fixed32'])('a %s round-trips its minimum and maximum', (type) => {
   const { input } = codecsOf(`repeated ${type} list = 1; map<${type}, ${type}> byKey = 2;`);
   const list = /^[uf]/.test(type) ? [0, 2 ** 31, 2 ** 32 - 1] : [-(2 ** 31), -1, 2 ** 31 - 1];
   const value = { list, byKey: Object.fromEntries(list.map((item) => [item, item])) };
   expect(input.decode(input.encode(value))).toEqual(value);
 });
 
-it('a list that arrives in packed and single parts keeps all items, and none of the message before', () => {
+it('a repeated field merges packed and unpacked parts, and keeps nothing between messages', () => {
   const { input } = codecsOf('repeated int32 list = 1;');
   const bytes = Uint8Array.of(0x0a, 2, 1, 2, 0x08, 3, 0x0a, 2, 4, 5);
   for (let i = 0; i < 3; i++) expect(input.decode(bytes)).toEqual({ list: [1, 2, 3, 4, 5] });
@@ -22,15 +22,15 @@ it('an entry of a map may repeat a key, begin with its value, or have no value',
 });
 
 it.each([
-  ['a map of another wire type', 'map<int32, int32> a = 1;', '0805', {}],
-  ['an item of another wire type', 'repeated int32 a = 1;', '0d010000000807', [7]],
-  ['an unknown field of an entry', 'map<int32, int32> a = 1;', '0a06080110051809', { 1: 5 }],
-  ['a missing message of an entry', 'map<int32, Outer> a = 1;', '0a020801', { 1: { a: {} } }],
-])('a reader passes over %s', (_, fields, hex, a) => {
+  ['a map with the wrong wire type', 'map<int32, int32> a = 1;', '0805', {}],
+  ['an item with the wrong wire type', 'repeated int32 a = 1;', '0d010000000807', [7]],
+  ['an unknown field in a map entry', 'map<int32, int32> a = 1;', '0a06080110051809', { 1: 5 }],
+  ['a map entry without its message', 'map<int32, Outer> a = 1;', '0a020801', { 1: { a: {} } }],
+])('the decoder tolerates %s', (_, fields, hex, a) => {
   expect(codecsOf(fields).input.decode(Buffer.from(hex, 'hex'))).toEqual({ a });
 });
 
-it('a field number beyond the range is not taken for a small one', () => {
+it('an out-of-range field number is rejected instead of wrapping around', () => {
   expect(() => codecsOf('int32 a = 1;').input.decode(Buffer.from('888080801005', 'hex'))).toThrow('out of range');
 });
 

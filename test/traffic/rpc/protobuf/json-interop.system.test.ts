@@ -18,21 +18,21 @@ const cases = seedsFor(40, 1000).map((seed) => {
 
 const written = (value: unknown): JsonValue => JSON.parse(Buffer.from(json.encode(value)).toString()) as JsonValue;
 
-/** Of two names of one number, `@bufbuild/protobuf` writes the last, and Google's libraries the first. */
+/** For aliased enum values, `@bufbuild/protobuf` writes the last name and Google's libraries the first. */
 const withFirstNames = (value: JsonValue): unknown => JSON.parse(JSON.stringify(value).replaceAll('AZURE', 'BLUE'));
 
 describe('with random messages of @bufbuild/protobuf', () => {
-  it('JSON and binary give the same values', () => {
+  it('JSON and binary decode to the same values', () => {
     for (const { seed, sent, bytes } of cases)
       expect(json.decode(Buffer.from(JSON.stringify(sent))), `seed ${seed}`).toStrictEqual(binary.decode(bytes));
   });
 
-  it('both write the same JSON', () => {
+  it('our codec writes the same JSON as @bufbuild/protobuf', () => {
     for (const { seed, bytes, canonical } of cases)
       expect(written(binary.decode(bytes)), `seed ${seed}`).toEqual(withFirstNames(canonical));
   });
 
-  it('it reads our binary as the message that it wrote', () => {
+  it('@bufbuild/protobuf decodes our binary encoding to the original message', () => {
     for (const { seed, bytes, canonical } of cases) {
       const back = fromBinary(Everything, binary.encode(binary.decode(bytes)));
       expect(toJson(Everything, back, { registry }), `seed ${seed}`).toEqual(canonical);
@@ -53,7 +53,7 @@ describe('with random messages of @bufbuild/protobuf', () => {
   });
 });
 
-/** zod cannot read the rule of a oneof. */
+/** Drops the oneof constraint, which zod cannot read. */
 function withoutNot(key: string, value: unknown): unknown {
   return key === 'allOf' ? undefined : value;
 }

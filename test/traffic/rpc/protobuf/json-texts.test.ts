@@ -19,7 +19,7 @@ it('timestamps agree with Date around the ends of months, in leap years and cent
   expect(texts.map(parseTimestamp)).toEqual(values);
 });
 
-it('the sign of a time zone holds for its minutes too', () => {
+it('the sign of a UTC offset also applies to its minutes', () => {
   expect(['+05:45', '-03:30'].map((zone) => parseTimestamp(`1970-01-01T00:00:00${zone}`)?.seconds)).toEqual([
     -20_700n,
     12_600n,

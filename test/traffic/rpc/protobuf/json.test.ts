@@ -61,7 +61,7 @@ describe('ProtoJSON', () => {
     '2000-02-29T12:00:00',
     '2024-12-31T23:59:59',
     '9999-12-31T23:59:59',
-  ])('has the calendar of Date at %s', (time) => {
+  ])('agrees with Date on the timestamp %s', (time) => {
     const [knownTimestamp, json] = [{ seconds: BigInt(Date.parse(`${time}Z`) / 1000) }, { knownTimestamp: `${time}Z` }];
     expect(write({ knownTimestamp })).toEqual(json);
     expect(read(JSON.stringify(json))).toMatchObject({ knownTimestamp });
@@ -71,17 +71,17 @@ describe('ProtoJSON', () => {
     expect(() => read(`{"knownValue":${'['.repeat(1000)}${']'.repeat(1000)}}`)).toThrow('nested more than 100 levels');
   });
 
-  it('does not round for a service that reads numbers', () => {
+  it('refuses an unsafe int64 instead of rounding it when the service uses numbers', () => {
     const { input } = protobufService(root, 'Stock').codec!.of('', 'echoAll')!.json!;
     expect(() => input.decode(Buffer.from('{"knownInt64Value":"9007199254740993"}'))).toThrow('beyond the safe range');
   });
 
-  it('leaves defaults out, but not a field that is set to its default, nor a negative zero', () => {
+  it('omits implicit defaults, but keeps explicitly set defaults and negative zero', () => {
     const value = { oneInt32: 0, color: 'RED', manyBool: [], maybeCount: 0, knownBoolValue: {}, oneDouble: -0 };
     expect(write(value)).toEqual({ maybeCount: '0', knownBoolValue: false, oneDouble: '-0' });
   });
 
-  it('has extensions by their full names', () => {
+  it('round-trips extensions under their full names', () => {
     const message = { record: { recordId: 1, '[old.extra_note]': 'a' } };
     expect(write(read(JSON.stringify(message)))).toEqual(message);
   });
@@ -94,7 +94,7 @@ describe('ProtoJSON', () => {
     ['knownValue', {}],
     ['knownValue', { numberValue: NaN }],
     ['knownAny', { type_url: 'a/shop.Nothing' }],
-  ])('cannot hold in %s the value %o', (path, value) => {
+  ])('refuses to encode %s with the value %o', (path, value) => {
     expect(() => write({ [path]: value })).toThrow(expect.objectContaining({ code: 'not-encodable', path }));
   });
 });
@@ -118,7 +118,7 @@ describe('the JSON Schema of a message', () => {
   it.each([
     ['draft-2020-12', '$defs'],
     ['draft-07', 'definitions'],
-  ])('refers in %s to other messages and to itself', (target, home) => {
+  ])('uses references for other messages and for itself (%s)', (target, home) => {
     expect(schemaOf('echoAll', target)).toMatchObject({
       properties: { record: { $ref: `#/${home}/old.Record` }, knownTimestamp: { format: 'date-time' } },
       [home]: {
@@ -133,7 +133,7 @@ describe('the JSON Schema of a message', () => {
     expect(schemaOf('echoAll', 'draft-07')['allOf']).toEqual([{ oneOf: [...each, { not: { anyOf: each } }] }]);
   });
 
-  it('makes an OpenAPI document in which each reference leads to a schema', () => {
+  it('produces an OpenAPI document in which every reference resolves', () => {
     const document = openApiOf([stock], { title: 'Shop', version: '1' });
     const names = Array.from(
       JSON.stringify(document).matchAll(/"\$ref":"#\/components\/schemas\/(.*?)"/g),
@@ -144,7 +144,7 @@ describe('the JSON Schema of a message', () => {
     expect(Object.keys(document.components.schemas)).toEqual(expect.arrayContaining(names));
   });
 
-  it('is refused for another target', () => {
+  it('throws for an unsupported target', () => {
     expect(() => schemaOf('reserve', 'openapi-3.0')).toThrow('draft-2020-12 or draft-07');
   });
 });
@@ -165,11 +165,11 @@ describe('ProtoJSON of special values', () => {
     any('google.protobuf.Duration', { value: '3s' }),
     any('google.protobuf.Int32Value', { value: 0 }),
     any('google.protobuf.Value', { value: null }),
-  ])('writes %j as it was read', (json) => {
+  ])('round-trips %j', (json) => {
     expect(write(read(JSON.stringify(json)))).toEqual(json);
   });
 
-  it('takes null for an enum or a message as not set', () => {
+  it('treats null for an enum or a message as unset', () => {
     expect(read('{"maybeColor":null,"knownStruct":null,"part":null}')).toEqual(read('{}'));
   });
 

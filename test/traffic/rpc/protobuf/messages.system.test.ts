@@ -7,7 +7,7 @@ import { codec, values, written } from './messages-fixtures.js';
 it.each([
   ['messageCodec', codec],
   ['the codec of a .proto file', stock.codec!.of('', 'echoAll')!.input],
-])('%s throws only MalformedError for cut and random bytes', (_, reader) => {
+])('%s throws only MalformedError for truncated and random bytes', (_, reader) => {
   const cut = fc.tuple(values.map(written), fc.nat()).map(([bytes, at]) => bytes.subarray(0, at % (bytes.length + 1)));
   const errors = fc.sample(fc.oneof(cut, fc.uint8Array()), { numRuns: 400 }).flatMap((bytes) => {
     try {

@@ -23,7 +23,7 @@ describe('messageCodec', () => {
     );
   });
 
-  it('writes bytes and long integers that are given as texts', () => {
+  it('encodes bytes and 64-bit integers that are given as strings', () => {
     const pair = messageCodec<object>({ data: [1, 'bytes'], id: [2, 'int64'] });
     const found = pair.decode(pair.encode({ data: '\0\xFFa', id: '-9223372036854775807' }));
     expect(found).toEqual({ data: Uint8Array.of(0, 255, 97), id: -9223372036854775807n });
@@ -46,8 +46,8 @@ describe('messageCodec', () => {
   it.each([
     ['an integer of 65 bits', '20ffffffffffffffffff02', 'more than 64 bits'],
     ['the field number 0', '0001', 'out of range'],
-    ['another wire type', '0a00', 'wrong wire type for flag'],
-    ['a text that is not UTF-8', '820101ff', 'not UTF-8'],
+    ['the wrong wire type', '0a00', 'wrong wire type for flag'],
+    ['a string that is not UTF-8', '820101ff', 'not UTF-8'],
     ['a length beyond its end', '4205', 'cut short'],
     ['the end of a group that has not begun', '4c', 'wire type 4'],
   ])('refuses %s', (_, bytes, problem) => {
@@ -55,7 +55,7 @@ describe('messageCodec', () => {
   });
 });
 
-it.each([3, 300])('writes a text of %i characters as one byte each', (length) => {
+it.each([3, 300])('encodes a string of %i characters in a bytes field as Latin-1', (length) => {
   const codec = messageCodec({ data: [1, 'bytes'] }, toBytes);
   const data = Buffer.from(Array.from({ length }, (_, index) => 255 - (index % 256)));
   expect(codec.encode({ data: data.toString('latin1') })).toEqual(codec.encode({ data }));

@@ -1,6 +1,6 @@
 import { ScalarType, type DescField, type DescMessage, type JsonValue } from '@bufbuild/protobuf';
 
-/** Makes messages in ProtoJSON, by their descriptors. */
+/** Generates random ProtoJSON messages from their descriptors. */
 export class RandomJson {
   readonly #random: () => number;
 

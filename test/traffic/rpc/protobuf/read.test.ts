@@ -21,22 +21,22 @@ describe('64-bit integers', () => {
   it.each([
     ['int64', '9223372036854775808', '-9223372036854775808 to 9223372036854775807'],
     ['uint64', '-1', '0 to 18446744073709551615'],
-  ])('are refused with the whole range of %s when a text is beyond it', (type, a, range) => {
+  ])('are refused with the valid range of %s when a string is out of range', (type, a, range) => {
     expect(() => codecsOf(`${type} a = 1;`).input.encode({ a })).toThrow(range);
   });
 
-  it('keep a key whose eight bytes look like digits', () => {
+  it('round-trip as a map key even if their eight bytes look like ASCII digits', () => {
     const { input } = codecsOf('map<int64, bool> a = 1;');
     const value = { a: { [String(0x3837363534333231n)]: true, 12345678: false } };
     expect(input.decode(input.encode(value))).toEqual(value);
   });
 
-  it('name the field and the option when a number cannot hold one', () => {
+  it('throw an error that names the field and the `int64` option when they overflow a number', () => {
     const { input } = codecsOf('map<string, uint64> sums = 1;');
     expect(() => input.decode(input.encode({ sums: { a: 2n ** 53n } }))).toThrow(/sums.*int64: 'bigint'/);
   });
 
-  it('are read whole, and never written wrong, without the package long', () => {
+  it('lose no precision when the `long` package is missing', () => {
     const { Long } = protobuf.util;
     const use = (given: unknown): void => (Object.assign(protobuf.util, { Long: given }), protobuf.configure());
     onTestFinished(() => use(Long));
@@ -50,8 +50,8 @@ describe('64-bit integers', () => {
   });
 });
 
-describe('a message that arrives', () => {
-  it.each(['proto2', 'proto3'])('is refused in %s for a text or a key that is not UTF-8', (syntax) => {
+describe('a decoded message', () => {
+  it.each(['proto2', 'proto3'])('is refused in %s for a string or map key that is not UTF-8', (syntax) => {
     const { input } = codecsOf('optional string a = 1; map<string, bool> b = 2;', syntax);
     for (const bytes of ['0a 01 ff', '0a 03 eda080', '12 03 0a01ff'])
       expect(() => input.decode(hex(bytes))).toThrow('not UTF-8');
@@ -62,7 +62,7 @@ describe('a message that arrives', () => {
     expect(input.decode(hex('0807 1001 1007 1a021007'))).toEqual({ a: 7, b: ['GUEST', 7], c: { false: 7 } });
   });
 
-  it.each(['proto2', 'proto3'])('tells an optional field that is 0 from one that is missing in %s', (syntax) => {
+  it.each(['proto2', 'proto3'])('distinguishes an optional field set to 0 from a missing field in %s', (syntax) => {
     const { input } = codecsOf('optional int32 a = 1; optional int32 b = 2;', syntax);
     expect(input.decode(input.encode({ a: 0 }))).toStrictEqual({ a: 0 });
   });
@@ -77,7 +77,7 @@ describe('a message that arrives', () => {
     expect(codecsOf('oneof by { int32 a = 1; int32 b = 2; }').input.decode(hex('1001 0800'))).toStrictEqual({ a: 0 });
   });
 
-  it('has both parts of a message that comes twice', () => {
+  it('merges a nested message that occurs twice', () => {
     const { input } = codecsOf('Outer inner = 1; repeated int32 list = 2; int32 n = 3;');
     expect(input.decode(hex('0a04 1001 1805 0a02 1002'))).toMatchObject({ inner: { list: [1, 2], n: 5 } });
   });

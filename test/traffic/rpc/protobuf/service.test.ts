@@ -61,7 +61,7 @@ describe('protobufService', () => {
     expect(methods).toEqual({ reserve: expect.objectContaining({ idempotent: true, timeoutMs: 7 }) });
   });
 
-  it('leaves a method its name if that in camel case is taken', () => {
+  it("keeps a method's original name if its camelCase name is taken", () => {
     const names = ['get_item', 'Put', 'put', 'Then', 'ToString', 'then'];
     const methods = names.map((name) => `rpc ${name}(M) returns (M);`).join(' ');
     const service = protobufService(rootOf(`message M {} service S { ${methods} }`), 'S');
@@ -72,20 +72,20 @@ describe('protobufService', () => {
     ['a wrong name', 'shop.Stok', {}, /"shop.Stok"; it must be one of shop.Stock, shop.Unserved/],
     ['the name of a message', 'shop.Item', {}, /one of shop.Stock/],
     ['an unknown method', 'Stock', { methods: { Reserve: method() } }, /"Reserve"; it must be one of reserve, watch/],
-    ['another kind of stream', 'Stock', { methods: { watch: method() } }, /methods.watch.stream .* 'server'/],
-    ['what is not a method', 'Stock', { methods: { reserve: undefined } }, /methods.reserve.input/],
-    ['another form of integers', 'Stock', { int64: 'string' }, /int64 .* 'number' or 'bigint'/],
+    ['the wrong kind of stream', 'Stock', { methods: { watch: method() } }, /methods.watch.stream .* 'server'/],
+    ['an undefined method', 'Stock', { methods: { reserve: undefined } }, /methods.reserve.input/],
+    ['an unsupported `int64` option', 'Stock', { int64: 'string' }, /int64 .* 'number' or 'bigint'/],
   ])('refuses %s', (_, name, options, message) => {
     expect(() => protobufService(root, name, options as never)).toThrow(message);
   });
 
-  it('says that parse does not follow imports', () => {
+  it('suggests protobuf.load when an import is unresolved', () => {
     const parsed = rootOf(`import "google/protobuf/timestamp.proto"; message M { google.protobuf.Timestamp at = 1; }
       service S { rpc Get(M) returns (M); }`);
     expect(() => protobufService(parsed, 'S')).toThrow(/google.protobuf.Timestamp.*use protobuf.load/);
   });
 
-  it('gives a handler the same values when they come as MessagePack', async () => {
+  it('normalizes and validates input that arrives as MessagePack', async () => {
     const plain = defineService('shop.Stock', { reserve: method({ input: type<object>(), output: type<object>() }) });
     const seen: unknown[] = [];
     const service = protobufService(root, 'shop.Stock', { methods: plain.methods });
@@ -96,7 +96,7 @@ describe('protobufService', () => {
     expect(seen).toEqual([{ itemName: '', count: 5, tag: new Uint8Array(0) }]);
   });
 
-  it('takes and gives ProtoJSON in a plain request over HTTP', async () => {
+  it('accepts and returns ProtoJSON in a plain HTTP request', async () => {
     const init = { method: 'POST', headers: { 'content-type': 'application/json' }, body: '{"item_name":"a"}' };
     const response = await httpHandler(rpcServer({ services: [shop] }))(
       new Request('http://api/shop.Stock/Reserve', init),
@@ -134,7 +134,7 @@ describe.each([
     expect(await settled(client[key]!({ n: 1 }))).toEqual({ n: 1 });
   });
 
-  it('has the schema of the user check the message with its defaults', async () => {
+  it('validates messages against a custom schema after filling in defaults', async () => {
     const input = z.object({ itemName: z.string().min(1), count: z.number() }).partial();
     const service = protobufService(root, 'Stock', { methods: { reserve: method({ input, output: input }) } });
     const { client, settled } = await connect(implement(service, { reserve: (value) => value }), service);
@@ -142,7 +142,7 @@ describe.each([
     await expect(settled(client.reserve({}))).rejects.toMatchObject({ code: 'invalid-input' });
   });
 
-  it('does not round an item of a stream for a client that reads numbers', async () => {
+  it('fails instead of rounding an unsafe int64 in a stream item when the client uses numbers', async () => {
     const methods = { watch: stock.methods.watch };
     const { client, settled } = await connect(shop, protobufService(root, 'Stock', { methods }));
     await expect(settled(toArray(client.watch(item)))).rejects.toMatchObject({ code: 'malformed', outcome: 'unknown' });
@@ -154,21 +154,21 @@ describe('protobufCodec', () => {
     ...['a', 'b', 'x.b'].map((name) => `package ${name}; message M {} service Stock { rpc Get(M) returns (M); }`),
   );
 
-  it('warns when a codec takes the first of several services of one name', () => {
+  it('warns and uses the first match when a service name is ambiguous', () => {
     const warnings = catchWarnings();
     expect(protobufCodec(twice).of('stock', 'get')!.path).toBe('a.Stock/Get');
     expect(warnings).toMatchObject([{ message: expect.stringContaining('a.Stock or b.Stock or x.b.Stock') }]);
   });
 
-  it('does not choose among services of one name for a definition', () => {
+  it('protobufService throws when a service name is ambiguous', () => {
     expect(() => protobufService(twice, 'Stock')).toThrow('one of a.Stock, b.Stock, x.b.Stock');
   });
 
-  it('takes the service with the full name before one that ends with it', () => {
+  it('prefers an exact service name to a suffix match', () => {
     expect(protobufCodec(twice).of('b.stock', 'get')!.path).toBe('b.Stock/Get');
   });
 
-  it('finds a service although another package has a message of its name', () => {
+  it('finds a service although another package has a message with the same name', () => {
     const both = rootOf(
       'package a; message Stock {}',
       'package b; service Stock { rpc Get(a.Stock) returns (a.Stock); }',
@@ -176,7 +176,7 @@ describe('protobufCodec', () => {
     expect(protobufCodec(both).of('stock', 'get')!.path).toBe('b.Stock/Get');
   });
 
-  it('reads bigints if asked', () => {
+  it('decodes 64-bit integers as bigints when the `int64` option requests it', () => {
     const { input } = protobufCodec(root, { int64: 'bigint' }).of('stock', 'reserve')!;
     expect(input.decode(input.encode({ count: BIG }))).toMatchObject({ count: BIG });
   });

@@ -48,14 +48,16 @@ export const shop = implement(stock, {
   echoAll: (value) => value,
 });
 
-/** Those of a method that takes and gives `Outer`, a message with these fields. */
+/** The codecs of a method whose input and output are `Outer`, a message with these fields. */
 export function codecsOf(fields: string, syntax = 'proto3', options: ProtobufOptions = {}): MethodCodecs {
   const parsed = protobuf.parse(`syntax = "${syntax}"; enum Role { ADMIN = 0; GUEST = 1; }
     message Outer { ${fields} } service S { rpc M(Outer) returns (Outer); }`);
   return protobufService(parsed.root, 'S', options).codec!.of('S', 'm')!;
 }
 
-/** What `@bufbuild/protobuf` makes of encoded files. It needs each after its imports. */
+/**
+ * Builds a `@bufbuild/protobuf` registry from encoded file descriptors. It requires each file to follow its imports.
+ */
 export function registryOf(files: readonly Uint8Array[]): FileRegistry {
   const all = files.map((bytes) => fromBinary(FileDescriptorProtoSchema, bytes));
   const ordered = new Set<FileDescriptorProto>();
@@ -67,7 +69,7 @@ export function registryOf(files: readonly Uint8Array[]): FileRegistry {
   return createFileRegistry(create(FileDescriptorSetSchema, { file: [...ordered] }));
 }
 
-/** The same for the descriptors of services. */
+/** Builds a registry from the descriptors of these services. */
 export function described(from: protobuf.Root, ...services: string[]): FileRegistry {
   const methods = services.flatMap((name) => from.lookupService(name).methodsArray);
   return registryOf(describeFiles(methods as never, []).map((file) => fileDescriptorCodec.encode(file)));

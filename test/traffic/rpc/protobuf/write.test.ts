@@ -29,7 +29,7 @@ describe('a well-known type', () => {
     ['StringValue', ['', 'a']],
     ['BoolValue', [false, true]],
     ['Int32Value', [0, -1]],
-  ])('%s takes plain values without a warning', (type, values) => {
+  ])('%s accepts plain values without a warning', (type, values) => {
     const warnings = catchWarnings();
     expect(values.map((value) => sent(type, value))).toEqual(values);
     expect(warnings).toEqual([]);
@@ -59,7 +59,7 @@ describe('a well-known type', () => {
   it.each([
     [null, undefined],
     [{}, {}],
-  ])('Value warns that %o sets nothing', (knownValue, arrived) => {
+  ])('Value warns that %o is sent as unset', (knownValue, arrived) => {
     const warnings = catchWarnings();
     const binary = stock.codec!.of('', 'echoAll')!.input;
     expect((binary.decode(binary.encode({ knownValue })) as { knownValue?: object }).knownValue).toEqual(arrived);
@@ -78,11 +78,11 @@ describe('a well-known type', () => {
   });
 });
 
-describe('a reader with an older file', () => {
+describe('a reader with an older .proto file', () => {
   it.each([
     ['proto3', 'OWNER'],
     ['proto2', 7],
-  ])('skips in %s the enum value %s of JSON, and warns once', (syntax, role) => {
+  ])('in %s, skips the unknown JSON enum value %s and warns once', (syntax, role) => {
     const warnings = catchWarnings();
     const { json } = codecsOf('optional Role a = 1; repeated Role b = 2; map<string, Role> c = 3;', syntax);
     const text = JSON.stringify({ a: role, b: ['GUEST', role, 'ADMIN'], c: { x: role, y: 'GUEST' } });
@@ -110,19 +110,19 @@ it('an extension that is loaded after the first call is sent and read', () => {
   expect(input.decode(input.encode({ '.late': 3 }))).toEqual({ '.late': 3 });
 });
 
-it('a nested enum is closed if its file says so', () => {
+it('a nested enum inherits `enum_type = CLOSED` from its file', () => {
   const { root } = protobuf.parse(`edition = "2023"; option features.enum_type = CLOSED;
     message M { enum E { A = 0; } E e = 1; } service S { rpc Get(M) returns (M); }`);
   expect(() => protobufCodec(root).of('s', 'get')!.input.encode({ e: 7 })).toThrow('must be one of');
 });
 
-it('the limit of nesting does not count the items of a list', () => {
+it('list items do not count toward the nesting limit', () => {
   const list = Array.from({ length: 200 }, () => ({ list: [] }));
   const { json } = codecsOf('repeated Outer list = 1;');
   expect(json!.input.decode(Buffer.from(JSON.stringify({ list })))).toEqual({ list });
 });
 
-it('fields with names that every object inherits can be left out', () => {
+it('fields named like Object.prototype members can be omitted', () => {
   const warnings = catchWarnings();
   const { input } = codecsOf('string constructor = 1; repeated bool to_string = 2; Outer value_of = 3;');
   expect(input.encode({})).toHaveLength(0);
@@ -130,7 +130,7 @@ it('fields with names that every object inherits can be left out', () => {
   expect(() => input.encode({ constructor: () => 'a' })).toThrow('must be a string');
 });
 
-it('an inherited name does not displace a zero in its oneof', () => {
+it('a oneof field named like an Object.prototype member does not override a sibling set to 0', () => {
   const { input } = codecsOf('oneof by { int32 a = 1; string to_string = 2; }');
   expect(input.decode(input.encode({ a: 0 }))).toEqual({ a: 0 });
 });
