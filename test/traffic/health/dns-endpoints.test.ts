@@ -9,21 +9,21 @@ import { dnsError, FakeDns, records, type AddressReply } from './fake-dns.js';
 
 const MINUTE = 60_000;
 
-/** A promise's value, once virtual time has stood still for it. */
+/** Returns a promise's value without advancing virtual time, or `'pending'` if it has not settled. */
 async function now<T>(dns: FakeDns, promise: Promise<T>): Promise<T | 'pending'> {
   await dns.clock.run(0);
   return Promise.race([promise, Promise.resolve('pending' as const)]);
 }
 
-describe('when dnsEndpoints asks', () => {
-  it('asks nothing before the first next', async () => {
+describe('dnsEndpoints query schedule', () => {
+  it('sends no query before the first next()', async () => {
     const dns = new FakeDns();
     dns.source();
     await dns.clock.run(10 * MINUTE);
     expect(dns.asked).toEqual([]);
   });
 
-  it('asks again when the time to live of the answer is over', async () => {
+  it('queries again when the TTL expires', async () => {
     const dns = new FakeDns();
     dns.a = records(['10.0.0.1'], 60);
     dns.lists(dns.source());
@@ -31,7 +31,7 @@ describe('when dnsEndpoints asks', () => {
     expect(dns.times).toEqual([0, 60_000, 120_000, 180_000]);
   });
 
-  it('sees a node that comes although nothing breaks (grpc-node #1663)', async () => {
+  it('discovers a new node without a connection failure (grpc-node #1663)', async () => {
     const dns = new FakeDns();
     dns.a = records(['10.0.0.1']);
     const lists = dns.lists(dns.source());
@@ -41,7 +41,7 @@ describe('when dnsEndpoints asks', () => {
     expect(lists).toEqual([['10.0.0.1:80'], ['10.0.0.1:80', '10.0.0.2:80']]);
   });
 
-  it('takes the shortest time to live of all records', async () => {
+  it('uses the shortest TTL of all records', async () => {
     const dns = new FakeDns();
     dns.a = [...records(['10.0.0.1'], 100), ...records(['10.0.0.2'], 40), ...records(['10.0.0.3'], 70)];
     dns.lists(dns.source());
@@ -65,17 +65,17 @@ describe('when dnsEndpoints asks', () => {
     expect(dns.times).toEqual([0, 5 * MINUTE]);
   });
 
-  it('counts the time to live from the answer, not from the question', async () => {
+  it('starts the TTL at the successful answer, not at the first query', async () => {
     const dns = new FakeDns();
     dns.a = 'silence';
     dns.lists(dns.source({ timeoutMs: 5000 }));
     await dns.clock.run(0);
     dns.a = records(['10.0.0.1'], 60);
-    await dns.clock.run(5000 + 1000 + 60_000); // no answer, the first retry, its time to live
+    await dns.clock.run(5000 + 1000 + 60_000); // timeout + first retry delay + TTL
     expect(dns.times).toEqual([0, 6000, 66_000]);
   });
 
-  it('waits for up to a tenth longer at random, so that caches do not set the pace of all clients', async () => {
+  it('adds up to 10 % jitter, so that clients sharing a DNS cache do not query in lockstep', async () => {
     const waits = [0, 0.5, 0.999].map(async (random) => {
       const dns = new FakeDns();
       dns.a = records(['10.0.0.1'], 60);
@@ -86,7 +86,7 @@ describe('when dnsEndpoints asks', () => {
     expect(await Promise.all(waits)).toEqual([60_000, 63_000, 65_994]);
   });
 
-  it('waits between the minimum and the maximum, whatever is answered', async () => {
+  it('keeps the interval between `minIntervalMs` and `maxIntervalMs` for any reply', async () => {
     const reply: fc.Arbitrary<AddressReply> = fc.oneof(
       fc.integer({ min: -10, max: 1000 }).map((ttl) => records(['10.0.0.1'], ttl)),
       fc.constantFrom(dnsError('ESERVFAIL'), dnsError('ENOTFOUND'), []),
@@ -94,7 +94,7 @@ describe('when dnsEndpoints asks', () => {
     await fc.assert(
       fc.asyncProperty(fc.array(reply, { minLength: 1, maxLength: 20 }), fc.nat(), async (replies, seed) => {
         const dns = new FakeDns();
-        dns.a = records(['10.0.0.1']); // there is an answer to live on
+        dns.a = records(['10.0.0.1']); // start with a good answer to fall back on
         dns.lists(dns.source({ random: seededRandom(seed), minIntervalMs: 20_000, maxIntervalMs: 200_000 }));
         await dns.clock.run(0);
         for (const next of replies) {
@@ -111,8 +111,8 @@ describe('when dnsEndpoints asks', () => {
   });
 });
 
-describe('refresh of dnsEndpoints', () => {
-  it('asks at once when the minimum has passed', async () => {
+describe('dnsEndpoints refresh()', () => {
+  it('queries immediately if `minIntervalMs` has passed', async () => {
     const dns = new FakeDns();
     dns.a = records(['10.0.0.1'], 300);
     const source = dns.source();
@@ -123,7 +123,7 @@ describe('refresh of dnsEndpoints', () => {
     expect(dns.times).toEqual([0, 40_000]);
   });
 
-  it('asks once, when the minimum has passed, however often it is called: no storm (grpc-node #2023)', async () => {
+  it('coalesces repeated calls into one query per `minIntervalMs` (grpc-node #2023)', async () => {
     const dns = new FakeDns();
     dns.a = records(['10.0.0.1'], 300);
     const source = dns.source();
@@ -135,7 +135,7 @@ describe('refresh of dnsEndpoints', () => {
     expect(dns.times).toEqual([0, 30_000]);
   });
 
-  it('does not shorten the wait after a failure', async () => {
+  it('does not shorten the backoff after a failure', async () => {
     const dns = new FakeDns();
     dns.a = dnsError('ESERVFAIL');
     const source = dns.source();
@@ -147,7 +147,7 @@ describe('refresh of dnsEndpoints', () => {
     expect(dns.times).toEqual([0, 1000, 3000, 7000]);
   });
 
-  it('asks nothing while a question is open', async () => {
+  it('does nothing while a query is in flight', async () => {
     const dns = new FakeDns();
     dns.a = 'silence';
     const source = dns.source();
@@ -158,7 +158,7 @@ describe('refresh of dnsEndpoints', () => {
     expect(dns.times).toEqual([0]);
   });
 
-  it('asks the first question when nobody has asked for a list yet', async () => {
+  it('sends the first query if next() has not been called yet', async () => {
     const dns = new FakeDns();
     dns.a = records(['10.0.0.1']);
     const source = dns.source();
@@ -178,8 +178,8 @@ describe('refresh of dnsEndpoints', () => {
   });
 });
 
-describe('what dnsEndpoints gives', () => {
-  it('gives addresses with the port, sorted', async () => {
+describe('dnsEndpoints results', () => {
+  it('yields sorted addresses with the port', async () => {
     const dns = new FakeDns();
     dns.a = records(['10.0.0.9', '10.0.0.10', '10.0.0.1']);
     const lists = dns.lists(dns.source({ port: 8080 }));
@@ -187,7 +187,7 @@ describe('what dnsEndpoints gives', () => {
     expect(lists).toEqual([['10.0.0.10:8080', '10.0.0.1:8080', '10.0.0.9:8080']]);
   });
 
-  it('gives nothing for an answer that is only rotated', async () => {
+  it('yields no update when only the order of records changes', async () => {
     const dns = new FakeDns();
     dns.a = records(['10.0.0.1', '10.0.0.2', '10.0.0.3']);
     const lists = dns.lists(dns.source());
@@ -197,7 +197,7 @@ describe('what dnsEndpoints gives', () => {
     expect([lists.length, dns.times.length]).toEqual([1, 2]);
   });
 
-  it('gives a node once that is in the answer twice', async () => {
+  it('removes duplicate addresses', async () => {
     const dns = new FakeDns();
     dns.a = records(['10.0.0.1', '10.0.0.1']);
     const lists = dns.lists(dns.source());
@@ -205,7 +205,7 @@ describe('what dnsEndpoints gives', () => {
     expect(lists).toEqual([['10.0.0.1:80']]);
   });
 
-  it('gives a slow consumer the newest list only', async () => {
+  it('yields only the latest list to a slow consumer', async () => {
     const dns = new FakeDns();
     const source = dns.source();
     dns.a = records(['10.0.0.1']);
@@ -218,7 +218,7 @@ describe('what dnsEndpoints gives', () => {
     expect(await now(dns, source.next())).toBe('pending');
   });
 
-  it('gives a slow consumer nothing when all is as it was again', async () => {
+  it('yields nothing to a slow consumer if the list changes and then changes back', async () => {
     const dns = new FakeDns();
     const source = dns.source();
     for (const address of ['10.0.0.1', '10.0.0.2', '10.0.0.1']) {
@@ -228,7 +228,7 @@ describe('what dnsEndpoints gives', () => {
     expect(await now(dns, source.next())).toBe('pending');
   });
 
-  it('gives calls of next the same list while they wait', async () => {
+  it('resolves concurrent next() calls with the same list', async () => {
     const dns = new FakeDns();
     const source = dns.source();
     dns.a = records(['10.0.0.1']);
@@ -237,7 +237,7 @@ describe('what dnsEndpoints gives', () => {
     expect(await one).toBe(await other);
   });
 
-  it('asks for AAAA records, and gives addresses in brackets as RFC 5952 writes them', async () => {
+  it('queries AAAA records, and yields bracketed addresses in RFC 5952 form', async () => {
     const dns = new FakeDns();
     dns.aaaa = records(['2001:DB8:0:0::1']);
     const lists = dns.lists(dns.source({ type: 'AAAA' }));
@@ -246,8 +246,8 @@ describe('what dnsEndpoints gives', () => {
   });
 });
 
-describe('dnsEndpoints of both kinds of addresses', () => {
-  it('gives both, after the shorter time to live of the two', async () => {
+describe('dnsEndpoints with type "both"', () => {
+  it('yields A and AAAA addresses, and refreshes after the shorter TTL', async () => {
     const dns = new FakeDns();
     dns.a = records(['10.0.0.1'], 50);
     dns.aaaa = records(['2001:db8::1'], 40);
@@ -257,7 +257,7 @@ describe('dnsEndpoints of both kinds of addresses', () => {
     expect(dns.times).toEqual([0, 0, 40_000, 40_000]);
   });
 
-  it.each(['ENODATA', 'ENOTFOUND'])('gives one kind when there are no records of the other (%s)', async (code) => {
+  it.each(['ENODATA', 'ENOTFOUND'])('yields IPv6 addresses when there are no A records (%s)', async (code) => {
     const dns = new FakeDns();
     dns.a = dnsError(code);
     dns.aaaa = records(['2001:db8::1'], 40);
@@ -266,7 +266,7 @@ describe('dnsEndpoints of both kinds of addresses', () => {
     expect([lists, dns.errors]).toEqual([[['[2001:db8::1]:80']], []]);
   });
 
-  it('forgets one kind when there are no such records any more', async () => {
+  it('drops IPv6 addresses when the AAAA records disappear', async () => {
     const dns = new FakeDns();
     dns.a = records(['10.0.0.1']);
     dns.aaaa = records(['2001:db8::1']);
@@ -277,7 +277,7 @@ describe('dnsEndpoints of both kinds of addresses', () => {
     expect(lists[1]).toEqual(['10.0.0.1:80']);
   });
 
-  it('keeps one kind when its question fails, and takes what is new of the other', async () => {
+  it('keeps IPv6 addresses when the AAAA query fails, and still updates IPv4 addresses', async () => {
     const dns = new FakeDns();
     dns.a = records(['10.0.0.1']);
     dns.aaaa = records(['2001:db8::1']);
@@ -290,7 +290,7 @@ describe('dnsEndpoints of both kinds of addresses', () => {
     expect(dns.errors.length).toBe(1);
   });
 
-  it('gives what is there of one within 50 ms when the other is never answered, and tells when its time is up', async () => {
+  it('yields A results within 50 ms if the AAAA query hangs, then reports its timeout', async () => {
     const dns = new FakeDns();
     dns.a = records(['10.0.0.1']);
     dns.aaaa = 'silence';
@@ -304,7 +304,7 @@ describe('dnsEndpoints of both kinds of addresses', () => {
     ]);
   });
 
-  it('gives a node of one kind that is new within 50 ms, and keeps the other kind, whose question is open', async () => {
+  it('yields new A results within 50 ms, keeping old IPv6 addresses while AAAA is pending', async () => {
     const dns = new FakeDns();
     dns.a = records(['10.0.0.1']);
     dns.aaaa = records(['2001:db8::1']);
@@ -316,7 +316,7 @@ describe('dnsEndpoints of both kinds of addresses', () => {
     expect(lists[1]).toEqual(['10.0.0.2:80', '[2001:db8::1]:80']);
   });
 
-  it('gives both at once when they are answered within 50 ms of each other, and else the later one when it is there', async () => {
+  it('merges A and AAAA answers into one update only if they arrive within 50 ms', async () => {
     for (const [delayMs, expected] of [
       [49, [['10.0.0.1:80', '[2001:db8::1]:80']]],
       [51, [['10.0.0.1:80'], ['10.0.0.1:80', '[2001:db8::1]:80']]],
@@ -333,7 +333,7 @@ describe('dnsEndpoints of both kinds of addresses', () => {
     }
   });
 
-  it('keeps all when one fails and the other is empty', async () => {
+  it('keeps all addresses when one query fails and the other is empty', async () => {
     const dns = new FakeDns();
     dns.a = records(['10.0.0.1']);
     dns.aaaa = records(['2001:db8::1']);
@@ -346,8 +346,8 @@ describe('dnsEndpoints of both kinds of addresses', () => {
   });
 });
 
-describe('the time to live of an answer', () => {
-  it('is that of the records which have one: Node tells it of the first 256 only', async () => {
+describe('dnsEndpoints TTL', () => {
+  it('ignores missing TTLs, since Node.js reports them only for the first 256 records', async () => {
     const dns = new FakeDns();
     const [known, unknown] = [records(['10.0.0.1', '10.0.0.2'], 40), { address: '10.0.0.3' } as never];
     dns.a = [...known, unknown];
@@ -357,19 +357,19 @@ describe('the time to live of an answer', () => {
   });
 });
 
-describe('dnsEndpoints when questions fail', () => {
+describe('dnsEndpoints query failures', () => {
   it.each<[string, AddressReply]>([
     ['the name is unknown', dnsError('ENOTFOUND')],
-    ['it has no such records', dnsError('ENODATA')],
+    ['the name has no such records', dnsError('ENODATA')],
     ['the answer is empty', []],
     ['the server fails', dnsError('ESERVFAIL')],
-    ['nothing is answered', 'silence'],
-    ['an address is none', records(['10.0.0.2', '10.0.0'])],
-    ['an address is of the other kind', records(['2001:db8::1'])],
-    ['a record is none', [null as never]],
-    ['what comes is no list', {} as never],
+    ['the query times out', 'silence'],
+    ['an address is malformed', records(['10.0.0.2', '10.0.0'])],
+    ['an A record holds an IPv6 address', records(['2001:db8::1'])],
+    ['a record is null', [null as never]],
+    ['the reply is not an array', {} as never],
     ['there are too many records', records(Array.from({ length: 4097 }, (_, i) => `10.0.${i >> 8}.${i & 255}`))],
-  ])('keeps the last good answer, and tells, when %s', async (_, reply) => {
+  ])('keeps the last good answer and reports an error when %s', async (_, reply) => {
     const dns = new FakeDns();
     const balancer = new RoundRobin();
     dns.a = records(['10.0.0.1']);
@@ -389,7 +389,7 @@ describe('dnsEndpoints when questions fail', () => {
     await over;
   });
 
-  it('takes as many records as maxNodes', async () => {
+  it('accepts exactly `maxNodes` records', async () => {
     const dns = new FakeDns();
     dns.a = records(Array.from({ length: 4096 }, (_, i) => `10.0.${i >> 8}.${i & 255}`));
     const lists = dns.lists(dns.source());
@@ -397,7 +397,7 @@ describe('dnsEndpoints when questions fail', () => {
     expect(lists[0]!.length).toBe(4096);
   });
 
-  it('says which error it was', async () => {
+  it("reports a DnsError with the resolver's error as its cause", async () => {
     const dns = new FakeDns();
     dns.a = dnsError('ESERVFAIL');
     const errors: DnsError[] = [];
@@ -407,7 +407,7 @@ describe('dnsEndpoints when questions fail', () => {
     expect(errors[0]).toMatchObject({ code: 'dns-failed', outcome: 'failed', cause: dns.a });
   });
 
-  it('waits for 1, 2, 4 ... s while there was never an answer, up to half of the longest interval', async () => {
+  it('backs off from 1 s up to half of `maxIntervalMs` before the first success', async () => {
     const dns = new FakeDns();
     dns.a = dnsError('ESERVFAIL');
     dns.lists(dns.source({ maxIntervalMs: MINUTE }));
@@ -415,7 +415,7 @@ describe('dnsEndpoints when questions fail', () => {
     expect(dns.times).toEqual([0, 1000, 3000, 7000, 15_000, 31_000, 61_000, 91_000]);
   });
 
-  it('waits for up to twice as long at random', async () => {
+  it('adds up to 100 % jitter to the backoff', async () => {
     const dns = new FakeDns();
     dns.a = dnsError('ESERVFAIL');
     dns.lists(dns.source({ maxIntervalMs: MINUTE, random: () => 0.5 }));
@@ -423,7 +423,7 @@ describe('dnsEndpoints when questions fail', () => {
     expect(dns.times).toEqual([0, 1500, 4500, 10_500, 22_500, 46_500]);
   });
 
-  it('waits for 30, 60, 120 s, and so on, when there is an answer to live on', async () => {
+  it('starts the backoff at 30 s when it has a previous good answer', async () => {
     const dns = new FakeDns();
     dns.a = records(['10.0.0.1'], 30);
     dns.lists(dns.source());
@@ -433,7 +433,7 @@ describe('dnsEndpoints when questions fail', () => {
     expect(dns.times.map((at) => at / 1000)).toEqual([0, 30, 60, 120, 240, 390, 540]);
   });
 
-  it('begins with short waits again after an answer', async () => {
+  it('resets the backoff after a successful query', async () => {
     const dns = new FakeDns();
     dns.a = records(['10.0.0.1'], 30);
     dns.lists(dns.source());
@@ -447,7 +447,7 @@ describe('dnsEndpoints when questions fail', () => {
     expect(dns.times.map((at) => at / 1000)).toEqual([0, 30, 60, 120, 150, 180]);
   });
 
-  it('goes on after the answer to a question whose time is up', async () => {
+  it('ignores a late answer to a query that has timed out', async () => {
     const dns = new FakeDns();
     let late: (reply: never[]) => void = () => {};
     const resolver = {
@@ -462,7 +462,7 @@ describe('dnsEndpoints when questions fail', () => {
     expect([lists, dns.errors.length]).toEqual([[], 1]);
   });
 
-  it('goes on when onError throws', async () => {
+  it('keeps retrying when `onError` throws', async () => {
     const dns = new FakeDns();
     dns.a = dnsError('ESERVFAIL');
     dns.lists(
@@ -477,10 +477,10 @@ describe('dnsEndpoints when questions fail', () => {
   });
 });
 
-describe('dnsEndpoints of SRV records', () => {
+describe('dnsEndpoints with SRV records', () => {
   const record = (name: string, port: number, priority: number, weight: number) => ({ name, port, priority, weight });
 
-  it('gives targets with their ports, priorities and weights, lower priorities first', async () => {
+  it('yields targets with port, priority and weight, sorted by priority', async () => {
     const dns = new FakeDns();
     dns.srv = [record('c.example.', 80, 20, 5), record('B.example', 81, 10, 1), record('a.example', 82, 10, 3)];
     const source = dns.source({ type: 'SRV', name: '_http._tcp.example.com' });
@@ -494,14 +494,14 @@ describe('dnsEndpoints of SRV records', () => {
     expect(dns.asked).toEqual(['0 SRV _http._tcp.example.com']);
   });
 
-  it('gives a weight of 0 a very small chance beside others of its priority (RFC 2782)', async () => {
+  it('maps weight 0 to a tiny weight if other records share its priority (RFC 2782)', async () => {
     const dns = new FakeDns();
     dns.srv = [record('a.example', 80, 1, 0), record('b.example', 80, 1, 1), record('c.example', 80, 2, 0)];
     const { value } = (await now(dns, dns.source({ type: 'SRV' }).next())) as IteratorResult<object[]>;
     expect(value).toMatchObject([{ weight: 0.01 }, { weight: 1 }, { node: 'c.example:80', weight: 1 }]);
   });
 
-  it('asks each minimum interval, since Node does not tell the time to live', async () => {
+  it('queries every `minIntervalMs`, since Node.js reports no TTL for SRV records', async () => {
     const dns = new FakeDns();
     dns.srv = [record('a.example', 80, 1, 0)];
     dns.lists(dns.source({ type: 'SRV' }));
@@ -509,7 +509,7 @@ describe('dnsEndpoints of SRV records', () => {
     expect(dns.times).toEqual([0, 30_000, 60_000]);
   });
 
-  it('gives a list when only a weight has changed', async () => {
+  it('yields an update when only a weight changes', async () => {
     const dns = new FakeDns();
     dns.srv = [record('a.example', 80, 1, 1)];
     const lists = dns.lists(dns.source({ type: 'SRV' }));
@@ -519,14 +519,14 @@ describe('dnsEndpoints of SRV records', () => {
     expect(lists.length).toBe(2);
   });
 
-  it('takes the better of two priorities of a node', async () => {
+  it('uses the lowest priority value of a duplicated target', async () => {
     const dns = new FakeDns();
     dns.srv = [record('a.example', 80, 2, 9), record('a.example', 80, 1, 3), record('a.example', 80, 1, 4)];
     const { value } = (await now(dns, dns.source({ type: 'SRV' }).next())) as IteratorResult<object[]>;
     expect(value).toEqual([{ node: 'a.example:80', weight: 4, priority: 1 }]);
   });
 
-  it('leaves out addresses that no server has, and tells', async () => {
+  it('skips and reports the address 0.0.0.0', async () => {
     const dns = new FakeDns();
     dns.a = records(['0.0.0.0', '10.0.0.1']);
     const lists = dns.lists(dns.source());
@@ -535,7 +535,7 @@ describe('dnsEndpoints of SRV records', () => {
     expect(dns.errors).toEqual([expect.stringContaining('is 0.0.0.0, which no server can have')]);
   });
 
-  it('keeps the nodes that it has when a filter answers with :: alone', async () => {
+  it('keeps the current nodes when a DNS filter answers with only "::"', async () => {
     const dns = new FakeDns();
     dns.aaaa = records(['2001:db8::1']);
     const lists = dns.lists(dns.source({ type: 'AAAA' }));
@@ -546,7 +546,7 @@ describe('dnsEndpoints of SRV records', () => {
     expect(dns.errors[0]).toContain('is ::, which no server can have');
   });
 
-  it('leaves out a record without a port beside others, and tells', async () => {
+  it('skips and reports a record with port 0, and keeps the others', async () => {
     const dns = new FakeDns();
     dns.srv = [record('a.example', 80, 1, 1), record('b.example', 0, 1, 1)];
     const lists = dns.lists(dns.source({ type: 'SRV' }));
@@ -556,14 +556,14 @@ describe('dnsEndpoints of SRV records', () => {
   });
 
   it.each([
-    ['a root as its target, which says that there is no such service', record('', 80, 1, 1)],
-    ['no name as its target', record('a b', 80, 1, 1)],
+    ['the root as its target (no such service)', record('', 80, 1, 1)],
+    ['an invalid name as its target', record('a b', 80, 1, 1)],
     ['an address as its target', record('10.0.0.1', 80, 1, 1)],
     ['no port', record('a.example', 0, 1, 1)],
     ['a port that is too large', record('a.example', 65_536, 1, 1)],
     ['a negative weight', record('a.example', 80, 1, -1)],
-    ['a fraction of a priority', record('a.example', 80, 0.5, 1)],
-  ])('has failed when a record has %s', async (_, srv) => {
+    ['a fractional priority', record('a.example', 80, 0.5, 1)],
+  ])('reports a failure when the only record has %s', async (_, srv) => {
     const dns = new FakeDns();
     dns.srv = [srv];
     const lists = dns.lists(dns.source({ type: 'SRV' }));
@@ -572,8 +572,8 @@ describe('dnsEndpoints of SRV records', () => {
   });
 });
 
-describe('the end of dnsEndpoints', () => {
-  it('comes with close, which may be called twice: who waits hears of it, and nothing is asked any more', async () => {
+describe('stopping dnsEndpoints', () => {
+  it('close() ends pending iteration, stops querying, and is idempotent', async () => {
     const dns = new FakeDns();
     dns.a = records(['10.0.0.1']);
     const source = dns.source();
@@ -588,7 +588,7 @@ describe('the end of dnsEndpoints', () => {
     expect(dns.times).toEqual([0]);
   });
 
-  it('comes with break', async () => {
+  it('stops querying when a for-await loop exits', async () => {
     const dns = new FakeDns();
     dns.a = records(['10.0.0.1']);
     const loop = (async () => {
@@ -600,7 +600,7 @@ describe('the end of dnsEndpoints', () => {
     expect(dns.times).toEqual([0]);
   });
 
-  it('comes with the signal: who waits gets its reason, and nothing is asked any more', async () => {
+  it('rejects next() with the abort reason and stops querying when the signal aborts', async () => {
     const dns = new FakeDns();
     dns.a = records(['10.0.0.1']);
     const controller = new AbortController();
@@ -615,7 +615,7 @@ describe('the end of dnsEndpoints', () => {
     expect(dns.times).toEqual([0]);
   });
 
-  it('comes while a question is open, whose answer counts no more', async () => {
+  it('ignores an in-flight query after close()', async () => {
     const dns = new FakeDns();
     dns.a = 'silence';
     const source = dns.source();
@@ -626,14 +626,14 @@ describe('the end of dnsEndpoints', () => {
     expect([dns.times, dns.errors]).toEqual([[0], []]);
   });
 
-  it('has come when the signal has aborted already', async () => {
+  it('sends no query if the signal is already aborted', async () => {
     const dns = new FakeDns();
     const reason = new Error('too late');
     await expect(dns.source({ signal: AbortSignal.abort(reason) }).next()).rejects.toBe(reason);
     expect(dns.asked).toEqual([]);
   });
 
-  it('comes with that of followEndpoints', async () => {
+  it('stops querying when followEndpoints is aborted', async () => {
     const dns = new FakeDns();
     dns.a = records(['10.0.0.1']);
     const controller = new AbortController();
@@ -649,44 +649,47 @@ describe('the end of dnsEndpoints', () => {
 
 describe('options of dnsEndpoints', () => {
   it.each<[string, Partial<DnsEndpointsOptions>, string]>([
-    ['no name', { name: undefined as never }, 'name'],
+    ['a missing name', { name: undefined as never }, 'name'],
     ['an empty name', { name: '' }, 'name'],
-    ['an address', { name: '10.0.0.1' }, 'name'],
-    ['an IPv6 address', { name: '::1' }, 'name'],
+    ['an IPv4 address as the name', { name: '10.0.0.1' }, 'name'],
+    ['an IPv6 address as the name', { name: '::1' }, 'name'],
     ['a name with a space', { name: 'a b' }, 'name'],
-    ['a URL', { name: 'http://a.example' }, 'name'],
+    ['a URL as the name', { name: 'http://a.example' }, 'name'],
     ['an empty label', { name: 'a..example' }, 'name'],
     ['a label that is too long', { name: `${'a'.repeat(64)}.example` }, 'name'],
     ['a name that is too long', { name: 'abcdefg.'.repeat(32) }, 'name'],
     ['an unknown type', { type: 'MX' as never }, 'type'],
-    ['a type that every object has', { type: 'constructor' as never }, 'type'],
-    ['no port', { port: undefined as never }, 'port'],
+    ['the type "constructor"', { type: 'constructor' as never }, 'type'],
+    ['a missing port', { port: undefined as never }, 'port'],
     ['port 0', { port: 0 }, 'port'],
     ['a port that is too large', { port: 65_536 }, 'port'],
     ['a port for SRV', { type: 'SRV', port: 80 }, 'port'],
-    ['no minimum', { minIntervalMs: 0 }, 'minIntervalMs'],
+    ['a `minIntervalMs` of 0', { minIntervalMs: 0 }, 'minIntervalMs'],
     ['a maximum below the minimum', { minIntervalMs: 30_000, maxIntervalMs: 29_999 }, 'maxIntervalMs'],
-    ['an endless maximum', { maxIntervalMs: Infinity }, 'maxIntervalMs'],
-    ['no wait before a retry', { retryMs: 0 }, 'retryMs'],
-    ['no time', { timeoutMs: 0 }, 'timeoutMs'],
-    ['no nodes', { maxNodes: 0 }, 'maxNodes'],
-    ['servers that have names', { servers: ['ns.example'] }, 'servers'],
-    ['servers and a resolver', { servers: ['10.0.0.2'], resolver: new FakeDns() }, 'servers'],
-  ])('refuse %s', (_, options, option) => {
+    ['an infinite `maxIntervalMs`', { maxIntervalMs: Infinity }, 'maxIntervalMs'],
+    ['a `retryMs` of 0', { retryMs: 0 }, 'retryMs'],
+    ['a `timeoutMs` of 0', { timeoutMs: 0 }, 'timeoutMs'],
+    ['a `maxNodes` of 0', { maxNodes: 0 }, 'maxNodes'],
+    ['host names in `servers`', { servers: ['ns.example'] }, 'servers'],
+    ['`servers` together with `resolver`', { servers: ['10.0.0.2'], resolver: new FakeDns() }, 'servers'],
+  ])('rejects %s', (_, options, option) => {
     const make = (): unknown => dnsEndpoints({ name: 'a.example', port: 80, ...options });
     expect(make).toThrow(expect.objectContaining({ code: 'invalid-option', option }));
   });
 
-  it.each(['a.example.', 'A.Example', '_http._tcp.a.example', 'xn--bcher-kva.example', 'host'])('take %s', (name) => {
-    expect(() => dnsEndpoints({ name, port: 80 })).not.toThrow();
-  });
+  it.each(['a.example.', 'A.Example', '_http._tcp.a.example', 'xn--bcher-kva.example', 'host'])(
+    'accepts the name %s',
+    (name) => {
+      expect(() => dnsEndpoints({ name, port: 80 })).not.toThrow();
+    },
+  );
 
-  it('have a maximum that follows a long minimum', () => {
+  it('raises the default `maxIntervalMs` to fit a large `minIntervalMs`', () => {
     expect(() => dnsEndpoints({ name: 'a.example', port: 80, minIntervalMs: 600_000 })).not.toThrow();
   });
 });
 
-it.each([800, 5000])('retries between a retryMs of %i and maxIntervalMs, which wins', async (retryMs) => {
+it.each([800, 5000])('retries after a `retryMs` of %i, capped at `maxIntervalMs`', async (retryMs) => {
   const dns = new FakeDns();
   await using source = dns.source({ retryMs, minIntervalMs: 100, maxIntervalMs: 1000 });
   dns.lists(source);
@@ -694,7 +697,7 @@ it.each([800, 5000])('retries between a retryMs of %i and maxIntervalMs, which w
   expect(dns.times).toEqual([0, Math.min(retryMs, 1000)]);
 });
 
-it('takes the AAAA records when the query for A has failed first', async () => {
+it('yields the AAAA records when the A query fails first', async () => {
   const dns = new FakeDns();
   dns.a = dnsError('ESERVFAIL');
   dns.aaaa = records(['2001:db8::1']);
@@ -702,7 +705,7 @@ it('takes the AAAA records when the query for A has failed first', async () => {
   expect((await source.next()).value).toEqual([{ node: '[2001:db8::1]:80' }]);
 });
 
-it('an SRV record for the root is no fault, and its weight does not count', async () => {
+it('silently ignores an SRV record for the root, including its weight', async () => {
   const dns = new FakeDns();
   dns.srv = [
     { name: '.', port: 80, priority: 0, weight: 5 },

@@ -17,7 +17,7 @@ interface Real {
   readonly errors: string[];
 }
 
-/** A source that asks a server on this machine through the resolver of Node; only its timers are virtual. */
+/** Creates a source that queries a local DNS server through the Node.js resolver. Only its timers are virtual. */
 async function real(zone: Zone, options: Partial<DnsEndpointsOptions> = {}): Promise<Real> {
   const server = await DnsServer.listen(zone);
   const clock = new VirtualClock();
@@ -35,7 +35,7 @@ async function real(zone: Zone, options: Partial<DnsEndpointsOptions> = {}): Pro
 }
 
 describe('dnsEndpoints against a real DNS server', () => {
-  it('asks again after the time to live, and gives what has changed', async () => {
+  it('queries again after the TTL, and yields the new list', async () => {
     const { server, source, clock } = await real({ a: ['10.0.0.2', '10.0.0.1'], ttl: 45 });
     expect((await source.next()).value).toEqual([{ node: '10.0.0.1:80' }, { node: '10.0.0.2:80' }]);
     server.zone = { a: ['10.0.0.3'], ttl: 45 };
@@ -46,13 +46,13 @@ describe('dnsEndpoints against a real DNS server', () => {
     expect(server.asked).toEqual(['api.example.com', 'api.example.com']);
   });
 
-  it('gives IPv6 addresses in brackets, also when there are none of IPv4', async () => {
+  it('yields bracketed IPv6 addresses when there are no A records', async () => {
     const { source, errors } = await real({ aaaa: ['2001:db8:0:0:0:0:0:7'], ttl: 45 }, { type: 'both' });
     expect((await source.next()).value).toEqual([{ node: '[2001:db8::7]:80' }]);
     expect(errors).toEqual([]);
   });
 
-  it('gives services with their priorities and weights', async () => {
+  it('yields SRV targets with their priorities and weights', async () => {
     const zone: Zone = {
       srv: [
         [10, 60, 8080, 'a.example.com'],
@@ -67,7 +67,7 @@ describe('dnsEndpoints against a real DNS server', () => {
     expect(server.asked).toEqual(['_http._tcp.example.com']);
   });
 
-  it('has failed when a service is said not to be there', async () => {
+  it('reports a failure when the SRV target is "."', async () => {
     const { source, errors } = await real({ srv: [[0, 0, 80, '.']] }, { type: 'SRV' });
     const next = source.next();
     await expect.poll(() => errors).toEqual(['no servers found for api.example.com: there are no such records']);
@@ -75,7 +75,7 @@ describe('dnsEndpoints against a real DNS server', () => {
     await next;
   });
 
-  it('keeps the last good answer when the name is gone, and goes on', async () => {
+  it('keeps the last good answer on NXDOMAIN, and recovers later', async () => {
     const { server, source, clock, errors } = await real({ a: ['10.0.0.1'], ttl: 30 });
     await source.next();
     server.zone = 'unknown';
@@ -89,7 +89,7 @@ describe('dnsEndpoints against a real DNS server', () => {
     expect((await next).value).toEqual([{ node: '10.0.0.2:80' }]);
   });
 
-  it('has failed when nothing is answered in time', async () => {
+  it('reports a failure when the query times out', async () => {
     const { server, source, clock, errors } = await real('silence');
     const next = source.next();
     await server.question();
@@ -101,7 +101,7 @@ describe('dnsEndpoints against a real DNS server', () => {
     await next;
   });
 
-  it('cancels the question of the resolver of Node when it is closed', async () => {
+  it("cancels the Node.js resolver's pending query on close()", async () => {
     const cancel = vi.spyOn(Resolver.prototype, 'cancel');
     onTestFinished(() => cancel.mockRestore());
     const { server, source } = await real('silence');
@@ -114,7 +114,7 @@ describe('dnsEndpoints against a real DNS server', () => {
 });
 
 describe('a process that uses dnsEndpoints', () => {
-  /** Runs a program with the sources of the package until it ends; returns what it has printed. */
+  /** Bundles and runs a program against the package's sources, and returns its output. */
   async function run(program: string): Promise<string> {
     const folder = mkdtempSync(join(tmpdir(), 'quorate-dns-'));
     onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
@@ -133,14 +133,14 @@ describe('a process that uses dnsEndpoints', () => {
       ${use}`;
   }
 
-  it('ends although the next question is due some day', async () => {
+  it('exits even though a later query is scheduled', async () => {
     await using server = await DnsServer.listen({ a: ['10.0.0.1'], ttl: 600 });
     expect(await run(program(server, 'console.log((await source.next()).value[0].node);'))).toBe('10.0.0.1:80');
   });
 
-  it('ends at once when it has closed the source, although a question has no answer', async () => {
+  it('exits promptly after close(), even with an unanswered query', async () => {
     await using server = await DnsServer.listen('silence');
-    // The resolver of Node itself gives up after some seconds, however long it is told to wait.
+    // The Node.js resolver times out after a few seconds anyway, so check that the query was cancelled.
     const use = `
       const { prototype } = (await import('node:dns/promises')).Resolver;
       const { resolve4 } = prototype;

@@ -1,7 +1,7 @@
 import { createSocket, type Socket } from 'node:dgram';
 import { once } from 'node:events';
 
-/** What the server knows of a name: addresses, services, that there is no such name, or nothing that it would say. */
+/** The server's reply: address or SRV records, NXDOMAIN (`'unknown'`), or no reply (`'silence'`). */
 export type Zone =
   | { readonly a: readonly string[]; readonly ttl: number }
   | { readonly aaaa: readonly string[]; readonly ttl: number }
@@ -12,7 +12,7 @@ export type Zone =
 const TYPES = { a: 1, aaaa: 28, srv: 33 } as const;
 const NO_SUCH_NAME = 3;
 
-/** A DNS server on this machine, over UDP, that says of all names the same. */
+/** A local UDP DNS server that gives the same answer for every name. */
 export class DnsServer implements AsyncDisposable {
   zone: Zone;
   /** The names that were asked for, in order. */
@@ -40,7 +40,7 @@ export class DnsServer implements AsyncDisposable {
     return `127.0.0.1:${this.#socket.address().port}`;
   }
 
-  /** Resolves when the next question has come. */
+  /** Resolves when the next query arrives. */
   async question(): Promise<void> {
     await once(this.#socket, 'message');
   }
@@ -79,7 +79,7 @@ function recordsOf(zone: Exclude<Zone, string>, type: number): Buffer[] {
 
 function record(type: number, ttl: number, data: Buffer): Buffer {
   const head = Buffer.alloc(12);
-  head.writeUInt16BE(0xc00c, 0); // the name of the question
+  head.writeUInt16BE(0xc00c, 0); // a compression pointer to the name in the question section
   head.writeUInt16BE(type, 2);
   head.writeUInt16BE(1, 4);
   head.writeUInt32BE(ttl, 6);
@@ -87,7 +87,7 @@ function record(type: number, ttl: number, data: Buffer): Buffer {
   return Buffer.concat([head, data]);
 }
 
-/** IPv6 without `::`. */
+/** Encodes an IP address. IPv6 addresses must be written without `::`. */
 function addressData(address: string): Buffer {
   if (address.includes('.')) return Buffer.from(address.split('.').map(Number));
   return Buffer.from(address.split(':').flatMap((group) => [parseInt(group, 16) >> 8, parseInt(group, 16) & 255]));

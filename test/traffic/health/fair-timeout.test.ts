@@ -3,7 +3,7 @@ import { VirtualClock } from '../../../src/tools/testing/virtual-clock.js';
 import { onFairTimeout } from '../../../src/traffic/health/fair-timeout.js';
 import { BusyLoop } from './busy-loop.js';
 
-/** In which turn of a loop, each of which takes so long, a time is up. */
+/** Returns how many event loop turns of `turnMs` each pass before the timeout fires. */
 async function turnsUntil(timeoutMs: number, turnMs: number): Promise<number> {
   const loop = new BusyLoop();
   let expired = false;
@@ -14,20 +14,20 @@ async function turnsUntil(timeoutMs: number, turnMs: number): Promise<number> {
   }
 }
 
-it('ends on time in a process that has time', async () => {
+it('fires on time when the event loop is not blocked', async () => {
   expect(await turnsUntil(1000, 1)).toBeGreaterThanOrEqual(1000);
   expect(await turnsUntil(1000, 1)).toBeLessThan(1020);
 });
 
-it('leaves an answer that takes several turns its turns, however long each is blocked', async () => {
+it('waits at least eight event loop turns, however long each turn is blocked', async () => {
   expect(await turnsUntil(100, 10_000)).toBeGreaterThanOrEqual(8);
 });
 
-it('ends in a process that is always busy, too', async () => {
+it('still fires when the event loop is always blocked', async () => {
   expect(await turnsUntil(100, 10_000)).toBeLessThan(20);
 });
 
-it('never ends once it is cancelled, also by what arrives in the same turn', async () => {
+it('never fires once cancelled, even if cancelled by I/O in the same turn', async () => {
   const loop = new BusyLoop();
   const cancel = onFairTimeout(loop, 100, () => expect.fail('it ended'));
   for (let turn = 0; turn < 5; turn++) await loop.turn(1000);
@@ -36,7 +36,7 @@ it('never ends once it is cancelled, also by what arrives in the same turn', asy
 });
 
 it.each(Array.from({ length: 20 }, (_, i) => i / 7))(
-  'ends on a clock whose times are fractions, from %d on',
+  'fires without spinning on a clock that starts at the fractional time %d',
   async (startMs) => {
     const clock = new VirtualClock(startMs);
     const after = vi.spyOn(clock, 'after');

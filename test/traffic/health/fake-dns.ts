@@ -2,11 +2,11 @@ import type { SrvRecord } from 'node:dns';
 import { VirtualClock } from 'quorate/testing';
 import { dnsEndpoints, type DnsEndpoints, type DnsEndpointsOptions, type DnsResolver } from 'quorate/health/node';
 
-/** What is answered: records, an error, or nothing for ever. */
+/** A scripted reply: records, an error, or `'silence'` to never answer. */
 export type Reply<T> = readonly T[] | Error | 'silence';
 export type AddressReply = Reply<{ readonly address: string; readonly ttl: number }>;
 
-/** A resolver that answers what the test says, on virtual time, and notes when it was asked. */
+/** A resolver with scripted replies that records its queries, on virtual time. */
 export class FakeDns implements DnsResolver {
   readonly clock = new VirtualClock();
   readonly asked: string[] = [];
@@ -15,7 +15,7 @@ export class FakeDns implements DnsResolver {
   aaaa: AddressReply = [];
   srv: Reply<SrvRecord> = [];
 
-  /** The times at which it was asked. */
+  /** The time of each query. */
   get times(): number[] {
     return this.asked.map((line) => Number(line.split(' ')[0]));
   }
@@ -32,7 +32,7 @@ export class FakeDns implements DnsResolver {
     return this.#reply(`SRV ${name}`, this.srv);
   }
 
-  /** A source that asks here, by default for A records, without anything random. */
+  /** Creates a source that uses this resolver, by default for A records and without jitter. */
   source(options: Partial<DnsEndpointsOptions> = {}): DnsEndpoints {
     return dnsEndpoints({
       name: 'api.example.com',
@@ -45,7 +45,7 @@ export class FakeDns implements DnsResolver {
     });
   }
 
-  /** All lists that the source gives, as they come. */
+  /** Collects every list that the source yields. */
   lists(source: DnsEndpoints): (readonly string[])[] {
     const lists: (readonly string[])[] = [];
     void (async () => {
@@ -61,12 +61,12 @@ export class FakeDns implements DnsResolver {
   }
 }
 
-/** A records of these addresses. */
+/** Creates address records with the given TTL. */
 export function records(addresses: readonly string[], ttl = 60): Exclude<AddressReply, Error | 'silence'> {
   return addresses.map((address) => ({ address, ttl }));
 }
 
-/** What Node rejects with when there is no such name, or something else went wrong. */
+/** Creates an error like those of the Node.js resolver. */
 export function dnsError(code: string): Error {
   return Object.assign(new Error(`query ${code} api.example.com`), { code });
 }

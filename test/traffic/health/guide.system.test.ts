@@ -9,7 +9,7 @@ const rows = [...section.matchAll(/^\| `(.*)` +\| (.*) to (.*) +\| (.*) to (.*) 
   ([, options, ...seconds]) => ({ options: options!, seconds: seconds.map(Number) }),
 );
 
-/** How long after it came a change is known, in seconds: one that comes right before a check, and one right after. */
+/** Returns the seconds needed to detect a change that happens just before a check, and just after a check. */
 async function known(options: object, change: 'refuses' | 'hangs' | 'is back'): Promise<number[]> {
   const { intervalMs = 2000 } = options as HealthChecksOptions;
   const found: number[] = [];
@@ -37,12 +37,12 @@ async function known(options: object, change: 'refuses' | 'hangs' | 'is back'): 
   return found;
 }
 
-describe('the table of when changes are known', () => {
+describe("the guide's detection time table", () => {
   it('has rows', () => {
     expect(rows.length).toBeGreaterThan(3);
   });
 
-  it.each(rows)('with $options', async ({ options, seconds }) => {
+  it.each(rows)('matches the measured times with $options', async ({ options, seconds }) => {
     const parsed = JSON.parse(options) as object;
     const found: number[] = [];
     for (const change of ['refuses', 'hangs', 'is back'] as const) found.push(...(await known(parsed, change)));

@@ -5,13 +5,13 @@ import { VirtualClock } from 'quorate/testing';
 import { CountingClock } from '../../io/driver/counting-clock.js';
 import { BusyLoop } from './busy-loop.js';
 
-/** Checks whose results are given; notes when they were made, and what changed when. */
+/** Runs `HealthChecks` with scripted results, and records check times and health changes. */
 class Probe {
   readonly clock = new VirtualClock();
   readonly timers = new CountingClock(this.clock);
   readonly made: number[] = [];
   readonly changes: string[] = [];
-  /** Of each check in turn: whether it succeeds, or `hang`. Success when there are no more. */
+  /** The result of each upcoming check. Checks succeed once the list is empty. */
   results: (boolean | 'hang')[] = [];
   underWay = 0;
   mostUnderWay = 0;
@@ -46,7 +46,7 @@ class Probe {
 }
 
 describe('HealthChecks', () => {
-  it('takes a node down after three failures in a row and up after two successes, each two seconds', async () => {
+  it('by default checks every 2 s, marks down after 3 failures and up after 2 successes', async () => {
     const probe = new Probe();
     probe.results = [true, false, false, true, false, false, false, true, true];
     probe.checks.add('a');
@@ -55,7 +55,7 @@ describe('HealthChecks', () => {
     expect(probe.changes).toEqual(['12000 a down', '16000 a up']);
   });
 
-  it('believes nothing that a check says for which this machine had no files left', async () => {
+  it('ignores failures caused by local file descriptor exhaustion', async () => {
     const cause = Object.assign(new Error('too many open files'), { code: 'EMFILE' });
     const short = (): never => {
       throw new Error('a accepts no connection', { cause });
@@ -67,7 +67,7 @@ describe('HealthChecks', () => {
     expect(probe.checks.status()).toMatchObject([{ healthy: true, failures: 0, checks: 11, error: { cause } }]);
   });
 
-  it('lets the first check decide that says something', async () => {
+  it('applies `firstDecides` to the first conclusive result', async () => {
     const results = ['EMFILE', 'ECONNREFUSED'];
     const check = (): void => {
       const code = results.shift();
@@ -79,7 +79,7 @@ describe('HealthChecks', () => {
     expect(probe.changes).toEqual(['2000 a down']);
   });
 
-  it('says so when it is asked from within a listener', async () => {
+  it('updates isHealthy() before it calls listeners', async () => {
     const probe = new Probe();
     const seen: boolean[] = [];
     probe.checks.subscribe((node) => seen.push(probe.checks.isHealthy(node)));
@@ -89,7 +89,7 @@ describe('HealthChecks', () => {
     expect(seen).toEqual([false, true]);
   });
 
-  it('goes on when a listener throws, which surfaces as an uncaught error', async () => {
+  it('continues when a listener throws, which surfaces as an uncaught error', async () => {
     const uncaught: unknown[] = [];
     const listeners = process.listeners('uncaughtException');
     process.removeAllListeners('uncaughtException');
@@ -112,7 +112,7 @@ describe('HealthChecks', () => {
     expect(uncaught).toMatchObject([{ message: 'mine' }, { message: 'mine' }]);
   });
 
-  it('tells all listeners of changes in their order, also of those that a listener makes', async () => {
+  it('delivers changes to all listeners in order, including changes made by a listener', async () => {
     const probe = new Probe();
     const heard: string[] = [];
     probe.checks.subscribe((node, healthy) => {
@@ -125,7 +125,7 @@ describe('HealthChecks', () => {
     expect(heard).toEqual(['a false', 'a true']);
   });
 
-  it('tells nothing more to a listener that another one has taken away just before', async () => {
+  it('skips a listener that an earlier listener has just unsubscribed', async () => {
     const probe = new Probe();
     const heard: string[] = [];
     probe.checks.subscribe(() => unsubscribe());
@@ -136,7 +136,7 @@ describe('HealthChecks', () => {
     expect(heard).toEqual([]);
   });
 
-  it('tells a change once to a listener that subscribes anew each time', async () => {
+  it('notifies a listener once per change, even if it resubscribes each time', async () => {
     const probe = new Probe();
     const heard: string[] = [];
     const subscribe = (): void => {
@@ -153,7 +153,7 @@ describe('HealthChecks', () => {
     expect(heard).toEqual(['a false', 'a true']);
   });
 
-  it('tells a listener nothing more once it has unsubscribed, twice too', async () => {
+  it('stops notifying after unsubscribe, which is idempotent', async () => {
     const probe = new Probe();
     const heard: string[] = [];
     const unsubscribe = probe.checks.subscribe((node) => heard.push(node));
@@ -165,17 +165,17 @@ describe('HealthChecks', () => {
     expect(heard).toEqual([]);
   });
 
-  it('checks faster while results begin to change its mind, and at its own pace while a node is down', async () => {
+  it('uses `fastIntervalMs` during transitions, and `downIntervalMs` while a node is down', async () => {
     const probe = new Probe({ intervalMs: 2000, fastIntervalMs: 500, downIntervalMs: 5000 });
     probe.results = [true, false, false, false, false, true, true, true];
     probe.checks.add('a');
     await probe.clock.run(16_000);
-    // Up: 2000; then 500 after each failure until it is down: 5000 after each failure; 500 after the first success.
+    // The interval is 2000 while up, 500 while failing, 5000 while down, and 500 after the first success.
     expect(probe.made.slice(0, 8)).toEqual([0, 2000, 2500, 3000, 8000, 13_000, 13_500, 15_500]);
     expect(probe.changes).toEqual(['3000 a down', '13500 a up']);
   });
 
-  it('counts a check that does not end in time as failed, aborts it, and ignores what it answers then', async () => {
+  it('aborts a check after `timeoutMs`, and counts it as failed', async () => {
     const probe = new Probe({ unhealthyThreshold: 1, timeoutMs: 1500 });
     probe.results = ['hang'];
     probe.checks.add('a');
@@ -186,7 +186,7 @@ describe('HealthChecks', () => {
     expect(probe.checks.status()[0]!.error).toBeInstanceOf(TimeoutError);
   });
 
-  it('counts an answer that had arrived in time, though the process was too busy to look at it', async () => {
+  it('counts a result that arrived in time while the event loop was blocked', async () => {
     const loop = new BusyLoop();
     let answer = (): void => {};
     const check = (): Promise<void> => new Promise((resolve) => (answer = resolve));
@@ -201,7 +201,7 @@ describe('HealthChecks', () => {
   it.each([
     ['succeeds', true],
     ['fails', false],
-  ])('knows no more of a check that %s when it has timed out', async (_, late) => {
+  ])('ignores a check that %s after its timeout', async (_, late) => {
     const clock = new VirtualClock();
     const check = (): Promise<void> =>
       new Promise((resolve, reject) => clock.after(1800, () => (late ? resolve() : reject(new Error('late')))));
@@ -212,7 +212,7 @@ describe('HealthChecks', () => {
     expect(probe.checks.status()[0]!.error).toBeInstanceOf(TimeoutError);
   });
 
-  it('takes a node neither down nor up that flaps, for as long as no row is long enough', async () => {
+  it("does not change a flapping node's health until a threshold is reached", async () => {
     const probe = new Probe({ intervalMs: 100 });
     probe.results = Array.from({ length: 300 }, (_, i) => i % 3 === 2);
     probe.checks.add('a');
@@ -223,7 +223,7 @@ describe('HealthChecks', () => {
     expect(probe.changes).toEqual(['30200 a down']);
   });
 
-  it('never checks a node twice at a time, however much longer than an interval a check takes', async () => {
+  it('never overlaps checks of one node, even if a check outlasts the interval', async () => {
     const probe = new Probe({ intervalMs: 1000, timeoutMs: 3500 });
     probe.results = ['hang', 'hang', 'hang'];
     probe.checks.add('a');
@@ -232,7 +232,7 @@ describe('HealthChecks', () => {
     expect(probe.made.slice(0, 3)).toEqual([0, 3500, 7000]);
   });
 
-  it('counts what a check throws at once as failed', async () => {
+  it('counts a synchronous throw as a failure', async () => {
     const probe = new Probe({
       unhealthyThreshold: 1,
       check: () => {
@@ -253,7 +253,7 @@ describe('HealthChecks', () => {
   });
 
   it.each([1, 2, 3])(
-    'seed %d: begins at a random moment of the interval, and keeps within its jitter',
+    'seed %d: spreads first checks over the interval, and keeps later gaps within `jitter`',
     async (seed) => {
       const probe = new Probe({ random: seededRandom(seed), jitter: 0.2, intervalMs: 1000 });
       const firsts = new Set<number>();
@@ -270,7 +270,7 @@ describe('HealthChecks', () => {
     },
   );
 
-  it('begins within as long as it is told to', async () => {
+  it('starts all first checks within `firstCheckWithinMs`', async () => {
     const probe = new Probe({ random: seededRandom(1), firstCheckWithinMs: 100, intervalMs: 60_000 });
     for (let i = 0; i < 20; i++) probe.checks.add(`n${i}`);
     await probe.clock.run(100);
@@ -278,7 +278,7 @@ describe('HealthChecks', () => {
     expect(new Set(probe.made).size).toBe(20);
   });
 
-  it('thinks of nodes what it is told to until they were checked, and says so', async () => {
+  it('marks a new node as down until it passes when `initiallyHealthy` is false', async () => {
     const probe = new Probe({ initiallyHealthy: false });
     probe.checks.add('a');
     expect(probe.checks.isHealthy('a')).toBe(false);
@@ -286,7 +286,7 @@ describe('HealthChecks', () => {
     expect(probe.changes).toEqual(['0 a down', '2000 a up']);
   });
 
-  it('knows nothing bad any more of a node that is removed, and says so', async () => {
+  it('resets a removed node to healthy, and notifies listeners', async () => {
     const probe = new Probe({ unhealthyThreshold: 1 });
     probe.results = [false];
     for (const node of ['a', 'b']) probe.checks.add(node);
@@ -296,7 +296,7 @@ describe('HealthChecks', () => {
     expect(probe.changes).toEqual(['0 a down', '10 a up']);
   });
 
-  it('lets the first result of a node decide when it is told to', async () => {
+  it("lets a node's first result decide its health with `firstDecides`", async () => {
     const probe = new Probe({ firstDecides: true });
     probe.results = [false, true];
     probe.checks.add('a');
@@ -306,11 +306,11 @@ describe('HealthChecks', () => {
     expect(probe.changes).toEqual(['0 a down', '4000 a up']);
   });
 
-  it('knows nothing bad of nodes that it does not check', () => {
+  it('treats unknown nodes as healthy', () => {
     expect(new Probe().checks.isHealthy('x')).toBe(true);
   });
 
-  it('has no more checks under way than it may, and makes the others in the order in which they are due', async () => {
+  it('runs at most `maxConcurrent` checks, and starts the rest in order', async () => {
     const order: string[] = [];
     const probe = new Probe({
       maxConcurrent: 2,
@@ -327,7 +327,7 @@ describe('HealthChecks', () => {
     expect(order).toEqual(['a', 'b', 'c', 'd']);
   });
 
-  it('aborts the check of a node that is removed, hears nothing of it any more, and lets the next one begin', async () => {
+  it("aborts and ignores a removed node's check, and frees its concurrency slot", async () => {
     const probe = new Probe({ maxConcurrent: 1, unhealthyThreshold: 1 });
     probe.results = ['hang', false];
     probe.checks.add('a');
@@ -340,10 +340,10 @@ describe('HealthChecks', () => {
     expect(probe.aborted[0]).toBeInstanceOf(ClosedError);
     expect(probe.changes).toEqual(['10 b down']);
     expect(probe.checks.nodes).toEqual(['b']);
-    expect(probe.timers.armed).toBe(1); // that of b
+    expect(probe.timers.armed).toBe(1); // b's timer
   });
 
-  it('begins anew with a node that is removed and added while it is checked', async () => {
+  it("resets a node's state when it is removed and re-added during a check", async () => {
     const probe = new Probe({ unhealthyThreshold: 1 });
     probe.results = ['hang', true];
     probe.checks.add('a');
@@ -356,7 +356,7 @@ describe('HealthChecks', () => {
     ]);
   });
 
-  it('ends with all checks aborted, no timer left and no check begun any more, and closing twice is harmless', async () => {
+  it('close() aborts checks, clears timers, starts no more checks, and is idempotent', async () => {
     const probe = new Probe({ maxConcurrent: 1 });
     probe.results = [true, 'hang'];
     for (const node of ['a', 'b', 'c']) probe.checks.add(node);
@@ -370,7 +370,7 @@ describe('HealthChecks', () => {
     expect(probe.underWay).toBe(0);
   });
 
-  it('says what it knew, once it is closed, and takes no more nodes', async () => {
+  it('keeps the last health states after close(), and rejects new nodes', async () => {
     const probe = new Probe({ unhealthyThreshold: 1 });
     probe.results = [false, 'hang'];
     for (const node of ['a', 'b']) probe.checks.add(node);
@@ -381,18 +381,18 @@ describe('HealthChecks', () => {
     expect(() => probe.checks.add('c')).toThrow(ClosedError);
   });
 
-  it('arms one timer a node, and one a check', async () => {
+  it('arms one timer per idle node and one per running check', async () => {
     const probe = new Probe({ maxConcurrent: 2 });
     probe.results = ['hang', 'hang'];
     for (const node of ['a', 'b', 'c']) probe.checks.add(node);
     expect(probe.timers.armed).toBe(3);
     await probe.clock.run(10);
-    expect(probe.timers.armed).toBe(2); // the third waits for its turn, without one
+    expect(probe.timers.armed).toBe(2); // the third node is queued, and needs no timer
     await probe.clock.run(60_000);
     expect(probe.timers.armed).toBe(3);
   });
 
-  it('can be ended by the check itself, and from within a listener', async () => {
+  it('allows remove() inside a check, and close() inside a listener', async () => {
     let made = 0;
     const probe = new Probe({
       unhealthyThreshold: 1,
@@ -411,7 +411,7 @@ describe('HealthChecks', () => {
     expect(probe.timers.armed).toBe(0);
   });
 
-  it('checks a node once that is added twice, and no more nodes than it may', () => {
+  it('ignores a duplicate add(), and enforces `maxNodes`', () => {
     const probe = new Probe({ maxNodes: 2 });
     for (const node of ['a', 'b', 'a']) probe.checks.add(node);
     expect(() => probe.checks.add('c')).toThrow(OverloadedError);
@@ -437,14 +437,14 @@ describe('HealthChecks', () => {
     ['jitter', 0.6, 'jitter is 0.6; it must be a number from 0 to 0.5'],
     ['maxConcurrent', 0, 'maxConcurrent is 0'],
     ['maxNodes', NaN, 'maxNodes is NaN'],
-  ])('refuses %s of %s', (option, value, message) => {
+  ])('rejects the option %s set to %s', (option, value, message) => {
     const options = { check: () => {}, [option]: value } as HealthChecksOptions;
     expect(() => new HealthChecks(options)).toThrow(InvalidOptionError);
     expect(() => new HealthChecks(options)).toThrow(message);
   });
 });
 
-describe('what HealthChecks report', () => {
+describe('HealthChecks reporting', () => {
   const run = async (results: string, options: Partial<HealthChecksOptions> = {}): Promise<Probe> => {
     const probe = new Probe({ intervalMs: 1, ...options });
     probe.results = Array.from(results, (result) => result === '+');
@@ -453,16 +453,16 @@ describe('what HealthChecks report', () => {
     return probe;
   };
 
-  it('is each outage once, and no single failure', async () => {
+  it('calls `onError` once per outage, but not for failures below the threshold', async () => {
     expect((await run('--+----+----++---')).reports).toEqual(['5 a Error: refused', '16 a Error: refused']);
   });
 
-  it('is also a server that never was healthy, or whose first check decides', async () => {
+  it('calls `onError` for a server that was never healthy, or that fails with `firstDecides`', async () => {
     expect((await run('-----', { initiallyHealthy: false })).reports).toEqual(['2 a Error: refused']);
     expect((await run('-----', { firstDecides: true })).reports).toEqual(['0 a Error: refused']);
   });
 
-  it('is a recovery after each failed check, once enough have passed, until the listener is removed', async () => {
+  it('calls `onRecovery` listeners once enough successes follow a failure, until removed', async () => {
     const probe = new Probe({ intervalMs: 1 });
     probe.results = Array.from('+++-+-+++-++', (result) => result === '+');
     const times: number[] = [];

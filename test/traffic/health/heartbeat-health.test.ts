@@ -27,12 +27,12 @@ class Processes {
   }
 }
 
-describe('heartbeats as a source of health', () => {
-  it('say that a peer is well until it is suspected, and again when it is trusted', async () => {
+describe('heartbeatHealth', () => {
+  it('marks a peer unhealthy when it is suspected, and healthy when it is trusted again', async () => {
     const processes = new Processes();
     const { clock, monitor, health, heard } = processes;
     monitor.watch('b');
-    expect(health.isHealthy('b')).toBe(true); // nothing came yet, but it is not late
+    expect(health.isHealthy('b')).toBe(true); // no heartbeat yet, but none is overdue
     const { heartbeats } = processes.start('b');
     await clock.run(5000);
     expect(heard.splice(0)).toEqual(['b up']);
@@ -44,14 +44,14 @@ describe('heartbeats as a source of health', () => {
     expect(heard).toEqual(['b up']);
   });
 
-  it('say that a peer is unwell of which nothing ever came, when it is late', async () => {
+  it('marks a peer unhealthy if its first heartbeat never arrives', async () => {
     const { clock, monitor, heard } = new Processes();
     monitor.watch('b');
     await clock.run(30_000);
     expect(heard).toEqual(['b down']);
   });
 
-  it('say that a peer is unwell that stops, and well when it is started again', async () => {
+  it('marks a peer unhealthy when it stops, and healthy when it restarts', async () => {
     const processes = new Processes();
     const { clock, monitor, heard } = processes;
     monitor.watch('b');
@@ -70,7 +70,7 @@ describe('heartbeats as a source of health', () => {
     stop();
   });
 
-  it('know nothing bad of whom they do not watch, and tell nothing once unsubscribed', async () => {
+  it('treats unwatched peers as healthy, and stops notifying after unsubscribe', async () => {
     const { clock, monitor, health, heard, unsubscribe } = new Processes();
     expect(health.isHealthy('x')).toBe(true);
     unsubscribe();

@@ -12,7 +12,7 @@ it.each([
   ['hangs', { isHealthy: () => new Promise<boolean>(() => {}) }, false],
   ['returns true while check fails', { isHealthy: () => true, check: fails }, false],
   ['returns false while check passes', { isHealthy: () => false, check() {} }, false],
-])('the health of a server whose isHealthy %s', async (_, options, expected) => {
+])("determines a server's health when isHealthy %s", async (_, options, expected) => {
   const clock = new VirtualClock();
   await using checks = new HealthChecks({ ...options, initiallyHealthy: !expected, clock, onError() {} });
   checks.add('a');
@@ -20,7 +20,7 @@ it.each([
   expect(checks.isHealthy('a')).toBe(expected);
 });
 
-it('balancedFetch takes isHealthy in place of a path', async () => {
+it('balancedFetch accepts `isHealthy` instead of a check path', async () => {
   const clock = new VirtualClock();
   await using api = balancedFetch({
     servers: ['a:1', 'b:1', 'c:1'],

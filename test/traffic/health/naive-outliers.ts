@@ -1,6 +1,6 @@
 import type { EjectionReason, OutlierDetectorOptions } from 'quorate/health';
 
-/** All that {@link NaiveOutliers} is told, with plain numbers in place of options. */
+/** The options of {@link NaiveOutliers}, flattened to plain numbers. */
 export type NaiveOptions = Required<
   Pick<OutlierDetectorOptions, 'intervalMs' | 'baseEjectionMs' | 'maxEjectionMs' | 'maxEjected'>
 > & { readonly consecutiveFailures: number; readonly stdevFactor: number; readonly threshold: number } & {
@@ -10,18 +10,18 @@ export type NaiveOptions = Required<
 
 interface NaiveNode {
   readonly name: string;
-  /** Results of this interval that count: whether each failed. */
+  /** The counted results of the current interval. `true` is a failure. */
   results: boolean[];
   inARow: number;
   multiplier: number;
   ejectedUntil: number | null;
-  /** How often it was ejected. */
+  /** The number of times that the node was ejected. */
   ejections: number;
-  /** Whether it was ejected at any time of this interval. */
+  /** Whether the node was ejected at any point in the current interval. */
   wasEjected: boolean;
 }
 
-/** Outlier detection as timers would do it that fire each millisecond, with lists. */
+/** A simple reference model of outlier detection, which steps through time one millisecond at a time. */
 export class NaiveOutliers {
   readonly nodes: NaiveNode[] = [];
   readonly told: string[] = [];
@@ -57,7 +57,7 @@ export class NaiveOutliers {
     };
   }
 
-  /** Time passes, one millisecond after the other. */
+  /** Advances time in steps of one millisecond. */
   pass(ms: number): void {
     for (let i = 0; i < ms; i++) {
       this.#time++;

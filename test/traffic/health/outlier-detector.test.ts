@@ -7,7 +7,7 @@ import { NaiveOutliers, type NaiveOptions } from './naive-outliers.js';
 
 const names = (count: number): string[] => Array.from({ length: count }, (_, i) => `n${i}`);
 
-/** A detector, a clock that is set by hand, and what listeners heard. */
+/** Creates a detector with a manual clock, and records its ejection and return events. */
 function setUp(nodes: number, options: OutlierDetectorOptions = {}) {
   const time = { now: 0 };
   const told: string[] = [];
@@ -18,7 +18,7 @@ function setUp(nodes: number, options: OutlierDetectorOptions = {}) {
     ...options,
   });
   for (const node of names(nodes)) detector.add(node);
-  /** Requests that end at once; the failures are the first of them. */
+  /** Records `requests` completed requests, of which the first `failures` fail. */
   const send = (node: string, requests: number, failures: number): void => {
     for (let i = 0; i < requests; i++) detector.begin(node)(i < failures);
   };
@@ -33,7 +33,7 @@ function setUp(nodes: number, options: OutlierDetectorOptions = {}) {
 const off = { consecutiveFailures: false, successRate: false, failurePercentage: false } as const;
 
 describe('OutlierDetector: consecutive failures', () => {
-  it('ejects at once after five in a row, for 30 s', () => {
+  it('ejects a node for 30 s after five consecutive failures', () => {
     const { send, told, passTo, ejected } = setUp(3);
     passTo(1);
     send('n1', 4, 4);
@@ -47,7 +47,7 @@ describe('OutlierDetector: consecutive failures', () => {
     expect(told[1]).toBe('n1 returns');
   });
 
-  it('forgets failures with one success, and not with an interval', () => {
+  it('resets the failure streak on a success, but not at the end of an interval', () => {
     const { detector, send, passTo, ejected } = setUp(3);
     for (let i = 0; i < 10; i++) {
       send('n0', 4, 4);
@@ -61,7 +61,7 @@ describe('OutlierDetector: consecutive failures', () => {
     expect(ejected()).toEqual(['n0']);
   });
 
-  it('asks again after as many failures when as many are ejected as may be', () => {
+  it('requires a new failure streak after `maxEjected` prevented an ejection', () => {
     const { send, ejected, passTo } = setUp(10);
     for (const node of ['n0', 'n1']) send(node, 5, 5);
     expect(ejected()).toEqual(['n0']);
@@ -80,7 +80,7 @@ describe('OutlierDetector: consecutive failures', () => {
 });
 
 describe('OutlierDetector: success rate', () => {
-  /** Failures of so many requests of each node in one interval. */
+  /** Runs one interval in which node i fails `failures[i]` of its requests. Returns the ejected nodes. */
   const after = (failures: readonly number[], requests = 100, options: OutlierDetectorOptions = {}): string[] => {
     const test = setUp(failures.length, { ...off, successRate: {}, maxEjected: 1, ...options });
     failures.forEach((failed, i) => test.send(`n${i}`, requests, failed));
@@ -88,7 +88,7 @@ describe('OutlierDetector: success rate', () => {
     return test.ejected();
   };
 
-  // Worked out by hand: mean and standard deviation of the population, times 1.9.
+  // Computed by hand: the threshold is the mean minus 1.9 population standard deviations.
   it.each([
     { failures: [0, 0, 0, 0, 10], found: ['n4'], why: '0.98 - 1.9 * 0.04 = 0.904, and 0.9 is below' },
     { failures: [0, 0, 0, 0, 1], found: ['n4'], why: '0.998 - 1.9 * 0.004 = 0.9904, and 0.99 is below' },
@@ -96,11 +96,11 @@ describe('OutlierDetector: success rate', () => {
     { failures: [0, 0, 0, 0, 0, 0, 0, 10, 10, 10], found: [], why: '0.97 - 1.9 * 0.0458 = 0.883' },
     { failures: [0, 0, 0, 5, 10], found: [], why: '0.97 - 1.9 * 0.04 = 0.894' },
     { failures: [100, 100, 100, 100, 90], found: [], why: 'who is better than the others is none' },
-  ])('of $failures failures in 100 finds $found: $why', ({ failures, found }) => {
+  ])('with $failures failures per 100 requests, ejects $found: $why', ({ failures, found }) => {
     expect(after(failures)).toEqual(found);
   });
 
-  it('divides by the number of nodes, not by one less, or one of five could never be found', () => {
+  it('uses the population standard deviation, so that one outlier in five is detected', () => {
     expect(after([0, 0, 0, 0, 100])).toEqual(['n4']);
   });
 
@@ -108,12 +108,12 @@ describe('OutlierDetector: success rate', () => {
     { nodes: 4, requests: 100, found: 0 },
     { nodes: 5, requests: 99, found: 0 },
     { nodes: 5, requests: 100, found: 1 },
-  ])('finds $found of $nodes nodes with $requests requests', ({ nodes, requests, found }) => {
+  ])('ejects $found of $nodes nodes with $requests requests each', ({ nodes, requests, found }) => {
     const failures = Array.from({ length: nodes }, (_, i) => (i === 0 ? 50 : 0));
     expect(after(failures, requests, { successRate: { stdevFactor: 1.5 } })).toHaveLength(found);
   });
 
-  it('leaves those with few requests out, of the mean and of what is found', () => {
+  it('excludes low-traffic nodes from both the mean and ejection', () => {
     const { send, passTo, ejected } = setUp(7, { ...off, successRate: {}, maxEjected: 1 });
     for (const node of names(5)) send(node, 100, node === 'n0' ? 10 : 0);
     for (const node of ['n5', 'n6']) send(node, 99, 99);
@@ -121,7 +121,7 @@ describe('OutlierDetector: success rate', () => {
     expect(ejected()).toEqual(['n0']);
   });
 
-  it('counts in each interval anew', () => {
+  it('resets request counts at each interval', () => {
     const { send, passTo, ejected } = setUp(5, { ...off, successRate: {} });
     const half = (): void => {
       for (const node of names(5)) send(node, 50, node === 'n0' ? 25 : 0);
@@ -133,16 +133,16 @@ describe('OutlierDetector: success rate', () => {
     expect(ejected()).toEqual([]);
   });
 
-  it('leaves out who is ejected already', () => {
+  it('does not count ejected nodes toward `minNodes`', () => {
     const { send, passTo, ejected } = setUp(5, { failurePercentage: false, maxEjected: 1 });
     for (const node of names(5)) send(node, 100, 0);
-    send('n0', 5, 5); // ejected; four are left, too few
+    send('n0', 5, 5); // n0 is ejected, which leaves fewer than `minNodes`
     send('n1', 100, 4);
     passTo(10_000);
     expect(ejected()).toEqual(['n0']);
   });
 
-  it('never finds an outlier among equals, whatever is rounded', () => {
+  it('ejects no node when all success rates are equal, despite rounding errors', () => {
     fc.assert(
       fc.property(fc.integer({ min: 5, max: 40 }), fc.integer({ min: 1, max: 99 }), (nodes, failures) => {
         const factors = { successRate: { stdevFactor: 0 }, maxEjected: 1 };
@@ -166,11 +166,14 @@ describe('OutlierDetector: failure percentage', () => {
     { requests: 50, failures: 43, nodes: 5, found: ['n2'] },
     { requests: 49, failures: 49, nodes: 5, found: [] },
     { requests: 100, failures: 100, nodes: 4, found: [] },
-  ])('of $failures failures in $requests, with $nodes nodes, finds $found', ({ requests, failures, nodes, found }) => {
-    expect(after(requests, failures, nodes)).toEqual(found);
-  });
+  ])(
+    'with $failures of $requests requests failing and $nodes nodes, ejects $found',
+    ({ requests, failures, nodes, found }) => {
+      expect(after(requests, failures, nodes)).toEqual(found);
+    },
+  );
 
-  it('takes exactly the threshold for good, whatever is rounded', () => {
+  it('does not eject at exactly the threshold, despite rounding errors', () => {
     for (let percent = 1; percent < 100; percent++) expect(after(100, percent, 5, percent / 100)).toEqual([]);
   });
 });
@@ -185,13 +188,13 @@ describe('OutlierDetector: ejections', () => {
     { nodes: 100, maxEjected: 0.1, most: 10 },
     { nodes: 100, maxEjected: 0, most: 0 },
     { nodes: 4, maxEjected: 1, most: 3 },
-  ])('are at most $most of $nodes nodes with a limit of $maxEjected', ({ nodes, maxEjected, most }) => {
+  ])('ejects at most $most of $nodes nodes when maxEjected is $maxEjected', ({ nodes, maxEjected, most }) => {
     const { send, ejected } = setUp(nodes, { maxEjected });
     for (const node of names(nodes)) send(node, 5, 5);
     expect(ejected()).toEqual(names(most));
   });
 
-  it('last 30 s longer each time, to 300 s', () => {
+  it('lengthens each repeated ejection by 30 s, up to 300 s', () => {
     const { send, told, time, passTo } = setUp(3);
     const lengths = [30, 60, 90, 120, 150, 180, 210, 240, 270, 300, 300, 300].map((seconds) => seconds * 1000);
     for (const ms of lengths) {
@@ -201,7 +204,7 @@ describe('OutlierDetector: ejections', () => {
     expect(told).toEqual(lengths.flatMap((ms) => [`n0 consecutive-failures ${ms}`, 'n0 returns']));
   });
 
-  it('get shorter by 30 s for each whole interval without, once the node is back', () => {
+  it('lowers the multiplier by one for each full interval without an ejection', () => {
     const { detector, send, passTo } = setUp(3);
     const multiplierAt = (now: number): number => {
       passTo(now);
@@ -217,7 +220,7 @@ describe('OutlierDetector: ejections', () => {
     expect(multiplierAt(1_000_000)).toBe(0);
   });
 
-  it('remember no more than the longest one: five minutes of it are forgiven in 100 s', () => {
+  it('caps the multiplier, so that it decays within 100 s after any number of ejections', () => {
     const { detector, send, time, passTo } = setUp(3);
     for (let i = 0; i < 50; i++) {
       send('n0', 5, 5);
@@ -228,13 +231,13 @@ describe('OutlierDetector: ejections', () => {
     expect(detector.status()[0]!.multiplier).toBe(0);
   });
 
-  it('last at least as long as the first one, whatever the longest is said to be', () => {
+  it('ejects for `baseEjectionMs` even if `maxEjectionMs` is smaller', () => {
     const { send, told } = setUp(3, { baseEjectionMs: 5000, maxEjectionMs: 1000 });
     send('n0', 5, 5);
     expect(told).toEqual(['n0 consecutive-failures 5000']);
   });
 
-  it('make results of requests from before them count for nothing, even after them', () => {
+  it('ignores results of requests started before an ejection, even after the node returns', () => {
     const { detector, send, passTo, ejected } = setUp(3);
     const late = Array.from({ length: 10 }, () => detector.begin('n0'));
     send('n0', 5, 5);
@@ -245,7 +248,7 @@ describe('OutlierDetector: ejections', () => {
     expect(detector.status()[0]).toMatchObject({ requests: 0, failures: 0, consecutiveFailures: 0 });
   });
 
-  it('end with the node; one of the same name begins anew, and late results are not its own', () => {
+  it('resets a removed and re-added node, and ignores late results from before', () => {
     const { detector, send, ejected, told, passTo } = setUp(3);
     const late = Array.from({ length: 10 }, () => detector.begin('n0'));
     send('n0', 5, 5);
@@ -257,11 +260,11 @@ describe('OutlierDetector: ejections', () => {
     expect(detector.status().at(-1)).toMatchObject({ node: 'n0', multiplier: 0, requests: 0 });
     passTo(40_000);
     expect(told).toEqual(['n0 consecutive-failures 30000']);
-    send('n1', 5, 5); // its place was freed
+    send('n1', 5, 5); // n0 no longer counts toward `maxEjected`
     expect(ejected()).toEqual(['n1']);
   });
 
-  it('are not made of nodes that were removed, whatever fails late, and take no place of others', () => {
+  it('ignores late failures of a removed node', () => {
     const { detector, told, send, ejected } = setUp(4);
     const late = Array.from({ length: 10 }, () => detector.begin('n0'));
     detector.remove('n0');
@@ -271,7 +274,7 @@ describe('OutlierDetector: ejections', () => {
     expect(ejected()).toEqual(['n1']);
   });
 
-  it('count a request once, however often it is said to have ended', () => {
+  it('counts a request once, even if its completion callback is called repeatedly', () => {
     const { detector, ejected } = setUp(3);
     const ended = detector.begin('n0');
     for (let i = 0; i < 10; i++) ended(true);
@@ -279,13 +282,13 @@ describe('OutlierDetector: ejections', () => {
     expect(detector.status()[0]!.requests).toBe(1);
   });
 
-  it('are not made of nodes that are not there', () => {
+  it('ignores requests to unknown nodes', () => {
     const { detector } = setUp(0);
     for (let i = 0; i < 10; i++) detector.begin('nobody')(true);
     expect([detector.status(), detector.isEjected('nobody')]).toEqual([[], false]);
   });
 
-  it('begin with the end of the interval, and may be over when somebody looks', () => {
+  it('times an ejection from the end of the interval, even if update() runs later', () => {
     const { send, told, passTo, ejected } = setUp(5, { ...off, successRate: {} });
     for (const node of names(5)) send(node, 100, node === 'n0' ? 50 : 0);
     passTo(39_999);
@@ -294,7 +297,7 @@ describe('OutlierDetector: ejections', () => {
     expect(told).toEqual(['n0 success-rate 30000', 'n0 returns']);
   });
 
-  it('hold, whatever listeners throw', () => {
+  it('ejects and restores nodes even if listeners throw', () => {
     const { send, ejected, passTo } = setUp(3, {
       onEjection: () => {
         throw new Error('listener');
@@ -311,7 +314,7 @@ describe('OutlierDetector: ejections', () => {
 });
 
 describe('OutlierDetector', () => {
-  it('looks without changing anything', () => {
+  it('does not update its state in isEjected() or status()', () => {
     const { detector, send, time, told } = setUp(3);
     send('n0', 5, 5);
     time.now = 100_000;
@@ -320,7 +323,7 @@ describe('OutlierDetector', () => {
     expect(told).toHaveLength(1);
   });
 
-  it('is the same as with timers that fire each millisecond, however rarely it is asked', () => {
+  it('matches a reference model that ticks every millisecond, however rarely it is updated', () => {
     const options: NaiveOptions = {
       intervalMs: 10,
       baseEjectionMs: 7,
@@ -344,7 +347,7 @@ describe('OutlierDetector', () => {
       ms: fc.oneof({ weight: 6, arbitrary: fc.constantFrom(0, 0, 1) }, { weight: 1, arbitrary: fc.nat({ max: 45 }) }),
     });
     const reasons = new Set<string>();
-    // Long histories that reach each reason, whatever the seed of the others is.
+    // Fixed long histories, so that every ejection reason is covered with any seed.
     const examples = fc.sample(fc.tuple(fc.array(event, { minLength: 250, maxLength: 250 })), { seed: 1, numRuns: 5 });
     fc.assert(
       fc.property(fc.array(event, { minLength: 20, maxLength: 250 }), (events) => {
@@ -384,7 +387,7 @@ describe('OutlierDetector', () => {
               ejectedUntil,
             })),
           );
-          // Of several returns within one jump the order is not promised.
+          // The order of nodes that return within one time jump is unspecified.
           expect([...told].sort()).toEqual([...naive.told].sort());
         }
         for (const line of told) reasons.add(line.split(' ')[1]!);
@@ -406,14 +409,14 @@ describe('OutlierDetector', () => {
     ['failurePercentage.threshold', { failurePercentage: { threshold: 85 } }],
     ['failurePercentage.minNodes', { failurePercentage: { minNodes: 0 } }],
     ['failurePercentage.minRequests', { failurePercentage: { minRequests: 0 } }],
-  ])('refuses a wrong %s', (option, options) => {
+  ])('rejects an invalid %s', (option, options) => {
     const make = () => new OutlierDetector(options);
     expect(make).toThrow(InvalidOptionError);
     expect(make).toThrow(option);
   });
 });
 
-it('ends an ejection early only of a server that is ejected, and the next one is longer all the same', () => {
+it('endEjection restores only an ejected server, and keeps its ejection multiplier', () => {
   const { detector, send, told } = setUp(3);
   expect([detector.endEjection('n0'), detector.endEjection('unknown')]).toEqual([false, false]);
   send('n0', 5, 5);
@@ -422,7 +425,7 @@ it('ends an ejection early only of a server that is ejected, and the next one is
   expect(told).toEqual(['n0 consecutive-failures 30000', 'n0 returns', 'n0 consecutive-failures 60000']);
 });
 
-it('writes what a listener throws to the log', () => {
+it('logs errors thrown by a listener', () => {
   const [error, lines] = [new Error('listener'), [] as unknown[]];
   const onEjection = (): never => {
     throw error;
@@ -431,7 +434,7 @@ it('writes what a listener throws to the log', () => {
   expect(lines).toEqual([{ error }]);
 });
 
-it('an ejection is cut to a maxEjectionMs that is not a multiple of the base', () => {
+it('an ejection is capped at a maxEjectionMs that is not a multiple of the base', () => {
   const { detector, send, passTo } = setUp(3, { baseEjectionMs: 100, maxEjectionMs: 250 });
   const ends = [0, 1000, 2000].map((now) => {
     passTo(now);

@@ -1,7 +1,7 @@
 import { it } from 'vitest';
 import { endsByItself } from '../../io/transport/ends-by-itself.js';
 
-it('a rolling restart keeps the process of a script alive, which would leave a node drained', async () => {
+it('a rolling restart keeps the process alive until it finishes', async () => {
   const program = `
     import { rollingRestart } from './src/entries/health.ts';
 
@@ -12,7 +12,7 @@ it('a rolling restart keeps the process of a script alive, which would leave a n
   await endsByItself(program);
 });
 
-it('checks of a server that hangs let the process end', async () => {
+it('a check of a hanging server does not keep the process alive', async () => {
   const program = `
     import { createServer } from 'node:net';
     import { HealthChecks } from './src/entries/health.ts';

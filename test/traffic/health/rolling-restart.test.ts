@@ -6,7 +6,7 @@ import { VirtualClock } from 'quorate/testing';
 
 const NODES = ['a', 'b', 'c'];
 
-/** Three nodes that note what is done to them; what differs from that is given. */
+/** Three simulated nodes that log each restart action. A test may override the actions. */
 class Fleet {
   readonly clock = new VirtualClock();
   readonly log: string[] = [];
@@ -35,7 +35,7 @@ class Fleet {
     };
   }
 
-  /** With what would fail it given, one can also go back. */
+  /** A `startPrevious` action, which enables rollback. */
   get previous(): Pick<RestartActions, 'startPrevious'> {
     return {
       startPrevious: (node) => {
@@ -64,7 +64,7 @@ class Fleet {
 }
 
 describe('rollingRestart', () => {
-  it('drains, stops, starts and admits one node after the other, each when the last one is well', async () => {
+  it('drains, stops, starts and admits each node only after the previous node is healthy', async () => {
     const fleet = new Fleet();
     expect(await fleet.restart({ noticeMs: 2000 })).toBeUndefined();
     const one = (node: string, at: number): string[] => [
@@ -76,7 +76,7 @@ describe('rollingRestart', () => {
     expect(fleet.log).toEqual([...one('a', 0), ...one('b', 3000), ...one('c', 6000)]);
   });
 
-  it('waits until a node is idle, and asks it each pollMs', async () => {
+  it('polls `inFlight` every `pollMs` until the node is idle', async () => {
     const left = [5, 3, 0];
     let asked = 0;
     const fleet = new Fleet({ inFlight: (node) => (node === 'a' ? left[asked++]! : 0) });
@@ -86,15 +86,15 @@ describe('rollingRestart', () => {
   });
 
   it.each([
-    ['requests that do not end', () => 1],
-    ['requests that nobody counts', undefined],
-  ])('stops a node after idleDeadlineMs for %s', async (_, inFlight) => {
+    ['requests never finish', () => 1],
+    ['no `inFlight` action is given', undefined],
+  ])('stops a node after `idleDeadlineMs` if %s', async (_, inFlight) => {
     const fleet = new Fleet();
     await fleet.restart({ idleDeadlineMs: 7000 }, { inFlight: inFlight! });
     expect(fleet.log).toContain('7000 stop a');
   });
 
-  it('takes the next node only when one has been well for settleMs without a break', async () => {
+  it('moves on only after a node has been continuously healthy for `settleMs`', async () => {
     const fleet = new Fleet();
     fleet.clock.after(1500, () => fleet.well.delete('a'));
     fleet.clock.after(2000, () => fleet.well.add('a'));
@@ -103,7 +103,7 @@ describe('rollingRestart', () => {
     expect(fleet.log).toContain('5000 drain b');
   });
 
-  it('ends at the first failure, and says how far it came', async () => {
+  it('stops at the first failure, and reports its progress in the error', async () => {
     const fleet = new Fleet();
     const error = await fleet.restart(
       {},
@@ -127,7 +127,7 @@ describe('rollingRestart', () => {
     expect(fleet.log.filter((line) => line.endsWith(' c'))).toEqual([]);
   });
 
-  it('fails when a node is not well within healthyDeadlineMs', async () => {
+  it('fails when a node is not healthy within healthyDeadlineMs', async () => {
     const fleet = new Fleet({ start: () => {} });
     const error = (await fleet.restart({ healthyDeadlineMs: 20_000 })) as RollingRestartError;
     expect(error).toMatchObject({ node: 'a', step: 'healthy', restarted: [] });
@@ -141,7 +141,7 @@ describe('rollingRestart', () => {
     expect(error).toMatchObject({ node: 'a', step, message: expect.stringContaining('10000 ms') as string });
   });
 
-  it('takes a question that is not answered for the answer that the node is not well', async () => {
+  it('treats a hanging `isHealthy` as unhealthy', async () => {
     const fleet = new Fleet();
     const error = await fleet.restart(
       { healthyDeadlineMs: 5000, requireOthers: false },
@@ -152,7 +152,7 @@ describe('rollingRestart', () => {
     expect(error).toMatchObject({ step: 'healthy' });
   });
 
-  it('touches no node while another one is not well', async () => {
+  it('restarts no node while another node is unhealthy, unless `requireOthers` is false', async () => {
     const fleet = new Fleet();
     fleet.well.delete('c');
     const error = await fleet.restart();
@@ -162,23 +162,20 @@ describe('rollingRestart', () => {
     expect(await fleet.restart({ requireOthers: false })).toBeUndefined();
   });
 
-  it.each(['drain', 'inFlight'] as const)(
-    'admits a node again of which %s failed, as it runs still',
-    async (action) => {
-      const fleet = new Fleet({
-        [action]: () => {
-          throw new Error('not reached');
-        },
-      });
-      const error = await fleet.restart();
-      expect(error).toMatchObject({ step: action === 'drain' ? 'drain' : 'idle' });
-      expect(fleet.log.at(-1)).toBe('0 admit a');
-      expect(fleet.log.filter((line) => line.includes('stop'))).toEqual([]);
-    },
-  );
+  it.each(['drain', 'inFlight'] as const)('readmits a still running node when %s fails', async (action) => {
+    const fleet = new Fleet({
+      [action]: () => {
+        throw new Error('not reached');
+      },
+    });
+    const error = await fleet.restart();
+    expect(error).toMatchObject({ step: action === 'drain' ? 'drain' : 'idle' });
+    expect(fleet.log.at(-1)).toBe('0 admit a');
+    expect(fleet.log.filter((line) => line.includes('stop'))).toEqual([]);
+  });
 
   describe('rolling back', () => {
-    it('restarts the node that failed as before, then those that were done, the last one first', async () => {
+    it('rolls back the failed node, then the restarted nodes in reverse order', async () => {
       const fleet = new Fleet();
       const error = await fleet.restart(
         { healthyDeadlineMs: 5000 },
@@ -192,7 +189,7 @@ describe('rollingRestart', () => {
       expect([...fleet.versions.values()]).toEqual([1, 1, 1]);
     });
 
-    it('drains those that were done before it stops them', async () => {
+    it('drains restarted nodes before stopping them for the rollback', async () => {
       const fleet = new Fleet();
       await fleet.restart(
         { noticeMs: 2000, healthyDeadlineMs: 5000 },
@@ -206,7 +203,7 @@ describe('rollingRestart', () => {
       expect(Number.parseInt(stopped!, 10) - Number.parseInt(drained!, 10)).toBe(2000);
     });
 
-    it('leaves the node alone that was not stopped', async () => {
+    it('does not roll back a node that was never stopped', async () => {
       const fleet = new Fleet();
       const error = await fleet.restart(
         {},
@@ -221,7 +218,7 @@ describe('rollingRestart', () => {
       expect(fleet.log.some((line) => line.endsWith('back b'))).toBe(false);
     });
 
-    it('ends where it fails, and says of which nodes', async () => {
+    it('stops at the first rollback failure, and lists that node in `notRolledBack`', async () => {
       const fleet = new Fleet();
       const error = await fleet.restart(
         { healthyDeadlineMs: 5000 },
@@ -239,14 +236,14 @@ describe('rollingRestart', () => {
   });
 
   describe('with a signal', () => {
-    it('begins with nothing once it has aborted', async () => {
+    it('does nothing if the signal is already aborted', async () => {
       const fleet = new Fleet();
       const reason = new Error('enough');
       expect(await fleet.restart({ signal: AbortSignal.abort(reason) })).toBe(reason);
       expect(fleet.log).toEqual([]);
     });
 
-    it('admits the node that drains, and ends with the reason', async () => {
+    it('readmits the draining node on abort, and rejects with the abort reason', async () => {
       const fleet = new Fleet({ inFlight: () => 1 });
       const controller = new AbortController();
       const reason = new Error('enough');
@@ -255,7 +252,7 @@ describe('rollingRestart', () => {
       expect(fleet.log).toEqual(['0 drain a', '4500 admit a']);
     });
 
-    it('starts the node first that was stopped', async () => {
+    it('finishes restarting a stopped node before it honours an abort', async () => {
       const fleet = new Fleet();
       const controller = new AbortController();
       fleet.clock.after(500, () => controller.abort(new Error('enough')));
@@ -264,7 +261,7 @@ describe('rollingRestart', () => {
     });
   });
 
-  it('tells of each step, with how many nodes are done, and bears a listener that throws', async () => {
+  it('reports each step to `onProgress`, even if the listener throws', async () => {
     const fleet = new Fleet();
     const steps: string[] = [];
     const error = await fleet.restart({
@@ -305,12 +302,12 @@ describe('rollingRestart', () => {
     expect(pending).toBe(0);
   });
 
-  it('refuses one name for a list of names', async () => {
+  it('rejects a string in place of the node list', async () => {
     const restarted = rollingRestart('abc' as unknown as string[], new Fleet().actions);
     await expect(restarted).rejects.toThrow('nodes is "abc"; it must be a list of names');
   });
 
-  it('takes actions that are methods of a class', async () => {
+  it('accepts actions that are methods of a class', async () => {
     const fleet = new Fleet();
     class Inherited {}
     Object.assign(Inherited.prototype, fleet.actions);
@@ -324,7 +321,7 @@ describe('rollingRestart', () => {
     expect(fleet.log).toEqual([]);
   });
 
-  it('refuses a node that is there twice, and lengths that are none', async () => {
+  it('rejects duplicate nodes and negative durations', async () => {
     const { actions } = new Fleet();
     await expect(rollingRestart(['a', 'a'], actions)).rejects.toThrow(InvalidOptionError);
     for (const option of ['noticeMs', 'idleDeadlineMs', 'healthyDeadlineMs', 'stepDeadlineMs', 'settleMs', 'pollMs'])
@@ -332,24 +329,24 @@ describe('rollingRestart', () => {
   });
 });
 
-describe('the errors behind a failed restart', () => {
+describe('rollingRestart error reporting', () => {
   const failing = (message: string) => (): Promise<never> => Promise.reject(new Error(message));
 
-  it('include a server that could not be admitted again', async () => {
+  it('reports a failure to readmit a server to `onError`', async () => {
     const reported: unknown[] = [];
     const actions = { drain: failing('no drain'), admit: failing('no admit') };
     const error = await new Fleet().restart({ onError: (one) => reported.push(one) }, actions);
     expect([error, reported]).toMatchObject([{ step: 'drain' }, [{ message: 'no admit' }]]);
   });
 
-  it('include why a server did not become healthy', async () => {
+  it('includes the last health check error in the timeout message', async () => {
     const options = { requireOthers: false, healthyDeadlineMs: 1000 };
     const error = await new Fleet().restart(options, { isHealthy: failing('connection refused') });
     expect(String(error)).toContain('within 1000 ms; the last error was: connection refused');
   });
 });
 
-it('stops no further node when one that was restarted has fallen ill since', async () => {
+it('stops no more nodes if an already restarted node becomes unhealthy', async () => {
   const stopped: string[] = [];
   const time = new VirtualTime();
   const actions = {
@@ -363,7 +360,7 @@ it('stops no further node when one that was restarted has fallen ill since', asy
   expect([error, stopped]).toMatchObject([{ node: 'd', step: 'check' }, ['a', 'b', 'c']]);
 });
 
-it.each(NODES)('rolls all back although the signal aborts while %s fails to become healthy', async (broken) => {
+it.each(NODES)('completes the rollback even if the signal aborts while node %s is unhealthy', async (broken) => {
   const fleet = new Fleet();
   const controller = new AbortController();
   const isHealthy = (node: string): boolean => {

@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { countResult, type ThresholdState } from 'quorate/health';
 
-/** What is thought of a node after each result: `+` and `-`, as `U` and `D`. */
+/** Maps check results (`+` pass, `-` fail) to the node's state after each result (`U` up, `D` down). */
 function transitions(results: string, rise: number, fall: number, healthy = true): string {
   const state: ThresholdState = { healthy, successes: 0, failures: 0 };
   return [...results]
@@ -13,8 +13,8 @@ function transitions(results: string, rise: number, fall: number, healthy = true
     .join('');
 }
 
-describe('thresholds of results in a row', () => {
-  // As a HAProxy with `rise 2 fall 3` sees the same results.
+describe('rise and fall thresholds', () => {
+  // The expected states match HAProxy with `rise 2 fall 3`.
   it.each([
     ['---', 'UUD'],
     ['--+---', 'UUUUUD'],
@@ -25,7 +25,7 @@ describe('thresholds of results in a row', () => {
     ['---++---', 'UUDDUUUD'],
     ['+-+-+-', 'UUUUUU'],
     ['-----+++++', 'UUDDDDUUUU'],
-  ])('%s with rise 2 and fall 3 is %s', (results, expected) => {
+  ])('turns the results %s into the states %s with rise 2 and fall 3', (results, expected) => {
     expect(transitions(results, 2, 3)).toBe(expected);
   });
 
@@ -33,11 +33,11 @@ describe('thresholds of results in a row', () => {
     ['-+-+', 1, 1, 'DUDU'],
     ['----------', 2, 10, 'UUUUUUUUUD'],
     ['-++++++++++', 10, 1, 'DDDDDDDDDDU'],
-  ])('%s with rise %d and fall %d is %s', (results, rise, fall, expected) => {
+  ])('turns the results %s with rise %d and fall %d into the states %s', (results, rise, fall, expected) => {
     expect(transitions(results, rise, fall)).toBe(expected);
   });
 
-  it('changes when the last so many results all say the other, by plain looking back', () => {
+  it('matches a reference model that inspects the last `rise` or `fall` results', () => {
     const rule = fc.integer({ min: 1, max: 5 });
     fc.assert(
       fc.property(fc.array(fc.boolean(), { maxLength: 60 }), rule, rule, (results, rise, fall) => {

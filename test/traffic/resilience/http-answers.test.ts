@@ -16,7 +16,7 @@ describe('a Response that a task returns', () => {
     [408, 'counts throttles retries'],
     [500, 'counts throttles retries'],
     [503, 'counts throttles drop retries'],
-  ])('with status %d is returned, and judged as "%s"', async (status, expected) => {
+  ])('returns status %d to the caller, with the policy effects "%s"', async (status, expected) => {
     const drops: boolean[] = [];
     const algorithm = { limit: 1, update: ({ dropped }: { dropped: boolean }) => void drops.push(dropped) };
     const [breaker, throttle, retry] = [
@@ -37,7 +37,7 @@ describe('a Response that a task returns', () => {
     expect(all.filter(Boolean).join(' ')).toBe(expected);
   });
 
-  it('is not retried unless the task is idempotent, and can be left to the caller', async () => {
+  it('is not retried unless the task is idempotent and `isRetryable` allows it', async () => {
     for (const retry of [
       new Retry(),
       new Retry({ idempotent: true, isRetryable: (error) => !('response' in Object(error)) }),
@@ -58,7 +58,7 @@ describe('a Response that a task returns', () => {
     ['3', [0]],
     ['Thu, 01 Jan 1970 00:00:01 GMT', [0, 1000]],
     ['soon', [0, 0]],
-  ])('with Retry-After: %s leads to attempts at %j', async (header, expected) => {
+  ])('honours Retry-After: %s with attempts at %j', async (header, expected) => {
     const virtual = new VirtualClock();
     const clock = { now: () => virtual.now(), wall: () => virtual.now(), after: virtual.after.bind(virtual) };
     const responses = [answer(503, { 'Retry-After': header }), answer(200)];
@@ -71,7 +71,7 @@ describe('a Response that a task returns', () => {
     expect(wereCancelled(responses)).toEqual([expected.length > 1, false]);
   });
 
-  it('lets Failover go on, and is its result when no target does better', async () => {
+  it('triggers a failover on 5xx, and is returned if no target succeeds', async () => {
     const failover = new Failover({ targets: ['0', '1', '2'], idempotent: true });
     const better = [answer(503), answer(200)];
     expect(await failover.run((target) => better[Number(target)])).toBe(better[1]);
@@ -82,7 +82,7 @@ describe('a Response that a task returns', () => {
   });
 });
 
-it('Failover takes the no of a healthy target for the answer', async () => {
+it('Failover does not try another target after an application-level rejection', async () => {
   const task = (target: string): string => {
     if (target === 'eu') throw new RequestError('sold-out', 'none is left');
     return 'sold';
@@ -91,7 +91,7 @@ it('Failover takes the no of a healthy target for the answer', async () => {
 });
 
 it.each([new RequestError('standing-by', 'ask another'), Object.assign(new Error('refused'), { status: 422 })])(
-  'Retry and Failover go on after a no for which wasNotDone is true: %s',
+  'Retry and Failover try again after a rejection for which wasNotDone is true: %s',
   async (no) => {
     const wasNotDone = (error: unknown): boolean => error === no;
     let calls = 0;

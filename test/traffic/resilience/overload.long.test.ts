@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { overload, SECONDS, TROUBLE, type Overload, type Second } from './overload.js';
 
-/** The part of calls that had an answer in these seconds. */
+/** Returns the fraction of calls answered in a range of seconds. */
 function answered(seconds: readonly Second[], from: number, to = SECONDS): number {
   const part = seconds.slice(from, to);
   const sum = (of: (second: Second) => number): number => part.reduce((all, second) => all + of(second), 0);
@@ -9,10 +9,10 @@ function answered(seconds: readonly Second[], from: number, to = SECONDS): numbe
 }
 
 it.each<[Overload, number]>([
-  ['spike', 0.45], // the server bears half of what comes
+  ['spike', 0.45], // the server can handle half of the load
   ['slow-dependency', 0.95],
   ['retry-storm', 0],
-])('%s: with protection most calls that can have an answer get one, and all soon after it', async (kind, during) => {
+])('%s: protection preserves goodput during the incident, and restores it soon after', async (kind, during) => {
   const [begin, end] = TROUBLE[kind];
   const [without, protectedOnes] = [await overload(kind, false, 1), await overload(kind, true, 1)];
   expect(answered(protectedOnes, begin, end)).toBeGreaterThanOrEqual(during);

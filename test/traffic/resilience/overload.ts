@@ -11,10 +11,10 @@ import {
 } from 'quorate/resilience';
 import { VirtualClock } from 'quorate/testing';
 
-/** What goes wrong in a simulated service, from second 10 on. */
+/** The kind of incident that hits the simulated service at second 10. */
 export type Overload = 'spike' | 'slow-dependency' | 'retry-storm';
 
-/** When the trouble begins and ends, in seconds. */
+/** The start and end of each incident, in seconds. */
 export const TROUBLE: Readonly<Record<Overload, readonly [number, number]>> = {
   spike: [10, 20],
   'slow-dependency': [10, 20],
@@ -27,11 +27,11 @@ export const SECONDS = 35;
 /** The calls that users made in one second. */
 export interface Second {
   sent: number;
-  /** How many had an answer before the user gave up. */
+  /** The calls that succeeded before the user timed out. */
   answered: number;
 }
 
-/** A server that works on some requests at a time, and lets any number wait: also those whose clients have long gone. */
+/** A server with limited concurrency and an unbounded queue. It still serves requests whose clients have timed out. */
 class Server {
   readonly #places: number;
   readonly #waiting: (() => void)[] = [];
@@ -54,7 +54,7 @@ class Server {
   }
 }
 
-/** A run on virtual time, with calls that come at random moments. */
+/** Generates calls with Poisson arrivals on virtual time. */
 class Users {
   readonly clock = new VirtualClock();
   readonly seconds: Second[] = Array.from({ length: SECONDS }, () => ({ sent: 0, answered: 0 }));
@@ -72,7 +72,10 @@ class Users {
     return this.clock.now() >= 1000 * begin && this.clock.now() < 1000 * end;
   }
 
-  /** Lets users call so often a second, at each moment, until the end. Those whose calls do not `count` are not in the result. */
+  /**
+   * Sends calls at the rate `perSecond()` until the run ends. If `counts` is false, they are left out of the
+   * statistics.
+   */
   send(perSecond: () => number, call: () => Promise<unknown>, counts = true): void {
     this.clock.after((-1000 * Math.log(1 - this.random())) / perSecond(), () => {
       if (this.clock.now() >= 1000 * SECONDS) return;
@@ -92,7 +95,9 @@ class Users {
   }
 }
 
-/** The server bears 100 calls a second; usually 70 come, and for ten seconds 200. Users give up after a second. */
+/**
+ * The server handles 100 calls a second. The load is 70, rising to 200 for ten seconds. Users time out after a second.
+ */
 function spike(users: Users, isProtected: boolean): void {
   const { clock } = users;
   const server = new Server(10);
@@ -106,7 +111,7 @@ function spike(users: Users, isProtected: boolean): void {
   );
 }
 
-/** Half of the calls need a dependency that takes 10 s for a while, not 20 ms. The others do not need it, and are those that count. */
+/** Half of the calls use a dependency whose latency jumps from 20 ms to 10 s. Only the other half is measured. */
 function slowDependency(users: Users, isProtected: boolean): void {
   const { clock, random } = users;
   const server = new Server(50);
@@ -129,7 +134,10 @@ function slowDependency(users: Users, isProtected: boolean): void {
   );
 }
 
-/** The server bears 100 calls a second, 70 come, and for five seconds it does nothing. Clients try up to four times, for 500 ms each. */
+/**
+ * The server handles 100 calls a second, receives 70, and stalls for five seconds. Clients make up to four attempts of
+ * 500 ms each.
+ */
 function retryStorm(users: Users, isProtected: boolean): void {
   const { clock, random } = users;
   const server = new Server(10);
@@ -149,7 +157,7 @@ function retryStorm(users: Users, isProtected: boolean): void {
 
 const scenarios = { spike, 'slow-dependency': slowDependency, 'retry-storm': retryStorm };
 
-/** What users of a service get, second by second, with and without the parts of `quorate/resilience`. */
+/** Simulates an incident with or without `quorate/resilience` policies, and returns per-second results. */
 export function overload(kind: Overload, isProtected: boolean, seed: number): Promise<readonly Second[]> {
   const users = new Users(seed);
   scenarios[kind](users, isProtected);

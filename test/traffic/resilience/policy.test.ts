@@ -28,12 +28,12 @@ const policies: Record<string, () => Policy> = {
   Retry: () => new Retry(),
 };
 
-it.each(Object.entries(policies))('%s gives its task the signal of the caller', async (_, make) => {
+it.each(Object.entries(policies))("%s passes the caller's signal to the task", async (_, make) => {
   const { signal } = new AbortController();
   expect(await make().run((given) => given, { signal, key: 'k' })).toBe(signal);
 });
 
-describe('the function of a Fallback', () => {
+describe("a Fallback's `use` function", () => {
   const error = new Error('down');
 
   it('gets the error and the signal', async () => {
@@ -43,7 +43,7 @@ describe('the function of a Fallback', () => {
     expect(use).toHaveBeenCalledWith(error, signal);
   });
 
-  it('frees its place when it fails', async () => {
+  it('releases its concurrency slot when it fails', async () => {
     const fallback = new Fallback({ use: () => Promise.reject(new Error('none')), maxConcurrent: 1 });
     for (let i = 0; i < 3; i++) await expect(fallback.run(() => Promise.reject(error))).rejects.toThrow('none');
   });

@@ -1,7 +1,7 @@
 import { RequestScheduler, type RequestSchedulerOptions } from 'quorate/resilience';
 import { VirtualClock } from 'quorate/testing';
 
-/** Requests of `serviceMs` each; notes which were served and which refused. */
+/** Submits requests to a scheduler on virtual time, and records which were served and which were refused. */
 export class Load {
   readonly clock = new VirtualClock();
   readonly scheduler: RequestScheduler;

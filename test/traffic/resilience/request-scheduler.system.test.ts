@@ -2,9 +2,9 @@ import { describe, expect, it } from 'vitest';
 import { Load } from './request-scheduler-fixtures.js';
 
 describe('RequestScheduler', () => {
-  it('sheds the least important while the queue stands, ever more of them, and none when it is short again', async () => {
+  it('sheds low-priority requests at a growing rate under sustained overload, then recovers', async () => {
     const load = new Load({ targetDelayMs: 100, intervalMs: 1000, maxQueued: 100_000 });
-    // 100 requests a second can be served; for 20 s 120 come, of which a third are less important.
+    // Capacity is 100 requests a second. For 20 s the load is 120, a third of it low priority.
     for (let i = 0; i < 2400; i++)
       load.clock.after((i * 1000) / 120, () => load.request(`${i % 3}`, i % 3 === 0 ? 1 : 0, 10));
     await load.clock.run(20_000);

@@ -5,7 +5,7 @@ import { VirtualClock } from 'quorate/testing';
 import { Load } from './request-scheduler-fixtures.js';
 
 describe('RequestScheduler', () => {
-  it('lets no more be under way than it may, and serves the most important first, then the first', async () => {
+  it('enforces `maxConcurrent`, and serves by priority and then in FIFO order', async () => {
     const load = new Load({ maxConcurrent: 2 });
     for (const [name, priority] of [
       ['a', 5],
@@ -23,7 +23,7 @@ describe('RequestScheduler', () => {
     expect(load.scheduler.underWay).toBe(0);
   });
 
-  it('gives back its place when a request throws, at once too', async () => {
+  it('releases the slot when a task rejects or throws synchronously', async () => {
     const { scheduler } = new Load();
     await expect(scheduler.run(() => Promise.reject(new Error('no')))).rejects.toThrow('no');
     await expect(
@@ -34,7 +34,7 @@ describe('RequestScheduler', () => {
     expect(scheduler.underWay).toBe(0);
   });
 
-  it('refuses the least important when the queue is full', async () => {
+  it('rejects the lowest-priority requests when the queue is full', async () => {
     const load = new Load({ maxQueued: 2 });
     for (const [name, priority] of [
       ['a', 0],
@@ -50,14 +50,14 @@ describe('RequestScheduler', () => {
     for (const { error } of load.refused) expect(error).toBeInstanceOf(OverloadedError);
   });
 
-  it('bears a burst that is gone within the interval', async () => {
+  it('sheds nothing during a burst that drains within `intervalMs`', async () => {
     const load = new Load({ targetDelayMs: 100, intervalMs: 1000 });
     for (let i = 0; i < 50; i++) load.request(`${i}`, 0, 10);
     await load.clock.run(10_000);
     expect(load.refused).toEqual([]);
   });
 
-  it('gives up at deadlines, for signals, and when it is closed', async () => {
+  it('rejects queued requests on timeout, abort or close()', async () => {
     const load = new Load();
     load.request('a', 0, 1000);
     load.request('b', 0, 10, 100);
@@ -75,7 +75,7 @@ describe('RequestScheduler', () => {
     expect([load.served.join(''), load.scheduler.underWay]).toEqual(['a', 0]);
   });
 
-  it('gives back a place once, however often it is told', async () => {
+  it('releases a slot only once, even if the release function is called twice', async () => {
     const { scheduler } = new Load();
     const done = await scheduler.acquire();
     done();
@@ -88,7 +88,7 @@ describe('RequestScheduler', () => {
     ['maxQueued', -1],
     ['targetDelayMs', NaN],
     ['intervalMs', 0],
-  ])('refuses %s of %d', (option, value) => {
+  ])('rejects the option %s set to %d', (option, value) => {
     expect(() => new Load({ [option]: value })).toThrow(InvalidOptionError);
   });
 
@@ -100,7 +100,7 @@ describe('RequestScheduler', () => {
 });
 
 describe('a full RequestScheduler', () => {
-  it('refuses a call that is no more important than those that wait, and all calls once it is closed', async () => {
+  it('admits a call only by shedding a lower-priority call, and rejects all calls after close()', async () => {
     const scheduler = new RequestScheduler({ maxConcurrent: 1, maxQueued: 2, clock: new VirtualClock() });
     const ask = (priority: number): Promise<unknown> =>
       scheduler.acquire({ priority }).catch(({ code }: { code: string }) => code);
@@ -113,7 +113,7 @@ describe('a full RequestScheduler', () => {
     expect([await older, await important, await ask(0)]).toEqual(['closed', 'closed', 'closed']);
   });
 
-  it('times out each call at its own time, also after a hundred were served', async () => {
+  it('times out each call at its own deadline, even after many calls were served', async () => {
     const clock = new VirtualClock();
     const scheduler = new RequestScheduler({ maxConcurrent: 1, clock });
     await Promise.all(Array.from({ length: 100 }, () => scheduler.run(() => {}, { timeoutMs: 10 })));
@@ -124,7 +124,7 @@ describe('a full RequestScheduler', () => {
   });
 });
 
-it('a scheduler sheds as slowly in its second overload as in its first', async () => {
+it('a scheduler resets its shedding rate between overloads', async () => {
   const clock = new VirtualClock();
   const scheduler = new RequestScheduler({ maxConcurrent: 1, queueTimeoutMs: 60_000, clock });
   const overload = async (): Promise<number> => {

@@ -4,7 +4,7 @@ import { InvalidOptionError } from 'quorate/core';
 import { RetryBudget } from 'quorate/resilience';
 
 describe('RetryBudget', () => {
-  it.each([0, -5000])('allows some retries a second, and a fifth of the requests, at the time %d', (now) => {
+  it.each([0, -5000])('allows a base retry rate plus 20 % of requests, with the clock at %d', (now) => {
     const budget = new RetryBudget({ now: () => now });
     expect(budget.balance).toBe(100);
     for (let i = 0; i < 100; i++) expect(budget.withdraw()).toBe(true);
@@ -13,7 +13,7 @@ describe('RetryBudget', () => {
     expect([budget.withdraw(), budget.withdraw()]).toEqual([true, false]);
   });
 
-  it('forgets what requests paid, and what retries cost, after the window', () => {
+  it('expires deposits after the window', () => {
     let now = 0;
     const budget = new RetryBudget({ now: () => now, minPerSecond: 0 });
     for (let i = 0; i < 50; i++) budget.deposit();
@@ -22,11 +22,11 @@ describe('RetryBudget', () => {
     now = 10_000;
     expect(budget.balance).toBe(0);
     budget.deposit();
-    now = 1e9; // far more than the window later
+    now = 1e9; // long after the window has passed
     expect(budget.balance).toBe(0);
   });
 
-  it('never lets through more than it may within a window, by plain counting, whatever happens', () => {
+  it('matches a reference count for any sequence of requests and retries', () => {
     const events = fc.array(
       fc.oneof(fc.constant('request' as const), fc.constant('retry' as const), fc.integer({ min: 0, max: 3000 })),
       { maxLength: 200 },
@@ -37,7 +37,7 @@ describe('RetryBudget', () => {
         const budget = new RetryBudget({ now: () => now, minPerSecond, ratio: 0.5 });
         const requests: number[] = [];
         const retries: number[] = [];
-        // Parts of a second are forgotten as a whole.
+        // The window expires in whole one-second buckets.
         const remembered = (at: number): boolean => Math.floor(at / 1000) > Math.floor(now / 1000) - 10;
         for (const event of list) {
           if (typeof event === 'number') now += event;
@@ -59,7 +59,7 @@ describe('RetryBudget', () => {
     ['ratio', -1],
     ['minPerSecond', NaN],
     ['windowMs', 0],
-  ])('refuses %s of %d', (option, value) => {
+  ])('rejects the option %s set to %d', (option, value) => {
     expect(() => new RetryBudget({ [option]: value })).toThrow(InvalidOptionError);
   });
 });

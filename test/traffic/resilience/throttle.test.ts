@@ -8,14 +8,14 @@ describe('AdaptiveThrottle', () => {
     [100, 50, 0],
     [100, 40, 0.198],
     [100, 0, 0.9901],
-  ])('after %d calls of which %d were accepted refuses %d of them', (calls, accepted, part) => {
+  ])('after %d calls with %d accepted, rejects with probability %d', (calls, accepted, part) => {
     const throttle = new AdaptiveThrottle({ random: () => 0.999, clock: new VirtualClock() });
     for (let i = 0; i < calls; i++) throttle.allow();
     for (let i = 0; i < accepted; i++) throttle.accept();
     expect(throttle.status()).toEqual({ calls, accepted, refusing: expect.closeTo(part, 4) });
   });
 
-  it('sends about twice what the server accepts, and all when it is well again', async () => {
+  it('sends about twice what an overloaded server accepts, and everything once it recovers', async () => {
     const clock = new VirtualClock();
     const throttle = new AdaptiveThrottle({ random: seededRandom(1), clock, windowMs: 10_000 });
     let [sent, capacity] = [0, 0];
@@ -36,7 +36,7 @@ describe('AdaptiveThrottle', () => {
     expect(last).toBe(100);
   });
 
-  it('refuses with outcome failed, and takes errors of this side for accepted', async () => {
+  it('rejects throttled calls with outcome `failed`, and counts them as not accepted', async () => {
     const throttle = new AdaptiveThrottle({ random: () => 0, clock: new VirtualClock() });
     await expect(throttle.run(() => Promise.reject(new Error('no')))).rejects.toThrow('no');
     await expect(throttle.run(() => 1)).rejects.toMatchObject({ code: 'throttled', outcome: 'failed' });

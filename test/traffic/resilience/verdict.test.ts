@@ -12,14 +12,14 @@ import {
 import { ERRORS } from '../../../src/base/core/error-table.js';
 import { isCallersMistake, isFinalError, isSameEverywhere } from '../../../src/traffic/resilience/verdict.js';
 
-/** An error as a server answers it. */
+/** Creates an error as a server would return it. */
 const answer = (code: string, outcome: 'failed' | 'unknown' = 'failed'): Error =>
   new QuorateError(code, code, { outcome });
 const wrapped = (cause: Error): Error => new Error('wrapped', { cause });
 const http = (fields: object): Error => Object.assign(new Error('refused'), fields);
 const system = (code: string): Error => Object.assign(new Error(code), { code });
 
-/** What the policies do with an error by default. */
+/** Returns a summary of how each policy reacts to an error by default. */
 async function reactions(error: Error): Promise<string> {
   const fail = (): Promise<string> => Promise.reject(error);
   const isRepeated = async (idempotent: boolean): Promise<boolean> => {
@@ -43,9 +43,9 @@ async function reactions(error: Error): Promise<string> {
   return all.filter(Boolean).join(' ');
 }
 
-describe('what policies make of an error', () => {
+describe('default error classification', () => {
   it.each<[string, Error, string]>([
-    ['a bug of the task', new TypeError('bug'), 'counts repeats-if-idempotent fallback'],
+    ['a bug in the task', new TypeError('bug'), 'counts repeats-if-idempotent fallback'],
     ['a timeout', new TimeoutError('it', 1), 'counts drop repeats-if-idempotent fallback'],
     [
       'a timeout after a refusal',
@@ -53,12 +53,12 @@ describe('what policies make of an error', () => {
       'counts drop repeats-if-idempotent fallback',
     ],
     ['a refused connection', system('ECONNREFUSED'), 'counts repeats-if-idempotent fallback'],
-    ['a lack of files here', system('EMFILE'), 'repeats-if-idempotent fallback'],
+    ['local file descriptor exhaustion', system('EMFILE'), 'repeats-if-idempotent fallback'],
     ['an overloaded server', answer('overloaded'), 'counts drop repeats fallback'],
-    ['a rate limit of the server', answer('rate-limited'), 'counts repeats fallback'],
-    ["a handler's own code", new RequestError('sold-out', 'no'), 'fallback'],
+    ['a server-side rate limit', answer('rate-limited'), 'counts repeats fallback'],
+    ['a custom RequestError', new RequestError('sold-out', 'no'), 'fallback'],
     [
-      "a handler's own code after an effect",
+      'a custom RequestError with an unknown outcome',
       new RequestError('half-done', 'no', { outcome: 'unknown' }),
       'counts repeats-if-idempotent fallback',
     ],
@@ -67,31 +67,35 @@ describe('what policies make of an error', () => {
     ['status 429', http({ status: 429 }), 'counts repeats-if-idempotent fallback'],
     ['status 503', http({ response: { statusCode: 503 } }), 'counts drop repeats-if-idempotent fallback'],
     ['the exit status of a program', http({ status: 1 }), 'counts repeats-if-idempotent fallback'],
-    ['a rate limit here', new RefusedError('rate-limited', 'no'), 'repeats refused'],
-    ['a full queue here', new OverloadedError('it', 1), 'drop repeats refused'],
-    ['a code of the program', answer('sold-out'), 'counts repeats fallback'],
+    ['a local rate limit', new RefusedError('rate-limited', 'no'), 'repeats refused'],
+    ['a full local queue', new OverloadedError('it', 1), 'drop repeats refused'],
+    ['an application error code', answer('sold-out'), 'counts repeats fallback'],
     [
-      'a code of the program that may have had an effect',
+      'an application error code with an unknown outcome',
       answer('sold-out', 'unknown'),
       'counts repeats-if-idempotent fallback',
     ],
     ['a conflict', answer('conflict'), 'counts repeats fallback'],
     ['an expired token', answer('unauthenticated'), 'counts repeats fallback'],
-    ['a wrong input after an effect', answer('invalid-input', 'unknown'), 'counts repeats-if-idempotent fallback'],
-    ['a wrong input', answer('invalid-input'), ''],
+    [
+      'invalid input with an unknown outcome',
+      answer('invalid-input', 'unknown'),
+      'counts repeats-if-idempotent fallback',
+    ],
+    ['invalid input', answer('invalid-input'), ''],
     ['a call that the server cannot read', answer('malformed'), ''],
-    ['data that cannot be read here', new MalformedError('no'), 'counts repeats fallback'],
+    ['a local parse error', new MalformedError('no'), 'counts repeats fallback'],
     [
       'an answer that cannot be read',
       new MalformedError('no', { outcome: 'unknown' }),
       'counts repeats-if-idempotent fallback',
     ],
-  ])('%s, also as the cause of another', async (_, error, expected) => {
+  ])('classifies %s, whether thrown directly or as a cause', async (_, error, expected) => {
     expect(await reactions(error)).toBe(expected);
     expect(await reactions(wrapped(error))).toBe(expected);
   });
 
-  it('a missing thing, which is not repeated unasked once the task has wrapped it', async () => {
+  it('retries a wrapped `not-found` error only if the task is idempotent', async () => {
     expect(await reactions(answer('not-found'))).toBe('counts repeats fallback');
     expect(await reactions(wrapped(answer('not-found')))).toBe('counts repeats-if-idempotent fallback');
   });

@@ -4,7 +4,7 @@ import type { QuorateError } from 'quorate/core';
 import { VirtualClock } from 'quorate/testing';
 import { WaitingQueue } from '../../../src/traffic/resilience/waiting-queue.js';
 
-/** A full queue whose calls came 5 ms apart, and their results or error codes. */
+/** Fills a queue with calls 5 ms apart, and collects their results or error codes. */
 function setUp(priorities: number[], signal?: AbortSignal) {
   const clock = new VirtualClock(1234);
   const queue = new WaitingQueue<number, number>('the queue', priorities.length, 70, clock);
@@ -16,11 +16,11 @@ function setUp(priorities: number[], signal?: AbortSignal) {
 }
 
 describe('a waiting queue', () => {
-  it('has the delay of its oldest call, of any priority', () => {
+  it('reports the wait of its oldest call as `delayMs`, regardless of priority', () => {
     expect(setUp([3, 7, 0, 3]).queue.delayMs).toBe(15);
   });
 
-  it('sheds the newest of the least important calls, and never for an equal one', async () => {
+  it('sheds the newest lowest-priority call, but not for a call of equal priority', async () => {
     const { queue, results } = setUp([7, 7, 3]);
     expect([queue.shed(7), queue.shed(0)]).toEqual([false, true]);
     queue.close();
@@ -30,14 +30,14 @@ describe('a waiting queue', () => {
   it.each([
     [null, [0, 'closed', 2, 3]],
     [undefined, [0, 'closed', 'closed', 'closed']],
-  ])('that gets %s for its second call gives %j', async (verdict, expected) => {
+  ])('when the serve() callback returns %s for the second call, the results are %j', async (verdict, expected) => {
     const { queue, results } = setUp([0, 0, 0, 1]);
     queue.serve((at) => (at === 1 ? verdict : at));
     queue.close();
     expect(await results).toEqual(expected);
   });
 
-  it('leaves nothing at a signal, however its calls end', async () => {
+  it('removes abort listeners whether calls time out, are served or are shed', async () => {
     const { signal } = new AbortController();
     const { clock, queue, results } = setUp([0, 0, 1], signal);
     clock.advance(62);

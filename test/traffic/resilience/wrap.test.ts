@@ -18,7 +18,7 @@ const clock = new VirtualClock();
 const fallback = new Fallback({ use: () => 'stored' });
 const total = new TimeLimit({ timeoutMs: 1000, scope: 'total', clock });
 const retry = new Retry({ idempotent: true, backoffMs: 0, clock });
-const throttle = new AdaptiveThrottle({ clock, random: () => 0.99 }); // passes all
+const throttle = new AdaptiveThrottle({ clock, random: () => 0.99 }); // never throttles
 const breaker = new CircuitBreaker({ clock });
 const limiter = new RateLimiter({ limit: 100, windowMs: 1000, clock });
 const attempt = new TimeLimit({ timeoutMs: 100, clock });
@@ -26,7 +26,7 @@ const bulkhead = new Bulkhead({ maxConcurrent: 10 });
 const all = [fallback, total, retry, throttle, breaker, limiter, attempt, bulkhead];
 
 describe('wrap', () => {
-  it('runs a task within all policies, with what the caller said', async () => {
+  it('runs a task through all policies, passing along the call options', async () => {
     const seen: unknown[] = [];
     const own: Policy = {
       run: async (task, options) => {
@@ -42,7 +42,7 @@ describe('wrap', () => {
     expect(calls).toBe(3);
   });
 
-  it('stops the task when an outer policy gives up', async () => {
+  it('aborts the task when an outer time limit expires', async () => {
     const seen: string[] = [];
     const call = wrap(total, bulkhead).run((signal) => {
       signal.addEventListener('abort', () => seen.push('aborted'));
@@ -54,13 +54,13 @@ describe('wrap', () => {
     expect(seen).toEqual(['aborted', 'the call had no answer within 1000 ms']);
   });
 
-  it('says what each part does', () => {
+  it('reports the status of each policy, flattening nested wraps', () => {
     const parts = wrap(retry, wrap(breaker, bulkhead)).status();
     expect(parts.map(({ kind }) => kind)).toEqual(['retry', 'breaker', 'concurrency-limit']);
     expect(parts[1]!.status).toMatchObject({ state: 'closed' });
   });
 
-  it('takes any two in the order of the guide, and the other way round only if both still work', () => {
+  it('accepts any pair in the documented order, and reversed only where that is harmless', () => {
     const mayWrap = new Map<Policy, Policy[]>([
       [breaker, [total, retry, throttle]],
       [bulkhead, [total, retry, throttle, breaker, attempt]],
@@ -91,12 +91,12 @@ describe('wrap', () => {
     expect(() => wrap(...policies)).toThrow(reason);
   });
 
-  it('refuses what is not a policy', () => {
+  it('rejects an argument that is not a policy', () => {
     expect(() => wrap(retry, 5 as never)).toThrow('policy 2 is 5; it must be a policy');
   });
 
   it.each(all.map((policy: Policy) => [policy.kind, policy] as const))(
-    'begins no task for a caller that has given up: %s',
+    'does not start the task if the signal is already aborted: %s',
     async (_, policy) => {
       await expect(policy.run(() => 1, { signal: AbortSignal.abort('gone') })).rejects.toBe('gone');
     },
@@ -104,7 +104,7 @@ describe('wrap', () => {
 });
 
 describe('the options of a call', () => {
-  it('are checked once, and timeoutMs reaches a scheduler through other policies', async () => {
+  it('passes `timeoutMs` through to a scheduler, and warns if no policy supports it', async () => {
     const [warnings, clock] = [catchWarnings(), new VirtualClock()];
     const scheduler = new RequestScheduler({ maxConcurrent: 1, clock });
     await scheduler.acquire();
@@ -122,7 +122,7 @@ describe('the options of a call', () => {
 it('types the signal as defined if a time limit is among the policies', async () => {
   let policy = wrap(retry, wrap(breaker, attempt));
   expect(await policy.run((signal) => ({ signal }) satisfies RequestInit)).toHaveProperty('signal.aborted', false);
-  // @ts-expect-error without one there may be no signal
+  // @ts-expect-error without a time limit, the signal may be undefined
   await wrap(breaker).run((signal) => ({ signal }) satisfies RequestInit);
   policy = wrap(breaker);
   expect(policy.parts).toEqual([breaker]);

@@ -9,7 +9,7 @@ function kept(socket: Socket): Socket {
   return socket.on('error', () => {});
 }
 
-/** A listener whose connections the test takes one by one. */
+/** Starts a server. `next` returns its accepted connections one by one. */
 export async function listening(host = '127.0.0.1', allowHalfOpen = true) {
   const server = createServer({ allowHalfOpen }, kept).listen(0, host);
   const accepted = on(server, 'connection');
@@ -24,14 +24,17 @@ export function dial(port: number, host = '127.0.0.1', localAddress = host): Soc
   return kept(connect({ port, host, localAddress, allowHalfOpen: true }));
 }
 
-/** An address that refuses connections. It is the local end of one, so that no other test can take its port. */
+/**
+ * Returns an address that refuses connections. It is the local end of an open connection, so no other test can take its
+ * port.
+ */
 export async function refusing(): Promise<string> {
   const { port, next } = await listening();
   dial(port);
   return `127.0.0.1:${(await next()).remotePort}`;
 }
 
-/** A listening proxy on a virtual clock. Servers take turns from the first. */
+/** Starts a proxy on a virtual clock. Servers are picked in turn, starting with the first. */
 export async function proxying(options: TcpProxyOptions, host?: string) {
   const clock = new VirtualClock();
   const errors: unknown[] = [];
@@ -62,7 +65,7 @@ export async function tunnel(options: Partial<TcpProxyOptions> = {}) {
   return { ...scene, back, client, server };
 }
 
-/** All that a socket receives, or the code of its error. */
+/** Reads a socket to its end. Returns the data, or the error code if it fails. */
 export async function received(socket: Socket): Promise<string> {
   const chunks: Buffer[] = [];
   try {

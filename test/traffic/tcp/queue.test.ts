@@ -25,7 +25,7 @@ it('connects waiting clients in order, with their early data', async () => {
   expect(errors).toEqual([]);
 });
 
-it('takes a client that leaves out of the queue', async () => {
+it('removes a disconnected client from the queue', async () => {
   const { port, queued, errors } = await full();
   const waiting = dial(port);
   await queued(1);
@@ -43,7 +43,7 @@ it('resets a client that has waited for timeoutMs', async () => {
   expect(errors).toMatchObject([{ code: 'timeout' }]);
 });
 
-it('waits for a full server after a failed connect, even if the dead one is drained', async () => {
+it('keeps a client queued after a failed connect, even if the dead server is drained', async () => {
   const { proxy, port, back, client, clock, queued } = await full();
   const dead = await refusing();
   proxy.setServers([back.address, dead]);

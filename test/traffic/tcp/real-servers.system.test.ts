@@ -33,23 +33,26 @@ describe('tcpProxy', () => {
     expect(await publishAndRead('second')).toBe('second');
   });
 
-  it.runIf(isInstalled('mariadb'))('carries queries to MariaDB, which speaks first and reads the header', async () => {
-    const servers = [await refusing(), keep(await startMariadb(false, ['--proxy-protocol-networks=127.0.0.1']))];
-    for (const proxyProtocol of [false, 1, 2] as const) {
-      const { port } = await proxying({ servers, proxyProtocol });
-      const stream = dial(port);
-      const connection = await createConnection({ stream, user: 'root' });
-      const [rows] = await connection.query(
-        "SELECT host LIKE ? AS seesClient, REPEAT('x', 300000) AS text FROM information_schema.processlist WHERE id = CONNECTION_ID()",
-        [`%:${stream.localPort}`],
-      );
-      await connection.end();
-      expect(rows).toEqual([{ seesClient: proxyProtocol ? 1 : 0, text: 'x'.repeat(300_000) }]);
-    }
-  });
+  it.runIf(isInstalled('mariadb'))(
+    "proxies MariaDB's server-first protocol, with and without a PROXY header",
+    async () => {
+      const servers = [await refusing(), keep(await startMariadb(false, ['--proxy-protocol-networks=127.0.0.1']))];
+      for (const proxyProtocol of [false, 1, 2] as const) {
+        const { port } = await proxying({ servers, proxyProtocol });
+        const stream = dial(port);
+        const connection = await createConnection({ stream, user: 'root' });
+        const [rows] = await connection.query(
+          "SELECT host LIKE ? AS seesClient, REPEAT('x', 300000) AS text FROM information_schema.processlist WHERE id = CONNECTION_ID()",
+          [`%:${stream.localPort}`],
+        );
+        await connection.end();
+        expect(rows).toEqual([{ seesClient: proxyProtocol ? 1 : 0, text: 'x'.repeat(300_000) }]);
+      }
+    },
+  );
 
   it.runIf(isInstalled('nginxStream')).each([1, 2] as const)(
-    'tells nginx both ends by version %i',
+    'passes source and destination addresses to nginx with PROXY protocol v%i',
     async (proxyProtocol) => {
       const ends = ['addr', 'port', 'server_addr', 'server_port'].map((name) => `$proxy_protocol_${name}`);
       const servers = [keep(await startNginxStream(`return "${ends.join(' ')}";`))];

@@ -14,8 +14,8 @@ it('resets a socket that was ended, but still has data to send', async () => {
 });
 
 it.each([
-  ['sends small writes at once', 'setNoDelay', [true]],
-  ['probes a peer that is silent for a minute', 'setKeepAlive', [true, 60_000]],
+  ["disables Nagle's algorithm", 'setNoDelay', [true]],
+  ['enables TCP keepalive after a minute', 'setKeepAlive', [true, 60_000]],
 ] as const)('a prepared socket %s', (_, method, expected) => {
   const socket = new Socket();
   const set = vi.spyOn(socket, method);
@@ -23,6 +23,6 @@ it.each([
   expect(set.mock.calls).toEqual([expected]);
 });
 
-it('reads a link-local address without its zone', () => {
+it('strips the zone from a link-local address', () => {
   expect(plainIp('fe80::1%eth0')).toBe('fe80::1');
 });

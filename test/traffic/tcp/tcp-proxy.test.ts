@@ -23,14 +23,14 @@ const IPV6_LISTENERS: [host: string, address: string][] = [
 ];
 const three = <T>(make: () => Promise<T>): Promise<T[]> => Promise.all([make(), make(), make()]);
 
-/** The address of a server that says its address, and ends. */
+/** Starts a server that sends its own address to each client and closes. Returns that address. */
 async function naming(): Promise<string> {
   const { server, address } = await listening();
   server.on('connection', (socket) => socket.end(address));
   return address;
 }
 
-/** A proxy whose clients wait until `release` gives it its server. */
+/** Starts a proxy whose server list arrives only when `release` is called. */
 async function waiting() {
   const back = await listening();
   const listed = deferred();
@@ -42,7 +42,7 @@ async function waiting() {
 }
 
 describe.each(DIRECTIONS)('from the %s to the %s', (from, to) => {
-  it('passes a half-close on, and keeps the other direction open', async () => {
+  it('forwards a half-close, and keeps the other direction open', async () => {
     const scene = await tunnel();
     scene[from].end('question');
     expect(await received(scene[to])).toBe('question');
@@ -52,7 +52,7 @@ describe.each(DIRECTIONS)('from the %s to the %s', (from, to) => {
     expect(scene.errors).toEqual([]);
   });
 
-  it('passes a reset on, and reports only that of a server', async () => {
+  it('forwards a reset, and reports it only if it came from the server', async () => {
     const scene = await tunnel();
     scene[from].resetAndDestroy();
     expect(await received(scene[to])).toBe(RESET);
@@ -60,7 +60,7 @@ describe.each(DIRECTIONS)('from the %s to the %s', (from, to) => {
     expect(scene.errors).toMatchObject(from === 'server' ? [{ code: 'connection-lost' }] : []);
   });
 
-  it('holds back a fast sender, and loses nothing', async () => {
+  it('applies backpressure to a fast sender without losing data', async () => {
     const scene = await tunnel();
     const accepted = await scene.front.next();
     const data = randomBytes(16 << 20);
@@ -95,7 +95,7 @@ describe('an open connection', () => {
     expect(open()).toEqual([1]);
   });
 
-  it('stays when its server leaves the list', async () => {
+  it('stays open when its server is removed from the list', async () => {
     const { proxy, port, client, server } = await tunnel();
     const other = await naming();
     proxy.setServers([other]);
@@ -103,7 +103,7 @@ describe('an open connection', () => {
     await pass(client, server);
   });
 
-  it('ends without a report when the client writes to a server that has closed', async () => {
+  it('closes without an error report when the client writes to a closed server', async () => {
     const { client, server, open, errors } = await tunnel();
     server.end('bye').destroySoon();
     expect(await received(client)).toBe('bye');
@@ -114,7 +114,7 @@ describe('an open connection', () => {
 });
 
 describe('connecting', () => {
-  it('gives the early data to the server that accepts', async () => {
+  it('delivers early client data to the server that finally accepts', async () => {
     const back = await listening();
     const servers = [await refusing(), await refusing(), back.address];
     const { port, proxy } = await proxying({ servers, balancer: new RoundRobin() });
@@ -138,7 +138,7 @@ describe('connecting', () => {
     [999, 0],
     [1000, 1],
     [3000, -1],
-  ])('after a connect of %i ms uses server %i', async (ms, index) => {
+  ])('when the first connect takes %i ms, uses server %i (-1 for none)', async (ms, index) => {
     const servers = [await naming(), await naming()];
     const { port, front, clock } = await proxying({ servers, connectTimeoutMs: 1000, timeoutMs: 3000 });
     front.server.on('connection', () => clock.advance(ms));
@@ -150,21 +150,24 @@ describe('connecting', () => {
     [3000, 1500, 1],
     [60_000, 4999, 0],
     [60_000, 5000, 1],
-  ])('with only timeoutMs %i, after a connect of %i ms uses server %i', async (timeoutMs, ms, index) => {
-    const servers = [await naming(), await naming()];
-    const { port, front, clock } = await proxying({ servers, timeoutMs });
-    front.server.on('connection', () => clock.advance(ms));
-    expect(await received(dial(port))).toBe(servers[index]);
-  });
+  ])(
+    'derives the connect timeout from timeoutMs %i: a %i ms connect leads to server %i',
+    async (timeoutMs, ms, index) => {
+      const servers = [await naming(), await naming()];
+      const { port, front, clock } = await proxying({ servers, timeoutMs });
+      front.server.on('connection', () => clock.advance(ms));
+      expect(await received(dial(port))).toBe(servers[index]);
+    },
+  );
 
-  it('serves a crowd of clients that all try a dead server first', async () => {
+  it('serves many concurrent clients that all try a dead server first', async () => {
     const alive = await naming();
     const { port } = await proxying({ servers: [{ url: await refusing(), weight: 1000 }, alive], ejection: false });
     const answers = await Promise.all(Array.from({ length: 150 }, () => received(dial(port))));
     expect(new Set(answers)).toEqual(new Set([alive]));
   });
 
-  it('does not blame the server for a client that leaves', async () => {
+  it('does not count a client disconnect as a server failure', async () => {
     const { port, front, proxy, errors } = await proxying({ servers: [await naming()] });
     front.server.on('connection', (accepted) => accepted.destroy());
     await received(dial(port));
@@ -172,7 +175,7 @@ describe('connecting', () => {
     expect(errors).toEqual([]);
   });
 
-  it('picks no server for a client that left before the first list', async () => {
+  it('picks no server for a client that disconnects before the first server list', async () => {
     const { port, front, proxy, back, release } = await waiting();
     const client = dial(port);
     const accepted = await front.next();
@@ -184,7 +187,7 @@ describe('connecting', () => {
     expect(proxy.status()).toMatchObject([{ requests: 1 }]);
   });
 
-  it('passes on a half-close that came before the first list, and limits the silence', async () => {
+  it('forwards a half-close received before the first server list, then times out on silence', async () => {
     const { port, front, back, release, clock, open } = await waiting();
     dial(port).end();
     await once(await front.next(), 'end');
@@ -208,14 +211,14 @@ describe('connecting', () => {
   });
 });
 
-describe('the choice of a server', () => {
+describe('server selection', () => {
   const sources = Array.from({ length: 20 }, (_, i) => `127.0.${i}.1`);
   async function picks(options: TcpProxyOptions, host?: string): Promise<string[]> {
     const { port } = await proxying(options, host);
     return Promise.all(sources.map((source) => received(dial(port, '127.0.0.1', source))));
   }
 
-  it('follows the weights', async () => {
+  it('distributes connections by weight', async () => {
     const servers = (await three(naming)).map((url, i) => ({ url, weight: i + 1 }));
     const { port, open } = await proxying({ servers });
     for (let i = 0; i < 12; i++) await received(dial(port));
@@ -225,14 +228,14 @@ describe('the choice of a server', () => {
   it.runIf(process.platform === 'linux' && hasIpv6).each([
     ['sticky', () => ({ sticky: true })],
     ['NginxIpHash', () => ({ balancer: new NginxIpHash<Socket>([], { address: (client) => client.remoteAddress }) })],
-  ])('by %s is the same in all proxies, also for mapped addresses', async (_, affinity) => {
+  ])('with %s, all proxies pick the same server, even for IPv4-mapped addresses', async (_, affinity) => {
     const servers = await three(naming);
     const first = await picks({ servers, ...affinity() });
     expect(new Set(first).size).toBeGreaterThan(1);
     expect(await picks({ servers, random: () => 0.5, ...affinity() }, '::ffff:127.0.0.1')).toEqual(first);
   });
 
-  it('leaves out a server that fails its checks', async () => {
+  it('skips a server that fails its health checks', async () => {
     const servers = [await refusing(), await naming()];
     const { port, proxy, clock, errors } = await proxying({ servers, checks: { unhealthyThreshold: 1 } });
     clock.advance(1);
@@ -247,7 +250,7 @@ describe.each([
   [2, `${SIGNATURE}\x20\0\0\0`],
 ] as const)('the PROXY header of version %i', (proxyProtocol, local) => {
   it.each([['127.0.0.1', '127.0.0.1'], ...(hasIpv6 ? IPV6_LISTENERS : [])])(
-    'of a listener on %s has %s, and precedes the data',
+    'precedes the data and, for a listener on %s, contains the address %s',
     async (host, address) => {
       const back = await listening(address);
       const { port } = await proxying({ servers: [await refusing(), back.address], proxyProtocol }, host);
@@ -308,7 +311,7 @@ describe('drain', () => {
     expect(open()).toEqual([3, 0, 3]);
   });
 
-  it('covers the connections of a server that left the list and came back', async () => {
+  it('includes connections from before the server was removed and re-added', async () => {
     const { proxy, back, client, server, clock } = await tunnel();
     proxy.setServers([await naming()]);
     proxy.setServers([back.address]);
@@ -318,7 +321,7 @@ describe('drain', () => {
     expect(await received(client)).toBe(RESET);
   });
 
-  it('resets nothing after resume', async () => {
+  it('resume() cancels the drain timeout', async () => {
     const { proxy, port, back, clock, open } = await tunnel();
     void proxy.drain(back.address, { timeoutMs: 1000 });
     proxy.resume(back.address);
@@ -347,16 +350,19 @@ describe('close', () => {
     expect(await closed).toEqual([0]);
   });
 
-  it.each(['close', Symbol.asyncDispose] as const)('by %s waits 5 seconds for open connections', async (method) => {
-    const { proxy, client, server, clock, open } = await tunnel();
-    const closed = proxy[method]().then(open);
-    clock.advance(4999);
-    await pass(client, server);
-    clock.advance(1);
-    expect(await closed).toEqual([0]);
-  });
+  it.each(['close', Symbol.asyncDispose] as const)(
+    '%s waits 5 seconds for open connections by default',
+    async (method) => {
+      const { proxy, client, server, clock, open } = await tunnel();
+      const closed = proxy[method]().then(open);
+      clock.advance(4999);
+      await pass(client, server);
+      clock.advance(1);
+      expect(await closed).toEqual([0]);
+    },
+  );
 
-  it('follows the signal', async () => {
+  it('closes the proxy when its signal aborts', async () => {
     const stop = new AbortController();
     const { port, errors } = await tunnel({ signal: stop.signal });
     stop.abort();

@@ -8,7 +8,10 @@ import { Authority } from '../../../io/transport/certificates.js';
 import { freePort, patient, SmallServer } from './small-server.js';
 import { nameWithTwoAddresses } from './two-addresses.js';
 
-/** The message of what a check fails with; `undefined` when it passes. Waits until no connection is left. */
+/**
+ * Runs a check against a test server, and waits for its connection to close. Returns the error message, or `undefined`
+ * if it passes.
+ */
 async function checked(answer: RequestListener, options?: HttpCheckOptions): Promise<string | undefined> {
   const server = await SmallServer.http(answer);
   const error = await failure(httpCheck(options)(server.node, patient));
@@ -39,8 +42,8 @@ const withBody =
     response.end();
   };
 
-describe('the request of a check by HTTP', () => {
-  /** What a server is asked. */
+describe('httpCheck request', () => {
+  /** Runs a check, and returns the request that the server received. */
   async function asked(options: HttpCheckOptions): Promise<IncomingMessage> {
     let request: IncomingMessage | undefined;
     await checked((message, response) => {
@@ -50,13 +53,13 @@ describe('the request of a check by HTTP', () => {
     return request!;
   }
 
-  it('is GET / on a connection of its own when nothing is said', async () => {
+  it('sends GET / on a dedicated connection by default', async () => {
     const { method, url, headers } = await asked({});
     expect({ method, url, connection: headers.connection }).toEqual({ method: 'GET', url: '/', connection: 'close' });
     expect(headers.host).toMatch(/^127\.0\.0\.1:\d+$/);
   });
 
-  it('has method, path, query and headers as they are given', async () => {
+  it('uses the configured method, path, query and headers', async () => {
     const { method, url, headers } = await asked({
       method: 'HEAD',
       path: '/health?deep=1',
@@ -66,19 +69,19 @@ describe('the request of a check by HTTP', () => {
     expect(headers).toMatchObject({ host: 'api.example', 'x-check': 'yes' });
   });
 
-  it('goes where the option says', async () => {
+  it('connects to the host and port returned by `address`', async () => {
     const server = await SmallServer.http(withStatus(200));
     const port = Number(server.node.split(':')[1]);
     expect(await failure(httpCheck({ address: () => ({ host: '127.0.0.1', port }) })('a', patient))).toBeUndefined();
   });
 });
 
-describe('the status of an answer', () => {
-  it.each([200, 204, 299])('%d passes', async (status) => {
+describe('httpCheck response status', () => {
+  it.each([200, 204, 299])('passes on status %d', async (status) => {
     expect(await checked(withStatus(status))).toBeUndefined();
   });
 
-  it.each([302, 404, 500, 503])('%d does not pass, and a redirection is not followed', async (status) => {
+  it.each([302, 404, 500, 503])('fails on status %d without following redirects', async (status) => {
     expect(await checked(withStatus(status, { location: '/' }))).toBe(
       `NODE answered GET / with status ${status}; expected 200 to 299`,
     );
@@ -91,7 +94,7 @@ describe('the status of an answer', () => {
     [309, false],
     [401, true],
     [402, false],
-  ])('%d, where 300 to 308 and 401 are expected: %s', async (status, passes) => {
+  ])('with `expectedStatus` 300 to 308 and 401, status %d passes: %s', async (status, passes) => {
     const message = await checked(withStatus(status), { expectedStatus: [[300, 308], 401] });
     expect(message === undefined).toBe(passes);
     if (!passes) expect(message).toContain('expected 300 to 308, 401');
@@ -100,7 +103,7 @@ describe('the status of an answer', () => {
   it.each([
     [undefined, 'NODE answered GET / with status 101; expected 200 to 299'],
     [[101], undefined],
-  ])('101 is one like others, where %j is expected', async (expectedStatus, message) => {
+  ])('treats 101 like any other status when `expectedStatus` is %j', async (expectedStatus, message) => {
     const upgrade: RequestListener = (_, response) => {
       response.socket!.write('HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n\r\n');
     };
@@ -110,8 +113,8 @@ describe('the status of an answer', () => {
   });
 });
 
-describe('the body of an answer', () => {
-  it('is found in spite of where it was cut', async () => {
+describe('httpCheck response body', () => {
+  it('matches across chunk boundaries', async () => {
     const parts = [Buffer.from('all is w'), Buffer.from('ell ✓').subarray(0, 5), Buffer.from('✓').subarray(1)];
     expect(await checked(withBody(...parts), { bodyMatch: 'well ✓' })).toBeUndefined();
     expect(await checked(withBody(...parts), { bodyMatch: /w.ll ✓$/ })).toBeUndefined();
@@ -120,30 +123,30 @@ describe('the body of an answer', () => {
   it.each([
     ['up', 'NODE answered GET / with "down"; expected "up" in its first 65536 bytes'],
     [/^up$/i, 'NODE answered GET / with "down"; expected /^up$/i in its first 65536 bytes'],
-  ])('does not pass without %s', async (bodyMatch, message) => {
+  ])('fails if the body does not match %s', async (bodyMatch, message) => {
     expect(await checked(withBody('down'), { bodyMatch })).toBe(message);
   });
 
-  it('begins behind its byte-order mark', async () => {
+  it('ignores a byte order mark', async () => {
     expect(await checked(withBody('\ufeffup'), { bodyMatch: /^up$/ })).toBeUndefined();
   });
 
-  it('is shortened in the message', async () => {
+  it('truncates a long body in the error message', async () => {
     expect(await checked(withBody('x'.repeat(81)), { bodyMatch: 'up' })).toContain(`"${'x'.repeat(77)}..."`);
   });
 
-  it('counts only with a status that is expected', async () => {
+  it('fails on an unexpected status even if the body matches', async () => {
     const answer: RequestListener = (_, response) => response.writeHead(500).end('up');
     expect(await checked(answer, { bodyMatch: 'up' })).toContain('status 500');
   });
 
-  it('is looked at up to the limit, to the byte', async () => {
+  it('searches exactly the first `maxBodyBytes` bytes', async () => {
     const answer = withBody('12345678', '90');
     expect(await checked(answer, { bodyMatch: '0', maxBodyBytes: 10 })).toBeUndefined();
     expect(await checked(answer, { bodyMatch: '0', maxBodyBytes: 9 })).toContain('in its first 9 bytes');
   });
 
-  /** Sends until it is cut, and counts. */
+  /** Streams a body until the client disconnects, counting the bytes sent. */
   function endless(sent: { bytes: number }): RequestListener {
     return (_, response) => {
       const part = Buffer.alloc(16_384, 'x');
@@ -155,17 +158,17 @@ describe('the body of an answer', () => {
     };
   }
 
-  it('that never ends is read up to the limit only', async () => {
+  it('stops reading an endless body at `maxBodyBytes`', async () => {
     const sent = { bytes: 0 };
     expect(await checked(endless(sent), { bodyMatch: 'up' })).toContain('in its first 65536 bytes');
-    expect(sent.bytes).toBeLessThan(16_000_000); // what fits into buffers of the operating system
+    expect(sent.bytes).toBeLessThan(16_000_000); // allows for OS socket buffers
   });
 
-  it('that never ends is not waited for when nothing is expected of it', async () => {
+  it('does not wait for the body when `bodyMatch` is not set', async () => {
     expect(await checked(endless({ bytes: 0 }))).toBeUndefined();
   });
 
-  it('that is cut off does not pass', async () => {
+  it('fails if the body is truncated', async () => {
     const answer: RequestListener = (_, response) => {
       response.write('u', () => response.socket!.destroy());
     };
@@ -173,8 +176,8 @@ describe('the body of an answer', () => {
   });
 });
 
-describe('a check by HTTP', () => {
-  it('fails where nothing listens', async () => {
+describe('httpCheck', () => {
+  it('fails when the connection is refused', async () => {
     const node = `127.0.0.1:${await freePort()}`;
     const error = await failure(httpCheck({ path: '/x' })(node, patient));
     expect(error).toBeInstanceOf(HealthCheckError);
@@ -184,18 +187,18 @@ describe('a check by HTTP', () => {
 
   it.each([
     ['closes at once', ''],
-    ['speaks something else', 'SSH-2.0-OpenSSH_9.6\r\n'],
+    ['does not speak HTTP', 'SSH-2.0-OpenSSH_9.6\r\n'],
   ])('fails when the server %s', async (_, greeting) => {
     const server = await SmallServer.tcp((socket) => socket.end(greeting));
     expect(await failure(httpCheck()(server.node, patient))).toBeInstanceOf(HealthCheckError);
     await server.idle();
   });
 
-  it('fails for the name of a node that is no address', async () => {
+  it('fails if the node name is not an address', async () => {
     expect(await failure(httpCheck()('a', patient))).toBeInstanceOf(InvalidOptionError);
   });
 
-  it('fails for the reason of its signal, and opens no connection when that was there before', async () => {
+  it('rejects without connecting if the signal is already aborted', async () => {
     const server = await SmallServer.http(() => {});
     const reason = new Error('enough');
     expect(await failure(httpCheck()(server.node, { signal: AbortSignal.abort(reason) }))).toBe(reason);
@@ -203,9 +206,9 @@ describe('a check by HTTP', () => {
   });
 
   it.each([
-    ['has answered nothing', {}],
-    ['has begun to answer', { path: '/begun', bodyMatch: 'up' }],
-  ])('is aborted with its connection when the server %s', async (_, options) => {
+    ['has not responded', {}],
+    ['has sent a partial response', { path: '/begun', bodyMatch: 'up' }],
+  ])('closes its connection on abort when the server %s', async (_, options) => {
     const server = await SmallServer.http(({ url }, response) => {
       if (url === '/begun') response.write('u');
       if (url === '/other') response.end();
@@ -213,17 +216,17 @@ describe('a check by HTTP', () => {
     const controller = new AbortController();
     const reason = new Error('enough');
     const failed = failure(httpCheck(options)(server.node, { signal: controller.signal }));
-    await httpCheck({ path: '/other' })(server.node, patient); // by then the answer before has come
+    await httpCheck({ path: '/other' })(server.node, patient); // gives the first response time to arrive
     controller.abort(reason);
     expect(await failed).toBe(reason);
     await server.idle();
   });
 
-  it('leaves nothing on its signal', async () => {
+  it('removes its abort listeners', async () => {
     const server = await SmallServer.http(withBody('up'));
     const { signal } = new AbortController();
     for (const bodyMatch of ['up', 'down']) await failure(httpCheck({ bodyMatch })(server.node, { signal }));
-    // The runner's time limit bounds that.
+    // Bounded by the test runner's timeout.
     while (getEventListeners(signal, 'abort').length > 0) await new Promise((resolve) => setImmediate(resolve));
   });
 
@@ -264,12 +267,12 @@ describe('a check by HTTP', () => {
     ['bodyMatch', '', 'bodyMatch is ""'],
     ['bodyMatch', 7, 'bodyMatch is "7"'],
     ['maxBodyBytes', 0, 'maxBodyBytes is 0'],
-  ])('refuses %s of %s', (option, value, message) => {
+  ])('rejects the option %s set to %s', (option, value, message) => {
     expect(() => httpCheck({ [option]: value })).toThrow(InvalidOptionError);
     expect(() => httpCheck({ [option]: value })).toThrow(message);
   });
 
-  it('says why none of the addresses of a name answers', async () => {
+  it('reports the error for each address of a host name', async () => {
     const port = await freePort();
     const error = await failure(httpCheck()(`${nameWithTwoAddresses()}:${port}`, patient));
     expect((error as Error).message).toMatch(
@@ -277,12 +280,12 @@ describe('a check by HTTP', () => {
     );
   });
 
-  it('takes a pattern of another realm', async () => {
+  it('accepts a RegExp from another realm', async () => {
     const bodyMatch = runInNewContext('/w.ll/') as RegExp;
     expect(await checked(withBody('well'), { bodyMatch })).toBeUndefined();
   });
 
-  it('refuses to look for something in the answer to HEAD', () => {
+  it('rejects `bodyMatch` with the HEAD method', () => {
     expect(() => httpCheck({ method: 'HEAD', bodyMatch: 'up' })).toThrow('an answer to HEAD has no body');
   });
 });

@@ -6,10 +6,10 @@ import { httpCheck, tcpCheck } from 'quorate/health/node';
 import { endsByItself } from '../../../io/transport/ends-by-itself.js';
 import { SmallServer } from './small-server.js';
 
-/** With a timeout that no slow machine exceeds: only what hangs has a short one. */
+/** The timeout is long enough for slow machines. Only the test of a hanging server shortens it. */
 const QUICK = { intervalMs: 10, timeoutMs: 15_000, firstCheckWithinMs: 10 };
 
-/** Checks for real, of which one waits for what they find. */
+/** Runs health checks in real time, and lets a test wait for their results. */
 class Watch {
   readonly changes: string[] = [];
   readonly checks: HealthChecks;
@@ -24,7 +24,7 @@ class Watch {
         try {
           await check(node, { signal });
         } finally {
-          setImmediate(() => this.#wake?.()); // when the result is counted
+          setImmediate(() => this.#wake?.()); // after the result has been counted
         }
       },
     });
@@ -32,12 +32,12 @@ class Watch {
     onTestFinished(() => this.checks.close());
   }
 
-  /** Waits until checks say so of a node; the runner's time limit bounds that. */
+  /** Waits until a node has the given health. Bounded by the test runner's timeout. */
   async until(node: string, healthy: boolean): Promise<void> {
     while (this.checks.isHealthy(node) !== healthy) await this.result();
   }
 
-  /** Waits for so many results. */
+  /** Waits for `count` check results. */
   async results(count: number): Promise<void> {
     for (let i = 0; i < count; i++) await this.result();
   }
@@ -46,13 +46,13 @@ class Watch {
     await new Promise<void>((resolve) => (this.#wake = resolve));
   }
 
-  /** What the last check failed with. */
+  /** Returns the error of a node's last check. */
   error(node: string): unknown {
     return this.checks.status().find((status) => status.node === node)!.error;
   }
 }
 
-/** What a server does with a check of its health. */
+/** How a server responds to a health check. */
 type Mood = (response: ServerResponse) => void;
 
 const moods = {
@@ -69,7 +69,7 @@ const moods = {
   },
 } satisfies Record<string, Mood>;
 
-/** A server whose mood changes. */
+/** Starts a server whose behaviour the test can switch through `state.mood`. */
 async function moody(): Promise<{ server: SmallServer; state: { mood: Mood } }> {
   const state: { mood: Mood } = { mood: moods.well };
   const answer: RequestListener = (_, response) => state.mood(response);
@@ -79,9 +79,9 @@ async function moody(): Promise<{ server: SmallServer; state: { mood: Mood } }> 
 it.each([
   ['answers 500', 'failing', 'health-check-failed', 'status 500'],
   ['hangs', 'hanging', 'timeout', 'no answer within 200 ms'],
-  ['answers something else', 'strange', 'health-check-failed', '"starting"'],
-  ['never ends its answer', 'endless', 'health-check-failed', 'in its first 65536 bytes'],
-] as const)('a server that %s is found unwell, and well when it is again', async (_, mood, code, message) => {
+  ['returns the wrong body', 'strange', 'health-check-failed', '"starting"'],
+  ['sends an endless body', 'endless', 'health-check-failed', 'in its first 65536 bytes'],
+] as const)('marks a server unhealthy while it %s, and healthy after it recovers', async (_, mood, code, message) => {
   const { server, state } = await moody();
   const watch = new Watch(mood === 'hanging' ? { timeoutMs: 200 } : {});
   watch.checks.add(server.node);
@@ -101,7 +101,7 @@ it.each([
 it.each([
   ['HTTP', httpCheck({ bodyMatch: 'up' })],
   ['TCP', tcpCheck()],
-])('a server that dies is found unwell by %s, and well when it is back at its port', async (_, check) => {
+])('the %s check detects a dead server, and its restart on the same port', async (_, check) => {
   const { server } = await moody();
   const watch = new Watch({ check });
   watch.checks.add(server.node);
@@ -114,7 +114,7 @@ it.each([
   expect(watch.changes).toEqual(['down', 'up']);
 });
 
-it('a server that flaps stays what it was', async () => {
+it('a server that flaps below the threshold stays healthy', async () => {
   const { server, state } = await moody();
   let checks = 0;
   state.mood = (response) => (checks++ % 3 === 2 ? moods.well : moods.failing)(response);
@@ -124,7 +124,7 @@ it('a server that flaps stays what it was', async () => {
   expect(watch.changes).toEqual([]);
 });
 
-it('a server that hangs is well for TCP, which only asks its kernel', async () => {
+it('a hanging server passes the TCP check, since its kernel still accepts connections', async () => {
   const { server, state } = await moody();
   state.mood = moods.hanging;
   const watch = new Watch({ check: tcpCheck() });
@@ -133,7 +133,7 @@ it('a server that hangs is well for TCP, which only asks its kernel', async () =
   expect(watch.checks.isHealthy(server.node)).toBe(true);
 });
 
-it('of many servers only those that are unwell are found so', async () => {
+it('marks only the failing servers as unhealthy among many', async () => {
   const servers = await Promise.all(Array.from({ length: 20 }, () => moody()));
   const watch = new Watch({ maxConcurrent: 4 });
   for (const { server } of servers) watch.checks.add(server.node);
@@ -144,7 +144,7 @@ it('of many servers only those that are unwell are found so', async () => {
   for (const { server } of servers) await server.idle();
 });
 
-it('closing cuts the connections of checks that are under way', async () => {
+it('close() closes the connections of in-flight checks', async () => {
   const { server, state } = await moody();
   const asked = new Promise<void>((resolve) => (state.mood = () => resolve()));
   const watch = new Watch({ timeoutMs: 60_000 });
@@ -155,7 +155,7 @@ it('closing cuts the connections of checks that are under way', async () => {
   expect(watch.changes).toEqual([]);
 });
 
-it('checks that go on keep no process alive, nor do those that were closed under way', async () => {
+it('neither scheduled checks nor checks aborted by close() keep the process alive', async () => {
   await endsByItself(`
     import { createServer } from 'node:net';
     import { once } from 'node:events';

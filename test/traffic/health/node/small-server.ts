@@ -4,7 +4,7 @@ import { createServer as createSecureServer } from 'node:https';
 import { createServer as createTcpServer, type AddressInfo, type Server as TcpServer, type Socket } from 'node:net';
 import { onTestFinished } from 'vitest';
 
-/** A server of a test, on a port of its own: it can die at once, and come back there. */
+/** A test server that can be killed abruptly and restarted on the same port. */
 export class SmallServer {
   /** How many connections were accepted. */
   accepted = 0;
@@ -36,12 +36,12 @@ export class SmallServer {
     return server;
   }
 
-  /** What happens to requests for another protocol. */
+  /** Registers a handler for HTTP upgrade requests. */
   onUpgrade(listener: (request: IncomingMessage, socket: Socket, head: Buffer) => void): void {
     this.#server!.on('upgrade', listener);
   }
 
-  /** Its name as a node. */
+  /** The server's node name, as `host:port`. */
   get node(): string {
     return `127.0.0.1:${this.#port}`;
   }
@@ -51,7 +51,7 @@ export class SmallServer {
     server.on('connection', (socket: Socket) => {
       this.accepted++;
       this.#sockets.add(socket);
-      socket.on('error', () => {}); // whoever checks leaves as it likes
+      socket.on('error', () => {}); // health checks may disconnect abruptly
       socket.on('close', () => this.#sockets.delete(socket));
     });
     server.listen(this.#port, '127.0.0.1');
@@ -59,7 +59,7 @@ export class SmallServer {
     this.#port = (server.address() as AddressInfo).port;
   }
 
-  /** Listens no more, and cuts all connections. */
+  /** Stops listening, and destroys all connections. */
   async die(): Promise<void> {
     const server = this.#server;
     this.#server = undefined;
@@ -74,7 +74,7 @@ export class SmallServer {
   async idle(): Promise<void> {
     for (const socket of this.#sockets) {
       socket.resume();
-      await new Promise((resolve) => socket.once('close', resolve)); // however it comes
+      await new Promise((resolve) => socket.once('close', resolve)); // whether it closes cleanly or with an error
     }
   }
 }
@@ -89,5 +89,5 @@ export async function freePort(): Promise<number> {
   return port;
 }
 
-/** A signal that nobody aborts. */
+/** Check options with a signal that never aborts. */
 export const patient = { signal: new AbortController().signal };

@@ -5,14 +5,14 @@ import { HealthCheckError, tcpCheck } from 'quorate/health/node';
 import { freePort, patient, SmallServer } from './small-server.js';
 import { nameWithTwoAddresses } from './two-addresses.js';
 
-it('a check by TCP passes when a connection is accepted, and closes it', async () => {
+it('tcpCheck passes when a connection is accepted, and closes the connection', async () => {
   const server = await SmallServer.tcp();
   await tcpCheck()(server.node, patient);
   await server.idle();
   expect(server.accepted).toBe(1);
 });
 
-it('a check by TCP fails where nothing listens, and says so', async () => {
+it('tcpCheck fails with a HealthCheckError when the connection is refused', async () => {
   const node = `127.0.0.1:${await freePort()}`;
   const error = await failure(tcpCheck()(node, patient));
   expect(error).toBeInstanceOf(HealthCheckError);
@@ -20,7 +20,7 @@ it('a check by TCP fails where nothing listens, and says so', async () => {
   expect((error as Error).message).toMatch(`cannot connect to ${node}: `);
 });
 
-it('a check by TCP says why none of the addresses of a name accepts', async () => {
+it('tcpCheck reports the error for each address of a host name', async () => {
   const port = await freePort();
   const error = await failure(tcpCheck()(`${nameWithTwoAddresses()}:${port}`, patient));
   expect((error as Error).message).toMatch(
@@ -28,16 +28,16 @@ it('a check by TCP says why none of the addresses of a name accepts', async () =
   );
 });
 
-it('checks by TCP leave nothing on their signal', async () => {
+it('tcpCheck removes its abort listeners', async () => {
   const server = await SmallServer.tcp();
   const { signal } = new AbortController();
   for (let i = 0; i < 3; i++) await tcpCheck()(server.node, { signal });
   await failure(tcpCheck()(`127.0.0.1:${await freePort()}`, { signal }));
-  // The runner's time limit bounds that.
+  // Bounded by the test runner's timeout.
   while (getEventListeners(signal, 'abort').length > 0) await new Promise((resolve) => setImmediate(resolve));
 });
 
-it('a check by TCP goes where the option says', async () => {
+it('tcpCheck connects to the host and port returned by `address`', async () => {
   const server = await SmallServer.tcp();
   const [host, port] = server.node.split(':');
   await tcpCheck({ address: (node) => ({ host: node === 'a' ? host! : 'nowhere.invalid', port: Number(port) }) })(
@@ -48,13 +48,13 @@ it('a check by TCP goes where the option says', async () => {
 });
 
 it.each(['a', '127.0.0.1', '127.0.0.1:0', '127.0.0.1:65536', '::1:80', 'http://127.0.0.1:80'])(
-  'a check by TCP of %s fails for its name',
+  'tcpCheck rejects the invalid address %s',
   async (node) => {
     expect(await failure(tcpCheck()(node, patient))).toBeInstanceOf(InvalidOptionError);
   },
 );
 
-it('a check by TCP that was aborted before opens no connection', async () => {
+it('tcpCheck opens no connection if the signal is already aborted', async () => {
   const server = await SmallServer.tcp();
   const reason = new Error('enough');
   expect(await failure(tcpCheck()(server.node, { signal: AbortSignal.abort(reason) }))).toBe(reason);
@@ -62,7 +62,7 @@ it('a check by TCP that was aborted before opens no connection', async () => {
   expect(server.accepted).toBe(1);
 });
 
-it('a check by TCP that is aborted while it connects fails for the reason of the signal', async () => {
+it('tcpCheck rejects with the abort reason when aborted while connecting', async () => {
   const server = await SmallServer.tcp();
   const controller = new AbortController();
   const reason = new Error('enough');

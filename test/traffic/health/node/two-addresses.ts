@@ -1,7 +1,7 @@
 import dns from 'node:dns';
 import { onTestFinished } from 'vitest';
 
-/** A name that has an address of each family on this machine, for the time of a test. */
+/** Returns a host name that resolves to both the IPv6 and IPv4 loopback address until the test ends. */
 export function nameWithTwoAddresses(): string {
   const name = 'both.test';
   const { lookup } = dns;

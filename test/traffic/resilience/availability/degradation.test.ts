@@ -15,7 +15,7 @@ function make(): { clock: VirtualClock; degradation: Degradation; levels: number
 }
 
 describe('Degradation', () => {
-  it('rises at once with the load, and falls by a level after each calm time', () => {
+  it('raises the level immediately under load, and lowers it one step per `calmMs`', () => {
     const { clock, degradation, levels } = make();
     for (const load of [0.5, 0.95, 0.1, 0.8, 0.1]) degradation.report(load);
     expect(degradation.status()).toEqual({ level: 2, isFixed: false, off: ['recommendations', 'search'] });
@@ -26,7 +26,7 @@ describe('Degradation', () => {
     expect(levels).toEqual([2, 1, 0]);
   });
 
-  it('waits a whole calm time again before it falls by the second level', () => {
+  it('waits a full `calmMs` again before lowering the level a second time', () => {
     const { clock, degradation } = make();
     degradation.report(0.95);
     const levels = [0, 10_000, 9999, 1].map((ms) => {
@@ -37,7 +37,7 @@ describe('Degradation', () => {
     expect(levels).toEqual([2, 1, 1, 0]);
   });
 
-  it('does not fall while the load comes back again and again', () => {
+  it('does not lower the level while load spikes keep recurring', () => {
     const { clock, degradation, levels } = make();
     for (let second = 0; second < 100; second++) {
       degradation.report(second % 5 === 0 ? 0.75 : 0.1);
@@ -46,7 +46,7 @@ describe('Degradation', () => {
     expect(levels).toEqual([1]);
   });
 
-  it('runs what is on, and gives the fallback or an error for what is off', async () => {
+  it('runs enabled features, and uses the fallback or rejects for disabled features', async () => {
     const { degradation } = make();
     const [first, second] = [{ key: 'recommendations' }, { key: 'search' }];
     expect(await degradation.run(() => [1], first)).toEqual([1]);
@@ -58,7 +58,7 @@ describe('Degradation', () => {
     });
   });
 
-  it('follows switches by hand before the level, and the level by hand before the load', () => {
+  it('lets setFeature() override the level, and setLevel() override the load', () => {
     const { degradation } = make();
     degradation.setFeature('search', false);
     degradation.setLevel(1);
@@ -72,7 +72,7 @@ describe('Degradation', () => {
     expect(degradation.status()).toEqual({ level: 2, isFixed: false, off: ['search'] });
   });
 
-  it('refuses wrong options and unknown features', async () => {
+  it('rejects invalid options and unknown features', async () => {
     const { degradation } = make();
     expect(() => new Degradation({ levels: [0.9, 0.7], features: {} })).toThrow('levels[1] is 0.7');
     expect(() => new Degradation({ levels: [1], features: { a: { offFrom: 2 } } })).toThrow('offFrom of a is 2');
@@ -81,7 +81,7 @@ describe('Degradation', () => {
   });
 });
 
-it('a calm time from before a level was set by hand does not count afterwards', () => {
+it('setLevel() resets the `calmMs` timer', () => {
   const { clock, degradation } = make();
   for (const load of [0.95, 0.1]) degradation.report(load);
   degradation.setLevel(2);
@@ -91,7 +91,7 @@ it('a calm time from before a level was set by hand does not count afterwards', 
   expect(degradation.status().level).toBe(2);
 });
 
-it('each level lasts for the calmMs that was given', () => {
+it('holds each level for a custom `calmMs`', () => {
   const clock = new VirtualClock();
   const degradation = new Degradation({ levels: [0.7, 0.9], features: {}, calmMs: 70, clock });
   degradation.report(1);

@@ -20,7 +20,7 @@ class Regions {
     });
   }
 
-  /** Which target answered each of some calls. */
+  /** Makes `times` calls, and returns the answering target or the error message for each. */
   async call(times: number): Promise<string[]> {
     const answers: string[] = [];
     const task = (target: string): Promise<string> =>
@@ -31,7 +31,7 @@ class Regions {
 }
 
 describe('Failover', () => {
-  it('sends all calls to the first target, to the next while that is down, and back', async () => {
+  it('fails over to the next target while the first is down, then fails back', async () => {
     const regions = new Regions();
     expect(await regions.call(2)).toEqual(['eu', 'eu']);
     regions.down.add('eu');
@@ -48,7 +48,7 @@ describe('Failover', () => {
     expect(regions.switches).toEqual(['us', 'eu']);
   });
 
-  it('answers when its listener throws, too', async () => {
+  it('completes calls even if `onSwitch` throws', async () => {
     const onSwitch = (): never => {
       throw new Error('listener');
     };
@@ -58,21 +58,21 @@ describe('Failover', () => {
     expect(uncaught).toMatchObject([{ message: 'listener' }]);
   });
 
-  it('goes back only by hand when it is told so', async () => {
+  it('fails back only on switchTo() when `failback` is "manual"', async () => {
     const regions = new Regions({ failback: 'manual' });
     regions.down.add('eu');
     await regions.call(3);
     regions.down.clear();
     regions.clock.advance(100_000);
     expect(await regions.call(3)).toEqual(['us', 'us', 'us']);
-    regions.failover.setAvailable('eu', true); // that it is well does not bring it back
+    regions.failover.setAvailable('eu', true); // being available does not trigger a failback
     expect(await regions.call(1)).toEqual(['us']);
     regions.failover.switchTo('eu');
     expect(await regions.call(1)).toEqual(['eu']);
     expect(regions.switches).toEqual(['us', 'eu']);
   });
 
-  it('spreads calls over all that work when all are active', async () => {
+  it('spreads calls over all healthy targets in active mode', async () => {
     const regions = new Regions({ mode: 'active' });
     expect(await regions.call(6)).toEqual(['eu', 'us', 'asia', 'eu', 'us', 'asia']);
     regions.down.add('us');
@@ -81,7 +81,7 @@ describe('Failover', () => {
     expect(regions.failover.status().active).toEqual(['eu', 'asia']);
   });
 
-  it('sends a call on only when that is safe', async () => {
+  it('retries a non-idempotent call on the next target only if it had no effect', async () => {
     const regions = new Regions({ idempotent: false });
     regions.down.add('eu');
     expect(await regions.call(3)).toEqual(['eu is down', 'eu is down', 'us']);
@@ -90,13 +90,13 @@ describe('Failover', () => {
     expect(await regions.failover.run(refuse)).toBe('asia');
   });
 
-  it('says what the last target said when all are down, and then that they are', async () => {
+  it("rejects with the last target's error when all are down, then fails fast", async () => {
     const regions = new Regions();
     for (const target of ['eu', 'us', 'asia']) regions.down.add(target);
     expect(await regions.call(3)).toEqual(['asia is down', 'asia is down', expect.stringContaining('breaker is open')]);
   });
 
-  it('leaves out what is taken out by hand', async () => {
+  it('skips a target disabled with setAvailable()', async () => {
     const regions = new Regions();
     regions.failover.setAvailable('eu', false);
     regions.clock.advance(1e9);
@@ -105,7 +105,7 @@ describe('Failover', () => {
     expect(await regions.call(1)).toEqual(['eu']);
   });
 
-  it('refuses wrong options and unknown targets', () => {
+  it('rejects invalid options and unknown targets', () => {
     expect(() => new Regions({ targets: [] })).toThrow('targets is an array; it must be a list of at least one name');
     expect(() => new Regions({ mode: 'both' as 'active' })).toThrow('mode is "both"');
     expect(() => new Regions().failover.setAvailable('mars', true)).toThrow('one of: eu, us, asia');
@@ -114,7 +114,7 @@ describe('Failover', () => {
 });
 
 describe('Failover, when no target answers', () => {
-  it('rejects with the error of the last target that was asked, not with that of one that is out', async () => {
+  it('rejects with the error of the last target tried, ignoring disabled targets', async () => {
     const regions = new Regions({ breaker: {} });
     regions.down.add('eu').add('us');
     regions.failover.setAvailable('asia', false);
@@ -126,7 +126,7 @@ describe('Failover, when no target answers', () => {
     expect(await regions.call(1)).toEqual(['us is down']);
   });
 
-  it('asks no third target when the second may have done the work', async () => {
+  it('does not try a third target when the second may have done the work', async () => {
     const asked: string[] = [];
     const task = (target: string): Promise<never> =>
       Promise.reject(asked.push(target) === 1 ? new OverloadedError('it', 1) : new Error('lost'));
@@ -134,18 +134,18 @@ describe('Failover, when no target answers', () => {
     expect(asked).toEqual(['eu', 'us']);
   });
 
-  it('refuses a wrong failback and a wrong onSwitch', () => {
+  it('rejects an invalid `failback` or `onSwitch`', () => {
     expect(() => new Regions({ failback: 'never' as 'manual' })).toThrow('failback is "never"');
     expect(() => new Regions({ onSwitch: 1 as never })).toThrow('onSwitch is 1');
   });
 });
 
-it('a failover whose targets are all active has none to switch to', () => {
+it('switchTo() throws in active mode', () => {
   const { failover } = new Regions({ mode: 'active', failback: 'manual' });
   expect(() => failover.switchTo('us')).toThrow('target is "us"');
 });
 
-it('a target that is chosen by hand gets calls, though it was out', async () => {
+it('switchTo() re-enables a disabled target', async () => {
   const failover = new Failover({ targets: ['a', 'b'], failback: 'manual' });
   failover.setAvailable('a', false);
   failover.switchTo('a');

@@ -19,7 +19,7 @@ async function failTwice(breaker: CircuitBreaker): Promise<void> {
 }
 
 describe('CircuitBreaker', () => {
-  it.each([{ windowCalls: 5 }, { windowMs: 100 }])('does what its naive twin does, with %o', (window) => {
+  it.each([{ windowCalls: 5 }, { windowMs: 100 }])('matches the reference model with %o', (window) => {
     const settings = fc.record({
       failureRate: fc.constantFrom(0.25, 0.5, 1),
       minCalls: fc.integer({ min: 1, max: 5 }),
@@ -30,7 +30,7 @@ describe('CircuitBreaker', () => {
         pause: fc.nat(30),
         begin: fc.boolean(),
         which: fc.nat(5),
-        // Few failures, or it would be open most of the time.
+        // Keep failures rare, or the breaker would be open most of the time.
         result: fc.constantFrom('succeeded', 'succeeded', 'succeeded', 'succeeded', 'failed', 'ignored'),
       }),
       { maxLength: 150, size: 'max' },
@@ -58,7 +58,7 @@ describe('CircuitBreaker', () => {
     );
   });
 
-  it('gives callers what the task threw when the listener throws, too', async () => {
+  it("rethrows the task's error even if `onStateChange` throws", async () => {
     const onStateChange = (): never => {
       throw new Error('listener');
     };
@@ -66,7 +66,7 @@ describe('CircuitBreaker', () => {
     expect(await uncaughtDuring(() => failTwice(breaker))).toMatchObject([{ message: 'listener' }]);
   });
 
-  it('refuses while it is open, and says for how long; then one success closes it', async () => {
+  it('rejects with `retryAfterMs` while open, and closes after one successful probe', async () => {
     const { clock, breaker } = make();
     await failTwice(breaker);
     clock.advance(400);
@@ -87,7 +87,7 @@ describe('CircuitBreaker', () => {
     });
   });
 
-  it('stays open for twice as long after each probe that fails, and up to a fifth less, by lot', async () => {
+  it('doubles the open time after each failed probe, minus up to 20 % jitter', async () => {
     const { clock, breaker } = make({ maxOpenMs: 3000, random: () => 0.5 });
     await failTwice(breaker);
     for (const ms of [900, 1800, 2700, 2700]) {
@@ -97,7 +97,7 @@ describe('CircuitBreaker', () => {
     }
   });
 
-  it('counts slow calls as failed, when it is told which are slow', async () => {
+  it('counts calls slower than `slowCallMs` as failures', async () => {
     const { clock, breaker } = make({ slowCallMs: 100 });
     for (let i = 0; i < 2; i++) await breaker.run(() => clock.advance(101));
     expect(breaker.status().state).toBe('open');
@@ -112,7 +112,7 @@ describe('CircuitBreaker', () => {
     expect(breaker.status().state).toBe('open');
   });
 
-  it('ignores a probe whose error judge cannot judge', async () => {
+  it('ignores a probe if `judge` throws on its error', async () => {
     const judge = (error: unknown): 'failed' => {
       if ((error as Error).message === 'no') return 'failed';
       throw new Error('what is this?');
@@ -124,7 +124,7 @@ describe('CircuitBreaker', () => {
     expect(await breaker.run(() => 1)).toBe(1);
   });
 
-  it('can be kept open and closed by hand, and tells of changes', async () => {
+  it('can be forced open or closed, and reports state changes', async () => {
     const states: string[] = [];
     const { clock, breaker } = make({ onStateChange: (state) => states.push(state) });
     breaker.force('open');
@@ -139,7 +139,7 @@ describe('CircuitBreaker', () => {
     expect(() => breaker.force('half-open' as 'open')).toThrow('state is "half-open"; it must be \'open\'');
   });
 
-  it('opens at 7 of 100 with a rate of 0.07', () => {
+  it('opens at exactly 7 failures in 100 calls with a `failureRate` of 0.07', () => {
     const { breaker } = make({ windowCalls: 100, minCalls: 100, failureRate: 0.07 });
     for (let i = 0; i < 100; i++) breaker.leave(breaker.enter(), i < 7 ? 'failed' : 'succeeded');
     expect(breaker.status().state).toBe('open');
@@ -151,13 +151,13 @@ describe('CircuitBreaker', () => {
     [{ windowCalls: 5, minCalls: 6 }, 'minCalls is 6'],
     [{ openMs: 100, maxOpenMs: 50 }, 'maxOpenMs is 50'],
     [{ judge: true }, 'judge is true'],
-  ])('refuses %o', (options, message) => {
+  ])('rejects the invalid options %o', (options, message) => {
     expect(() => make(options as CircuitBreakerOptions)).toThrow(message);
   });
 });
 
 describe('which results a breaker counts', () => {
-  it('a probe that hangs does not keep it half-open', async () => {
+  it('reopens when a probe hangs for `probeTimeoutMs`', async () => {
     const { clock, breaker } = make({ probeTimeoutMs: 500 });
     await failTwice(breaker);
     clock.advance(1000);
@@ -171,7 +171,7 @@ describe('which results a breaker counts', () => {
     expect(breaker.status().state).toBe('closed');
   });
 
-  it('after a probe whose error is ignored, or that was refused further in, the next call is one', async () => {
+  it('admits another probe after a probe is rejected by an inner limit', async () => {
     const { clock, breaker } = make();
     await failTwice(breaker);
     clock.advance(1000);
@@ -181,7 +181,7 @@ describe('which results a breaker counts', () => {
     expect(breaker.status().state).toBe('closed');
   });
 
-  it('results of calls from before it opened decide nothing', async () => {
+  it('ignores the results of calls started before it opened', async () => {
     for (const result of ['succeeded', 'failed'] as const) {
       const { clock, breaker } = make();
       const old = breaker.enter();
@@ -196,7 +196,7 @@ describe('which results a breaker counts', () => {
     }
   });
 
-  it('a probe that the caller gives up is no success, and one whose time was up has failed', async () => {
+  it('ignores a probe that the caller aborts, but fails a probe that times out', async () => {
     const giveUp = async (reason: Error): Promise<string> => {
       const { clock, breaker } = make();
       await failTwice(breaker);
@@ -214,7 +214,7 @@ describe('which results a breaker counts', () => {
     expect(await giveUp(new TimeoutError('the call', 10))).toBe('open');
   });
 
-  it('refusals of a bulkhead inside are no failures', async () => {
+  it('does not count rejections by an inner bulkhead as failures', async () => {
     const { breaker } = make();
     const bulkhead = new Bulkhead({ maxConcurrent: 1 });
     const call = (): Promise<unknown> => breaker.run(() => bulkhead.run(() => new Promise(() => {})));
@@ -223,17 +223,20 @@ describe('which results a breaker counts', () => {
     expect(breaker.status()).toMatchObject({ state: 'closed', failures: 0 });
   });
 
-  it.each([0, -400_000, -100_000])('failures five minutes old do not open it, by a clock from %d', async (startMs) => {
-    const clock = new VirtualClock(startMs);
-    const { breaker } = make({ minCalls: 3, clock });
-    for (let i = 0; i < 2; i++) await expect(breaker.run(fail)).rejects.toThrow('no');
-    clock.advance(300_000);
-    await expect(breaker.run(fail)).rejects.toThrow('no');
-    expect(breaker.status()).toMatchObject({ state: 'closed', calls: 1 });
-  });
+  it.each([0, -400_000, -100_000])(
+    'forgets failures after five minutes, with a clock that starts at %d',
+    async (startMs) => {
+      const clock = new VirtualClock(startMs);
+      const { breaker } = make({ minCalls: 3, clock });
+      for (let i = 0; i < 2; i++) await expect(breaker.run(fail)).rejects.toThrow('no');
+      clock.advance(300_000);
+      await expect(breaker.run(fail)).rejects.toThrow('no');
+      expect(breaker.status()).toMatchObject({ state: 'closed', calls: 1 });
+    },
+  );
 });
 
-it('a breaker that was closed by hand opens for the shortest time again', async () => {
+it("force(null) resets a breaker's open time to `openMs`", async () => {
   const { breaker } = make({ maxOpenMs: 60_000 });
   await failTwice(breaker);
   breaker.force(null);
@@ -241,13 +244,13 @@ it('a breaker that was closed by hand opens for the shortest time again', async 
   expect(breaker.status().retryAfterMs).toBe(1000);
 });
 
-it('stays open for an openMs above a minute, by the time that enter is given', async () => {
+it('honours an `openMs` above one minute, using the time passed to enter()', async () => {
   const { breaker } = make({ openMs: 90_000 });
   await failTwice(breaker);
   expect([89_999, 90_000].map((now) => breaker.enter(now) !== 0)).toEqual([false, true]);
 });
 
-it('forgets no failure when it is asked with an earlier time', () => {
+it('keeps recorded failures when status() reads an earlier time', () => {
   const { breaker } = make();
   breaker.leave(breaker.enter(), 'failed', 3000);
   expect(breaker.status().failures).toBe(1);

@@ -6,7 +6,7 @@ export interface NaiveSettings {
   readonly openMs: number;
   readonly probes: number;
   readonly probeTimeoutMs: number;
-  /** One of them. */
+  /** Set either `windowCalls` or `windowMs`. */
   readonly windowCalls?: number;
   readonly windowMs?: number;
 }
@@ -18,7 +18,7 @@ interface Call {
   endedAt?: number;
 }
 
-/** A breaker that keeps each call for ever, and counts them again for each decision. */
+/** A reference circuit breaker that keeps every call, and recounts them for each decision. */
 export class NaiveBreaker {
   state: BreakerState = 'closed';
   readonly #settings: NaiveSettings;
@@ -38,7 +38,7 @@ export class NaiveBreaker {
     if (this.state === 'half-open') {
       const begun = this.#calls.filter(({ epoch, result }) => epoch === this.#epoch && result !== 'ignored');
       if (begun.length >= probes) {
-        // They are in the order in which they began.
+        // The probe timeout runs from the start of the latest probe.
         if (now - this.#lastProbeAt >= probeTimeoutMs) this.#open(now);
         return null;
       }

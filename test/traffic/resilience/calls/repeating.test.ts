@@ -34,21 +34,24 @@ async function attempts(runner: keyof typeof RUNNERS, error: Error, rules: Retry
 }
 
 describe.each(['Retry', 'Failover'] as const)('an idempotent %s', (runner) => {
-  it.each([401, 403, 404, 409, 412, 429, 501])('goes on after a thrown %d', async (status) => {
+  it.each([401, 403, 404, 409, 412, 429, 501])('retries after an error with status %d', async (status) => {
     expect(await attempts(runner, thrown(status), { idempotent: true })).toBe(3);
   });
 
-  it.each([400, 413, 414, 415, 422])('stops at a thrown %d, which refuses the input', async (status) => {
-    expect(await attempts(runner, thrown(status), { idempotent: true })).toBe(1);
-  });
+  it.each([400, 413, 414, 415, 422])(
+    'does not retry after an error with status %d, which means invalid input',
+    async (status) => {
+      expect(await attempts(runner, thrown(status), { idempotent: true })).toBe(1);
+    },
+  );
 });
 
 describe.each(['Retry', 'Failover'] as const)('%s after a 504, thrown or returned', (runner) => {
   it.each<[string, RetryOptions, number]>([
-    ['does not repeat by default', {}, 1],
-    ['does not repeat if wasNotDone is false', { wasNotDone: () => false }, 1],
-    ['repeats if wasNotDone is true', { wasNotDone: () => true }, 3],
-    ['repeats an idempotent call', { idempotent: true }, 3],
+    ['does not retry by default', {}, 1],
+    ['does not retry if wasNotDone is false', { wasNotDone: () => false }, 1],
+    ['retries if wasNotDone is true', { wasNotDone: () => true }, 3],
+    ['retries an idempotent call', { idempotent: true }, 3],
   ])('%s', async (_, rules, expected) => {
     const task = vi.fn(() => Promise.resolve(new Response(null, { status: 504 })));
     expect(await RUNNERS[runner](task, rules)).toHaveProperty('status', 504);
@@ -64,13 +67,16 @@ describe.each([
   ['retrying', 'isRetryable'],
   ['retrying', 'wasNotDone'],
 ] as const)('%s with %s', (runner, rule) => {
-  it.each(['invalid-input', 'too-large', 'malformed'])('repeats %s, unlike by default', async (code) => {
-    const error = new RequestError(code, 'no');
-    expect(await attempts(runner, error, {})).toBe(1);
-    expect(await attempts(runner, error, { [rule]: () => true })).toBe(3);
-  });
+  it.each(['invalid-input', 'too-large', 'malformed'])(
+    'retries a %s error only when the callback allows it',
+    async (code) => {
+      const error = new RequestError(code, 'no');
+      expect(await attempts(runner, error, {})).toBe(1);
+      expect(await attempts(runner, error, { [rule]: () => true })).toBe(3);
+    },
+  );
 
-  it.each(['invalid-option', 'not-encodable'])('does not repeat %s', async (code) => {
+  it.each(['invalid-option', 'not-encodable'])('never retries the error %s', async (code) => {
     expect(await attempts(runner, new RequestError(code, 'no'), { [rule]: () => true })).toBe(1);
   });
 });
@@ -79,7 +85,7 @@ it.each([
   [thrown(503, { 'retry-after': '1' }), [0, 1000, 2000]],
   [thrown(503, { 'retry-after': '3' }), [0, 2000, 4000]],
   [new RequestError('rate-limited', 'no', { retryAfterMs: 60_000 }), [0, 2000, 4000]],
-])('Retry waits as a thrown error asks, up to maxBackoffMs: %#', async (error, expected) => {
+])("Retry honours an error's Retry-After delay, capped at maxBackoffMs: %#", async (error, expected) => {
   catchWarnings();
   const clock = new VirtualClock();
   const times: number[] = [];
@@ -90,7 +96,7 @@ it.each([
   expect(times).toEqual(expected);
 });
 
-it('a Response reaches the caller although the function that judges it throws', async () => {
+it('returns a Response to the caller even if the classifier callback throws', async () => {
   catchWarnings();
   const judge = (error: unknown): never => (error as { cause: { code: never } }).cause.code;
   for (const policy of [

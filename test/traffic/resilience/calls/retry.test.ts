@@ -3,7 +3,7 @@ import { OverloadedError, TimeoutError } from 'quorate/core';
 import { backOff, RateLimiter, Retry, RetryBudget, TimeLimit, wrap, type RetryOptions } from 'quorate/resilience';
 import { VirtualClock } from 'quorate/testing';
 
-/** Runs a task that throws these errors, one after the other; returns when it was called, and how it ended. */
+/** Retries a task that throws the given errors in turn. Returns the attempt times and the final result or error. */
 async function attempts(errors: readonly Error[], options: RetryOptions = {}): Promise<[number[], unknown]> {
   const clock = new VirtualClock();
   const times: number[] = [];
@@ -21,12 +21,12 @@ describe('Retry', () => {
   const failed = new OverloadedError('it', 1);
   const unknown = new TimeoutError('it', 1);
 
-  it('runs a task again when nothing has happened, and waits for twice as long each time', async () => {
+  it('retries a task that had no effect, with exponential backoff', async () => {
     expect(await attempts([failed, failed])).toEqual([[0, 75, 225], 'done']);
     expect(await attempts([failed, failed, failed])).toEqual([[0, 75, 225], failed]);
   });
 
-  it('does not repeat what may have happened, unless that does no harm', async () => {
+  it('retries an unknown outcome only with `idempotent` or `wasNotDone`', async () => {
     expect(await attempts([unknown])).toEqual([[0], unknown]);
     expect(await attempts([unknown], { idempotent: true })).toEqual([[0, 75], 'done']);
     expect(await attempts([unknown], { wasNotDone: (error) => error === unknown })).toEqual([[0, 75], 'done']);
@@ -38,7 +38,7 @@ describe('Retry', () => {
     expect(await attempts([failed, failed], { budget })).toEqual([[0, 75], failed]);
   });
 
-  it('waits for as long as a limit inside says, and gives up at once when that is too long', async () => {
+  it("waits for an inner limiter's `retryAfterMs`, and gives up if it is too long", async () => {
     const clock = new VirtualClock();
     const retry = new Retry({ random: () => 0, clock });
     for (const [windowMs, result] of [
@@ -56,7 +56,7 @@ describe('Retry', () => {
     expect(retry.status()).toMatchObject({ retries: 1 });
   });
 
-  it('ends for the signal while it waits', async () => {
+  it('rejects when the signal aborts during the backoff', async () => {
     const controller = new AbortController();
     const retry = new Retry({ clock: new VirtualClock() });
     const call = retry.run(() => Promise.reject(failed), { signal: controller.signal });
@@ -66,19 +66,19 @@ describe('Retry', () => {
   });
 });
 
-describe('Retry, the second time and later', () => {
+describe('Retry after several attempts', () => {
   const [failed, unknown] = [new OverloadedError('it', 1), new TimeoutError('it', 1)];
 
-  it('stops at the first attempt that may have happened', async () => {
+  it('stops at the first attempt with an unknown outcome', async () => {
     expect(await attempts([failed, unknown, failed], { maxAttempts: 5 })).toEqual([[0, 75], unknown]);
   });
 
-  it('never pauses for longer than maxBackoffMs', async () => {
+  it('caps the backoff at `maxBackoffMs`', async () => {
     const [times] = await attempts(Array<Error>(9).fill(failed), { maxAttempts: 10, maxBackoffMs: 400 });
     expect(times.slice(1).map((at, i) => at - times[i]!)).toEqual([75, 150, ...Array<number>(7).fill(300)]);
   });
 
-  it('lets a time limit around it name the last error', async () => {
+  it("includes the last attempt's error in an outer TimeLimit's timeout message", async () => {
     const clock = new VirtualClock();
     const policy = wrap(
       new TimeLimit({ timeoutMs: 120, scope: 'total', clock }),
@@ -92,7 +92,7 @@ describe('Retry, the second time and later', () => {
   });
 });
 
-it('backOff waits for the least time and a random part of the rest, and follows its signal', async () => {
+it('backOff waits for the fixed delay plus jitter, and honours its signal', async () => {
   const clock = new VirtualClock();
   const ended = backOff(100, { clock, random: () => 0.25 }, 1000).then(() => clock.now());
   await clock.run(2000);
@@ -101,7 +101,7 @@ it('backOff waits for the least time and a random part of the rest, and follows 
   await expect(backOff(0, { signal: AbortSignal.abort(new Error('enough')) })).rejects.toThrow('enough');
 });
 
-it('a task that may have happened is not repeated because the cause of its error had no effect', async () => {
+it("does not retry an unknown outcome even if the error's cause had no effect", async () => {
   const error = Object.assign(new TimeoutError('it', 1), { cause: new OverloadedError('a part of it', 1) });
   expect(await attempts([error])).toEqual([[0], error]);
 });
@@ -128,7 +128,7 @@ it('backOff waits for its fixed time when the random part is 0', async () => {
   expect(await endedAt).toBe(70);
 });
 
-it('tells onRetry the error, the attempt and the backoff of each retry', async () => {
+it('passes the error, attempt number and backoff to `onRetry`', async () => {
   const [error, told] = [new OverloadedError('it', 1), [] as unknown[]];
   await attempts([error, error, error], { onRetry: (...retry) => told.push(...retry) });
   expect(told).toEqual([error, 1, 75, error, 2, 150]);

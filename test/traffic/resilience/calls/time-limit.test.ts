@@ -9,7 +9,7 @@ describe('TimeLimit', () => {
   const take = (ms: number) => (): Promise<number> =>
     new Promise<number>((resolve) => void clock.after(ms, () => resolve(ms)));
 
-  it('gives up when the time is over, and tells the task', async () => {
+  it("rejects with a TimeoutError and aborts the task's signal after `timeoutMs`", async () => {
     let reason: unknown;
     const slow = limit.run((signal) => {
       signal!.addEventListener('abort', () => void (reason = signal!.reason));
@@ -25,7 +25,7 @@ describe('TimeLimit', () => {
     expect(limit.status()).toEqual({ inFlight: 0, timedOut: 1 });
   });
 
-  it('ends for the signal of the caller, though the task ignores it', async () => {
+  it('rejects when the caller aborts, even if the task ignores its signal', async () => {
     const controller = new AbortController();
     const call = limit.run(() => new Promise(() => {}), { signal: controller.signal });
     controller.abort(new Error('enough'));
@@ -33,7 +33,7 @@ describe('TimeLimit', () => {
     await expect(limit.run(take(1), { signal: controller.signal })).rejects.toThrow('enough');
   });
 
-  it('passes on what a task throws at once', async () => {
+  it('propagates a synchronous error from the task', async () => {
     const task = (): never => {
       throw new Error('no');
     };
@@ -41,7 +41,7 @@ describe('TimeLimit', () => {
     expect(limit.status().inFlight).toBe(0);
   });
 
-  it('refuses wrong options', () => {
+  it('rejects invalid options', () => {
     expect(() => new TimeLimit({ timeoutMs: 0 })).toThrow('timeoutMs is 0');
     expect(() => new TimeLimit({ timeoutMs: 1, scope: 'all' as 'total' })).toThrow('scope is "all"');
   });

@@ -4,7 +4,7 @@ import { nextLimit } from '../../../../src/traffic/resilience/concurrency/algori
 
 const busy = { inFlight: 1000, dropped: false };
 
-/** A server that works on `capacity` calls at a time, each for 10 ms, and lets others wait. */
+/** The latency of a server that handles `capacity` concurrent calls in 10 ms each, and queues the rest. */
 function timeOf(calls: number, capacity: number): number {
   return 10 * Math.max(1, calls / capacity);
 }
@@ -21,7 +21,7 @@ describe('vegas', () => {
   it.each([
     [20, [26, 21, 20, 19]],
     [100, [112, 100, 98, 98]],
-  ])('from %d goes to %o when calls take 10, 11, 12 and 15 ms, and 10 at best', (initial, limits) => {
+  ])('moves a limit of %d to %o for RTTs of 10, 11, 12 and 15 ms, with a minimum RTT of 10 ms', (initial, limits) => {
     const after = [10, 11, 12, 15].map((rttMs) => {
       const algorithm = vegas({ initial, min: 1 });
       algorithm.update({ rttMs: 10, inFlight: 0, dropped: false });
@@ -31,7 +31,7 @@ describe('vegas', () => {
     expect(after).toEqual(limits);
   });
 
-  it('finds what a server bears, also after that changed', () => {
+  it("converges to the server's capacity, and adapts when the capacity drops", () => {
     const algorithm = vegas({ random: () => 0 });
     const usual = (limits: readonly number[]): number => limits.slice(-100).sort((a, b) => a - b)[50]!;
     expect(usual(settle(algorithm, 100, 400))).toBeGreaterThan(95);
@@ -39,7 +39,7 @@ describe('vegas', () => {
     expect(usual(settle(algorithm, 30, 3000))).toBeLessThan(40);
   });
 
-  it('its shortest time does not drift up with its own queue', () => {
+  it('does not let its minimum RTT drift upward from its own queueing', () => {
     const limits = settle(vegas({ random: () => 0.5 }), 100, 50_000);
     expect(Math.max(...limits)).toBeLessThan(125);
   });
@@ -50,7 +50,7 @@ describe('gradient2', () => {
     [10, 100.8],
     [20, 95.8],
     [30, 90.8],
-  ])('from 100 with a long average of 10 ms and calls of %d ms goes to %d', (shortMs, limit) => {
+  ])('with a long-term RTT of 10 ms and a current RTT of %d ms, moves a limit of 100 to %d', (shortMs, limit) => {
     expect(nextLimit(100, 10, shortMs)).toBeCloseTo(limit);
   });
 
@@ -63,7 +63,7 @@ describe('gradient2', () => {
     expect(algorithm.limit).toBeGreaterThan(100);
   });
 
-  it('it learns from drops', () => {
+  it('lowers the limit by 10 % after a drop', () => {
     const algorithm = gradient2({ initial: 100 });
     algorithm.update({ rttMs: 10, inFlight: 100, dropped: true });
     expect(algorithm.limit).toBe(90);
@@ -71,7 +71,7 @@ describe('gradient2', () => {
 });
 
 describe('aimd', () => {
-  it('adds one after a good window, takes a tenth after a bad one, and stays in its range', () => {
+  it('adds 1 after a good window and subtracts 10 % after a bad window, within its bounds', () => {
     const algorithm = aimd({ initial: 21, max: 23 });
     const after = (sample: { rttMs?: number; dropped?: boolean }): number => {
       algorithm.update({ rttMs: 10, ...busy, ...sample });
@@ -82,7 +82,7 @@ describe('aimd', () => {
   });
 });
 
-it.each([aimd, vegas, gradient2])('%o does not grow while fewer than half of its calls are made', (algorithm) => {
+it.each([aimd, vegas, gradient2])('%o does not raise the limit while less than half of it is used', (algorithm) => {
   const one = algorithm({ initial: 100 });
   for (let i = 0; i < 100; i++) one.update({ rttMs: 10, inFlight: 49, dropped: false });
   expect(one.limit).toBe(100);
@@ -101,24 +101,24 @@ function limitAfter(algorithm: ConcurrencyAlgorithm, windows: number, sample: ob
   return algorithm.limit;
 }
 
-describe.each([aimd, vegas, gradient2])('the range of %o', (make) => {
-  it('ends at max, or at a high initial limit', () => {
+describe.each([aimd, vegas, gradient2])('limit bounds of %o', (make) => {
+  it('grows only up to `max`, which defaults to at least `initial`', () => {
     expect([limitAfter(make({ max: 23 }), 10), limitAfter(make({ initial: 1500 }), 10)]).toEqual([23, 1500]);
   });
 
-  it('begins at min, or at a low initial limit', () => {
+  it('shrinks only down to `min`, which defaults to at most `initial`', () => {
     expect([make({ min: 17 }), make({ initial: 7 })].map((one) => limitAfter(one, 10, { dropped: true }))).toEqual([
       17, 7,
     ]);
   });
 });
 
-it('aimd takes a tenth after a window that is slower than its timeoutMs', () => {
+it('aimd lowers the limit by 10 % after a window slower than `timeoutMs`', () => {
   expect([70, 71].map((rttMs) => limitAfter(aimd({ initial: 55, timeoutMs: 70 }), 1, { rttMs }))).toEqual([56, 49]);
 });
 
 describe('gradient2 with slow calls', () => {
-  it('stays at min', () => {
+  it('does not lower the limit below `min`', () => {
     const algorithm = gradient2({ initial: 100, min: 95 });
     limitAfter(algorithm, 100, { inFlight: 0 });
     expect(limitAfter(algorithm, 3, { rttMs: 100 })).toBe(95);
@@ -131,7 +131,7 @@ describe('gradient2 with slow calls', () => {
     expect(limitAfter(algorithm, 1, { rttMs: 100 })).toBeCloseTo(90.8);
   });
 
-  it('gets used to them, however long it has run', () => {
+  it('adapts to a permanently higher latency, even after a long run', () => {
     const algorithm = gradient2({ initial: 100 });
     limitAfter(algorithm, 3000, { inFlight: 0 });
     limitAfter(algorithm, 600, { rttMs: 30, inFlight: 0 });
@@ -139,16 +139,16 @@ describe('gradient2 with slow calls', () => {
   });
 });
 
-describe('a small limit', () => {
-  it('of vegas still grows', () => {
+describe('small concurrency limits', () => {
+  it('vegas still grows from a limit of 3', () => {
     expect(limitAfter(vegas({ initial: 3 }), 1)).toBe(9);
   });
 
-  it('of vegas is not halved to 0', () => {
+  it('vegas does not halve a limit of 1 to 0', () => {
     expect(limitAfter(vegas({ initial: 1, max: 1, random: () => 0 }), 15)).toBe(1);
   });
 
-  it('of another algorithm still lets one call in', () => {
+  it('ConcurrencyLimiter admits one call when a custom limit is below 1', () => {
     const limiter = new ConcurrencyLimiter({ algorithm: { limit: 0.5, update() {} } });
     expect([limiter.enter(), limiter.enter()]).toEqual([true, false]);
   });

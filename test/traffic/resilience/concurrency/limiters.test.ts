@@ -19,7 +19,7 @@ describe('ConcurrencyLimiter', () => {
       await Promise.all([first, second]);
       if (limits.at(-1) !== limiter.status().limit) limits.push(limiter.status().limit);
     }
-    expect(limits).toEqual([2, 3, 4]); // half of the calls that 4 allows prove nothing more
+    expect(limits).toEqual([2, 3, 4]); // two concurrent calls are too few to justify further growth
     const calls = Array.from({ length: 5 }, call);
     await expect(calls[4]).rejects.toThrow(OverloadedError);
     expect(limiter.status()).toEqual({ limit: 4, inFlight: 4, refused: 1 });
@@ -27,7 +27,7 @@ describe('ConcurrencyLimiter', () => {
     expect(limiter.status().inFlight).toBe(0);
   });
 
-  it('takes calls without an answer for drops, and ignores those that failed at once', async () => {
+  it('counts timeouts as drops, and ignores other errors', async () => {
     const { limiter } = make();
     for (let i = 0; i < 20; i++) await limiter.run(() => Promise.reject(new Error('no'))).catch(() => {});
     expect(limiter.status().limit).toBe(2);
@@ -37,7 +37,7 @@ describe('ConcurrencyLimiter', () => {
 });
 
 describe('Bulkhead', () => {
-  it('has room for so many calls, and for so many of a key', async () => {
+  it('enforces `maxConcurrent` and `maxPerKey`', async () => {
     const bulkhead = new Bulkhead({ maxConcurrent: 3, maxPerKey: 2 });
     const ends: (() => void)[] = [];
     const call = (key: string): Promise<void> =>
@@ -52,7 +52,7 @@ describe('Bulkhead', () => {
     expect(bulkhead.status()).toEqual({ inFlight: 0, keys: 0, refused: 2 });
   });
 
-  it('gives back a place when a task throws at once', async () => {
+  it('releases the slot when a task throws synchronously', async () => {
     const bulkhead = new Bulkhead({ maxConcurrent: 1 });
     const task = (): never => {
       throw new Error('no');
@@ -61,8 +61,8 @@ describe('Bulkhead', () => {
   });
 });
 
-describe('a call that is ended twice', () => {
-  it('gives a Bulkhead no more room', () => {
+describe('calling leave() twice', () => {
+  it('does not add capacity to a Bulkhead', () => {
     const bulkhead = new Bulkhead({ maxConcurrent: 1 });
     bulkhead.enter();
     bulkhead.leave();
@@ -70,7 +70,7 @@ describe('a call that is ended twice', () => {
     expect([bulkhead.enter(), bulkhead.enter()]).toEqual([true, false]);
   });
 
-  it('gives a ConcurrencyLimiter no more room', () => {
+  it('does not add capacity to a ConcurrencyLimiter', () => {
     const limiter = new ConcurrencyLimiter();
     limiter.enter();
     limiter.leave(1, 'succeeded');
@@ -79,7 +79,7 @@ describe('a call that is ended twice', () => {
   });
 });
 
-it('ConcurrencyLimiter takes a call for dropped if its time was up, but not if its caller left', async () => {
+it("ConcurrencyLimiter counts a timeout as a drop, but not a caller's abort", async () => {
   const drops: boolean[] = [];
   const algorithm = { limit: 1, update: ({ dropped }: { dropped: boolean }) => void drops.push(dropped) };
   const limiter = new ConcurrencyLimiter({ algorithm, minCalls: 1, windowMs: 0 });
@@ -96,7 +96,7 @@ it('ConcurrencyLimiter takes a call for dropped if its time was up, but not if i
   expect(() => new ConcurrencyLimiter({ algorithm: {} as never })).toThrow('algorithm is an object');
 });
 
-it('ConcurrencyLimiter gives its algorithm the figures of each window alone', () => {
+it('ConcurrencyLimiter passes independent per-window statistics to its algorithm', () => {
   const samples: unknown[] = [];
   const algorithm = { limit: 9, update: (sample: unknown) => void samples.push(sample) };
   const limiter = new ConcurrencyLimiter({ algorithm, minCalls: 3, windowMs: 0 });
@@ -109,14 +109,14 @@ it('ConcurrencyLimiter gives its algorithm the figures of each window alone', ()
   ]);
 });
 
-it('a Bulkhead frees one place of a key for each call that ends', async () => {
+it('a Bulkhead frees one per-key slot for each finished call', async () => {
   const bulkhead = new Bulkhead({ maxConcurrent: 9, maxPerKey: 3 });
   for (const key of 'aab') bulkhead.enter(key);
   for (let i = 0; i < 3; i++) await bulkhead.run(() => {}, { key: 'a' });
   expect([...'aabbb'].map((key) => bulkhead.enter(key))).toEqual([true, false, true, true, false]);
 });
 
-it('a concurrency limiter forgets how busy an earlier window was', () => {
+it('ConcurrencyLimiter resets its peak in-flight count for each window', () => {
   const busy: number[] = [];
   const algorithm: ConcurrencyAlgorithm = { limit: 5, update: ({ inFlight }) => void busy.push(inFlight) };
   const limiter = new ConcurrencyLimiter({ algorithm, minCalls: 1, windowMs: 0 });

@@ -3,7 +3,7 @@ import { memoryStore, Registry } from 'quorate/coordination';
 import { DividedRateLimiter } from 'quorate/resilience';
 import { VirtualTime } from '../../../support/virtual-time.js';
 
-/** How many calls members allow that ask each millisecond, within some seconds after the first burst. */
+/** Calls each member once per millisecond for `seconds`, and returns the total number of allowed calls. */
 function passed(members: readonly DividedRateLimiter[], seconds: number, from = 0): number {
   let count = 0;
   for (let now = from; now < from + 1000 * seconds; now++)
@@ -22,14 +22,14 @@ describe('DividedRateLimiter', () => {
     expect(all).toBeLessThanOrEqual(1000 + 20);
   });
 
-  it('allows, until it hears of new members, what its guide says', () => {
+  it('overshoots the limit in proportion to unknown members, until setMembers() is called', () => {
     const members = Array.from({ length: 4 }, () => make(3));
     expect(passed(members, 30) / 3000).toBeCloseTo(4 / 3, 1);
     for (const one of members) one.setMembers(4);
     expect(passed(members, 30, 30_000) / 3000).toBeCloseTo(1, 1);
   });
 
-  it('lets calls pass together that are more than the share of a member, and keeps to the limit', () => {
+  it("admits batches larger than a member's share, while keeping the overall rate", () => {
     const members = Array.from({ length: 10 }, () => make(10));
     let calls = 0;
     for (let now = 0; now < 10_000; now++) for (const one of members) if (one.allow('', 5, now)) calls += 5;
@@ -37,7 +37,7 @@ describe('DividedRateLimiter', () => {
     expect(calls).toBeLessThanOrEqual(1000 + 10 * 5);
   });
 
-  it('allows each of very many members a call at once', () => {
+  it('allows an immediate call even with 1000 members, and rejects more members', () => {
     expect(make(1000, 1).allow('', 1, 0)).toBe(true);
     expect(() => make(1001)).toThrow('members is 1001; it must be a whole number from 1 to 1000');
   });
@@ -69,7 +69,7 @@ it('DividedRateLimiter keeps its share when a registry lists no members, and rep
   expect(() => limiter.setMembers(-1)).toThrow('members is -1');
 });
 
-it('keeps the debt of a call above the share while its key is quiet and others call', () => {
+it("keeps an idle key's debt from an oversized batch while other keys are active", () => {
   const limiter = new DividedRateLimiter({ limit: 1000, windowMs: 1000, members: 10 });
   const passedAt: number[] = [];
   for (let now = 0; now < 30_000; now += 500) {
@@ -79,7 +79,7 @@ it('keeps the debt of a call above the share while its key is quiet and others c
   expect(passedAt).toEqual([0, 12_000, 24_000]);
 });
 
-it('remembers a key until a burst above maxMembers has been earned back', () => {
+it('retains a key until a burst larger than `maxMembers` has refilled', () => {
   const limiter = new DividedRateLimiter({ limit: 1, windowMs: 1000, burst: 50, maxMembers: 2 });
   limiter.allow('a', 50, 0);
   for (let now = 0; now < 40_000; now += 1000) limiter.allow('b', 1, now);

@@ -4,25 +4,25 @@ import { Database, mysqlDatabase, postgresDatabase, sqliteDatabase } from 'quora
 import type { DatabasesHere } from '../../../services/transaction/databases.js';
 import { until } from '../../../support/until.js';
 
-/** An outage fails the test, and a busy machine makes none. */
+/** With these options an outage fails the test, and the timeout is too long for a slow machine to cause one. */
 export const RULE = { limit: 10, windowMs: 36_000_000, timeoutMs: 60_000, whenAway: 'refuse' } as const;
 
-/** Makes a limiter with connections of its own, as another server has. */
+/** Creates a limiter with its own connections, as if on a separate server. */
 type Make = (options: Partial<SharedRateLimiterOptions>) => SharedRateLimiter;
 
 export const times = <T>(length: number, make: (i: number) => T): T[] => Array.from({ length }, (_, i) => make(i));
 export const passed = async (calls: Promise<boolean>[]): Promise<number> =>
   (await Promise.all(calls)).filter(Boolean).length;
 
-/** What holds on each engine. */
+/** Shared rate limiter tests for every engine. */
 export function sharesLimits(make: Make): void {
-  it('is exact for a burst on several members that have just started', async () => {
+  it('enforces the exact limit for a burst across newly started members', async () => {
     const members = times(3, () => make({ name: 'burst', limit: 70 }));
     expect(await passed(times(1000, (i) => members[i % 3]!.allow('ann')))).toBe(70);
     expect(await passed(times(300, (i) => members[0]!.allow(`user ${i}`)))).toBe(300);
   });
 
-  it('is exact for members that call many keys in different orders', async () => {
+  it('enforces exact limits when members charge many keys in opposite orders', async () => {
     const members = times(4, () => make({ name: 'orders', limit: 25 }));
     const counts = members.map(async (member, m) => {
       let count = 0;
@@ -33,7 +33,7 @@ export function sharesLimits(make: Make): void {
     expect((await Promise.all(counts)).reduce((sum, count) => sum + count)).toBe(100 * 25);
   });
 
-  it('tells each call of a turn what is left after it', async () => {
+  it('returns each concurrent call its own `remaining` count', async () => {
     const limiter = make({ name: 'left' });
     const results = await Promise.all([4, 4, 4, 1].map((calls) => limiter.consume('ann', calls)));
     expect(results.map(({ allowed, remaining }) => `${allowed} ${remaining}`)).toEqual([
@@ -52,7 +52,7 @@ export function sharesLimits(make: Make): void {
     expect(await limiter.look('bob')).toEqual({ limit: 10, remaining: 10, resetMs: 0, retryAfterMs: 0 });
   });
 
-  it('is exact for calls of many different costs, also on a key that it knows', async () => {
+  it('enforces the exact limit for mixed costs, on both new and existing keys', async () => {
     const limiter = make({ name: 'costs', limit: 1000, windowMs: 3_600_000_000 });
     await limiter.allow('bob', 100);
     const costs = [500, 600, 300, 250, ...times(300, (i) => 400 - i).filter((cost) => cost < 250), 60, 50, 40];
@@ -66,12 +66,12 @@ export function sharesLimits(make: Make): void {
     }
   });
 
-  it('takes the longest window', async () => {
+  it('supports a window of Number.MAX_SAFE_INTEGER', async () => {
     const limiter = make({ limit: 3, windowMs: Number.MAX_SAFE_INTEGER });
     for (let i = 0; i < 5; i++) expect(await limiter.allow()).toBe(i < 3);
   });
 
-  it('allows the whole of a limit that does not divide the window', async () => {
+  it('allows the full limit even if it does not divide the window evenly', async () => {
     const limiter = make({ limit: 7 });
     for (let i = 0; i < 8; i++) expect(await limiter.allow()).toBe(i < 7);
   });
@@ -82,7 +82,7 @@ export function sharesLimits(make: Make): void {
     await until(() => limiter.allow());
   });
 
-  it('gives calls back, but never more than the limit', async () => {
+  it('refunds calls, but never beyond the limit', async () => {
     const [limiter, other] = [make({ name: 'back' }), make({ name: 'back' })];
     await limiter.allow('ann', 10);
     expect(await limiter.allow('ann')).toBe(false);
@@ -93,12 +93,12 @@ export function sharesLimits(make: Make): void {
     expect(await passed(times(20, () => other.allow('ann')))).toBe(10);
   });
 
-  it('keeps limiters apart by name and rule', async () => {
+  it('keeps separate counts for limiters with different names or rules', async () => {
     for (const more of [{}, { name: 'a' }, { name: 'A' }, { limit: 11, burst: 10 }, { windowMs: 72_000_000 }])
       expect(await make(more).allow('ann', 10)).toBe(true);
   });
 
-  it('keeps any keys apart', async () => {
+  it('keeps separate counts for unusual, similar and very long keys', async () => {
     const long = 'x'.repeat(100_000);
     const keys = [
       '',
@@ -127,12 +127,12 @@ export function sharesLimits(make: Make): void {
   });
 }
 
-/** What holds on each database. */
+/** Shared rate limiter tests for every SQL database. */
 export function sharesLimitsInSql(here: DatabasesHere): void {
   const sql = (text: string) => here.database.connection((query) => query(text));
   const rowsIn = async (table: string) => Number((await sql(`SELECT count(*) AS n FROM ${table}`))[0]!['n']);
 
-  // Without retries, a deadlock is an outage.
+  // Retries are off, so that a deadlock fails the test as an outage.
   const drivers: Parameters<typeof here.open>[0] = {
     postgresDatabase: (pool) => postgresDatabase(pool, { maxRetries: 0 }),
     mysqlDatabase: (pool) => mysqlDatabase(pool, { maxRetries: 0 }),
@@ -140,7 +140,7 @@ export function sharesLimitsInSql(here: DatabasesHere): void {
   };
   sharesLimits((more) => new SqlRateLimiter({ ...RULE, database: here.open(drivers), ...more }));
 
-  it('works on a table made by its schema, and makes it again when it is dropped', async () => {
+  it('works on a table created from `schema`, and recreates the table if it is dropped', async () => {
     const limiter = new SqlRateLimiter({ ...RULE, database: here.database, table: 'migrated' });
     for (const text of limiter.schema) await sql(text);
     await limiter.createTable();
@@ -151,7 +151,7 @@ export function sharesLimitsInSql(here: DatabasesHere): void {
     expect([await limiter.allow(), await rowsIn('migrated')]).toEqual([true, 1]);
   });
 
-  it('allows the share of a member during an outage, reports it once, and goes on with the counts', async () => {
+  it("falls back to a member's share during an outage, reports once, then resumes the counts", async () => {
     let isDown = false;
     const errors: unknown[] = [];
     const options = {
@@ -178,7 +178,7 @@ export function sharesLimitsInSql(here: DatabasesHere): void {
     expect([errors, limiter.status().isAway]).toMatchObject([[{ code: 'database-unavailable' }], false]);
   });
 
-  it('keeps the counts of other keys when it removes the rows between them', async () => {
+  it('keeps live counts when it sweeps the expired rows between them', async () => {
     const make = () => new SqlRateLimiter({ ...RULE, database: here.database, table: 'mixed' });
     const first = make();
     await passed([...'abcde'].map((key, i) => first.allow(key, i + 1)));

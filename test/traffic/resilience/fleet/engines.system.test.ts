@@ -11,15 +11,15 @@ import { onEachDatabase } from '../../../services/transaction/databases.js';
 import { until } from '../../../support/until.js';
 import { passed, RULE, sharesLimits, sharesLimitsInSql, times } from './engine-cases.js';
 
-/** What holds for the default keys on Redis, which differ between versions. */
+/** Compatibility tests for the default Redis keys, which differ between versions. */
 function sharesDefaultKeys(connect: () => Redis | Cluster): void {
   const make = (more = {}) => new RedisRateLimiter({ ...RULE, redis: connect(), ...more });
 
-  // Each of these writes the keys and values of that version.
+  // Each set of options reproduces the keys and values that the older version writes.
   it.each([
     ['0.1', { keyPrefix: 'quorate:' }, 'limit:'],
     ['0.2', { name: 'default' }, ''],
-  ])('shares a count with version %s, in turns', async (version, options, start) => {
+  ])('shares a count with version %s when calls alternate', async (version, options, start) => {
     const earlier = make(options);
     const current = make();
     for (const remaining of [8, 5, 2]) {
@@ -31,7 +31,7 @@ function sharesDefaultKeys(connect: () => Redis | Cluster): void {
   });
 
   it.each([0, 1, 2])(
-    'keeps three rules apart, one with the default as its keyPrefix, if number %d begins',
+    'separates three rules that share the default prefix, when limiter %d calls first',
     async (first) => {
       const limiters = [make({ keyPrefix: 'quorate:limit:' }), make({ limit: 4 }), make({ limit: 7 })];
       const counts = [0, 0, 0];
@@ -41,12 +41,12 @@ function sharesDefaultKeys(connect: () => Redis | Cluster): void {
     },
   );
 
-  it('is exact for members without a name that call at once', async () => {
+  it('enforces the exact limit for concurrent unnamed limiters', async () => {
     expect(await passed(times(15, () => make().allow('at once')))).toBe(10);
   });
 }
 
-describe.runIf(isInstalled('redis'))('a limit on Redis', () => {
+describe.runIf(isInstalled('redis'))('RedisRateLimiter', () => {
   let server: RedisServer;
   const clients: Redis[] = [];
   const open = (): Redis => clients[clients.push(new Redis(server.port, '127.0.0.1')) - 1]!;
@@ -64,19 +64,22 @@ describe.runIf(isInstalled('redis'))('a limit on Redis', () => {
   it.each([
     ['0.1', '~quorate:limit:user:*', { keyPrefix: 'quorate:limit:' }],
     ['0.2', '~quorate:limit:default:*', { name: 'default' }],
-  ])('shares a count with version %s, as a user who may only use its keys', async (version, pattern, options) => {
-    const redis = open();
-    await redis.call('ACL', 'SETUSER', version, 'on', '>test', pattern, '+@all');
-    await redis.auth(version, 'test');
-    const earlier = new RedisRateLimiter({ ...RULE, redis, ...options });
-    const current = new RedisRateLimiter({ ...RULE, redis });
-    for (const remaining of [7, 4, 1]) {
-      await earlier.consume(`user:${version}`, 2);
-      expect(await current.consume(`user:${version}`)).toMatchObject({ remaining });
-    }
-  });
+  ])(
+    "shares a count with version %s under an ACL restricted to that version's keys",
+    async (version, pattern, options) => {
+      const redis = open();
+      await redis.call('ACL', 'SETUSER', version, 'on', '>test', pattern, '+@all');
+      await redis.auth(version, 'test');
+      const earlier = new RedisRateLimiter({ ...RULE, redis, ...options });
+      const current = new RedisRateLimiter({ ...RULE, redis });
+      for (const remaining of [7, 4, 1]) {
+        await earlier.consume(`user:${version}`, 2);
+        expect(await current.consume(`user:${version}`)).toMatchObject({ remaining });
+      }
+    },
+  );
 
-  describe('by the hash of its script', () => {
+  describe('EVALSHA', () => {
     /** A limiter that has begun to use EVALSHA, and the commands of its later calls. */
     async function hashing(name: string) {
       const redis = open();
@@ -115,7 +118,7 @@ describe.runIf(isInstalled('redis'))('a limit on Redis', () => {
     });
   });
 
-  it('keeps the time at which a key is full under keyPrefix and key, as all releases do, with an expiry', async () => {
+  it("stores a key's refill time at keyPrefix + key with an expiry, as earlier releases do", async () => {
     const redis = open();
     const limiter = new RedisRateLimiter({ ...RULE, redis, keyPrefix: 'own:' });
     const now = Number((await redis.time())[0]) * 1e6;
@@ -125,7 +128,7 @@ describe.runIf(isInstalled('redis'))('a limit on Redis', () => {
     expect(await redis.pttl('own:a b')).toBeCloseTo(5 * 3_600_000, -5);
   });
 
-  it('locks no key out for longer than a window after its clock went back', async () => {
+  it('blocks a key for at most one window after the Redis clock steps back', async () => {
     const redis = open();
     await redis.set('own:early', '9000000000000000');
     await new RedisRateLimiter({ ...RULE, redis, keyPrefix: 'own:' }).allow('early');
@@ -133,7 +136,7 @@ describe.runIf(isInstalled('redis'))('a limit on Redis', () => {
   });
 });
 
-describe.runIf(isInstalled('redis'))('a limit on Redis Cluster', () => {
+describe.runIf(isInstalled('redis'))('RedisRateLimiter on Redis Cluster', () => {
   let cluster: Awaited<ReturnType<typeof startRedisCluster>>;
   let redis: Cluster;
   beforeAll(async () => {
@@ -149,13 +152,13 @@ describe.runIf(isInstalled('redis'))('a limit on Redis Cluster', () => {
   sharesDefaultKeys(() => redis);
 });
 
-onEachDatabase('a limit', (here) => {
+onEachDatabase('SqlRateLimiter', (here) => {
   const sql = (text: string) => here.database.connection((query) => query(text));
   const rowsIn = async (table: string) => Number((await sql(`SELECT count(*) AS n FROM ${table}`))[0]!['n']);
 
   if (here.dialect !== 'sqlite') sharesLimitsInSql(here);
 
-  it('removes the rows of keys that have their whole limit again, and no others', async () => {
+  it('deletes only the rows of fully refilled keys', async () => {
     const make = (windowMs: number) =>
       new SqlRateLimiter({ ...RULE, database: here.database, table: 'swept', windowMs });
     const [long, short] = [make(RULE.windowMs), make(1)];
@@ -169,35 +172,41 @@ onEachDatabase('a limit', (here) => {
 
   if (here.dialect !== 'postgres') return;
 
-  it.each(['serializable', 'repeatable read'])('is exact where transactions are %s by default', async (level) => {
-    const url = postgresUrl(here.server!.port);
-    const connection = { default_transaction_isolation: level as 'serializable' };
-    const pools = times(4, () => postgres(url, { max: 1, connection }));
-    onTestFinished(async () => void (await Promise.all(pools.map((pool) => pool.end()))));
-    const counts = pools.map(async (pool) => {
-      const database = postgresDatabase(pool, { maxRetries: 0 });
-      const limiter = new SqlRateLimiter({ ...RULE, database, name: level.slice(0, 5), limit: 100 });
-      let count = 0;
-      for (let i = 0; i < 40; i++) count += Number(await limiter.allow());
-      return count;
-    });
-    expect((await Promise.all(counts)).reduce((sum, count) => sum + count)).toBe(100);
-  });
+  it.each(['serializable', 'repeatable read'])(
+    'enforces the exact limit when the default isolation level is %s',
+    async (level) => {
+      const url = postgresUrl(here.server!.port);
+      const connection = { default_transaction_isolation: level as 'serializable' };
+      const pools = times(4, () => postgres(url, { max: 1, connection }));
+      onTestFinished(async () => void (await Promise.all(pools.map((pool) => pool.end()))));
+      const counts = pools.map(async (pool) => {
+        const database = postgresDatabase(pool, { maxRetries: 0 });
+        const limiter = new SqlRateLimiter({ ...RULE, database, name: level.slice(0, 5), limit: 100 });
+        let count = 0;
+        for (let i = 0; i < 40; i++) count += Number(await limiter.allow());
+        return count;
+      });
+      expect((await Promise.all(counts)).reduce((sum, count) => sum + count)).toBe(100);
+    },
+  );
 
-  it.runIf(isInstalled('pgbouncer'))('is exact behind a pooler that loses prepared statements', async () => {
-    const pooler = await startPgbouncer(here.server!.port);
-    const pools = times(3, () => new pg.Pool({ connectionString: postgresUrl(pooler.port) }));
-    onTestFinished(() => Promise.all(pools.map((pool) => pool.end())).then(() => pooler.stop()));
-    const limiters = pools.map(
-      (pool) => new SqlRateLimiter({ ...RULE, database: postgresDatabase(pool), name: 'pooler' }),
-    );
-    for (let i = 0; i < 12; i++) {
-      expect(await limiters[i % 3]!.allow()).toBe(i < 10);
-      await pools[0]!.query('DEALLOCATE ALL');
-    }
-  });
+  it.runIf(isInstalled('pgbouncer'))(
+    'enforces the exact limit behind a pooler that loses prepared statements',
+    async () => {
+      const pooler = await startPgbouncer(here.server!.port);
+      const pools = times(3, () => new pg.Pool({ connectionString: postgresUrl(pooler.port) }));
+      onTestFinished(() => Promise.all(pools.map((pool) => pool.end())).then(() => pooler.stop()));
+      const limiters = pools.map(
+        (pool) => new SqlRateLimiter({ ...RULE, database: postgresDatabase(pool), name: 'pooler' }),
+      );
+      for (let i = 0; i < 12; i++) {
+        expect(await limiters[i % 3]!.allow()).toBe(i < 10);
+        await pools[0]!.query('DEALLOCATE ALL');
+      }
+    },
+  );
 
-  it('ends a statement that waits for a locked table, and gives its connection back', async () => {
+  it('kills a statement blocked on a locked table, and releases its connection', async () => {
     const pool = new pg.Pool({ connectionString: postgresUrl(here.server!.port), max: 1 });
     onTestFinished(() => pool.end());
     const options = { ...RULE, database: postgresDatabase(pool), table: 'locked', timeoutMs: 200, onError() {} };
@@ -210,7 +219,7 @@ onEachDatabase('a limit', (here) => {
     });
   });
 
-  it('needs no right to create, and reports that it may not delete; with the package postgres', async () => {
+  it('works on postgres.js without CREATE permission, and reports missing DELETE permission', async () => {
     await new SqlRateLimiter({ ...RULE, database: here.database, table: 'few' }).createTable();
     await sql('CREATE USER few; GRANT SELECT, INSERT, UPDATE ON few TO few; INSERT INTO few VALUES (1, 0)');
     const pool = postgres(postgresUrl(here.server!.port, 'few'));

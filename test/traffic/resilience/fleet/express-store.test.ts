@@ -11,7 +11,7 @@ function storeWith(debt: number, burst = 3) {
   );
 }
 
-it('takes only the window of its limiter', () => {
+it("init() rejects a `windowMs` that differs from the limiter's", () => {
   const store = storeWith(0);
   store.init(RULE);
   expect(() => store.init({ ...RULE, windowMs: 999 })).toThrow('1000, as in the limiter');
@@ -20,7 +20,7 @@ it('takes only the window of its limiter', () => {
 it.each([
   [7, 8],
   [() => 7, 4],
-])('refuses the limit %s, and then counts a refusal as %i hits', async (limit, totalHits) => {
+])('init() rejects the mismatched limit %s, after which a refusal counts as %i hits', async (limit, totalHits) => {
   const store = storeWith(1_000_000);
   expect(() => store.init({ ...RULE, limit })).toThrow('3, as in the limiter');
   expect(await store.increment('a')).toMatchObject({ totalHits });

@@ -22,8 +22,8 @@ function setUp(isPooled: boolean) {
   return { clock, batches, answers, signals, requests, ask };
 }
 
-describe('joined requests', () => {
-  it('abort each request that they give up, and not the next one', async () => {
+describe('ChargeBatcher', () => {
+  it('aborts each timed-out request without affecting the next', async () => {
     const { clock, signals, ask } = setUp(true);
     for (const ms of [1000, 1000, 69]) {
       void ask('a');
@@ -32,7 +32,7 @@ describe('joined requests', () => {
     expect(signals.map((signal) => signal?.aborted)).toEqual([true, true, false]);
   });
 
-  it('give each call the debt of its key and of the calls before it', async () => {
+  it("computes each call's debt from the stored debt plus earlier calls in the batch", async () => {
     const { clock, answers, ask } = setUp(false);
     const asked = ask('a', 'b', 'a', 'a');
     await clock.run(0);
@@ -50,7 +50,7 @@ describe('joined requests', () => {
     [false, ['a', 'a'], 1],
     [false, ['a', 'b', 'c'], 1],
     [true, ['a'], 1],
-  ])('with a pool: %s, after the calls %j, wait %i turns for others', async (isPooled, keys, turns) => {
+  ])('with isPooled %s, after the calls %j, waits %i turns to collect a batch', async (isPooled, keys, turns) => {
     const { clock, answers, batches, ask } = setUp(isPooled);
     const first = ask(...keys);
     await clock.run(0);
@@ -63,7 +63,7 @@ describe('joined requests', () => {
     expect([soon.mock.calls.length, batches.at(-1)]).toEqual([turns, 'x3,y3']);
   });
 
-  it('go to a pool one at a time, and keys take turns', async () => {
+  it('sends one batch at a time to a pool, rotating fairly through the keys', async () => {
     const { clock, batches, answers, requests } = setUp(true);
     for (const key of ['a', 'b', 'c']) for (const cost of [1, 2]) void requests.charge(key, cost);
     for (let i = 0; i < 3; i++) {
@@ -74,7 +74,7 @@ describe('joined requests', () => {
     expect(batches).toEqual(['a1,b1', 'c1,a2', 'b2,c2']);
   });
 
-  it('give up the calls behind a timeout, and never charge them', async () => {
+  it('drops the calls queued behind a timed-out request without charging them', async () => {
     const { clock, batches, ask } = setUp(true);
     const asked = ask('a', 'b', 'c');
     await clock.run(369);
@@ -85,7 +85,7 @@ describe('joined requests', () => {
     expect(batches).toEqual(['a3,b3', 'd3']);
   });
 
-  it('do not take an answer from before an outage for its end', async () => {
+  it('does not end an outage on a reply to a request sent before it', async () => {
     const { clock, answers, requests, ask } = setUp(false);
     const asked = ask('a', 'b', 'c');
     await clock.run(0);
@@ -95,7 +95,7 @@ describe('joined requests', () => {
     expect(requests.isAway).toBe(true);
   });
 
-  it('do not take a late error for a new outage', async () => {
+  it('does not start a new outage on a late error', async () => {
     const { clock, answers, requests, ask } = setUp(false);
     void ask('a');
     await clock.run(400);
@@ -116,7 +116,7 @@ it('the late answer to a probe does not end an outage', async () => {
   expect(requests.isAway).toBe(true);
 });
 
-it('at most 10,000 charges wait behind the request that a pool has', async () => {
+it("queues at most 10,000 charges behind a pool's in-flight request", async () => {
   const { clock, requests, ask } = setUp(true);
   const asked = ask(...Array.from({ length: 10_002 }, (_, i) => String(i)));
   const oneMore = requests.charge('more', 3).catch((error: unknown) => error);
@@ -124,8 +124,8 @@ it('at most 10,000 charges wait behind the request that a pool has', async () =>
   expect(await oneMore).toMatchObject({ code: 'overloaded' });
 });
 
-it('each further request that hangs in a pool doubles the pause before the next', async () => {
+it('doubles the backoff for each request that hangs in the pool', async () => {
   const { clock, batches, ask } = setUp(true);
   for (let i = 0; i < 60; i++) await Promise.all([ask('a'), clock.run(100)]);
-  expect(batches).toHaveLength(5); // with pauses of 300, 600, 1200 and 2400 ms
+  expect(batches).toHaveLength(5); // with backoffs of 300, 600, 1200 and 2400 ms
 });

@@ -4,7 +4,7 @@ import { RedisRateLimiter } from 'quorate/resilience';
 const SHORT = 'quorate:limit:ann';
 const LONG = 'quorate:limit:default:3/900/3:ann';
 
-/** The keys of each script that charged something for calls in one turn. */
+/** Makes the calls concurrently, and returns the keys of each script run that charged something. */
 async function scriptsFor(calls: string[], options = {}, refusalOf = (_: unknown[]): string | false => false) {
   const scripts: unknown[][] = [];
   const redis = {
@@ -27,7 +27,7 @@ it.each([
   [{ batchSize: 1 }, [[SHORT], [LONG]]],
   [{ name: 'default' }, [[LONG]]],
   [{ keyPrefix: 'keys:' }, [['keys:ann']]],
-])('a limiter with %j charges %j', async (options, scripts) => {
+])('a limiter with the options %j charges the Redis keys %j', async (options, scripts) => {
   expect(await scriptsFor(['ann'], options)).toEqual(scripts);
 });
 
@@ -42,27 +42,27 @@ it('without a name, each key has its own script, which a proxy can route', async
   expect(await scriptsFor(['a', 'b', 'c'], { keyPrefix: 'keys:' })).toEqual([['keys:a'], ['keys:b'], ['keys:c']]);
 });
 
-it('on a cluster, the copy and the count are charged in turn', async () => {
+it('charges the legacy key and the main key in separate scripts on a cluster', async () => {
   expect(await scriptsFor(['ann'], {}, (keys) => keys.length > 1 && 'CROSSSLOT')).toEqual([[SHORT], [LONG]]);
 });
 
-it('a user who may not write the copy still counts', async () => {
+it('charges only the main key if the ACL forbids the legacy key', async () => {
   expect(await scriptsFor(['ann'], {}, (keys) => keys.includes(SHORT) && 'NOPERM no access to a key')).toEqual([
     [LONG],
   ]);
 });
 
-it('a user who may only write the keys of version 0.1 counts there', async () => {
+it('charges only the legacy keys if the ACL allows only the keys of version 0.1', async () => {
   const scripts = await scriptsFor(['a', 'b', 'c'], {}, (keys) => keys.join().includes('default') && 'NOPERM a key');
   expect(scripts).toEqual([['quorate:limit:a'], ['quorate:limit:b'], ['quorate:limit:c']]);
 });
 
-it('no copy is written over the count of another limiter', async () => {
+it("skips the legacy key when it would collide with another limiter's key", async () => {
   expect(await scriptsFor(['logins:5/60/5:ann'])).toEqual([['quorate:limit:default:3/900/3:logins:5/60/5:ann']]);
 });
 
 it.each([{}, { batchSize: 1 }, { batchSize: 3 }])(
-  'a user of a cluster who may only write short keys is charged once, with %j',
+  'charges each call once on a cluster whose ACL allows only legacy keys, with %j',
   async (options) => {
     const refusalOf = (keys: unknown[]) =>
       keys.length > 1 ? 'CROSSSLOT' : keys.join().includes('default') && 'NOPERM a key';

@@ -4,8 +4,8 @@ import { hanging } from './shared-rate-limiter-fixtures.js';
 describe('a limiter on a database that hangs', () => {
   it.each([
     ['keys', (i: number): [string, number] => [`${i}`, 1]],
-    ['costs of one key', (i: number): [string, number] => ['a', i]],
-  ])('lets 10,000 %s wait behind its one request', async (_, callOf) => {
+    ['charges of one key', (i: number): [string, number] => ['a', i]],
+  ])('queues up to 10,000 %s behind its single in-flight request', async (_, callOf) => {
     const { clock, pool, limiter } = hanging();
     for (let i = 0; i < 10_250; i++) void limiter.refund(...callOf(i));
     await expect(limiter.allow('one more')).rejects.toMatchObject({ code: 'overloaded' });

@@ -9,7 +9,7 @@ import { hanging } from './shared-rate-limiter-fixtures.js';
 const FULL = 1_000_000;
 
 describe('a shared limiter', () => {
-  /** Redis as it answers, or does not. */
+  /** A mock Redis whose replies the test controls. */
   class Fake {
     readonly clock = new VirtualClock();
     readonly errors: unknown[] = [];
@@ -36,7 +36,7 @@ describe('a shared limiter', () => {
     }
   }
 
-  it('does not refuse a new key for the wait of another one, when its table begins a new generation', async () => {
+  it("does not apply another key's cached refusal to a new key when the key table rotates", async () => {
     const fake = new Fake();
     const limiter = fake.make({ maxKeys: 2 });
     fake.answer = () => Promise.resolve(FULL);
@@ -45,7 +45,7 @@ describe('a shared limiter', () => {
     expect(await limiter.allow('b')).toBe(true);
   });
 
-  it('remembers which keys are over their limit, and does not ask for them', async () => {
+  it('caches refusals, and does not query Redis for keys over their limit', async () => {
     const fake = new Fake();
     const limiter = fake.make();
     fake.answer = () => Promise.resolve(FULL);
@@ -57,7 +57,7 @@ describe('a shared limiter', () => {
     expect(limiter.status()).toEqual({ allowed: 1, refused: 10, isAway: false, lastError: undefined });
   });
 
-  it('allows the share of each member while Redis is away, and asks again once a second', async () => {
+  it("falls back to each member's share while Redis is down, and retries once a second", async () => {
     const fake = new Fake();
     const members = [fake.make(), fake.make(), fake.make()];
     fake.answer = () => Promise.reject(new Error('connection lost'));
@@ -82,7 +82,7 @@ describe('a shared limiter', () => {
     expect(fake.errors).toEqual([new Error('first'), new Error('second')]);
   });
 
-  it('runs no task that Redis or the share refuses', async () => {
+  it('run() skips the task when Redis or the local fallback refuses it', async () => {
     const fake = new Fake();
     const limiter = fake.make();
     const run = (key: string): Promise<unknown> => limiter.run(() => 'ran', { key }).catch((error: unknown) => error);
@@ -93,7 +93,7 @@ describe('a shared limiter', () => {
     expect([await run('b'), await run('b')]).toMatchObject(['ran', { code: 'rate-limited', retryAfterMs: 1000 }]);
   });
 
-  it('does not remember a refusal of many calls against a single one', async () => {
+  it('does not apply a cached refusal of a large batch to a single call', async () => {
     const fake = new Fake();
     const limiter = fake.make();
     fake.answer = () => Promise.resolve(0.75 * FULL);
@@ -102,7 +102,7 @@ describe('a shared limiter', () => {
     expect(await limiter.allow('a')).toBe(true);
   });
 
-  it('does not take Redis for away because a caller gave up', async () => {
+  it("does not treat a caller's abort as a Redis outage", async () => {
     const fake = new Fake();
     fake.answer = () => new Promise(() => {});
     const [limiter, controller] = [fake.make(), new AbortController()];
@@ -113,21 +113,21 @@ describe('a shared limiter', () => {
     expect([limiter.status().isAway, fake.errors]).toEqual([false, []]);
   });
 
-  it('joins the calls of a turn, up to batchSize keys in a request', async () => {
+  it('batches concurrent calls, with up to `batchSize` keys per request', async () => {
     const fake = new Fake();
     const limiter = fake.make({ batchSize: 10 });
     const results = await Promise.all(Array.from({ length: 1000 }, (_, i) => limiter.allow(`user ${i % 21}`)));
     expect([fake.asked, results.filter(Boolean).length]).toEqual([3, 21 * 12]);
   });
 
-  it('joins the calls of a key that differ in their cost', async () => {
+  it('batches calls with different costs for one key into one request', async () => {
     const fake = new Fake();
     const limiter = fake.make({ name: 'api' });
     await Promise.all([1, 2, 3].map((calls) => limiter.allow('a', calls)));
     expect(fake.asked).toBe(1);
   });
 
-  it('forgets a refusal that was under way when its key was reset, also if the key was a number', async () => {
+  it('does not cache a refusal that was in flight during reset(), even for a numeric key', async () => {
     const fake = new Fake();
     const limiter = fake.make();
     fake.answer = () => Promise.resolve(FULL);
@@ -136,7 +136,7 @@ describe('a shared limiter', () => {
     expect(await limiter.allow(7 as never)).toBe(true);
   });
 
-  it('asks again after a second for a key that must wait longer, since it may have been reset', async () => {
+  it('caches a refusal for at most a second, since another member may reset the key', async () => {
     const fake = new Fake();
     const limiter = fake.make({ limit: 1, windowMs: 60_000 });
     fake.answer = () => Promise.resolve(60 * FULL);
@@ -148,7 +148,7 @@ describe('a shared limiter', () => {
     expect(await limiter.allow()).toBe(true);
   });
 
-  it('lets only the calls of one turn wait for a store that is away', async () => {
+  it('does not make later calls wait for a pending probe during an outage', async () => {
     const fake = new Fake();
     const limiter = fake.make();
     fake.answer = () => new Promise(() => {});
@@ -160,7 +160,7 @@ describe('a shared limiter', () => {
     await fake.clock.run(1000);
   });
 
-  it('looks at the share, and gives calls back to it, while the store is away', async () => {
+  it('applies look(), refund() and reset() to the local share during an outage', async () => {
     const fake = new Fake();
     const limiter = fake.make();
     fake.answer = () => Promise.reject(new Error('away'));
@@ -171,7 +171,7 @@ describe('a shared limiter', () => {
     expect(await limiter.look('a')).toMatchObject({ remaining: 4 });
   });
 
-  it('takes no answer for being away', async () => {
+  it('treats a timeout as an outage', async () => {
     const fake = new Fake();
     fake.answer = () => new Promise(() => {});
     const limiter = fake.make();
@@ -184,7 +184,7 @@ describe('a shared limiter', () => {
   it.each([
     ['allow', true],
     ['refuse', 'limit-unavailable'],
-  ] as const)('with whenAway: %s does so', async (whenAway, result) => {
+  ] as const)('applies the `whenAway` policy "%s" during an outage', async (whenAway, result) => {
     const fake = new Fake();
     fake.answer = () => Promise.reject(new Error('away'));
     const limiter = fake.make({ whenAway, limit: 1 });
@@ -192,7 +192,7 @@ describe('a shared limiter', () => {
       expect(await limiter.allow().catch((error: { code: string }) => error.code)).toBe(result);
   });
 
-  it('takes a wrong answer for being away, and refuses wrong options', async () => {
+  it('treats a malformed reply as an outage, and rejects invalid options', async () => {
     const fake = new Fake();
     fake.answer = () => Promise.resolve('OK');
     const limiter = fake.make();
@@ -202,7 +202,7 @@ describe('a shared limiter', () => {
     expect(() => fake.make({ whenAway: 'wait' as 'share' })).toThrow('whenAway is "wait"');
   });
 
-  it('takes an answer that came in time, though the process was too busy to read it', async () => {
+  it('accepts a reply that arrived in time while the event loop was blocked', async () => {
     const time = new VirtualClock();
     let read = (): void => {};
     const redis = { eval: () => new Promise((resolve) => (read = () => resolve([0]))) };
@@ -238,14 +238,14 @@ describe('a call that costs nothing', () => {
   it.each([
     ['share', 4],
     ['allow', 12],
-  ] as const)('sees with whenAway %s that %i calls remain', async (whenAway, remaining) => {
+  ] as const)('with whenAway %s, look() reports %i remaining calls during an outage', async (whenAway, remaining) => {
     const redis = { eval: () => Promise.reject(new Error('away')) };
     const limiter = new RedisRateLimiter({ ...options, clock: new VirtualClock(), redis, whenAway });
     expect(await limiter.look('a')).toMatchObject({ remaining });
   });
 });
 
-it('a batch counts with all its calls while Redis is away', async () => {
+it("charges a batch's full cost to the local share while Redis is down", async () => {
   const redis = { eval: (): Promise<unknown> => Promise.reject(new Error('away')) };
   const limiter = new RedisRateLimiter({
     redis,

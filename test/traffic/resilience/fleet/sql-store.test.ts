@@ -3,7 +3,7 @@ import { VirtualClock } from 'quorate/testing';
 import { Database, type SqlDialect } from '../../../../src/io/sql/database.js';
 import { limitTable, SqlStore } from '../../../../src/traffic/resilience/fleet/sql-store.js';
 
-/** A store whose database answers each statement by its first words. */
+/** Creates a store on a mock database, whose replies are keyed by statement prefix. */
 function setUp(dialect: SqlDialect, replies: Record<string, (object[] | Error)[]> = {}) {
   const clock = new VirtualClock();
   const statements: { text: string; values: unknown }[] = [];
@@ -27,8 +27,8 @@ function setUp(dialect: SqlDialect, replies: Record<string, (object[] | Error)[]
   return { clock, onError, charge, valuesOf };
 }
 
-describe('limits on PostgreSQL', () => {
-  it('send all charges of a key, and match the rows by id', async () => {
+describe('rate limit store on PostgreSQL', () => {
+  it('sends all charges grouped by key, and matches result rows by id', async () => {
     const { charge, valuesOf } = setUp('postgres', {
       INSERT: [
         [
@@ -41,7 +41,7 @@ describe('limits on PostgreSQL', () => {
     expect(valuesOf('WITH RECURSIVE')).toEqual([['{"p:b":[7,2,7,2,7,2],"p:a":[7,2]}', 100]]);
   });
 
-  it('send a single charge without JSON, and prepare each kind of statement', async () => {
+  it('sends a single charge without JSON, and prepares each kind of statement', async () => {
     const { charge, valuesOf } = setUp('postgres');
     for (const keys of ['a', 'aa', 'ab']) await charge(...keys);
     expect(valuesOf('/* prepared')).toEqual([
@@ -51,7 +51,7 @@ describe('limits on PostgreSQL', () => {
     ]);
   });
 
-  it('stay with READ COMMITTED after a conflict', async () => {
+  it('keeps using READ COMMITTED after a serialization failure', async () => {
     const { charge, valuesOf } = setUp('postgres', {
       INSERT: [Object.assign(new Error('conflict'), { code: '40001' })],
     });
@@ -60,13 +60,13 @@ describe('limits on PostgreSQL', () => {
     expect(valuesOf('/* prepared')).toHaveLength(1);
   });
 
-  it('do not charge again after another error', async () => {
+  it('does not retry a charge after an unexpected error', async () => {
     const { charge } = setUp('postgres', { INSERT: [new Error('no answer')] });
     await expect(charge('a')).rejects.toThrow('no answer');
   });
 });
 
-it('limits on MySQL lock rows in order, and keep each debt between zero and the capacity', async () => {
+it('the MySQL store locks rows in order, and clamps each debt between zero and the capacity', async () => {
   const rows = Object.entries({ 'p:a': 0, 'p:b': 1005, 'p:c': 9000 }).map(([id, at]) => ({
     id,
     full_at: at,
@@ -79,7 +79,7 @@ it('limits on MySQL lock rows in order, and keep each debt between zero and the 
 });
 
 describe('the sweep of expired rows', () => {
-  it('goes from page to page, and then begins again', async () => {
+  it('pages through the table, then starts over', async () => {
     const pages = [
       [{ size: 1000, last: 'f', least: 5 }],
       [{ size: 1000, last: 'm', least: -5 }],
@@ -97,7 +97,7 @@ describe('the sweep of expired rows', () => {
     ]);
   });
 
-  it('keeps up with many charges', async () => {
+  it('runs more often when there are many charges', async () => {
     const { charge, valuesOf } = setUp('postgres');
     for (let i = 0; i < 3; i++) await charge(...'a'.repeat(250));
     expect(valuesOf('SELECT count')).toHaveLength(2);

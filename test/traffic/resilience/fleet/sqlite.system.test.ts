@@ -3,10 +3,10 @@ import { expressRateLimitStore, SqlRateLimiter } from 'quorate/resilience';
 import { onSqlite } from '../../../services/transaction/databases.js';
 import { RULE, sharesLimitsInSql } from './engine-cases.js';
 
-onSqlite('a limit', sharesLimitsInSql);
+onSqlite('SqlRateLimiter', sharesLimitsInSql);
 
 onSqlite('a store for express-rate-limit', (here) => {
-  /** A store with a limit of 3, and what it has said to five requests. */
+  /** Creates a store with a limit of 3, and returns it with the hit counts of five requests. */
   async function overLimit(key: string) {
     const store = expressRateLimitStore(new SqlRateLimiter({ ...RULE, limit: 3, database: here.database }));
     const hits: number[] = [];
@@ -18,13 +18,13 @@ onSqlite('a store for express-rate-limit', (here) => {
     expect((await overLimit('ann')).hits).toEqual([1, 2, 3, 4, 4]);
   });
 
-  it('gives nothing back for requests that it has refused', async () => {
+  it('does not refund refused requests on decrement()', async () => {
     const { store } = await overLimit('bob');
     for (let i = 0; i < 3; i++) await store.decrement('bob');
     expect(await store.get('bob')).toMatchObject({ totalHits: 2 });
   });
 
-  it('forgets hits and refusals of a key that is reset', async () => {
+  it("clears a key's hits and refusals on resetKey()", async () => {
     const { store } = await overLimit('eve');
     await store.resetKey('eve');
     await store.increment('eve');

@@ -17,7 +17,7 @@ const timersOf = (clock: VirtualClock): Pick<Clock, 'after' | 'wall'> => ({
 });
 
 describe('LeakyQueue', () => {
-  it('lets calls pass when its naive twin does', async () => {
+  it('releases calls at the same times as the reference model', async () => {
     await fc.assert(
       fc.asyncProperty(fc.array(fc.nat(150), { maxLength: 40 }), async (pauses) => {
         const { clock, queue } = make();
@@ -35,7 +35,7 @@ describe('LeakyQueue', () => {
     );
   });
 
-  it('lets no calls pass together after the process was busy', async () => {
+  it('does not release a burst after the event loop was blocked', async () => {
     const virtual = new VirtualClock();
     let stallMs = 0;
     const clock = { ...timersOf(virtual), now: () => virtual.now() + stallMs };
@@ -50,7 +50,7 @@ describe('LeakyQueue', () => {
   it.each([
     ['all at once', 2000],
     ['one after another', 1],
-  ])('passes 5,000 calls a second that come %s, though no timer is shorter than 2 ms', async (_, callers) => {
+  ])('sustains 5,000 calls a second arriving %s, despite a 2 ms timer resolution', async (_, callers) => {
     const virtual = new VirtualClock();
     const after: Clock['after'] = (ms, callback) => virtual.after(Math.max(2, ms), callback);
     const { queue } = make({
@@ -71,7 +71,7 @@ describe('LeakyQueue', () => {
     expect(queue.status()).toEqual({ queued: 0, passed: 2000, refused: 0 });
   });
 
-  it('has a line for each key', async () => {
+  it('keeps a separate queue for each key', async () => {
     const { clock, queue } = make();
     const passed: string[] = [];
     for (const key of ['a', 'a', 'b', 'b']) void queue.run(() => passed.push(key + clock.now()), { key });
@@ -79,7 +79,7 @@ describe('LeakyQueue', () => {
     expect(passed).toEqual(['a0', 'b0', 'a100', 'b100']);
   });
 
-  it('says when to come back, and lets no more wait than it may', async () => {
+  it('rejects with `retryAfterMs` beyond `maxWaitMs`, and as overloaded beyond `maxQueued`', async () => {
     const { clock, queue } = make({ maxQueued: 3 });
     const calls = [1, 2, 3, 4, 5].map(() => queue.run(() => {}));
     await expect(calls[4]).rejects.toMatchObject({ code: 'rate-limited', outcome: 'failed', retryAfterMs: 50 });
@@ -90,7 +90,7 @@ describe('LeakyQueue', () => {
     expect(queue.status()).toEqual({ queued: 0, passed: 5, refused: 2 });
   });
 
-  it('refuses what waits when it is closed, and may be closed twice', async () => {
+  it('rejects queued calls on close(), which is idempotent', async () => {
     const { queue } = make();
     await queue.run(() => {});
     const waiting = queue.run(() => {});
@@ -99,7 +99,7 @@ describe('LeakyQueue', () => {
     await expect(queue.run(() => {})).rejects.toThrow(ClosedError);
   });
 
-  it('callers who give up leave their places to others', async () => {
+  it('frees the queue slots of aborted calls', async () => {
     const { clock, queue } = make();
     const controller = new AbortController();
     const { signal } = controller;
@@ -110,12 +110,12 @@ describe('LeakyQueue', () => {
     for (const one of given) await expect(one).rejects.toThrow('enough');
     const next = queue.run(() => clock.now());
     await clock.run(1000);
-    expect(await last).toMatchObject({ code: 'rate-limited' }); // the queue was full when it came
+    expect(await last).toMatchObject({ code: 'rate-limited' }); // the queue was full when this call arrived
     expect(await next).toBe(100);
   });
 });
 
-it('has all its room again after calls have passed or left', async () => {
+it('regains its full capacity after calls complete or abort', async () => {
   const clock = new VirtualClock();
   const queue = new LeakyQueue({ limit: 3, windowMs: 100, maxWaitMs: 1000, maxQueued: 3, clock });
   for (let round = 0; round < 3; round++) {
@@ -132,14 +132,14 @@ it('has all its room again after calls have passed or left', async () => {
 it.each([
   [2, 0],
   [20, 1],
-])('a queue with maxKeys %i holds back %i calls of the oldest of three keys', async (maxKeys, queued) => {
+])('with maxKeys %i, delays %i calls for the least recently used of three keys', async (maxKeys, queued) => {
   const { clock, queue } = make({ maxKeys });
   for (const key of 'abca') void queue.run(() => {}, { key });
   expect(queue.status().queued).toBe(queued);
   await clock.run(100);
 });
 
-it('a task gets the signal of its call, also after a wait', async () => {
+it("passes the caller's signal to the task, even after queueing", async () => {
   const { clock, queue } = make();
   const { signal } = new AbortController();
   const calls = [1, 2, 3].map(() => queue.run((given) => given === signal, { signal }));

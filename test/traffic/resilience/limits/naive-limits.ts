@@ -1,6 +1,6 @@
 /**
- * Limits as their definitions have them: slow, exact, and with the whole past. Times are whole milliseconds, and all is multiplied by the
- * limit, so that there are no fractions.
+ * A reference rate limiter that follows the definition directly: slow, exact, and with full history. Times are whole
+ * milliseconds, and quantities are scaled to avoid fractions.
  */
 export interface NaiveLimit {
   allow(calls: number, now: number): boolean;
@@ -14,7 +14,7 @@ export interface Rule {
 
 /** A bucket that gets a token each `windowMs / limit`, and holds `burst`. */
 export function naiveBucket({ limit, windowMs, burst }: Rule): NaiveLimit {
-  let tokens = burst * windowMs; // a token is windowMs, and a millisecond brings `limit`
+  let tokens = burst * windowMs; // one token is `windowMs` units, and each millisecond adds `limit` units
   let last = 0;
   return {
     allow(calls, now) {
@@ -52,7 +52,7 @@ export function naiveLog({ limit, windowMs }: Rule): NaiveLimit {
   };
 }
 
-/** When each of the calls that arrive at these times passes, `windowMs / limit` apart; null for those that would wait for too long. */
+/** Returns the release time of each arrival, `paceMs` apart, or `null` if it would wait longer than `maxWaitMs`. */
 export function naiveQueue(arrivals: readonly number[], paceMs: number, maxWaitMs: number): (number | null)[] {
   let free = 0;
   return arrivals.map((arrival) => {

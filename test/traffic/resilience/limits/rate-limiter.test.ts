@@ -9,7 +9,7 @@ const clock = new VirtualClock();
 const make = (options: Partial<RateLimiterOptions> = {}): RateLimiter =>
   new RateLimiter({ limit: 10, windowMs: 1000, clock, ...options });
 
-/** What a client gets that asks each millisecond from `from` on: the most that passed in any window of 1000 ms. */
+/** Simulates a client that calls as fast as possible. Returns the most calls allowed in any 1000 ms window. */
 function greediest(limiter: RateLimiter, from: number): number {
   const passed: number[] = [];
   for (let now = from; now < from + 5000; now++)
@@ -22,7 +22,7 @@ describe('RateLimiter', () => {
     ['gcra', gcra, naiveBucket],
     ['slidingCounter', slidingCounter, naiveCounter],
     ['slidingLog', slidingLog, naiveLog],
-  ] as const)('allows with %s what its naive twin allows, to each key', (_, algorithm, naive) => {
+  ] as const)('%s matches its reference model for each key', (_, algorithm, naive) => {
     const rules = fc.record({ limit: fc.integer({ min: 1, max: 12 }), windowMs: fc.integer({ min: 1, max: 200 }) });
     const calls = fc.array(fc.tuple(fc.nat(40), fc.integer({ min: 1, max: 3 }), fc.constantFrom('a', 'b')), {
       maxLength: 200,
@@ -43,7 +43,7 @@ describe('RateLimiter', () => {
     );
   });
 
-  it('says how to wait: the call is refused before, and passes then', () => {
+  it('refuses a call just before `retryAfterMs` elapses, and allows it afterwards', () => {
     fc.assert(
       fc.property(
         fc.constantFrom(gcra, slidingCounter, slidingLog),
@@ -57,7 +57,7 @@ describe('RateLimiter', () => {
             expect(remaining > 0).toBe(retryAfterMs === 0);
             if (retryAfterMs === 0) expect(limiter.allow('', 1, now)).toBe(true);
             else {
-              // A thousandth of a call's time is not worth a refusal.
+              // The limiter tolerates calls that are early by a thousandth of the interval.
               if (retryAfterMs > 0.2) expect(limiter.allow('', 1, now + retryAfterMs - 0.2)).toBe(false);
               now += retryAfterMs;
               expect(limiter.allow('', 1, now)).toBe(true);
@@ -76,13 +76,13 @@ describe('RateLimiter', () => {
     expect(answers).toEqual(['ok', 'ok', 'ok', 100, 50, 'ok', 100, 'ok']);
   });
 
-  it('says what is left as redis-cell does', () => {
-    const limiter = make({ limit: 30, windowMs: 60_000, burst: 16 }); // there, 15 more than one
+  it('reports the remaining quota as redis-cell does', () => {
+    const limiter = make({ limit: 30, windowMs: 60_000, burst: 16 }); // equals a max_burst of 15 in redis-cell
     limiter.allow('', 1, 0);
     expect(limiter.look('', 0)).toEqual({ limit: 16, remaining: 15, resetMs: 2000, retryAfterMs: 0 });
   });
 
-  it('weighs the previous window by what is left of it: 42 before, 18 now, 15 of 60 s gone', () => {
+  it('slidingCounter weights the previous window by its remaining overlap', () => {
     const limiter = make({ limit: 100, windowMs: 60_000, algorithm: slidingCounter });
     limiter.allow('', 42, 30_000);
     limiter.allow('', 18, 70_000);
@@ -93,11 +93,11 @@ describe('RateLimiter', () => {
     ['gcra, burst 3', { burst: 3 }, 12],
     ['slidingLog', { algorithm: slidingLog }, 10],
     ['slidingCounter', { algorithm: slidingCounter }, 19],
-  ])('gives a greedy client no more than the guide says: %s', (_, options, most) => {
+  ])('limits a greedy client to the peak documented in the guide: %s', (_, options, most) => {
     expect(greediest(make(options), 999)).toBe(most);
   });
 
-  it('counts on when a caller looked at the clock a little earlier than the last one', () => {
+  it('keeps its counts when a timestamp is slightly earlier than the previous timestamp', () => {
     for (const algorithm of [gcra, slidingCounter, slidingLog]) {
       const limiter = make({ limit: 2, algorithm });
       while (limiter.allow('', 1, 1000));
@@ -106,7 +106,7 @@ describe('RateLimiter', () => {
     }
   });
 
-  it('forgets keys that are not used, without a timer', () => {
+  it('evicts idle keys without a timer', () => {
     const limiter = make();
     for (let i = 0; i < 1000; i++) limiter.allow(`${i}`, 1, i);
     expect(limiter.status()).toMatchObject({ allowed: 1000, keys: 1000, forgotten: 0 });
@@ -115,14 +115,14 @@ describe('RateLimiter', () => {
     expect(limiter.status()).toMatchObject({ keys: 2, forgotten: 0 });
   });
 
-  it('keeps at most maxKeys, and forgets those not used for longest', () => {
+  it('keeps at most `maxKeys` keys, evicting the least recently used', () => {
     const limiter = make({ limit: 1, maxKeys: 100 });
     for (let i = 0; i < 1000; i++) limiter.allow(`${i}`, 1, 0);
     expect(limiter.status()).toMatchObject({ keys: 100, forgotten: 900 });
     expect([limiter.allow('999', 1, 0), limiter.allow('0', 1, 0)]).toEqual([false, true]);
   });
 
-  it('runs tasks that may pass, and says when others may', async () => {
+  it('run() executes allowed tasks, and rejects the rest with `retryAfterMs`', async () => {
     const limiter = make({ limit: 1 });
     expect(await limiter.run(() => 7, { key: 'a' })).toBe(7);
     await expect(limiter.run(() => 7, { key: 'a' })).rejects.toMatchObject({
@@ -135,7 +135,7 @@ describe('RateLimiter', () => {
     await expect(limiter.run(() => 9, { signal: AbortSignal.abort(new Error('enough')) })).rejects.toThrow('enough');
   });
 
-  it('refuses wrong options, and calls that can never pass', () => {
+  it('rejects invalid options, and costs that could never be allowed', () => {
     expect(() => make({ limit: 0 })).toThrow('limit is 0');
     expect(() => make({ windowMs: NaN })).toThrow(InvalidOptionError);
     expect(() => make({ burst: 2, algorithm: slidingLog })).toThrow('burst is 2; it must be left out');
@@ -145,7 +145,7 @@ describe('RateLimiter', () => {
 });
 
 describe('edge cases of rate limits', () => {
-  it('GCRA in floats allows as many as it should, for each limit from 1 to 1000 a second', () => {
+  it('GCRA has no rounding errors for any limit from 1 to 1000 a second', () => {
     for (let limit = 1; limit <= 1000; limit++) {
       const limiter = make({ limit });
       let passed = 0;
@@ -174,13 +174,13 @@ describe('edge cases of rate limits', () => {
     }
   });
 
-  it('there is no default limit, which might limit nothing', () => {
+  it('requires an explicit, valid `limit` and `windowMs`', () => {
     expect(() => new RateLimiter({} as RateLimiterOptions)).toThrow('limit is undefined');
     expect(() => new RateLimiter({ limit: 50 } as RateLimiterOptions)).toThrow('windowMs is undefined');
     expect(() => make({ limit: 50, windowMs: 0.0005 })).toThrow('windowMs is 0.0005');
   });
 
-  it('a message with a thousand calls counts as a thousand', () => {
+  it('a batch of 1000 calls consumes 1000 units of the limit', () => {
     const limiter = make({ limit: 1000 });
     expect([limiter.allow('', 1000, 0), limiter.allow('', 1, 0)]).toEqual([true, false]);
   });
@@ -200,7 +200,7 @@ describe.each([
     [{ limit: 20, windowMs: 1000 }, [16, 12, 20]],
     [{ limit: 6, windowMs: 1000 }, [2, 0, 6]],
     [{ limit: 10, windowMs: 60_000 }, [6, 2, 10]],
-  ])('keeps what each key has used under %o', (rule, remaining) => {
+  ])("preserves each key's usage when the rule changes to %o", (rule, remaining) => {
     const { limiter } = setUp();
     limiter.allow('a', 4);
     limiter.allow('b', 8);
@@ -216,7 +216,7 @@ describe.each([
     expect([limiter.allow('', 3), limiter.allow()]).toEqual([true, false]);
   });
 
-  it('remembers keys for as long as a longer window needs', () => {
+  it('retains keys for the new, longer window', () => {
     const { time, limiter } = setUp();
     limiter.allow('a', 10);
     limiter.setLimit({ limit: 10, windowMs: 600_000 });
@@ -227,7 +227,7 @@ describe.each([
     expect(limiter.allow('a')).toBe(false);
   });
 
-  it('holds no key back for longer, however often the limit changes', () => {
+  it("does not lengthen a key's wait, however often the limit changes", () => {
     const [changed, steady] = [setUp(), setUp()];
     for (let i = 0; i < 100; i++) {
       for (const { time, limiter } of [changed, steady]) {
@@ -249,7 +249,7 @@ describe.each([
     expect(limiter.status()).toEqual(before);
   });
 
-  it('changes nothing when the limit is wrong', () => {
+  it('changes nothing when the new rule is invalid', () => {
     const { limiter } = setUp();
     limiter.allow('', 4);
     expect(() => limiter.setLimit({ limit: 20, windowMs: -1 })).toThrow('windowMs is -1');
@@ -257,7 +257,7 @@ describe.each([
   });
 });
 
-it('setLimit counts the calls of a key once, also if the key is in both generations', () => {
+it('setLimit counts the calls of a key once, even if the key is in both generations', () => {
   const clock = new VirtualClock();
   const limiter = new RateLimiter({ limit: 10, windowMs: 1e9, maxKeys: 4, clock });
   for (const key of ['a', 'b', 'c', 'a']) limiter.allow(key, 2);
@@ -269,7 +269,7 @@ it.each([
   [gcra, 2],
   [slidingCounter, 0],
   [slidingLog, 0],
-])('%o remembers what quiet keys have used while others keep the limiter busy', (algorithm, left) => {
+])('%o retains the usage of idle keys while other keys are busy', (algorithm, left) => {
   const clock = new VirtualClock();
   const limiter = new RateLimiter({ limit: 3, windowMs: 1000, algorithm, clock });
   const quiet = [...'abcdefghi'];
@@ -289,7 +289,7 @@ it('slidingCounter remembers a quiet key through the next window', () => {
   expect(limiter.look('quiet', 2250).remaining).toBe(2);
 });
 
-it('setLimit takes a change of the burst alone', () => {
+it('setLimit applies a change to `burst` alone', () => {
   const limiter = new RateLimiter({ limit: 10, windowMs: 1000, clock: new VirtualClock() });
   limiter.setLimit({ limit: 10, windowMs: 1000, burst: 1 });
   expect([limiter.allow(), limiter.allow()]).toEqual([true, false]);

@@ -3,7 +3,7 @@ import { DividedRateLimiter, gcra, RateLimiter, slidingCounter, slidingLog } fro
 import { VirtualClock } from 'quorate/testing';
 
 describe('consume', () => {
-  it('gives the verdict and the headers', () => {
+  it('returns the decision and RateLimit headers', () => {
     const clock = new VirtualClock();
     const limiter = new RateLimiter({ limit: 2, windowMs: 60_000, clock });
     expect(limiter.consume('ann')).toEqual({
@@ -31,26 +31,29 @@ describe('consume', () => {
     });
   });
 
-  it.each([gcra, slidingCounter, slidingLog])('tells several calls how long they must wait, with %o', (algorithm) => {
-    const clock = new VirtualClock();
-    const limiter = new RateLimiter({ limit: 10, windowMs: 60_000, algorithm, clock });
-    limiter.consume('', 8);
-    const { allowed, remaining, headers } = limiter.consume('', 5);
-    expect([allowed, remaining]).toEqual([false, 2]);
-    clock.advance(Number(headers['Retry-After']) * 1000);
-    expect(limiter.consume('', 5).allowed).toBe(true);
-  });
+  it.each([gcra, slidingCounter, slidingLog])(
+    'returns a sufficient Retry-After for a refused batch, with %o',
+    (algorithm) => {
+      const clock = new VirtualClock();
+      const limiter = new RateLimiter({ limit: 10, windowMs: 60_000, algorithm, clock });
+      limiter.consume('', 8);
+      const { allowed, remaining, headers } = limiter.consume('', 5);
+      expect([allowed, remaining]).toEqual([false, 2]);
+      clock.advance(Number(headers['Retry-After']) * 1000);
+      expect(limiter.consume('', 5).allowed).toBe(true);
+    },
+  );
 
   it.each([
     [{ limit: 100, windowMs: 60_000, burst: 20 }, 'q=20;w=12'],
     [{ limit: 7, windowMs: 1000 }, 'q=7;w=1'],
     [{ limit: 29, windowMs: 60_000 }, 'q=29;w=60'],
     [{ limit: 5, windowMs: 100 }, 'q=5;w=1'],
-  ])('describes %o as %s', (rule, policy) => {
+  ])('formats the RateLimit-Policy of %o as %s', (rule, policy) => {
     expect(new RateLimiter(rule).consume().headers['RateLimit-Policy']).toBe(`"default";${policy}`);
   });
 
-  it('of a DividedRateLimiter is about the share of the member', () => {
+  it("reports the member's share for a DividedRateLimiter", () => {
     const limiter = new DividedRateLimiter({ limit: 30, windowMs: 60_000, members: 3, clock: new VirtualClock() });
     expect(limiter.look()).toMatchObject({ limit: 10, remaining: 10 });
     expect(limiter.consume().headers).toMatchObject({
