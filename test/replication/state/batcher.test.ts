@@ -4,12 +4,12 @@ import { Batcher } from '../../../src/replication/state/batcher.js';
 
 const [failed, unknown] = (['failed', 'unknown'] as const).map((outcome) => new QuorateError('no', 'no', { outcome }));
 
-/** Answers each command with its first byte, once it is told to. */
+/** A fake log that resolves each command with its first byte, once `answer` is called. */
 class Log {
   /** How many commands each entry had. */
   readonly entries: number[] = [];
   readonly batcher: Batcher<number>;
-  /** What happens to batches. */
+  /** If set, batches reject with this error. */
   error: Error | undefined;
   answer!: () => void;
   readonly #answered = new Promise<void>((resolve) => (this.answer = resolve));
@@ -30,14 +30,14 @@ class Log {
     });
   }
 
-  /** Proposes commands of so many bytes in one turn. */
+  /** Proposes `count` commands of `bytes` bytes in one tick. */
   propose(count: number, bytes = 1): Promise<number>[] {
     return Array.from({ length: count }, (_, i) => this.batcher.propose(new Uint8Array(bytes).fill(i)));
   }
 }
 
-describe('commands that come together', () => {
-  it('are one batch', async () => {
+describe('Batcher', () => {
+  it('combines commands from the same tick into one batch', async () => {
     const log = new Log();
     const answers = log.propose(4);
     log.answer();
@@ -45,14 +45,14 @@ describe('commands that come together', () => {
     expect(log.entries).toEqual([4]);
   });
 
-  it('are none when a caller makes one call after another', async () => {
+  it('does not batch commands that are awaited one at a time', async () => {
     const log = new Log();
     log.answer();
     for (let i = 0; i < 3; i++) await Promise.all(log.propose(1));
     expect(log.entries).toEqual([1, 1, 1]);
   });
 
-  it('are several batches when they are more than 16 KiB, and large ones have an entry of their own', () => {
+  it('splits batches at 16 KiB, and proposes a command above 4 KiB alone', () => {
     const log = new Log();
     void log.propose(8, 4096);
     void log.propose(1, 4097);
@@ -62,14 +62,14 @@ describe('commands that come together', () => {
   it.each([
     ['is large', 4097, undefined],
     ['has a signal', 1, { signal: new AbortController().signal }],
-  ])('stay before a later command that goes alone since it %s', (_, bytes, options) => {
+  ])('flushes its batch before a command that is proposed alone because it %s', (_, bytes, options) => {
     const log = new Log();
     void log.propose(3);
     void log.batcher.propose(new Uint8Array(bytes), options);
     expect(log.entries).toEqual([3, 1]);
   });
 
-  it('are proposed one by one when nothing of their batch has happened: one of them may be the reason', async () => {
+  it('retries commands individually if their batch definitely failed', async () => {
     const log = new Log();
     log.error = failed;
     const answers = log.propose(3);
@@ -78,7 +78,7 @@ describe('commands that come together', () => {
     expect(log.entries).toEqual([3, 1, 1, 1]);
   });
 
-  it('all reject when nobody can say whether their batch was applied', async () => {
+  it("rejects every command, without retrying, if the batch's outcome is unknown", async () => {
     const log = new Log();
     log.error = unknown;
     const answers = log.propose(3);

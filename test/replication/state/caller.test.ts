@@ -8,7 +8,7 @@ import { ids, StateCluster } from './cluster.js';
 
 const adds = defineState({ adds: counter() }, { add: ({ adds }) => adds.add() }, { adds: ({ adds }) => adds.value });
 
-/** A client whose only member takes messages and answers none. */
+/** Opens a client whose only member receives messages but never responds. */
 function clientOfSilentMember(options: object = {}) {
   const cluster = new StateCluster<typeof adds>();
   const channel = cluster.network.transport('a').channel('raft/calls');
@@ -16,8 +16,8 @@ function clientOfSilentMember(options: object = {}) {
   return { cluster, client: cluster.client(adds, { members: ['a'], ...options }) };
 }
 
-describe('a query without an answer', () => {
-  it('ends in time when the member is silent', async () => {
+describe('an unanswered query', () => {
+  it('times out after `callTimeoutMs` when the member is silent', async () => {
     const { cluster, client } = clientOfSilentMember({ callTimeoutMs: 300 });
     expect(await cluster.rejection(client.state.adds())).toMatchObject({
       code: 'timeout',
@@ -27,7 +27,7 @@ describe('a query without an answer', () => {
     expect(cluster.clock.now()).toBe(300);
   });
 
-  it.each(['client', 'member'])('of a %s ends in time when the leader has lost its majority', async (who) => {
+  it.each(['client', 'member'])('times out on a %s when the leader has lost its majority', async (who) => {
     const cluster = new StateCluster<typeof adds>();
     for (const id of ids) await cluster.open(id, adds, { callTimeoutMs: 300 });
     await cluster.until(() => cluster.leader !== undefined);
@@ -40,7 +40,7 @@ describe('a query without an answer', () => {
     expect(cluster.clock.now() - began).toBeLessThanOrEqual(310);
   });
 
-  it('ends as soon as its signal aborts', async () => {
+  it('rejects as soon as its signal aborts', async () => {
     const { cluster, client } = clientOfSilentMember();
     const given = new AbortController();
     cluster.clock.after(50, () => given.abort(new Error('enough')));
@@ -48,7 +48,7 @@ describe('a query without an answer', () => {
     expect(cluster.clock.now()).toBe(50);
   });
 
-  it('ends as soon as its client closes, also with a signal and between two attempts', async () => {
+  it('rejects as soon as its client closes, even with a signal and during a backoff', async () => {
     const cluster = new StateCluster<typeof adds>();
     const client = cluster.client(adds);
     const asked = client.with({ signal: new AbortController().signal }).adds();
@@ -58,7 +58,7 @@ describe('a query without an answer', () => {
   });
 });
 
-describe('a caller', () => {
+describe('Caller', () => {
   function start() {
     const time = new VirtualTime();
     const route = {
@@ -78,7 +78,7 @@ describe('a caller', () => {
     return { time, route, caller, state: caller.calls<typeof adds>() };
   }
 
-  it('does not repeat in a new session what the expired one may have applied', async () => {
+  it('does not retry in a new session a command that the expired session may have applied', async () => {
     const { time, route, state } = start();
     route.propose
       .mockResolvedValueOnce({ type: 'opened', session: 1, used: false, limits: DEFAULT_LIMITS, rules: 2 })
@@ -88,7 +88,7 @@ describe('a caller', () => {
     expect(route.propose).toHaveBeenCalledTimes(3);
   });
 
-  it('does not let a query follow one new leader after another', async () => {
+  it('stops a query from following new leaders after an attempt with an unknown outcome', async () => {
     const { time, route, state } = start();
     for (const outcome of ['failed', 'unknown'] as const)
       route.ask.mockRejectedValueOnce(new QuorateError('not-leader', 'replaced', { outcome }));
@@ -97,7 +97,7 @@ describe('a caller', () => {
     expect(route.ask.mock.calls.map(([, , , follows]) => follows)).toEqual([true, true, false]);
   });
 
-  it('rejects each open query when it closes', async () => {
+  it('rejects all pending queries on close', async () => {
     const { route, caller, state } = start();
     route.ask.mockReturnValue(new Promise(() => {}));
     const calls = Promise.allSettled([state.adds(), state.adds(), state.adds()]);

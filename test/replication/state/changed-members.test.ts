@@ -11,15 +11,15 @@ async function join(cluster: Cluster, id: string, role: 'voter' | 'learner' = 'v
   return replica;
 }
 
-describe('a member finds the leader for its commands', () => {
-  it.each(['voter', 'learner'] as const)('when it has joined as a %s', async (role) => {
+describe('a member, after membership changes', () => {
+  it.each(['voter', 'learner'] as const)('routes commands to the leader after joining as a %s', async (role) => {
     const cluster = await StateCluster.start(adds);
     const joined = await join(cluster, 'd', role);
     expect(await cluster.settled(joined.applied(() => joined.state.add()))).toBe(1);
     expect(joined.local.adds()).toBe(1);
   });
 
-  it('when it has learned of the others from a snapshot', async () => {
+  it('routes commands to the leader after learning the membership from a snapshot', async () => {
     const cluster = new StateCluster<typeof adds>();
     for (const id of ids) await cluster.open(id, adds, { snapshotEveryEntries: 10, maxTrailingEntries: 1 });
     for (let i = 0; i < 30; i++) await cluster.settled(cluster.replicas.get('a')!.state.add());
@@ -27,7 +27,7 @@ describe('a member finds the leader for its commands', () => {
     expect(await cluster.settled(joined.state.add())).toBe(31);
   });
 
-  it('when the command was called before it joined', async () => {
+  it('completes a command that was called before it joined', async () => {
     const cluster = await StateCluster.start(adds);
     const joining = await cluster.open('d', adds, { members: {} });
     const added = joining.state.add();
@@ -36,7 +36,7 @@ describe('a member finds the leader for its commands', () => {
     expect(await cluster.settled(added)).toBe(1);
   });
 
-  it('when all others that it began with were replaced', async () => {
+  it('routes commands to the leader after all its original peers were replaced', async () => {
     const cluster = await StateCluster.start(adds);
     const first = cluster.leader!;
     for (const id of ids.filter((other) => other !== first.transport.id)) {

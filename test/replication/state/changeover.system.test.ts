@@ -20,7 +20,7 @@ const edited = defineState(collections, { ...booking.commands, book: () => 0 }, 
 
 type Cluster = StateCluster<typeof booking>;
 
-/** Members whose log holds calls, with which a seat was booked. */
+/** Starts a cluster with `replicate: 'calls'`, and books one seat. */
 async function withCalls(): Promise<Cluster> {
   const cluster = await StateCluster.start(booking, CALLS);
   await cluster.settled(cluster.client(booking).state.book('1A'));
@@ -40,8 +40,8 @@ const statuses = (cluster: Cluster) => ids.map((id) => cluster.replicas.get(id)!
 const replicates = (cluster: Cluster) => [...new Set(statuses(cluster).map(({ state }) => state.replicates))].join();
 const seats = (cluster: Cluster) => ids.map((id) => cluster.replicas.get(id)!.local.all().join());
 
-describe('a log of calls', () => {
-  it('changes over when the last member can, and not before', async () => {
+describe('a cluster that replicates calls', () => {
+  it('switches to replicating updates only once every member is ready to', async () => {
     const cluster = await withCalls();
     await restart(cluster, ['a', 'b'], booking);
     expect(replicates(cluster)).toBe('calls');
@@ -50,14 +50,14 @@ describe('a log of calls', () => {
     expect(statuses(cluster).flatMap(({ problems }) => problems)).toEqual([]);
   });
 
-  it('is not run again by a release that comes after the changeover', async () => {
+  it('does not re-execute old calls in a release deployed after the switch to updates', async () => {
     const cluster = await withCalls();
     await restart(cluster, ids, booking);
     await restart(cluster, ids, edited);
     expect(seats(cluster)).toEqual(['1A', '1A', '1A']);
   });
 
-  it('names the member that came to other data before the changeover, also after its restart', async () => {
+  it('reports a member that diverged before the switch, even after it restarts', async () => {
     const [cluster, onError] = [await withCalls(), vi.fn()];
     await restart(cluster, ['a', 'b'], booking, { onError });
     await restart(cluster, ['c', 'c'], edited, { onError() {} });
@@ -68,7 +68,7 @@ describe('a log of calls', () => {
     expect(onError).toHaveBeenCalledTimes(2);
   });
 
-  it('lets no member answer that came to other data than the others', async () => {
+  it('does not let a diverged member serve its own data or become ready', async () => {
     const cluster = await withCalls();
     await restart(cluster, ['a', 'b'], booking, { onError() {} });
     await restart(cluster, ['c'], edited, { onError() {} });
@@ -77,7 +77,7 @@ describe('a log of calls', () => {
     expect(await cluster.rejection(member.ready())).toMatchObject({ code: 'not-deterministic' });
   });
 
-  it('waits for a member that is away, which could return with another release', async () => {
+  it('delays the switch to updates while a member is down', async () => {
     const cluster = await withCalls();
     await restart(cluster, ['a', 'b'], booking);
     await cluster.crash('a');
@@ -89,7 +89,7 @@ describe('a log of calls', () => {
     expect(replicates(cluster)).toBe('updates');
   });
 
-  it('counts as one until the snapshot of the changeover is durable', async () => {
+  it('reports `updates` only once the snapshot for the switch is durable', async () => {
     const cluster = await withCalls();
     await restart(cluster, ['a', 'b'], booking);
     const member = cluster.replicas.get('a')!;
@@ -101,19 +101,19 @@ describe('a log of calls', () => {
     expect(Math.min(...snapshots)).toBeGreaterThan(0);
   });
 
-  it('ends a member whose state has a later version, which would run the calls wrongly', async () => {
+  it('fails a member that starts with a later state version', async () => {
     const [cluster, onError] = [await withCalls(), vi.fn()];
     await restart(cluster, ['a'], defineState(collections, booking.commands, queries, { version: 2 }), { onError });
     expect(cluster.replicas.get('a')!.status().failed?.message).toContain('keep the state at version 1');
   });
 
-  it('refuses entries that expire, and says what to do', async () => {
+  it('rejects entries with an expiry, and suggests upgrading', async () => {
     const cluster = await withCalls();
     const refusal = await cluster.rejection(cluster.client(booking).state.hold('1B'));
     expect(refusal).toMatchObject({ code: 'not-supported', message: expect.stringContaining('upgrade quorate') });
   });
 
-  it('raises no alarm about a member that was restored from a snapshot', async () => {
+  it('reports no false divergence for a member restored from a snapshot', async () => {
     const state = defineState(
       collections,
       { ...booking.commands, free: ({ seats }, seat: string) => seats.delete(seat) },
@@ -132,7 +132,7 @@ describe('a log of calls', () => {
   });
 });
 
-it('a new log holds calls while a member is connected whose version knows no updates', async () => {
+it('a new log replicates calls if a connected member does not support updates', async () => {
   const cluster = new StateCluster<typeof booking>();
   for (const id of ['a', 'b']) await cluster.open(id, booking, { electionTimeoutMs: 500 });
   const transport = cluster.network.transport('c', { features: ['first-command'] });
@@ -145,21 +145,21 @@ it('a new log holds calls while a member is connected whose version knows no upd
 });
 
 describe("the option replicate: 'calls'", () => {
-  it('changes nothing while a member lacks it, whose commands need not be deterministic', async () => {
+  it('has no effect until every member sets it', async () => {
     const cluster = await StateCluster.start(booking);
     await cluster.settled(cluster.client(booking).state.book('1A'));
     await restart(cluster, ['a', 'b'], booking, CALLS);
     expect(replicates(cluster)).toBe('updates');
   });
 
-  it('lets stop take a snapshot, so that the next release runs no call again', async () => {
+  it('makes `stop()` take a snapshot, so that the next release re-executes no calls', async () => {
     const cluster = await withCalls();
     await cluster.settled(cluster.replicas.get('a')!.stop());
     await restart(cluster, ['a'], edited, CALLS);
     expect(seats(cluster)[0]).toBe('1A');
   });
 
-  it('takes the log back, with its data and growing numbers, and each member writes a snapshot of calls', async () => {
+  it('switches back from updates, keeping data and index order, with a snapshot on each member', async () => {
     const cluster = await StateCluster.start(booking);
     const { state } = cluster.client(booking);
     const before = await cluster.settled(Promise.all(Array.from({ length: 50 }, () => state.book('1A'))));
@@ -172,7 +172,7 @@ describe("the option replicate: 'calls'", () => {
     }
   });
 
-  it('waits until nothing is left to expire, and says so', async () => {
+  it('waits to switch back until no entry has an expiry, and reports why', async () => {
     const cluster = await StateCluster.start(booking);
     await cluster.settled(cluster.client(booking).state.hold('1A'));
     await restart(cluster, ids, booking, { ...CALLS, onError() {} });
@@ -188,7 +188,7 @@ describe("the option replicate: 'calls'", () => {
 it.each([
   ['replicate', booking, { replicate: 'effects' }],
   ['version', defineState({}, {}, {}, { version: 2 }), CALLS],
-])('a member refuses a wrong %s', async (option, state, options) => {
+])('a member rejects an invalid `%s` option', async (option, state, options) => {
   await expect(new StateCluster<AnyState>().open('a', state, options)).rejects.toMatchObject({
     code: 'invalid-option',
     option,

@@ -28,16 +28,16 @@ describe('the status of a member', () => {
   it.each([
     [5000, 'its clock is 5.0 s ahead of that of a'],
     [-1500, 'its clock is 1.5 s behind that of a'],
-  ])('names a member whose clock is off by %i ms', async (ms, message) => {
+  ])('reports `clock-differs` for a peer whose clock is off by %i ms', async (ms, message) => {
     const { problems } = await start(ms);
     expect(problems()).toMatchObject([{ member: 'c', reason: 'clock-differs', message }]);
   });
 
-  it('says nothing of a difference of a second', async () => {
+  it('tolerates a clock offset of one second', async () => {
     expect((await start(1000)).problems()).toEqual([]);
   });
 
-  it('says nothing once the clock was set', async () => {
+  it("clears `clock-differs` once the peer's clock is corrected", async () => {
     const { cluster, offset, problems } = await start(5000);
     offset.ms = 0;
     await cluster.clock.run(30_000);
@@ -45,20 +45,23 @@ describe('the status of a member', () => {
   });
 });
 
-it.each([0, 4000])('a slow answer is not taken for a wrong clock, if it was read after %i ms', async (readAfterMs) => {
-  const clock = new VirtualClock();
-  const timeOf = (): Promise<number> => {
-    const time = clock.wall() + readAfterMs;
-    return new Promise((resolve) => clock.after(4000, () => resolve(time)));
-  };
-  const check = new ClockCheck({
-    id: 'a',
-    clock,
-    time: new StateClock(clock),
-    others: () => ['b'],
-    timeOf,
-    reachQuorum: async () => {},
-  });
-  await clock.run(10_000);
-  expect(check.problems).toEqual([]);
-});
+it.each([0, 4000])(
+  'a slow response is not mistaken for clock skew if the peer read its clock after %i ms',
+  async (readAfterMs) => {
+    const clock = new VirtualClock();
+    const timeOf = (): Promise<number> => {
+      const time = clock.wall() + readAfterMs;
+      return new Promise((resolve) => clock.after(4000, () => resolve(time)));
+    };
+    const check = new ClockCheck({
+      id: 'a',
+      clock,
+      time: new StateClock(clock),
+      others: () => ['b'],
+      timeOf,
+      reachQuorum: async () => {},
+    });
+    await clock.run(10_000);
+    expect(check.problems).toEqual([]);
+  },
+);

@@ -2,7 +2,7 @@ import { expect, it, vi } from 'vitest';
 import { VirtualClock } from '../../../src/entries/testing.js';
 import { ClockCheck } from '../../../src/replication/state/clock-check.js';
 
-/** Members with clocks so far ahead of this one. Each answer takes 100 ms; `null` never answers. */
+/** Sets up a `ClockCheck` with the given peer clock offsets. Responses take 100 ms; a `null` peer never responds. */
 function checking(ahead: Record<string, number | null>) {
   const clock = new VirtualClock();
   const time = { own: () => clock.now(), agree: vi.fn(), aheadMs: 0, disagrees: false };
@@ -26,7 +26,7 @@ function checking(ahead: Record<string, number | null>) {
   return { clock, time, askedAt, check, reachQuorum };
 }
 
-it('reports clocks that differ by more than a second and the round trip, until they are set', async () => {
+it('reports clock offsets above one second plus the round trip, until they are corrected', async () => {
   const ahead = { b: 1100, c: 3100, d: -2000 };
   const { clock, check } = checking(ahead);
   await clock.run(2200);
@@ -56,7 +56,7 @@ it.each<[Record<string, number | null>, number[][]]>([
   expect(time.agree.mock.calls.map(([aheadMs]) => aheadMs as number[])).toEqual(agreed);
 });
 
-it('compares at once after a jump, then every 5 s, until it is closed', async () => {
+it('compares clocks promptly after a clock jump, then every 5 s until closed', async () => {
   const { clock, time, askedAt, check } = checking({ b: 0 });
   await clock.run(3500);
   time.disagrees = true;
@@ -71,7 +71,7 @@ it.each([
   [-1001, 0, 100],
   [-1001, -5000, 250],
   [-1001, null, 2000],
-])('a log %i ms ahead, with a peer %s ms ahead, is confirmed after %i ms', async (aheadMs, b, expected) => {
+])('with the log time %i ms ahead and a peer %s ms ahead, `confirm()` takes %i ms', async (aheadMs, b, expected) => {
   const { clock, time, check } = checking({ b, c: null });
   time.aheadMs = aheadMs;
   const confirmedAt = Promise.resolve(check.confirm()).then(() => clock.now());
@@ -80,13 +80,13 @@ it.each([
   expect(check.confirm()).toBeNull();
 });
 
-it('reports a log that is ahead of the clocks', () => {
+it('reports `clock-differs` if the log time is over a second ahead of the clocks', () => {
   const { time, check } = checking({});
   time.aheadMs = 1001;
   expect(check.problems).toMatchObject([{ member: 'a', reason: 'clock-differs' }]);
 });
 
-it('a member that is cut off confirms no jump, and asks again when it is back', async () => {
+it('a partitioned member cannot confirm a clock jump, and retries after reconnecting', async () => {
   const ahead: Record<string, number | null> = { b: null, c: null };
   const { clock, time, check, reachQuorum } = checking(ahead);
   time.aheadMs = -86_400_000;

@@ -12,7 +12,7 @@ import { VirtualTime } from '../../support/virtual-time.js';
 
 const removal = { type: 'remove', member: 'c' } as const;
 
-/** An operator whose requests reach the leader `a`. */
+/** Sets up cluster admin calls that are routed to the leader `a`. */
 function operate() {
   const time = new VirtualTime();
   const node = { status: () => ({ id: 'a', leader: 'a' }), changeMembers: vi.fn(), transferLeadership: vi.fn() };
@@ -26,8 +26,8 @@ function operate() {
   return { time, node, ask, calls };
 }
 
-describe('an operator', () => {
-  it('forces a change only on request', async () => {
+describe('clusterCalls', () => {
+  it('forces a membership change only with `force: true`', async () => {
     const { node, calls } = operate();
     for (const options of [undefined, { force: true }, {}]) await calls.changeMembers(removal, options);
     expect(node.changeMembers.mock.calls).toEqual([false, true, false].map((force) => [removal, { force }]));
@@ -37,7 +37,7 @@ describe('an operator', () => {
     ['unknown', 'not-leader', 'timeout'],
     ['failed', 'not-leader', 'timeout'],
     ['unknown', 'no-live-majority', 'no-live-majority'],
-  ] as const)('keeps the outcome %s of the first attempt, when later ones get %s', async (outcome, later, code) => {
+  ] as const)("keeps the first attempt's %s outcome when retries fail with %s", async (outcome, later, code) => {
     const { time, ask, calls } = operate();
     ask.mockRejectedValue(new QuorateError(later, 'later'));
     ask.mockRejectedValueOnce(new QuorateError('not-leader', 'first', { outcome }));
@@ -49,15 +49,18 @@ describe('an operator', () => {
     ['b', null, []],
     ['b', 'a', []],
     ['b', 'c', ['c']],
-  ])('that moves the lead from %s to %s has the leader a hand over to %j', async (leader, to, expected) => {
-    const { node, ask, calls } = operate();
-    ask.mockResolvedValueOnce({ leader });
-    await calls.transferLeadership(to);
-    expect(node.transferLeadership.mock.calls.map(([id]): unknown => id)).toEqual(expected);
-  });
+  ])(
+    'a leadership transfer from %s to %s makes the current leader, a, hand over to %j',
+    async (leader, to, expected) => {
+      const { node, ask, calls } = operate();
+      ask.mockResolvedValueOnce({ leader });
+      await calls.transferLeadership(to);
+      expect(node.transferLeadership.mock.calls.map(([id]): unknown => id)).toEqual(expected);
+    },
+  );
 
   it.each(['status', 'change', 'transfer', 'backup'])(
-    'is refused %s on a transport that is only served',
+    'a %s request is denied on a client-only transport',
     ($cluster) => {
       const context = { from: 'b', signal: new AbortController().signal };
       const answer = () => new StateService({ machine: {} } as never).answer({ $cluster }, false, context);
@@ -66,7 +69,7 @@ describe('an operator', () => {
   );
 });
 
-/** A cluster that lists `b` between two voters, or not at all. */
+/** Fakes a cluster with voters a and c, in which `b` has the given role. A `stranger` is not a member. */
 function listing(role: string) {
   const members = [...'abc'].map((id) => ({ id, address: 'old', voter: id !== 'b' || role === 'voter' }));
   const clusterStatus = async () => ({ members: members.filter(({ id }) => id !== 'b' || role !== 'stranger') });
@@ -93,7 +96,7 @@ it.each([
   ['voter', ['voter']],
   ['learner', ['learner']],
   ['stranger', []],
-])('a %s that has moved stores its address as %j', async (role, roles) => {
+])('a %s whose address changed is re-added with the roles %j', async (role, roles) => {
   const { clock } = new VirtualTime();
   const member = { ...listing(role), node: { status: () => ({}) }, transport: { id: 'b' } };
   const attempts = moveTo(new Map([['b', 'new']]), member as never, { clock, report() {} });
@@ -102,7 +105,7 @@ it.each([
   expect(member.changeMembers.mock.calls).toMatchObject(roles.map(addedAs));
 });
 
-it('rejoin keeps a journal that has a second entry or a checkpoint', async () => {
+it('`hasHistory` is true only for a journal with a second entry or a checkpoint', async () => {
   const journal = new MemoryJournal();
   const data = Uint8Array.of(1);
   await journal.append([
@@ -115,15 +118,20 @@ it('rejoin keeps a journal that has a second entry or a checkpoint', async () =>
 });
 
 it.each([
-  ['its own timeout', new TimeoutError('the request', 1), true, 'timeout'],
+  ['a local timeout', new TimeoutError('the request', 1), true, 'timeout'],
   [
     'a timeout that the leader reports',
     new RequestError('timeout', 'd is silent', { outcome: 'unknown' }),
     false,
     'timeout',
   ],
-  ['another change', new RequestError('change-in-progress', 'busy', { outcome: 'failed' }), true, 'change-in-progress'],
-])('a change of members that keeps meeting %s is retried only if that can help', async (_, error, isRetried, code) => {
+  [
+    'a concurrent change',
+    new RequestError('change-in-progress', 'busy', { outcome: 'failed' }),
+    true,
+    'change-in-progress',
+  ],
+])('a membership change that fails with %s is retried only if a retry can help', async (_, error, isRetried, code) => {
   const time = new VirtualTime();
   const ask = vi.fn(() => Promise.reject(error));
   const calls = clusterCalls({ route: { ask, problems: [] }, clock: time.clock, random: () => 0.5, callTimeoutMs: 50 });
@@ -134,7 +142,7 @@ it.each([
 it.each([
   { $cluster: 'transfer', from: 'a', to: 'b' },
   { $cluster: 'backup', step: null },
-] as const)('a leader that cannot serve %j says so', async (request) => {
+] as const)('a leader that cannot serve %j rejects with `not-supported`', async (request) => {
   const node = { status: () => ({ id: 'a', leader: 'a' }) };
   await expect(answerOperator({ node } as never, request, undefined)).rejects.toMatchObject({ code: 'not-supported' });
 });

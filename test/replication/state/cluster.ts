@@ -16,20 +16,20 @@ export const logs: Readonly<Record<string, TestClusterOptions>> = {
   'Multi-Paxos': { openNode: (parts) => MultiPaxosNode.open(parts) },
 };
 
-/** Options of members whose log holds calls. */
+/** Member options that replicate calls instead of updates. */
 export const CALLS = { replicate: 'calls' } as const;
 
-/** Options of members in a test that lets minutes pass: heartbeats are most of what that costs. */
+/** Member options for tests that advance the clock by minutes, where heartbeats dominate the run time. */
 export const FEW_HEARTBEATS = { electionTimeoutMs: 5000, heartbeatIntervalMs: 2500 } as const;
 
-/** Members of a state on one virtual clock, and their clients. */
+/** The replicas and clients of a replicated state, on one virtual clock. */
 export class StateCluster<State extends AnyState> extends VirtualTime {
   network = new MemoryNetwork({ clock: this.clock });
   readonly replicas = new Map<NodeId, Replica<State>>();
   readonly #journals = new Map<NodeId, MemoryJournal>();
   readonly #random = seededRandom(1);
 
-  /** Starts three members that know each other. */
+  /** Starts three members, and waits for a leader. */
   static async start<State extends AnyState>(state: State, options: object = {}): Promise<StateCluster<State>> {
     const cluster = new StateCluster<State>();
     for (const id of ids) await cluster.open(id, state, options);
@@ -50,7 +50,7 @@ export class StateCluster<State extends AnyState> extends VirtualTime {
     return { cluster, late };
   }
 
-  /** Opens a member, on the journal that it had. */
+  /** Opens a member, reusing its journal if it ran before. */
   async open(
     id: NodeId,
     state: State,
@@ -78,7 +78,7 @@ export class StateCluster<State extends AnyState> extends VirtualTime {
     return [...this.replicas.values()].find(({ node }) => node.status().role === 'leader');
   }
 
-  /** Cuts a member off, and forgets it. */
+  /** Closes a member and its transport, keeping its journal. */
   async crash(id: NodeId): Promise<void> {
     const replica = this.replicas.get(id)!;
     this.replicas.delete(id);
@@ -87,7 +87,10 @@ export class StateCluster<State extends AnyState> extends VirtualTime {
   }
 }
 
-/** Messages of the log, whose channel has the plain name of the group, come 5 ms late; those of calls do not. */
+/**
+ * Wraps a transport to delay log messages by 5 ms, but not calls. The log's channel is the one without a `/` in its
+ * name.
+ */
 function withLateLog(transport: Transport, clock: Clock): Transport {
   const late = (channel: Channel): Channel => ({
     name: channel.name,

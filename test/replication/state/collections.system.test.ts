@@ -32,7 +32,7 @@ describe('all kinds of collections', () => {
   const odd = [null, false, 0, '', '\u{1f600}\0', -1.5, 2 ** 53 - 1, new Uint8Array(0), [[], {}], 'x'.repeat(70_000)];
   const keys = ['', 0, '0', -1.5, '__proto__', 'constructor', 'ü', '\u{1f600}', 2 ** 40, 'k'];
 
-  it.each([{}, { onWarning: vi.fn() }])('are as before after a command that throws, with %j', (options) => {
+  it.each([{}, { onWarning: vi.fn() }])('are rolled back when a command throws, with %j', (options) => {
     const log = new StateLog(state, options);
     expect(log.call('drop', 'k')).toEqual([false, false, false, false]);
     for (const key of ['a', 'b', 'c']) log.call('put', key, null);
@@ -45,7 +45,7 @@ describe('all kinds of collections', () => {
     );
   });
 
-  it('are restored with odd keys and values, from many blocks, and a second time', async () => {
+  it('survive two multi-block snapshot restores with unusual keys and values', async () => {
     const log = new StateLog(state);
     keys.forEach((key, i) => log.call('put', key, odd[i]));
     for (let i = 0; i < 300; i++) log.call('put', `key ${i}`, 'y'.repeat(500));

@@ -10,7 +10,7 @@ type Step = readonly [target: string, action: string, key: string, value: number
 const everything = defineState(
   { map: map<string, number>(), ordered: orderedMap<string, number>(), queue: queue<number>(), counter: counter() },
   {
-    /** Does some steps, and gives up in the end where that is wished. */
+    /** Runs the steps, then throws if `fails` is set. */
     change(state, steps: readonly Step[], fails: boolean) {
       const results = steps.map(([target, action, key, value]) => {
         switch (target) {
@@ -40,7 +40,7 @@ const everything = defineState(
   },
 );
 
-/** The same with what JavaScript has. */
+/** A reference model built on native JavaScript collections. */
 class Twin {
   map = new Map<string, number>();
   ordered = new Map<string, number>();
@@ -77,14 +77,14 @@ const step: fc.Arbitrary<Step> = fc.tuple(
 const command = fc.record({ steps: fc.array(step, { maxLength: 8 }), fails: fc.boolean() });
 
 describe('collections', () => {
-  it('are what those of JavaScript are, without the commands that failed, on this member and on restored ones', async () => {
+  it('match native collections through random commands, rollbacks and snapshot restores', async () => {
     await fc.assert(
       fc.asyncProperty(fc.array(command, { maxLength: 20 }), fc.nat(19), async (commands, at) => {
         const [log, twin] = [new StateLog(everything), new Twin()];
         const restored: Promise<StateLog>[] = [];
         let then: unknown;
         for (const [i, { steps, fails }] of commands.entries()) {
-          if (i === at) restored.push(log.restored()); // is read while commands go on
+          if (i === at) restored.push(log.restored()); // the snapshot is read while commands continue
           if (i === at) then = structuredClone(twin.all());
           if (fails) expect(() => log.call('change', steps, true)).toThrow('given up');
           else expect(log.call('change', steps, false)).toEqual(twin.change(steps));
@@ -97,7 +97,7 @@ describe('collections', () => {
     );
   });
 
-  it('may be changed in a loop, which visits what was there when it began', () => {
+  it('can be modified during iteration, which visits only the original entries', () => {
     const state = defineState(
       { map: map<number, number>(), ordered: orderedMap<number, number>() },
       {
@@ -118,7 +118,7 @@ describe('collections', () => {
     expect(log.call('double')).toEqual([[[4, 1], [5, 2], [6, 3]], [[4, 1], [5, 2], [6, 3]]]); // prettier-ignore
   });
 
-  it('have ranges, in both directions', () => {
+  it('support range and reverse iteration on ordered maps', () => {
     const state = defineState(
       { ordered: orderedMap<string, number>() },
       { put: ({ ordered }, keys: readonly string[]) => keys.forEach((key, i) => ordered.set(key, i)) },
@@ -133,7 +133,7 @@ describe('collections', () => {
     expect(log.query('last')).toEqual(['c/1', 3]);
   });
 
-  it('refuse keys and sums that cannot be kept', () => {
+  it('reject invalid keys and counter overflow', () => {
     const state = defineState(
       { map: map<number, number>(), counter: counter() },
       { set: (all, key: number) => all.map.set(key, 1), add: (all, amount: number) => all.counter.add(amount) },
@@ -176,26 +176,26 @@ it.each([
   ['shift', 'line', null],
   ['push', 'line', 1],
   ['add', 'sum', 1],
-])('a query cannot call %s of the collection %s', (method, name, argument) => {
+])('a query cannot call `%s` on the collection `%s`', (method, name, argument) => {
   const log = new StateLog(allCollections);
   log.call('put', 'k');
   expect(() => log.query('change', name, method, argument)).toThrow('no command is under way');
 });
 
-it('nothing may be changed after a command has returned, also before its changes are kept', () => {
+it('changes are rejected as soon as a command returns, even before it commits', () => {
   const changes = new ChangeLog();
   changes.during(() => changes.requireOpen());
   expect(() => changes.requireOpen()).toThrow('no command is under way');
 });
 
 describe('a snapshot', () => {
-  it.each(['plain', 'ordered', 'line'])('brings back frozen values in the collection %s', async (name) => {
+  it.each(['plain', 'ordered', 'line'])('restores values as frozen in the collection `%s`', async (name) => {
     const log = new StateLog(allCollections);
     log.call('put', 'k');
     expect((await log.restored()).query('frozen')).toMatchObject({ [name]: true });
   });
 
-  it('replaces all that the member had', async () => {
+  it("replaces all of a member's existing data on restore", async () => {
     const [behind, ahead] = [new StateLog(allCollections), new StateLog(allCollections)];
     behind.call('put', 'gone');
     ahead.call('put', 'k');

@@ -15,7 +15,7 @@ import { replacedError } from '../../../src/replication/log/log-errors.js';
 import { LostRuns } from '../../../src/replication/state/updates/lost-runs.js';
 import { ids, StateCluster } from './cluster.js';
 
-describe('a result', () => {
+describe("a command's result", () => {
   const mails = defineState(
     { line: queue<string>() },
     {
@@ -28,7 +28,7 @@ describe('a result', () => {
     { size: ({ line }) => line.size },
   );
 
-  it('may take 16 KiB; with one byte more the command fails and changes nothing', async () => {
+  it('may be up to 16 KiB, beyond which the command fails and is rolled back', async () => {
     await using one = await openTestState(mails);
     for (const length of [16_374, 16_375]) await one.state.add(length);
     expect(await one.state.take()).toHaveLength(16_374);
@@ -76,7 +76,7 @@ describe('a command that takes 7 s, and whose update is lost each time', () => {
     return { cluster, onError, runs, state: cluster.client(slowed(vi.fn()), { callTimeoutMs: 120_000 }).state };
   }
 
-  it('is given up and reported if it was scheduled', async () => {
+  it('is abandoned and reported as `too-slow` if it was scheduled', async () => {
     const { cluster, onError, runs, state } = await start();
     await cluster.settled(state.plan());
     await cluster.clock.run(3000);
@@ -87,7 +87,7 @@ describe('a command that takes 7 s, and whose update is lost each time', () => {
     );
   });
 
-  it('fails if it was called', async () => {
+  it('rejects with `too-slow` if a client called it', async () => {
     const { cluster, state } = await start();
     const failure = state.report().catch((error: unknown) => error);
     expect(await cluster.settled(failure)).toMatchObject({ code: 'too-slow', outcome: 'failed' });
@@ -99,7 +99,7 @@ it.each([
   [[60_000], false],
   [[10_000, 9999], false],
   [[10_000, 10_000], true],
-])('a call with lost runs of %j ms is given up: %s', (times, isGivenUp) => {
+])('a call whose lost executions took %j ms is abandoned: %s', (times, isGivenUp) => {
   const lost = new LostRuns();
   lost.add({ id: 'other', call: 'other', ms: 60_000 });
   for (const [at, ms] of [...times.entries(), ...times.entries()]) lost.add({ id: `${at}`, call: 'report', ms });
@@ -108,7 +108,7 @@ it.each([
   expect(lost.refusesAny).toBe(false);
 });
 
-describe('a key with half a character', () => {
+describe('a key with a lone surrogate', () => {
   const cut = 'a🌈'.slice(0, 2);
   const names = defineState(
     { plain: map<string | string[], number>(), sorted: orderedMap<string | string[], number>() },
@@ -135,18 +135,18 @@ describe('a key with half a character', () => {
     },
   );
 
-  it('is found by every method', async () => {
+  it('works with every map method', async () => {
     await using one = await openTestState(names);
     expect(await one.state.use()).toEqual(Array(4).fill([true, 1, true, true, 0]));
     expect(await one.state.ranges()).toEqual([[0], [1], [2]]);
   });
 
-  it('is only a position at the end of a bound', async () => {
+  it('still sorts correctly as the last element of a range bound', async () => {
     await using one = await openTestState(names);
     expect(await one.state.bounds()).toEqual([[1, 2], [0]]);
   });
 
-  it('causes a warning in a log of calls, whose results must not change', async () => {
+  it("keeps its legacy behaviour, with a warning, under `replicate: 'calls'`", async () => {
     const warned = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
     await using one = await openTestState(names, { replicate: 'calls' });
     expect(await one.state.isFound()).toBe(false);
@@ -155,7 +155,7 @@ describe('a key with half a character', () => {
   });
 });
 
-it('without strict mode, an assignment to a stored value rejects, and one to a clone works', async () => {
+it('mutating a stored value is rejected even outside strict mode, but mutating a clone works', async () => {
   const commands: unknown = runInThisContext(`({
     open: ({ accounts }) => accounts.set('ann', { sums: [1] }),
     inPlace: ({ accounts }) => accounts.get('ann').sums[0]++,

@@ -13,7 +13,7 @@ import { ids, StateCluster } from './cluster.js';
 const commands = { add: ({ sum }: { sum: { add(n: number): number } }, n: number) => sum.add(n) };
 const state = defineState({ sum: counter() }, commands);
 
-/** A cluster whose log takes batches, and a client of it. `requests` has the number of commands in each of its requests. */
+/** Starts a cluster with batching enabled, and a client. `requests` records the number of commands in each request. */
 async function start() {
   const cluster = await StateCluster.start(state);
   const requests: number[] = [];
@@ -45,14 +45,14 @@ function watched(transport: Transport, onBody: (body: unknown) => void): Transpo
   });
 }
 
-describe('commands that a client makes together', () => {
-  it('are one request, and are applied in their order', async () => {
+describe("a client's concurrent commands", () => {
+  it('are sent as one request, and applied in order', async () => {
     const { cluster, client, requests } = await start();
     const sums = await cluster.settled(Promise.all([1, 10, 100].map((n) => client.state.add(n))));
     expect({ sums, requests }).toEqual({ sums: [1, 11, 111], requests: [3] });
   });
 
-  it('do not fail with one of them that the members lack', async () => {
+  it('succeed even if another command in the batch is unknown to the members', async () => {
     const { cluster, client } = await start();
     const all = await cluster.settled(Promise.allSettled([client.state.add(1), client.state.newer()]));
     expect(all).toMatchObject([{ value: 1 }, { reason: { code: 'unknown-function', outcome: 'failed' } }]);
@@ -67,7 +67,7 @@ describe('commands that a client makes together', () => {
     expect([sums, await cluster.settled(other.state.add(0))]).toEqual([[1, 11, 111], 111]);
   });
 
-  it('are refused as a whole beyond 64 KiB, which no client sends', async () => {
+  it('are rejected as a whole if the batch exceeds 64 KiB', async () => {
     const { cluster } = await start();
     const requests = openStateRequests(cluster.network.transport('stranger'), 'raft', { clock: cluster.clock });
     await cluster.clock.run(100);
@@ -77,7 +77,7 @@ describe('commands that a client makes together', () => {
   });
 });
 
-describe('when a batch does not work', () => {
+describe('falling back from batches', () => {
   const tooLarge = new RequestError('reply-dropped', '', { outcome: 'unknown', details: { reason: 'too-large' } });
 
   function open(answerBatch: () => Promise<unknown>) {
@@ -93,9 +93,9 @@ describe('when a batch does not work', () => {
   }
 
   it.each([
-    ['an older member cannot read it', () => Promise.resolve({ type: 'refused', code: 'malformed' })],
-    ['the log takes none', () => Promise.reject(noBatchesError())],
-  ])('commands go one by one for ten seconds if %s', async (_, answerBatch) => {
+    ['an older member cannot parse a batch', () => Promise.resolve({ type: 'refused', code: 'malformed' })],
+    ['the log does not accept batches', () => Promise.reject(noBatchesError())],
+  ])('sends commands individually for ten seconds if %s', async (_, answerBatch) => {
     const { clock, requests, two } = open(answerBatch);
     expect(await two()).toEqual([{ type: 'done' }, { type: 'done' }]);
     clock.advance(9999);
@@ -106,7 +106,7 @@ describe('when a batch does not work', () => {
     expect(requests[0]).toBe(2);
   });
 
-  it('a session repeats commands one by one whose answers did not fit into one message', async () => {
+  it("retries commands individually if the batch's response was too large", async () => {
     const { requests, two } = open(() => Promise.reject(tooLarge));
     const error: unknown = await two().catch((reason: unknown) => reason);
     expect([error, isWorthRepeating(error)]).toMatchObject([{ outcome: 'unknown' }, true]);
@@ -118,7 +118,7 @@ describe('when a batch does not work', () => {
 it.each([
   ['reply-dropped', [3, 1, 1, 1]],
   ['timeout', [3, 3]],
-])('after a batch ends with %s, its commands may be retried, and the requests hold %j', async (code, sizes) => {
+])('after a batch fails with %s, its commands are retryable and the request sizes are %j', async (code, sizes) => {
   const error = new RequestError(code, 'lost', { outcome: 'unknown', details: { reason: 'too-large' } });
   const propose = vi.fn((_: Uint8Array) => Promise.reject(error));
   const requests = new CommandRequests({ propose }, new VirtualClock());

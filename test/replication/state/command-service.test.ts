@@ -10,7 +10,7 @@ function serving() {
   return { log, kind, ask, service: new CommandService({ log, kind, peers: { ask } } as never) };
 }
 
-describe('the changeover to updates', () => {
+describe('the switch from replicating calls to updates', () => {
   it('waits for every announced member, and is then proposed once for all callers', async () => {
     const { service, ask, log } = serving();
     ask.mockResolvedValueOnce().mockRejectedValueOnce(new Error('away'));
@@ -20,7 +20,7 @@ describe('the changeover to updates', () => {
     expect(log.propose).toHaveBeenCalledOnce();
   });
 
-  it('is not proposed if the rest of the log shows that it is not due', async () => {
+  it('is not proposed if a read of the latest log shows that it is no longer due', async () => {
     const { service, kind, log } = serving();
     log.read.mockImplementation(() => (kind.isChangeoverDue = false));
     await service.changeOver();
@@ -35,14 +35,22 @@ describe('the changeover to updates', () => {
   });
 });
 
-describe('a log of calls without batches, on a member of another version than the data', () => {
+describe("a member whose state version differs from the data's, replicating calls without batches", () => {
   const upkeep = Uint8Array.of(0xf9);
   const call = Uint8Array.of(0xfa);
 
   it.each([
-    ['takes a command that calls no function', upkeep, { value: 'taken' }],
-    ['refuses a batch with one call', encodeBatch([upkeep, call]), { reason: { code: 'version-differs' } }],
-    ['refuses any other batch', encodeBatch([upkeep, upkeep]), { reason: { code: 'no-batches' } }],
+    ['accepts a command that calls no user function', upkeep, { value: 'taken' }],
+    [
+      'rejects a batch that contains a call with `version-differs`',
+      encodeBatch([upkeep, call]),
+      { reason: { code: 'version-differs' } },
+    ],
+    [
+      'rejects a batch without calls with `no-batches`',
+      encodeBatch([upkeep, upkeep]),
+      { reason: { code: 'no-batches' } },
+    ],
   ])('%s', async (_, command, end) => {
     const service = new CommandService({
       log: { propose: async () => 'taken' },

@@ -8,12 +8,12 @@ function effectsWith(...values: number[]) {
   return effects;
 }
 
-it('keeps the newest thousand effects', () => {
+it('`CommandEffects` keeps only the last 1000 effects', () => {
   const { all } = effectsWith(...new Uint8Array(1002));
   expect([all.length, all[0]?.[0]]).toEqual([1000, 3]);
 });
 
-it('warns once of each member that differs, with the first such command, though another is away', async () => {
+it('warns once per diverged member, naming the first differing command, even if a peer is down', async () => {
   const clock = new VirtualClock();
   const effects = effectsWith(1, 2, 3);
   const theirs: Record<string, CommandEffects> = {

@@ -9,6 +9,6 @@ it.each<[string, object, object, object]>([
   ['1 to 64 letters', {}, { ['x'.repeat(65)]() {} }, {}],
   ['a function', {}, { put: 1 }, {}],
   ['different from all command names', {}, { both() {} }, { both() {} }],
-])('defineState refuses a definition and asks for: %s', (allowed, collections, commands, queries) => {
+])('`defineState` rejects an invalid definition with the hint "%s"', (allowed, collections, commands, queries) => {
   expect(() => defineState(collections as never, commands as never, queries as never)).toThrow(allowed);
 });

@@ -21,7 +21,7 @@ async function afterSlowCommand() {
   return { clock, peers, ask, submit: () => dispatcher.submit([Uint8Array.of(1)]) };
 }
 
-it('keeps a busy deputy that has lost its connection, and gives it more time', async () => {
+it('keeps a busy deputy after it disconnects, and extends its timeout', async () => {
   const { clock, peers, ask, submit } = await afterSlowCommand();
   peers.reachable = (ids) => ids.filter((id) => id > 'b');
   await clock.run(500);
@@ -32,7 +32,7 @@ it('keeps a busy deputy that has lost its connection, and gives it more time', a
 it.each([
   [0, 'd'],
   [1501, 'b'],
-])('after b, and %i ms later c, gave no answer, the deputy is %s', async (ms, deputy) => {
+])('if deputy b times out, and c does %i ms later, the next deputy is %s', async (ms, deputy) => {
   const { clock, ask, submit } = await afterSlowCommand();
   for (const pauseMs of [ms, 0]) {
     ask.mockRejectedValueOnce(new TimeoutError('the deputy', 1));

@@ -19,7 +19,7 @@ const protocols: Record<string, (parts: NodeParts, seed: number) => Promise<Repl
   'Multi-Paxos': (parts, seed) => MultiPaxosNode.open({ ...parts, members, seed }),
 };
 
-/** How much virtual time clients get after an election: a tenth of its timeout. */
+/** The virtual time that clients get to react to an election: a tenth of the election timeout. */
 const SOON_MS = 100;
 
 class Cluster extends VirtualTime {
@@ -64,7 +64,7 @@ class Cluster extends VirtualTime {
     return ids.filter((id) => id !== this.leader);
   }
 
-  /** What the calls have resolved with soon after there is a leader. */
+  /** Returns each call's result `SOON_MS` after a leader is elected, or 'no answer'. */
   async soonAfterElection(...calls: readonly Promise<unknown>[]): Promise<unknown[]> {
     const answers: unknown[] = calls.map(() => 'no answer');
     for (const [at, call] of calls.entries()) void call.then((answer) => (answers[at] = answer));
@@ -84,20 +84,23 @@ class Cluster extends VirtualTime {
 }
 
 describe.each(Object.keys(protocols))('on %s', (protocol) => {
-  it.each(['freezes', 'is killed'])('commands, queries and watches follow a leader that %s', async (fault) => {
-    const cluster = await Cluster.start({ protocol });
-    const [writer, reader] = [cluster.client('writer'), cluster.client('reader')];
-    for (const client of [writer, reader]) await cluster.settled(client.state.add());
-    const { next } = await cluster.watching('watcher');
-    const member = cluster.replicas.get(cluster.followers[0]!)!;
-    if (fault === 'freezes') cluster.network.silent.add(cluster.leader!);
-    else await cluster.kill(cluster.leader!);
-    const calls = [writer.state.add(), member.state.add(), reader.state.get(), member.state.get(), next];
-    expect(await cluster.soonAfterElection(...calls)).not.toContain('no answer');
-    expect(await cluster.settled(reader.state.get())).toBe(4);
-  });
+  it.each(['freezes', 'is killed'])(
+    'commands, queries and watches fail over promptly when the leader %s',
+    async (fault) => {
+      const cluster = await Cluster.start({ protocol });
+      const [writer, reader] = [cluster.client('writer'), cluster.client('reader')];
+      for (const client of [writer, reader]) await cluster.settled(client.state.add());
+      const { next } = await cluster.watching('watcher');
+      const member = cluster.replicas.get(cluster.followers[0]!)!;
+      if (fault === 'freezes') cluster.network.silent.add(cluster.leader!);
+      else await cluster.kill(cluster.leader!);
+      const calls = [writer.state.add(), member.state.add(), reader.state.get(), member.state.get(), next];
+      expect(await cluster.soonAfterElection(...calls)).not.toContain('no answer');
+      expect(await cluster.settled(reader.state.get())).toBe(4);
+    },
+  );
 
-  it('a client follows each of several restarts of the leader', async () => {
+  it('a client finds the new leader promptly after each of five leader restarts', async () => {
     const cluster = await Cluster.start({ protocol });
     const client = cluster.client('client');
     for (let count = 1; count <= 5; count++) {
@@ -109,7 +112,7 @@ describe.each(Object.keys(protocols))('on %s', (protocol) => {
     }
   });
 
-  it('a leader that was cut off takes its own command to the next, and that is applied once', async () => {
+  it('a partitioned leader forwards its own commands to its successor, which applies each once', async () => {
     const cluster = await Cluster.start({ protocol, more: { replicate: 'calls' } });
     const old = cluster.replicas.get(cluster.leader!)!;
     await cluster.settled(old.state.add());
@@ -124,7 +127,7 @@ describe.each(Object.keys(protocols))('on %s', (protocol) => {
 });
 
 describe('a client', () => {
-  it('leaves a frozen follower, whether it has talked to it or not', async () => {
+  it('abandons a frozen follower, whether or not it has used that follower before', async () => {
     const cluster = await Cluster.start({});
     const order = [...cluster.followers, cluster.leader!];
     const [known, fresh] = [cluster.client('known', order), cluster.client('fresh', order)];
@@ -143,7 +146,7 @@ describe('a client', () => {
     expect(await cluster.soonAfterElection(next, cluster.replicas.get('a')!.state.add())).toEqual([1, 1]);
   });
 
-  it('does not sit out its pauses after a long cut', async () => {
+  it('skips its remaining backoff when a long partition heals', async () => {
     const cluster = await Cluster.start({});
     const client = cluster.client('client');
     await cluster.settled(client.state.add());
@@ -156,7 +159,7 @@ describe('a client', () => {
     expect(await cluster.soonAfterElection(...calls)).not.toContain('no answer');
   });
 
-  it('sends as little for 100 idle watches as for one and nothing without any', async () => {
+  it('sends no more messages for 100 idle watches than for one, and none without a watch', async () => {
     const cluster = await Cluster.start({});
     const [one, many, none] = ['one', 'many', 'none'].map((id) => cluster.client(id));
     const watches = [one!.watch('get'), ...Array.from({ length: 100 }, () => many!.watch('get'))];
@@ -170,7 +173,7 @@ describe('a client', () => {
     expect(sent.get('one')).toBeLessThanOrEqual(20);
   });
 
-  it('does not ask members of a former version who leads, and finds the new leader all the same', async () => {
+  it('finds the new leader without sending leader polls to members on an older version', async () => {
     const asked: unknown[] = [];
     const features = ['first-command', 'state-updates'];
     const cluster = await Cluster.start({ features, more: { onRequest: (body: unknown) => asked.push(body) } });

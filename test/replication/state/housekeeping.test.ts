@@ -3,7 +3,7 @@ import { sessionLimits } from '../../../src/replication/sessions/session-command
 import { Housekeeping } from '../../../src/replication/state/housekeeping.js';
 import { VirtualTime } from '../../support/virtual-time.js';
 
-it('a leader proposes the session limits until the log has both, and reports a failure on the way', async () => {
+it('a leader retries proposing the session limits until they apply, and reports failures', async () => {
   const time = new VirtualTime();
   const limits = { maxSessions: 4096, sessionTimeoutMs: 1000 };
   const error = new Error('broken');

@@ -26,8 +26,11 @@ it('removing the upgraded members in the middle of a deploy does not revert the 
   expect(await cluster.client(v2).state.count()).toBe(3);
 });
 
-it.each([{ to: new Date(5) }, { to: 5n }, { from: ['a', new Date(5)] }])('the range %o is refused', async (range) => {
-  const state = defineState({ events: orderedMap() }, { list: ({ events }) => [...events.keys(range as never)] });
-  await using member = await openTestState(state, { onError() {} });
-  await expect(member.state.list()).rejects.toThrow(/of the range is .* it must be a string, a number/);
-});
+it.each([{ to: new Date(5) }, { to: 5n }, { from: ['a', new Date(5)] }])(
+  'a range with the invalid bound %o is rejected',
+  async (range) => {
+    const state = defineState({ events: orderedMap() }, { list: ({ events }) => [...events.keys(range as never)] });
+    await using member = await openTestState(state, { onError() {} });
+    await expect(member.state.list()).rejects.toThrow(/of the range is .* it must be a string, a number/);
+  },
+);

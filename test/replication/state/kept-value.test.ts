@@ -4,7 +4,7 @@ import { copyForStorage } from '../../../src/replication/state/collections/store
 import { StateLog } from './state-log.js';
 
 describe('copyForStorage', () => {
-  it('gives each of many bytes a place of its own, in little more memory than they take', () => {
+  it('copies byte arrays into non-overlapping memory with little overhead', () => {
     const lengths = Array.from({ length: 300 }, (_, i) => 4 * i);
     const kept = lengths.map((length, i) => copyForStorage(new Uint8Array(length).fill(i)));
     for (const [i, bytes] of kept.entries()) {
@@ -13,7 +13,7 @@ describe('copyForStorage', () => {
     }
   });
 
-  it('shares no memory with what callers get, who may transfer it', () => {
+  it('keeps stored bytes intact when a caller transfers the buffer of a query result', () => {
     const state = defineState(
       { values: map<string, Uint8Array>() },
       { set: ({ values }, key: string, value: Uint8Array) => values.set(key, value) },
@@ -27,7 +27,7 @@ describe('copyForStorage', () => {
   });
 });
 
-it('a value of a queue is frozen also at a member that has it from a snapshot', async () => {
+it("a queue's values are frozen, including after a snapshot restore", async () => {
   const state = defineState(
     { jobs: queue<{ tries: number }>() },
     { push: ({ jobs }) => jobs.push({ tries: 0 }) },

@@ -1,7 +1,7 @@
 import { expect, it, vi } from 'vitest';
 import { KeyIndex } from '../../../src/replication/state/collections/key-index.js';
 
-/** The maps that a program makes. */
+/** Returns every `Map` created during `run`. */
 function mapsOf(run: () => void): Map<unknown, unknown>[] {
   const maps: Map<unknown, unknown>[] = [];
   vi.stubGlobal(
@@ -24,7 +24,7 @@ function mapsOf(run: () => void): Map<unknown, unknown>[] {
 it.each<[string, (i: number) => string | number]>([
   ['texts', (i) => `user/${i}`],
   ['numbers', (i) => i],
-])('few parts of an index have the same size, so that few grow at once: %s', (_, keyOf) => {
+])('`KeyIndex` shards have staggered sizes, so that few resize at once: %s', (_, keyOf) => {
   const index = new KeyIndex<string | number, object>();
   const parts = mapsOf(() => {
     for (let i = 0; i < 100_000; i++) index.set(keyOf(i), {});

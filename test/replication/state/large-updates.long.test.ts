@@ -6,7 +6,7 @@ import { ids, logs } from './cluster.js';
 import { collections, store } from './mixed-store.js';
 
 describe.each(Object.entries(logs))('on %s', (_, options) => {
-  it('a command whose changes exceed a message and the queue of proposals is applied whole', async () => {
+  it('a command is applied atomically even if its changes exceed the message and proposal limits', async () => {
     await using cluster = await openTestCluster(store, options);
     const sizes = new Set<number>();
     for (const id of ids) cluster.member(id).replica.onApplied(() => sizes.add(cluster.member(id).local.filled()));
@@ -17,7 +17,7 @@ describe.each(Object.entries(logs))('on %s', (_, options) => {
   });
 });
 
-it('a command changes nothing, and is refused, when its changes take more than 256 MiB', async () => {
+it('a command is rejected and rolled back if its changes exceed 256 MiB', async () => {
   const value = 'x'.repeat(2 ** 20);
   const flood = defineState(
     collections,
@@ -29,9 +29,9 @@ it('a command changes nothing, and is refused, when its changes take more than 2
   expect(one.local.filled()).toBe(0);
 });
 
-it('a leader refuses commands when 64 MiB of them wait', async () => {
+it('a leader rejects commands with `overloaded` once 64 MiB are queued', async () => {
   await using cluster = await openTestCluster(store);
-  const clients = Array.from({ length: 30 }, () => cluster.client()); // each one holds its commands back far earlier
+  const clients = Array.from({ length: 30 }, () => cluster.client()); // a single client throttles itself well below the limit
   await Promise.all(clients.map(({ state }) => state.add()));
   const value = 'x'.repeat(4 * 2 ** 20);
   const refusals: unknown[] = [];

@@ -44,36 +44,32 @@ async function filled(change: Change) {
   return one;
 }
 
-describe('bytes that are changed in place', () => {
+describe('in-place changes to stored bytes', () => {
   it.each<[string, Change, string]>([
     ['after each of two reads', ({ flat }) => [add(flat.get(1)), add(flat.get(1))], '723 123 123'],
     ['in a loop', ({ flat, line }) => [...flat.values(), ...line].map(add), '456 123 456'],
-    ['by a view', ({ flat }) => new DataView(flat.get(3)!.buffer).setUint8(1, 9), '129 123 123'],
+    ['through a `DataView`', ({ flat }) => new DataView(flat.get(3)!.buffer).setUint8(1, 9), '129 123 123'],
     ['after a set', ({ flat }) => [flat.set(4, Uint8Array.of(0, 4)), add(flat.get(4))], '1237 123 123'],
     ['before a set', ({ flat }) => [add(flat.get(1)), flat.set(1, Uint8Array.of(0, 9))], '923 123 123'],
     ['before a delete', ({ flat }) => [add(flat.get(1)), flat.delete(1)], '23 123 123'],
     ['at the head of a queue', ({ line }) => [add(line.shift()), add(line.peek())], '123 123 53'],
-    [
-      'before they move in a queue',
-      ({ line }) => [add(line.peek()), line.push(line.shift() as Uint8Array)],
-      '123 123 234',
-    ],
+    ['before requeueing', ({ line }) => [add(line.peek()), line.push(line.shift() as Uint8Array)], '123 123 234'],
     ['in a slice', ({ flat }) => add(flat.get(1)!.slice()), '123 123 123'],
     [
-      'under a tuple that is reused',
+      'under a reused tuple key',
       ({ nested }) => {
         for (const key: [number] = [1]; key[0] < 3; key[0]++) add(nested.get(key)!.rows[1]);
       },
       '123 453 123',
     ],
-  ])('%s end as in a plain Map or array', async (_, change, digits) => {
+  ])('behave as in a plain Map or array when made %s', async (_, change, digits) => {
     catchWarnings();
     await using one = await filled(change);
     await one.state.change();
     expect(one.local.digits()).toBe(digits);
   });
 
-  it('reach all members, with one warning', async () => {
+  it('are replicated to all members, with one warning', async () => {
     forgetWarnings();
     const warnings = catchWarnings();
     await using cluster = await openTestCluster(stateWith(changeEach));
@@ -83,7 +79,7 @@ describe('bytes that are changed in place', () => {
     expect(warnings).toMatchObject([{ message: expect.stringContaining('change changed stored bytes') }]);
   });
 
-  it('keep their expiry', async () => {
+  it("preserve the entry's expiry", async () => {
     catchWarnings();
     await using one = await filled(changeEach);
     await one.state.change();
@@ -91,7 +87,7 @@ describe('bytes that are changed in place', () => {
     expect(one.local.digits()).toBe(' 153 153');
   });
 
-  it('are forgotten if the command throws', async () => {
+  it('are rolled back if the command throws', async () => {
     let runs = 0;
     await using one = await filled((state) => {
       if (++runs > 1) return;
@@ -103,7 +99,7 @@ describe('bytes that are changed in place', () => {
     expect(one.local.digits()).toBe('123 123 123');
   });
 
-  it('by a query are forgotten', async () => {
+  it('are discarded if made by a query', async () => {
     await using one = await filled(() => {});
     one.local.spoil();
     await one.state.change();

@@ -7,12 +7,15 @@ it.each([
   [1, [], true],
   [2, [], false],
   [1, [{ name: 'old' }], false],
-])('data of version %i with the undeclared collections %j may go back to calls: %s', (version, foreign, goesBack) => {
-  const machine = { contents: { store: { agenda: {}, foreign } } };
-  expect(new LogKind(machine as never, { others: [] } as never, true).shouldSwitchBack(version)).toBe(goesBack);
-});
+])(
+  'data at version %i with undeclared collections %j can revert to replicating calls: %s',
+  (version, foreign, goesBack) => {
+    const machine = { contents: { store: { agenda: {}, foreign } } };
+    expect(new LogKind(machine as never, { others: [] } as never, true).shouldSwitchBack(version)).toBe(goesBack);
+  },
+);
 
-it('a changeover takes snapshots until one includes it', async () => {
+it('`finishChangeover` takes snapshots until one covers the applied index', async () => {
   const clock = new VirtualClock();
   const indexes = [3, 4, 5, 6];
   const log = { status: () => ({ appliedIndex: 5 }), snapshot: async () => indexes.shift() };

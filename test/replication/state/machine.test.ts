@@ -12,21 +12,21 @@ import { UPDATES } from '../../../src/replication/state/programs.js';
 import { NOT_APPLIED } from '../../../src/replication/state/updates/update-log.js';
 import { StateLog } from './state-log.js';
 
-/** From before any test has run a command. */
+/** The global `Date`, captured before any test runs a command. */
 const platformDate = Date;
 
 interface Order {
   count: number;
 }
 
-/** A state with one command, which has a map to change, and a query for what is in that. */
+/** Creates a state with one map, a `run` command that calls `command` on it, and a query for its entries. */
 function stateWith(command: (values: Map<string, unknown>) => unknown, options?: StateMachineOptions): StateLog {
   const run = (state: { values: unknown }): never => command(state.values as Map<string, unknown>) as never;
   return new StateLog(defineState({ values: map() }, { run }, { all: ({ values }) => [...values] }), options);
 }
 
 describe('a command that throws', () => {
-  it('changes nothing, and rejects with the code, message and details of the error', () => {
+  it("is rolled back, and rejects with the error's code, message and details", () => {
     const details = { missing: 3 };
     const log = stateWith((values) => {
       values.set('a', 1);
@@ -39,23 +39,23 @@ describe('a command that throws', () => {
 
   it.each<[string, unknown, string]>([
     ['an error without a code', new Error('no'), 'no'],
-    ['a text', 'no', 'no'],
-    ['an error with details that are no plain data', Object.assign(new Error('no'), { details: new Map() }), 'no'],
+    ['a string', 'no', 'no'],
+    ['an error whose details are not plain data', Object.assign(new Error('no'), { details: new Map() }), 'no'],
     ['nothing', undefined, 'undefined'],
     ...['code', 'message', 'details'].map((field): [string, unknown, string] => [
       `an error with a getter of ${field} that throws`,
       Object.defineProperty(new TypeError('no'), field, { get: () => expect.unreachable() }),
       field === 'message' ? 'an object without a text' : 'no',
     ]),
-    ['an object that has no text', { toString: 1 }, 'an object without a text'],
-  ])('rejects with code rejected after %s', (_, thrown, message) => {
+    ['an object that cannot be converted to a string', { toString: 1 }, 'an object without a text'],
+  ])('rejects with the code `rejected` after throwing %s', (_, thrown, message) => {
     const log = stateWith(() => {
       throw thrown;
     });
     expect(() => log.call('run')).toThrow(expect.objectContaining({ code: 'rejected', message }));
   });
 
-  it('says what to do when it has changed a value in place', () => {
+  it('suggests setting a copy if it mutated a stored value', () => {
     const log = stateWith((values) => {
       values.set('a', { count: 1 });
       (values.get('a') as Order).count++;
@@ -64,8 +64,8 @@ describe('a command that throws', () => {
   });
 });
 
-describe('a command that cannot be one', () => {
-  it('is refused when it is async, also where it changes the state later', async () => {
+describe('an invalid command', () => {
+  it('is rejected if it is async, and cannot change the state afterwards', async () => {
     let late: unknown;
     const log = stateWith(async (values) => {
       await Promise.resolve();
@@ -81,7 +81,7 @@ describe('a command that cannot be one', () => {
     expect(log.query('all')).toEqual([]);
   });
 
-  it('is refused when it returns what is no plain data, and has changed nothing', () => {
+  it('is rejected and rolled back if its result is not plain data', () => {
     const log = stateWith((values) => {
       values.set('a', 1);
       return values.entries();
@@ -109,11 +109,11 @@ describe('a query', () => {
     expect(() => log.query('change')).toThrow(expect.objectContaining({ code: 'read-only' }));
   });
 
-  it('rejects with what it throws', () => {
+  it('rejects with the error that it throws', () => {
     expect(() => new StateLog(state).query('fail')).toThrow(expect.objectContaining({ code: 'nowhere' }));
   });
 
-  it('has the time of its member, and never one before that of the last command', () => {
+  it("sees the member's clock, but never a time before the last command", () => {
     const log = new StateLog(state, { clock: new VirtualClock(0, 5000) });
     expect(log.query('time')).toBe(5000);
     log.wallMs = 7000;
@@ -133,7 +133,7 @@ describe('the context of a command', () => {
     },
   );
 
-  it('has the time of whoever proposed it, which never goes back, also in one batch and after a restart', async () => {
+  it("has the proposer's time, kept monotonic within a batch and across restarts", async () => {
     const log = new StateLog(state);
     const times = (batch: StateLog, ...walls: readonly number[]): unknown[] => {
       const commands = walls.map((wallMs) => {
@@ -146,13 +146,13 @@ describe('the context of a command', () => {
     expect(times(await log.restored(), 500, 5000)).toEqual([4000, 5000]);
   });
 
-  it('has an index that grows, and ids and random numbers that differ from command to command', () => {
+  it('has an increasing index, and a different id and random numbers for each command', () => {
     const [a, b] = new StateLog(state).all(['all'], ['all']) as number[][];
     expect(b![0]).toBeGreaterThan(a![0]!);
     expect(new Set([...a!, ...b!]).size).toBe(8);
   });
 
-  it('is the same on all members, and so is what Date and Math.random say', () => {
+  it('is identical on all members, as are `Date` and `Math.random`', () => {
     const [a, b] = [new StateLog(state), new StateLog(state)];
     const calls = [['all'], ['platform'], ['all'], ['platform']] as const;
     const seen = a.all(...calls);
@@ -161,14 +161,14 @@ describe('the context of a command', () => {
     expect(a.call('dates')).toEqual([5, true, 0, 'string']);
   });
 
-  it('leaves Date and Math.random to others as they were', () => {
+  it('restores the global `Date` and `Math.random` afterwards', () => {
     const platformRandom = Math.random;
     new StateLog(state).call('platform');
     expect([Date === platformDate, Math.random === platformRandom]).toEqual([true, true]);
   });
 });
 
-describe('in development, with onWarning', () => {
+describe('development checks with `onWarning`', () => {
   function warningsOf(command: (values: Map<string, unknown>) => unknown): QuorateError[] {
     const warnings: QuorateError[] = [];
     const log = stateWith(command, { onWarning: (warning) => warnings.push(warning) });
@@ -176,36 +176,36 @@ describe('in development, with onWarning', () => {
     return warnings;
   }
 
-  it('a command that counts in a variable of the program is told of once', () => {
+  it('warns once about a command that depends on an outside variable', () => {
     let runs = 0;
     const warnings = warningsOf((values) => values.set('a', ++runs));
     expect(warnings).toMatchObject([{ code: 'not-deterministic', message: /^run had a different effect/ }]);
   });
 
-  it('a command that returns something else is told of', () => {
+  it('warns about a command whose result differs between executions', () => {
     let runs = 0;
     expect(warningsOf(() => ++runs)).toHaveLength(1);
   });
 
-  it('a command that goes through a map of the program in another order is told of', () => {
+  it('warns about a command that depends on the order of an outside map', () => {
     const seen = new Map([['a', 1], ['b', 2]]); // prettier-ignore
     const warnings = warningsOf((values) => {
       const [[first, value]] = seen as unknown as [[string, number]];
       seen.delete(first);
-      seen.set(first, value); // as a cache does, whose order depends on who asked
+      seen.set(first, value); // like an LRU cache, whose order depends on earlier accesses
       values.set('first', first);
     });
     expect(warnings).toHaveLength(1);
   });
 
-  it('details of an error that cannot be sent are told of', () => {
+  it('warns about error details that are not plain data', () => {
     const warnings = warningsOf(() => {
       throw Object.assign(new Error('no'), { details: new Date(0) });
     });
     expect(warnings).toMatchObject([{ code: 'function-failed', message: expect.stringContaining('not plain data') }]);
   });
 
-  it('a mistake in a command is told of once, with its line', () => {
+  it('warns once about a bug in a command, with its source line', () => {
     const warnings = warningsOf((values) => (values.get('none') as Order).count);
     expect(warnings).toMatchObject([{ code: 'function-failed', message: expect.stringContaining('machine.test.ts:') }]);
   });
@@ -214,11 +214,11 @@ describe('in development, with onWarning', () => {
     ['Date.now()', () => Date.now()],
     ['new Date()', () => new Date().getTime()],
     ['Math.random()', () => Math.random()],
-  ])('%s is told of by name', (name, command) => {
+  ])('warns about a command that calls %s, naming the call', (name, command) => {
     expect(warningsOf(command)).toMatchObject([{ message: expect.stringContaining(`run calls ${name}`) }]);
   });
 
-  it('a command that does the same each time is not, whatever it changes', () => {
+  it('does not warn about a deterministic command', () => {
     const warnings = warningsOf((values) => {
       values.set(`k${values.size}`, [1, { a: 2 }]);
       values.delete('k0');
@@ -228,7 +228,7 @@ describe('in development, with onWarning', () => {
   });
 });
 
-describe('programs that differ', () => {
+describe('members running different releases', () => {
   const older = defineState({ n: counter() }, { add: ({ n }) => n.add() });
   const newer = defineState(
     { n: counter(), names: orderedMap() },
@@ -236,7 +236,7 @@ describe('programs that differ', () => {
   );
   const unavailable = { code: 'command-unavailable', message: expect.stringContaining('member b has no name') };
 
-  it('have no command run that a member lacks, until that has it or is gone', () => {
+  it('reject a command until every member that lacks it is upgraded or removed', () => {
     const log = new StateLog(newer);
     log.announce('a', ['add', 'name']);
     log.announce('b', ['add']);
@@ -250,14 +250,14 @@ describe('programs that differ', () => {
     log.call('name', 'x');
   });
 
-  it('remember in snapshots what each member has', async () => {
+  it("store each member's announced commands in snapshots", async () => {
     const log = new StateLog(newer);
     log.announce('b', ['add']);
     expect(() => log.call('name', 'x')).toThrow(expect.objectContaining(unavailable));
     expect((await log.restored()).machine.programs.all).toEqual({ b: ['add'] });
   });
 
-  it('read each other’s snapshots, as long as nothing is in a collection that one of them lacks', async () => {
+  it("read each other's snapshots unless an unknown collection has data", async () => {
     const log = new StateLog(newer);
     log.call('add');
     expect((await log.restored(undefined, older)).call('add')).toBe(2);
@@ -266,26 +266,26 @@ describe('programs that differ', () => {
     await expect(log.restored(undefined, older)).rejects.toThrow(refusal);
   });
 
-  it('refuse calls of functions that the member lacks before they get into the log', () => {
+  it('reject a call to an unknown function before it enters the log', () => {
     const { data } = new StateLog(newer).callOf('name', 'x');
     const refusal = expect.objectContaining({ code: 'unknown-function' });
     expect(() => new StateLog(older).machine.checkCommand(data)).toThrow(refusal);
   });
 
-  it('end a member that meets in the log what only others can do', () => {
+  it('fail with `unknown-command` on applying a command that only other members have', () => {
     const unknown = new StateLog(newer).callOf('name', 'x');
     expect(() => new StateLog(older).apply([unknown])).toThrow(expect.objectContaining({ code: 'unknown-command' }));
   });
 });
 
-describe('bytes that are no call', () => {
+describe('invalid call bytes', () => {
   const log = new StateLog(defineState({ n: counter() }, { add: ({ n }) => n.add() }));
 
   it.each<[string, Uint8Array]>([
     ['none', new Uint8Array(0)],
-    ['a call that is cut off', Uint8Array.of(1, 3, 97)],
+    ['a truncated call', Uint8Array.of(1, 3, 97)],
     ['an argument of an unknown kind', Uint8Array.of(1, 3, 97, 100, 100, 1, 9)],
-  ])('are refused, and harm no member that has them in its log: %s', (_, payload) => {
+  ])('are rejected when proposed, and harmless if already in the log: %s', (_, payload) => {
     const command = log.command(payload);
     expect(() => log.machine.checkCommand(command.data)).toThrow(expect.objectContaining({ code: 'malformed' }));
     expect(log.apply([command, log.callOf('add')])).toEqual([
@@ -294,20 +294,20 @@ describe('bytes that are no call', () => {
     ]);
   });
 
-  it('are refused in a later format, which ends a member that has them in its log', () => {
+  it('throw `unknown-format` when proposed or applied if they use a newer format', () => {
     const command = log.command(Uint8Array.of(2, 3, 97, 100, 100, 0));
     const refusal = expect.objectContaining({ code: 'unknown-format' });
     expect(() => log.machine.checkCommand(command.data)).toThrow(refusal);
     expect(() => log.apply([command])).toThrow(refusal);
   });
 
-  it('change nothing without the stamp of a member', () => {
+  it("are refused as malformed if they lack a member's timestamp", () => {
     const bare = plainCommand(Uint8Array.of(1, 3, 97, 100, 100, 0));
     expect(log.machine.apply([{ index: ++log.index, data: bare }])).toEqual([{ type: 'refused', code: 'malformed' }]);
   });
 });
 
-describe('a command of a session that comes again', () => {
+describe('a retried session command', () => {
   const command = (sequence: number): Uint8Array => {
     const payload = encodeCall({ name: 'run', args: [sequence] });
     return encodeSessionCommand({ type: 'command', stampMs: 0, session: 1, sequence, lowest: 1, payload });
@@ -320,12 +320,12 @@ describe('a command of a session that comes again', () => {
     return log;
   }
 
-  it('is not shown to a gate, nor is one that cannot be read', () => {
+  it('is omitted by `newCallsIn`, as are unparseable commands', () => {
     const batch = encodeBatch([command(1), Uint8Array.of(0), plainCommand(Uint8Array.of(1)), command(2)]);
     expect(afterFirstCommand().machine.newCallsIn(batch)).toEqual([{ name: 'run', args: [2] }]);
   });
 
-  it('gets its old answer after the changeover to updates, while a new one does not run', () => {
+  it('gets its cached result after the switch to updates, while a new command is not applied', () => {
     const log = afterFirstCommand();
     log.call(UPDATES);
     const data = stampedBatch(encodeBatch([command(1), command(2)]), 0);
@@ -335,7 +335,7 @@ describe('a command of a session that comes again', () => {
   });
 });
 
-it('a state with a collection that cannot apply updates refuses the changeover', () => {
+it('a state cannot switch to updates if one of its collections does not support them', () => {
   const custom = { kind: 'custom', create: () => ({ records: () => [] }) };
   const log = new StateLog(defineState({ custom: custom as never }, {}));
   expect(() => log.machine.checkCommand(log.callOf(UPDATES).data)).toThrow(
@@ -344,7 +344,7 @@ it('a state with a collection that cannot apply updates refuses the changeover',
   expect(() => log.call(UPDATES)).toThrow(expect.objectContaining({ code: 'not-supported' }));
 });
 
-it('a clock before 1970 does not move the time of the state', () => {
+it("a clock before 1970 does not make the state's time negative", () => {
   const log = stateWith(() => null);
   log.wallMs = -5;
   log.call('run');
@@ -362,7 +362,7 @@ describe('a command', () => {
     { inverse: ({ line }) => String(1 / (line.peek()?.[0] ?? NaN)) },
   );
 
-  it('can make a date of a year and a month', () => {
+  it('can construct a `Date` from a year and a month', () => {
     expect(new StateLog(odd).call('year')).toBe(2001);
   });
 

@@ -9,7 +9,9 @@ import { StateClock } from '../../../src/replication/state/state-clock.js';
 import { LogKind } from '../../../src/replication/state/updates/log-kind.js';
 import { Versions } from '../../../src/replication/state/versions.js';
 
-/** What an observer concludes from the announcements of members 0, 1, ..., when the data has version 2. */
+/**
+ * Returns which members serve and which migrate, given the announcements of members 0, 1, ... and data at version 2.
+ */
 function announced(programs: readonly Partial<ProgramFacts>[], voters = programs.length) {
   const definition = defineState({}, {});
   const machine = new CollectionMachine(definition, {});
@@ -30,7 +32,7 @@ function announced(programs: readonly Partial<ProgramFacts>[], voters = programs
 
 const running = (versions: string) => Array.from(versions, (version) => ({ version: Number(version) }));
 
-describe('data of version 2', () => {
+describe('data at version 2', () => {
   it.each([
     ['32', '--'],
     ['3232', '----'],
@@ -42,15 +44,15 @@ describe('data of version 2', () => {
     ['1211', '-1--'],
     ['31121', '---1-'],
     ['123', '---'],
-  ])('is changed only for a majority: programs %s migrate to %s', (versions, migrations) => {
+  ])('migrates only with a majority: members at versions %s migrate to %s', (versions, migrations) => {
     expect(announced(running(versions)).migrations).toBe(migrations);
   });
 
-  it('is not migrated for learners', () => {
+  it('does not count learners towards the majority for a migration', () => {
     expect(announced(running('22333'), 3).migrations).toBe('-----');
   });
 
-  it('is migrated by the next member when the migration of one has failed', () => {
+  it("is migrated by another member if one member's migration failed", () => {
     expect(announced([...running('23'), { version: 3, failure: 'threw' }]).migrations).toBe('-3-');
   });
 
@@ -58,7 +60,7 @@ describe('data of version 2', () => {
     expect(announced([...running('12'), { wanted: 1, failure: 'threw' }]).migrations).toBe('---');
   });
 
-  it('is not reverted by a program without revert', () => {
+  it('is not reverted by a release that has no `revert`', () => {
     expect(announced([...running('11'), { reverts: false }]).migrations).toBe('---');
   });
 
@@ -71,7 +73,7 @@ describe('data of version 2', () => {
     [['5 x', '5 y', '5 y', '5 x'], '0123'],
     [['5 x', '9 y', '5 x'], '012'],
     [['5 x', null, null], '012'],
-  ])('with the checksums %j of the changeover is served by %s', (origins, serving) => {
+  ])('with changeover checksums %j, is served by members %s', (origins, serving) => {
     expect(announced(origins.map((origin) => ({ origin }))).serving).toBe(serving);
   });
 });
@@ -86,23 +88,20 @@ it.each([
   [[-90, -70, 30, -80], -70],
   [[60], 0],
   [[-60], -60],
-])(
-  'context.time is what most clocks have reached: others that are %j s ahead move it by %i s',
-  async (ahead, seconds) => {
-    const clock = new VirtualClock(0, 1_700_000_000_000);
-    const time = new StateClock(clock);
-    const walls = ahead.map((by) => () => (by === null ? null : clock.wall() + 1000 * by));
-    const timeOf = async (id: string) => walls[Number(id)]!();
-    const check = new ClockCheck({
-      id: 'a',
-      clock,
-      time,
-      others: () => Object.keys(ahead),
-      timeOf,
-      reachQuorum: async () => {},
-    });
-    await clock.run(2500);
-    check.close();
-    expect(time.read() - clock.wall()).toBe(1000 * seconds);
-  },
-);
+])('`context.time` follows the majority of clocks: peers %j s ahead shift it by %i s', async (ahead, seconds) => {
+  const clock = new VirtualClock(0, 1_700_000_000_000);
+  const time = new StateClock(clock);
+  const walls = ahead.map((by) => () => (by === null ? null : clock.wall() + 1000 * by));
+  const timeOf = async (id: string) => walls[Number(id)]!();
+  const check = new ClockCheck({
+    id: 'a',
+    clock,
+    time,
+    others: () => Object.keys(ahead),
+    timeOf,
+    reachQuorum: async () => {},
+  });
+  await clock.run(2500);
+  check.close();
+  expect(time.read() - clock.wall()).toBe(1000 * seconds);
+});

@@ -17,7 +17,7 @@ const state = defineState(
   { get: ({ values }, key: string) => values.get(key) },
 );
 
-/** A member that is alone leads after its first election timeout. */
+/** A short election timeout, so that a lone member becomes leader quickly. */
 const QUICK = { electionTimeoutMs: 20, stalledWriteMs: 10_000 };
 
 let folder: string;
@@ -58,7 +58,7 @@ describe('openMemberOn', () => {
   it.each([
     ['Multi-Paxos', MultiPaxosNode],
     ['Zab', ZabNode],
-  ])('replicates a state by %s, serves clients, and has it again after a restart', async (name, Node) => {
+  ])('replicates a state with %s, serves clients, and restores the state after a restart', async (name, Node) => {
     const all = { ...options(), directory: join(folder, name) };
     const open = () => openMemberOn(all, (parts): Promise<ReplicaNode> => Node.open(parts));
     const first = await open();
@@ -69,7 +69,7 @@ describe('openMemberOn', () => {
     expect([second.node instanceof Node, await client.state.get('k')]).toEqual([true, 1]);
   });
 
-  it.each([{ preVote: false }, { electionPriority: 0.5 }])('warns that Zab does not know %o', async (option) => {
+  it.each([{ preVote: false }, { electionPriority: 0.5 }])('warns that %o is not a Zab option', async (option) => {
     const log = vi.fn();
     await using _member = await openMemberOn(
       { ...options(), directory: join(folder, 'warned'), ...option, log },
@@ -80,7 +80,7 @@ describe('openMemberOn', () => {
 });
 
 describe('connect', () => {
-  it('says in the error of a call what keeps it from the members', async () => {
+  it("includes the connection problem, such as a wrong secret, in a call's timeout error", async () => {
     await using member = await openMember({ ...options(), secret: 'a secret of the members' });
     const { members } = options();
     const secret = 'the secret of somebody else';
@@ -109,7 +109,7 @@ describe('openMember', () => {
     expect(await again.state.get('k')).toBe(1);
   });
 
-  it('adds a member that joins, whose clients learn of the others', async () => {
+  it('lets a new member join, and its clients discover the other members', async () => {
     await using first = await openMember({ ...options(), electionTimeoutMs: 1000 });
     await first.ready();
     await using second = await openMember({ ...options('b'), join: true });
@@ -126,8 +126,13 @@ describe('openMember', () => {
   it.each<[string, object, string, string]>([
     ['no state', { state: undefined }, 'state', 'the result of defineState'],
     ['no id', { id: undefined }, 'id', ''],
-    ['members without itself', { members: { b: '127.0.0.1:1' } }, 'members', 'includes this member, a'],
-    ['a list of members', { members: ['a'] }, 'members', 'a record of addresses by id'],
+    [
+      'a `members` option that omits this member',
+      { members: { b: '127.0.0.1:1' } },
+      'members',
+      'includes this member, a',
+    ],
+    ['an array as `members`', { members: ['a'] }, 'members', 'a record of addresses by id'],
     ['an address without a port', { members: { a: 'localhost' } }, 'members.a', 'host:port'],
   ])('refuses %s before it opens anything', async (_, wrong, option, allowed) => {
     const opening = openMember({ ...options(), directory: join(folder, 'never'), ...wrong });
@@ -146,7 +151,7 @@ describe('openMember', () => {
     expect(await isFree(ports[0]!)).toBe(true);
   });
 
-  it('warns of an unknown option with the nearest name, by log', async () => {
+  it('logs a warning for an unknown option, suggesting the closest name', async () => {
     const log = vi.fn();
     await using _ = await openMember({ ...options(), log, ...{ timeout: 5 } });
     const message = 'timeout is not an option of openMember; did you mean callTimeoutMs?';
@@ -182,7 +187,7 @@ describe('a member with encryption', () => {
 
   const key = new Uint8Array(32).fill(1);
 
-  it('finds its state again with its keys, a newer one among them', async () => {
+  it('restores its state with its key, including after a newer key is added', async () => {
     for (const keys of [[key], [new Uint8Array(32).fill(2), key]]) {
       await using member = await openMember({ ...options(), encryption: { keys } });
       await member.ready();
@@ -192,14 +197,14 @@ describe('a member with encryption', () => {
     expect(await member.state.get('k')).toBe(2);
   });
 
-  it('says where its journal is, and how long the disk takes', async () => {
+  it("exposes its journal's directory and sync latency", async () => {
     await using member = await openMember({ ...options(), encryption: { keys: [key] } });
     await member.ready();
     expect(member.journal.directory).toBe(options().directory);
     expect(member.journal.status().syncSeconds.count).toBeGreaterThan(0);
   });
 
-  it('says what is missing when it is opened without them', async () => {
+  it('fails with `journal-key`, naming the option, if reopened without keys', async () => {
     await using member = await openMember({ ...options(), encryption: { keys: [key] } });
     await member.ready();
     await member.close();
@@ -214,11 +219,11 @@ describe('the options for joining', () => {
   it.each([
     [{ rejoin: true }, 'members'],
     [{ statefulSet: {} }, 'id'],
-  ])('refuse %j on a member that lists only itself', async (given, option) => {
+  ])('rejects %j on a member that lists only itself', async (given, option) => {
     await expect(openMember({ ...options(), ...given })).rejects.toMatchObject({ code: 'invalid-option', option });
   });
 
-  it('join keeps a member from founding a cluster of its own', async () => {
+  it('`join` stops a member from bootstrapping its own cluster', async () => {
     await using member = await openMember({ ...options(), directory: join(folder, 'joining'), join: true });
     expect(member.node.status()).toMatchObject({ membership: 'none', lastIndex: 0 });
   });

@@ -50,7 +50,7 @@ async function work(cluster: TestCluster<typeof state>, name: string, random: ()
   }
 }
 
-/** Plays the committed runs on the model, which must explain all that commands, queries and watches saw. */
+/** Replays the committed runs on the model, and checks everything that commands, queries and watches observed. */
 function explain(runs: readonly Run[], { acknowledged, looks }: History): void {
   const model = new Model();
   for (const [at, run] of [...runs, undefined].entries()) {
@@ -65,7 +65,7 @@ function explain(runs: readonly Run[], { acknowledged, looks }: History): void {
 }
 
 describe.each([...Object.keys(logs), 'primary-backup'].slice(0, budget(1, 4)))('under faults on %s', (log) => {
-  it.each(seedsFor(1, 6))('generated commands do what they do on plain Maps (seed %i)', async (seed) => {
+  it.each(seedsFor(1, 6))('random commands match a model built on plain Maps (seed %i)', async (seed) => {
     await using store = memoryStore();
     const options: TestClusterOptions = logs[log] ?? {
       openNode: (parts) => PrimaryBackupNode.open({ ...parts, store, key: 'model' }),

@@ -1,6 +1,6 @@
 import type { Expiry, StateKey } from '../../../src/entries/state.js';
 
-/** What scripts use of a map. */
+/** The map methods that scripts use. */
 interface ScriptMap extends Iterable<[StateKey, unknown]> {
   readonly size: number;
   get(key: StateKey): unknown;
@@ -8,7 +8,7 @@ interface ScriptMap extends Iterable<[StateKey, unknown]> {
   delete(key: StateKey): boolean;
 }
 
-/** What scripts run on: the collections of a state, or a {@link Model}. */
+/** The target of a script: the collections of a state, or a {@link Model}. */
 export interface Data {
   readonly plain: ScriptMap;
   readonly sorted: ScriptMap;
@@ -49,7 +49,7 @@ const actions: Record<
     for (const [key] of map) if (visited++ === number % 3 && map.delete(key)) map.set(other, visited);
     return visited;
   },
-  /** Sometimes adds more entries than one update deletes. */
+  /** Sometimes adds more expiring entries than one update can delete. */
   flood(map, { number }) {
     if (number % 6 === 0) for (let at = 0; at < 1100; at++) map.set(at, 0, { ttlMs: number });
   },
@@ -59,7 +59,7 @@ const actions: Record<
   cancel: (_, { number }, { timers }) => timers.delete(`${number % 4}`),
 };
 
-/** In ascending order, after all numbers. */
+/** Non-numeric keys in ascending order. They sort after all numbers. */
 const OTHER_KEYS: readonly StateKey[] = ['', '__proto__', 'a', 'é😀', [], ['a'], ['a', 1], ['a', '1']];
 
 export function randomScript(random: () => number, depth = 0): Step[] {
@@ -76,7 +76,7 @@ export function randomScript(random: () => number, depth = 0): Step[] {
   });
 }
 
-/** Runs a script, and returns what it saw. */
+/** Runs a script, and returns the results of its steps as JSON. */
 export function play(data: Data, script: readonly Step[]): string {
   return JSON.stringify(script.map((step) => actions[step.action](data[step.map], step, data)));
 }
@@ -92,7 +92,7 @@ interface Entry {
   readonly order: number;
 }
 
-/** The naive twin of a state, on plain `Map`s. */
+/** A reference model of a state, built on plain `Map`s. */
 export class Model implements Data {
   readonly #maps = [0, 1, 2].map(() => new Map<string, Entry>());
   readonly #calls = this.#map(0);
@@ -108,7 +108,10 @@ export class Model implements Data {
   #time = 0;
   #order = 0;
 
-  /** Deletes what expires by a time, and calls `passed` after each millisecond. Stops at a scheduled call, and returns its script. */
+  /**
+   * Deletes the entries that expire by `time`, calling `passed` after each expiry time. Stops at a scheduled call, and
+   * returns its script.
+   */
   advance(time: number, passed: () => void): readonly Step[] | undefined {
     this.#time = time;
     const all = this.#maps.flatMap((map) => Array.from(map.values(), (entry) => ({ entry, map })));

@@ -16,14 +16,14 @@ async function resolve(host: string) {
 
 it.each([
   ['all addresses are new', { members: NEW }, NEW, 1],
-  ['it listens at its new address', { members: NEW, listen: { host: 'new', port: 1 } }, NEW, 1],
+  ['the member listens at its new address', { members: NEW, listen: { host: 'new', port: 1 } }, NEW, 1],
   ['a member is not listed', { members: { a: NEW.a, b: NEW.b } }, { ...NEW, c: null }, 1],
-  ['its list may be outdated', { members: NEW, listen: { host: '0.0.0.0', port: 1 } }, OLD, 1],
-  ['it lists only itself', { members: { a: NEW.a } }, OLD, 1],
-  ['its own address agrees', { members: { ...NEW, a: OLD.a } }, OLD, 0],
-  ['another address agrees', { members: { ...NEW, c: OLD.c } }, OLD, 0],
-  ['it is not a member yet', { id: 'd', members: { ...NEW, d: 'new:4' } }, OLD, 0],
-])('chooses whom to dial without moved when %s', (_, options, expected, warnings) => {
+  ['the configured list may be outdated', { members: NEW, listen: { host: '0.0.0.0', port: 1 } }, OLD, 1],
+  ['the member lists only itself', { members: { a: NEW.a } }, OLD, 1],
+  ["the member's own address is unchanged", { members: { ...NEW, a: OLD.a } }, OLD, 0],
+  ["a peer's address is unchanged", { members: { ...NEW, c: OLD.c } }, OLD, 0],
+  ['the node is not a member yet', { id: 'd', members: { ...NEW, d: 'new:4' } }, OLD, 0],
+])('chooses between stored and configured addresses, without `moved`, when %s', (_, options, expected, warnings) => {
   const log = vi.fn();
   const redirect = isolateFromOriginal({ id: 'a', log, ...options }, { setAddress() {} }, resolve);
   expect(dialed(redirect, OLD)).toEqual(Object.values(expected));
@@ -36,7 +36,7 @@ it.each([
   ['alias:9', null],
   ['new:2', null],
   ['unknown:2', null],
-])('dials an unlisted member only if the list names the same servers: %s', async (b, c) => {
+])('dials an unlisted member only if the listed hosts resolve to the stored ones: %s', async (b, c) => {
   const setAddress = vi.fn();
   const redirect = isolateFromOriginal({ id: 'a', members: { a: 'alias:1', b }, log() {} }, { setAddress }, resolve);
   dialed(redirect, OLD);
@@ -45,13 +45,13 @@ it.each([
   expect(setAddress.mock.calls).toEqual(c === null ? [] : [['c', c]]);
 });
 
-it('does not warn a lone member of its new address', () => {
+it('does not warn about an address change in a single-member cluster', () => {
   const log = vi.fn();
   dialed(isolateFromOriginal({ id: 'a', members: NEW, log }, { setAddress() {} }, resolve), { a: OLD.a });
   expect(log).not.toHaveBeenCalled();
 });
 
-it('uses the given address of each member until a log with a leader has it', async () => {
+it('prefers each configured address until the log stores it and has a leader', async () => {
   const clock = new VirtualClock();
   const status = { leader: null as string | null, addresses: { ...OLD, b: NEW.b } };
   const member = {
@@ -73,17 +73,20 @@ it.each([
   ['old', true, ['voter']],
   ['old', false, ['learner']],
   ['new', true, []],
-])('a member listed at its %s address with voter: %s is stored as %j', async (address, voter, roles) => {
-  const clock = new VirtualClock();
-  const changes: object[] = [];
-  const member = {
-    transport: { id: 'a' },
-    node: { status: () => ({}) },
-    clusterStatus: async () => ({ members: [{ id: 'b' }, { id: 'a', address, voter }] }),
-    changeMembers: (change: object) => changes.push(change),
-  };
-  const moving = moveTo(new Map([['a', 'new']]), member as never, { clock, report() {} });
-  await clock.run(1);
-  await moving.close();
-  expect(changes).toEqual(roles.map((role) => ({ type: 'add', member: { id: 'a', address: 'new' }, role })));
-});
+])(
+  '`moveTo` re-adds a member listed at its %s address (voter: %s) with the roles %j',
+  async (address, voter, roles) => {
+    const clock = new VirtualClock();
+    const changes: object[] = [];
+    const member = {
+      transport: { id: 'a' },
+      node: { status: () => ({}) },
+      clusterStatus: async () => ({ members: [{ id: 'b' }, { id: 'a', address, voter }] }),
+      changeMembers: (change: object) => changes.push(change),
+    };
+    const moving = moveTo(new Map([['a', 'new']]), member as never, { clock, report() {} });
+    await clock.run(1);
+    await moving.close();
+    expect(changes).toEqual(roles.map((role) => ({ type: 'add', member: { id: 'a', address: 'new' }, role })));
+  },
+);

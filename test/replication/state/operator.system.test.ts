@@ -21,7 +21,7 @@ async function started() {
   return { cluster, client, leader, follower, other, voters, refusal };
 }
 
-describe('a client that operates a cluster', () => {
+describe('cluster administration from a client', () => {
   it('gets the status from the leader, though it knows only a follower', async () => {
     const { cluster, client, leader } = await started();
     expect(await cluster.settled(client.clusterStatus())).toMatchObject({ leader, problems: [] });
@@ -48,51 +48,51 @@ describe('a client that operates a cluster', () => {
     expect(await voters()).toEqual([follower, other]);
   });
 
-  it('is refused a removal that leaves no live majority', async () => {
+  it('rejects a removal that would leave no live majority', async () => {
     const { cluster, client, follower, other, refusal } = await started();
     await cluster.crash(other);
     const error = await refusal(client.changeMembers({ type: 'remove', member: follower }));
     expect(error).toMatchObject({ code: 'no-live-majority', outcome: 'failed' });
   });
 
-  it('is not refused with force', async () => {
+  it('skips the live majority check with `force`', async () => {
     const { cluster, client, follower, other, refusal } = await started();
     await cluster.crash(other);
     const error = await refusal(client.changeMembers({ type: 'remove', member: follower }, { force: true }));
     expect(error).toMatchObject({ outcome: 'unknown' });
   });
 
-  it('hears that a new voter does not answer, and does not try again', async () => {
+  it("reports the leader's timeout, without retrying, if a new voter does not respond", async () => {
     const { client, refusal } = await started();
     const error = await refusal(client.changeMembers({ type: 'add', member: d }));
     expect(error).toMatchObject({ code: 'timeout', message: expect.stringContaining('it stays a learner') });
   });
 
-  it('hands leadership to a member that it names', async () => {
+  it('transfers leadership to the given member', async () => {
     const { cluster, client, other } = await started();
     expect(await cluster.settled(client.transferLeadership(other))).toBe(other);
     expect(cluster.leader!.transport.id).toBe(other);
   });
 
-  it('hands leadership to any other member', async () => {
+  it('transfers leadership to another member if no target is given', async () => {
     const { cluster, client, follower, other } = await started();
     expect([follower, other]).toContain(await cluster.settled(client.transferLeadership()));
   });
 
-  it('does not hand over again when its request is repeated at the next leader', async () => {
+  it('does not transfer leadership twice if the request is retried at the new leader', async () => {
     const { cluster, leader, follower } = await started();
     const again = cluster.leader!.ask({ $cluster: 'transfer', from: follower, to: null });
     expect(await cluster.settled(again)).toBe(leader);
   });
 
-  it('gives up without a majority, and says that nothing was changed', async () => {
+  it('times out with a `failed` outcome if there is no majority', async () => {
     const { cluster, client, leader, other, refusal } = await started();
     for (const id of [leader, other]) await cluster.crash(id);
     const error = await refusal(client.changeMembers({ type: 'remove', member: other }));
     expect(error).toMatchObject({ code: 'timeout', outcome: 'failed', message: expect.stringContaining('no leader') });
   });
 
-  it('is refused on a transport that is only served', async () => {
+  it('is denied on a client-only transport', async () => {
     const { cluster, leader, refusal } = await started();
     const network = new MemoryNetwork({ clock: cluster.clock });
     cluster.leader!.serve(network.transport(leader));
@@ -107,21 +107,21 @@ describe('a client that operates a cluster', () => {
     [{ $cluster: 'transfer', to: 7 }, 'invalid-option'],
     [{ $cluster: 'backup', step: { type: 'begin' } }, 'not-supported'],
     [{ $cluster: 'melt' }, 'malformed'],
-  ])('is refused %j', async (request, code) => {
+  ])('rejects the request %j', async (request, code) => {
     const { client, refusal } = await started();
     expect(await refusal(client.ask(request))).toMatchObject({ code });
   });
 });
 
-describe('a member that operates its cluster', () => {
-  it.each(['leader', 'follower'] as const)('removes another as a %s', async (role) => {
+describe('cluster administration from a member', () => {
+  it.each(['leader', 'follower'] as const)('removes another member when called on a %s', async (role) => {
     const scene = await started();
     const member = scene.cluster.replicas.get(scene[role])!;
     await scene.cluster.settled(member.changeMembers({ type: 'remove', member: scene.other }));
     expect(await scene.voters()).not.toContain(scene.other);
   });
 
-  it('says that Multi-Paxos cannot hand over', async () => {
+  it('rejects a leadership transfer on Multi-Paxos with `not-supported`', async () => {
     const cluster = new StateCluster();
     const parts = { transport: cluster.network.transport('a'), journal: new MemoryJournal(), clock: cluster.clock };
     const member = await cluster.settled(

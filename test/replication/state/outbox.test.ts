@@ -21,12 +21,12 @@ it.each([
   [1999, '1000 999!'],
   [2000, '1000 1000!'],
   [2001, '1000 1000 1!'],
-])('only the last part of an update of %i bytes is marked as that', (length, parts) => {
+])('marks only the final part of a %i-byte update as last', (length, parts) => {
   const { sent } = sending(length);
   expect(sent.map(({ bytes, isLast }) => `${bytes.length}${isLast ? '!' : ''}`).join(' ')).toBe(parts);
 });
 
-it('each committed part makes room for exactly one more', async () => {
+it('sends exactly one more part for each committed part', async () => {
   const { outbox, sent } = sending(100_000);
   for (let done = 0; done < 100; done++) {
     expect([sent.length, outbox.hasCapacity]).toEqual([Math.min(done + 3, 100), done >= 97]);
@@ -35,7 +35,7 @@ it('each committed part makes room for exactly one more', async () => {
   }
 });
 
-it('a part that the state did not take has an unknown outcome, and nothing more is sent', async () => {
+it('fails with an unknown outcome and stops sending if the state refuses a part', async () => {
   const { sent, failed } = sending(9000);
   sent[1]!.resolve({ type: 'refused', code: 'overloaded' });
   sent[0]!.resolve({ type: 'done' });
@@ -47,14 +47,14 @@ it('a part that the state did not take has an unknown outcome, and nothing more 
 it.each([
   ['too-large', { partBytes: 501 }, 'replaced'],
   ['overloaded', { windowBytes: 1504 }, 'overloaded'],
-])('a refusal as %s leads to %j', async (refusal, learned, code) => {
+])('shrinks its limits after a part is rejected as %s: %j', async (refusal, learned, code) => {
   const { sent, sizes, failed } = sending(3000);
   sent[2]!.reject(new QuorateError(refusal, 'refused'));
   await Promise.resolve();
   expect([sizes, failed.mock.calls]).toMatchObject([learned, [[{ code }, 3]]]);
 });
 
-it('has no room while its window is full, though no part waits', () => {
+it('has no capacity while its window is full, even if no part is queued', () => {
   const { outbox, sizes } = sending(3000);
   sizes.windowBytes = 3009;
   expect(outbox.hasCapacity).toBe(false);

@@ -6,7 +6,7 @@ function peersOf(...peers: object[]) {
   return new Peers(log as never, { id: 'a', status: () => ({ peers }) } as never, {} as never);
 }
 
-it('learners are among the others, but not among the voters', () => {
+it('`others` includes learners, but `voters` does not', () => {
   expect([peersOf().others, peersOf().voters]).toEqual([[...'bcd'], [...'abc']]);
 });
 
@@ -22,7 +22,7 @@ it.each([
   [{ id: 'client' }, false],
   [{ connected: false }, false],
   [{ features: undefined }, false],
-])('a feature lacks only if a connected member says so: %j', (fields, lacks) => {
+])("a feature counts as missing only if a connected member's feature list omits it: %j", (fields, lacks) => {
   const peers = peersOf(
     { id: 'b', connected: true, features: ['new'] },
     { id: 'd', connected: true, features: ['old'], ...fields },

@@ -49,7 +49,7 @@ const call = (name: string, ...args: unknown[]) => plainCommand(encodeCall({ nam
 const answer = (value: unknown) => ({ type: 'result', result: { value } });
 const TWO_PARTS = 1_100_000;
 
-/** Two members of a log of updates, whose entries are committed by hand. The first one runs the commands. */
+/** Two members that replicate updates through a log that the test commits by hand. The first is the primary. */
 class Pair {
   readonly clock = new VirtualClock(0, 1_700_000_000_000);
   readonly members = [0, 1].map(() => new StateLog(state, { clock: this.clock }));
@@ -125,7 +125,7 @@ describe('one update', () => {
     expect(await Promise.all(requests)).toEqual([[1, 2], [3], [4, 5, 6]].map((sums) => sums.map(answer)));
   });
 
-  it('keeps the commands before and after one that throws', async () => {
+  it('keeps its other commands when some commands throw', async () => {
     const pair = await Pair.start();
     await pair.run(call('add'), call('fail'), call('add'), call('fail'));
     pair.expectBoth('sum', 2);
@@ -143,7 +143,7 @@ describe('three uncommitted updates', () => {
     return { pair, requests };
   }
 
-  it('show one by one as they are committed', async () => {
+  it('become visible one by one as they commit', async () => {
     const { pair } = await ahead();
     for (let count = 0; count <= 3; count++) {
       pair.expectBoth('sum', count);
@@ -152,7 +152,7 @@ describe('three uncommitted updates', () => {
     }
   });
 
-  it('keep the first, and lose the third, when the log refuses the second', async () => {
+  it('fail from the second onwards if the log rejects the second', async () => {
     const { pair, requests } = await ahead();
     const refusal = new QuorateError('overloaded', 'full');
     pair.proposed.splice(1, 1)[0]!.reject(refusal);
@@ -162,7 +162,7 @@ describe('three uncommitted updates', () => {
     pair.expectBoth('line', ['x', 'next']);
   });
 
-  it('are all taken back and rejected when another primary begins', async () => {
+  it('are all rolled back and rejected when another primary takes over', async () => {
     const { pair, requests } = await ahead();
     pair.failOver();
     await pair.run(call('push', 'next'));
@@ -171,8 +171,8 @@ describe('three uncommitted updates', () => {
   });
 });
 
-describe('an update in parts', () => {
-  it('shows with its last part, also the second time', async () => {
+describe('a multi-part update', () => {
+  it('becomes visible only with its last part, even after an earlier multi-part update', async () => {
     const pair = await Pair.start();
     await pair.run(call('put', 'first', TWO_PARTS));
     void pair.submit(call('put', 'second', TWO_PARTS));
@@ -182,7 +182,7 @@ describe('an update in parts', () => {
     pair.expectBoth('lengths', [`first ${TWO_PARTS}`, `second ${TWO_PARTS}`]);
   });
 
-  it('that a failover cuts short does not spoil the next update', async () => {
+  it('does not corrupt the next update if a failover interrupts it', async () => {
     const pair = await Pair.start();
     void pair.submit(call('put', 'lost', TWO_PARTS));
     await pair.commit(1);
@@ -192,13 +192,13 @@ describe('an update in parts', () => {
   });
 });
 
-describe.each(['the log', 'a snapshot'])('a primary that has its state from %s', (source) => {
+describe.each(['the log', 'a snapshot'])('a new primary whose state came from %s', (source) => {
   async function takeOver(pair: Pair): Promise<void> {
     if (source === 'a snapshot') await pair.restoreFollower();
     pair.failOver();
   }
 
-  it('answers each repeated command with its own result, and runs only the new one', async () => {
+  it('returns cached results for retried commands, and runs only new commands', async () => {
     const pair = await Pair.start();
     const opening = encodeSessionCommand({ type: 'open', stampMs: 1, id: 'client' });
     const [{ session }] = (await pair.run(opening)) as [{ session: number }];
@@ -213,7 +213,7 @@ describe.each(['the log', 'a snapshot'])('a primary that has its state from %s',
     pair.expectBoth('sum', 4);
   });
 
-  it('counts on from the last command, which is far ahead of the index of the log', async () => {
+  it('continues the command index, even though it is far ahead of the log index', async () => {
     const pair = await Pair.start();
     const answers = await pair.run(...Array.from({ length: 30 }, () => call('stamp')));
     const [index, time] = (answers as { result: { value: [number, number] } }[]).at(-1)!.result.value;
@@ -232,7 +232,7 @@ describe.each(['the log', 'a snapshot'])('a primary that has its state from %s',
     pair.expectBoth('line', ['before', ...'abcde', 'after']);
   });
 
-  it('expires entries by the time that was set last', async () => {
+  it('expires each entry by its most recently set expiry', async () => {
     const pair = await Pair.start();
     await pair.run(...['due', 'longer', 'for good'].map((key) => call('put', key, 1, 100)));
     await takeOver(pair);
@@ -243,7 +243,7 @@ describe.each(['the log', 'a snapshot'])('a primary that has its state from %s',
   });
 });
 
-it('the first call after the log has gone back to calls counts on from the last command', async () => {
+it('the command index keeps increasing after switching back to replicating calls', async () => {
   const pair = await Pair.start();
   await pair.run(...Array.from({ length: 50 }, () => call('add')));
   pair.goesBack = true;
@@ -251,14 +251,14 @@ it('the first call after the log has gone back to calls counts on from the last 
   for (const member of pair.members) expect((member.call('stamp') as number[])[0]).toBeGreaterThan(50);
 });
 
-it('a follower that is restored from a snapshot takes the next update of the same primary', async () => {
+it("a follower restored from a snapshot applies the current primary's next update", async () => {
   const pair = await Pair.start();
   await pair.restoreFollower();
   await pair.run(call('add'));
   pair.expectBoth('sum', 1);
 });
 
-it('a primary queues 64 MiB of commands, and as much again when those have run', async () => {
+it('a primary queues up to 64 MiB of commands, and frees that capacity as they run', async () => {
   const pair = await Pair.start();
   const large = call('add', new Uint8Array(2 ** 20));
   for (const sum of [64, 128]) {
@@ -291,7 +291,7 @@ it('a command waits while the window is full, and runs when it drains', async ()
 it.each([
   [[100, 100, 100], 200],
   [[520], 512],
-])('of %j scheduled commands %i run in the first update, and all before a request', async (counts, first) => {
+])('with %j scheduled commands due, %i run in the first update, and all before a request', async (counts, first) => {
   const pair = await Pair.start();
   const texts = counts.map((count) => Array<string>(count).fill('due'));
   await pair.run(...texts.map((some) => call('later', some)));
@@ -316,7 +316,7 @@ it.each<Answer>([
   expect(await request).toMatchObject({ code: 'replaced', outcome: 'failed' });
 });
 
-it('a primary whose state a snapshot has replaced runs commands on the new state', async () => {
+it('a primary runs commands on the new state after a snapshot replaces its state', async () => {
   const pair = await Pair.start();
   await pair.members[0]!.machine.restore(Readable.from(pair.members[1]!.machine.snapshot()));
   expect(await pair.run(call('add'))).toMatchObject({ code: 'replaced', outcome: 'failed' });
@@ -324,14 +324,14 @@ it('a primary whose state a snapshot has replaced runs commands on the new state
   pair.expectBoth('sum', 1);
 });
 
-it('the time of updates does not go back with the clock', async () => {
+it("an update's time does not decrease when the clock goes backwards", async () => {
   const pair = await Pair.start();
   const epoch = new Epoch(pair.members[0]!.machine, pair.clock, new LostRuns());
   epoch.begin(pair.clock.wall() - 5);
   expect(epoch.take().update.time).toBe(pair.clock.wall());
 });
 
-it('a member does not skip an update of a later format', async () => {
+it('a member throws on an update in a newer format instead of skipping it', async () => {
   const { machine, index } = (await Pair.start()).members[1]!;
   const { epoch, sequence } = machine.contents.chain!;
   const data = encodePart({ epoch, sequence: sequence + 1, isLast: true, bytes: Uint8Array.of(2) });
@@ -346,7 +346,7 @@ describe('with more expired entries than one update deletes', () => {
     return { pair, stored: () => pair.members[1]!.machine.contents.store.scheduler.size };
   }
 
-  it('a command is in the first update, and neither it nor a later query sees them', async () => {
+  it('a command runs in the first update, and expired entries are hidden from then on', async () => {
     const { pair, stored } = await expired();
     const looked = pair.submit(call('look', 'k899'));
     await pair.commit(0);
@@ -357,7 +357,7 @@ describe('with more expired entries than one update deletes', () => {
     pair.expectBoth('lengths', ['live 1']);
   });
 
-  it('a key that is set again is a new entry, which an earlier loop does not visit', async () => {
+  it('setting an expired key creates a new entry, which an earlier iterator does not visit', async () => {
     const { pair } = await expired();
     const live = ['live', 'x'];
     expect(await pair.run(call('setInLoop', 'k899'))).toEqual([answer([[live], [live, ['k899', 'new']]])]);
@@ -370,7 +370,7 @@ describe('with more expired entries than one update deletes', () => {
     pair.expectBoth('line', ['4 4', '1 1', '1 1']);
   });
 
-  it('one deletion is under way at a time, and the next also makes up for new entries', async () => {
+  it('only one batch of deletions is in flight, and the next grows to offset new entries', async () => {
     const { pair, stored } = await expired();
     void pair.submit(call('add'));
     await pair.commit(0);

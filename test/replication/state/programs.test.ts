@@ -5,8 +5,8 @@ import { CALLS, StateCluster } from './cluster.js';
 
 it.each([
   ['fewer commands', defineState({}, { kept() {} })],
-  ['as many commands, but another one', defineState({}, { kept() {}, other() {} })],
-])('in a log of calls a command is unavailable once a member comes back with %s', async (_, program) => {
+  ['a different command in its place', defineState({}, { kept() {}, other() {} })],
+])("under `replicate: 'calls'`, a command becomes unavailable if a member restarts with %s", async (_, program) => {
   const cluster = await StateCluster.start<AnyState>(defineState({}, { kept() {}, dropped() {} }), CALLS);
   await cluster.clock.run(1000);
   const leader = cluster.leader!;

@@ -6,7 +6,7 @@ import { openFileJournal } from '../../../src/entries/storage/file.js';
 import { checkClusterName, removeOldIncarnation, readyAsVoter } from '../../../src/replication/state/node/rejoin.js';
 import { VirtualClock } from '../../../src/tools/testing/virtual-clock.js';
 
-/** Member b returns with a journal of so many entries, beside a file of the user. */
+/** Sets up member b with a journal in which another group has entries at `indexes`, next to an unrelated user file. */
 async function returning(problem: object, indexes = [1]) {
   const directory = await mkdtemp(join(tmpdir(), 'quorate-rejoin-'));
   const journal = await openFileJournal({ directory, cluster: 'one', node: 'b' });
@@ -26,7 +26,7 @@ async function returning(problem: object, indexes = [1]) {
 }
 const gone = { member: 'b', reason: 'unreachable' };
 
-it('removes the former member and its journal, and no other file', async () => {
+it('removes the old member and its journal, but no other files', async () => {
   const { member, cluster, journal, directory } = await returning(gone);
   await removeOldIncarnation(member, journal);
   expect(cluster.changeMembers).toHaveBeenCalledExactlyOnceWith({ type: 'remove', member: 'b' });
@@ -36,20 +36,20 @@ it('removes the former member and its journal, and no other file', async () => {
 it.each([
   ['still running', { member: 'b', reason: 'clock-differs' }, [1]],
   ['another group', gone, [1, 2]],
-])('removes nothing and says "%s"', async (message, problem, indexes) => {
+])('refuses to remove the old member, with an error that mentions "%s"', async (message, problem, indexes) => {
   const { member, cluster, journal } = await returning(problem, indexes);
   await expect(removeOldIncarnation(member, journal)).rejects.toThrow(message);
   expect(cluster.changeMembers).not.toHaveBeenCalled();
 });
 
-it('needs the cluster at the start only if it has no journal', async () => {
+it('a rejoining member needs the cluster at startup only if it has no journal', async () => {
   const { member, cluster, directory } = await returning(gone);
   cluster.clusterStatus.mockRejectedValue(new Error('down'));
   await checkClusterName(member, directory);
   await expect(checkClusterName(member, join(directory, 'new'))).rejects.toThrow('down');
 });
 
-it('changes no members if the cluster has removed it already', async () => {
+it('deletes the journal without a membership change if the member was already removed', async () => {
   const { member, cluster, journal, directory } = await returning(gone);
   cluster.clusterStatus.mockResolvedValue({ members: [{ id: 'a' }, { id: 'c' }], problems: [] });
   await removeOldIncarnation(member, journal);
@@ -58,11 +58,11 @@ it('changes no members if the cluster has removed it already', async () => {
 });
 
 it.each([
-  ['waits for the vote of a learner', false, [], 70, 90, 0],
-  ['waits although the log lists the former run', true, ['b'], 70, 90, 0],
+  ['waits until a learner is promoted to voter', false, [], 70, 90, 0],
+  ['waits for promotion even if the log still lists the old incarnation', true, ['b'], 70, 90, 0],
   ['does not wait after a restart as a voter', false, ['b'], 70, 20, 0],
-  ['warns and resolves if the vote is late', true, [], 500, 100, 1],
-])('ready %s', async (_, isNew, members, voteAt, readyAt, warnings) => {
+  ['warns and resolves if promotion takes longer than the timeout', true, [], 500, 100, 1],
+])('`readyAsVoter` %s', async (_, isNew, members, voteAt, readyAt, warnings) => {
   const clock = new VirtualClock();
   const log = vi.fn();
   const after = (ms: number) => new Promise<void>((resolve) => void clock.after(ms, resolve));

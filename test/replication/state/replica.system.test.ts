@@ -8,7 +8,7 @@ import { FEW_HEARTBEATS, ids, StateCluster } from './cluster.js';
 import { store } from './replica-setup.js';
 
 describe('the log of a state', () => {
-  it('holds the commands of many callers in few entries, soon after all members are there', async () => {
+  it('batches 100 concurrent commands into fewer than 10 entries', async () => {
     const cluster = await StateCluster.start(store);
     const client = cluster.client(store);
     await cluster.clock.run(3000);
@@ -21,7 +21,7 @@ describe('the log of a state', () => {
 });
 
 describe('a client of a state', () => {
-  it('has each command applied once while leaders die', async () => {
+  it('has each command applied exactly once across leader crashes', async () => {
     const cluster = await StateCluster.start(store);
     const client = cluster.client(store);
     let added = 0;
@@ -38,7 +38,7 @@ describe('a client of a state', () => {
     expect(await cluster.settled(client.state.adds())).toBe(added);
   });
 
-  it('opens one session for all commands that find its own forgotten', async () => {
+  it('opens a single new session when many commands find its session expired', async () => {
     const cluster = await StateCluster.start(store, FEW_HEARTBEATS);
     const client = cluster.client(store);
     await cluster.settled(client.state.add());
@@ -47,10 +47,10 @@ describe('a client of a state', () => {
     expect(Math.max(...results)).toBe(201);
     expect(cluster.leader!.status().sessions.sessions).toBe(4);
     await cluster.settled(client.close());
-    expect(cluster.leader!.status().sessions.sessions).toBe(3); // those of the members
+    expect(cluster.leader!.status().sessions.sessions).toBe(3); // the members' own sessions
   });
 
-  it('finds members that came later, when those that it knew are gone', async () => {
+  it('keeps working after all the members that it started with are replaced', async () => {
     const cluster = await StateCluster.start(store, FEW_HEARTBEATS);
     const client = cluster.client(store);
     await cluster.settled(client.state.put('k', 1));
@@ -64,25 +64,25 @@ describe('a client of a state', () => {
         cluster.settled(cluster.leader!.node.changeMembers(member as never));
       await change({ type: 'add', member: { id: next, address: null }, as: 'voter' });
       await change({ type: 'remove', member: old });
-      await cluster.clock.run(70_000); // in which it asks who the members are
+      await cluster.clock.run(70_000); // long enough for the client to refresh its member list
       await cluster.until(() => cluster.leader !== undefined && cluster.leader.node.status().id !== old);
       await cluster.crash(old);
     }
     expect(await cluster.settled(client.state.get('k'))).toBe(1);
   });
 
-  it('is forgotten after ten minutes when it died without a word, though nobody calls anything', async () => {
+  it('has its idle session expired after ten minutes, even with no other traffic', async () => {
     const cluster = await StateCluster.start(store, FEW_HEARTBEATS);
     const client = cluster.client(store);
     await cluster.settled(client.state.add());
     await cluster.clock.run(60_000);
     expect(cluster.leader!.status().sessions).toMatchObject({ sessions: 4, limits: { sessionTimeoutMs: 600_000 } });
     await cluster.clock.run(700_000);
-    expect(cluster.leader!.status().sessions.sessions).toBe(3); // those of the members
+    expect(cluster.leader!.status().sessions.sessions).toBe(3); // the members' own sessions
   });
 
   // replica.test.ts covers this for many commands at once.
-  it.runIf(isThorough)('opens another session when the log has forgotten its own', async () => {
+  it.runIf(isThorough)('opens a new session after its session expires', async () => {
     const cluster = await StateCluster.start(store, FEW_HEARTBEATS);
     const [client, other] = [cluster.client(store), cluster.client(store)];
     await cluster.settled(client.state.add());
@@ -95,8 +95,8 @@ describe('a client of a state', () => {
   });
 });
 
-describe('what a member does besides its state', () => {
-  it('has applied what its calls changed, when asked to, or says that it cannot tell', async () => {
+describe('replica.applied', () => {
+  it('waits until a call is applied locally, or rejects with an unknown outcome', async () => {
     const { cluster, late } = await StateCluster.startWithLateFollower(store);
     const seen = late.applied(() => late.state.add()).then(() => late.local.adds());
     expect(await cluster.settled(seen)).toBe(1);
@@ -115,7 +115,7 @@ const adds = defineState(
 );
 
 describe('a client', () => {
-  it('opens its session for as long as a command waits for it, and no longer', async () => {
+  it('keeps trying to open its session only while a command is waiting', async () => {
     const cluster = new StateCluster<typeof adds>();
     const timers = new CountingClock(cluster.clock);
     const client = cluster.client(adds, { clock: timers });
@@ -134,7 +134,7 @@ describe('a client', () => {
     expect(await cluster.settled(patient)).toBe(1);
   });
 
-  it('refuses wrong calls before it sends them, and all calls after it was closed', async () => {
+  it('rejects invalid calls before sending them, and all calls after `close()`', async () => {
     const client = new StateCluster<typeof adds>().client(adds);
     expect(() => client.with({ reads: 'stale' as never })).toThrow("'linearizable' or 'local'");
     await expect(client.state.add(...new Array<number>(256).fill(0))).rejects.toThrow('256 arguments');
@@ -148,7 +148,7 @@ describe('a client', () => {
     await openClient({ transport, members: ['a'], state: adds }).close();
   });
 
-  it('does not send a command again in a new session, when its answer was lost and its session has expired', async () => {
+  it('does not retry a command in a new session if its response was lost and its session expired', async () => {
     const cluster = await StateCluster.start(adds, FEW_HEARTBEATS);
     const transport = cluster.network.transport('cut-off');
     const [client, leader] = [cluster.client(adds, { transport, callTimeoutMs: 2 ** 30 }), cluster.leader!];
@@ -169,7 +169,7 @@ describe('a client', () => {
 });
 
 describe('a member', () => {
-  it('calls onApplied when it catches up by a snapshot that no entry follows', async () => {
+  it('calls `onApplied` after installing a snapshot, even if no entry follows', async () => {
     const cluster = new StateCluster<typeof adds>();
     for (const id of ids) await cluster.open(id, adds, { trailingEntries: 0, maxTrailingEntries: 0 });
     await cluster.clock.run(8000);
@@ -186,12 +186,12 @@ describe('a member', () => {
     expect(seen).toEqual([3]);
   });
 
-  it('refuses other requests than calls, without onRequest', async () => {
+  it('rejects custom requests if it has no `onRequest`', async () => {
     const cluster = await StateCluster.start(adds);
     expect(await cluster.rejection(cluster.client(adds).ask('anything'))).toMatchObject({ code: 'malformed' });
   });
 
-  it('reports nothing while leaders come and go, and reports upkeep that fails for another reason', async () => {
+  it('reports failed maintenance, but not ordinary leader changes', async () => {
     const [cluster, onError] = [new StateCluster<typeof adds>(), vi.fn()];
     for (const id of ids) await cluster.open(id, adds, { onError });
     await cluster.until(() => cluster.leader !== undefined);

@@ -8,7 +8,7 @@ import { CALLS, ids, StateCluster } from './cluster.js';
 import { store } from './replica-setup.js';
 
 describe('the members of a state', () => {
-  it('answer calls, whoever of them is asked and whoever leads', async () => {
+  it('each serve commands and queries, whether leader or follower', async () => {
     const cluster = await StateCluster.start(store);
     for (const [i, id] of ids.entries()) await cluster.settled(cluster.replicas.get(id)!.state.put(id, i));
     for (const replica of cluster.replicas.values()) {
@@ -16,7 +16,7 @@ describe('the members of a state', () => {
     }
   });
 
-  it('reject with what a function throws, with its code and outcome', async () => {
+  it('reject with the code and outcome of the error that a command throws', async () => {
     const cluster = await StateCluster.start(store);
     for (const replica of cluster.replicas.values()) {
       await expect(cluster.settled(replica.state.refuse())).rejects.toMatchObject({
@@ -26,7 +26,7 @@ describe('the members of a state', () => {
     }
   });
 
-  describe.each(['command', 'query'] as const)('pass on what a %s throws', (name) => {
+  describe.each(['command', 'query'] as const)('an error thrown by a %s', (name) => {
     let runs = 0;
     const fail = (_: unknown, code: string): never => {
       runs++;
@@ -34,15 +34,18 @@ describe('the members of a state', () => {
     };
     const failing = defineState({}, { command: fail }, { query: fail });
 
-    it.each(['timeout', 'session-expired', 'overloaded'])('once, though the library has code %s too', async (code) => {
-      const cluster = await StateCluster.start(failing);
-      runs = 0;
-      const call = cluster.settled(cluster.client(failing).state[name](code));
-      await expect(call).rejects.toMatchObject({ code, message: 'of the function' });
-      expect(runs).toBeLessThanOrEqual(ids.length);
-    });
+    it.each(['timeout', 'session-expired', 'overloaded'])(
+      "reaches the caller without retries, even if its code is the library's own %s",
+      async (code) => {
+        const cluster = await StateCluster.start(failing);
+        runs = 0;
+        const call = cluster.settled(cluster.client(failing).state[name](code));
+        await expect(call).rejects.toMatchObject({ code, message: 'of the function' });
+        expect(runs).toBeLessThanOrEqual(ids.length);
+      },
+    );
 
-    it('with the stack of the call', async () => {
+    it("includes the caller's stack", async () => {
       const cluster = await StateCluster.start(failing);
       const programOfUser = async (): Promise<unknown> => await cluster.client(failing).state[name]('refused');
       const error = await cluster.settled(programOfUser().catch((thrown: unknown) => thrown));
@@ -50,7 +53,7 @@ describe('the members of a state', () => {
     });
   });
 
-  it('are restored from a snapshot and the log behind it', async () => {
+  it('restore from a snapshot plus the log entries after it', async () => {
     const cluster = await StateCluster.start(store);
     const client = cluster.client(store);
     await cluster.settled(client.state.put('a', 1));
@@ -61,7 +64,7 @@ describe('the members of a state', () => {
     expect(await cluster.settled(Promise.all([again.state.get('a'), again.state.get('b')]))).toEqual([1, 2]);
   });
 
-  it('can be asked for what one of them has by now, also while there is no majority', async () => {
+  it("serve `reads: 'local'` queries without a majority", async () => {
     const cluster = await StateCluster.start(store);
     await cluster.settled(cluster.replicas.get('a')!.state.put('k', 1));
     await cluster.clock.run(1000);
@@ -71,8 +74,8 @@ describe('the members of a state', () => {
   });
 });
 
-describe('members that serve another network too', () => {
-  it('answer its clients, and keep the addresses of their own to themselves', async () => {
+describe('members that also serve a second network', () => {
+  it("serve that network's clients across a leader crash", async () => {
     const cluster = await StateCluster.start(store);
     const { clock } = cluster;
     const outside = new MemoryNetwork({ clock });
@@ -85,8 +88,8 @@ describe('members that serve another network too', () => {
   });
 });
 
-describe('members in development, whose log holds calls', () => {
-  it('find a command that goes through a map of its process in another order than elsewhere', async () => {
+describe("divergence checks with `onWarning` and `replicate: 'calls'`", () => {
+  it('detect a command that depends on process-local data, without failing any member', async () => {
     const orders = new Map(ids.map((id, i) => [id, i === 0 ? ['x', 'y'] : ['y', 'x']]));
     const cluster = new StateCluster();
     const warnings: string[] = [];
@@ -110,7 +113,10 @@ describe('members in development, whose log holds calls', () => {
     expect(problems.map(({ reason }) => reason)).toEqual(warnings.map(() => 'state-differs'));
   });
 
-  /** Runs `fill`, which adds these keys on each member, and two correct commands. Returns whom each member reports, and for what. */
+  /**
+   * Runs `fill`, which adds each member's `keys`, and two deterministic commands. Returns the peers and commands that
+   * each member reports.
+   */
   async function differencesAfter(keys: Readonly<Record<string, readonly string[]>>): Promise<string[][]> {
     const stateOf = (id: string) =>
       defineState(
@@ -134,12 +140,12 @@ describe('members in development, whose log holds calls', () => {
     return problems.map((all) => all.map(({ member, message }) => `${member}: ${message.split(' ')[0]}`));
   }
 
-  it('blame the first command that differs, and not the correct ones after it', async () => {
+  it('blame the first divergent command, not the deterministic commands after it', async () => {
     const found = await differencesAfter({ a: ['x'], b: [], c: ['x'] });
     expect(found).toEqual([['b: fill'], ['a: fill', 'c: fill'], ['b: fill']]);
   });
 
-  it('name each member that differs', async () => {
+  it('report every member that diverged', async () => {
     expect(await differencesAfter({ a: ['x'], b: ['y'], c: ['z'] })).toEqual([
       ['b: fill', 'c: fill'],
       ['a: fill', 'c: fill'],
@@ -149,7 +155,7 @@ describe('members in development, whose log holds calls', () => {
 });
 
 describe('a client of a state', () => {
-  it.each(ids)('names no leader until a command shows who leads, when it asks %s first', async (first) => {
+  it.each(ids)('has no `knownLeader` until a command succeeds, when it contacts %s first', async (first) => {
     const cluster = await StateCluster.start(store);
     const client = cluster.client(store, { members: [first] });
     expect(client.status().knownLeader).toBeNull();
@@ -160,7 +166,7 @@ describe('a client of a state', () => {
     expect(client.status().knownLeader).toBe(cluster.leader!.transport.id);
   });
 
-  it('does not take the member that answers queries for the leader, when the leader is gone', async () => {
+  it('does not mistake a member that serves local reads for the leader after a crash', async () => {
     const cluster = await StateCluster.start(store);
     const client = cluster.client(store);
     await cluster.settled(client.state.put('k', 1));
@@ -171,7 +177,7 @@ describe('a client of a state', () => {
     expect(client.status().knownLeader).toBe(cluster.leader!.transport.id);
   });
 
-  it('says in the error what the last attempt met with, when the time is up', async () => {
+  it("includes the last attempt's failure in its timeout error", async () => {
     const cluster = new StateCluster<typeof store>();
     const client = cluster.client(store, { callTimeoutMs: 5000 });
     const calls: Promise<unknown>[] = [client.state.put('k', 1), client.state.get('k')];
@@ -184,20 +190,23 @@ describe('a client of a state', () => {
     }
   });
 
-  it.each(['newCommand', 'newQuery'] as const)('says in the stack of an error where the call is: %s', async (name) => {
-    const newer = defineState({}, { newCommand() {} }, { newQuery() {} });
-    const cluster = await StateCluster.start(store as unknown as typeof newer);
-    const client = cluster.client(newer);
-    async function programOfUser(): Promise<void> {
-      await client.state[name]();
-    }
-    const refused = programOfUser().catch((error: unknown) => error);
-    const { code, stack } = (await cluster.settled(refused)) as QuorateError;
-    expect(code).toBe('unknown-function');
-    expect(stack).toMatch(/^RequestError: this member has no function new[^]+programOfUser/);
-  });
+  it.each(['newCommand', 'newQuery'] as const)(
+    'includes the call site in the stack of an `unknown-function` error: %s',
+    async (name) => {
+      const newer = defineState({}, { newCommand() {} }, { newQuery() {} });
+      const cluster = await StateCluster.start(store as unknown as typeof newer);
+      const client = cluster.client(newer);
+      async function programOfUser(): Promise<void> {
+        await client.state[name]();
+      }
+      const refused = programOfUser().catch((error: unknown) => error);
+      const { code, stack } = (await cluster.settled(refused)) as QuorateError;
+      expect(code).toBe('unknown-function');
+      expect(stack).toMatch(/^RequestError: this member has no function new[^]+programOfUser/);
+    },
+  );
 
-  it('gives up a call when its signal aborts, and rejects what is open when it is closed', async () => {
+  it('rejects a call on abort, and all pending calls on close', async () => {
     const cluster = new StateCluster<typeof store>();
     const client = cluster.client(store);
     const given = new AbortController();
@@ -217,14 +226,14 @@ describe('a client of a state', () => {
   });
 });
 
-describe('an upgrade of the program, one member at a time', () => {
+describe("a rolling upgrade under `replicate: 'calls'`", () => {
   const newer = defineState(
     store.collections,
     { ...store.commands, sum: ({ adds, values }) => adds.value + values.size },
     store.queries,
   );
 
-  it('makes a new command available in a log of calls once all members have it', async () => {
+  it('makes a new command available once all members have it', async () => {
     const cluster = await StateCluster.start(store as unknown as typeof newer, CALLS);
     const client = cluster.client(newer);
     await cluster.settled(client.state.add());
@@ -238,7 +247,7 @@ describe('an upgrade of the program, one member at a time', () => {
     expect(await cluster.settled(client.state.sum())).toBe(1);
   });
 
-  it('forgets what a member has that was removed', async () => {
+  it('does not wait for a removed member to gain a new command', async () => {
     catchWarnings();
     const cluster = await StateCluster.start(store as unknown as typeof newer, CALLS);
     await cluster.clock.run(3000);
@@ -256,8 +265,8 @@ describe('an upgrade of the program, one member at a time', () => {
   });
 });
 
-describe('what a member does besides its state', () => {
-  it('answers other requests on the member that leads, for clients and members', async () => {
+describe('member hooks', () => {
+  it("`ask()` from a client or member reaches the leader's `onRequest`", async () => {
     const cluster = new StateCluster<typeof store>();
     for (const id of ids) {
       const onRequest = (body: unknown): string => {
@@ -278,7 +287,7 @@ describe('what a member does besides its state', () => {
     }
   });
 
-  it('looks at its state at once, each time that something was applied', async () => {
+  it('`onApplied` sees the local state after each apply, until unsubscribed', async () => {
     const cluster = await StateCluster.start(store);
     const [member] = cluster.replicas.values();
     const seen: unknown[] = [];
@@ -294,7 +303,7 @@ describe('what a member does besides its state', () => {
   });
 });
 
-it('a query on a follower sees a command that was acknowledged before the follower has it', async () => {
+it('a query on a lagging follower sees an already acknowledged command', async () => {
   const { cluster, late } = await StateCluster.startWithLateFollower(store);
   const client = cluster.client(store, { members: [late.transport.id] });
   await cluster.settled(client.state.adds());

@@ -14,7 +14,7 @@ function open() {
   return { ...options, rollback: new RollbackGuard(options) };
 }
 
-it('answers count for three seconds from the start of their poll', async () => {
+it('rollback confirmations expire three seconds after their poll started', async () => {
   const { rollback, clock, isWanted, poll } = open();
   isWanted.mockReturnValueOnce(false);
   poll.mockImplementation(() => clock.run(2999).then(() => ['b']));
@@ -24,7 +24,7 @@ it('answers count for three seconds from the start of their poll', async () => {
   expect(rollback.confirmed).toEqual([]);
 });
 
-it('a member that starts among older ones refuses, but only once it has caught up', async () => {
+it('a member that starts among older releases refuses to roll back, once it has caught up', async () => {
   const { rollback, catchUp, changed } = open();
   catchUp.mockRejectedValueOnce(new Error('no leader'));
   for (const isRefused of [false, true, true]) {
@@ -34,14 +34,14 @@ it('a member that starts among older ones refuses, but only once it has caught u
   expect(changed).toHaveBeenCalledOnce();
 });
 
-it('one poll runs at a time', async () => {
+it('concurrent rollback checks share a single poll', async () => {
   const { rollback, isWanted, poll } = open();
   isWanted.mockReturnValueOnce(false);
   await Promise.all([rollback.check(), rollback.check(), rollback.check()]);
   expect(poll).toHaveBeenCalledOnce();
 });
 
-it('a majority can go back after an earlier change of voters', async () => {
+it('a majority can still roll back after an earlier change of voters', async () => {
   const { rollback, isWanted, voters } = open();
   isWanted.mockReturnValue(false);
   voters.mockReturnValueOnce(['a', 'b', 'replaced']);

@@ -11,7 +11,7 @@ class Money {
 }
 
 describe('seal', () => {
-  it('gives what encoding and decoding give', () => {
+  it('returns the same value as a MessagePack round trip', () => {
     const codec = messagePackCodec();
     const value = {
       text: 'a \ud83d\ude00 b',
@@ -24,7 +24,7 @@ describe('seal', () => {
     expect(Object.is(seal(value).zero, 0)).toBe(true);
   });
 
-  it('freezes at every depth, and leaves what it was given alone', () => {
+  it('returns a deeply frozen copy, leaving its input mutable', () => {
     const given = { list: [{ a: 1 }] };
     const sealed = seal(given);
     expect(() => (sealed.list[0]!.a = 2)).toThrow(TypeError);
@@ -32,7 +32,7 @@ describe('seal', () => {
     expect(sealed).toEqual({ list: [{ a: 1 }] });
   });
 
-  it('copies bytes, which cannot be frozen and may be a part of a whole message', () => {
+  it('copies byte arrays out of their backing buffer', () => {
     const message = new Uint8Array(1000);
     const sealed = seal({ bytes: message.subarray(0, 3) });
     message.fill(9);
@@ -60,20 +60,20 @@ describe('seal', () => {
     ['a function', { call: () => 1 }, 'call is a function'],
     ['a bigint', 1n, 'is a bigint'],
     ['the key __proto__', JSON.parse('{"__proto__":1}'), '__proto__ is a key that is not allowed'],
-  ])('refuses %s, and says where it is', (_, value, message) => {
+  ])('rejects %s with a specific error message', (_, value, message) => {
     expect(() => seal(value)).toThrow(
       expect.objectContaining({ code: 'not-encodable', message: expect.stringContaining(message) }),
     );
   });
 
-  it('refuses what holds itself', () => {
+  it('rejects a circular structure', () => {
     const value: { self?: unknown } = {};
     value.self = value;
     expect(() => seal(value)).toThrow(expect.objectContaining({ code: 'not-encodable' }));
   });
 });
 
-it('a sealed value reaches other members as it is, with any texts and keys', () => {
+it('a sealed value with arbitrary strings and keys survives serialization unchanged', () => {
   const unit = fc.constantFrom('a', '1', '\0', '\u00e9', '\ufeff', '\ud83d', '\ude00');
   const text = fc.oneof(fc.string({ unit }), fc.string({ unit, minLength: 48, maxLength: 53 }));
   const numbers = fc.double({ noNaN: true, noDefaultInfinity: true });

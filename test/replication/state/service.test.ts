@@ -6,7 +6,7 @@ import { EFFECTS, StateService, TIME_OF_DAY } from '../../../src/replication/sta
 const bytes = Uint8Array.of(1);
 const { signal } = new AbortController();
 
-/** Member a, whose program cannot serve the data. It has not yet noticed that d is a member. */
+/** Sets up member a, whose release is too old for the data, and which has not yet learned that d is a member. */
 function outdated() {
   const refusal = () => new QuorateError('not-served', 'outdated');
   const peers = {
@@ -34,7 +34,7 @@ function outdated() {
   return { answer, peers, log, onRequest, ...cluster };
 }
 
-it('tells its own time and effects, and addresses only on the transport of the members', () => {
+it("returns its time and effects, but reveals addresses only on the members' transport", () => {
   const { answer } = outdated();
   expect([TIME_OF_DAY, EFFECTS, 'effects', 'members'].map((body) => answer(body))).toEqual([
     7,
@@ -45,7 +45,7 @@ it('tells its own time and effects, and addresses only on the transport of the m
   expect(answer('members', 'b', false)).toEqual({ a: null });
 });
 
-it('takes updates only from members, new ones too, on their transport', () => {
+it("accepts updates only from members, including new ones, on the members' transport", () => {
   const { answer, onRequest } = outdated();
   const body = { $propose: bytes };
   expect([answer(body, 'd'), answer(body, 'b', false)]).toEqual(['dispatched', 'other']);
@@ -53,14 +53,14 @@ it('takes updates only from members, new ones too, on their transport', () => {
   expect(() => answer(body)).toThrow('does not know client');
 });
 
-it('forwards queries to the able members in turn, but never a second time', async () => {
+it('an outdated member forwards queries round-robin, but never re-forwards one', async () => {
   const { answer } = outdated();
   const body = { query: bytes };
   expect(await Promise.all([answer(body), answer(body), answer(body, 'b', false)])).toEqual([...'bcb']);
   await expect(answer(body, 'b')).rejects.toThrow('outdated');
 });
 
-it('forwards a watch with its digest, and a round and a timeout of its own', async () => {
+it('forwards a watch with its digest, a reset round and a 40 s timeout', async () => {
   const { answer, peers, log } = outdated();
   const body = { $watch: bytes, digest: 'seen', round: 7 };
   await answer(body);
@@ -68,7 +68,7 @@ it('forwards a watch with its digest, and a round and a timeout of its own', asy
   expect(peers.ask).toHaveBeenCalledWith('b', { ...body, round: 0 }, expect.objectContaining({ timeoutMs: 40_000 }));
 });
 
-it('passes on the signal of an operator', async () => {
+it('passes the abort signal to membership changes, leadership transfers and backups', async () => {
   const { answer, node, serveBackup } = outdated();
   for (const $cluster of ['change', 'transfer', 'backup']) await answer({ $cluster, to: 'b', change: 1, step: 2 });
   expect(node.changeMembers).toHaveBeenCalledWith(1, { signal });
@@ -76,7 +76,7 @@ it('passes on the signal of an operator', async () => {
   expect(serveBackup).toHaveBeenCalledWith(2, node, signal);
 });
 
-it('sends an operator to the leader', async () => {
+it('redirects an admin request to the leader', async () => {
   const { answer, node } = outdated();
   node.status.mockReturnValue({ id: 'a', leader: 'c' });
   await expect(answer({ $cluster: 'backup' })).rejects.toMatchObject({ code: 'not-leader', leader: 'c' });

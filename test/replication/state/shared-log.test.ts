@@ -24,7 +24,7 @@ function share(count: number) {
   return { shared, machines };
 }
 
-it('gives each entry to its machine, and the first command to all', () => {
+it('routes each entry to its own state machine, and the first command to all of them', () => {
   const { shared, machines } = share(3);
   const entries = [shared.firstCommand(), [0xa2, 1], [0xa2, 2], [5, 3], [0xa1, 4]];
   const answers = shared.apply(entries.map((bytes, index) => ({ index, data: Uint8Array.from(bytes) })));
@@ -35,7 +35,7 @@ it('gives each entry to its machine, and the first command to all', () => {
   expect(() => shared.checkCommand(Uint8Array.of(0xa3))).toThrow('is for state 4, and this member has 3');
 });
 
-it('restores each machine, and refuses the snapshot of another number of machines', async () => {
+it('restores every state machine, and rejects a snapshot with a different number of machines', async () => {
   const { shared, machines } = share(3);
   await expect(shared.restore(Readable.from(share(4).shared.snapshot()))).rejects.toThrow('has 4 states');
   await shared.restore(Readable.from(shared.snapshot()));
@@ -44,7 +44,7 @@ it('restores each machine, and refuses the snapshot of another number of machine
   for (const { restoredFromBackup } of machines) expect(restoredFromBackup).toHaveBeenCalledWith(500);
 });
 
-it('tells a guest the cluster id and the failure of its node', () => {
+it("a guest node shares its host's cluster id and failure notifications", () => {
   const node = {};
   internalsOf(node).clusterId = 'id' as never;
   const view = guestNode(node as never, 1, async () => {});

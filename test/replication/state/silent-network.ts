@@ -2,7 +2,7 @@ import { trySend, type Channel, type Transport } from '../../../src/base/core/tr
 import type { NodeId } from '../../../src/entries/core.js';
 import { MemoryNetwork, type MemoryTransportOptions } from '../../../src/entries/transport/memory.js';
 
-/** A network on which a node can fall silent, as a frozen machine does: what it sends and gets is lost, and no connection closes. */
+/** A network on which a node can freeze: its messages are dropped in both directions, but its connections stay open. */
 export class SilentNetwork extends MemoryNetwork {
   readonly silent = new Set<NodeId>();
   /** How many messages each node has sent. */

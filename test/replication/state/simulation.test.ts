@@ -4,12 +4,12 @@ import { openTestCluster, type TestCluster } from '../../../src/entries/state/te
 import { budget, FIRST_SEED, isThorough } from '../../support/budget.js';
 import { logs } from './cluster.js';
 
-/** What a call has drawn, the release that ran it, and how many came before. */
+/** A call's random UUID, the release that ran it, and its sequence number. */
 type Draw = readonly [uuid: string, release: number, place: number];
 
 /**
- * Each release has other commands, and these use the randomness of the platform. Those of version 2 keep their draws reversed, so a
- * function that meets data of the other version gives wrong answers.
+ * Defines a release. Each release's commands differ and use platform randomness. Version 2 stores its draws reversed,
+ * so a function that runs on the other version's data returns wrong results.
  */
 function release(number: number, version: number) {
   const collections = {
@@ -56,11 +56,11 @@ function release(number: number, version: number) {
 
 type State = ReturnType<typeof release>;
 
-/** What the callers were told. */
+/** The results that callers observed. */
 interface History {
   readonly drawn: Map<string, Draw>;
   readonly failed: string[];
-  /** Answers that were older than what had been acknowledged, or than the one before. */
+  /** Violations: queries that missed an acknowledged write, and commands that ran twice. */
   readonly stale: string[];
 }
 
@@ -98,7 +98,7 @@ async function simulate(seed: number, options: object, versions: number): Promis
   const watching = (async () => {
     for await (const count of watch) counts.push(count);
   })();
-  // Where there are two versions, one member keeps the newer one: only that can revert.
+  // With two versions, one member keeps the newer release, because only that release can revert.
   const newer = releases[versions - 1]!;
   await cluster.crash('a').then(() => cluster.restart('a', newer));
   const definitionFor = (id: string, random: () => number): State =>
@@ -123,36 +123,39 @@ async function simulate(seed: number, options: object, versions: number): Promis
 
 const seeds = Array.from({ length: Number(process.env['SEEDS'] ?? budget(1, 12)) }, (_, at) => FIRST_SEED + at);
 
-describe.each(Object.entries(logs).slice(0, budget(1, 3)))(
-  'under faults on %s, all that was acknowledged holds and all members end equal',
-  (_, options) => {
-    it.runIf(isThorough).each(seeds)('when they run different commands (seed %i)', (seed) =>
-      simulate(seed, options, 1),
-    );
-    it.each(seeds)('when they also migrate and revert (seed %i)', (seed) => simulate(seed, options, 2));
+describe.each(Object.entries(logs).slice(0, budget(1, 3)))('mixed releases under faults on %s', (_, options) => {
+  it.runIf(isThorough).each(seeds)(
+    'lose no acknowledged write and converge when their commands differ (seed %i)',
+    (seed) => simulate(seed, options, 1),
+  );
+  it.each(seeds)('lose no acknowledged write and converge across migrations and reverts (seed %i)', (seed) =>
+    simulate(seed, options, 2),
+  );
+});
+
+it.each(seeds)(
+  'deploying an old release everywhere, then undoing it under faults, reverts no data (seed %i)',
+  async (seed) => {
+    const revert = vi.fn();
+    const newer = { ...release(1, 2), revert };
+    const history: History = { drawn: new Map(), failed: [], stale: [] };
+    await using cluster = await openTestCluster<State>(newer, { seed, callTimeoutMs: 120_000, onError() {} });
+    const draw = await cluster.state.draw('first');
+    for (const id of cluster.ids) await cluster.crash(id);
+    await Promise.allSettled(cluster.ids.map((id) => cluster.restart(id, release(0, 1))));
+    await cluster.advance(2000);
+    // An old member is never ready, so the faults continue until they have replaced each one.
+    const replaced = new Set<string>();
+    const workUntilReplaced = async () => {
+      for (let turn = 0; replaced.size < cluster.ids.length; turn++) await work(cluster, `x${turn}`, history);
+    };
+    await cluster.withFaults(workUntilReplaced, {
+      definitionFor(id) {
+        replaced.add(id);
+        return newer;
+      },
+    });
+    for (const id of cluster.ids) await cluster.crash(id).then(() => cluster.restart(id, newer));
+    expect([revert.mock.calls, (await cluster.state.all()).draws[0]]).toEqual([[], ['first', draw]]);
   },
 );
-
-it.each(seeds)('an old image on all members, replaced under faults, reverts nothing (seed %i)', async (seed) => {
-  const revert = vi.fn();
-  const newer = { ...release(1, 2), revert };
-  const history: History = { drawn: new Map(), failed: [], stale: [] };
-  await using cluster = await openTestCluster<State>(newer, { seed, callTimeoutMs: 120_000, onError() {} });
-  const draw = await cluster.state.draw('first');
-  for (const id of cluster.ids) await cluster.crash(id);
-  await Promise.allSettled(cluster.ids.map((id) => cluster.restart(id, release(0, 1))));
-  await cluster.advance(2000);
-  // An old member is never ready, so the faults continue until they have replaced each one.
-  const replaced = new Set<string>();
-  const workUntilReplaced = async () => {
-    for (let turn = 0; replaced.size < cluster.ids.length; turn++) await work(cluster, `x${turn}`, history);
-  };
-  await cluster.withFaults(workUntilReplaced, {
-    definitionFor(id) {
-      replaced.add(id);
-      return newer;
-    },
-  });
-  for (const id of cluster.ids) await cluster.crash(id).then(() => cluster.restart(id, newer));
-  expect([revert.mock.calls, (await cluster.state.all()).draws[0]]).toEqual([[], ['first', draw]]);
-});

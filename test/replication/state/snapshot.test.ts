@@ -8,7 +8,7 @@ import { budget } from '../../support/budget.js';
 
 const head = { time: 5, programs: { a: ['put'] } };
 
-/** An open collection with entries that take so many bytes each. */
+/** Returns a writable map with `entries` entries of `bytes` bytes each. */
 function valuesWith(entries: number, bytes: number): NamedCollection & { readonly collection: ReplicatedMap } {
   const collection = map().create(Object.assign(new ChangeLog(), { requireOpen() {} }));
   for (let i = 0; i < entries; i++) collection.set(`${i}`, 'x'.repeat(bytes));
@@ -26,7 +26,7 @@ function into(named: NamedCollection) {
 const rest = async (): Promise<void> => {};
 
 describe('a snapshot of a state', () => {
-  it('comes in pieces of some 64 KiB, each encoded when it is taken, or as large as one entry', async () => {
+  it('is split into chunks of about 64 KiB, or one entry each if entries are larger', async () => {
     const many = Array.from(encodeSnapshot(head, [valuesWith(1000, 1000)]), ({ length }) => length);
     expect(many).toHaveLength(1 + 16);
     expect(Math.max(...many)).toBeLessThan(67_000);
@@ -34,7 +34,7 @@ describe('a snapshot of a state', () => {
     expect(few).toHaveLength(1 + 3);
   });
 
-  it('holds what was there when it was taken, whatever is changed while it is read', async () => {
+  it('is unaffected by changes made while it is being read', async () => {
     const source = valuesWith(1000, 1000);
     const chunks = encodeSnapshot(head, [source]);
     const read = valuesWith(0, 0);
@@ -49,7 +49,7 @@ describe('a snapshot of a state', () => {
     expect([...read.collection]).toEqual([...valuesWith(1000, 1000).collection]);
   });
 
-  it('can be read in pieces of any size', async () => {
+  it('can be read in chunks of any size', async () => {
     const all = Buffer.concat([...encodeSnapshot(head, [valuesWith(200, 1000)])]);
     for (const size of [...budget([13], [1, 3]), 1000, 70_000, all.length]) {
       const read = valuesWith(0, 0);
@@ -61,7 +61,7 @@ describe('a snapshot of a state', () => {
     }
   });
 
-  it('is read in short steps, with a rest behind each, and so is a map of its keys made', async () => {
+  it('is loaded and indexed in small steps, yielding after each', async () => {
     const [source, { collection, ...read }] = [valuesWith(3000, 1), valuesWith(0, 0)];
     const keys = [...source.collection.keys()];
     const [loaded, found] = [[0], [0]];
@@ -76,16 +76,16 @@ describe('a snapshot of a state', () => {
     expect(Math.max(longest(loaded), longest(found))).toBeLessThan(200);
   });
 
-  it('has a format of its own when the log may hold batches, which other programs must not go on with', () => {
+  it('uses format 2 if batches are enabled, and format 1 otherwise', () => {
     const formats = [false, true].map((batches) => [...encodeSnapshot({ ...head, batches }, [])][0]![4]);
     expect(formats).toEqual([1, 2]);
   });
 
   it.each<[string, (chunks: Uint8Array[]) => Uint8Array[], string]>([
     ['nothing', () => [], 'the snapshot is empty'],
-    ['one that is cut off', (chunks) => [chunks[0]!, chunks[1]!.subarray(0, 50)], 'is cut off'],
-    ['a later format', ([first]) => [first!.with(4, 4)], 'has format 4, and this version of quorate reads up to 3'],
-  ])('is refused: %s', async (_, damage, message) => {
+    ['truncated data', (chunks) => [chunks[0]!, chunks[1]!.subarray(0, 50)], 'is cut off'],
+    ['a newer format', ([first]) => [first!.with(4, 4)], 'has format 4, and this version of quorate reads up to 3'],
+  ])('is rejected as malformed if it contains %s', async (_, damage, message) => {
     const chunks = damage([...encodeSnapshot(head, [valuesWith(10, 10)])]);
     await expect(readSnapshot(from(chunks), into(valuesWith(0, 0)), rest)).rejects.toThrow(
       expect.objectContaining({ code: 'malformed', message: expect.stringContaining(message) }),
@@ -93,7 +93,7 @@ describe('a snapshot of a state', () => {
   });
 });
 
-it('a snapshot is refused by a program whose collection of that name is of another kind', async () => {
+it('a snapshot is rejected if a collection of the same name has a different kind', async () => {
   const chunks = encodeSnapshot(head, [{ ...valuesWith(1, 1), kind: 'queue' }]);
   const store = new Store(defineState({ values: map() }, {}), null);
   await expect(readSnapshot(from([...chunks]), store, rest)).rejects.toMatchObject({

@@ -4,7 +4,7 @@ import { isBefore } from '../../../src/replication/state/collections/keys.js';
 import { SortedKeys } from '../../../src/replication/state/collections/sorted-keys.js';
 import { describe, expect, it } from 'vitest';
 
-/** Few units, so that texts begin alike; among them the lowest, and some on both sides of what fits into a byte. */
+/** A small alphabet, so that strings share prefixes. It includes NUL, and code units on both sides of 0xff. */
 const unit = fc.constantFrom('\0', 'a', '\xfe', '\xff', '\u0100', '\uffff');
 const text = fc.string({ unit, maxLength: 9 });
 
@@ -13,11 +13,11 @@ const placeAmong = (keys: readonly Key[], key: Key): number => keys.filter((one)
 
 describe('SortedKeys', () => {
   it.each<[string, fc.Arbitrary<Key>]>([
-    ['any texts', text],
-    ['texts with one beginning', text.map((rest) => `aa\u0100${rest}`)],
-    ['texts that differ late', fc.tuple(unit, text).map(([first, rest]) => `${first}aaaaaaa${rest}`)],
-    ['texts and numbers', fc.oneof(text, fc.integer({ min: -50, max: 50 }))],
-  ])('finds the place that counting finds, among %s and while any keys come and go', (_, key) => {
+    ['arbitrary strings', text],
+    ['strings with a common prefix', text.map((rest) => `aa\u0100${rest}`)],
+    ['strings that differ late', fc.tuple(unit, text).map(([first, rest]) => `${first}aaaaaaa${rest}`)],
+    ['strings and numbers', fc.oneof(text, fc.integer({ min: -50, max: 50 }))],
+  ])('finds the same index as a linear scan among %s, under inserts and removals', (_, key) => {
     const given = fc.uniqueArray(key, { minLength: 40, maxLength: 80 });
     const steps = fc.array(fc.tuple(fc.oneof(key, key, key, text, fc.nat(9)), fc.boolean()), { minLength: 60 });
     const property = fc.property(given, steps, (first, steps) => {
@@ -32,7 +32,7 @@ describe('SortedKeys', () => {
     fc.assert(property);
   });
 
-  it('finds keys that come in their order, and those between them that begin alike', () => {
+  it('finds present and absent keys with shared prefixes, looked up in order and in reverse', () => {
     const all = ascending(Array.from({ length: 200 }, (_, i) => `${i % 4}aaaaaaa${i}`));
     const keys = new SortedKeys(all.filter((_, at) => at % 3 > 0));
     for (const one of [...all, ...all.toReversed()]) expect(keys.lowerBound(one)).toBe(placeAmong(keys.keys, one));

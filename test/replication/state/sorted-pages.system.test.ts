@@ -5,7 +5,7 @@ import { isBefore, type Range } from '../../../src/replication/state/collections
 import { entriesOf, SortedPages } from '../../../src/replication/state/collections/sorted-pages.js';
 import { budget } from '../../support/budget.js';
 
-/** The same with a plain map, sorted each time. */
+/** A reference model: a plain map that is sorted on each read. */
 class Twin {
   readonly map = new Map<number, number>();
 
@@ -17,7 +17,7 @@ class Twin {
 
 const key = fc.nat(2000);
 const keys = fc.array(key, { minLength: 1, maxLength: 400 });
-/** Many keys at a time, so that pages fill, split, run empty and are joined. */
+/** Changes many keys at a time, so that pages fill, split, empty and merge. */
 const change = fc.oneof(
   fc.record({ do: fc.constant('set' as const), keys }),
   fc.record({ do: fc.constant('delete' as const), keys }),
@@ -36,7 +36,7 @@ function keysOf({
 }
 
 describe('SortedPages', () => {
-  it('shows each loop what was there when it began, whichever loops end and whatever changes meanwhile', () => {
+  it('gives each iterator a stable view despite interleaved changes and other iterators', () => {
     const step = fc.tuple(fc.constantFrom('set', 'delete', 'begin', 'begin', 'end', 'end'), fc.nat(5));
     const property = fc.property(fc.array(step, { maxLength: 40, size: 'max' }), (steps) => {
       const [pages, twin] = [new SortedPages<number, number>(), new Twin()];
@@ -52,7 +52,7 @@ describe('SortedPages', () => {
     fc.assert(property, { numRuns: budget(50, 500) });
   });
 
-  it('copies no page for a change after a loop that has ended', () => {
+  it('does not copy a page on write once its iterators have finished', () => {
     const pages = new SortedPages<number, number>();
     pages.set(1, 1);
     const [page] = pages.snapshot();
@@ -65,7 +65,7 @@ describe('SortedPages', () => {
     expect([page!.values, first, copies]).toEqual([[1], [1, 2], 0]);
   });
 
-  it('has what a sorted map has after any changes, and so have its snapshots', () => {
+  it('matches a sorted-map model after random changes, as do its snapshots', () => {
     const range = fc.record({ from: key, to: key, reverse: fc.boolean() }, { requiredKeys: [] });
     fc.assert(
       fc.property(fc.array(change, { maxLength: 20 }), range, (changes, wished) => {
@@ -94,9 +94,9 @@ describe('SortedPages', () => {
   });
 
   it.each([
-    ['share a long beginning', (n: number) => `services/payment/${n}`],
-    ['stand among numbers', (n: number) => (n % 3 === 0 ? n : `k${n}`)],
-  ])('finds texts that %s, while pages divide, join and run empty', (_, keyOf) => {
+    ['share a long prefix', (n: number) => `services/payment/${n}`],
+    ['are mixed with numbers', (n: number) => (n % 3 === 0 ? n : `k${n}`)],
+  ])('finds strings that %s, as pages split, merge and empty', (_, keyOf) => {
     const all = Array.from({ length: 2600 }, (_, n) => keyOf(n)).sort((a, b) => (isBefore(a, b) ? -1 : 1));
     const property = fc.property(fc.array(change, { minLength: 8, maxLength: 20 }), (changes) => {
       const [pages, twin] = [new SortedPages<number | string, number>(), new Map<number | string, number>()];
@@ -116,7 +116,7 @@ describe('SortedPages', () => {
     fc.assert(property, { numRuns: budget(4, 300) });
   });
 
-  it('finds texts in so many pages that their bounds are abbreviated', () => {
+  it('finds string keys when there are enough pages for their bounds to be abbreviated', () => {
     const pages = new SortedPages<string, number>();
     const numbers = Array.from({ length: 20_000 }, (_, i) => (i * 7919) % 20_000);
     const stays = (n: number): boolean => n % 1000 < 300;
@@ -125,7 +125,7 @@ describe('SortedPages', () => {
     expect(numbers.filter((n) => pages.get(`k/${n}`) !== (stays(n) ? n : undefined))).toEqual([]);
   });
 
-  it('keeps few pages when most of its keys are gone', () => {
+  it('merges pages when most keys are deleted', () => {
     const pages = new SortedPages<number, number>();
     for (let i = 0; i < 100_000; i++) pages.set(i, i);
     for (let i = 0; i < 100_000; i++) if (i % 100 > 0) pages.delete(i);
@@ -133,7 +133,7 @@ describe('SortedPages', () => {
     expect(pages.snapshot().length).toBeLessThan(1000 / 32);
   });
 
-  it('finds the key that it has just added or deleted, while pages divide and join', () => {
+  it('reflects each set and delete immediately, as pages split and merge', () => {
     const pages = new SortedPages<number, number>();
     const keys = Array.from({ length: 1000 }, (_, i) => (i * 7) % 1000);
     for (const one of keys) {
@@ -145,28 +145,28 @@ describe('SortedPages', () => {
     expect(pages.size).toBe(0);
   });
 
-  it('deletes nothing when it is given no key, as by a call that lacks an argument', () => {
+  it('deletes nothing when the key is `undefined`', () => {
     const pages = new SortedPages<number, number>();
     pages.set(1, 1);
     expect(pages.delete(undefined as never)).toBeUndefined();
     expect(pages.size).toBe(1);
   });
 
-  it('puts numbers before texts', () => {
+  it('sorts numbers before strings', () => {
     const pages = new SortedPages<number | string, number>();
     for (const one of ['b', 10, '1', 9, 'a']) pages.set(one, 0);
     expect(Array.from(entriesOf(pages.snapshot()), ([one]) => one)).toEqual([9, 10, '1', 'a', 'b']);
   });
 });
 
-describe('two full pages and one more entry', () => {
+describe('`SortedPages` with two full pages and one extra entry', () => {
   function filled() {
     const pages = new SortedPages<number, number>();
     for (let key = 0; key <= 512; key++) pages.set(key, key);
     return pages;
   }
 
-  it('stay in order when a key comes at the end of the first page', () => {
+  it('keeps its order when a key is inserted at the end of the full first page', () => {
     const pages = filled();
     pages.delete(255);
     pages.set(-1, -1);
@@ -174,7 +174,7 @@ describe('two full pages and one more entry', () => {
     expect([...pages.entries()].map(([key]) => pages.get(key))).toEqual(Array.from({ length: 514 }, (_, at) => at - 1));
   });
 
-  it('grow again after the last page was emptied', () => {
+  it('appends correctly after the last page is emptied', () => {
     const pages = filled();
     for (const key of [512, 511]) pages.delete(key);
     pages.set(600, 600);
@@ -182,7 +182,7 @@ describe('two full pages and one more entry', () => {
   });
 });
 
-it('looks a tuple up again after its owner has changed it', () => {
+it('looks up a tuple key correctly after the caller mutates and reuses the array', () => {
   const pages = new SortedPages<readonly number[], number>();
   for (const part of [1, 2, 3]) pages.set([part], part);
   const tuple = [0];

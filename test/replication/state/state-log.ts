@@ -10,11 +10,11 @@ import { CollectionMachine, type StateMachineOptions } from '../../../src/replic
 import { announcement } from '../../../src/replication/state/programs.js';
 import { stamped } from '../../../src/replication/state/calls/stamp.js';
 
-/** A log of one member in memory, whose commands are applied at once. */
+/** A single-member in-memory log that applies commands immediately. */
 export class StateLog {
   machine: CollectionMachine;
   index = 0;
-  /** The clock of whoever proposes. */
+  /** The proposer's wall clock. */
   wallMs = 1_700_000_000_000;
   readonly #state: AnyState;
   readonly #options: StateMachineOptions;
@@ -25,7 +25,7 @@ export class StateLog {
     this.machine = new CollectionMachine(state, options);
   }
 
-  /** Applies calls in one batch; what a function threw is in its place. */
+  /** Applies calls in one batch. A call that throws has its error as its result. */
   all(...calls: readonly (readonly [name: string, ...args: readonly unknown[]])[]): unknown[] {
     return this.apply(calls.map(([name, ...args]) => this.callOf(name, ...args)));
   }
@@ -37,12 +37,12 @@ export class StateLog {
     });
   }
 
-  /** A call as it stands in the log. */
+  /** Encodes a call as the next log entry. */
   callOf(name: string, ...args: readonly unknown[]): CommittedCommand {
     return this.command(encodeCall({ name, args }));
   }
 
-  /** Applies one call. @throws what its function throws */
+  /** Applies one call, and rethrows its error. */
   call(name: string, ...args: readonly unknown[]): unknown {
     const [result] = this.all([name, ...args]);
     if (result instanceof Error) throw result;
@@ -53,7 +53,7 @@ export class StateLog {
     return valueOf(this.machine.query({ name, args }));
   }
 
-  /** Says what commands the program of a member has. */
+  /** Announces the commands of a member's release. */
   announce(member: string, commands: readonly string[] | null): void {
     void this.machine.apply([this.command(encodeCall(announcement(member, commands)))]);
   }
@@ -62,7 +62,7 @@ export class StateLog {
     return { index: ++this.index, data: stamped(plainCommand(payload), this.wallMs) };
   }
 
-  /** Another member, which is restored from a snapshot. */
+  /** Returns a new member restored from a snapshot. */
   async restored(chunks = this.machine.snapshot(), state = this.#state): Promise<StateLog> {
     const log = new StateLog(state, this.#options);
     await log.machine.restore(cut(chunks));
@@ -71,12 +71,12 @@ export class StateLog {
   }
 }
 
-/** A log with the last snapshot in the journal of a member. */
+/** Returns a log restored from the latest snapshot in a member's journal. */
 export async function restoredFrom(journal: Journal, state: AnyState): Promise<StateLog> {
   return new StateLog(state).restored((await openSnapshot(checkpointChunks(journal, 'raft'))).rest);
 }
 
-/** The same bytes in pieces of other sizes. */
+/** Splits the bytes into chunks of varying sizes. */
 async function* cut(chunks: Iterable<Uint8Array> | AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
   let size = 1;
   for await (const chunk of chunks) {

@@ -27,7 +27,7 @@ it.each<[string, Command, string]>([
   expect(run(command).result).toMatchObject({ error: { code } });
 });
 
-it('a restore from a backup reaches each part, with its own collections', () => {
+it('`restoredFromBackup` is called for each combined state, with its own collections', () => {
   const seen: unknown[] = [];
   const part = (name: string) => ({
     ...defineState({ [name]: map<string, number>() }, { run() {} }),
@@ -40,12 +40,12 @@ it('a restore from a backup reaches each part, with its own collections', () => 
   expect(seen).toEqual(['own', 'jobs', 'sagas'].map((name) => [name, true, 500]));
 });
 
-it('a scheduled call drops the arguments that were left out at its end', () => {
+it('a scheduled call drops trailing `undefined` arguments', () => {
   const { store } = run(({ later }) => later.add('run', [1, null, undefined] as never, { delayMs: 5 }));
   expect(store.changes.during(() => store.scheduler.takeNext())?.args).toEqual([1, null]);
 });
 
-it('bytes that are changed in place are kept beside other fields', () => {
+it('an in-place change to nested bytes is stored without losing the other fields', () => {
   catchWarnings();
   const { store } = run(({ values }) => {
     values.set('a', { name: 'ann', note: null, bytes: Uint8Array.of(1) });
@@ -56,14 +56,14 @@ it('bytes that are changed in place are kept beside other fields', () => {
   ]);
 });
 
-it('a ReferenceError is reported as a mistake in the function', () => {
+it('a `ReferenceError` in a command is reported as `function-failed`', () => {
   const { warn } = run(() => {
     throw new ReferenceError('x is not defined');
   });
   expect(warn.mock.calls).toMatchObject([[{ code: 'function-failed' }]]);
 });
 
-it('a migration may leave data in a dropped collection, and in none whose kind changes', () => {
+it('a migration may leave data in a dropped collection, but not in one whose kind changes', () => {
   const store = new Store(defineState({ moved: queue(), left: queue() }, {}), null);
   store.collection('dropped', 'map').load(['a', 1]);
   store.collection('moved', 'map');

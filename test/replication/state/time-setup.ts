@@ -9,7 +9,7 @@ export const state = defineState(
   { isHeld: ({ holds }) => holds.has('seat'), now: ({ context }) => context.time },
 );
 
-/** How far the time of a command is from the right one, in whole seconds. */
+/** Returns how far a command's `context.time` is from the true time, in whole seconds. */
 export async function errorOf(cluster: TestCluster<typeof state>): Promise<number> {
   return Math.round(((await cluster.state.time()) - cluster.clock.wall()) / 1000) + 0;
 }

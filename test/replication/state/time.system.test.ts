@@ -3,8 +3,8 @@ import { openTestCluster } from '../../../src/entries/state/testing.js';
 import { ids } from './cluster.js';
 import { errorOf, restartAll, state, YEAR_MS } from './time-setup.js';
 
-describe.each([YEAR_MS, -YEAR_MS])('a clock that is off by %i ms does not move context.time', (ms) => {
-  it.each(ids)('on %s from its start, after all were down for a day', async (id) => {
+describe.each([YEAR_MS, -YEAR_MS])('a clock that is off by %i ms', (ms) => {
+  it.each(ids)('does not affect `context.time` if %s starts with it after a day-long outage', async (id) => {
     await using cluster = await openTestCluster(state);
     await cluster.state.time();
     cluster.setClockOffset(id, ms);
@@ -12,14 +12,14 @@ describe.each([YEAR_MS, -YEAR_MS])('a clock that is off by %i ms does not move c
     expect(await errorOf(cluster)).toBe(0);
   });
 
-  it('for good, on the leader alone', async () => {
+  it('does not affect `context.time` if only the leader has it, however long it lasts', async () => {
     await using cluster = await openTestCluster(state);
     cluster.setClockOffset(await cluster.leader(), ms);
     for (let i = 0; i < 40; i++) expect(await cluster.advance(500).then(() => errorOf(cluster))).toBe(0);
   });
 });
 
-it('an entry expires that was set while all clocks were a year ahead', async () => {
+it('an entry set while all clocks were a year ahead still expires after its TTL', async () => {
   await using cluster = await openTestCluster(state);
   for (const id of ids) cluster.setClockOffset(id, YEAR_MS);
   await cluster.advance(15_000);
@@ -30,7 +30,7 @@ it('an entry expires that was set while all clocks were a year ahead', async () 
   expect(await cluster.state.isHeld()).toBe(false);
 });
 
-it.each(ids)('a log of calls does not follow the clock of %s alone after a restart', async (id) => {
+it.each(ids)("under `replicate: 'calls'`, `context.time` ignores a wrong clock on %s after a restart", async (id) => {
   await using cluster = await openTestCluster(state, {
     replicate: 'calls',
     electionTimeoutMs: 300,

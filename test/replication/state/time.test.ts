@@ -5,8 +5,8 @@ import { FEW_HEARTBEATS, ids } from './cluster.js';
 import { YEAR_MS, state, errorOf } from './time-setup.js';
 import { restartAll } from './time-setup.js';
 
-describe.each([YEAR_MS, -YEAR_MS])('a clock that is off by %i ms does not move context.time', (ms) => {
-  it.each(budget([3], [1, 3]))('for one command, among %i members', async (members) => {
+describe.each([YEAR_MS, -YEAR_MS])('a sudden jump of all clocks by %i ms', (ms) => {
+  it.each(budget([3], [1, 3]))('does not affect `context.time` for the next command (%i members)', async (members) => {
     await using cluster = await openTestCluster(state, { members });
     await cluster.state.hold(60_000);
     for (const id of cluster.ids) cluster.setClockOffset(id, ms);
@@ -22,7 +22,7 @@ it.each([1, 3])('context.time follows when the clocks of all %i members are set 
 });
 
 describe.each((['updates', 'calls'] as const).slice(0, budget(1, 2)))(
-  'when all clocks were wrong for long, in a log of %s',
+  'after all clocks ran ahead and were corrected, replicating %s',
   (replicate) => {
     async function setRight(ms: number): Promise<TestCluster<typeof state>> {
       const cluster = await openTestCluster(state, { ...FEW_HEARTBEATS, replicate });
@@ -34,7 +34,7 @@ describe.each((['updates', 'calls'] as const).slice(0, budget(1, 2)))(
       return cluster;
     }
 
-    it('time goes on, for commands and queries, and never back', async () => {
+    it('`context.time` keeps advancing for commands and queries, and never goes back', async () => {
       await using cluster = await setRight(YEAR_MS);
       const before = await cluster.state.time();
       await cluster.advance(10_000);
@@ -43,7 +43,7 @@ describe.each((['updates', 'calls'] as const).slice(0, budget(1, 2)))(
         expect(after - before).toBeCloseTo(9900, -2);
     });
 
-    it('members say that it is ahead, until the clocks have caught up', async () => {
+    it('members report that `context.time` is ahead until the clocks catch up', async () => {
       await using cluster = await setRight(18_000); // more than the restart takes
       const problems = () => cluster.member('a').replica.status().problems;
       expect(problems()).toMatchObject([

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { ChangeLog } from '../../../src/replication/state/change-log.js';
 import { Timetable } from '../../../src/replication/state/collections/timetable.js';
 
-it('counts the entries of one map that expire before a time, whichever sum was taken last', () => {
+it("counts one map's entries that expire before a time, whatever the order of queries", () => {
   const timetable = new Timetable(new ChangeLog());
   const counts = timetable.countsOf('a', 'map');
   expect(counts.sumBefore(20)).toBe(0);

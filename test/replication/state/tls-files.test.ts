@@ -14,10 +14,10 @@ const next = await authority.issue('a');
 it.each([
   ['the old key', { key: (await authority.issue('a')).key }],
   ['an empty certificate', { cert: '' }],
-  ['half a chain', { cert: `${next.cert}\n${next.ca.slice(0, 99)}` }],
-  ['half a bundle of authorities', { ca: `${next.ca}\n---` }],
+  ['a truncated chain', { cert: `${next.cert}\n${next.ca.slice(0, 99)}` }],
+  ['a truncated CA bundle', { ca: `${next.ca}\n---` }],
   ['a certificate that is not valid yet', await authority.issue('a', { notYetValid: true })],
-])('a renewal with %s warns once if it lasts, and is applied once when it is complete', async (_, broken) => {
+])('a TLS renewal with %s warns once if it persists, and is applied once when fixed', async (_, broken) => {
   const [apply, warn] = [vi.fn(checkIdentity), vi.fn()];
   const reloader = new TlsReloader(files, apply, { log: (level) => level === 'warn' && warn() });
   reloader.stop();

@@ -48,15 +48,15 @@ function beginsWith(one: StateKey, prefix: StateKey): boolean {
   );
 }
 
-describe('keys that are tuples', () => {
-  it('stand in their natural order, behind numbers and texts', () => {
+describe('tuple keys', () => {
+  it('sort element by element, after numbers and strings', () => {
     const log = new StateLog(state);
     const keys = [-1, 10, '2', [], [2], [2, 'z'], [10], ['a'], ['a', 9], ['a', 10], ['a', '1'], ['ab']];
     log.call('add', keys.toReversed());
     expect(log.query('keys')).toEqual(keys);
   });
 
-  it('are found, deleted, restored and cut into ranges as a sorted list has it', async () => {
+  it('match a sorted-list model for lookups, deletes, restores and range scans', async () => {
     const prefix = key.filter((one) => typeof one !== 'number');
     const range = fc.record({ from: key, to: key, prefix, reverse: fc.boolean() }, { requiredKeys: [] });
     const keys = fc.array(key, { minLength: 300, maxLength: 900, size: 'max' });
@@ -92,22 +92,25 @@ describe('keys that are tuples', () => {
     expect(new StateLog(state).call('reuse')).toEqual([[true, true], false, false, [['a', 1], ['a', 1]]]); // prettier-ignore
   });
 
-  it.each([[['a', null]], [['a', ['b']]], [['a', true]]])('are refused with the place of a wrong part: %j', (wrong) => {
-    expect(() => new StateLog(state).call('add', [wrong])).toThrow(/^part 1 of the key is/);
-  });
+  it.each([[['a', null]], [['a', ['b']]], [['a', true]]])(
+    'are rejected with the index of the invalid element: %j',
+    (wrong) => {
+      expect(() => new StateLog(state).call('add', [wrong])).toThrow(/^part 1 of the key is/);
+    },
+  );
 
-  it('are refused in the place of a range, which would give all entries', () => {
+  it('are rejected when passed where a range is expected', () => {
     expect(() => new StateLog(state).query('keys', ['ann'])).toThrow('an object such as { prefix }');
   });
 
-  it('are not taken for a text that looks like them', () => {
+  it('do not collide with strings that resemble them', () => {
     const log = new StateLog(state);
     log.call('add', [['a'], '["a"]', 'a', [1], ['1']]);
     expect(log.query('sizes')).toEqual([5, 5]);
   });
 });
 
-it('an interval tree finds the ranges that a list has, whatever was added and deleted', () => {
+it('an interval tree finds the same ranges as a linear scan, under random adds and deletes', () => {
   const steps = fc.array(fc.tuple(key, key, fc.option(fc.nat(), { freq: 2 }), key), { minLength: 100 });
   const property = fc.property(steps, (all) => {
     const tree = new IntervalTree<number>();

@@ -57,8 +57,8 @@ interface Money {
   toString(): string;
 }
 
-describe('plain data', () => {
-  compiles('keeps its type', () => {
+describe('the `Plain` type', () => {
+  compiles('leaves plain data types unchanged', () => {
     expectTypeOf<Plain<Seat>>().toEqualTypeOf<Seat>();
     expectTypeOf<Plain<Seat | Id | null | undefined>>().toEqualTypeOf<Seat | Id | null | undefined>();
     expectTypeOf<Plain<Any>>().toBeAny();
@@ -73,7 +73,7 @@ describe('plain data', () => {
     expectTypeOf<Takes<Object>>().toEqualTypeOf<true>();
   });
 
-  compiles('is what collections give back', () => {
+  compiles('accepts the readonly and branded types that collections return', () => {
     type Cents = number & { readonly unit: 'cents' };
     type Path = string[] & { readonly [brand]: 'path' };
     expectTypeOf<Takes<Readonly<Id>>>().toEqualTypeOf<true>();
@@ -86,7 +86,7 @@ describe('plain data', () => {
     );
   });
 
-  compiles('is not what the run refuses', () => {
+  compiles('rejects the types that are rejected at run time', () => {
     type Refused = [
       Takes<Date>,
       Takes<Readonly<Date>>,
@@ -113,7 +113,7 @@ describe('plain data', () => {
     expectTypeOf<Refused[number]>().toEqualTypeOf<false>();
   });
 
-  compiles('is all that collections take', () => {
+  compiles('restricts the values stored in collections', () => {
     const collections = {
       dates: map<string, Date>(),
       rows: orderedMap<string, { id: string; at?: Date }>(),
@@ -137,7 +137,7 @@ describe('plain data', () => {
     });
   });
 
-  compiles('is all that calls and watches take', async () => {
+  compiles('restricts the arguments of calls and watches', async () => {
     const state = defineState(
       {},
       {
@@ -167,7 +167,7 @@ describe('plain data', () => {
     expectTypeOf(client.state.untyped).parameter(0).toBeAny();
   });
 
-  compiles('is all that can be scheduled', (timers: ReplicatedSchedule) => {
+  compiles('restricts the arguments of scheduled commands', (timers: ReplicatedSchedule) => {
     const soon = { delayMs: 1 };
     timers.add('a', [], soon);
     timers.add('a', ['a', 1, undefined, some<Seat>(), some<Json>()], soon);
@@ -175,7 +175,7 @@ describe('plain data', () => {
     timers.add('a', some<Any>(), soon);
     // @ts-expect-error -- a Date
     timers.add('a', ['a', new Date()], soon);
-    // @ts-expect-error -- a Date beside what is not known
+    // @ts-expect-error -- a Date next to an `unknown` value
     timers.add('a', [some<unknown>(), new Date()], soon);
     // @ts-expect-error -- a Set inside
     timers.add('a', [{ names: new Set() }], soon);
@@ -183,7 +183,7 @@ describe('plain data', () => {
     timers.add('a', 'b', soon);
   });
 
-  compiles('is all that functions return', () => {
+  compiles('restricts the return types of commands and queries', () => {
     const collections = { seats: map<string, Seat>() };
     defineState(collections, {
       fine: ({ seats }, id: string) => seats.get(id),
@@ -232,69 +232,84 @@ describe('generic code', () => {
     );
   }
 
-  compiles('stores, passes and returns its type parameters', async <V, Row extends Seat>(value: V, row: Row) => {
-    const member = memberOf(makeStore<V>());
-    await member.state.put('a', value);
-    await member.state.wrap('a', { value: null, all: [value] }, value);
-    await member.state.put('b', (await member.state.get('a'))!);
-    await memberOf(makeStore<Row | null>()).state.put('a', null);
-    await memberOf(makeStore<Row>()).state.put('a', { ...row, note: '' });
-    member.watch('count', [[value]]);
-    const store: { put(key: string, value: V): Promise<void> } = member.state;
-    return store;
-  });
+  compiles(
+    'can store, pass and return values of its type parameters',
+    async <V, Row extends Seat>(value: V, row: Row) => {
+      const member = memberOf(makeStore<V>());
+      await member.state.put('a', value);
+      await member.state.wrap('a', { value: null, all: [value] }, value);
+      await member.state.put('b', (await member.state.get('a'))!);
+      await memberOf(makeStore<Row | null>()).state.put('a', null);
+      await memberOf(makeStore<Row>()).state.put('a', { ...row, note: '' });
+      member.watch('count', [[value]]);
+      const store: { put(key: string, value: V): Promise<void> } = member.state;
+      return store;
+    },
+  );
 
-  compiles('is checked once its types are known', async () => {
+  compiles('is checked for plain data once its type arguments are known', async () => {
     expectTypeOf(clientOf(makeStore<Seat>()).state.put).toEqualTypeOf<(key: string, value: Seat) => Promise<void>>();
     // @ts-expect-error -- a Date
     await clientOf(makeStore<Date>()).state.put('a', new Date());
   });
 
-  compiles('passes functions on', <C extends Collections, F extends Functions<CommandState<C>>>(c: C, commands: F) => {
-    defineState(c, some<Functions<CommandState<C>>>());
-    defineState(c, { ...commands, ping: () => 1 });
-    return defineState(c, commands);
-  });
+  compiles(
+    'can pass generic commands to `defineState`',
+    <C extends Collections, F extends Functions<CommandState<C>>>(c: C, commands: F) => {
+      defineState(c, some<Functions<CommandState<C>>>());
+      defineState(c, { ...commands, ping: () => 1 });
+      return defineState(c, commands);
+    },
+  );
 
-  compiles('takes ranges', <K extends string>(rows: OrderedMap<K>, range: Range<K>, key: K) => {
-    rows.keys(range);
-    rows.keys({ from: key, to: range.to ?? key });
-    return range.from satisfies K | undefined;
-  });
+  compiles(
+    'can pass ranges with a generic key type',
+    <K extends string>(rows: OrderedMap<K>, range: Range<K>, key: K) => {
+      rows.keys(range);
+      rows.keys({ from: key, to: range.to ?? key });
+      return range.from satisfies K | undefined;
+    },
+  );
 
-  compiles('takes collections', (seats: OrderedMap<string, Seat>, jobs: ReplicatedQueue<Seat>) => {
-    function put<V>(values: ReplicatedMap<string, V>, value: V): V {
-      values.set('a', value);
-      return value;
-    }
-    expectTypeOf(put(seats, some<Seat>())).toEqualTypeOf<Seat>();
-    expectTypeOf(seats).toExtend<ReplicatedMap>();
-    expectTypeOf(seats).toExtend<{ set(key: string, value: Seat): void }>();
-    expectTypeOf(jobs).toExtend<ReplicatedQueue>();
-  });
+  compiles(
+    'can accept collections with any value type',
+    (seats: OrderedMap<string, Seat>, jobs: ReplicatedQueue<Seat>) => {
+      function put<V>(values: ReplicatedMap<string, V>, value: V): V {
+        values.set('a', value);
+        return value;
+      }
+      expectTypeOf(put(seats, some<Seat>())).toEqualTypeOf<Seat>();
+      expectTypeOf(seats).toExtend<ReplicatedMap>();
+      expectTypeOf(seats).toExtend<{ set(key: string, value: Seat): void }>();
+      expectTypeOf(jobs).toExtend<ReplicatedQueue>();
+    },
+  );
 });
 
-describe('keys and expiry', () => {
-  compiles('take tuples and their first parts', (rows: OrderedMap<[string, number], Seat>, seat: Seat) => {
-    rows.set(['ann', 1], seat);
-    expectTypeOf(rows.keys({ prefix: ['ann'] })).toEqualTypeOf<Iterable<[string, number]>>();
-    rows.values({ from: ['ann'], to: ['bob', 2], prefix: [], reverse: true });
-    rows.get(['ann', 1] as const);
-    // @ts-expect-error -- a part is missing
-    rows.get(['ann']);
-    // @ts-expect-error -- the parts are swapped
-    rows.set([1, 'ann'], seat);
-    // @ts-expect-error -- the first part is a text
-    rows.keys({ prefix: [1] });
-    // @ts-expect-error -- not a tuple
-    rows.keys({ prefix: 'ann' });
-    // @ts-expect-error -- a part too many
-    rows.keys({ from: ['ann', 1, 2] });
-    // @ts-expect-error -- a gap
-    rows.keys({ to: [undefined, 1] });
-  });
+describe('the types of keys and expiry', () => {
+  compiles(
+    'accept tuple keys, and tuple prefixes in ranges',
+    (rows: OrderedMap<[string, number], Seat>, seat: Seat) => {
+      rows.set(['ann', 1], seat);
+      expectTypeOf(rows.keys({ prefix: ['ann'] })).toEqualTypeOf<Iterable<[string, number]>>();
+      rows.values({ from: ['ann'], to: ['bob', 2], prefix: [], reverse: true });
+      rows.get(['ann', 1] as const);
+      // @ts-expect-error -- a part is missing
+      rows.get(['ann']);
+      // @ts-expect-error -- the parts are swapped
+      rows.set([1, 'ann'], seat);
+      // @ts-expect-error -- the first part is a string
+      rows.keys({ prefix: [1] });
+      // @ts-expect-error -- not a tuple
+      rows.keys({ prefix: 'ann' });
+      // @ts-expect-error -- a part too many
+      rows.keys({ from: ['ann', 1, 2] });
+      // @ts-expect-error -- a gap
+      rows.keys({ to: [undefined, 1] });
+    },
+  );
 
-  compiles('take readonly tuples, arrays and texts', () => {
+  compiles('accept readonly tuples, arrays and branded strings as keys', () => {
     const rows = some<OrderedMap<readonly [string, number], Seat>>();
     rows.keys({ prefix: ['ann'] as const, from: some<[string, number]>() });
     rows.has(some<[string, number]>());
@@ -310,18 +325,21 @@ describe('keys and expiry', () => {
     orderedMap<[string, boolean]>();
   });
 
-  compiles('take a time to live', (seats: ReplicatedMap<string, Seat>, seat: Seat, ttlMs?: number) => {
-    seats.set('a', seat, { ttlMs });
-    seats.set('a', seat, { expiresAt: expiresAt(seats, 'a') });
-    // @ts-expect-error -- not an option
-    seats.set('a', seat, { ttl: 1 });
-    // @ts-expect-error -- not options
-    seats.set('a', seat, 1000);
-  });
+  compiles(
+    'accept only `ttlMs` or `expiresAt` as an expiry',
+    (seats: ReplicatedMap<string, Seat>, seat: Seat, ttlMs?: number) => {
+      seats.set('a', seat, { ttlMs });
+      seats.set('a', seat, { expiresAt: expiresAt(seats, 'a') });
+      // @ts-expect-error -- not an option
+      seats.set('a', seat, { ttl: 1 });
+      // @ts-expect-error -- not options
+      seats.set('a', seat, 1000);
+    },
+  );
 });
 
-describe('versions', () => {
-  compiles('give migrations the collections', () => {
+describe('the types of version options', () => {
+  compiles('give `migrate` and `revert` typed collections', () => {
     const state = defineState(
       { seats: map<string, Seat>() },
       { free: ({ seats }, id: string) => seats.delete(id) },
@@ -342,7 +360,7 @@ describe('versions', () => {
       },
     );
     expectTypeOf(clientOf(state).state.free).toEqualTypeOf<(id: string) => Promise<boolean>>();
-    // @ts-expect-error -- a migration must not wait
+    // @ts-expect-error -- a migration must not be async
     defineState({}, {}, {}, { version: 2, migrate: async () => {} });
     // @ts-expect-error -- not an option
     defineState({}, {}, {}, { version: 2, migration() {} });
@@ -350,7 +368,7 @@ describe('versions', () => {
 });
 
 describe('watches', () => {
-  compiles('infer name, arguments and answer', async (signal: AbortSignal) => {
+  compiles('infer the query name, arguments and result type', async (signal: AbortSignal) => {
     const state = defineState(
       { seats: map<string, Seat>() },
       { free: ({ seats }, id: string) => seats.delete(id) },
@@ -376,7 +394,7 @@ describe('watches', () => {
     client.watch('free', ['a']);
     // @ts-expect-error -- the arguments are missing
     client.watch('seat');
-    // @ts-expect-error -- not a text
+    // @ts-expect-error -- not a string
     client.watch('seat', [1]);
     // @ts-expect-error -- options in place of the arguments
     client.watch('size', { signal });

@@ -2,7 +2,7 @@ import { expect, it, vi } from 'vitest';
 import { VirtualClock } from '../../../src/entries/testing.js';
 import { untilDone } from '../../../src/replication/state/node/until-done.js';
 
-it('reports each failure and tries again, and closing aborts the attempt under way', async () => {
+it('`untilDone` reports each failure and retries, and `close()` aborts the in-flight attempt', async () => {
   const clock = new VirtualClock();
   const report = vi.fn();
   const attempt = vi.fn(

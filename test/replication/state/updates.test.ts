@@ -15,7 +15,7 @@ import { collections, store } from './mixed-store.js';
 import { restoredFrom } from './state-log.js';
 
 describe.each(Object.entries(logs).slice(0, budget(1, 3)))('on %s', (_, options) => {
-  it('a release that edits a command leaves what was acknowledged', async () => {
+  it('a release that changes a command does not alter acknowledged writes', async () => {
     const strict = defineState(collections, { put: () => void JSON.parse('refused') }, store.queries);
     await using cluster = await openTestCluster(store, { ...options, onWarning() {} });
     await cluster.state.put('1A', 'ann');
@@ -24,7 +24,7 @@ describe.each(Object.entries(logs).slice(0, budget(1, 3)))('on %s', (_, options)
     for (const id of ids) expect(cluster.member(id).local.all()[0]).toEqual([['1A', 'ann']]);
   });
 
-  it('all members have what a command drew by chance, also after a restart', async () => {
+  it("all members agree on a command's random value, even after a restart", async () => {
     await using cluster = await openTestCluster(store, options);
     const drawn = await cluster.state.uuid('k');
     await cluster.crash('a');
@@ -42,7 +42,7 @@ it('a command runs once, on one member, and not again at a restart', async () =>
   expect(run).toHaveBeenCalledTimes(1);
 });
 
-it('a lone member answers while its clock stands still', async () => {
+it('a lone member serves commands even if its clock never advances', async () => {
   const parts = {
     transport: new MemoryNetwork().transport('a'),
     journal: new MemoryJournal(),
@@ -52,8 +52,8 @@ it('a lone member answers while its clock stands still', async () => {
   expect(await replica.state.add()).toBe(1);
 });
 
-describe('what a leader has run and the others have not got', () => {
-  /** A leader that is cut off after a few commands, and has run two more. */
+describe("a leader's uncommitted changes", () => {
+  /** Partitions the leader after a few commands, and has it run two more. */
   async function ahead() {
     const cluster = await openTestCluster(store);
     for (const key of ['x', 'y', 'z']) await cluster.state.shuffle(key);
@@ -70,34 +70,31 @@ describe('what a leader has run and the others have not got', () => {
     return { cluster, leader, committed, open };
   }
 
-  it('is hidden from queries', async () => {
+  it('are hidden from queries', async () => {
     const { leader, committed } = await ahead();
     expect(leader.local.all()).toEqual(committed);
   });
 
-  it('is left out of a snapshot', async () => {
+  it('are left out of snapshots', async () => {
     const { cluster, leader, committed } = await ahead();
     await leader.snapshot();
     await cluster.crash(leader.id);
     expect((await cluster.restart(leader.id)).local.all()).toEqual(committed);
   });
 
-  it.each([true, false])(
-    'is seen by the next commands, and committed as it was (a query in between: %s)',
-    async (asks) => {
-      const { cluster, leader, open } = await ahead();
-      if (asks) leader.local.all();
-      const next = leader.replica.state.add();
-      await cluster.advance(10);
-      if (asks) leader.local.all();
-      cluster.heal();
-      expect(await cluster.run(Promise.all([...open, next]))).toEqual([undefined, undefined, 7]);
-      await cluster.catchUp();
-      for (const id of ids) expect(cluster.member(id).local.all()).toEqual(leader.local.all());
-    },
-  );
+  it.each([true, false])('are visible to later commands, and commit unchanged (query in between: %s)', async (asks) => {
+    const { cluster, leader, open } = await ahead();
+    if (asks) leader.local.all();
+    const next = leader.replica.state.add();
+    await cluster.advance(10);
+    if (asks) leader.local.all();
+    cluster.heal();
+    expect(await cluster.run(Promise.all([...open, next]))).toEqual([undefined, undefined, 7]);
+    await cluster.catchUp();
+    for (const id of ids) expect(cluster.member(id).local.all()).toEqual(leader.local.all());
+  });
 
-  it('is taken back when another member leads, and runs once more there', async () => {
+  it('are rolled back after a leader change, and their commands rerun on the new leader', async () => {
     const { cluster, leader, open } = await ahead();
     await cluster.advance(5000);
     await cluster.state.shuffle('z');
@@ -109,8 +106,10 @@ describe('what a leader has run and the others have not got', () => {
   });
 });
 
-describe('an entry changes nothing', () => {
-  /** The entries with which a lone member has added 1, and that member. */
+describe('a log of updates', () => {
+  /**
+   * Opens a lone member and adds 1 three times. Returns the member, one of its log entries, and helpers to forge more.
+   */
   async function added() {
     const one = await openTestState(store);
     await one.state.add();
@@ -126,40 +125,40 @@ describe('an entry changes nothing', () => {
     return { one, entry, epoch, sequence, next, propose: (bytes: Uint8Array) => one.run(node.propose(bytes)) };
   }
 
-  it('when it is in the log a second time', async () => {
+  it('ignores a duplicated entry', async () => {
     const { one, entry, propose } = await added();
     await propose(entry);
     expect(one.local.sum()).toBe(3);
   });
 
-  it('when the one before it is missing', async () => {
+  it('ignores an entry whose predecessor is missing', async () => {
     const { one, next, sequence, propose } = await added();
     await propose(next({ sequence: sequence + 3 }));
     expect(one.local.sum()).toBe(3);
   });
 
-  it('when another primary has begun since', async () => {
+  it("ignores an entry from a previous primary's epoch", async () => {
     const { one, next, propose } = await added();
     await propose(EPOCH_START);
     await propose(next({ sequence: 1 }));
     expect(await one.state.add()).toBe(4);
   });
 
-  it('when it is cut off anywhere', async () => {
+  it('ignores a truncated entry', async () => {
     const { one, entry, next, propose } = await added();
     for (let length = 0; length < 12; length++) await propose(next({ bytes: entry.subarray(3, 3 + length) }));
     await propose(next({ bytes: entry.subarray(3, -1) }));
     expect(await one.state.add()).toBe(4);
   });
 
-  it('when it is a call, which a leader has proposed before it knew better', async () => {
+  it('refuses a call entry proposed before the leader knew of the switch to updates', async () => {
     const { one, propose } = await added();
     const answer = await propose(stamped(plainCommand(encodeCall({ name: 'add', args: [] })), 1));
     expect([answer, one.local.sum()]).toEqual([{ type: 'refused', code: 'overloaded' }, 3]);
   });
 });
 
-it.each(['$propose', '$run', '$slow'])('a client cannot ask for %s, as members do', async (name) => {
+it.each(['$propose', '$run', '$slow'])('a client cannot send the member-only request %s', async (name) => {
   const cluster = await StateCluster.start(store);
   const client = cluster.client(store);
   await cluster.settled(client.state.add());
@@ -168,9 +167,9 @@ it.each(['$propose', '$run', '$slow'])('a client cannot ask for %s, as members d
 });
 
 it.each([
-  ['takes small messages', { maxMessageBytes: 20_000 }, { maxAppendBytes: 10_000, snapshotChunkBytes: 10_000 }],
-  ['holds few proposals', {}, { maxUncommittedBytes: 300_000 }],
-])('large changes get through a log that %s', async (_, ofTransport, ofNode) => {
+  ['a small message limit', { maxMessageBytes: 20_000 }, { maxAppendBytes: 10_000, snapshotChunkBytes: 10_000 }],
+  ['a small `maxUncommittedBytes`', {}, { maxUncommittedBytes: 300_000 }],
+])('large changes replicate through a log with %s', async (_, ofTransport, ofNode) => {
   const cluster = new StateCluster<typeof store>();
   cluster.network = new MemoryNetwork({ clock: cluster.clock, codec: messagePackCodec() });
   for (const id of ids) await cluster.open(id, store, ofNode, cluster.network.transport(id, ofTransport));
@@ -178,7 +177,7 @@ it.each([
   await cluster.until(() => ids.every((id) => cluster.replicas.get(id)!.local.filled() === 100));
 });
 
-it('a snapshot between the parts of an update holds those that came before', async () => {
+it('a snapshot taken in the middle of a multi-part update includes the earlier parts', async () => {
   await using one = await openTestState(store);
   await one.state.add();
   const { node } = one.replica;
@@ -196,8 +195,8 @@ it('a snapshot between the parts of an update holds those that came before', asy
   expect(machine.query({ name: 'filled', args: [] })).toEqual({ value: 3 });
 });
 
-describe('a command changes nothing, and is refused', () => {
-  it('when it stores a value that no message can hold, and those beside it are applied', async () => {
+describe('a command that stores a value too large to encode', () => {
+  it('is rejected and rolled back, while concurrent commands are applied', async () => {
     const wide = defineState(
       collections,
       { ...store.commands, wide: ({ values, sum }) => values.set('k', Array(2 ** 20).fill(sum.add())) },
@@ -218,7 +217,7 @@ describe('a collection that a release adds', () => {
     { notes: ({ notes }) => [...notes] },
   );
 
-  it('is kept by members that lack it, also in their snapshots, and they warn of it', async () => {
+  it('is preserved, with a warning, by older releases and their snapshots', async () => {
     const log = vi.fn();
     await using first = await openTestState(next, { log });
     await first.state.note('kept');
@@ -230,7 +229,7 @@ describe('a collection that a release adds', () => {
     expect(await (await older.restart(next)).state.notes()).toEqual(['kept']);
   });
 
-  it('under the name of one of another kind is refused, since its data would seem lost', async () => {
+  it('is rejected if it reuses the name of a collection of another kind', async () => {
     const cluster = new StateCluster<AnyState>();
     const alone = { members: { a: null }, log() {} };
     await cluster.settled((await cluster.open('a', next, alone)).state['note']!('kept'));
@@ -250,7 +249,10 @@ describe('a collection that a release adds', () => {
 });
 
 describe('a command that takes longer than an election timeout', () => {
-  /** Members in which it takes so long: each is cut off for that time, as if its process were busy. */
+  /**
+   * Starts members on which `add` takes `ms`. A leader that runs it is briefly partitioned, to imitate a blocked
+   * process.
+   */
   async function slowBy(ms: number, onError: (error: unknown) => void) {
     const cluster = new StateCluster<typeof store>();
     for (const id of ids) {
@@ -270,12 +272,12 @@ describe('a command that takes longer than an election timeout', () => {
     return cluster;
   }
 
-  it('is run by a follower in the end, so that the leader stays', async () => {
+  it('eventually completes by running on a follower', async () => {
     const cluster = await slowBy(200, () => {});
     expect(await cluster.settled(cluster.client(store).state.add())).toBe(1);
   });
 
-  it('is reported when it takes longer than members wait for each other', async () => {
+  it('is reported as `too-slow` if it takes five seconds', async () => {
     const onError = vi.fn();
     const cluster = await slowBy(5000, onError);
     await cluster.settled(
@@ -288,7 +290,7 @@ describe('a command that takes longer than an election timeout', () => {
   });
 });
 
-it.each(ids)('stop lets the commands of %s end that are under way', async (id) => {
+it.each(ids)('`stop()` lets the in-flight commands of %s finish', async (id) => {
   await using cluster = await openTestCluster(store);
   cluster.disturb({ maxDelayMs: 20 });
   const calls = Array.from({ length: 5 }, () => cluster.member(id).replica.state.add());

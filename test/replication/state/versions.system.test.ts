@@ -6,7 +6,7 @@ import { seedsFor } from '../../support/budget.js';
 import { ids, StateCluster } from './cluster.js';
 import { dataVersions, deploy, first, second, type Cluster } from './versions-setup.js';
 
-describe('a leader whose program has another version than the data', () => {
+describe("a leader whose state version differs from the data's", () => {
   const timed = defineState(first.collections, first.commands, first.queries, { version: 2 });
 
   async function ledByNewer() {
@@ -20,13 +20,13 @@ describe('a leader whose program has another version than the data', () => {
     return { cluster, leader };
   }
 
-  it('has another member let entries expire', async () => {
+  it('delegates the expiry of entries to another member', async () => {
     const { cluster, leader } = await ledByNewer();
     await cluster.clock.run(20_000);
     expect([cluster.replicas.get('b')!.local.ownerOf('1A'), cluster.leader]).toEqual([undefined, leader]);
   });
 
-  it.each(['b', 'c'])('goes on when %s fails', async (id) => {
+  it.each(['b', 'c'])('keeps serving when %s crashes', async (id) => {
     const { cluster, leader } = await ledByNewer();
     await cluster.crash(id);
     await cluster.settled(leader.state.book('1B', 'bob'));
@@ -73,7 +73,7 @@ describe('revert', () => {
 });
 
 it.each(seedsFor(1, 10))(
-  'a release goes through while a scheduled command is due all the time (seed %i)',
+  'a rolling upgrade completes while a scheduled command keeps firing (seed %i)',
   async (seed) => {
     const ticking = (options: object) =>
       defineState(
@@ -94,7 +94,7 @@ it.each(seedsFor(1, 10))(
   },
 );
 
-it('a migration that costs the leadership and the connections is not tried again, and the old member serves', async () => {
+it('a migration slow enough to drop connections is abandoned, and the old member keeps serving', async () => {
   const [cluster, onError, migrate] = [await StateCluster.start<AnyState>(first), vi.fn(), vi.fn()];
   const { clock: time, network } = cluster;
   await cluster.settled(cluster.client(first).state['book']!('1A', 'ann'));

@@ -14,7 +14,7 @@ const { send } = Outbox.prototype;
 const broken = secondWith({
   migrate(...given) {
     migrations.migrate!(...given);
-    throw new Error(`a slip:${'\u{1f600}'.repeat(300)}`); // it is cut within a character
+    throw new Error(`a slip:${'\u{1f600}'.repeat(300)}`); // truncation splits a surrogate pair
   },
 });
 
@@ -34,26 +34,23 @@ async function booked(options = {}): Promise<Cluster> {
 }
 
 describe.each(Object.entries(logs).slice(0, budget(1, 3)))('a release with a new version, on %s', (_, options) => {
-  it.each(seedsFor(1, 10))(
-    'migrates once when most members have it, is rolled back, and serves all the time (seed %i)',
-    async (seed) => {
-      const onError = vi.fn();
-      await using cluster = await booked({ ...options, seed, onError });
-      const seen: string[] = [];
-      for (const definition of [second, first]) {
-        for (const id of ids) {
-          await deploy(cluster, id, definition);
-          await expectService(cluster);
-          seen.push(dataVersions(cluster));
-        }
+  it.each(seedsFor(1, 10))('migrates and reverts with the majority, without downtime (seed %i)', async (seed) => {
+    const onError = vi.fn();
+    await using cluster = await booked({ ...options, seed, onError });
+    const seen: string[] = [];
+    for (const definition of [second, first]) {
+      for (const id of ids) {
+        await deploy(cluster, id, definition);
+        await expectService(cluster);
+        seen.push(dataVersions(cluster));
       }
-      expect(seen).toEqual(['1,1,1', '2,2,2', '2,2,2', '2,2,2', '1,1,1', '1,1,1']);
-      expect([await cluster.state.migrations(), onError.mock.calls]).toEqual([1, []]);
-    },
-  );
+    }
+    expect(seen).toEqual(['1,1,1', '2,2,2', '2,2,2', '2,2,2', '1,1,1', '1,1,1']);
+    expect([await cluster.state.migrations(), onError.mock.calls]).toEqual([1, []]);
+  });
 });
 
-it('queries do not meet a revert that is not committed', async () => {
+it('queries do not see an uncommitted revert', async () => {
   const cluster = await StateCluster.start<AnyState>(second);
   await cluster.settled(cluster.client(second).state['book']!('1A', 'ann'));
   const last = cluster.replicas.get('c')!;
@@ -71,8 +68,8 @@ it('queries do not meet a revert that is not committed', async () => {
   expect([last.status().state.dataVersion, ...seen]).toEqual([1, 'ann']);
 });
 
-describe('a migration that throws', () => {
-  it('changes nothing, is reported, and the old members go on', async () => {
+describe('a failing migration', () => {
+  it('is rolled back and reported, and the old members keep serving', async () => {
     const onError = vi.fn();
     await using cluster = await booked({ onError });
     for (const id of ['a', 'b']) await deploy(cluster, id, broken).catch(() => {});
@@ -85,7 +82,7 @@ describe('a migration that throws', () => {
     expect(onError).toHaveBeenCalledWith(expect.objectContaining(failure));
   });
 
-  it('stops the rollout at the second member, at each of its starts, until it is corrected', async () => {
+  it('halts the rollout at the second member, on every restart, until it is fixed', async () => {
     await using cluster = await booked({ onError() {} });
     await deploy(cluster, 'a', broken);
     for (let start = 0; start < 3; start++)
@@ -95,7 +92,7 @@ describe('a migration that throws', () => {
     expect(dataVersions(cluster)).toBe('2,2,2');
   });
 
-  it('is tried by one member only beside quorate 0.2, which would not take its turn', async () => {
+  it('is attempted by only one member if a peer runs quorate 0.2', async () => {
     using lack = vi.spyOn(Peers.prototype, 'anyLacks');
     lack.mockImplementation((feature) => feature === 'migration-turns');
     const migrate = vi.fn(broken.migrate);
@@ -105,7 +102,7 @@ describe('a migration that throws', () => {
     expect(migrate).toHaveBeenCalledOnce();
   });
 
-  it('rejects ready and calls where no member can serve, until a corrected release comes', async () => {
+  it('rejects `ready()` and calls if no member can serve, until a fixed release is deployed', async () => {
     const cluster = new StateCluster<AnyState>();
     const open = async (state: AnyState) => {
       if (cluster.replicas.has('a')) await cluster.crash('a');
@@ -129,7 +126,7 @@ describe('a migration that throws', () => {
   it.each<[string, VersionOptions<typeof collections>, string]>([
     ['leaves data in a collection whose kind changes', {}, 'it left data in the map seats'],
     ['is async', { migrate: (async () => {}) as never }, 'migrate is async'],
-  ])('is one that %s', async (_, options, message) => {
+  ])('is reported to `onError` if it %s', async (_, options, message) => {
     const onError = vi.fn();
     await using one = await openTestState(first, { onError });
     await one.state.book('1A', 'ann');
@@ -138,7 +135,7 @@ describe('a migration that throws', () => {
   });
 });
 
-it('a member with an older version is not ready when no member can revert, says why, and changes nothing', async () => {
+it('an older release rejects `ready()` and leaves the data intact if no member can revert it', async () => {
   const [cluster, onError] = [await StateCluster.start<AnyState>(secondWith({})), vi.fn()];
   await cluster.settled(cluster.client(second).state['book']!('1A', 'ann'));
   const refusal = {
@@ -158,7 +155,7 @@ it('a member with an older version is not ready when no member can revert, says 
 });
 
 it.each([['a'], ['a', 'b']])(
-  'revertTo brings the data back where no majority could go first: %s %s',
+  '`revertTo` reverts the data in a cluster too small for a rolling rollback: %s %s',
   async (...all) => {
     const cluster = new StateCluster<AnyState>();
     const members = Object.fromEntries(all.map((id) => [id, null]));
@@ -180,25 +177,25 @@ it.each([['a'], ['a', 'b']])(
 it.each([
   [second, 2],
   [secondWith({}), 1],
-])('revertTo is refused without an older version or a way there (%#)', async (state, revertTo) => {
+])('`revertTo` is rejected unless it is older and the state defines `revert` (%#)', async (state, revertTo) => {
   await expect(new StateCluster<AnyState>().open('a', state, { revertTo })).rejects.toMatchObject({
     option: 'revertTo',
   });
 });
 
-it('a new cluster begins with its version, and runs no migration', async () => {
+it("a new cluster starts at its state's version without migrating", async () => {
   await using one = await openTestState(second);
   expect([await one.state.migrations(), one.replica.status().state.dataVersion]).toEqual([0, 2]);
 });
 
-it('a migration is told the version of the data, when releases were skipped', async () => {
+it("`migrate` receives the data's version when releases were skipped", async () => {
   const migrate = vi.fn();
   await using one = await openTestState(defineState({}, {}, {}, { version: 2 }));
   await one.restart(defineState({}, {}, {}, { version: 5, migrate }));
   expect(migrate.mock.calls).toEqual([[expect.anything(), 2, expect.any(Function)]]);
 });
 
-it('a migration that sets an entry again keeps its time', async () => {
+it('a migration that overwrites an entry preserves its expiry', async () => {
   await using one = await openTestState(first);
   await one.state.book('1A', 'ann', 60_000);
   const next = await one.restart(
@@ -217,11 +214,11 @@ it.each<[string, object]>([
   ['version', { migrate() {} }],
   ['revert', { version: 2, revert: 1 }],
   ['a key of options', { version: 2, migration() {} }],
-])('defineState names %s for %j', (option, options) => {
+])('`defineState` reports %s as invalid in %j', (option, options) => {
   expect(() => defineState({}, {}, {}, options)).toThrow(expect.objectContaining({ code: 'invalid-option', option }));
 });
 
-describe('a member of version 1 beside one that can revert the data from version 2', () => {
+describe('a version 1 member whose peer can revert the data from version 2', () => {
   const versionsWith = (failure: string | null, outvoted: string | null) => {
     const other = { version: 2, wanted: 1, reverts: true, failure, origin: null };
     return new Versions({
@@ -234,9 +231,9 @@ describe('a member of version 1 beside one that can revert the data from version
   };
 
   it.each([
-    ['waits for it', null, null, ['b'], false],
-    ['is stuck if that has failed', 'it threw', null, [], true],
-    ['is stuck if that one has other data', null, 'b', [], true],
+    ['waits for the peer to revert', null, null, ['b'], false],
+    ["is stuck if the peer's revert has failed", 'it threw', null, [], true],
+    ["is stuck if the peer's data has diverged", null, 'b', [], true],
   ])('%s', (_, failure, outvoted, migrating, isStuck) => {
     const versions = versionsWith(failure, outvoted);
     expect([versions.migrating, versions.isStuck]).toEqual([migrating, isStuck]);

@@ -21,7 +21,7 @@ function openHub() {
   const log = new StateLog(state, { clock });
   const hub = new WatchHub({ id: 'a', machine: log.machine, clock, maxWatches: 10, serves: () => true });
   log.machine.observer = hub;
-  /** Takes the first answer, and waits for the next one. */
+  /** Gets a watch's first result, and starts waiting for the next. */
   const watch = async (name: string, ...args: unknown[]) => {
     const $watch = encodeCall({ name, args });
     const { digest } = await hub.answer({ $watch, digest: null });
@@ -39,7 +39,7 @@ function openHub() {
   return { hub, clock, watch, put };
 }
 
-it('watches with equal answers and different arguments get their own changes', async () => {
+it('watches with equal results but different arguments are notified independently', async () => {
   const { watch, put } = openHub();
   const watchers = await Promise.all([...'abc'].map((key) => watch('sum', key)));
   await put('bc', 7);
@@ -47,7 +47,7 @@ it('watches with equal answers and different arguments get their own changes', a
 });
 
 it.each([[['a', 'a', 'a']], [['ax', 'ay', 'az']]])(
-  'a watch that ends leaves the others of its key: %j',
+  'ending one watch does not affect other watches on the same key: %j',
   async (keys) => {
     const { hub, watch, put } = openHub();
     const watchers = await Promise.all(keys.map((read) => watch('sum', read)));
@@ -64,7 +64,7 @@ it.each([...'abc'])('a query of three ranges is woken by a key in range %s', asy
   expect(watcher.next).toEqual([...'abc'].map((prefix) => Number(prefix === key)));
 });
 
-it('a watch that is behind is answered at once, though another one waits with the same call', async () => {
+it('a stale watch is answered immediately, even while an identical watch is waiting', async () => {
   const { hub, watch, put } = openHub();
   const behind = await watch('sum', 'a');
   await put('a', 7);
@@ -72,7 +72,7 @@ it('a watch that is behind is answered at once, though another one waits with th
   expect(hub.answer(behind)).toMatchObject({ result: { value: 7 } });
 });
 
-it('watches that have timed out take no room, and hear changes when they ask again', async () => {
+it('timed-out watches do not count towards `maxWatches`, and see changes when renewed', async () => {
   const { clock, watch, put } = openHub();
   for (let round = 0; round < 12; round++) await watch('sum', 'a').then(() => clock.run(30_000));
   const watcher = await watch('sum', 'a');
@@ -80,7 +80,7 @@ it('watches that have timed out take no room, and hear changes when they ask aga
   expect(watcher.next).toBe(7);
 });
 
-it('closing tells all watches to ask again', async () => {
+it('closing the hub releases all waiting watches with an empty result', async () => {
   const { hub, clock, watch } = openHub();
   const watchers = await Promise.all([...'aab'].map((key) => watch('sum', key)));
   hub.close();
@@ -88,7 +88,7 @@ it('closing tells all watches to ask again', async () => {
   expect(watchers.map(({ next }) => next)).toEqual([undefined, undefined, undefined]);
 });
 
-it('a query of more ranges than are tracked is woken by the last one', async () => {
+it('a query that reads more ranges than are tracked is still woken by its last range', async () => {
   const { watch, put } = openHub();
   const watcher = await watch('counts', `${'a'.repeat(256)}b`);
   await put('b', 1);
@@ -102,14 +102,14 @@ it('a query that reads a key twice is woken by it', async () => {
   expect(watcher.next).toBe(2);
 });
 
-it('a watch asks again when its query begins to read the time, though the answer is the same', async () => {
+it('a watch is released when its query starts reading the time, even with the same result', async () => {
   const { watch, put } = openHub();
   const watcher = await watch('isDue');
   await put('a', Number.MAX_SAFE_INTEGER);
   expect(watcher.next).toBe(false);
 });
 
-it('a query that reads the time runs for each request, though an equal one waits', async () => {
+it('a time-dependent query reruns for each request, even while an identical watch is waiting', async () => {
   const { hub, clock, watch, put } = openHub();
   await put('a', 1_700_000_000_100);
   const watcher = await watch('isDue');

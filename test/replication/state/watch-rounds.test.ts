@@ -7,7 +7,7 @@ import { READ } from '../../../src/replication/state/watches/protocol.js';
 import { HeldRounds, SentRounds } from '../../../src/replication/state/watches/rounds.js';
 import { follow, state } from './watch-setup.js';
 
-it('a watch whose answer was lost gets it within two probes', async () => {
+it('a watch recovers a lost response within two probe intervals', async () => {
   await using cluster = await openTestCluster(state, { members: 1 });
   const seen = await follow(cluster, cluster.client().watch('sum'));
   cluster.disturb({ loss: 1 });
@@ -19,7 +19,7 @@ it('a watch whose answer was lost gets it within two probes', async () => {
   expect(seen).toEqual([0, 1]);
 });
 
-it('a forwarded watch whose answer was lost gets it within two probes', async () => {
+it('a forwarded watch recovers a lost response within two probe intervals', async () => {
   let runs = 0;
   const losingFirstChange = (sum: number): number => {
     if (sum === 2 && runs++ === 0) cluster.disturb({ loss: 1 });
@@ -50,7 +50,7 @@ it('a forwarded watch whose answer was lost gets it within two probes', async ()
 
 it.each([
   ['holds them', async () => ({ rounds: { 0: 3 } }), 'left', 3],
-  ['has quorate 0.2', async () => null, 'left', 3],
+  ['runs quorate 0.2', async () => null, 'left', 3],
   ['is silent', () => new Promise(() => {}), 'unavailable', 2],
   ['refuses the probe', () => Promise.reject(new Error('no')), 'unavailable', 2],
 ])('watches forwarded to a member that %s are probed until they end', async (_, probed, code, probes) => {
@@ -72,7 +72,7 @@ it.each([
   expect(probe).toHaveBeenCalledTimes(probes);
 });
 
-it('only a round of which the member lacks a request is sent again', async () => {
+it('a round of watch requests is resent only if the member is missing one of them', async () => {
   const sent = new SentRounds();
   const held = new HeldRounds();
   const signals: AbortSignal[] = [];

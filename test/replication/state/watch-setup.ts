@@ -51,7 +51,7 @@ export const state = defineState(
   },
 );
 
-/** Reads a watch all the time. Returns what it gave, and what it threw in the end. */
+/** Consumes a watch in the background. Returns a live list of its results, followed by any error. */
 export async function follow(time: TestTime, watch: QueryWatch<unknown>): Promise<unknown[]> {
   const seen: unknown[] = [];
   const read = async () => {

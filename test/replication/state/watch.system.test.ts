@@ -5,8 +5,8 @@ import { intercept } from '../../io/requests/intercept.js';
 import { ids, StateCluster } from './cluster.js';
 import { collections, follow, ran, state } from './watch-setup.js';
 
-describe('the watch of a client goes on with another member', () => {
-  it.each(ids)('when %s crashes', async (id) => {
+describe("a client's watch", () => {
+  it.each(ids)('continues when %s crashes', async (id) => {
     await using cluster = await openTestCluster(state);
     const seen = await follow(cluster, cluster.client().watch('sum'));
     await cluster.crash(id);
@@ -14,7 +14,7 @@ describe('the watch of a client goes on with another member', () => {
     expect(seen).toEqual([0, 1]);
   });
 
-  it('when its member is cut off from the others', async () => {
+  it('moves to another member when its member is partitioned', async () => {
     await using cluster = await openTestCluster(state);
     const seen = await follow(cluster, cluster.client().watch('sum'));
     cluster.partition(['a'], ['b', 'c']);
@@ -25,7 +25,7 @@ describe('the watch of a client goes on with another member', () => {
     expect(seen).toEqual([0, 1]);
   });
 
-  it('when its member falls silent, and no connection closes', async () => {
+  it('moves to another member when its member goes silent without disconnecting', async () => {
     const cluster = await StateCluster.start(state);
     const watch = cluster.client(state).watch('sum');
     await cluster.settled(watch.next());
@@ -43,7 +43,7 @@ describe('the watch of a client goes on with another member', () => {
     expect(next).toHaveBeenCalledWith({ done: false, value: 1 });
   });
 
-  it('after all were down for long, which is reported', async () => {
+  it('reports a long outage of all members, and then resumes', async () => {
     const onError = vi.fn();
     await using cluster = await openTestCluster(state, { onError });
     const seen = await follow(cluster, cluster.watch('sum'));
@@ -55,7 +55,7 @@ describe('the watch of a client goes on with another member', () => {
     expect(seen).toEqual([0, 1]);
   });
 
-  it('through a migration, and never reads data of one version by the query of another', async () => {
+  it('continues through a migration without mixing query and data versions', async () => {
     const queries = { sum: ({ sum }: { sum: { value: number } }) => sum.value / 100 };
     const cents = defineState(collections, { add: ({ sum }) => sum.add(100) }, queries, {
       version: 2,
@@ -72,7 +72,7 @@ describe('the watch of a client goes on with another member', () => {
     expect(seen).toEqual([[1, 2, 3], [1, 2, 3]]); // prettier-ignore
   });
 
-  it('through restarts that are far apart, and reports no outage', async () => {
+  it('reports no outage for restarts that are far apart', async () => {
     const onError = vi.fn();
     await using cluster = await openTestCluster(state, { heartbeatIntervalMs: 400, onError });
     await follow(cluster, cluster.watch('sum'));
@@ -84,8 +84,8 @@ describe('the watch of a client goes on with another member', () => {
   });
 });
 
-describe('a query of a watch does not run again', () => {
-  it('for writes that do not concern it', async () => {
+describe('a watched query', () => {
+  it('does not rerun for unrelated writes', async () => {
     await using one = await openTestState(state);
     await Promise.all(
       Array.from({ length: 100 }, (_, at) => [

@@ -7,7 +7,7 @@ import { VirtualClock } from '../../../src/entries/testing.js';
 import { READ } from '../../../src/replication/state/watches/protocol.js';
 import { Watches } from '../../../src/replication/state/watches/watches.js';
 
-describe('a watch gives the answer, and the next one after a change', () => {
+describe('a watch', () => {
   it.each<[string, unknown[], string, unknown[], unknown[]]>([
     ['get', ['k'], 'put', ['k', 1], [undefined, 1]],
     ['get', ['old'], 'remove', ['old'], [0, undefined]],
@@ -23,7 +23,7 @@ describe('a watch gives the answer, and the next one after a change', () => {
     ['sum', [], 'add', [], [0, 1]],
     ['last', [['k']], 'put', ['k', 1], [undefined, 1]],
     ['many', [], 'put', ['299', 7], [0, 7]],
-  ])('of what %s%j reads, by %s%j', async (query, args, command, given, expected) => {
+  ])('yields the result of %s%j, and again after %s%j', async (query, args, command, given, expected) => {
     await using cluster = await openTestCluster(state);
     await cluster.state.put('old', 0);
     const watchers = [cluster, ...ids.map((id) => cluster.member(id))];
@@ -33,14 +33,14 @@ describe('a watch gives the answer, and the next one after a change', () => {
     expect(seen).toEqual(watchers.map(() => expected));
   });
 
-  it('in a log of calls', async () => {
+  it("yields changes under `replicate: 'calls'`", async () => {
     await using one = await openTestState(state, { replicate: 'calls' });
     const seen = await follow(one, one.watch('get', ['k']));
     await one.state.put('k', 1).then(() => one.advance(10));
     expect(seen).toEqual([undefined, 1]);
   });
 
-  it('of what the query reads only since an earlier change, which left its answer as it was', async () => {
+  it('tracks a new dependency even if the change that added it left the result unchanged', async () => {
     await using one = await openTestState(state);
     const seen = await follow(one, one.watch('pointed'));
     await one.state.put('pointer', 7).then(() => one.advance(10));
@@ -48,14 +48,14 @@ describe('a watch gives the answer, and the next one after a change', () => {
     expect(seen).toEqual([undefined, 1]);
   });
 
-  it('of the time, if the query reads that', async () => {
+  it('yields a new result as time passes if its query reads `context.time`', async () => {
     await using one = await openTestState(state);
     const seen = await follow(one, one.watch('isAfter', [one.clock.wall() + 2500]));
     await one.advance(3600);
     expect(seen).toEqual([false, true]);
   });
 
-  it('by an entry that expires', async () => {
+  it('yields a new result when an entry expires', async () => {
     await using one = await openTestState(state);
     await one.state.put('k', 1, 100_000);
     const seen = await follow(one, one.watch('get', ['k']));
@@ -63,7 +63,7 @@ describe('a watch gives the answer, and the next one after a change', () => {
     expect(seen).toEqual([1, undefined]);
   });
 
-  it('by a snapshot that its member gets', async () => {
+  it('yields a new result when its member installs a snapshot', async () => {
     await using cluster = await openTestCluster(state, {
       trailingEntries: 0,
       maxTrailingEntries: 0,
@@ -81,8 +81,8 @@ describe('a watch gives the answer, and the next one after a change', () => {
   });
 });
 
-describe('a query of a watch does not run again', () => {
-  it('for each of many watches with the same call', async () => {
+describe('a watched query', () => {
+  it('is shared by identical watches instead of rerunning for each', async () => {
     await using one = await openTestState(state);
     const seen = await Promise.all(Array.from({ length: 100 }, () => follow(one, one.watch('get', ['k']))));
     ran.mockClear();
@@ -91,14 +91,14 @@ describe('a query of a watch does not run again', () => {
   });
 });
 
-it('a watch says nothing of a write that leaves its answer', async () => {
+it('a watch yields nothing for a write that leaves its result unchanged', async () => {
   await using one = await openTestState(state);
   const seen = await follow(one, one.watch('has', ['k']));
   for (const value of [1, 2, 3]) await one.state.put('k', value).then(() => one.advance(40_000));
   expect(seen).toEqual([false, true]);
 });
 
-it('a slow reader gets the newest answer, and nothing waits for it meanwhile', async () => {
+it('a slow consumer gets only the latest result, and holds no watch on the member meanwhile', async () => {
   await using one = await openTestState(state);
   await using watch = one.watch('sum');
   await watch.next();
@@ -107,7 +107,7 @@ it('a slow reader gets the newest answer, and nothing waits for it meanwhile', a
   expect(await watch.next()).toEqual({ done: false, value: 5 });
 });
 
-it('a watch never shows what a leader has run and could not commit', async () => {
+it("a watch never yields a leader's uncommitted changes", async () => {
   await using cluster = await openTestCluster(state);
   const leader = cluster.member(await cluster.leader());
   await leader.state.add();
@@ -118,15 +118,15 @@ it('a watch never shows what a leader has run and could not commit', async () =>
   expect(seen).toEqual([1]);
 });
 
-describe('a watch ends', () => {
-  it('with what its query throws', async () => {
+describe('the end of a watch', () => {
+  it('a watch throws the error that its query throws', async () => {
     await using one = await openTestState(state);
     const seen = await follow(one, one.watch('positive'));
     await one.state.add().then(() => one.advance(10));
     expect(seen).toMatchObject([0, { code: 'refused' }]);
   });
 
-  it('with the reason of its signal, and leaves nothing on the member', async () => {
+  it('an aborted watch throws the abort reason, and is removed from the member', async () => {
     await using cluster = await openTestCluster(state);
     const controller = new AbortController();
     const seen = await follow(cluster, cluster.watch('sum', [], { signal: controller.signal }));
@@ -137,7 +137,7 @@ describe('a watch ends', () => {
     expect([seen, waiting()]).toEqual([[0, 'enough'], 0]);
   });
 
-  it.each(['return', 'close'])('quietly by %s, also while its reader waits', async (how) => {
+  it.each(['return', 'close'])('`%s()` ends a watch without an error, even with a pending `next()`', async (how) => {
     await using cluster = await openTestCluster(state);
     const client = cluster.client();
     const watch = client.watch('sum');
@@ -149,16 +149,16 @@ describe('a watch ends', () => {
     expect(next).toEqual({ done: true, value: undefined });
   });
 
-  it('with a timeout when no member gives a first answer', async () => {
+  it('a watch times out if no member returns a first result', async () => {
     const cluster = new StateCluster<typeof state>();
     expect(await cluster.rejection(cluster.client(state).watch('sum').next())).toMatchObject({ code: 'timeout' });
   });
 });
 
-describe('a watch is refused', () => {
+describe('opening a watch', () => {
   const limit = { code: 'too-many-watches', message: expect.stringContaining('limit of 2 watches') };
 
-  it('beyond maxWatches of its client, until another one ends', async () => {
+  it("throws beyond the client's `maxWatches`, until another watch ends", async () => {
     const client = new StateCluster<typeof state>().client(state, { maxWatches: 2 });
     const [first] = [client.watch('sum'), client.watch('sum')];
     expect(() => client.watch('sum')).toThrow(expect.objectContaining(limit));
@@ -166,7 +166,7 @@ describe('a watch is refused', () => {
     client.watch('sum');
   });
 
-  it('beyond maxWatches of its member, and the others go on', async () => {
+  it("fails beyond the member's `maxWatches`, without affecting other watches", async () => {
     await using cluster = await openTestCluster(state, { members: 1, maxWatches: 2 });
     const seen = [];
     for (let i = 0; i < 3; i++) seen.push(await follow(cluster, cluster.client().watch('sum')));
@@ -178,12 +178,12 @@ describe('a watch is refused', () => {
     ['query is "add"', 'add', []],
     ['args is', 'get', 'k'],
     ['4096 are allowed', 'get', ['k'.repeat(4096)]],
-  ])('with %s', (message, query, args) => {
+  ])('throws "%s" for an invalid query or arguments', (message, query, args) => {
     expect(() => new StateCluster<typeof state>().client(state).watch(query as 'sum', args as [])).toThrow(message);
   });
 });
 
-it('probes the member once a period until the last of several watches ends', async () => {
+it('probes the member once per interval until the last of several watches ends', async () => {
   const clock = new VirtualClock();
   let probes = 0;
   const watches = new Watches({

@@ -5,7 +5,7 @@ import { counter, defineState } from '../../../src/entries/state.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
 import { Watches } from '../../../src/replication/state/watches/watches.js';
 
-/** The watches of a client, on a mock of a member whose answer changes each time. */
+/** Creates a client's `Watches` on a mock member whose result changes with each request. */
 function open() {
   const clock = new VirtualClock();
   let value = 0;
@@ -29,21 +29,24 @@ function open() {
   return { clock, ask, watches };
 }
 
-it('no watch begins after closing', () => {
+it('opening a watch throws after `close()`', () => {
   const { watches } = open();
   watches.close();
   expect(() => watches.open('sum')).toThrow(expect.objectContaining({ code: 'closed' }));
 });
 
-it.each([new Error('bug'), new QuorateError('too-large', 'refused')])('a running watch ends with %s', async (error) => {
-  const { clock, ask, watches } = open();
-  const watch = watches.open('sum');
-  await watch.next();
-  ask.mockRejectedValueOnce(error);
-  await Promise.all([expect(watch.next()).rejects.toBe(error), clock.run(100)]);
-});
+it.each([new Error('bug'), new QuorateError('too-large', 'refused')])(
+  'a running watch rejects without retrying on %s',
+  async (error) => {
+    const { clock, ask, watches } = open();
+    const watch = watches.open('sum');
+    await watch.next();
+    ask.mockRejectedValueOnce(error);
+    await Promise.all([expect(watch.next()).rejects.toBe(error), clock.run(100)]);
+  },
+);
 
-it('an answer that arrives after the end of its watch is dropped', async () => {
+it('a result that arrives after its watch has ended is dropped', async () => {
   const { ask, watches } = open();
   const watch = watches.open('sum');
   ask.mockImplementationOnce(() => watch.return().then(() => ({ digest: 'late', result: { value: 1 } })));
@@ -64,7 +67,7 @@ it('the member is probed until the last watch ends', async () => {
   expect(probes).toEqual([1, 1, 0]);
 });
 
-it('a watch asks again when its member does not answer a probe', async () => {
+it('a watch resends its request when its member does not answer a probe', async () => {
   const { clock, ask, watches } = open();
   const watch = watches.open('sum');
   await watch.next();

@@ -16,7 +16,7 @@ const state = defineState(
   { get: ({ values }, key: string) => values.get(key) },
 );
 
-/** A member, and where browsers reach it. */
+/** A member, and the WebSocket transport that browsers connect to. */
 interface Server {
   readonly replica: Replica<typeof state>;
   readonly transport: WebSocketTransport;
@@ -46,7 +46,7 @@ afterEach(async () => {
   for (const id of servers.keys()) await kill(id);
 });
 
-it('a browser goes on with another member when the one that leads is gone', async () => {
+it('a WebSocket client fails over to another member when the leader crashes', async () => {
   const network = new MemoryNetwork();
   await Promise.all(['a', 'b', 'c'].map((id) => start(id, network)));
   const addresses = Object.fromEntries([...servers].map(([id, { transport }]) => [id, transport.address!]));

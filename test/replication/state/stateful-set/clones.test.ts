@@ -12,7 +12,7 @@ const set = { name: 'app', domain: 'new', port: 1, founders: 3, removeAfterMs: 5
 it.each<[string, ControllerOptions]>([
   ['Raft', {}],
   ['Zab', { open: (options) => ZabNode.open(options) }],
-])('a clone on %s dials, tells clients and stores only its own addresses', async (_, options) => {
+])('a cloned %s cluster dials, advertises and stores only addresses in its own domain', async (_, options) => {
   const clone = (await startPods(3, options)).clone();
   await clone.scale(3);
   const own = Object.fromEntries([0, 1, 2].map((at) => [`app-${at}`, `app-${at}.app.staging.test:4100`]));
@@ -39,7 +39,7 @@ it.each([
   [{ 'app-1': 'old' }, { type: 'voter', id: 'app-1' }],
   [{ 'app-2': 'old' }, { type: 'learner', id: 'app-2' }],
   [{ 'app-1': 'old', x: 'outside:1' }, null],
-])('the move for the addresses %j is %j', (others, step) => {
+])('`nextMove` for the stored addresses %j is %j', (others, step) => {
   expect(nextMove(set, { addresses: { 'app-0': 'app-0.new:1', ...others }, members: ['app-0', 'app-1'] })).toEqual(
     step,
   );
@@ -62,7 +62,7 @@ it.each([
   }
 });
 
-it('a TCP transport refuses a peer of another domain, and names both', async () => {
+it('a TCP transport rejects a peer from another domain, naming both domains', async () => {
   const problems: string[] = [];
   const common = { cluster: 'shop', onConnectionProblem: ({ message }: Error) => problems.push(message) };
   await using a = await openTcpTransportIn('prod', { ...common, id: 'a', listen: { host: '127.0.0.1', port: 0 } });

@@ -20,7 +20,7 @@ export const FOUNDERS = { voters: [0, 1, 2], learners: [] };
 
 type Node = RaftNode<string> | ZabNode<string>;
 
-/** What outlives a pod. */
+/** A persistent volume claim, which survives pod restarts. */
 interface Claim {
   journal: MemoryStore;
   noted: Volume | null;
@@ -30,7 +30,7 @@ export interface RunningPod {
   readonly node: Node;
   readonly notebook: Notebook;
   readonly transport: Transport;
-  /** Whom it has an address for. */
+  /** The peers that this pod has an address for. */
   readonly dials: Set<NodeId>;
   readonly close: () => Promise<void>;
 }
@@ -45,8 +45,8 @@ export interface ControllerOptions {
 const idOf = (ordinal: number): NodeId => `app-${ordinal}`;
 
 /**
- * Plays the controller of a StatefulSet, its volumes and its DNS, for real nodes on a virtual clock. Two pods get a connection when one has
- * the other's address and the name resolves, and keep it until one ends or they are cut.
+ * Simulates a StatefulSet's controller, volumes and DNS for real nodes on a virtual clock. Two pods connect when one
+ * has the other's address and the name resolves. They stay connected until one stops or is isolated.
  */
 export class Controller {
   readonly clock = new VirtualClock();
@@ -54,9 +54,9 @@ export class Controller {
   readonly claims = new Map<number, Claim>();
   /** Pods whose names are missing from DNS. */
   readonly unresolved = new Set<number>();
-  /** Pods that are started as those of another set with the same names, which stale addresses lead to. */
+  /** Pods to start as members of another set with the same pod names, reached through stale addresses. */
   readonly foreign = new Set<number>();
-  /** What pods have reported, and what they have logged. */
+  /** The errors that pods passed to `onError`. Their log messages are in `warnings`. */
   readonly errors: unknown[] = [];
   readonly warnings: string[] = [];
   /** The lines whose writes were acknowledged. */
@@ -80,7 +80,7 @@ export class Controller {
     onTestFinished(() => this.kill(...this.pods.keys()));
   }
 
-  /** Starts the pods that do not run. */
+  /** Starts the given pods, unless they are already running. */
   async start(...ordinals: readonly number[]): Promise<void> {
     for (const ordinal of ordinals) if (!this.pods.has(ordinal)) this.pods.set(ordinal, await this.#start(ordinal));
   }
@@ -125,21 +125,21 @@ export class Controller {
     for (let other = 0; other < MOST_PODS; other++) this.#network.disconnect(idOf(ordinal), idOf(other));
   }
 
-  /** Ends these pods at once. */
+  /** Stops these pods simultaneously. */
   async kill(...ordinals: readonly number[]): Promise<void> {
     const pods = ordinals.flatMap((ordinal) => this.pods.get(ordinal) ?? []);
     for (const ordinal of ordinals) this.pods.delete(ordinal);
     await Promise.all(pods.map((pod) => pod.close()));
   }
 
-  /** Ends these pods, and starts them on empty volumes. */
+  /** Restarts these pods on empty volumes. */
   async wipe(...ordinals: readonly number[]): Promise<void> {
     await this.kill(...ordinals);
     for (const ordinal of ordinals) this.claims.delete(ordinal);
     await this.start(...ordinals);
   }
 
-  /** A set in another domain, on copies of the volumes as they are now. None of its pods runs yet. */
+  /** Returns a set in another domain, with copies of the current volumes and no running pods. */
   clone(): Controller {
     const clone = new Controller({ domain: 'app.staging.test', founders: this.#set.founders, open: this.#open });
     for (const [ordinal, { journal, noted }] of this.claims)
@@ -149,7 +149,7 @@ export class Controller {
     return clone;
   }
 
-  /** As `kubectl scale` with `Parallel`. */
+  /** Like `kubectl scale` with `podManagementPolicy: Parallel`. */
   async scale(replicas: number): Promise<void> {
     await this.kill(...[...this.pods.keys()].filter((ordinal) => ordinal >= replicas));
     await this.start(...Array(replicas).keys());
@@ -160,13 +160,13 @@ export class Controller {
     this.#disconnect(ordinal);
   }
 
-  /** Ends all cuts, and the outage of DNS. */
+  /** Ends all partitions and DNS outages. */
   heal(): void {
     this.#isolated.clear();
     this.unresolved.clear();
   }
 
-  /** Lets time pass, while pods dial and each pod that thinks it leads gets a write. */
+  /** Advances time. Meanwhile pods connect, and every pod that considers itself leader receives writes. */
   async run(ms: number): Promise<void> {
     for (let left = ms; left > 0; left -= 25) {
       this.#connect();
@@ -200,7 +200,10 @@ export class Controller {
     return [...this.pods.values()].filter(({ node }) => node.status().role === 'leader');
   }
 
-  /** The ordinals of the voters and learners, as the only leader has them. */
+  /**
+   * Returns the ordinals of the voters and learners according to the leader, or `null` unless there is exactly one
+   * leader.
+   */
   members(): { voters: number[]; learners: number[] } | null {
     const [leader, ...others] = this.leaders;
     if (leader === undefined || others.length > 0) return null;
@@ -215,7 +218,9 @@ export class Controller {
     return Object.fromEntries(Array.from(this.pods, ([ordinal, pod]) => [ordinal, of(pod)]));
   }
 
-  /** Waits until the pods that run are the members, each has its role, and all have applied a new write. */
+  /**
+   * Waits until the running pods are exactly the members, each has its final role, and all have applied a new write.
+   */
   async settle(): Promise<void> {
     const before = this.#written;
     const hasNews = ({ notebook }: RunningPod): boolean => Number(notebook.lines.at(-1)?.slice(5)) > before;
@@ -227,7 +232,10 @@ export class Controller {
     });
   }
 
-  /** The acknowledged lines that a pod lacks once all is well. Throws if two pods have applied different logs. */
+  /**
+   * Waits for the set to settle, and returns the acknowledged lines that any pod lacks. Throws if two pods' logs
+   * differ.
+   */
   async lost(): Promise<string[]> {
     const acknowledged = [...this.acknowledged];
     await this.settle();
@@ -242,7 +250,7 @@ export class Controller {
   }
 }
 
-/** So many pods, all ready. */
+/** Starts `replicas` pods, and waits until all are ready. */
 export async function startPods(replicas: number, options?: ControllerOptions): Promise<Controller> {
   const controller = new Controller(options);
   await controller.scale(replicas);

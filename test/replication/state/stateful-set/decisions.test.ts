@@ -27,35 +27,35 @@ const follower = (ordinal: number, more: Partial<Follower> = {}): Follower => {
 const steps = (others: PeerPod[], followers: Follower[]): string[] =>
   nextSteps(viewOf(pod(0, FOUNDING), ...others), followers).map(({ type, id }) => `${type} ${id}`);
 
-describe('founding', () => {
-  it('is for the first pod, with the volumes of all founders', () => {
+describe('bootstrapping', () => {
+  it('is started only by pod 0, with the volume ids of all initial members', () => {
     expect(planBootstrap(viewOf(pod(0, null), pod(2, null), pod(3, null), pod(1, null)))).toEqual(FOUNDING);
     expect(planBootstrap(viewOf(pod(1, null), pod(0, null), pod(2, null)))).toBeNull();
   });
 
-  it('waits for a founder that has fallen silent', () => {
+  it('waits while an initial member is down', () => {
     expect(planBootstrap(viewOf(pod(0, null), pod(1, null), pod(2, null, { isUp: false })))).toBeNull();
   });
 
-  it('is off once any pod has told of a cluster, even one that is gone again', () => {
+  it('is ruled out once any pod reports an existing cluster, even if that pod is now down', () => {
     expect(planBootstrap(viewOf(pod(0, null), pod(1, null), pod(2, null), pod(5, [], { isUp: false })))).toBeNull();
   });
 
-  it('takes in only the volumes that it names', () => {
+  it('admits only the volumes listed at bootstrap', () => {
     expect(findOwnBootstrap(viewOf(pod(1, null), pod(0, FOUNDING)))).toEqual(FOUNDING);
     expect(findOwnBootstrap(viewOf(wiped(1), pod(0, FOUNDING)))).toBeNull();
   });
 });
 
 describe('the leader', () => {
-  it('removes, welcomes, adds and promotes in that order, and by ordinal', () => {
+  it('removes, welcomes, adds and promotes pods in that order, sorted by ordinal', () => {
     const others = [pod(10, FOUNDING), pod(5, FOUNDING), wiped(2)];
     const followers = [follower(1, { voter: false }), follower(2), follower(4, { silentMs: 5000 })];
     const expected = ['remove app-4', 'welcome app-2', 'learner app-5', 'learner app-10', 'voter app-1'];
     expect(steps(others, followers)).toEqual(expected);
   });
 
-  it('keeps silent founders, members that are no pods, and pods that are not silent for long enough', () => {
+  it('does not remove silent initial members, non-pod members, or briefly silent pods', () => {
     const silentMs = 1e9;
     const followers = [
       follower(1, { silentMs }),
@@ -65,28 +65,28 @@ describe('the leader', () => {
     expect(steps([], followers)).toEqual([]);
   });
 
-  it('leaves a founder alone that has not heard of the founding yet', () => {
+  it('takes no action for an initial member that has not yet learned of the bootstrap', () => {
     expect(steps([pod(1, null)], [follower(1)])).toEqual([]);
   });
 
-  it('does nothing for a pod of another cluster, or for one that is gone', () => {
+  it('ignores pods that belong to another cluster or are down', () => {
     const gone = { isUp: false };
     expect(steps([pod(3, ['other']), pod(4, FOUNDING, gone), { ...wiped(1), ...gone }], [follower(1)])).toEqual([]);
   });
 
-  it('promotes a learner only when it is close behind', () => {
+  it('promotes a learner only once it has caught up', () => {
     const learners = [{ lag: CAUGHT_UP_LAG }, { lag: CAUGHT_UP_LAG + 1 }, { flow: 'snapshot' as const }];
     const followers = learners.map((more, at) => follower(at + 1, { voter: false, ...more }));
     expect(steps([], followers)).toEqual(['voter app-1']);
   });
 
-  it('lets no pod vote that would cost the founders their majority', () => {
+  it('demotes a voter that would cost the initial members their majority', () => {
     expect(steps([], [follower(4), follower(5), follower(6, { voter: false })])).toEqual(['learner app-5']);
   });
 });
 
 describe('a pod', () => {
-  it('has its role as a learner only if it is never to vote', () => {
+  it('is in its final role as a learner only if its ordinal never gets a vote', () => {
     const roles = [1, 4, 5].map((ordinal) => hasRole(viewOf(pod(ordinal, FOUNDING)), 'learner'));
     expect([roles, hasRole(viewOf(pod(5, FOUNDING)), 'none')]).toEqual([[false, false, true], false]);
   });
@@ -107,20 +107,20 @@ describe('a pod', () => {
     expect(podProblems(view, node, []).map(({ member, reason }) => `${member} ${reason}`)).toEqual(problems);
   });
 
-  it('does not blame a name that is missing from DNS', () => {
+  it('advises waiting, not fixing the host name, when a peer is missing from DNS', () => {
     const found = { member: 'app-1', reason: 'unknown-host', message: '', remedy: 'correct the host name' } as const;
     const [problem] = podProblems(viewOf(pod(0, FOUNDING)), node, [found]);
     expect(problem!.remedy).toMatch(/^wait until the pod runs.*publishNotReadyAddresses/);
   });
 
-  it('advises no step by hand after its removal', () => {
+  it('advises waiting, not manual action, after it is removed', () => {
     const found = { member: 'app-3', reason: 'not-a-member', message: '', remedy: 'add it' } as const;
     const view = viewOf(pod(3, FOUNDING), pod(0, FOUNDING, { leader: 'app-0' }));
     const problems = podProblems(view, { ...node, membership: 'none' }, [found]);
     expect(problems).toMatchObject([{ reason: 'not-a-member', remedy: 'wait: the leader does this automatically' }]);
   });
 
-  it('names a wrong secret while it waits for the founders', () => {
+  it('reports a wrong secret while it waits for the initial members', () => {
     const problem = { reason: 'other-secret', message: 'it has another secret', remedy: 'give the same' } as const;
     const peers = [{ id: 'app-1', problem }];
     const problems = podProblems(viewOf(pod(0, null), pod(2, null)), { ...node, peers }, []);
@@ -129,16 +129,16 @@ describe('a pod', () => {
 
   it.each([
     ['a new volume', null, 0, { id: 'new', founding: null }],
-    ['a log from before the option', null, 9, { id: 'new', founding: [] }],
-    ['a founding that was cut short', { id: 'v0', founding: null }, 1, { id: 'v0', founding: null }],
+    ['a log that predates `statefulSet`', null, 9, { id: 'new', founding: [] }],
+    ['an interrupted bootstrap', { id: 'v0', founding: null }, 1, { id: 'v0', founding: null }],
     ['a log that was copied in', { id: 'v0', founding: null }, 9, { id: 'v0', founding: [] }],
     ['its own log', { id: 'v0', founding: FOUNDING }, 1, { id: 'v0', founding: FOUNDING }],
-    ['a note without its log', { id: 'v0', founding: FOUNDING }, 0, { id: 'new', founding: null }],
-  ])('knows %s at its start', (_, noted, lastIndex, volume) => {
+    ['volume metadata without a log', { id: 'v0', founding: FOUNDING }, 0, { id: 'new', founding: null }],
+  ])('recognizes %s at startup', (_, noted, lastIndex, volume) => {
     expect(reconcileVolume(noted, lastIndex, 'new')).toEqual(volume);
   });
 
-  it('takes only the first 64 names of its own set for pods', () => {
+  it('treats only ordinals 0 to 63 of its own set as pod names', () => {
     const ids = ['app-0', 'app-63', 'app-64', 'app-01', 'app-1-2', 'apple-1', 'client-1'];
     expect(ids.map((id) => ordinalOf(set, id))).toEqual([0, 63, null, null, null, null, null]);
   });

@@ -6,7 +6,7 @@ export const DOMAIN = 'app.svc.test';
 
 type Done = (error: Error | null, ...found: unknown[]) => void;
 
-/** Has a function answer for the names of pods, at each lookup. Returns what ends that. */
+/** Patches `dns.lookup` to resolve pod names with `addressOf`. Returns a function that restores it. */
 export function resolvePodsBy(addressOf: (pod: string) => string | undefined): () => void {
   const real = dns.lookup;
   const lookup = (name: string, options: LookupOptions, done: Done): void => {

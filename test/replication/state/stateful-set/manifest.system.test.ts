@@ -17,7 +17,7 @@ const manifest = parseAllDocuments(/^```yaml\n([^]*?)^```$/m.exec(guide)![1]!).m
 const named = (kind: string, name = 'app'): Described =>
   manifest.find((one) => one.kind === kind && one.metadata.name === name)!;
 
-describe('the manifest of the guide', () => {
+describe('the Kubernetes manifest in the guide', () => {
   it('starts all pods at once, and gives them names before they are ready', () => {
     expect(named('StatefulSet').spec).toMatchObject({ podManagementPolicy: 'Parallel', serviceName: 'app' });
     expect(named('Service').spec).toMatchObject({ clusterIP: 'None', publishNotReadyAddresses: true });
@@ -55,7 +55,7 @@ describe.runIf(isInstalled('kubernetes'))('a real API server, with strict valida
     expect(answers).toEqual(kinds.split(' '));
   });
 
-  it('accepts the pod that the controller would make of the template', async () => {
+  it("accepts a pod built from the StatefulSet's template", async () => {
     const template = named('StatefulSet').spec!.template!.spec as { readonly volumes: readonly object[] };
     const claim = { name: 'data', persistentVolumeClaim: { claimName: 'data-app-0' } };
     const spec = { ...template, volumes: [...template.volumes, claim] } as object;

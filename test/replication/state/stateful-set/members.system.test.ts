@@ -20,7 +20,7 @@ const state = defineState(
 
 const hostOf = (pod: string): string => `127.0.79.${Number(pod.slice('app-'.length)) + 1}`;
 
-/** The options of pods in this process. What `keep` gets is closed with the test. */
+/** Returns option builders for in-process pods. Anything passed to `keep` is closed when the test ends. */
 async function scene(founders: number) {
   const [port] = (await freePorts(1)) as [number];
   const folder = mkdtempSync(join(tmpdir(), 'quorate-pods-'));
@@ -46,7 +46,7 @@ async function scene(founders: number) {
 const FOUNDERS = ['app-0', 'app-1', 'app-2'];
 
 describe('the option statefulSet', () => {
-  it('opens a member of a state, and a learner that passes the readiness probe', async () => {
+  it('works with `openMember`, and an added learner passes the readiness probe', async () => {
     const { options, keep } = await scene(1);
     const first = keep(await openMember({ ...options('app-0'), state }));
     await first.state.put('a', 1);
@@ -57,14 +57,14 @@ describe('the option statefulSet', () => {
     expect([second.status().membership, await second.state.get('a')]).toEqual(['learner', 1]);
   });
 
-  it('opens queues', async () => {
+  it('works with `openJobs`', async () => {
     const { options, keep } = await scene(1);
     const jobs = keep(await openJobs(options('app-0')));
     await jobs.member.ready();
     expect(jobs.member.status().members).toEqual(['app-0']);
   });
 
-  it('opens streams, whose records return to a pod that has lost its volume', async () => {
+  it('works with `openStreams`, and restores records to a pod that lost its volume', async () => {
     const { options, keep } = await scene(3);
     const open = async (pod: string) => keep(await openStreams({ ...options(pod), trailingEntries: 0 }));
     const [first, second, third] = [await open('app-0'), await open('app-1'), await open('app-2')];
@@ -80,13 +80,13 @@ describe('the option statefulSet', () => {
     const again = await open('app-2');
     await again.member.ready();
     expect(again.member.status().members).toEqual(FOUNDERS);
-    expect(again.member.status().snapshotIndex).toBeGreaterThan(0); // so the records came as files
+    expect(again.member.status().snapshotIndex).toBeGreaterThan(0); // so the records were transferred as files
     const { directory } = options('app-2');
     const files = readdirSync(directory).filter((name) => name.endsWith('.records'));
     expect(files.some((name) => readFileSync(join(directory, name)).includes('kept'))).toBe(true);
   });
 
-  it('takes over a cluster that was founded by members, one pod after the other', async () => {
+  it('adopts a cluster bootstrapped with `members`, through a rolling restart', async () => {
     const { port, common, options, keep } = await scene(3);
     const members = Object.fromEntries(FOUNDERS.map((id) => [id, `${id}.${DOMAIN}:${port}`]));
     const stores = await Promise.all(FOUNDERS.map(async (id) => keep(await openStore({ ...common(id), id, members }))));
@@ -114,7 +114,7 @@ describe('the option statefulSet', () => {
     { rejoin: true },
     { newCluster: true },
     { checkQuorum: false },
-  ])('refuses %j beside it', async (more) => {
+  ])('cannot be combined with %j', async (more) => {
     const { options } = await scene(3);
     const refusal = { code: 'invalid-option', option: Object.keys(more)[0] };
     await expect(openStore({ ...options('app-0'), ...more })).rejects.toMatchObject(refusal);

@@ -20,8 +20,8 @@ writeFileSync(namespaceFile, 'shop\n');
 const find = (options: StatefulSetOptions, environment = {}, hostName = 'my-app-4.pods.shop.svc') =>
   findPod(options, { environment, hostName, namespaceFile });
 
-describe('a pod finds its place', () => {
-  it('by its host name and the file of its namespace', async () => {
+describe('findPod', () => {
+  it('derives the id and members from the host name and the namespace file', async () => {
     const { id, members, listen } = await find({});
     expect([id, listen]).toEqual(['my-app-4', { host: '0.0.0.0', port: 4100 }]);
     expect(Object.entries(members)).toEqual(
@@ -29,13 +29,13 @@ describe('a pod finds its place', () => {
     );
   });
 
-  it('by its variables before those', async () => {
+  it('prefers environment variables to the host name and the namespace file', async () => {
     const environment = { POD_NAME: 'app-0', POD_NAMESPACE: 'test', POD_IP: 'fd00::7' };
     const { members, listen } = await find({ service: 'pods', port: 7, founders: 1 }, environment);
     expect([members, listen]).toEqual([{ 'app-0': 'app-0.pods.test.svc:7' }, { host: 'fd00::7', port: 7 }]);
   });
 
-  it('by its options before all', async () => {
+  it('prefers explicit options to environment variables', async () => {
     const environment = { POD_NAME: 'app-0', POD_NAMESPACE: 'test' };
     const addressBy = async (more: object) => (await find({ pod: 'db-1', ...more }, environment)).members['db-1'];
     expect(await addressBy({ namespace: 'other' })).toBe('db-1.db.other.svc:4100');
@@ -54,42 +54,42 @@ describe('a pod finds its place', () => {
     [{ founders: 10 }, 'statefulSet.founders'],
     [{ removeAfterMs: 0 }, 'statefulSet.removeAfterMs'],
     [true, 'statefulSet'],
-  ])('and refuses %j', async (options, option) => {
+  ])('rejects %j', async (options, option) => {
     await expect(find(options as StatefulSetOptions)).rejects.toMatchObject({ code: 'invalid-option', option });
   });
 
-  it('and warns of a misspelled option', async () => {
+  it('warns about a misspelled option', async () => {
     const warnings = catchWarnings();
     await find({ servise: 'pods' } as StatefulSetOptions);
     expect(warnings).toMatchObject([{ code: 'unknown-option', message: expect.stringContaining('service') }]);
   });
 
-  it('and refuses the name of a pod of a Deployment', async () => {
+  it("rejects the host name of a Deployment's pod", async () => {
     await expect(find({}, {}, 'app-7d4b9c-x2x7k')).rejects.toThrow(/^the host name is .*a pod of a StatefulSet/);
   });
 
-  it('and says where a namespace can be given', async () => {
+  it('explains how to set the namespace if it cannot be found', async () => {
     const around = { environment: {}, hostName: 'app-0', namespaceFile: join(folder, 'missing') };
     await expect(findPod({}, around)).rejects.toThrow(/statefulSet\.namespace .*POD_NAMESPACE/);
   });
 });
 
-describe('the note on a volume', () => {
+describe('the volume metadata file', () => {
   const volume = { id: '0123456789abcdef', founding: [] };
 
-  it('counts only for the cluster that wrote it', async () => {
+  it('is ignored by a cluster other than the one that wrote it', async () => {
     await volumeFile(folder, 'shop').write(volume);
     expect([await volumeFile(folder, 'shop').read(), await volumeFile(folder, 'shop2').read()]).toEqual([volume, null]);
   });
 
-  it('is not taken for missing when it is damaged', async () => {
+  it('fails with `journal-corrupt` if damaged, instead of counting as missing', async () => {
     writeFileSync(join(folder, 'stateful-set.json'), '{"clus');
     await expect(volumeFile(folder, 'shop').read()).rejects.toMatchObject({ code: 'journal-corrupt' });
   });
 });
 
 describe('--stateful-set', () => {
-  it('takes a Service or a domain, with a port and founders', () => {
+  it('accepts a Service or a domain, with an optional port and `--founders`', () => {
     const given = [{ 'stateful-set': 'app' }, { 'stateful-set': 'app.shop.svc:7', founders: '5' }];
     const expected = [{ service: 'app' }, { domain: 'app.shop.svc', port: 7, founders: 5 }];
     expect(given.map((values) => podOf(values, {})!.statefulSet)).toEqual(expected);
@@ -105,7 +105,7 @@ describe('--stateful-set', () => {
   });
 });
 
-describe('beside statefulSet', () => {
+describe('options combined with `statefulSet`', () => {
   it.each(
     Object.entries({
       id: 'a',
@@ -116,11 +116,11 @@ describe('beside statefulSet', () => {
       newCluster: true,
       checkQuorum: false,
     }),
-  )('%s must not be %j', (option, value) => {
+  )('rejects %s set to %j', (option, value) => {
     expect(() => checkStatefulSetConflicts({ [option]: value })).toThrow(expect.objectContaining({ option }));
   });
 
-  it('options may have their default values', () => {
+  it('accepts conflicting options that have their default values', () => {
     expect(() => checkStatefulSetConflicts({ id: undefined, join: false, checkQuorum: true })).not.toThrow();
   });
 });

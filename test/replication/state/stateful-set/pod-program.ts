@@ -1,4 +1,4 @@
-// The command `quorate`, with a file in the place of the cluster's DNS.
+// Runs the `quorate` CLI, with pod names resolved from a file instead of cluster DNS.
 import { readFileSync } from 'node:fs';
 import { resolvePodsBy } from './fake-dns.js';
 

@@ -61,14 +61,14 @@ function mocks(role: 'leader' | 'blank') {
   return { clock, status, node, transport, store, onError, open, receive, receiversOf };
 }
 
-it('refuses and closes a node of another protocol', async () => {
+it('rejects and closes a node whose protocol does not support `statefulSet`', async () => {
   const { node, open } = mocks('blank');
   Object.assign(node, { promote() {} });
   await expect(open()).rejects.toMatchObject({ option: 'statefulSet' });
   expect(node.close).toHaveBeenCalledOnce();
 });
 
-it('greets only pods, and only until its node fails', async () => {
+it('sends `hello` only to pods, and stops when its node fails', async () => {
   const { clock, status, open, receiversOf } = mocks('leader');
   await open();
   await clock.run(30);
@@ -77,13 +77,13 @@ it('greets only pods, and only until its node fails', async () => {
   expect(receiversOf('hello')).toEqual(['app-0']);
 });
 
-it('leaves the addresses of founders and clients alone', async () => {
+it('does not change the addresses of initial members or clients', async () => {
   const { transport, open } = mocks('leader');
   await open();
   expect(transport.setAddress).not.toHaveBeenCalled();
 });
 
-it('announces a new volume only when its note is durable', async () => {
+it('announces a new volume only once its metadata is durable', async () => {
   const { clock, status, store, open, receiversOf } = mocks('leader');
   status.lastIndex = 0;
   store.write.mockRejectedValue(new Error('disk'));
@@ -99,23 +99,26 @@ it.each([
   ['app-0', 1, 1],
   ['app-0', 7, 0],
   ['client', 1, 0],
-])('a welcome from %s for volume %i leads to %i notes on volume 1', async (from, digit, notes) => {
+])('on volume 1, a `welcome` from %s for volume %i causes %i metadata writes', async (from, digit, notes) => {
   const { store, open, receive } = mocks('blank');
   await open();
   await receive('welcome', { id: volumeId(digit), founding: [volumeId(0)] }, from);
   expect(store.write).toHaveBeenCalledTimes(notes);
 });
 
-it.each(['closes', 'fails'])('notes no founding if it %s before the first entry is durable', async (end) => {
-  const { clock, status, node, store, open, receive } = mocks('blank');
-  const pod = await open();
-  await receive('hello', { id: volumeId(0), founding });
-  if (end === 'closes') await pod.close();
-  else status.failed = new Error('disk');
-  await clock.run(60);
-  expect(node.found).toHaveBeenCalledOnce();
-  expect(store.write).not.toHaveBeenCalled();
-});
+it.each(['closes', 'fails'])(
+  'does not record the bootstrap if the pod %s before the first entry is durable',
+  async (end) => {
+    const { clock, status, node, store, open, receive } = mocks('blank');
+    const pod = await open();
+    await receive('hello', { id: volumeId(0), founding });
+    if (end === 'closes') await pod.close();
+    else status.failed = new Error('disk');
+    await clock.run(60);
+    expect(node.found).toHaveBeenCalledOnce();
+    expect(store.write).not.toHaveBeenCalled();
+  },
+);
 
 it('emits no process warning for a replaced volume if it has onError', async () => {
   const emitWarning = vi.spyOn(process, 'emitWarning');
@@ -138,7 +141,7 @@ it.each([
   [{}, ['app-0']],
   [{ term: 2 }, []],
   [{ role: 'follower' }, []],
-])('a leader whose status changes by %j during a removal welcomes %j', async (change, welcomed) => {
+])('a leader whose status changes by %j during a removal sends `welcome` to %j', async (change, welcomed) => {
   const { status, node, open, receive, receiversOf } = mocks('leader');
   node.read.mockImplementation(() => void Object.assign(status, change));
   await open();
@@ -149,7 +152,7 @@ it.each([
 it.each([
   ['journal-full', 1],
   ['change-in-progress', 0],
-])('a removal that fails as %s leads to no welcome and %i reports', async (code, reports) => {
+])('a removal that fails with %s sends no `welcome` and reports %i errors', async (code, reports) => {
   const { node, onError, open, receive, receiversOf } = mocks('leader');
   node.changeMembers.mockRejectedValue(new QuorateError(code, 'refused'));
   await open();

@@ -4,8 +4,8 @@ import { MemoryJournal, MemoryStore } from '../../../../src/entries/storage/memo
 import { ZabNode } from '../../../../src/entries/zab.js';
 import { Controller, ELECTION_MS, FOUNDERS, lead, LONG, ordinalOfLeader, startPods } from './controller.js';
 
-describe('a new set', () => {
-  it('begins only when all founders run, and says for which it waits', async () => {
+describe('a new StatefulSet', () => {
+  it('bootstraps only once all initial pods run, and reports the missing pod', async () => {
     const set = new Controller();
     await set.start(0, 1);
     await set.run(LONG);
@@ -15,7 +15,7 @@ describe('a new set', () => {
     expect([set.members(), set.errors, set.warnings]).toEqual([FOUNDERS, [], []]);
   });
 
-  it('begins when the names appear late in DNS', async () => {
+  it('bootstraps even if pod names appear late in DNS', async () => {
     const set = new Controller();
     for (const ordinal of [0, 1, 2]) set.unresolved.add(ordinal);
     await set.scale(3);
@@ -25,7 +25,7 @@ describe('a new set', () => {
     expect([set.members(), set.errors]).toEqual([FOUNDERS, []]);
   });
 
-  it('begins when the other founders restart before they hear of it', async () => {
+  it('bootstraps even if the other initial pods restart before learning of the bootstrap', async () => {
     const set = new Controller();
     await set.scale(3);
     await set.run(ELECTION_MS);
@@ -40,13 +40,13 @@ describe('a new set', () => {
 });
 
 describe('scaling', () => {
-  it('gives fewer of the other pods a vote than there are founders, and keeps the rest as ready learners', async () => {
+  it('keeps the initial pods a majority of voters, and makes further pods learners', async () => {
     const set = await startPods(7);
     expect(set.members()).toEqual({ voters: [0, 1, 2, 3, 4], learners: [5, 6] });
     expect(Object.values(set.problems()).flat()).toEqual([]);
   });
 
-  it('keeps the quorum from 7 to 3 pods at once, also when one of those led', async () => {
+  it('keeps its quorum when going from 7 pods to 3 at once, even if a removed pod was leader', async () => {
     const set = await startPods(7);
     await lead(set, 4);
     await set.scale(3);
@@ -54,7 +54,7 @@ describe('scaling', () => {
     expect([set.members(), set.errors]).toEqual([FOUNDERS, []]);
   });
 
-  it('adds a pod again that comes back with its old volume', async () => {
+  it('re-adds a pod that returns with its old volume', async () => {
     const set = await startPods(5);
     await set.scale(3);
     await set.settle();
@@ -63,7 +63,7 @@ describe('scaling', () => {
     expect([set.members()!.voters, set.warnings]).toEqual([[0, 1, 2, 3], []]);
   });
 
-  it('lets a new pod find a leader that is not a founder', async () => {
+  it('lets a new pod find a leader that is not an initial member', async () => {
     const set = await startPods(4);
     await lead(set, 3);
     await set.scale(5);
@@ -71,7 +71,7 @@ describe('scaling', () => {
     expect([ordinalOfLeader(set), set.members()!.voters]).toEqual([3, [0, 1, 2, 3, 4]]);
   });
 
-  it('goes on under the next leader when the leader dies while pods join', async () => {
+  it('continues under the next leader if the leader crashes while pods join', async () => {
     const set = await startPods(3);
     await set.scale(6);
     await set.until('a pod is added', () => set.members()!.learners.length > 0);
@@ -82,7 +82,7 @@ describe('scaling', () => {
     expect(await set.lost()).toEqual([]);
   });
 
-  it('never removes a founder that is silent', async () => {
+  it('never removes an unresponsive initial member', async () => {
     const set = await startPods(3);
     await lead(set, 0);
     await set.kill(2);
@@ -90,7 +90,7 @@ describe('scaling', () => {
     expect(set.members()).toEqual(FOUNDERS);
   });
 
-  it('says of a pod that was removed during a cut that it is not ready, and adds it again', async () => {
+  it('marks a pod removed during a partition as not ready, and re-adds it afterwards', async () => {
     const set = await startPods(4);
     await lead(set, 0);
     set.isolate(3);
@@ -108,7 +108,7 @@ describe('a lost volume', () => {
     [3, [0]],
     [5, [4]],
     [5, [0, 1]],
-  ])('is replaced without a lost write (%i pods, lost: %j)', async (replicas, lost) => {
+  ])('is replaced without losing writes (%i pods, wiped: %j)', async (replicas, lost) => {
     const set = await startPods(replicas);
     await lead(set, lost[0]!);
     await set.wipe(...lost);
@@ -117,7 +117,7 @@ describe('a lost volume', () => {
     expect(set.warnings.sort()).toEqual(lost.map((ordinal): unknown => expect.stringContaining(`app-${ordinal} came`)));
   });
 
-  it('is not welcomed by a leader that has been cut off', async () => {
+  it('a blank pod is not admitted by a leader that has lost its majority', async () => {
     const set = await startPods(3);
     await lead(set, 0);
     await set.kill(1, 2);
@@ -133,8 +133,8 @@ describe('a lost volume', () => {
   });
 });
 
-describe('a majority of lost volumes', () => {
-  it('ends with a restore from the volume that is left', async () => {
+describe('losing a majority of volumes', () => {
+  it('can be recovered by restoring from the surviving volume', async () => {
     const set = await startPods(3);
     await set.wipe(0, 1);
     await set.run(ELECTION_MS);
@@ -152,7 +152,7 @@ describe('a majority of lost volumes', () => {
     expect(set.pods.get(3)!.notebook.lines.slice(0, kept.length)).toEqual(kept);
   });
 
-  it('begins no second cluster beside a pod that joined, which cannot resolve the founders', async () => {
+  it('bootstraps no second cluster while a later pod survives, even with pod 0 missing from DNS', async () => {
     const set = await startPods(4);
     set.unresolved.add(0);
     await set.wipe(0, 1, 2);
@@ -160,7 +160,7 @@ describe('a majority of lost volumes', () => {
     expect([set.leaders, set.problems()[0]]).toEqual([[], ['app-0 no-majority']]);
   });
 
-  it('keeps the log of a survivor apart from a cluster that began without it, and reports both', async () => {
+  it("keeps a partitioned survivor's log apart from a new cluster, and both report the mismatch", async () => {
     const set = await startPods(4);
     await set.run(LONG);
     set.isolate(3);

@@ -14,7 +14,10 @@ import { DOMAIN, resolvePodsBy } from './fake-dns.js';
 const program = bundledForTests(['test/replication/state/stateful-set/pod-program.ts']);
 const PATIENCE = { timeout: 90_000, interval: 100 };
 
-/** Processes in the place of pods: each has another loopback address at each start, and its name only while it runs. */
+/**
+ * Processes that imitate pods. Each gets a new loopback address at every start, and its name resolves only while it
+ * runs.
+ */
 class Pods {
   readonly #folder = mkdtempSync(join(tmpdir(), 'quorate-pods-'));
   readonly #running = new Map<number, { readonly child: ChildProcess; readonly ip: string }>();
@@ -70,7 +73,7 @@ class Pods {
     for (const ordinal of ordinals) await expect.poll(() => this.probe(ordinal, 'readyz'), PATIENCE).toMatch(/^200/);
   }
 
-  /** Resolves with their exit codes. */
+  /** Sends a signal to the pods, and resolves with their exit codes. */
   async end(signal: NodeJS.Signals, ...ordinals: readonly number[]): Promise<unknown[]> {
     const children = ordinals.map((ordinal) => this.#running.get(ordinal)!.child);
     await Promise.all(children.filter((child) => child.kill(signal)).map((child) => once(child, 'exit')));
@@ -95,7 +98,7 @@ class Pods {
   }
 }
 
-// One story: each test goes on where the one before has ended.
+// These tests run in order, each continuing from the state that the previous test left.
 describe('quorate cluster start --stateful-set, in processes that imitate pods', { timeout: 240_000 }, () => {
   const acknowledged: string[] = [];
   const end = new AbortController();
@@ -130,7 +133,10 @@ describe('quorate cluster start --stateful-set, in processes that imitate pods',
     }
   }
 
-  /** Waits until so many pods vote and there are no other members, and for one more write. No acknowledged write may be missing. */
+  /**
+   * Waits until the members are exactly `count` voters and one more write succeeds. Then checks that no acknowledged
+   * write is missing.
+   */
   async function expectVoters(count: number): Promise<void> {
     const members = async (): Promise<unknown> => (await client.clusterStatus()).members;
     const voters = Array.from({ length: count }, (_, ordinal) => ({ id: `app-${ordinal}`, voter: true }));
@@ -141,20 +147,20 @@ describe('quorate cluster start --stateful-set, in processes that imitate pods',
     expect(before.filter((_, at) => found[at]?.text !== 'value')).toEqual([]);
   }
 
-  it('is alive and not ready while names are missing, and says what the manifest needs', async () => {
+  it('is live but not ready while DNS names are missing, and suggests manifest settings', async () => {
     pods.launch(0, 1, 2);
     const answer = /^503 .*app-1 does not answer.*ENOTFOUND.*Parallel.*publishNotReadyAddresses/s;
     await expect.poll(() => pods.probe(0, 'readyz'), PATIENCE).toMatch(answer);
     expect([await pods.probe(0, 'livez'), await pods.probe(0, 'startupz')].join()).toMatch(/^200.*,200/s);
   });
 
-  it('begins once the names are there', async () => {
+  it('bootstraps once the DNS names resolve', async () => {
     pods.publish();
     await pods.ready(0, 1, 2);
     await expectVoters(3);
   });
 
-  it('goes through a rolling restart', async () => {
+  it('survives a rolling restart', async () => {
     for (const ordinal of [2, 1, 0]) {
       expect(await pods.end('SIGTERM', ordinal)).toEqual([0]);
       await pods.start(ordinal);
@@ -162,34 +168,34 @@ describe('quorate cluster start --stateful-set, in processes that imitate pods',
     await expectVoters(3);
   });
 
-  it('grows to five', async () => {
+  it('scales up to five pods', async () => {
     await pods.start(3, 4);
     await expectVoters(5);
   });
 
-  it('takes back a pod that had joined, and has lost its volume', async () => {
+  it('re-adds a scaled-up pod that lost its volume', async () => {
     await pods.wipe(4);
     await pods.start(4);
     await expectVoters(5);
   });
 
-  it('shrinks to three', async () => {
+  it('scales down to three pods', async () => {
     expect(await pods.end('SIGTERM', 3, 4)).toEqual([0, 0]);
     await expectVoters(3);
   });
 
-  it('grows again by a pod with its old volume', async () => {
+  it('scales up again with a pod that kept its old volume', async () => {
     await pods.start(3);
     await expectVoters(4);
   });
 
-  it('takes back the first founder, which has lost its volume', async () => {
+  it('re-adds pod 0 after it loses its volume', async () => {
     await pods.wipe(0);
     await pods.start(0);
     await expectVoters(4);
   });
 
-  it('begins no second cluster when most volumes are lost, and names the pod that has the log', async () => {
+  it('bootstraps no second cluster when most volumes are lost, and names the pod that has the log', async () => {
     for (const ordinal of [0, 1, 2]) await pods.wipe(ordinal);
     pods.launch(0, 1, 2);
     pods.publish();

@@ -6,7 +6,7 @@ import { Controller, ELECTION_MS, MOST_PODS } from './controller.js';
 const FOUNDERS = 3;
 const SEEDS = Number(process.env['SEEDS'] ?? budget(1, 10));
 
-/** A clone has every acknowledged write, and dials no pod of the original. */
+/** Checks that a clone has every acknowledged write, and dials no pod of the original. */
 async function runClone(original: Controller, replicas: number): Promise<void> {
   const clone = original.clone();
   await clone.scale(replicas);
@@ -14,7 +14,10 @@ async function runClone(original: Controller, replicas: number): Promise<void> {
   await clone.scale(0);
 }
 
-/** Scales, clones, kills, wipes and cuts at random. Only one founder at a time loses its volume, and the set does not shrink meanwhile. */
+/**
+ * Scales, clones, kills, wipes and partitions at random. Only one initial member at a time loses its volume, and the
+ * set does not shrink meanwhile.
+ */
 async function simulate(seed: number): Promise<Controller> {
   const set = new Controller({ seed });
   const random = seededRandom(seed, 1);
@@ -66,7 +69,7 @@ async function simulate(seed: number): Promise<Controller> {
 }
 
 it.each(Array.from({ length: SEEDS }, (_, n) => FIRST_SEED + n))(
-  'loses no write, and ends with the pods as members, under a controller that scales, kills and wipes (seed %i)',
+  'loses no write and converges its membership under random scaling, kills and wipes (seed %i)',
   async (seed) => {
     const set = await simulate(seed);
     const ordinals = [...set.pods.keys()].sort();
@@ -76,7 +79,7 @@ it.each(Array.from({ length: SEEDS }, (_, n) => FIRST_SEED + n))(
   },
 );
 
-it.runIf(isThorough)('does the same twice for one seed', async () => {
+it.runIf(isThorough)('the simulation is deterministic for a given seed', async () => {
   const [one, other] = [await simulate(1), await simulate(1)];
   expect([other.clock.now(), other.acknowledged]).toEqual([one.clock.now(), one.acknowledged]);
 });

@@ -9,7 +9,7 @@ it.each([
   ['voter', { type: 'add', member, role: 'voter' }],
   ['remove', { type: 'remove', member: 'db-1' }],
   ['welcome', { type: 'remove', member: 'db-1' }],
-])('the step %s makes its change with the signal, and only a welcome confirms the leader', async (type, change) => {
+])('the %s step submits its membership change, and only `welcome` also confirms leadership', async (type, change) => {
   const node = { changeMembers: vi.fn(), read: vi.fn() };
   const { signal } = new AbortController();
   await applyMembershipStep({ type, id: 'db-1' } as never, node as never, { domain: 'db', port: 7 } as never, signal);
@@ -17,7 +17,7 @@ it.each([
   expect(node.read.mock.calls).toEqual(type === 'welcome' ? [[{ signal }]] : []);
 });
 
-it('only the errors of a changing cluster are routine', () => {
+it('`isRoutine` accepts only errors expected during leader or membership changes', () => {
   const errors = (['not-leader', 'no-live-majority', 'journal-full'] as const).map(
     (code) => new QuorateError(code, code),
   );

@@ -7,7 +7,7 @@ import { temporaryDirectory } from '../../../io/storage/temporary-place.js';
 const founding = [...'abc'].map((digit) => digit.repeat(16));
 const volume = { id: founding[1]!, founding };
 
-it('the note of a volume is the one that was written last, for its own cluster only', async () => {
+it('a volume file returns the last metadata written, and only to its own cluster', async () => {
   const directory = await temporaryDirectory();
   const file = volumeFile(directory, 'orders');
   expect(await file.read()).toBeNull();
@@ -16,7 +16,7 @@ it('the note of a volume is the one that was written last, for its own cluster o
   expect([await file.read(), await volumeFile(directory, 'other').read()]).toEqual([volume, null]);
 });
 
-it('a damaged note is not taken for a blank volume', async () => {
+it('a truncated volume file is reported as corrupt, not treated as a blank volume', async () => {
   const directory = await temporaryDirectory();
   const file = volumeFile(directory, 'orders');
   await file.write(volume);

@@ -3,7 +3,7 @@ import { MemoryStore } from '../../../../src/entries/storage/memory.js';
 import { Controller, ELECTION_MS, FOUNDERS, lead, LONG, startPods } from './controller.js';
 
 describe('a lost volume', () => {
-  it('helps no member that is behind to lead', async () => {
+  it('cannot help a lagging member win an election', async () => {
     const set = await startPods(3);
     await lead(set, 0);
     set.isolate(2);
@@ -17,7 +17,7 @@ describe('a lost volume', () => {
     expect(await set.lost()).toEqual([]);
   });
 
-  it('acknowledges nothing before the member of its name is removed', async () => {
+  it('acknowledges no writes until the old member with its name is removed', async () => {
     const set = await startPods(3);
     await lead(set, 0);
     await set.kill(2);
@@ -28,7 +28,7 @@ describe('a lost volume', () => {
     expect([set.acknowledged.length, set.pods.get(1)!.node.status().lastIndex]).toEqual([before, 0]);
   });
 
-  it('is noticed when only the journal was deleted, and the note beside it was left', async () => {
+  it('is detected if the journal was deleted but the volume metadata remains', async () => {
     const set = await startPods(3);
     await set.kill(1);
     set.claims.get(1)!.journal = new MemoryStore();
@@ -37,7 +37,7 @@ describe('a lost volume', () => {
     expect(set.warnings).toEqual([expect.stringContaining('app-1 came back without its log')]);
   });
 
-  it('of a majority begins no second cluster beside a founder, and all pods say why', async () => {
+  it('losing two of three volumes bootstraps no second cluster, and every pod reports why', async () => {
     const set = await startPods(3);
     await set.wipe(0, 1);
     await set.run(LONG);
@@ -48,7 +48,7 @@ describe('a lost volume', () => {
 });
 
 describe('a blank pod of another set at a stale address', () => {
-  it('is not taken for a member that has lost its volume, and gets no data', async () => {
+  it('is not mistaken for a member that has lost its volume, and gets no data', async () => {
     const set = await startPods(3);
     set.foreign.add(2);
     await set.wipe(2);
@@ -56,7 +56,7 @@ describe('a blank pod of another set at a stale address', () => {
     expect([set.claims.get(2)!.noted!.founding, set.members()]).toEqual([null, FOUNDERS]);
   });
 
-  it('is not taken for a founder', async () => {
+  it('is not mistaken for an initial member', async () => {
     const set = new Controller();
     set.foreign.add(2);
     await set.scale(3);
