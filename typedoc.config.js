@@ -48,7 +48,9 @@ export default {
     ...['Readable', 'Writable', 'WithoutState', 'StateCalls', 'Expiries', 'PlainFunction', 'PlainParts', 'PlainTest'],
     // of the machines of quorate/transaction/commit
     ...['Prepare', 'Voted', 'Begin', 'PromiseReply', 'Propose', 'AcceptedReply', 'Refused', 'End', 'Ended', 'Forget'],
-    ...['Transaction', 'Roles', 'Accepted', 'Attempt', 'Coordinated', 'Joined', 'Standing', 'Phase'],
+    ...['Transaction', 'Roles', 'Accepted', 'Attempt', 'ReportedPhase', 'Phase'],
+    ...['TwoPhaseCoordinatorEntry', 'TwoPhaseParticipantEntry'],
+    ...['ThreePhaseCoordinatorEntry', 'ThreePhaseParticipantEntry'],
   ],
   highlightLanguages: ['typescript', 'javascript', 'bash', 'json', 'yaml', 'ini', 'console', 'text', 'python'],
   validation: { notExported: true, invalidLink: true, invalidPath: true, rewrittenLink: true, notDocumented: true },
